@@ -98,7 +98,7 @@ type Message =
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "split-brain-detector" }
   | { readonly kind: "bgp-thread-started"; readonly thread: BgpOrBfdThreadName }
   | StartOrStopBgpAndBfdThreadsMessage
-  /** The BGP or BFD thread has been unused for `unneededMs`. */
+  /** Sent by a timer to stop the BGP or BFD thread after it has been unused for a while. */
   | { readonly kind: "unneeded"; readonly thread: BgpOrBfdThreadName }
   | { readonly kind: "announcer-started" | "peers-started" | "api-started" }
   | { readonly kind: "reports-started" }
@@ -122,7 +122,10 @@ interface SpeakerState {
   readonly api: ActorRef<never> | undefined
   /** The last valid configuration. The speaker's root actor keeps it, so that it survives a restart of a child actor. */
   readonly lastValid: ValidatedLoadBalancerConfig | undefined
-  /** A copy of this node's layer 2 role for each Service address. It is sent to the announcer after that actor restarts. */
+  /**
+   * A copy of the addresses for which this node is elected or is a standby. If the actor that runs the layer 2
+   * elections restarts, it continues from this copy.
+   */
   readonly lastTable: ReplicatedMapFollower<SettingsForAllLayer2Interfaces, Ip, IpInArpNdpResponderTable>
   /** A copy of the desired BGP peers and routes. It is sent to the `peers` actor after that actor restarts. */
   readonly lastPeers: ReplicatedMapFollower<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
@@ -133,27 +136,16 @@ interface SpeakerState {
 }
 
 /**
- *     /speaker
- *      ├ cluster     thread: gossip, unless it is off
- *      ├ layer2      thread: ARP and NDP
- *      ├ bgp         thread: BGP sessions, while this node has a BGPPeer
- *      ├ bfd         thread: BFD sessions, while a peer uses BFD
- *      ├ witness     split-brain detection through an external store, if configured
- *      ├ node-watch  reports unresponsive nodes, unless gossip is off
- *      ├ reports     status objects and Events
- *      ├ peers       desired BGP sessions and routes
- *      ├ announcer   elections and routes
- *      │  └ <namespace>~<name>   one per Service
- *      ├ probe       probes for `troupe diagnose`; its thread runs on demand
- *      └ api         watches
+ * The root actor of a speaker. It starts and supervises the threads for gossip, layer 2, BGP and BFD, and the actors
+ * that decide what this node announces. ARCHITECTURE.md shows the full tree.
  *
- * Children restart independently. A restarted thread gets its full state from its owner: the announcer for layer 2, `peers`
- * for BGP and BFD. Only the API actor restarts with the announcer, to list all objects again. That is done explicitly, because
- * `rest_for_one` would also apply to the threads.
+ * Each child restarts on its own after a crash. There is one exception: when the announcer actor restarts, the
+ * Kubernetes watches restart too, so that the announcer receives all objects again.
  */
 export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
   kind: "speaker",
   supervision: {
+    // `rest_for_one` would restart the threads too, so the Kubernetes watches are restarted explicitly instead.
     strategy: "one_for_one",
     // Allow unlimited restarts, so that one failing thread (its port may be in use) does not stop the others. The restart delay
     // resets once a thread has run for five seconds.
@@ -333,8 +325,8 @@ const emptyPeersStatus: BgpPeeringStatus = { sessions: [], bfd: [] }
 const peersTimeoutMs = 500
 
 /**
- * Adds the BGP session states to a status request and forwards it to the announcer, without blocking this actor. If the session
- * states do not arrive in time, the request is forwarded without them.
+ * Fetches the BGP session states and adds them to a request for this speaker's status. Then forwards the request to the
+ * announcer actor, which replies. If the states do not arrive in time, the request is forwarded without them.
  */
 async function forwardWithPeersStatus(
   { peers, announcer }: SpeakerState,
@@ -426,7 +418,10 @@ function spawnApi({ config, announcer }: SpeakerState, context: ActorContext<Mes
   })
 }
 
-/** How long a stopping speaker still answers ARP and NDP after leaving gossip, if it has no plan for moving its addresses. */
+/**
+ * How long a stopping speaker keeps answering ARP and NDP after leaving gossip, so that other nodes can take over. Used
+ * only if the speaker could not determine which nodes will take over its addresses.
+ */
 const handOverMs = 250
 /** The time limit for leaving gossip and closing BGP sessions. The Pod's grace period is two seconds. */
 const leaveMs = 1_200
@@ -536,5 +531,5 @@ async function closeSessions(state: SpeakerState, context: ActorContext<Message>
   await context.ask<BfdCommand, Done>(bfd, (replyTo) => ({ kind: "shutdown", replyTo }), leftMs)
 }
 
-/** The minimum time allowed for sending BFD AdminDown at shutdown, even if closing the BGP sessions took all of `leaveMs`. */
+/** The minimum time allowed for sending BFD AdminDown at shutdown, even if closing the BGP sessions ran out of time. */
 const minBfdShutdownMs = 100

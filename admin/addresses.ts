@@ -74,9 +74,9 @@ export async function restoreServiceIpReservationsFromBackup(
 }
 
 function findConflicts(imported: IpReservationsByService, assigned: ReadonlyMap<ServiceKey, readonly Ip[]>) {
-  // Map each assigned address to the Service that holds it. Skip an assignment that `imported` also contains: the imported
-  // backup may deliberately share that address between several Services.
+  // Map each address to the Service that currently has it, to detect conflicts with the backup that is being imported.
   const holders = new Map<Ip, ServiceKey>()
+  // An assignment that the backup also contains is no conflict, because Services may share an address.
   for (const [key, addresses] of assigned)
     for (const ip of addresses) if (!imported.get(key)?.addresses.includes(ip)) holders.set(ip, key)
   const conflicts = new Map<ServiceKey, string>()

@@ -6,7 +6,7 @@ export interface TableColumnLayout {
   readonly minWidth?: number
   /** If true, the column is hidden when the table is too wide. Optional columns are hidden from right to left. */
   readonly isOptional?: boolean
-  /** If true, long cells are shortened near the middle, so that similar names stay distinct. */
+  /** True if the column holds names. Long names are shortened near the middle, so that similar ones stay distinct. */
   readonly hasNames?: boolean
 }
 
@@ -43,6 +43,10 @@ export function formatTable(
   const lines = rows.map((_, row) => padded.map((column) => column[row]).join(gap))
   return lines.map((line) => shorten(line.trimEnd(), maxWidth)).join("\n")
 }
+
+/** Returns a two-column table row for each text. `label` appears only in the first row. */
+export const toLabeledRows = (label: string, texts: readonly string[]): string[][] =>
+  texts.map((text, i) => [i === 0 ? label : "", text])
 
 /** Shortens names to `width`, with an ellipsis as near to the middle as possible while the names stay distinct. */
 function abbreviate(names: readonly string[], width: number): readonly string[] {

@@ -51,8 +51,9 @@ function getSubresourceKind(kind: ServedResourceKind, name: string): GroupVersio
   return otherKinds[`${kind.resource}/${name}`] ?? getOwnKind(kind)
 }
 
-/** Returns a resource's group, version and kind for API discovery. The group and version are empty for built-in resources. */
+/** Returns the group, version and kind that API discovery lists for a resource. */
 function getOwnKind(kind: ServedResourceKind): GroupVersionKind {
+  // Like kube-apiserver, leave the group and version empty for built-in resources.
   return kind.isCustom ? [kind.group, kind.version, kind.kind] : ["", "", kind.kind]
 }
 

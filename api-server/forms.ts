@@ -11,23 +11,21 @@ import {
   setOwnProperty,
 } from "./object.ts"
 
-// Conversion between stored and served versions, and comparison of objects.
+// This file converts Kubernetes objects between their storage version and other API versions, and compares objects.
 
 /** Converts a stored object to the request's version. */
 export function toServedVersion(kind: ServedResourceKind, object: KubeObject): KubeObject {
   return kind.rules.decode?.(object) ?? object
 }
 
-/**
- * Converts an object to the version in which it is stored, and lets `modify` change it. For a custom resource, `modify` runs
- * before the conversion. For a built-in kind, it runs after the conversion.
- */
+/** Converts an object to the API version in which it is stored. Calls `modify` to prepare and validate the object. */
 export function toStorageVersion(
   kind: ServedResourceKind,
   object: KubeObject,
   modify: (working: KubeObject) => void,
 ): KubeObject {
   const encode = kind.rules.encode ?? ((same: KubeObject) => same)
+  // A custom resource is validated in the request's API version. A built-in kind is validated in its storage version.
   if (kind.isCustom) {
     modify(object)
     return encode(object)

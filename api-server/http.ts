@@ -96,7 +96,8 @@ export class EmbeddedApiServerHttpListener {
       return
     }
     if (failure === "too-many-requests") throw tooManyRequestsError()
-    if (failure === "internal-error") throw new ApiError(500, "InternalError", "Internal error occurred: injected")
+    if (failure === "internal-error")
+      throw new ApiError(500, "InternalError", "Internal error occurred: the test API server simulated a failure")
     if (serveNonResourcePath(this.#options.registry, request, response, path, parts, query)) return
     if (parts[0] !== "api" && parts[0] !== "apis") throw new UnknownUrlPathError()
     await this.#serveResource(request, response, method, parts, query, failure === "lost-response")

@@ -121,7 +121,7 @@ function decodeToken(text: string): { revision: number; after: string } {
       return { revision: Number(token["rv"]), after: token["start"].split("\u0000")[0] ?? "" }
     }
   } catch {
-    // Invalid JSON is reported as an invalid continue token below.
+    // Ignore the JSON error. The function throws the same Bad Request error for every invalid continue token.
   }
   throw badRequestError(`continue key is not valid: ${JSON.stringify(text.slice(0, 100))}`)
 }

@@ -174,7 +174,12 @@ export class KubernetesObjectStoreWithValidation {
     const name = metadata.name ?? ""
     const key: ObjectStorageKey = { storageKey: kind.storageKey, namespace: metadata.namespace ?? "", name }
     if (this.#store.get(key) !== undefined) throw alreadyExistsError(kind, name)
-    if (this.#store.isFull) throw new ApiError(507, "InsufficientStorage", "the store has reached its object limit")
+    if (this.#store.isFull)
+      throw new ApiError(
+        507,
+        "InsufficientStorage",
+        "the embedded API server already stores its maximum number of objects",
+      )
     const refused = kind.rules.allocate?.(ready, undefined) ?? []
     if (refused.length > 0) throw invalidObjectError(kind, name, refused)
     return toServedVersion(kind, target.isDryRun ? ready : this.#store.put(key, ready))

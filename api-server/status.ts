@@ -92,7 +92,7 @@ export function invalidObjectError(
   identifyBy: "kind" | "resource" = "kind",
 ): ApiError {
   const word = identifyBy === "kind" ? kind.kind : kind.resource
-  // Events are served in the core group and in events.k8s.io. This error names the group they are stored under: the core group.
+  // Use the API group under which the object is stored. For an Event in events.k8s.io, that is the core group.
   const group = kind.storageKey.split("/")[0] ?? ""
   const full = group === "" ? word : `${word}.${group}`
   const texts = causes.map((cause) => (cause.field === undefined ? cause.message : `${cause.field}: ${cause.message}`))

@@ -105,13 +105,13 @@ export const createOutputFormatCliFlag = (): Option =>
 
 /** Help text for commands that read a cluster. */
 export const clusterSelectionHelpText = `
-Uses the same cluster as kubectl. Without a kubeconfig, uses the lab on this machine.`
+Uses the same cluster as kubectl. Without a kubeconfig, uses the test lab (troupe lab) on this machine.`
 
 /** Help text for commands that connect to daemons. */
 export const daemonSelectionHelpText = `
-Connects to the daemons by port forwarding (permissions: list pods, create pods/portforward). Without a kubeconfig, uses the lab or
-the speaker on this machine.`
+Connects to the daemons by port forwarding (permissions: list pods, create pods/portforward). Without a kubeconfig, uses
+the test lab (troupe lab) or the speaker on this machine.`
 
 /** Help text for commands that take a Service as an argument. */
 export const serviceArgumentHelpText = `
-Name a Service as web, svc/web, service web, shop/web, or by its address.`
+Specify a Service as web, svc/web, service web, shop/web, or by its address.`

@@ -51,7 +51,9 @@ interface GossipState {
   /** The gossip encryption settings. `GossipTcpConnectionManager` shares this object, so a key rotation changes it in place. */
   readonly security: Omit<GossipDecryptionOptions, "keys"> & { keys: readonly Uint8Array[] }
   readonly machine: GossipProtocolState
-  /** Incoming gossip is dropped while `isOpen` is false. With `isSilentUntilPeers`, the first `peers` message sets it to true. */
+  /**
+   * Whether this node accepts incoming gossip. A starting speaker drops gossip until it is told which peers to join.
+   */
   readonly inbound: { isOpen: boolean }
   readonly udp: BoundUdpSocket
   readonly listener: TcpListener
@@ -331,7 +333,7 @@ function perform(state: GossipState, effect: GossipProtocolEffect, context: Goss
       logJoin(effect, context)
       return state
     case "members-changed":
-      return state // The member list is published once, after the whole step.
+      return state // The caller publishes the member list once for all changes.
     default:
       return throwUnhandled(effect)
   }

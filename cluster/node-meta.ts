@@ -4,14 +4,12 @@ import { getIpFamily, ipFromBytes, ipToBytes } from "../protocols/ip.ts"
 import { getAddressLengthInBits, parsePrefix, toEnclosingPrefix } from "../protocols/prefix.ts"
 
 /**
- * Section types of node metadata. A section is a type byte, a two-byte length and the content, in network byte order. Unknown
- * sections are skipped, so that different versions interoperate.
- *
- * - `flags`: one byte (1 drained, 2 no liveness detection). The section is omitted if no flag is set.
- * - `subnets`: one byte (1 if the list is complete). Then, for each subnet, a two-byte interface tag, the prefix length (plus 64
- * for IPv6) and the significant bytes of the prefix.
- * - `downLinks`: the number of interfaces, a two-byte tag for each, then subnets as above.
- * - `claims`: see `encodeStickyAddressClaims`.
+ * The type codes of the sections in the metadata that a node publishes through gossip. A section consists of a type
+ * byte, a two-byte big-endian length and the content. Unknown types are skipped, so that versions interoperate.
+ * - `flags`: whether the node is drained, and whether its heartbeats are turned off.
+ * - `subnets`: the subnets of the node's interfaces.
+ * - `claims`: the Service addresses that the node wants to keep announcing.
+ * - `downLinks`: the node's interfaces that are down, and the subnets that are unreachable as a result.
  */
 const types = { flags: 1, subnets: 3, claims: 4, downLinks: 5 } as const
 const flags = { drained: 1, isLivenessOff: 2 } as const
@@ -43,9 +41,11 @@ function encodeNodeMetaSections(
   if (downLinks !== undefined) {
     const tags = downLinks.interfaces.slice(0, maxDown.interfaces)
     const prefixes = downLinks.subnets.slice(0, maxDown.subnets).flatMap((subnet) => encodeSubnet(subnet) ?? [])
+    // The wire format is the number of down interfaces, a two-byte hash of each name, the byte 1, and the subnets.
     add(types.downLinks, [tags.length, ...tags.flatMap((tag) => [tag >> 8, tag & 255]), 1, ...prefixes])
   }
   if (subnets !== undefined) {
+    // The first byte is 1 if the list of subnets is complete, and 0 if it is truncated.
     const content = [1]
     for (const subnet of subnets.list) {
       const encoded = encodeSubnet(subnet)
@@ -102,6 +102,10 @@ function decodeDownLinks(bytes: Uint8Array): DownInterfacesAndUnreachableSubnets
   return subnets && { interfaces, subnets }
 }
 
+/**
+ * Encodes a subnet as a two-byte hash of its interface name, one byte for the prefix length (plus 64 for IPv6), and the
+ * significant bytes of the prefix.
+ */
 function encodeSubnet({ interface: tag, prefix: text }: NodeMetaSubnet): readonly number[] | undefined {
   const prefix = parsePrefix(text)
   if (prefix === undefined) return undefined
@@ -137,7 +141,10 @@ function decodeSubnets(bytes: Uint8Array): GossipNodeMeta["subnets"] {
   return { list, complete: complete === 1 }
 }
 
-/** The header size of a group of encoded addresses: two bytes for their shared `epoch` number, and one for their count. */
+/**
+ * Gossip metadata lists a node's Service addresses in groups. This is the size of each group's header: a two-byte
+ * sequence number that applies to the whole group, and a one-byte address count.
+ */
 const claimsHeadBytes = 3
 const tagBytes = 3
 const maxGroupSize = 255
@@ -191,7 +198,10 @@ export interface GossipNodeMeta {
   readonly macs: readonly string[]
   /** The subnets of the interfaces that can announce. Absent until they are known. */
   readonly subnets?: NodeInterfaceSubnets
-  /** The addresses that the node wants to keep even if a higher-ranked node returns. If absent, its previous list applies. */
+  /**
+   * The Service addresses that the node wants to keep announcing, instead of failing them back to a recovered node. If
+   * absent, the list that the node last published still applies.
+   */
   readonly claims?: readonly NodeClaimToKeepAnnouncingIp[]
   /** True if the node is drained: it hands over its addresses and takes none over. */
   readonly drained?: true
@@ -228,7 +238,10 @@ interface NodeMetaSubnet {
 export interface NodeClaimToKeepAnnouncingIp {
   /** The Service address, hashed by `hashIpAddress` to save space in the gossip metadata. */
   readonly address: number
-  /** A counter that orders an address's successive owners (1 to 65535). A new owner uses the highest known value plus 1. */
+  /**
+   * A sequence number (1 to 65535) that shows which node took the address last. Each node that takes the address over
+   * uses the highest known number plus 1.
+   */
   readonly epoch: number
 }
 
@@ -242,7 +255,7 @@ const prefix = [0x54, 0x72] as const
 const headerBytes = 3
 /** The size limit of a node's gossip metadata (the Meta field), as in memberlist. */
 const maxBytes = 512
-/** How many of a node's MACs each version of the gossip metadata holds. Other speakers learn the rest from heartbeats. */
+/** The maximum number of MAC addresses that a node publishes through gossip, by version of the metadata format. */
 const maxMacs = { 1: 84, 2: 16 } as const
 
 /** Encodes a node's gossip metadata. Omits the subnets and address claims (election policy `sticky`) that do not fit. */
@@ -274,7 +287,7 @@ export function decodeGossipNodeMeta(meta: Uint8Array | undefined): GossipNodeMe
 
 /** Returns a 16-bit hash of an interface name. Interfaces whose hashes collide are treated as one. */
 export const hashInterfaceName = (name: string): number => hashText(name, 2)
-/** Returns a 24-bit hash of an IP address. The election policy `sticky` treats addresses whose hashes collide as one. */
+/** Returns a 24-bit hash of an IP address, to save space in gossip. Addresses with the same hash are treated as one. */
 export const hashIpAddress = (ip: string): number => hashText(ip, 3)
 
 const hashText = (text: string, bytes: number): number =>

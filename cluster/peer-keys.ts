@@ -7,7 +7,10 @@ import { maxGossipMembers } from "../protocols/memberlist/numbers.ts"
 export class GossipEncryptionKeysByPeer {
   #keys: readonly Uint8Array[]
   readonly #byAddress = new Map<string, Uint8Array>()
-  /** The encryption key for a peer from which no message has been received yet. */
+  /**
+   * The encryption key for a peer from which no message has been received yet. A key from an additional Secret is never
+   * adopted for this purpose, because some nodes may not have that Secret yet.
+   */
   #defaultKey: Uint8Array | undefined
 
   constructor(keys: readonly Uint8Array[]) {
@@ -15,7 +18,7 @@ export class GossipEncryptionKeysByPeer {
     this.#defaultKey = keys[0]
   }
 
-  /** Replaces the keys that encrypt outgoing gossip. Peers that used a removed key fall back to the default key. */
+  /** Replaces the gossip encryption keys. A peer that used a removed key is treated like a new peer. */
   replace(keys: readonly Uint8Array[]): void {
     const find = (old: Uint8Array) => keys.find((key) => Buffer.compare(key, old) === 0)
     this.#keys = keys
@@ -29,8 +32,8 @@ export class GossipEncryptionKeysByPeer {
    */
   record(address: string, key: Uint8Array): void {
     if (!this.#keys.includes(key)) return
-    // `#keys[1]` is MetalLB v0.16's key for the primary gossip secret. Once any peer uses it, use it for unknown peers too.
-    // Do not do the same for the keys of other secrets, because some nodes may not have those secrets yet.
+    // MetalLB v0.16 derives a different encryption key from the gossip Secret than older versions do. Once any peer
+    // uses that key (index 1), make it the default for new peers.
     if (key === this.#keys[1]) this.#defaultKey = key
     if (this.#byAddress.get(address) === key) return
     if (this.#byAddress.size >= maxGossipMembers) this.#byAddress.clear()

@@ -47,12 +47,12 @@ export function writeOutputFile(file: string, text: string): void {
 const reasons: Readonly<Record<string, string>> = {
   ENOENT: "no such file or directory",
   EACCES: "permission denied",
-  EISDIR: "it is a directory",
+  EISDIR: "the path is a directory",
   ENOTDIR: "a component of the path is not a directory",
   ENOSPC: "no space is left on the device",
   EROFS: "the file system is read-only",
   ECONNREFUSED: "connection refused",
-  ECONNRESET: "it closed the connection",
+  ECONNRESET: "connection reset by peer",
 }
 
 /** Returns a short description of a system error, without stack, path or system call. */

@@ -2,11 +2,10 @@ import { type Ip, parseIp } from "../protocols/ip.ts"
 import type { ConfigMapData } from "./config-map-store.ts"
 
 /**
- * The controller uses this ConfigMap to ask speakers to probe an address. Each key holds space-separated fields:
- *
- *     request:   ID ADDRESS NODE…               written by the controller
- *     result-N:  ID free|off-link|failed|MAC    written by the speaker of the Nth node, counted from 0
- *     conflicts: ADDRESS=MAC…                   written by the controller, for `explain`, `plan` and `diagnose`
+ * The name of the ConfigMap through which the controller asks speakers whether an address is already in use.
+ * - The controller writes a request ID, the address and the names of the probing nodes to the key `request`.
+ * - The Nth of these nodes (from 0) writes the request ID and its result to the key `result-N`.
+ * - The controller lists the addresses that were found in use in the key `conflicts`, as `ADDRESS=MAC`.
  */
 export const addressConflictProbeConfigMapName = "troupe-address-probes"
 

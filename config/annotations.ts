@@ -6,29 +6,32 @@ import { quoteStringLikeGo } from "./go-text.ts"
 export const annotationDescriptionsByKind: { readonly [Kind in ConfigurationKind]?: Readonly<Record<string, string>> } =
   {
     IPAddressPool: {
-      [`${apiGroup}/exclude`]: "comma-separated addresses, ranges and CIDRs to exclude from new assignments",
-      [`${apiGroup}/probe-before-assign`]: "if true, addresses that already answer ARP or NDP are not assigned",
+      [`${apiGroup}/exclude`]: "Excludes these comma-separated addresses, ranges and CIDRs from new assignments.",
+      [`${apiGroup}/probe-before-assign`]: "If true, addresses that already answer ARP or NDP are not assigned.",
     },
     L2Advertisement: {
-      [`${apiGroup}/election-policy`]: "policies for electing the announcing node (sticky, spread, subnet-aware)",
+      [`${apiGroup}/election-policy`]:
+        "Sets how the node that announces an address is elected: sticky (no failback), spread (balance the addresses across nodes) or subnet-aware (only nodes in the address's subnet).",
     },
     BGPAdvertisement: {
-      [`${apiGroup}/med`]: "MED (MULTI_EXIT_DISC) of the advertised routes",
-      [`${apiGroup}/as-path-prepend`]: "number of times to prepend the local ASN to the AS path",
+      [`${apiGroup}/med`]: "Sets the MED (MULTI_EXIT_DISC) of the advertised routes.",
+      [`${apiGroup}/as-path-prepend`]: "Sets how many times the local ASN is prepended to the AS path.",
     },
     BGPPeer: {
-      [`${apiGroup}/ttl-security-hops`]: "maximum number of hops to the peer (TTL security, RFC 5082)",
-      [`${apiGroup}/passive`]: "if true, the speaker does not connect to the BGP peer, but waits for it to connect",
-      [`${apiGroup}/listen-port`]: "TCP port on which the speaker listens for the BGP peer",
-      [`${apiGroup}/tcp-ao-secret`]: "name of the Secret that holds the TCP-AO key (RFC 5925)",
-      [`${apiGroup}/tcp-ao-key-id`]: "TCP-AO KeyID for sent and received segments",
-      [`${apiGroup}/tcp-ao-receive-key-id`]: "TCP-AO KeyID for received segments, if it differs from tcp-ao-key-id",
-      [`${apiGroup}/tcp-ao-algorithm`]: "hmac-sha-1-96 or aes-128-cmac-96",
-      [`${apiGroup}/import-prefixes`]: "prefixes to import from the peer into a kernel routing table",
-      [`${apiGroup}/import-maximum`]: "maximum number of routes to import from the BGP peer",
-      [`${apiGroup}/import-maximum-action`]: "what to do if the peer sends too many routes (warn or shutdown)",
-      [`${apiGroup}/import-table`]: "ID of the kernel routing table for the routes imported from the BGP peer",
-      [`${apiGroup}/import-sources`]: "source CIDRs that use the imported BGP routes, in addition to Service addresses",
+      [`${apiGroup}/ttl-security-hops`]: "Limits the number of hops to the BGP peer (TTL security, RFC 5082).",
+      [`${apiGroup}/passive`]: "If true, the speaker waits for the BGP peer to open the connection.",
+      [`${apiGroup}/listen-port`]: "Sets the TCP port on which the speaker listens for the BGP peer.",
+      [`${apiGroup}/tcp-ao-secret`]: "Names the Secret that holds the TCP-AO key (RFC 5925).",
+      [`${apiGroup}/tcp-ao-key-id`]: "Sets the TCP-AO KeyID for sent and received segments.",
+      [`${apiGroup}/tcp-ao-receive-key-id`]: "Sets a different TCP-AO KeyID for received segments.",
+      [`${apiGroup}/tcp-ao-algorithm`]: "Selects the TCP-AO algorithm: hmac-sha-1-96 or aes-128-cmac-96.",
+      [`${apiGroup}/import-prefixes`]:
+        "The speaker imports the BGP peer's routes that match these prefixes into a kernel routing table.",
+      [`${apiGroup}/import-maximum`]: "Limits the number of routes that are imported from the BGP peer.",
+      [`${apiGroup}/import-maximum-action`]: "Sets the action if the BGP peer sends too many routes: warn or shutdown.",
+      [`${apiGroup}/import-table`]: "Selects the kernel routing table for the routes imported from the BGP peer.",
+      [`${apiGroup}/import-sources`]:
+        "Packets from these source CIDRs follow the routes imported from the BGP peer, as packets from Service addresses do.",
     },
   }
 

@@ -121,7 +121,7 @@ export interface KubernetesServiceEvent {
   readonly message: string
   /** Source component: `metallb-controller` or `metallb-speaker`. */
   readonly component: string
-  /** Similar Events are limited to a burst of 100. The rest are replaced by one summary Event on this Node. */
+  /** The name of the Node that gets one summary Event if more than 100 Services have a similar Event at once. */
   readonly summaryNode?: string
 }
 
@@ -161,8 +161,8 @@ export interface DesiredL2OrBgpStatusObjects {
   readonly kind: "layer2" | "bgp"
   readonly nodeName: string
   /**
-   * How the node announces each Service. For layer 2, the value lists the interfaces, and an empty list means all interfaces.
-   * For BGP, the value lists the peers, and an empty list means that the Service is not announced.
+   * The interfaces (layer 2) or the peers (BGP) through which the node announces each Service.
+   * An empty list of interfaces means all interfaces. An empty list of peers means that the Service is not announced.
    */
   readonly services: ReadonlyMap<ServiceKey, readonly string[]>
   /**
@@ -190,7 +190,7 @@ export interface DetectedServiceProblem {
   readonly uid: string
   readonly reason: ServiceProblemReason
   readonly message: string
-  /** How many nodes must report the same `reason` before the controller sets a condition on the Service. The default is 1. */
+  /** How many nodes must report this problem before it appears in the Service's status conditions. The default is 1. */
   readonly nodes?: number
 }
 
@@ -225,7 +225,7 @@ export interface UnresponsiveNodesReport {
   readonly nodeName: string
   /** Time since the last response, by unresponsive node. */
   readonly silentForMs: ReadonlyMap<string, number>
-  /** The nodes that answered the speaker in the round of probes that this report describes. */
+  /** The nodes that answered the reporting speaker's latest liveness probes. */
   readonly answered: readonly string[]
   /** The time at which `silentForMs` was measured, in Unix milliseconds. Used to correct for any delay in sending the report. */
   readonly wallMs: number

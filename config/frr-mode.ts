@@ -121,8 +121,6 @@ const sidecarAnnotations = [`${apiGroup}/med`, `${apiGroup}/as-path-prepend`, `$
 /** A warning about a valid setting that may not work with the BGP backend. */
 export type BgpBackendWarning = ValidationError & { readonly field: string }
 
-const backendNames = { frr: "an FRR beside the speaker", "frr-k8s": "frr-k8s" }
-
 /** Warns about settings of BGPPeers and BGPAdvertisements that cannot be passed to FRR. */
 export function* findUnsupportedFrrSettings(
   mode: "frr" | "frr-k8s",
@@ -133,7 +131,7 @@ export function* findUnsupportedFrrSettings(
     if (mode === "frr-k8s")
       for (const field of omittedByFrrK8s)
         if (spec[field])
-          yield { object, field, text: `BGPPeer ${name}: ${field} has no effect with ${backendNames[mode]}` }
+          yield { object, field, text: `BGPPeer ${name}: ${field} has no effect with the BGP backend ${mode}` }
     yield* findUnsupportedAnnotations(mode, object, annotations)
   }
   for (const { name, annotations } of bgpAdvertisements)
@@ -147,7 +145,7 @@ function* findUnsupportedAnnotations(
 ): Iterable<BgpBackendWarning> {
   for (const annotation of Object.keys(annotationDescriptionsByKind[object.kind] ?? {}))
     if (annotation in annotations && (mode === "frr-k8s" || !sidecarAnnotations.includes(annotation))) {
-      const text = `${object.kind} ${object.name}: ${annotation} has no effect with ${backendNames[mode]}`
+      const text = `${object.kind} ${object.name}: ${annotation} has no effect with the BGP backend ${mode}`
       yield { object, field: "metadata.annotations", text }
     }
 }

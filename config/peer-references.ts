@@ -49,15 +49,18 @@ function validateKeySecret(
   { annotations }: BgpPeerResource,
   { namespace, secrets }: AvailableSecretsAndBfdProfiles,
 ): SecretError | undefined {
-  const secretName = annotations?.[`${apiGroup}/tcp-ao-secret`] ?? ""
+  const annotation = `${apiGroup}/tcp-ao-secret`
+  const secretName = annotations?.[annotation] ?? ""
   if (secretName === "" || secrets === undefined) return undefined
-  const description = `the Secret ${quoteStringLikeGo(`${namespace}/${secretName}`)} named in ${apiGroup}/tcp-ao-secret`
+  const location = quoteStringLikeGo(`${namespace}/${secretName}`)
   const secret = secrets.find((candidate) => candidate.name === secretName)
-  if (secret === undefined) return { text: `${description} does not exist`, isTransient: true }
+  if (secret === undefined)
+    return { text: `the Secret ${location} named in ${annotation} does not exist`, isTransient: true }
   if (secret.type !== "kubernetes.io/basic-auth")
-    return { text: `${description} must have the type "kubernetes.io/basic-auth"` }
-  if (secret.password === undefined) return { text: `${description} has no key "password"` }
-  if (secret.password.equals("")) return { text: `${description} has an empty password` }
+    return { text: `the Secret ${location} named in ${annotation} must have the type "kubernetes.io/basic-auth"` }
+  if (secret.password === undefined)
+    return { text: `the Secret ${location} named in ${annotation} has no key "password"` }
+  if (secret.password.equals("")) return { text: `the Secret ${location} named in ${annotation} has an empty password` }
   return undefined
 }
 

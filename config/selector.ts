@@ -33,7 +33,7 @@ function matchesExpression({ key, operator, values = [] }: Expression, labels: L
     case "DoesNotExist":
       return value === undefined
     default:
-      return false // `validateLabelSelector` reports the invalid operator.
+      return false // An unknown selector operator matches nothing. Validation reports the error.
   }
 }
 

@@ -67,7 +67,7 @@ export interface BGPAdvertisement {
   readonly localPref: number
   /** The communities of the routes, sorted. Classic ones are written as `65000:1`, and large ones as `65000:1:2`. */
   readonly communities: readonly string[]
-  /** The routes' MULTI_EXIT_DISC. If absent, a route may still get one from another BGPAdvertisement for the same prefix. */
+  /** The routes' MULTI_EXIT_DISC (MED). If absent, another BGPAdvertisement for the same prefix may set it. */
   readonly med?: number
   /** Number of times to prepend the local ASN. If absent, another advertisement for the same prefix may set it. */
   readonly prepend?: number

@@ -112,7 +112,8 @@ export async function runController(context: DaemonStartupContext): Promise<numb
       },
     })
   }
-  // A controller that serves only webhooks still maintains its ConfigurationState object, but sets no condition in it.
+  // A controller that only serves webhooks has no configuration result to report. It still keeps an empty
+  // ConfigurationState, the custom resource that normally shows whether the configuration is valid.
   if (!isAllocator) api.keepConfigurationState()
   const webhooks = startWebhooks(mode, cluster, context)
   const secretName = flags.text("resources-secret")

@@ -67,7 +67,7 @@ export function loadGossipSecret(
     const response = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, signal: stopped.signal })
     if (!response.ok) return err(`the Secret ${namespace}/${name} cannot be read: ${response.error.message}`)
     const key = decodeKey(response.value)
-    return key.length === 0 ? err(`the Secret ${namespace}/${name} has no secretkey`) : ok(key)
+    return key.length === 0 ? err(`the Secret ${namespace}/${name} has no value for the data key "secretkey"`) : ok(key)
   }
 
   /**

@@ -56,15 +56,13 @@ export class EventHistoryFileWriter implements EventHistoryFileStore {
     return `${this.#file}.1`
   }
 
-  /**
-   * Reads the end of a history file, up to 8 times the rotation size but at most `maxReadBytes`. A file can exceed the rotation
-   * size, because it starts with a snapshot of all Services.
-   */
+  /** Reads a history file. If the file is unusually large, reads only its end. */
   async #readTail(file: string): Promise<string> {
     try {
       const handle = await fs.open(file)
       try {
         const { size } = await handle.stat()
+        // Allow for a file well above its size limit, because each file starts with a snapshot of all Services.
         const length = Math.min(size, 8 * this.#maxBytes, maxReadBytes)
         const { buffer, bytesRead } = await handle.read(Buffer.alloc(length), 0, length, size - length)
         return buffer.toString("utf8", 0, bytesRead)

@@ -127,7 +127,10 @@ export function startEventHistory(
   }
 }
 
-/** The maximum number of this host's subnets in a history response. A host with many Pods may have hundreds of interfaces. */
+/**
+ * The maximum number of subnets that this host reports, to show which nodes share a network. A host with many Pods may
+ * have hundreds of interfaces.
+ */
 const maxSubnets = 50
 
 /** Returns the subnets of this host's interfaces. Two nodes that share a subnet are on the same network segment. */

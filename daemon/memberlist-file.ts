@@ -40,25 +40,26 @@ export function parseMemberlistSettings(text: string): Result<GossipProtocolSett
   try {
     parsed = JSON.parse(text)
   } catch {
-    return err("not valid JSON")
+    return err("the file is not valid JSON")
   }
-  if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed)) return err("not a JSON object")
+  if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed))
+    return err("the file must contain a JSON object")
   const byName = new Map(Object.entries(parsed).map(([key, value]) => [key.toLowerCase(), value as unknown]))
   const settings: Record<string, number | boolean> = { ...resolveGossipProtocolSettings("lan") }
   for (const [key, { field, kind }] of Object.entries(keys)) {
     const value = byName.get(key.toLowerCase())
     if (value === undefined) return err(`${key} is missing`)
     const read = readers[kind](value)
-    if (read === undefined) return err(`${key}: ${JSON.stringify(value)} is ${typeErrors[kind]}`)
+    if (read === undefined) return err(`${key} is ${JSON.stringify(value)}: ${typeErrors[kind]}`)
     if (field !== undefined) settings[field] = read
   }
   return ok(settings as unknown as GossipProtocolSettings)
 }
 
 const typeErrors: Readonly<Record<Kind, string>> = {
-  duration: 'not a duration such as "500ms"',
-  number: "not a whole number",
-  boolean: "neither true nor false",
+  duration: 'the value must be a duration such as "500ms"',
+  number: "the value must be a whole number, 0 or greater",
+  boolean: "the value must be true or false",
 }
 
 const readers: Readonly<Record<Kind, (value: unknown) => number | boolean | undefined>> = {

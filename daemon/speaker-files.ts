@@ -23,10 +23,10 @@ export function readExcludedInterfaces(file = excludedInterfacesFile): string | 
       (parse(text.toString("utf8")) as { announcedInterfacesToExclude?: unknown } | null)
         ?.announcedInterfacesToExclude ?? []
   } catch {
-    throw createError("invalid YAML")
+    throw createError("the file is not valid YAML")
   }
   if (!Array.isArray(list) || !list.every((pattern) => typeof pattern === "string"))
-    throw createError("not a list of strings")
+    throw createError("the value must be a list of strings")
   const pattern = list.length === 0 ? undefined : list.map((pattern) => `(${pattern})`).join("|")
   const compiled = compileInterfaceNamePattern("excludeInterfaces", pattern)
   if (!compiled.ok) throw createError(compiled.error.message)

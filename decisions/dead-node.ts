@@ -6,7 +6,10 @@ export interface DeadNodeEvidence {
   readonly node: string
   /** The speakers' current reports of responsive and unresponsive nodes, by the name of the reporting node. */
   readonly reports: ReadonlyMap<string, NodeLivenessProbeSummary>
-  /** The speakers that were late to report `node` as unresponsive. Such a report counts only after the speaker repeats it. */
+  /**
+   * The speakers whose report about the node may be stale, because it came over a second after the node fell silent.
+   * Such a report counts only after the speaker repeats it.
+   */
   readonly late: ReadonlySet<string>
   readonly nodes: ReadonlyMap<string, KubernetesNodeStatus>
   /** The nodes that currently count as dead, which may include this one. */
@@ -31,7 +34,10 @@ export interface KubernetesNodeStatus {
 export interface LimitsOnDeclaringNodesDead {
   /** How long a node must stay unresponsive before it is declared dead. The time counts from detection by the speakers. */
   readonly afterMs: number
-  /** The maximum number of nodes that may count as dead at once. It is capped at a third of all nodes, rounded down. */
+  /**
+   * The controller declares no further node dead while this many nodes are already declared dead.
+   * A third of all nodes, rounded down, is the limit if that number is lower.
+   */
   readonly atOnce: number
 }
 
@@ -122,7 +128,7 @@ export function describeEvidenceWhetherNodeIsDead(reason: EvidenceWhetherNodeIsD
     case "responds-to-speaker":
       return `the node is alive, because it answers reachability probes from the speaker on ${reason.to}`
     case "responds-to-controller":
-      return "the controller can reach the node"
+      return "the node is alive, because it answers the controller's TCP probe"
     case "probe-pending":
       return "the controller is waiting for the result of its own TCP probe before it declares the node dead"
     case "no-reports":
@@ -130,7 +136,7 @@ export function describeEvidenceWhetherNodeIsDead(reason: EvidenceWhetherNodeIsD
     case "single-report":
       return "only one speaker reports the node as unresponsive, and two are required to declare it dead"
     case "reported-late":
-      return `the node is declared dead only if two speakers report it as unresponsive, but the reports from ${reason.by.join(", ")} were delayed and may be outdated`
+      return `the reports from ${reason.by.join(", ")} do not count, because they were delayed. The node is not declared dead until two speakers report it on time`
     case "too-short":
       return `a node counts as dead only after it has been unresponsive for ${reason.afterMs / 1000} s (--dead-node-after)`
     case "others-unresponsive":
@@ -144,6 +150,6 @@ export function describeEvidenceWhetherNodeIsDead(reason: EvidenceWhetherNodeIsD
     case "recent-api-outage":
       return "the API server was recently unreachable, so the speakers' reports may be stale"
     case "too-many-dead":
-      return `declaring the node dead would exceed the limit of ${reason.max} dead at a time, which is --dead-node-limit or a third of all nodes, whichever is lower (currently dead: ${reason.dead.join(", ") || "none"})`
+      return `no more nodes may be declared dead (limit: ${reason.max}, currently dead: ${reason.dead.join(", ") || "none"}). The limit is --dead-node-limit or a third of all nodes, whichever is lower`
   }
 }

@@ -7,11 +7,11 @@ export interface ServiceConditionDefinition {
   readonly type: string
   readonly reasons: readonly ServiceProblemReason[]
   /**
-   * More specific reasons that cannot set the Service condition on their own. If one is reported along with one of `reasons`,
-   * the condition shows the more specific reason and its message.
+   * Reasons that only add detail to a Service condition, such as `RepliesLost` for `NoReply`.
+   * They replace the general reason and its message, but never activate the condition on their own.
    */
   readonly detailedReasons?: readonly ServiceProblemReason[]
-  /** The Service condition's `status` while the problem exists, such as `True` for SplitBrain. */
+  /** The Service condition's `status` while speakers report a problem: `True` for SplitBrain, `False` for Reachable. */
   readonly status: ServiceCondition["status"]
   /** The Service condition's status, reason and message after the problem has ended. */
   readonly resolved: ServiceCondition
@@ -48,8 +48,8 @@ export const serviceReachableCondition: ServiceConditionDefinition = {
 /** A problem with a Service, as reported by one speaker. */
 export interface ServiceProblemReportedBySpeaker extends Pick<DetectedServiceProblem, "reason" | "message" | "nodes"> {
   /**
-   * True if the speaker made this report after the controller started. Older reports may come from nodes that no longer exist.
-   * An older report can therefore keep an existing Service condition active, but cannot activate one.
+   * True if the speaker reported the problem after the controller started.
+   * An older report cannot activate a Service condition, because the reporting node may no longer exist.
    */
   readonly isFresh: boolean
 }

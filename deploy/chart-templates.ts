@@ -1,10 +1,10 @@
 import { type Document, isMap, isScalar, isSeq, parseAllDocuments, parseDocument, visit } from "yaml"
 
 /**
- * Maps placeholders to Helm template expressions. The chart's templates are generated from the plain manifests. The generator
- * first inserts placeholders, which are valid YAML, and replaces them with the expressions after printing.
+ * The Helm template expression that replaces each placeholder in the generated chart.
+ * Placeholders are needed because the expressions are not valid YAML.
  */
-const byRelease = {
+const expressionByPlaceholder = {
   "⟨full⟩": '{{ include "troupe.fullName" . }}',
   "⟨namespace⟩": "{{ .Release.Namespace | quote }}",
   "⟨controllerAccount⟩": '{{ include "troupe.controllerAccount" . }}',
@@ -133,6 +133,6 @@ function print(document: Document): string {
       (_, indent: string) =>
         `${indent}{{- include "troupe.selectorLabels" . | nindent ${indent.length} }}\n${indent}app.kubernetes.io/component: controller`,
     )
-  for (const [name, template] of Object.entries(byRelease)) text = text.replaceAll(name, template)
+  for (const [name, template] of Object.entries(expressionByPlaceholder)) text = text.replaceAll(name, template)
   return `---\n${text}\n`
 }

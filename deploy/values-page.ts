@@ -23,9 +23,9 @@ export function renderHelmValuesDocsPage(valuesYaml: string): string {
       sections.push(`## ${name}\n\n${description}${header}${rows.join("")}`)
     }
   }
-  return `# Values of the chart
+  return `# Values of Troupe's Helm chart
 
-Generated from \`deploy/chart/values.yaml\`. Keys that MetalLB's chart has too mean the same here.
+This page is generated from \`deploy/chart/values.yaml\`. A key that also exists in MetalLB's chart has the same meaning.
 
 ${header}${single.join("")}
 ${sections.join("\n")}`

@@ -16,7 +16,7 @@ export function buildHelmValuesSchema(valuesYaml: string): Schema {
   const { properties } = buildObjectSchema(root, [], { global: anything })
   return {
     $schema: "http://json-schema.org/draft-07/schema#",
-    title: "Values of the chart",
+    title: "Configuration values of Troupe's Helm chart",
     type: "object",
     properties,
   }
@@ -131,7 +131,7 @@ const passthroughKeys = new Set(["securityContext", "strategy", "updateStrategy"
 const metallbOnlyKeys: Readonly<Record<string, Readonly<Record<string, Schema>>>> = {
   "": {
     configInline: anything,
-    // A parent chart usually switches this subchart on and off with `condition: metallb.enabled`.
+    // Allow the key `enabled`, which a parent chart sets to turn this subchart on or off.
     enabled: anything,
   },
   frrk8s: { enabled: { type: "boolean" } },

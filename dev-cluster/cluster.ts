@@ -99,7 +99,7 @@ export async function startDevCluster(options: DevClusterOptions = {}): Promise<
         500,
       ),
     )
-    onProgress("the API server answers")
+    onProgress("the API server is now accepting requests")
     controlPlane.startControllers()
     await admin.apply([kubeProxyRoleBinding])
     for (const host of layout.nodes) controlPlane.writeNodeKubeconfigs(host)

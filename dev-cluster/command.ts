@@ -39,7 +39,8 @@ async function runClusterCommand({ name, nodes, stacked = false, script, troupe 
   if (script !== undefined && script !== "demo") {
     throw new UserError(`Unknown script "${script}". Available: demo.`)
   }
-  if (script !== undefined && !troupe) throw new UserError("--script cannot be used with --no-troupe")
+  if (script !== undefined && !troupe)
+    throw new UserError("--script needs Troupe in the cluster, but --no-troupe skips its installation.")
   const missing = await findMissingDevClusterRequirements(stacked ? debianPackagesForHaControlPlane : {})
   if (missing !== undefined) throw new UserError(`the cluster ${missing}`)
 
@@ -183,7 +184,7 @@ const commandLine = new Command("npm run cluster --")
   .option("--name <name>", "Name of the cluster. Clusters with different names can run at the same time", "cluster")
   .option("--nodes <n>", "Number of nodes, 1 to 9", "3")
   .option("--stacked", "Run etcd and the control plane on cluster nodes 1 to 3 instead of on a separate host")
-  .option("--no-troupe", "Do not install Troupe")
+  .option("--no-troupe", "Start the Kubernetes cluster without installing Troupe")
   .option("--script <name>", "Run a scenario unattended, and exit 0 if every step passes (available: demo)")
   .showHelpAfterError()
 

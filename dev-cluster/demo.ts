@@ -24,7 +24,9 @@ export async function runClusterDemo(cluster: DevCluster, report: (line: string)
   const shop = await runCreateServiceDemoStep(step, cluster, createDemoService, "shop", "routed")
   for (const ip of [shop.ipv4, shop.ipv6]) {
     const prefix = `${ip}/${ip.includes(":") ? 128 : 32}`
-    await step(`the router has ${prefix} from`, () => actions.waitForBgpRoute(cluster, prefix, nodes))
+    await step(`check that the router has a BGP route to ${prefix} through every node`, () =>
+      actions.waitForBgpRoute(cluster, prefix, nodes),
+    )
     await step(`check that ${ip} answers an HTTP request sent through the demo's BGP router`, () =>
       actions.waitForHttpResponse(cluster, ip),
     )
@@ -67,10 +69,14 @@ function assertNoFailures(client: HttpPollingClient): string {
 }
 
 async function runPowerLoss(cluster: DevCluster, step: DemoStepRunner, ip: string): Promise<void> {
-  const leader = await step(`ARP responder for ${ip}`, () => actions.waitForArpReply(cluster, ip))
+  const leader = await step(`find the node that answers ARP requests for ${ip}`, () =>
+    actions.waitForArpReply(cluster, ip),
+  )
   await step(`power off ${leader}`, async () => {
     await cluster.powerOff(leader)
     return "done"
   })
-  await step(`ARP for ${ip} is answered by`, () => actions.waitForArpReply(cluster, ip, { not: leader }))
+  await step(`check that another node answers ARP requests for ${ip}`, () =>
+    actions.waitForArpReply(cluster, ip, { not: leader }),
+  )
 }

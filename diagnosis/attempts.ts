@@ -12,10 +12,8 @@ export function isDiagnosisConclusive(attempts: readonly ServiceReachabilityDiag
 }
 
 /**
- * Combines two successive diagnoses of one Service. Normally returns `later`, with a warning if only `earlier` found a failure.
- *
- * Returns `earlier` if its first failed check is `unknown` in `later`. That result does not prove recovery: a host that rejected
- * the first probe may now be rate-limiting its ICMP errors.
+ * Combines two successive diagnoses of one Service into the result to report, which is normally `later`.
+ * If only `earlier` found a failure, the result mentions that failure.
  */
 export function combineSuccessiveDiagnoses(
   earlier: ServiceReachabilityDiagnosis,
@@ -26,6 +24,8 @@ export function combineSuccessiveDiagnoses(
   const repeated = later.checks.filter((check) =>
     (["step", "address", "protocol", "port", "node"] as const).every((field) => check[field] === failure[field]),
   )
+  // A check that failed and is now inconclusive does not prove recovery. For example, a host that rejected the first
+  // probe may now be rate-limiting its ICMP errors.
   const isUnconfirmed =
     repeated.some(({ result }) => result === "unknown") && !repeated.some(({ result }) => result === "failed")
   if (isUnconfirmed || later.skippedReason !== undefined) return earlier

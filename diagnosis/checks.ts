@@ -13,7 +13,7 @@ function getProbeResult<Name extends DiagnosticProbeName>(
   const observed = network.observations.find(
     (result) => result.node === node && result.answers[probeName] !== undefined,
   )
-  return observed?.answers[probeName] ?? toFailure("no result was received")
+  return observed?.answers[probeName] ?? toFailure("no probe result was received from the speaker")
 }
 
 /** Returns the data that a diagnostic probe collected on a node, or undefined if the probe could not run. */
@@ -79,6 +79,6 @@ export function buildUnknownResultForUnfinishedProbe(
   subject: DiagnosticCheckTarget,
 ): ServiceDiagnosticCheck {
   const answer = getProbeResult(input, node, probeName)
-  const reason = "observation" in answer ? "the result is incomplete" : answer.error.message
+  const reason = "observation" in answer ? "the probe result lacks data that this check needs" : answer.error.message
   return buildInconclusiveCheck(subject, `the ${probeName} probe on ${node} did not complete (${reason})`)
 }

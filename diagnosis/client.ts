@@ -6,8 +6,8 @@ import { getDataCollectedByDiagnosticProbe } from "./checks.ts"
 /** The client whose return path is checked. */
 export interface ClientAddressUnderDiagnosis {
   readonly address: string
-  /** Why the diagnosis chose this client, such as " (it sent an ARP request 5s ago)". Empty if it was given with `--from`. */
-  readonly origin: string
+  /** The address as shown in messages. Unless the client was given with `--from`, the text also says why it was chosen. */
+  readonly description: string
 }
 
 /** A host counts as a recent client of a Service for this long after its last ARP or NDP request. */
@@ -24,10 +24,12 @@ export const listRecentArpNdpRequestSenders = (input: ServiceDiagnosisInput): re
  * ARP request for the Service and is not a router.
  */
 export function selectClientForReturnPathCheck(input: ServiceDiagnosisInput): ClientAddressUnderDiagnosis | undefined {
-  if (input.client !== undefined) return { address: input.client, origin: "" }
+  if (input.client !== undefined) return { address: input.client, description: input.client }
   const arriving =
     getDataCollectedByDiagnosticProbe(input, input.announced.layer2?.node ?? "", "returnPath")?.arriving ?? []
   const routers = new Set(arriving.flatMap(({ sources }) => sources.map(({ gateway }) => gateway)))
   const last = listRecentArpNdpRequestSenders(input).find(({ client }) => !client.includes(":") && !routers.has(client))
-  return last && { address: last.client, origin: ` (it sent an ARP request ${formatElapsedTime(last.lastAgoMs)} ago)` }
+  if (last === undefined) return undefined
+  const description = `${last.client} (this client sent an ARP request ${formatElapsedTime(last.lastAgoMs)} ago)`
+  return { address: last.client, description }
 }

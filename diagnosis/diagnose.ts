@@ -172,11 +172,13 @@ function formatOutcomeLine(
         check.step === "ingress" && check.result === "passed" && check.protocol === protocol && check.port === port,
     ),
   )
-  const accepts =
-    open.length === 0
-      ? ""
-      : `, and ${formatPorts(open)} ${selectSingularOrPlural(open, "accepts", "accept")} connections`
-  const verdict = open.length === 0 ? `${key} passed all checks that could be run` : `${key} works`
-  const warned = warnings === 0 ? "" : ` now, with ${pluralize(warnings, "warning")}`
-  return `${verdict}${warned}: ${announces}${accepts}. Cannot be tested from inside the cluster: ${summary.untestable.join("; ")}.`
+  const limits = `The following cannot be tested from inside the cluster: ${summary.untestable.join("; ")}.`
+  const warningCount = pluralize(warnings, "warning")
+  if (open.length === 0)
+    return warnings === 0
+      ? `${key} passed all checks that could be run: ${announces}. ${limits}`
+      : `${key} passed all checks that could be run, with ${warningCount}: ${announces}. ${limits}`
+  const accepts = `${formatPorts(open)} ${selectSingularOrPlural(open, "accepts", "accept")} connections`
+  const verdict = warnings === 0 ? `${key} works` : `${key} works now, with ${warningCount}`
+  return `${verdict}: ${announces}, and ${accepts}. ${limits}`
 }

@@ -42,8 +42,8 @@ export interface DiagnosisStep {
 }
 
 /**
- * The steps of a diagnosis, in the order in which a client's packet depends on them. The step `found` checks that the announcing
- * node can be found by ARP, NDP or a router's route.
+ * The steps of a diagnosis, from the assignment of the Service's address to the route back to the client.
+ * The step `found` checks that clients can find the announcing node by ARP, NDP or a router's route.
  */
 export const diagnosisStepNames = ["address", "announced", "found", "ingress", "endpoints", "return-path"] as const
 /** The name of one step of a diagnosis, such as `address` or `endpoints`. */
@@ -104,7 +104,7 @@ export const diagnosisCauses = [
   "no-cluster-ip",
   "controller-does-not-run",
   "controller-does-not-write",
-  // Causes of a missing or unstable announcement (diagnosis step `announced`).
+  // The following causes explain why a Service is not announced, or why its announcement is unstable.
   "no-speaker",
   "configuration-not-in-force",
   "no-endpoint-ready",
@@ -156,7 +156,7 @@ export const diagnosisCauses = [
   "node-proxies-arp",
   "router-has-no-route",
   "router-does-not-forward",
-  // Causes of lost or rejected traffic (diagnosis steps `ingress`, `endpoints` and `return-path`).
+  // The following causes explain why traffic to or from an announced Service is lost or rejected.
   "reverse-path-filter",
   "no-return-route",
   "node-drops-traffic",

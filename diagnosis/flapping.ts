@@ -10,12 +10,12 @@ export const serviceFlapDetectionWindowMs = 5 * 60_000
 /** Number of disruptions that count as flapping. A normal failover or rollout causes one or two. */
 const minRepeats = 3
 /**
- * Returns the grace period before a flapping Service counts as stable again. The period is longer for `overwritten`, because
- * a competing load balancer controller overwrites the Service's status at irregular intervals.
+ * Returns the extra time that must pass without a disruption before a Service counts as stable again.
+ * The time is longer if another controller overwrites the Service's status, because that happens irregularly.
  */
 const getGraceMs = (kind: PastServiceInterruptionEvent["kind"]): number => (kind === "overwritten" ? 30_000 : 5_000)
 
-/** Repeated disruptions of a Service that have the same kind and reason, and involve the same node or field manager. */
+/** A series of identical disruptions of a Service, for example one node withdrawing the address again and again. */
 interface Series extends PastServiceInterruptionEvent {
   readonly count: number
   /** True if the Service is still flapping: the disruption has occurred at least `minRepeats` times, and the last was recent. */
@@ -62,7 +62,7 @@ export function findCompetingStatusWriter(input: ServiceDiagnosisInput): Diagnos
   if (manager === undefined) return undefined
   return {
     cause: "other-load-balancer",
-    effect: `${service.key} has no stable address`,
+    effect: `${service.key} can lose its address at any time`,
     reason: `${describeFieldManager(manager)} also writes status.loadBalancer`,
     measured: series === undefined ? `${formatList(listServiceAddresses(input))} is in no pool` : describe(series),
     fix: [
@@ -106,12 +106,10 @@ export const checkAnnouncementFlapping = (input: ServiceDiagnosisInput): readonl
       ),
     )
 
-/**
- * Returns warnings about lost BGP sessions, and about other recent disruptions that do not currently count as flapping.
- * A single move of an address to another node causes no warning.
- */
+/** Returns up to three warnings about a Service's recent disruptions, such as lost BGP sessions or withdrawals. */
 export const listServiceDisruptionWarnings = (input: ServiceDiagnosisInput): readonly string[] =>
   groupIntoSeries(input)
+    // Skip a single failover, which is normal. Also skip ongoing flapping of the address, which fails a check instead.
     .filter(({ kind, count, isOngoing }) => kind === "session-lost" || (!isOngoing && (kind !== "moved" || count > 1)))
     .slice(0, 3)
     .map(describe)

@@ -2,8 +2,8 @@ import type { ServiceOutageCauseAndFix } from "./diagnosis.ts"
 import type { ServiceDiagnosisInput } from "./input.ts"
 
 /**
- * Looks for a resource of the given `kinds` that Troupe ignores because it is in the wrong namespace, and reports it as the cause
- * of a Service's failure. If `name` is omitted, a resource of any name matches, and the cause is only `probable`.
+ * Explains a Service's failure by a resource that Troupe ignores because it is in the wrong namespace.
+ * Returns undefined if no such resource has one of the `kinds` and, if given, the `name`.
  */
 export function findResourceInWrongNamespace(
   { misplaced, installNamespace }: ServiceDiagnosisInput,

@@ -73,9 +73,9 @@ export interface ResultTypeOfEachDiagnosticProbe {
   readonly receivedRequests: readonly ArpNdpCountersForAddress[]
   /** The hosts that recently resolved the Service's addresses. Only the announcing node records them. */
   readonly clients: readonly ArpNdpRequestSender[]
-  /** The results of probing the Service's ports through each MAC address that answers ARP or NDP for the Service. */
+  /** The results of test packets to the Service's ports, sent to each host that answers ARP or NDP for the Service. */
   readonly ingress: readonly PortProbeResult[]
-  /** The results of probing the Service's ports directly on one node that announces the Service by BGP. */
+  /** The results of test packets to the Service's ports, sent straight to a BGP next hop (an announcing node). */
   readonly nextHop: readonly PortProbeResult[]
   /** The results of probing the Service's ports through each BGP peer. */
   readonly routers: readonly ServicePortProbeResultViaBgpPeer[]
@@ -90,8 +90,8 @@ export interface ResultTypeOfEachDiagnosticProbe {
 /** A node's network interfaces and neighbor entries, as reported by the `interfaces` probe. */
 export interface NodeInterfacesAndArpNdpCache {
   /**
-   * The interfaces that can answer ARP or NDP.
-   * Also includes any interface that is in the subnet of a Service address, or that is named for announcing the Service.
+   * The node's interfaces that may carry the Service's traffic. An interface is listed if it can answer ARP or NDP, is
+   * in the subnet of a Service address, or is named in the Service's L2Advertisements.
    */
   readonly interfaces: readonly NodeInterfaceStateAndSettings[]
   /** The ARP and NDP neighbor cache entries of the interfaces in `interfaces`. At most 1,000 are listed. */
@@ -247,15 +247,21 @@ export interface ObservedRoutesBackToClients {
 export interface InterfaceWithRoutesBackToClients {
   readonly interface: string
   readonly rpFilter: number
-  /** The return route for each IPv4 client prefix. The longest prefix is first, so the first match applies. */
+  /**
+   * For each IPv4 prefix in the node's routing table, how the node routes replies to clients in that prefix.
+   * The longest prefix is first, so the first match applies.
+   */
   readonly sources: readonly ReplyRouteForClientSubnet[]
-  /** The number of client prefixes left out of the list above. A routing table too large to read in full counts as one more. */
+  /**
+   * The number of routing table prefixes that were left out of this result to limit its size.
+   * At least 1 if the routing table was too large to read in full.
+   */
   readonly omittedSources: number
 }
 
 /** A node's route back to the clients in one prefix, and whether their packets pass the node's reverse path filter. */
 export interface ReplyRouteForClientSubnet {
-  /** The clients' prefix, taken from the node's routing table. `0.0.0.0/0` covers the clients that match no longer prefix. */
+  /** A prefix from the node's routing table. `0.0.0.0/0` stands for all addresses outside the other prefixes. */
   readonly prefix: string
   /** True if packets from this prefix pass the reverse path filter of the interface. */
   readonly accepted: boolean
@@ -314,8 +320,8 @@ export interface BgpConnectionAttempts {
   /** The result of connecting from the node's address to the peer's BGP port, without TCP MD5 or TCP-AO. */
   readonly unsigned: DiagnosticProbeResult<ConnectionProbeResult>
   /**
-   * The result of connecting to the peer's BGP port from a second address of this node, which may be its link-local address.
-   * This shows how the peer treats a source that is not a configured BGP neighbor.
+   * The result of connecting to the peer's BGP port from another address of this node.
+   * It shows how the peer treats a source that is not a configured BGP neighbor.
    */
   readonly fromOtherAddress: DiagnosticProbeResult<ConnectionProbeResult & { readonly from: string }>
   /** The result of connecting to a closed port of the peer. It shows whether the peer is reachable at all. */

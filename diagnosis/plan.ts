@@ -20,7 +20,10 @@ export interface DiagnosisProbePlan {
   readonly probeNames: ReadonlyMap<string, readonly DiagnosticProbeName[]>
 }
 
-/** The number of nodes that send ARP and NDP probes. One is not enough, because the announcing node cannot probe itself. */
+/**
+ * The number of nodes that try to resolve a Service's address by ARP or NDP during a diagnosis.
+ * One is not enough, because the announcing node cannot answer its own requests.
+ */
 const resolverCount = 2
 const maxEndpointNodes = 3
 

@@ -9,8 +9,8 @@ export interface DiagnosticCheckOutcome {
   /** The check's observation, or the reason why it could not run, as one statement without a final period. */
   readonly message: string
   /**
-   * What could not be tested from inside the cluster, such as "UDP port 53". Set only if `result` is `unknown`.
-   * The overall state can still be `works`, because the summary does not count such a check as unknown.
+   * What the check cannot test from inside the cluster, such as "UDP port 53".
+   * A check with this field does not affect the overall result of the diagnosis.
    */
   readonly untestable?: string
 }

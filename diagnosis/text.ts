@@ -13,8 +13,8 @@ export const listServiceAddresses = ({ service }: Pick<ServiceDiagnosisInput, "s
   service.ingress.flatMap(({ ip }) => (ip === "" ? [] : [ip]))
 
 /**
- * Returns whether `protocol` (layer 2 or BGP) applies to one address of a Service. For a Service with a single pool, the result
- * is always true. With two pools, it is false if the pool of `address` uses only the other protocol and either pool uses BGP.
+ * Returns whether the diagnosis should check `protocol` (layer 2 or BGP) for one address of a Service.
+ * A dual-stack Service with two pools may use layer 2 for one address and BGP for the other.
  */
 export function isProtocolApplicableToAddress(
   { pool }: { readonly pool?: PoolContainingServiceAddresses },

@@ -110,7 +110,7 @@ const buildIpv4Program = (bytes: Uint8Array, gossip: PacketCaptureFilter["gossip
   loadAt("halfWord", 12),
   jumpIfEqual(arp, "sender"),
   jumpIfEqual(ipv4, undefined, "refuse"),
-  // Only the first fragment has ports.
+  // Load the IPv4 fragment offset, and reject all fragments but the first. Later fragments contain no ports.
   loadAt("halfWord", 20),
   { code: 0x45, operand: 0x1fff, yes: "refuse" },
   headerLength,

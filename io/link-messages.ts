@@ -58,7 +58,7 @@ export function withIcmpv6Socket(
       socketOptionLevels.ipv6,
       ipv6SocketOptionNumbers.multicastHops,
       255,
-      "the hop limit of ICMPv6",
+      "cannot set the hop limit of an ICMPv6 socket",
     )
     if (!hops.ok) return hops
     // This host must not receive its own Router Advertisements.
@@ -67,7 +67,7 @@ export function withIcmpv6Socket(
       socketOptionLevels.ipv6,
       ipv6SocketOptionNumbers.multicastLoop,
       0,
-      "IPV6_MULTICAST_LOOP",
+      "cannot disable multicast loopback on an ICMPv6 socket",
     )
     if (!loop.ok) return loop
     return use({

@@ -22,8 +22,8 @@ export interface LinkEventHandlers {
    */
   changed(): void
   /**
-   * Called with the index of an interface whose state or addresses have changed, or with undefined if netlink events were lost.
-   * The `changed` callback runs afterwards.
+   * Called for each netlink event about an interface or its addresses, with the index of that interface.
+   * The index is undefined if events were lost, so that any interface may have changed.
    */
   touched(index: number | undefined): void
   /** Called when an interface was deleted. */

@@ -59,8 +59,10 @@ export class AfPacketSocket {
   }
 
   send(frame: Uint8Array): SyscallResult<void> {
-    if (!this.#isOpen) return toSyscallFailure("cannot send a frame", errno.noDevice)
-    if (frame.length > maxFrameBytes) return toSyscallFailure("cannot send a frame", errno.messageSize)
+    if (!this.#isOpen)
+      return toSyscallFailure("cannot send an Ethernet frame on a closed packet socket", errno.noDevice)
+    if (frame.length > maxFrameBytes)
+      return toSyscallFailure(`cannot send an Ethernet frame of ${frame.length} bytes`, errno.messageSize)
     // Copy the frame into a reused buffer. Passing a small array to a system call would make V8 allocate off-heap memory each
     // time.
     this.#out.set(frame)
@@ -70,7 +72,7 @@ export class AfPacketSocket {
       frame.length,
       socketMessageFlags.doNotWait | socketMessageFlags.noSignal,
     )
-    return sent < 0 ? toSyscallFailure("cannot send a frame", sent) : syscallSuccess
+    return sent < 0 ? toSyscallFailure("cannot send an Ethernet frame on a packet socket", sent) : syscallSuccess
   }
 
   /** Joins an Ethernet multicast group. Idempotent. */
@@ -163,7 +165,9 @@ function setReceiveMode(fd: number, { interfaceIndex, receive }: PacketSocketFil
     request,
     request.length,
   )
-  return result < 0 ? toSyscallFailure(`cannot set interface ${interfaceIndex} to ${receive}`, result) : undefined
+  return result < 0
+    ? toSyscallFailure(`cannot enable ${receive} mode on the network interface with index ${interfaceIndex}`, result)
+    : undefined
 }
 
 /** The EtherType that a packet socket binds to, by kind of frame. Such a socket receives only incoming frames. */

@@ -126,7 +126,7 @@ export class SocketPollEventLoop {
     const events = this.#events
     const ready = poll(this.#pollEntries, entries.length + 1, this.#timeout, null)
     if (ready < 0 && ready !== errno.intr)
-      throw new Error(convertErrnoToNetworkError("cannot wait for packets", ready).message)
+      throw new Error(convertErrnoToNetworkError("cannot poll the network sockets for incoming packets", ready).message)
     const wasWoken = events[entryShorts - 1] !== 0
     if (ready > 0) {
       for (let i = 0; i < entries.length; i++) {

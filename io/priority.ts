@@ -88,10 +88,7 @@ export class ThreadRealTimePriorityManager {
     this.#cancelCheck = this.#timers.after(secondMs, () => this.#checkCpuUse())
   }
 
-  /**
-   * Drops or restores real-time priority depending on the thread's CPU use.
-   * Returns "settled" if the priority is unchanged, which tells the poll loop that this timer started no asynchronous work.
-   */
+  /** Drops the thread's real-time priority if the thread uses too much CPU, and restores it when the load is low. */
   #checkCpuUse(): "settled" | undefined {
     const share = (readCpuTimeMs() - this.#usedMs) / (performance.now() - this.#checkedMs)
     this.#lowLoadSeconds = share > maxCpuShare ? 0 : this.#lowLoadSeconds + 1
@@ -99,6 +96,7 @@ export class ThreadRealTimePriorityManager {
     const isChanged = shouldBeRealTime !== this.#isRealTime && this.#setPolicy(shouldBeRealTime).ok
     if (isChanged) this.#onChange({ isRealTime: shouldBeRealTime, share })
     this.#scheduleCheck()
+    // "settled" tells the timer that no asynchronous work was started. The listener for changes may start some.
     return isChanged ? undefined : "settled"
   }
 }
@@ -116,6 +114,7 @@ function readCpuTimeMs(): number {
 export function disableParallelGarbageCollection(): void {
   // Disable the helper threads for garbage collection of the young generation.
   v8.setFlagsFromString("--no-parallel-scavenge")
-  // Disable the helper threads that free Node's unused native objects. When set at run time, this flag has no other effect.
+  // Disable the helper threads that free Node's unused native objects.
+  // Despite its name, this flag does not affect the rest of garbage collection when it is set at run time.
   v8.setFlagsFromString("--single-threaded-gc")
 }

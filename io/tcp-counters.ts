@@ -65,16 +65,19 @@ export function explainTcpConnectTimeout(
   ]
   const increases = relevant.flatMap(([name, meaning]) => {
     const more = (countersNow.get(name) ?? 0) - (countersBefore.get(name) ?? 0)
-    return more > 0 ? [`this host dropped ${more} TCP segment${more === 1 ? "" : "s"}. ${meaning} (${name})`] : []
+    return more > 0
+      ? [
+          `this host dropped ${more} TCP segment${more === 1 ? "" : "s"} that failed a security check. ${meaning} (${name})`,
+        ]
+      : []
   })
   if (increases.length > 0) return increases.join("; ")
   const hints = [
-    ...(signed === undefined
-      ? []
-      : [`a wrong or missing ${signed === "md5" ? "TCP MD5 password" : "TCP-AO key"} on either side`]),
-    ...(minimumTtl === undefined ? [] : ["TTL security that is enabled on only one side"]),
+    ...(signed === "md5" ? ["the TCP MD5 password may be wrong or missing on this host or on the peer"] : []),
+    ...(signed === "ao" ? ["the TCP-AO key may be wrong or missing on this host or on the peer"] : []),
+    ...(minimumTtl === undefined ? [] : ["TTL security may be enabled on only one side of the connection"]),
   ]
   if (hints.length === 0) return undefined
   const names = relevant.map(([name]) => name).join(", ")
-  return `the connection timeout may be caused by ${hints.join(", or ")}. To confirm, check the kernel's TCP drop counters on the peer (${names}). They did not increase on this host`
+  return `${hints.join("; ")}. The kernel's TCP drop counters did not increase on this host, so check them on the peer (${names})`
 }

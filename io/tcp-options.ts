@@ -48,11 +48,14 @@ export function setTcpOptions(
     : [socketOptionLevels.ip, ipv4SocketOption.ttl, ipv4SocketOption.minimumTtl]
   const steps: readonly (() => SyscallResult<void>)[] = [
     () => (device === undefined ? syscallSuccess : bindToDevice(fd, device)),
-    () => (ttl === undefined ? syscallSuccess : setIntegerSocketOption(fd, atLevel, hops, ttl, "the outgoing TTL")),
+    () =>
+      ttl === undefined
+        ? syscallSuccess
+        : setIntegerSocketOption(fd, atLevel, hops, ttl, "cannot set the outgoing TTL of a socket"),
     () =>
       minimumTtl === undefined
         ? syscallSuccess
-        : setIntegerSocketOption(fd, atLevel, minimum, minimumTtl, "the minimum TTL"),
+        : setIntegerSocketOption(fd, atLevel, minimum, minimumTtl, "cannot set the minimum TTL of a socket"),
     () => (md5Password === undefined ? syscallSuccess : setTcpMd5Key(fd, peer, md5Password)),
     () => (authentication === undefined ? syscallSuccess : addAuthenticationKey(fd, peer, authentication)),
   ]
@@ -68,11 +71,11 @@ export function setIntegerSocketOption(
   level: number,
   option: number,
   value: number,
-  description: string,
+  errorPrefix: string,
 ): SyscallResult<void> {
   const bytes = new Uint8Array(Int32Array.of(value).buffer)
   const result = setsockopt(fd, level, option, bytes, bytes.length)
-  return result < 0 ? toSyscallFailureWithStrerrorMessage(`cannot set ${description}`, result) : syscallSuccess
+  return result < 0 ? toSyscallFailureWithStrerrorMessage(errorPrefix, result) : syscallSuccess
 }
 
 function bindToDevice(fd: number, name: string): SyscallResult<void> {

@@ -173,11 +173,17 @@ function startListening(fd: number, options: ListenAt): SyscallResult<void> {
     socketOptionLevels.socket,
     socketOptionNumbers.reuseAddress,
     1,
-    "SO_REUSEADDR",
+    "cannot set SO_REUSEADDR on a TCP socket",
   )
   const single =
     reusable.ok && options.onlyIpv6 === true
-      ? setIntegerSocketOption(fd, socketOptionLevels.ipv6, ipv6SocketOptionNumbers.only, 1, "IPv6 alone")
+      ? setIntegerSocketOption(
+          fd,
+          socketOptionLevels.ipv6,
+          ipv6SocketOptionNumbers.only,
+          1,
+          "cannot restrict a TCP socket to IPv6",
+        )
       : reusable
   const ready = single.ok ? setTcpOptions(fd, options, options.address) : single
   const bound = ready.ok ? bindSocket(fd, options.address, options.port) : ready

@@ -3,8 +3,11 @@ import { setFlagsFromString } from "node:v8"
 import { adviseMemory, mallocTrim } from "./system-calls.ts"
 
 const everyMs = 30_000
-/** V8's `--optimize-for-size` invalidates the code cache that speeds up thread startup, so it is set only after this delay. */
-const startedMs = 10_000
+/**
+ * How long after process start V8's flag `--optimize-for-size` is set.
+ * Setting the flag earlier would slow the start of threads, because it invalidates V8's code cache.
+ */
+const optimizeForSizeDelayMs = 10_000
 
 // From asm-generic/mman-common.h.
 const MADV_DONTNEED = 4
@@ -15,7 +18,7 @@ const MADV_COLD = 20
  * the savings. Also sets V8's flag `--optimize-for-size` after startup.
  */
 export function startReleasingUnusedMemory(): void {
-  setTimeout(() => setFlagsFromString("--optimize-for-size"), startedMs).unref()
+  setTimeout(() => setFlagsFromString("--optimize-for-size"), optimizeForSizeDelayMs).unref()
   if (process.platform !== "linux") return
   const pages = listMappedPages(process.execPath)
   setInterval(() => {
@@ -41,9 +44,10 @@ function listMappedPages(file: string): readonly Pages[] {
   })
 }
 
-/** Unmaps the pages until their next access. Marks them as cold beforehand, so that the kernel reclaims their memory first. */
+/** Releases memory pages that are mapped from a file. The kernel maps a page again on its next access. */
 function release(pages: readonly Pages[]): void {
   for (const { address, length } of pages) {
+    // Mark the pages as rarely used, so that the kernel reclaims them first when memory is short.
     adviseMemory(address, length, MADV_COLD)
     adviseMemory(address, length, MADV_DONTNEED)
   }

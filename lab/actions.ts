@@ -90,9 +90,11 @@ export function waitForArpReply(
   ip: string,
   options: { readonly not?: string; readonly limitMs?: number } = {},
 ): Promise<string> {
-  const expected = options.not === undefined ? "a node" : `a node other than ${options.not}`
+  const protocol = ip.includes(":") ? "NDP" : "ARP"
   return pollUntil(
-    `waiting for ${expected} to answer ${ip.includes(":") ? "NDP" : "ARP"} for ${ip}`,
+    options.not === undefined
+      ? `waiting for a node to answer ${protocol} requests for ${ip}`
+      : `waiting for a node other than ${options.not} to answer ${protocol} requests for ${ip}`,
     options.limitMs ?? 30_000,
     async () => {
       await getClient(lab).forgetMac(ip)
@@ -107,7 +109,7 @@ export function waitForArpReply(
 
 /** Waits until `node` answers the ARP or NDP requests for `ip`. */
 export function waitForArpReplyFromNode(lab: TestLabOrDevCluster, ip: string, node: string): Promise<string> {
-  return pollUntil(`waiting for ${node} to answer for ${ip}`, 15_000, async () =>
+  return pollUntil(`waiting for ${node} to answer ARP or NDP requests for ${ip}`, 15_000, async () =>
     (await waitForArpReply(lab, ip, { limitMs: 10_000 })) === node ? node : undefined,
   )
 }

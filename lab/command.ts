@@ -53,7 +53,7 @@ export async function runTestLabCommand(options: TestLabOptions): Promise<number
   const lab = await startTestLab(plan, { report }, { bgp, isSimulated: advice !== undefined })
   const notices =
     advice !== undefined
-      ? ["This is a simulated network, without BGP and HTTP.", `For real packets, ${advice}.`]
+      ? ["The test lab uses a simulated network, so BGP and HTTP are not available.", `For real packets, ${advice}.`]
       : lab.hasRouter
         ? []
         : ["The test lab has no BGP router. To get one, install BIRD (Debian: bird2)."]
@@ -99,8 +99,8 @@ async function prepareNetwork({ network, bgp }: TestLabOptions): Promise<string 
   return access.advice
 }
 
-/** Serves the dashboard while the callback `use` runs. The callback receives a message with the dashboard's URL or an error. */
-async function runWithPage<T>(lab: TestLab, use: (page: string) => Promise<T>): Promise<T> {
+/** Serves the web dashboard while `use` runs. `use` gets a line to print: the dashboard's URL, or why it failed. */
+async function runWithPage<T>(lab: TestLab, use: (line: string) => Promise<T>): Promise<T> {
   const closed = new AbortController()
   const options = {
     lab: lab.layout.name,

@@ -31,16 +31,17 @@ export function createDemoStepRunner(report: (line: string) => void): DemoStepRu
  */
 export async function runTestLabDemo(lab: TestLab, report: (line: string) => void): Promise<void> {
   const step = createDemoStepRunner(report)
+  const verb = lab.network.kind === "real" ? "curl" : "resolve"
   await step(lab.hasRouter ? "create the layer 2 and BGP pools" : "create a layer 2 pool", async () => {
     await actions.applyTestLabMetalLbResources(lab)
     return "applied"
   })
   await step("gossip has converged", () => actions.waitForGossipConvergence(lab))
   const web = await runCreateServiceDemoStep(step, lab, actions.createDualStackTestLabService, "web")
-  await runRequestSteps(lab, step, web, "")
+  await runRequestSteps(lab, step, web, (ip) => `${verb} ${ip} from the client`)
   const leader = await step(`ARP responder for ${web.ipv4}`, () => actions.waitForArpReply(lab, web.ipv4))
   await step(`NDP responder for ${web.ipv6}`, () => actions.waitForArpReply(lab, web.ipv6))
-  await step("crash the leader's layer 2 thread", async () => {
+  await step(`crash the speaker's ARP and NDP thread on ${leader}`, async () => {
     await killActor(getTestLabDebugSocketPath(lab.layout, leader), "/speaker/layer2")
     return `${await actions.waitForArpReplyFromNode(lab, web.ipv4, leader)} answers again`
   })
@@ -52,14 +53,15 @@ export async function runTestLabDemo(lab: TestLab, report: (line: string) => voi
       throw new UserError(`cannot kill the speaker on ${leader} because it is not running`)
     return "dead"
   })
-  const successor = await step("the successor answers ARP", () =>
+  const successor = await step("another node answers ARP requests", () =>
     actions.waitForArpReply(lab, web.ipv4, { not: leader }),
   )
   const elapsedSeconds = ((performance.now() - killed) / 1000).toFixed(2)
   report(`           address ${web.ipv4} moved from ${leader} to ${successor} in ${elapsedSeconds} s`)
-  await step("the successor answers NDP", () => actions.waitForArpReply(lab, web.ipv6, { not: leader }))
-  await runRequestSteps(lab, step, web, " again")
-  if (router !== undefined) await runRequestSteps(lab, step, router.shop, ": its routes are kept")
+  await step("another node answers NDP requests", () => actions.waitForArpReply(lab, web.ipv6, { not: leader }))
+  await runRequestSteps(lab, step, web, (ip) => `${verb} ${ip} from the client again`)
+  if (router !== undefined)
+    await runRequestSteps(lab, step, router.shop, (ip) => `curl ${ip} while the router keeps the BGP routes`)
 
   await step(`restart the speaker on ${leader} and wait until it answers ARP again`, async () => {
     lab.startSpeaker(leader)
@@ -88,11 +90,9 @@ async function runRequestSteps(
   lab: TestLab,
   step: DemoStepRunner,
   { ipv4, ipv6 }: actions.DualStackAddresses,
-  description: string,
+  describeStep: (ip: string) => string,
 ): Promise<void> {
-  const verb = lab.network.kind === "real" ? "curl" : "resolve"
-  for (const ip of [ipv4, ipv6])
-    await step(`${verb} ${ip} from the client${description}`, () => actions.waitForHttpResponse(lab, ip))
+  for (const ip of [ipv4, ipv6]) await step(describeStep(ip), () => actions.waitForHttpResponse(lab, ip))
 }
 
 /** Runs the BGP part of the demo. The router's log must show that graceful restart keeps the routes through each crash. */
@@ -105,7 +105,7 @@ async function runBgpSteps(lab: TestLab, step: DemoStepRunner, victim: string) {
   for (const prefix of prefixes) {
     await step(`the router's kernel has an ECMP route to ${prefix}`, () => actions.waitForEcmpRoute(lab, prefix, names))
   }
-  await runRequestSteps(lab, step, shop, ", by the router's routes")
+  await runRequestSteps(lab, step, shop, (ip) => `curl ${ip} from the client through the BGP router`)
 
   const readEvents = watchRouterLog(lab.layout, prefixes)
   const waitForGracefulRestarts = (restarts: number): Promise<string> =>
@@ -115,7 +115,9 @@ async function runBgpSteps(lab: TestLab, step: DemoStepRunner, victim: string) {
       async () => {
         const observed = readEvents()
         if (observed.changes.length > 0)
-          throw new UserError(`the router logged unexpected route changes: ${observed.changes.join("; ")}`)
+          throw new UserError(
+            `the BGP router should keep its routes when a speaker crashes, but it logged these changes: ${observed.changes.join("; ")}`,
+          )
         return (
           observed.restarts >= restarts &&
           `the router logged ${observed.restarts} graceful restart${restarts === 1 ? "" : "s"} and no route changes`
@@ -125,12 +127,12 @@ async function runBgpSteps(lab: TestLab, step: DemoStepRunner, victim: string) {
   // With the native BGP backend, each crash causes one graceful restart. With FRR it causes none, because FRR keeps the sessions
   // up while the speaker is down.
   const restartsPerCrash = lab.bgp === "native" ? 1 : 0
-  const victims = [
-    ["the BGP session handler", "/speaker/bgp/router"],
-    ["the whole BGP component", "/speaker/bgp"],
+  const crashes = [
+    [`crash the BGP session on ${victim} and check that the router keeps the routes`, "/speaker/bgp/router"],
+    [`crash the speaker's BGP thread on ${victim} and check that the router keeps the routes`, "/speaker/bgp"],
   ] as const
-  for (const [at, [description, path]] of victims.slice(1 - restartsPerCrash).entries()) {
-    await step(`crash ${description} on ${victim} and check that the router keeps the routes`, async () => {
+  for (const [at, [description, path]] of crashes.slice(1 - restartsPerCrash).entries()) {
+    await step(description, async () => {
       await killActor(getTestLabDebugSocketPath(lab.layout, victim), path)
       return waitForGracefulRestarts((at + 1) * restartsPerCrash)
     })

@@ -16,7 +16,7 @@ export function createFaultInjector(lab: TestLab): FaultInjector {
 
   async function change({ target, node, isBroken }: InjectableFault): Promise<void> {
     const host = nodes.find(({ name }) => name === node)
-    if (host === undefined) throw new UserError(`This lab has no node named ${node}.`)
+    if (host === undefined) throw new UserError(`The test lab has no node named ${node}.`)
     if (target === "speaker") {
       if (isBroken) await lab.processes.kill(node)
       else lab.startSpeaker(node)

@@ -69,7 +69,7 @@ async function printChanges(lab: TestLab, stopped: AbortSignal): Promise<void> {
 
 const keyHelp = [
   "k    Kill the speaker that announces Service web. Press r to restart it.",
-  "a    Crash a random component inside a speaker. It restarts by itself.",
+  "a    Crash a random component of a speaker. The speaker restarts the component.",
   "s    Add a Service. Press d to delete the last added Service.",
 ]
 

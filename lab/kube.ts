@@ -106,7 +106,7 @@ export function createKubeClient(url: string): KubeClient {
               if (type === "ADDED" || type === "MODIFIED" || type === "DELETED") on(type, object)
             }
           } catch {
-            // The loop restarts the watch, unless `signal` is aborted.
+            // Ignore the error. A failed watch request is sent again, unless the caller has stopped watching.
           }
           if (!signal.aborted) await setTimeout(200)
         }

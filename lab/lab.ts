@@ -64,7 +64,9 @@ export async function startTestLab(
   const undo: (() => Promise<void> | void)[] = [() => tearDownTestLab(layout)]
   const stop = createCleanupFunction(undo)
   try {
-    progress.report(`Starting a lab with ${layout.nodes.length} node${layout.nodes.length === 1 ? "" : "s"} …`)
+    progress.report(
+      `Starting a local test lab with ${layout.nodes.length} node${layout.nodes.length === 1 ? "" : "s"} …`,
+    )
     const simulation = isSimulated ? await startSimulation(layout) : undefined
     undo.push(() => simulation?.network.stop())
     const network = simulation?.network ?? (await startNetnsTestLabNetwork(layout))

@@ -1,13 +1,12 @@
 import { getTestLabDirectory } from "../admin/connect/local-labs.ts"
 
 /**
- * The names, addresses and files of a lab. All addresses are documentation ranges (RFC 5737, RFC 3849), and
- * all interfaces live in network namespaces, so they cannot conflict with the machine's network.
+ * The names, addresses and files of a test lab (`troupe lab`).
+ * The client, the router and the nodes share one switch (a Linux bridge). A second link connects the client directly to
+ * the router, and carries the traffic to addresses that are announced by BGP.
  *
- *     client ──┬── switch (bridge) ──┬── node-1, node-2, node-3
- *       │      │                     │
- *       └──────┼───── router ────────┘
- *        a second link, for the addresses announced by BGP
+ * The lab cannot conflict with the machine's network: all interfaces are in network namespaces, and all addresses are
+ * in documentation ranges (RFC 5737, RFC 3849).
  */
 export interface TestLabTopology {
   readonly name: string
@@ -35,7 +34,7 @@ const subnets = {
   /** The address ranges for layer 2 pools. They are unused parts of the nodes' subnets. */
   layer2: "192.0.2.128/25",
   layer2v6: "2001:db8:1::200/119",
-  /** The address ranges for BGP pools. They are outside the nodes' subnets. */
+  /** The IPv4 range for the test lab's BGP pools. It is outside the subnet of the lab's nodes. */
   bgp: "198.51.100.0/24",
   bgp6: "2001:db8:2::/64",
   /** A point-to-point link between the client and the router, in addition to the shared Ethernet segment. */

@@ -30,7 +30,14 @@ export function buildNodeManifest(host: TestLabHost): KubernetesManifestJson {
         { type: "InternalIP", address: host.address6 },
         { type: "Hostname", address: host.name },
       ],
-      conditions: [{ type: "Ready", status: "True", reason: "LabNode", message: "the namespace is up" }],
+      conditions: [
+        {
+          type: "Ready",
+          status: "True",
+          reason: "LabNode",
+          message: "the test lab simulates this node and always reports it as ready",
+        },
+      ],
     },
   }
 }

@@ -12,7 +12,7 @@ interface ServiceReachability {
   readonly name: string
   /** The Service address that was tested, or undefined if the Service has none. Each address is tested separately. */
   readonly ip: string | undefined
-  /** The node whose MAC address the lab's client has cached for this address. Set only for layer 2 addresses. */
+  /** The node that the test client's ARP or NDP cache maps the Service address to. Set only for layer 2 addresses. */
   readonly arp: string | undefined
   /** The body of the HTTP response from the Service address, or the error message if the request failed. */
   readonly answer: string | undefined

@@ -32,7 +32,7 @@ export const isInUserNamespace = (): boolean => process.env[userNamespaceVariabl
  */
 export async function detectNetworkNamespaceAccess(): Promise<NetworkNamespaceAccess> {
   if (isInUserNamespace()) return { kind: "direct" }
-  if (process.platform !== "linux") return { kind: "unavailable", advice: "run the lab on Linux" }
+  if (process.platform !== "linux") return { kind: "unavailable", advice: "run this command on Linux" }
   const missing: string[] = []
   for (const [program, name] of Object.entries({ ip: "iproute2", curl: "curl", unshare: "util-linux", mount: "mount" }))
     if (!(await isProgramInstalled(program))) missing.push(name)
@@ -62,5 +62,7 @@ export function restartThisProcessInUserNamespace(): never {
     [testLabRootDirectoryEnvVar]: getTestLabRootDirectory(),
   }
   process.execve?.("/usr/bin/env", ["env", ...unshare], env)
-  throw new UserError("Cannot enter a user namespace. Use --network simulated.")
+  throw new UserError(
+    "Cannot enter the Linux user namespace that the test lab needs to create a network without root. To simulate the network instead, use --network simulated.",
+  )
 }

@@ -71,7 +71,9 @@ export class ActorContextImplementation implements ActorContext<unknown> {
     if (child === undefined) return this.#cell.requestStop()
     const prefix = `${this.#cell.location}/`
     if (!child.path.startsWith(prefix))
-      throw new Error(`actor ${this.#cell.location} cannot stop ${child.path}, which is not its child`)
+      throw new Error(
+        `internal error: the actor (component) ${this.#cell.location} cannot stop ${child.path}, which it did not start`,
+      )
     this.#cell.family?.remove(child.path.slice(prefix.length), child.uid)
   }
 

@@ -5,25 +5,29 @@ import type { ActorContext } from "./actor.ts"
 import type { ActorRef } from "./reference.ts"
 
 /*
- * Desired state by key. The owner keeps the state in a `ReplicatedMapSource` and sends every change to the actors that
- * need the state. Each of them applies these updates to its own copy, a `ReplicatedMapFollower`.
- * An update carries only the keys that changed. The full state is sent first, after a restart, and after a gap.
+ * Replicates a map of desired state, such as the BGP routes to advertise, from one actor to others.
+ * The owner keeps the map in a `ReplicatedMapSource`. Each other actor keeps a copy in a `ReplicatedMapFollower`.
  *
- *   owner ── full v1 ── v1→v2 ── (v2→v3 is lost) ── v3→v4 ──►  replica
- *         ◄──────────────────── resync ──────────────────────
- *         ── full v4 ───────────────────────────────────────►
+ * An update carries a version number and only the keys that changed. The full map is sent first, and after a restart. A
+ * follower that notices a gap in the version numbers asks for the full map again.
  */
 
-/** A full or incremental update of an actor's desired state, for other actors that keep a copy. It can cross threads. */
+/**
+ * A message with the changes to a map, such as the BGP routes, from the actor that owns the map to actors that keep a
+ * copy. It may also hold the whole map, and it can cross threads.
+ */
 export interface ReplicatedMapUpdate<MapWideSettings, Key, Value> {
   /** The actor that owns the desired state. When it restarts, it gets a new `uid` and its version numbers start over. */
   readonly owner: ActorRef<ReplicatedMapResyncRequest>
-  /** The name of the replicated map, such as `routes`. One actor can own several maps. */
+  /** The name of the map that this update applies to, such as `bgp-routes`. One actor can own several maps. */
   readonly topic: string
   /** The version of the desired state that this incremental update applies to. Absent if the update is a full copy. */
   readonly baseVersion?: number
   readonly version: number
-  /** The settings that apply to all entries. An incremental update omits them if they are unchanged. */
+  /**
+   * Settings that are sent along with the map but belong to no single key, such as the BGP peers for a map of routes.
+   * Absent if the update carries only changes and these settings have not changed.
+   */
   readonly header?: MapWideSettings
   /** The map entries that changed, or all entries in a full update. An undefined value deletes the entry. */
   readonly entries: ReadonlyMap<Key, Value | undefined>
@@ -63,12 +67,15 @@ export class ReplicatedMapSource<MapWideSettings, Key, Value> {
     return this.#entries
   }
 
-  /** The settings that apply to the whole map. Undefined until `commit` or `restore` is first called. */
+  /**
+   * The settings that are sent along with this map's entries, such as the BGP peers for a map of routes.
+   * Undefined until the map is first committed or restored.
+   */
   get header(): MapWideSettings | undefined {
     return this.#header
   }
 
-  /** True once `commit` has created the first version of the desired state. */
+  /** True once this map has produced its first update for the actors that keep a copy. */
   get isPublished(): boolean {
     return this.#version > 0
   }
@@ -104,7 +111,7 @@ export class ReplicatedMapSource<MapWideSettings, Key, Value> {
     })
   }
 
-  /** Returns an update with a full copy of the desired state, or undefined if no desired state has been set yet. */
+  /** Returns an update that carries this whole map, or undefined if the map was never committed or restored. */
   fullUpdate(): ReplicatedMapUpdate<MapWideSettings, Key, Value> | undefined {
     if (this.#header === undefined) return undefined
     return { ...this.#origin, version: this.#version, header: this.#header, entries: new Map(this.#entries) }
@@ -119,7 +126,9 @@ export class ReplicatedMapSource<MapWideSettings, Key, Value> {
     return { ...this.#origin, baseVersion: this.#version, version: this.#version, entries: new Map() }
   }
 
-  /** Restores the saved desired state after its actor restarts. Call this before `commit` creates the first update. */
+  /**
+   * Refills this map from a saved copy after the actor that owns the map restarts. Call it before any update is sent.
+   */
   restore({ header, entries }: DesiredStateSavedForActorRestart<MapWideSettings, Key, Value>): void {
     this.#header = header
     this.#entries = new Map(entries)
@@ -138,16 +147,17 @@ export class ReplicatedMapFollower<MapWideSettings, Key, Value> {
     return this.#entries
   }
 
-  /** The settings that apply to all entries of the desired state. Undefined until the first full update arrives. */
+  /**
+   * The settings that were received along with this map's entries, such as the BGP peers for a map of routes.
+   * Undefined until the whole map has been received once.
+   */
   get header(): MapWideSettings | undefined {
     return this.#header
   }
 
   /**
-   * Applies an update to this replica of the desired state, and returns the changed keys with their previous values.
-   * Returns undefined and applies nothing in two cases:
-   * - The update is the sender's periodic version check, which contains no changes.
-   * - An earlier update was missed. This method then asks the sender for the full state.
+   * Applies an update to this copy of another actor's map, and returns the changed keys with their previous values.
+   * Returns undefined if the update carries only a version number, or if an earlier update was missed.
    */
   apply(
     update: ReplicatedMapUpdate<MapWideSettings, Key, Value>,
@@ -157,8 +167,8 @@ export class ReplicatedMapFollower<MapWideSettings, Key, Value> {
     const isFull = baseVersion === undefined
     const isVersionCheck = baseVersion === version
     if (!isFull && (owner.uid !== this.#ownerUid || baseVersion !== this.#version)) {
-      // An update was missed, so ask the sender for the full state. Repeat the request only when the sender's periodic version
-      // check arrives, not on every update.
+      // An update was missed, so ask the map's owner for the whole map.
+      // While waiting, ask again only when the owner sends its version number, which it does every 10 seconds.
       if (!this.#isResyncing || isVersionCheck) context.send(owner, { kind: "resync", topic })
       this.#isResyncing = true
       return undefined
@@ -177,7 +187,10 @@ export class ReplicatedMapFollower<MapWideSettings, Key, Value> {
     return previous
   }
 
-  /** Returns a copy of the desired state received from the owning actor, or undefined if no full update has arrived yet. */
+  /**
+   * Returns a snapshot of this map, from which its owner can recover after a restart.
+   * Returns undefined until the whole map has been received once.
+   */
   save(): DesiredStateSavedForActorRestart<MapWideSettings, Key, Value> | undefined {
     return this.#header === undefined ? undefined : { header: this.#header, entries: new Map(this.#entries) }
   }

@@ -44,8 +44,8 @@ interface Clock {
 
 interface Timers {
   /**
-   * Calls `run` after the delay. If `run` starts no asynchronous work, it may return the string `"settled"`. This saves time,
-   * because `SocketPollEventLoop` can then keep polling without yielding to the Node.js event loop.
+   * Calls `run` after the delay. As an optimization, `run` may return `"settled"` if it started no asynchronous work.
+   * A thread that polls its own sockets can then skip a turn of the Node.js event loop.
    */
   after(delayMs: number, run: () => unknown): CancelFunction
 }

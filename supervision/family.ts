@@ -66,11 +66,11 @@ export class ChildActorSupervisor {
     const { location, kernel } = this.#owner
     const path = `${location}/${spec.id}`
     if (spec.id === "")
-      throw new Error(`internal error: the actor ${location} cannot start a child actor with an empty ID`)
+      throw new Error(`internal error: the actor (component) ${location} cannot start another actor with an empty ID`)
     if (this.#onStopped !== undefined || this.#owner.phase === "dead")
-      throw new Error(`internal error: cannot start the actor ${path}, because its supervisor is stopping`)
+      throw new Error(`internal error: cannot start the actor (component) ${path}, because ${location} is stopping`)
     if (this.#children.has(spec.id) || kernel.isTaken(path))
-      throw new Error(`internal error: the actor ${path} already exists`)
+      throw new Error(`internal error: the actor (component) ${path} already exists`)
     const cell = this.#create(spec)
     cell.predecessor = this.#leavingById.get(spec.id)
     this.#children.set(spec.id, {
@@ -282,7 +282,7 @@ export class ChildActorSupervisor {
   }
 }
 
-/** Searches from an actor back through the actors that it replaces. Returns the first one that has not exited. */
+/** Returns the newest instance of an actor that has not exited yet, among `cell` and the instances before it. */
 function findLivePredecessor(cell: ActorInstance | undefined): ActorInstance | undefined {
   while (cell?.phase === "dead") cell = cell.predecessor
   return cell

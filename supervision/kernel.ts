@@ -164,8 +164,8 @@ export class ActorRuntime {
   }
 
   /**
-   * Calls `onExit` once when the target actor exits, or immediately if it does not exist. If `isEarly` is true, a crash is
-   * reported before the actor has cleaned up.
+   * Calls `onExit` once when the target actor exits, or immediately if the actor does not exist.
+   * @param isEarly Report a crash immediately, without waiting for the actor to clean up.
    */
   watch(target: ActorRef<never>, onExit: (exit: ActorExit) => void, isEarly = false): CancelFunction {
     const cell = this.#cells.get(target.path)

@@ -42,8 +42,8 @@ export class AdapterForNactActorLibrary {
     if (reply.ok) return reply.value
     throw new Error(
       reply.error.kind === "timeout"
-        ? `actor ${to.path} did not answer in ${timeoutMs} ms`
-        : `actor ${to.path} stopped`,
+        ? `the actor (internal component) ${to.path} did not answer a request within ${timeoutMs} ms`
+        : `the actor (internal component) ${to.path} stopped before it answered a request`,
     )
   }
 
@@ -118,7 +118,7 @@ export class AdapterForNactActorLibrary {
       stop: () => void this.#kernel.kill(to.path, "stopped"),
       assertNotStopped() {
         throw new Error(
-          `internal error: cannot start a child of the actor ${to.path}, which has exited or runs in another thread`,
+          `internal error: cannot start an actor (component) under ${to.path}, which has exited or runs in another thread`,
         )
       },
     }

@@ -39,7 +39,7 @@ declare module "nact/lib/actor.js" {
     processNext(): void
     handleFault(message: unknown, sender: unknown, error: unknown): void
     stop(): void
-    // The fields below hold the arguments that were passed to nact's `spawn` function. `f` is the message handler.
+    // The actor library nact stores the arguments of `spawn` in the following fields. `f` is the message handler.
     readonly f: (state: unknown, message: unknown, context: object) => unknown
     readonly initialState: unknown
     readonly initialStateFunc: ((context: object) => unknown) | undefined

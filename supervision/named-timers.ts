@@ -6,7 +6,7 @@ interface Timer {
   readonly periodMs: number | undefined
   dueMs: number
   cancel: CancelFunction
-  /** True while the timer's message is in the mailbox. */
+  /** True if this timer has fired, and its message still waits in the actor's mailbox. */
   isQueued: boolean
 }
 

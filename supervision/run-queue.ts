@@ -7,7 +7,7 @@ export interface ActorRunQueueEntry {
 
 /** The time for which actors may run before they yield to timers and sockets. */
 const sliceMs = 2
-/** The number of messages to handle between two readings of the clock. While messages are slow, the clock is read after each. */
+/** The number of messages that actors handle between two checks of whether their time slice is over. */
 const checkEvery = 4
 const slowMs = 0.1
 
@@ -62,6 +62,7 @@ export class ActorRunQueue {
     if (this.#environment.shouldInterleave === true || this.#isSliceOver) return false
     if (--this.#untilCheck > 0) return true
     const nowMs = this.#environment.clock.monotonicMs()
+    // If the last messages took long to handle, check the time slice again after the very next message.
     this.#untilCheck = nowMs - this.#checkedMs > slowMs ? 1 : checkEvery
     this.#checkedMs = nowMs
     this.#isSliceOver = nowMs >= this.#sliceEndsMs

@@ -212,7 +212,7 @@ class ThreadHost {
       this.link?.flush()
       this.link?.control({ kind: "stop" })
       this.#cancelTimer = this.#kernel.environment.timers.after(this.#thread.shutdownMs, () =>
-        this.terminate("did not stop in time"),
+        this.terminate(`the worker thread "${this.#thread.id}" did not stop within ${this.#thread.shutdownMs} ms`),
       )
     })
   }
@@ -236,7 +236,9 @@ class ThreadHost {
       const exited = new Promise<void>((resolve) => worker.once("exit", () => resolve()))
       hungWorkers.set(this.#thread.url, hung.add(exited))
       void exited.then(() => hung.delete(exited))
-      this.#finish("the thread did not exit")
+      this.#finish(
+        `the worker thread "${this.#thread.id}" did not exit within ${terminateMs} ms after it was terminated`,
+      )
     })
     if (this.#isLoaded) void worker.terminate()
     return true

@@ -7,7 +7,10 @@ import type { ActorRef } from "./reference.ts"
 
 /** The flow control window: the maximum number of unacknowledged messages in one direction. */
 const window = 8_192
-/** The part of `window` that is reserved for urgent messages. Ordinary messages are dropped when only this much room is left. */
+/**
+ * The number of slots in the flow control window between two threads that only urgent messages may use.
+ * Ordinary messages are dropped when no other slots are free.
+ */
 const reserve = 256
 
 type Request = { readonly kind: "snapshot" } | { readonly kind: "kill"; readonly path: string; readonly reason: string }

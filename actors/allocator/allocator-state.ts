@@ -62,7 +62,9 @@ export interface AllocatorServiceRecord {
 interface RunningReconcile {
   readonly key: ServiceKey
   readonly mode: ServiceReconcileRequest["mode"]
-  /** True if an address or port may have been freed during this reconcile. A "pool exhausted" result may then be stale. */
+  /**
+   * True if another Service or a pool change may have freed an address or port while this Service was being reconciled.
+   */
   mayHaveChanged: boolean
 }
 
@@ -90,7 +92,7 @@ export interface AllocatorState {
    * assigns new addresses.
    */
   phase: "adopting" | "serving"
-  /** The queue of Services that already have addresses. Each Service waits to register its addresses with the pools. */
+  /** The queue of Services whose existing addresses must be marked as in use before any new address is assigned. */
   adopting: Set<ServiceKey>
   /** The queue of Services whose address allocation must be reconciled. */
   readonly converging: ServiceReconcileQueue
@@ -102,11 +104,11 @@ export interface AllocatorState {
   retentionSync: ServiceIpReservationConfigMapSyncer | undefined
   readonly probes: AddressConflictProbeCoordinator | undefined
   /**
-   * The Services whose allocation is postponed because the pool of their previous address is missing. Pools are often created in
-   * quick succession, so each new pool starts a grace period of a few seconds. Undefined outside the grace period.
+   * The Services that wait for the IPAddressPool of their previous address to be created, for example during a restore
+   * from a backup. Undefined if no pool was created in the last few seconds. Services do not wait in that case.
    */
   waitingForPool: Set<ServiceKey> | undefined
-  /** The Services whose actor crashed during a reconcile. The value is the `mode` of that reconcile, which is retried. */
+  /** The Services whose actor crashed during a reconcile, each with the kind of reconcile to retry. */
   readonly crashed: Map<ServiceKey, ServiceReconcileRequest["mode"]>
   /** The Services to reconcile again shortly, because the actor that manages an address pool was restarting. */
   readonly stalled: Set<ServiceKey>

@@ -127,7 +127,8 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
     case "speaker-pods":
     case "service-reports":
     case "silent-nodes":
-      return // The allocator does not watch these resources.
+      // The allocator does not watch endpoints, Nodes, speaker Pods or the speakers' reports.
+      return
     default:
       return message satisfies never
   }

@@ -2,10 +2,7 @@ import type { AllocatorState } from "./allocator-state.ts"
 import type { PoolAllocationResponse, PoolAllocationRequest } from "../../decisions/allocation/allocation-table.ts"
 import type { AllocationReason } from "../../decisions/allocation/reasons.ts"
 
-/*
- * The functions in this file maintain a cache of exhausted pools. With it, a Service without a sharing key need not
- * send a request to each full pool.
- */
+/* The functions in this file cache which IPAddressPools are full, so that address allocation can skip those pools. */
 
 type State = Pick<AllocatorState, "directory" | "running">
 
@@ -42,6 +39,7 @@ export function rejectIfPoolIsKnownToBeExhausted(
   exhausted: ReadonlySet<string>,
   request: PoolAllocationRequest,
 ): PoolAllocationResponse | undefined {
+  // A Service with a sharing key can still get an address from a full pool, by sharing it with another Service.
   if (request.kind !== "take" || request.terms.sharing !== "" || !exhausted.has(request.pool)) return undefined
   return { ok: false, error: { kind: "pool-exhausted", pool: request.pool, wanted: request.families, free: [] } }
 }

@@ -28,13 +28,9 @@ import type { ConfigMapData } from "../../config/config-map-store.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 
 /*
- *   api ──service, configuration──► allocator ──serve, reserve, release──► pools/<name>
- *                                       │                                   ▲
- *                                   reconcile                     request, adopt, release
- *                                       ▼                                   │
- *                                  services/<ns>/<name> ────────────────────┘
- *                                       │
- *                                  desire, settled, event ──► writer ──► cluster API
+ * This file defines the messages between the controller's actors that assign addresses. The allocator actor watches
+ * Services and tells each Service's actor when to reconcile. The Service's actor requests addresses from the actors
+ * that manage the IPAddressPools. It sends the resulting status to the writer actor, which updates the API server.
  */
 
 /** Messages to a pool actor, the only place where the pool's addresses are assigned. */
@@ -43,7 +39,7 @@ export type PoolAllocatorActorMessage =
   | { readonly kind: "serve" }
   /** Updates the addresses that the pool avoids: those reserved for their previous owner, and those in use elsewhere. */
   | { readonly kind: "reserve"; readonly reservations: ReservationsByAddress }
-  /** Registers a Service's existing addresses with the pool. Accepted even before the pool may assign free addresses. */
+  /** Tells the pool to mark the addresses that a Service already has as in use. */
   | {
       readonly kind: "adopt"
       readonly terms: AddressSharingConstraints
@@ -85,7 +81,9 @@ export interface ServiceReconcileResult {
   /** `retry` means that the Service must be reconciled again, because the actor of an address pool was unavailable. */
   readonly kind: "done" | "retry"
   readonly assignment: MultiPoolAddressAssignment | undefined
-  /** True if `assignment` is known to list every address that the pools have allocated to this Service. */
+  /**
+   * True if `assignment` is complete. After a crash or a timeout, the Service may have addresses that are not listed.
+   */
   readonly isCertain: boolean
   /** True if the Service released an address, a port or a sharing key that other Services may be waiting for. */
   readonly hasReleasedAddress: boolean

@@ -11,8 +11,8 @@ import { findIpsTakenByNodesAndBgpPeers } from "../../decisions/allocation/addre
 import { shouldProbeIpBeforeAssigning } from "../../config/pools.ts"
 
 /**
- * How long a Service waits for the pool of its previous address to be created. Each new pool restarts the wait. Restoring a
- * backup creates pools one by one, so without the wait, all Services would get new addresses from the first pool.
+ * How long after the creation of an IPAddressPool the controller expects more pools, as in a restore from a backup.
+ * During this time, a Service whose previous pool is still missing does not get an address from another pool.
  */
 const poolWaitMs = 5_000
 

@@ -14,7 +14,10 @@ export interface PoolAllocatorActorConfig {
 interface PoolState {
   readonly allocator: ActorRef<AllocatorInternalMessage>
   readonly addresses: PoolAllocator
-  /** True if the pool may assign free addresses. False until it knows all the addresses that Services already have. */
+  /**
+   * True if the pool may assign free addresses. False until the existing addresses of all Services are marked as in
+   * use.
+   */
   readonly isServing: boolean
   /** The address usage counters that were last sent to the allocator. */
   readonly lastSent: PoolAddressCounts
@@ -26,8 +29,9 @@ export const poolAllocatorActor: Actor<PoolAllocatorActorConfig, PoolState, Pool
   start({ pool, allocator }, context) {
     const addresses = new PoolAllocator(pool)
     const state: PoolState = { allocator, addresses, isServing: false, lastSent: addresses.getCounters() }
-    // A restarted pool must not assign addresses until it knows which are in use. So the allocator sends its permission to assign
-    // (`serve`) to this incarnation of the actor only. A stale permission then cannot reach a restarted pool.
+    // Tell the allocator that this actor has started with no addresses marked as in use. The allocator restores those
+    // marks, and then allows the actor to assign addresses. `incarnation` identifies this run of the actor, so that a
+    // permission that was sent before a restart is not delivered after the restart.
     context.send(allocator, { kind: "pool-actor-started", pool: pool.name, incarnation: context.self })
     return sendCounters(state, context)
   },

@@ -75,7 +75,8 @@ export class AddressConflictProbeCoordinator {
       context.send(context.self, { kind: "probe-results", data: stored?.data ?? {} }),
     )
     context.timers.every("probe-expiry", 1_000, { kind: "probe-expiry" })
-    this.#hasChanges = true // Clears the entries of the previous controller.
+    // Force a write of the ConfigMap, which may still contain probe requests from before the controller started.
+    this.#hasChanges = true
   }
 
   /** Records that a Service waits for an ARP or NDP check that `address` is unused. Pass undefined to end the wait. */
@@ -121,8 +122,8 @@ export class AddressConflictProbeCoordinator {
   }
 
   /**
-   * Evaluates the speakers' results for the running address conflict probe. Pass "timeout" to end the probe with the results so
-   * far. Returns undefined if the probe continues, or if no probe is running.
+   * Checks whether the speakers have finished probing an address for conflicts by ARP or NDP, and returns the result if
+   * so. `data` is the ConfigMap in which the speakers report. Pass "timeout" to stop waiting for more reports.
    */
   evaluate(data: ConfigMapData | "timeout"): FinishedAddressConflictProbe | undefined {
     if (data !== "timeout") this.#data = data
@@ -139,11 +140,10 @@ export class AddressConflictProbeCoordinator {
     return this.#finish(request, results.some(({ kind }) => kind === "off-link") ? { kind: "free" } : undefined)
   }
 
-  /**
-   * Removes expired results of address conflict probes. Returns true if a removed result was a conflict. Does nothing while
-   * probes are pending. Otherwise a long search for a free address could probe the same addresses forever.
-   */
+  /** Removes expired results of address conflict probes. Returns true if a removed result was a conflict. */
   expire(): boolean {
+    // Keep all results while probes are pending, so that a long search for a free address never probes an address
+    // twice.
     if (this.#request !== undefined || this.#waiting.size > 0) return false
     const nowMs = this.#context.environment.clock.monotonicMs()
     const expired = [...this.#results].filter(([, { untilMs }]) => untilMs <= nowMs)

@@ -19,8 +19,8 @@ import { findAddressAwaitingConflictProbe } from "../../decisions/allocation/rea
 import { parseIp } from "../../protocols/ip.ts"
 
 /*
- * Services are reconciled one at a time, which makes allocation deterministic. After a start, a pool change or a pool
- * crash, all existing addresses are registered with the pools (adopted) before any new one is assigned.
+ * Services are reconciled one at a time, which makes allocation deterministic. Whenever the record of an
+ * IPAddressPool's usage is rebuilt, existing addresses are marked as in use before any new address is assigned.
  */
 
 const reconcileTimeoutMs = 60_000
@@ -66,11 +66,12 @@ export function reconcileNextService(state: AllocatorState, context: AllocatorCo
   if (state.phase === "adopting") {
     const [key] = state.adopting
     if (key !== undefined) return startReconcile(state, key, "adopt", context)
-    // Do not assign new addresses yet if a Service's actor crashed before registering its existing addresses with the pools.
+    // If a Service's actor crashed before marking its addresses as in use, wait for the retry. Those addresses look
+    // free.
     if ([...state.crashed.values()].includes("adopt")) return
     state.phase = "serving"
     state.reservations.markAllChanged()
-    // Re-sort the allocation queue now that the ConfigMap of previous addresses is loaded. Services that had one go first.
+    // Re-sort the allocation queue, so that recreated Services get their previous addresses before new Services choose.
     for (const key of Array.from(state.converging)) enqueueServiceForAllocation(state, key)
     for (const { incarnation } of pools.values()) if (incarnation) context.send(incarnation, { kind: "serve" })
   }
@@ -100,8 +101,8 @@ function sendReservations({ reservations: all, directory }: AllocatorState, cont
 }
 
 /**
- * Skips the ARP or NDP conflict probe when this Service's addresses are reassigned. A speaker may still answer for a released
- * address, which would look like a conflict.
+ * Exempts a Service's current addresses from the ARP or NDP check that an address is unused. The cluster's own speakers
+ * may answer for those addresses, which would look like a conflict.
  */
 export function exemptAddressesFromConflictProbe(state: AllocatorState, service: AllocatorServiceRecord): void {
   const { probes, directory } = state
@@ -110,8 +111,8 @@ export function exemptAddressesFromConflictProbe(state: AllocatorState, service:
 }
 
 /**
- * Collects the extra inputs for allocating a Service's addresses, such as its previous addresses. Also sends each pool the
- * changes to its list of addresses to avoid.
+ * Prepares a Service's address allocation, and returns extra inputs for it, such as the Service's previous addresses.
+ * Also updates each pool's list of addresses that are reserved or in use by other hosts.
  */
 function prepareDecision(
   state: AllocatorState,
@@ -170,7 +171,7 @@ export function onServiceReconciled(
   const entry = state.services.get(key)
   if (entry === undefined) return
   if (outcome === undefined) {
-    // The Service's actor crashed or timed out. It may have obtained or released an address before that.
+    // The Service's actor may have freed an address before it crashed or timed out, so forget which pools are full.
     invalidateExhaustedPoolCache(state)
     if (entry.last !== undefined) entry.last = { ...entry.last, isCertain: false }
     if (!hasTimedOut) state.crashed.set(key, mode)
@@ -184,7 +185,7 @@ export function onServiceReconciled(
     state.waitingForRelease.add(key)
     if (mayHaveChanged) enqueueServiceForAllocation(state, key)
   } else state.waitingForRelease.delete(key)
-  // Retry later if a pool's actor was unavailable. Mode `adopt` needs no timer: it is repeated when that actor restarts.
+  // Retry the address allocation shortly if the actor that manages an IPAddressPool was unavailable.
   if (mode === "converge" && outcome.kind === "retry") {
     state.stalled.add(key)
     context.timers.set("retry", retryMs, { kind: "retry" })

@@ -39,8 +39,8 @@ export class ServiceIpReservationConfigMapSyncer {
   #isStale = true
   #canWrite = false
   /**
-   * The `resourceVersion` of the address retention ConfigMap in the latest watch event, or "" if the ConfigMap was deleted.
-   * Undefined if no watch event is waiting to be handled.
+   * The `resourceVersion` from the latest unhandled watch event for the ConfigMap that stores the previous addresses of
+   * Services. It is "" if the ConfigMap was deleted.
    */
   #watchedVersion: string | undefined
   #savedRevision = -1
@@ -65,8 +65,8 @@ export class ServiceIpReservationConfigMapSyncer {
   }
 
   /**
-   * Schedules the next read or write of the ConfigMap of retained addresses. Call it after each message that the allocator actor
-   * handles. `canWrite` must be false until all existing Services have been reconciled.
+   * Schedules the next read or write of the ConfigMap that stores the previous addresses of Services. Call this method
+   * after each message to the allocator actor. Pass false until all existing Services have been reconciled.
    */
   schedule(canWrite: boolean): void {
     this.#canWrite = canWrite
@@ -81,7 +81,10 @@ export class ServiceIpReservationConfigMapSyncer {
     this.#context.timers.set("retention", delayMs, { kind: "retention-due" })
   }
 
-  /** Starts one request in the background: reads the ConfigMap if the local copy is stale, and otherwise writes any changes. */
+  /**
+   * Starts a background read of the ConfigMap that stores the previous addresses of Services, if the cached copy is
+   * stale. Otherwise starts a write of any unsaved changes.
+   */
   sync(): void {
     this.#dueMs = Number.POSITIVE_INFINITY
     this.#running ??= (this.#isStale ? this.#read() : this.#write()).finally(() => {
@@ -124,8 +127,9 @@ export class ServiceIpReservationConfigMapSyncer {
     const text = stored?.data["assignments"]
     const { records, invalidLines } = parseIpReservationsByService(text ?? "")
     const isIntact = text !== undefined && invalidLines.length === 0
-    // `base` is the previous content of the ConfigMap, for a three-way merge. If the ConfigMap is corrupt or missing, leave the
-    // lost Services out of `base`, so that the merge does not treat them as deleted.
+    // The ConfigMap's previous content is the base of a three-way merge. If the ConfigMap is now corrupt or missing,
+    // keep only the records that are still readable. The merge would otherwise treat the other records as deliberately
+    // deleted.
     const base = [...parseIpReservationsByService(this.#storedText).records].filter(
       ([key]) => isIntact || records.has(key),
     )
@@ -156,7 +160,7 @@ export class ServiceIpReservationConfigMapSyncer {
       if (this.#isStale) return
       if (!result.ok)
         return this.#fail(
-          "cannot save the ConfigMap that reserves each Service's addresses in case the Service is recreated (--address-retention), so a controller restart may lose these reservations",
+          "cannot save the ConfigMap that stores the previous addresses of Services. After a controller restart, a recreated Service may not get its address back",
           result.error,
         )
       this.#stored = { data, resourceVersion: result.value }

@@ -56,8 +56,8 @@ interface ServiceState extends ServiceAllocationConfig {
   /** The addresses that the pools have allocated to this Service. */
   readonly assignment: MultiPoolAddressAssignment | undefined
   /**
-   * True if `assignment` is known to list every address allocated to this Service. It is false after this actor restarts or a
-   * pool fails to answer a request, because a pool may then have allocated an address without this actor's knowledge.
+   * True if this actor knows all the addresses that are allocated to its Service. False after the actor restarts or an
+   * allocation request goes unanswered.
    */
   readonly isCertain: boolean
   /** True if the status writer may have a pending write for this Service. */
@@ -100,7 +100,7 @@ async function fetchPendingWrite(
     (replyTo) => ({ kind: "pending-write", key, replyTo }),
     requestTimeoutMs,
   )
-  // The reconcile cannot continue without knowing the pending status write. Crash this actor, and the allocator will retry.
+  // Without a reply, the Service's latest status is unknown. Crash this actor, so that the reconcile is retried.
   if (!reply.ok)
     throw new Error(
       `internal error: the component that writes Service statuses did not reply, so the controller will process Service ${key} again`,
@@ -142,7 +142,8 @@ async function adopt(
   const wanted = state.assignment ?? readAddressAssignment(observed.effective)
   const byPool = wanted && groupAddressesByPermittedPool(observed.effective, pools.definitions, wanted.addresses)
   if (wanted === undefined || !byPool?.ok) {
-    // There are no valid addresses to register. If this actor had recorded some, a pool may still hold them: clear `isCertain`.
+    // The Service has no valid addresses. If it had addresses before, a pool may still count them as allocated, so
+    // treat the Service's allocation as uncertain.
     const isCertain = state.isCertain && state.assignment === undefined
     const next = { ...state, assignment: undefined, isCertain }
     return [next, toResult("done", next)]
@@ -202,8 +203,8 @@ async function decideAndApply(
 }
 
 /**
- * Returns a cached "pool exhausted" response, if any. Bypasses the cache if the Service might already own an address in the pool.
- * Even a full pool could reuse that address.
+ * Returns a "pool exhausted" response if the requested pool is known to be full. Returns undefined if the Service may
+ * already have an address in that pool, because the Service can keep that address.
  */
 const findCachedResponse = (
   { isCertain, assignment }: ServiceState,
@@ -214,7 +215,10 @@ const findCachedResponse = (
     ? rejectIfPoolIsKnownToBeExhausted(exhausted, request)
     : undefined
 
-/** Returns true if a reconcile may have freed an address or port. Assumes so if the earlier assignment was not fully known. */
+/**
+ * Returns true if a reconcile freed an address or port, or if the Service's addresses before the reconcile are
+ * uncertain.
+ */
 const mayHaveReleased = (before: ServiceState, current: ServiceState): boolean =>
   !before.isCertain || hasReleasedAddressOrPort(before.assignment, current.assignment)
 

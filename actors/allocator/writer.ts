@@ -14,8 +14,8 @@ import type { ServiceStatusWriterMessage } from "./messages.ts"
 const maxInFlight = 16
 const backoffMs = { min: 200, max: 30_000 }
 /**
- * The maximum number of old `status.loadBalancer.ingress` values to remember per Service. A write that returned an error may
- * still have been applied, so several values can be candidates for the status in the API server.
+ * The maximum number of guesses to keep for a Service's current `status.loadBalancer.ingress`. Each failed status write
+ * adds a guess, because the API server may have applied the write despite the error.
  */
 const maxBaseIngresses = 4
 
@@ -38,7 +38,9 @@ interface Entry extends PendingServiceStatusWrite {
   readonly phase: "ready" | "in-flight" | "delayed" | "written"
   /** The newest desired status that arrived while a write was running. It is written next. */
   readonly next?: { readonly service: ParsedService; readonly desired: DesiredServiceStatus }
-  /** True if the Service's status no longer needs to be written. The writer forgets the Service when the write in flight ends. */
+  /**
+   * True if the Service's status is already up to date, so this entry can be deleted when the running API request ends.
+   */
   readonly isSettled: boolean
   readonly failures: number
 }
@@ -143,12 +145,10 @@ const createEntry = (service: ParsedService, desired: DesiredServiceStatus): Ent
   failures: 0,
 })
 
-/**
- * Sets the next status to write for a Service. `service` may be a stale copy from before the last write. In that case the entry
- * keeps its own `resourceVersion`.
- */
+/** Returns a copy of a Service's pending status write (`entry`), changed to write the status `desired`. */
 function updateEntry(entry: Entry, service: ParsedService, desired: DesiredServiceStatus): Entry {
   if (!entry.basedOn.includes(service.resourceVersion)) return createEntry(service, desired)
+  // `service` may predate the last status write, so do not use its `resourceVersion` for the next write.
   const basedOn = [...new Set([...entry.basedOn, entry.resourceVersion])]
   const baseIngresses = listPossibleIngresses(entry)
   return { ...withoutNext(entry), desired, basedOn, baseIngresses, isWritten: false, phase: "ready", isSettled: false }

@@ -65,15 +65,10 @@ import { delayNewEndpointsForKubeProxySync } from "./stabilizing-endpoints.ts"
 /**
  * Decides which Services this node announces, and publishes their addresses and BGP routes.
  *
- *     API actor ─ objects ─►┌───────────┐── evaluate ──►┌─────────┐ one per Service,
- *     gossip ── members ───►│ announcer │◄── decided ───│ service │ below this actor
- *     threads ── reports ──►└───────────┘               └─────────┘
- *                            │  addresses ────────► layer 2 thread
- *                            │  prefixes ─────────► ../peers
- *                            └─ Services ─────────► ../reports
- *
- * Both steps start with a message that the actor sends to itself (`evaluate-due`, `flush`), so all changes in the mailbox are
- * handled in one batch. Recipients get only the entries that changed (`supervision/desired-state.ts`).
+ * The inputs are Kubernetes objects, the gossip member list and reports from the speaker's threads. One child actor per
+ * Service makes the decision. This actor then sends the changed addresses to the layer 2 thread, the changed routes to
+ * the BGP peer manager, and the changed Services to the status reporter. Changes that arrive together are handled in
+ * one batch.
  */
 export const announcerActor: Actor<AnnouncerConfig, AnnouncerActorState, AnnouncerMessage> = {
   kind: "announcer",
@@ -113,7 +108,7 @@ function propagateChanges(
     joinWhenReady(state, context)
     if (!isSame(getClusterWideAnnouncementInputs(before), getClusterWideAnnouncementInputs(state))) {
       state.pending.isDirty = true
-      // If the cluster state (`view`) changed, Services are re-evaluated, and that already schedules the layer 2 and BGP update.
+      // Schedule the update here only if the cluster snapshot is unchanged. A new snapshot schedules its own update.
       if (state.view === before.view) scheduleLayer2AndBgpUpdate(state, context)
     }
   }
@@ -179,7 +174,8 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       return onSpeakerPods(state, message.pods, context)
     case "service-reports":
     case "silent-nodes":
-      return // Only the controller watches these resources.
+      // Speakers do not watch the reports that they write for the controller.
+      return
     case "synced":
       return onSynced(state, message, context)
     case "connection":
@@ -236,7 +232,8 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       if (recordActorStartAndDetectCrashLoop(state, message.key, context)) scheduleLayer2AndBgpUpdate(state, context)
       return
     case "evaluate-due":
-      // Each Service's announcement decision schedules a layer 2 and BGP update. If no decision is started, schedule it here.
+      // Evaluate the queued Services. Each result triggers a layer 2 and BGP update. If no Service needs to be
+      // evaluated, schedule that update directly.
       if (!decideWhetherToAnnounceQueuedServices(state, context)) scheduleLayer2AndBgpUpdate(state, context)
       return
     case "decided":
@@ -367,7 +364,7 @@ function logJoinBlocker(
 /** How long elections wait for a complete member list after gossip starts. */
 const memberListTimeoutMs = 2_000
 
-/** Limits how long elections wait for a complete gossip member list. Does nothing until this node tries to join gossip. */
+/** Starts the timer after which layer 2 leader elections proceed even if gossip has not discovered all speakers. */
 function scheduleAcceptMembers({ members }: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
   if (members.joined !== undefined) context.timers.set("settle", memberListTimeoutMs, { kind: "settle" })
 }
@@ -384,7 +381,10 @@ function onMembership(
   yieldToWitness(state, context)
 }
 
-/** Recomputes which addresses this node must withdraw to end a split brain. */
+/**
+ * Recomputes which addresses this node must stop announcing because another node announces them too (a split brain).
+ * The witness is the Redis server that reveals such conflicts.
+ */
 function yieldToWitness(
   state: AnnouncerActorState,
   { environment, timers, log }: ActorContext<AnnouncerMessage>,

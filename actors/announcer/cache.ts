@@ -24,7 +24,10 @@ export interface CacheOfServicesAndNodes {
   readonly endpoints: Map<ServiceKey, ServiceEndpoints>
   /** The Services with new endpoints that layer 2 elections ignore until kube-proxy has had time to sync. Mutated in place. */
   readonly stabilizing: Map<ServiceKey, NewEndpointsAwaitingKubeProxySync>
-  /** The Services whose endpoints the current watch has delivered. After the initial list, other cached endpoints are dropped. */
+  /**
+   * The Services whose endpoints have been received since the watch last started. The set is used to find cached
+   * endpoints that were deleted while the watch was down.
+   */
   readonly listedEndpoints: Set<ServiceKey>
   readonly nodes: ReadonlyMap<string, ParsedNode>
   /** True once the Kubernetes watches have delivered their initial list of objects. */

@@ -21,11 +21,17 @@ export interface SpeakerConfigurationState {
   /** True if the newest custom resources were rejected. */
   readonly isStale: boolean
   readonly errors: readonly string[]
-  /** The Service that caused the newest configuration to be refused: it is announced, but no pool would contain its address. */
+  /**
+   * The announced Service whose address is in no IPAddressPool of the newest configuration. If there is such a Service,
+   * the speaker refuses that configuration.
+   */
   readonly refusedFor: ServiceKey | undefined
   /** The condition last written to the ConfigurationState. */
   readonly reported: ConfigurationCondition | undefined
-  /** Counts configurations that were rejected because a Service would lose its pool. */
+  /**
+   * Counts the configurations that were rejected because no IPAddressPool contained the address of an announced
+   * Service.
+   */
   readonly updateErrors: number
   /** Records metrics about applying configuration changes, such as how long each attempt takes. */
   readonly meter: WorkQueueMetricsRecorder
@@ -50,12 +56,15 @@ export type ConfigurationActivationResult =
   | { readonly kind: "unchanged"; readonly notes: readonly string[] }
   | { readonly kind: "invalid"; readonly errors: readonly ValidationError[] }
   /**
-   * The configuration is valid, but applying it would leave an announced Service without a pool. The speaker tries again when its
-   * announcements change.
+   * The configuration is valid, but none of its IPAddressPools contains the address of `service`, which this node
+   * announces.
    */
   | { readonly kind: "refused"; readonly service: ServiceKey }
 
-/** Decides whether the given custom resources replace the active configuration on this node. */
+/**
+ * Decides whether this speaker activates a new configuration. The configuration must be valid, and its IPAddressPools
+ * must contain the addresses of all Services that this node announces.
+ */
 function decideConfiguration(
   resources: MetallbConfigResources,
   { nodeName, mode = "native" }: { readonly nodeName: string; readonly mode?: BgpMode },

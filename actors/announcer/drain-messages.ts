@@ -6,7 +6,7 @@ export interface SpeakerShutdownIpHandOverSummary {
   readonly kind: "prepared"
   /** The number of Services that other nodes take over when this speaker shuts down. */
   readonly handOverCount: number
-  /** Layer 2 Services that no other node can announce. */
+  /** The layer 2 Services that no node can take over from the speaker that is shutting down. */
   readonly withoutSuccessor: readonly ServiceKey[]
 }
 

@@ -25,9 +25,12 @@ export interface NodeDrainState {
   readonly isPublished: boolean
   /** True while the speaker shuts down. */
   readonly isLeaving: boolean
-  /** The Services to re-evaluate before this node publishes a new drain state. Undefined if no state change is pending. */
+  /**
+   * The Services whose announcements do not yet reflect that this node was drained, undrained or told to shut down.
+   * Undefined if no such change is in progress.
+   */
   readonly waitingFor: Set<ServiceKey> | undefined
-  /** The recipient of the `SpeakerShutdownIpHandOverSummary`. Set only during a shutdown. */
+  /** The actor that requested the speaker's shutdown. It is told how many Services move to other nodes. */
   readonly replyTo: ActorRef<SpeakerShutdownIpHandOverSummary> | undefined
   /** When this node began to hand each address over to another node. An entry is removed when the hand-over ends or times out. */
   readonly handingOver: Map<string, number>
@@ -47,8 +50,8 @@ export const createNodeDrainState = (): NodeDrainState => ({
 })
 
 /**
- * Returns the Services whose announcements must be recomputed before other speakers learn that this node is drained. Omits
- * Services whose actor has not started yet. The set is empty if `canEvaluateServices` is false.
+ * Returns the Services that a drain of this node must wait for. Each of them needs a new announcement decision that
+ * takes the drain into account.
  */
 export const listServicesBlockingNodeDrain = (
   records: CachedServicesByKey,
@@ -57,8 +60,8 @@ export const listServicesBlockingNodeDrain = (
   new Set(canEvaluateServices ? [...records].flatMap(([key, { starts }]) => (starts > 0 ? [key] : [])) : [])
 
 /**
- * Records that a Service has a new announcement decision, so that this node's drain or shutdown no longer waits for it. Ignores a
- * decision that was based on an outdated drain or shutdown state.
+ * Marks a Service as done in this node's drain or shutdown, if `decision` already takes the drain or shutdown into
+ * account.
  */
 export function removeServiceFromNodeDrainWaitList(drain: NodeDrainState, decision: AnnouncementDecisionResult): void {
   const { waitingFor, isLeaving, isDrained } = drain

@@ -60,11 +60,15 @@ export function collectGossipDataForLayer2Election(
     )
       continue
     if (nodeMeta === undefined) return { kind: "off", reason: `node ${name} does not run a Troupe speaker` }
-    return { kind: "off", reason: `the speaker on node ${name} is too old to support layer 2 election policies` }
+    return {
+      kind: "off",
+      reason: `the speaker on node ${name} is too old to support policies for choosing the announcing node`,
+    }
   }
   const liveness = decideFastFailoverState(config, members)
   if (liveness === "on") return buildGossipDataForLayer2Election(metas, ipDistribution.spread)
-  return { kind: "off", reason: `fast failover is off (${liveness?.off ?? "not configured"})` }
+  if (liveness === undefined) return { kind: "off", reason: "fast failover is not configured" }
+  return { kind: "off", reason: `fast failover is off (${liveness.off})` }
 }
 
 const usesPolicy = ({ pools }: ValidatedLoadBalancerConfig, matches: (policy: string) => boolean): boolean =>
@@ -104,7 +108,10 @@ function listSpreadEntries(
   return [...byIp.values()].sort((a, b) => (a.ip < b.ip ? -1 : 1))
 }
 
-/** Returns a Service's address and candidate nodes, or undefined if it does not use the election policy `spread`. */
+/**
+ * Returns a Service's address and the nodes that may announce it, as input for distributing addresses evenly among
+ * nodes. Returns undefined if the Service does not use that distribution (the `spread` election policy).
+ */
 function buildSpreadEntry(
   service: ParsedService,
   endpoints: ServiceEndpoints | undefined,
@@ -119,7 +126,8 @@ function buildSpreadEntry(
   const context = buildLayer2LeaderElectionInputs(service, ips, advertisements, endpoints, view, shared)
   if (context.policies?.isSpread !== true) return undefined
   const nodes = listNodesInLayer2Election(view, speakers)
-  // The election policy `spread` balances addresses only among the nodes that best match `preferredNodeSelectors`.
+  // Keep only the nodes with the highest `preferredNodeSelectors` score. Addresses are distributed evenly among those
+  // nodes.
   const selectPreferred = (among: readonly string[]): readonly string[] => {
     const scores = among.map((node) => computeNodePreferenceScore(node, advertisements))
     const maxScore = Math.max(...scores)

@@ -39,7 +39,7 @@ function buildView(state: AnnouncerActorState): ClusterStateSeenBySpeaker | unde
   const { snapshot } = configuration
   if (snapshot === undefined) return undefined
   const { drained, withoutDrainSupport } = findDrainedNodes(drain, members, config.nodeName)
-  // Elections need the list of speakers without node drain support, such as MetalLB's, only while some node is drained.
+  // Some speakers, such as MetalLB's, do not support node drains. That affects elections only while a node is drained.
   const isRelevant = drained !== undefined || cache.nodes.values().some(hasDrainingTaint)
   const isMetallbSpeaker = (member: GossipMember) =>
     member.name !== config.nodeName && member.nodeMeta === undefined && isLiveGossipMember(member)
@@ -107,8 +107,8 @@ export function rebuildSpeakerClusterView(state: AnnouncerActorState, context: A
   state.view = view
   logElection(before?.election, view?.election, context)
   if (before === undefined || view === undefined) return queueAllAnnouncementDecisions(state, context)
-  // Schedule an evaluation of the announcements even if the change affects no Service directly. The layer 2 or BGP settings, or
-  // the result of the election policy `spread`, may have changed.
+  // Always schedule an evaluation, even if no Service is queued. The change may still affect the layer 2 or BGP
+  // settings, or the even distribution of addresses among nodes.
   if (scheduleEvaluation(state, context)) queueAffected(state, before, view)
 }
 
@@ -120,8 +120,8 @@ function queueAffected(
   const { cache, pending } = state
   const change = findChangesAffectingAnnouncements(before, view)
   if (change === "all") return queueAll(state)
-  // A Service's status report counts the nodes that advertise it by BGP. That count depends on the BGPPeers' node selectors, so
-  // refresh the reports even if this node's announcements stay the same.
+  // The BGPPeers' node selectors determine how many nodes advertise a Service. This speaker reports that number to the
+  // controller, so check the BGPPeers even if this node's own announcements stay the same.
   const { peers } = view.snapshot
   const hasSamePeers =
     peers.every(({ nodeSelectors }) => nodeSelectors.length === 0) && isDeepStrictEqual(peers, before.snapshot.peers)
@@ -207,7 +207,10 @@ function scheduleEvaluation(
   return true
 }
 
-/** For each queued Service, asks that Service's actor whether this node should announce it. Returns true if any was asked. */
+/**
+ * Asks the actor of each Service that needs re-evaluation whether this node should announce the Service. Returns true
+ * if at least one request was sent.
+ */
 export function decideWhetherToAnnounceQueuedServices(
   state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
@@ -299,7 +302,10 @@ export function storeServiceAndQueueReconcile(
   queueServiceForAnnouncementReconcile(state, key, context)
 }
 
-/** The first announcements wait for a decision from each Service's actor, unless that actor has restarted this many times. */
+/**
+ * A starting speaker announces nothing until it has evaluated every Service. If the actor that evaluates a Service has
+ * crashed this many times, the speaker proceeds without that Service.
+ */
 const maxBlockingStarts = 3
 
 /**

@@ -19,21 +19,21 @@ import type { AnnouncerConfig } from "./wiring.ts"
 /** The table of addresses that the layer 2 thread should answer for, and the thread's latest report. */
 export interface ArpNdpResponderTableAndStatus {
   /**
-   * The addresses for which the layer 2 thread should answer ARP and NDP. A restarted announcer actor keeps the old table until
-   * it publishes a new one.
+   * The addresses for which the layer 2 thread should answer ARP and NDP. The table survives a restart of the announcer
+   * actor.
    */
   readonly table: ReplicatedMapSource<SettingsForAllLayer2Interfaces, Ip, IpInArpNdpResponderTable>
-  /** True if the layer 2 thread has started and still waits for its first address table. */
+  /** True if the layer 2 thread has started, but has not yet been told which addresses to answer ARP and NDP for. */
   readonly isWaiting: boolean
   readonly report: Layer2StatusReport | undefined
   /**
-   * The time at which this node took over each address from a failed node. An entry is needed only until the layer 2 thread's
-   * next status report includes the takeover. Mutated in place.
+   * The addresses that this node recently took over from failed nodes, each with the time of the takeover. Mutated in
+   * place.
    */
   readonly taken: Map<Ip, number>
   /**
-   * The times at which this node gave up addresses after an ARP or NDP conflict with another node. An entry is needed only until
-   * the layer 2 thread's next status report includes the change. Mutated in place.
+   * The addresses that this node recently gave up after an ARP or NDP conflict with another node, each with the time at
+   * which it did so. Mutated in place.
    */
   readonly yielded: Map<Ip, number>
 }
@@ -49,15 +49,17 @@ export const createArpNdpResponderTableAndStatus = (
 })
 
 /**
- * How long to remember that this node took over or gave up an address. After this time, the layer 2 thread's periodic report
- * includes the change.
+ * The longest expected delay until the layer 2 thread's periodic status report shows that this node took over or gave
+ * up an address. The announcer keeps its own record of the change for this long.
  */
 const reportWithinMs = 1500
 
 const isRecent = (atMs: number | undefined, nowMs: number): boolean =>
   nowMs - (atMs ?? Number.NEGATIVE_INFINITY) < reportWithinMs
 
-/** Stores the layer 2 thread's periodic report. Also removes entries older than `reportWithinMs` from `taken` and `yielded`. */
+/**
+ * Stores the layer 2 thread's periodic status report, and discards expired records of addresses taken over or given up.
+ */
 export function applyLayer2StatusReport(
   layer2: ArpNdpResponderTableAndStatus,
   report: Layer2StatusReport,
@@ -149,8 +151,8 @@ export function buildArpNdpResponderTableEntry(
       interfacesOf: failoverRank.interfacesOf,
     })
   }
-  // This node is neither the announcer nor a backup for the address. Removing an existing entry stops ARP and NDP replies at
-  // once. Keep the entry only while another node is taking the address over.
+  // This node is no longer supposed to answer ARP or NDP for the address. Return undefined to stop the replies at once,
+  // unless they must continue until another node has taken the address over.
   if (
     previousEntry === undefined ||
     (previousEntry.role === "standby" && !handingOver.has(ip)) ||

@@ -65,7 +65,10 @@ export function storeGossipMemberList(
   return stopWaitingForMissingGossipMembers(next)
 }
 
-/** Makes layer 2 leader elections use the latest gossip member list, even if some speakers are still missing from it. */
+/**
+ * Ends the wait for gossip to discover all speakers after a start. Layer 2 elections then use the speakers found so
+ * far.
+ */
 export function stopWaitingForMissingGossipMembers(
   membership: GossipMembersForLayer2Election,
 ): GossipMembersForLayer2Election {
@@ -109,7 +112,8 @@ export function planGossipSyncOnAddressConflict(
   if (event.kind !== "contested") return { next: members, syncWith: undefined }
   const { by } = event
   const lastSyncMs = new Map([...members.lastSyncMs].filter(([, atMs]) => nowMs - atMs < syncIntervalMs))
-  // Each conflicting address would trigger its own gossip push/pull with the same peer, so rate-limit them per peer.
+  // Rate-limit the gossip state exchanges with each peer. One exchange covers all the addresses that both nodes
+  // announce.
   if (lastSyncMs.has(by)) return { next: members, syncWith: undefined }
   return { next: { ...members, lastSyncMs: lastSyncMs.set(by, nowMs) }, syncWith: by }
 }
@@ -139,16 +143,16 @@ export function decideFastFailoverState(
 ): "on" | { readonly off: string } | undefined {
   if (config.livenessConfig === undefined) return undefined
   if (config.gossip === undefined) return { off: "gossip is disabled" }
-  if (!config.livenessConfig.liveness) return { off: "disabled on this speaker" }
+  if (!config.livenessConfig.liveness) return { off: "this speaker runs with --layer2-liveness=false" }
   if (byName.size === 0) return { off: "gossip is starting" }
   const sendsHeartbeats = ({ nodeMeta }: GossipMember) => nodeMeta !== undefined && nodeMeta.isLivenessOff !== true
   const other = byName.values().find((member) => isLiveGossipMember(member) && !sendsHeartbeats(member))
-  return other === undefined ? "on" : { off: `node ${other.name} uses no heartbeats` }
+  return other === undefined ? "on" : { off: `node ${other.name} does not run a speaker with --layer2-liveness` }
 }
 
 /**
- * Stores the latest gossip member list. Once gossip has finished its initial discovery of the speakers, also rebuilds the index
- * `byName`. The index keeps a former member, marked as dead, until its Node is deleted.
+ * Stores the latest gossip member list. A member that has disappeared from the list is remembered as dead until its
+ * Node is deleted.
  */
 export function updateKnownGossipMembers(
   members: KnownGossipMembers,
@@ -177,8 +181,8 @@ export function updateKnownGossipMembers(
 }
 
 /**
- * Builds a placeholder gossip member, marked dead, for each node with a speaker Pod. This lets the layer 2 thread resolve the MAC
- * of a speaker that never joined gossip. In an address conflict, that speaker is then not mistaken for a foreign device.
+ * Builds a placeholder gossip member for each node that has a speaker Pod. The placeholders are marked dead. They let
+ * this node recognize the ARP and NDP replies of a speaker that never joined gossip.
  */
 function buildMembersFromPods(
   nodes: ReadonlyMap<string, ParsedNode>,

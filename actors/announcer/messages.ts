@@ -39,8 +39,8 @@ export type AnnouncerCommand =
   /** Gives a restarted announcer actor the last valid configuration, to use if the latest configuration is invalid. */
   | { readonly kind: "last-valid"; readonly snapshot: ValidatedLoadBalancerConfig }
   /**
-   * Restores the table of layer 2 addresses that was saved before the announcer actor restarted. The table is needed if the layer
-   * 2 thread also restarts before a new table is computed.
+   * Gives a restarted announcer actor its previous table of layer 2 addresses, to use until it has computed a new
+   * table.
    */
   | {
       readonly kind: "restore"
@@ -115,8 +115,8 @@ export interface Layer2ElectionPoliciesStatus {
   /** The reason why the layer 2 election policies are not in effect. */
   readonly reason?: string
   /**
-   * The number of addresses that this node wants to keep in later layer 2 elections (election policy `sticky`). Includes
-   * addresses that do not fit in the node's gossip metadata.
+   * The number of addresses that stay on this node even if a preferred node returns (the `sticky` election policy).
+   * Also counts the addresses that do not fit in the gossip metadata, although those may still move.
    */
   readonly claims: number
 }
@@ -131,10 +131,12 @@ export interface SplitBrainDetectionStatus extends Omit<SplitBrainDetectorStatus
   readonly yielded: readonly string[]
 }
 
-/** Whether fast failover is on, and the layer 2 thread's latest report on failure detection. */
+/**
+ * The status of fast failover, in which speakers exchange heartbeats to detect a failed node sooner than gossip does.
+ */
 export interface FastFailoverStatus {
   readonly state: "on" | "off"
-  /** The reason why fast failover is off. */
+  /** The reason why heartbeat-based failover is off, such as "gossip is disabled". */
   readonly reason?: string
   readonly report?: Layer2FailureDetectionStatus
 }

@@ -6,11 +6,13 @@ import type { Ip } from "../../protocols/ip.ts"
 export interface ServiceAnnouncementWorkQueues {
   /** The Services for which the announcer must re-evaluate whether this node announces them. */
   readonly due: Set<ServiceKey>
-  /** True while an `evaluate-due` message, which triggers the evaluation of the queued Services, is waiting in the mailbox. */
+  /** True if a run to decide which of the queued Services this node announces is scheduled, but has not started yet. */
   isEvaluating: boolean
   /** The addresses of changed Services. The layer 2 election must be repeated for all Services that share such an address. */
   readonly sharing: Set<Ip>
-  /** The addresses for which this node must recompute whether it answers ARP and NDP or is a standby. */
+  /**
+   * The addresses for which this node must recompute whether it answers ARP and NDP, now or after another node fails.
+   */
   readonly addresses: Set<Ip>
   /** The prefixes whose BGP routes must be computed again. */
   readonly prefixes: Set<string>

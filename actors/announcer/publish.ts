@@ -50,7 +50,9 @@ export function publishLayer2AddressesAndBgpRoutes(
   scheduleReports(pending, context)
 }
 
-/** Schedules sending the changed Services to the `reports` actor. Each call postpones the sending, but not past a deadline. */
+/**
+ * Schedules sending the changed Services to the actor that writes status objects and Events. The sending is debounced.
+ */
 function scheduleReports(
   pending: ServiceAnnouncementWorkQueues,
   { timers, environment }: ActorContext<AnnouncerMessage>,
@@ -150,8 +152,8 @@ function collectRoutes(
 export const namesOfMapsReplicatedByAnnouncer = ["layer2-addresses", "bgp-routes", "service-statuses"] as const
 
 /**
- * Resends the layer 2 address table, the BGP routes or the Service list, as `mapName` selects. With `versionCheck`, sends only
- * that data's version number, so that recipients can detect a missed update.
+ * Resends the data that `mapName` names, such as the BGP routes, to the actor that keeps a copy of it. A `versionCheck`
+ * sends only the version number, so that the recipient can detect a missed update.
  */
 export function resendDesiredStateToSubscribers(
   state: AnnouncerActorState,
@@ -170,7 +172,10 @@ export function resendDesiredStateToSubscribers(
   }
 }
 
-/** Recomputes this node's claims, which pin addresses to it in later layer 2 elections. Schedules the next recomputation. */
+/**
+ * Recomputes which addresses stay on this node even if a preferred node returns (the `sticky` election policy). Sets a
+ * timer if the result is due to change.
+ */
 export function refreshOwnStickyIpClaims(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
   const { config, cache, members, layer2, splitBrain, sticky, pending } = state
   // After a restart, change nothing until all Services have been evaluated. Before that, this node does not know which addresses
@@ -219,7 +224,7 @@ export function publishServicesToStatusReporter(
   if (update !== undefined) context.send(config.reports, { kind: "services", update })
 }
 
-/** Sends the state of gossip and layer 2 to the `reports` actor if it changed. */
+/** Sends the state of gossip and layer 2, if it has changed, to the actor that writes status objects and Events. */
 export function sendLayer2StateToStatusReporter(
   state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
@@ -231,8 +236,8 @@ export function sendLayer2StateToStatusReporter(
 }
 
 /**
- * Applies a drain, an undrain or a shutdown to this node's layer 2 and BGP announcements. The next gossip update then carries the
- * new drain state. Call this function after all Services have been re-evaluated.
+ * Updates this node's layer 2 and BGP announcements after a drain, an undrain or a shutdown request. Also sets the
+ * drain flag for the next gossip update. Every Service's announcement decision must already reflect the change.
  */
 export function publishNodeDrainState(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
   publishLayer2AddressesAndBgpRoutes(state, context)
@@ -258,7 +263,8 @@ export function resendAllServiceIpsToLayer2Thread(
   const { table } = state.layer2
   const update = table.fullUpdate()
   state.layer2 = { ...state.layer2, isWaiting: update === undefined }
-  // Include the addresses that this node took over from failed nodes, because gossip may not report those nodes as dead yet.
+  // Also tell the layer 2 thread which addresses this node took over from failed nodes. Gossip may still list those
+  // nodes as alive, so the table alone would not make the thread answer.
   const taken = new Set(
     [...listAddressesTakenFromFailedNodes(state.layer2)].filter((ip) => table.entries.get(ip)?.role === "standby"),
   )

@@ -55,7 +55,10 @@ export interface LocalServiceAnnouncementState {
   readonly layer2Ips: readonly Ip[]
   /** How this node announces the Service, if it does. The same object is reused until the announcement changes. */
   readonly announcement: ActiveBgpAndLayer2Announcement | undefined
-  /** This node's rank among the nodes that can take the Service over. Undefined if it is unranked or fast failover is off. */
+  /**
+   * This node's position in the order in which nodes take over the Service's address after a failure. Undefined if this
+   * node is not a candidate, or if heartbeat-based failover is off.
+   */
   readonly failoverRank: OwnPositionInLayer2FailoverOrder | undefined
   /** The node that answers ARP and NDP for the Service. */
   readonly leader: string | undefined

@@ -2,15 +2,14 @@ import type { ServiceEndpoints } from "../../config/objects.ts"
 import { isEndpointReady, listEndpointNodes, listServingEndpoints } from "../../decisions/announcement/endpoints.ts"
 
 /**
- * How long layer 2 elections ignore a node that has just got its first endpoint of a Service, if other nodes can serve the
- * Service. kube-proxy learns of an endpoint at the same time as the speakers, and needs up to a second to install its rules, or
- * more on a busy node. With `externalTrafficPolicy: Local`, the node drops requests until then. All speakers apply the same
- * delay, so they agree on the leader.
+ * How long a node must have an endpoint of a Service before it may take the Service's address from another node. With
+ * `externalTrafficPolicy: Local`, the node drops requests until kube-proxy has installed its rules, which can take a
+ * second or more. All speakers apply the same delay, so they elect the same node.
  */
 const delayMs = 3_000
 /**
- * Layer 2 elections ignore a node's first endpoint for a while, so that kube-proxy can sync. This delay replaces `delayMs` if the
- * endpoints that elections already use are all terminating, because they may stop serving soon.
+ * How long a node with a new endpoint waits for kube-proxy's rules before it may announce the Service, if the Service's
+ * older endpoints are all terminating. The wait is short because those endpoints may stop serving soon.
  */
 const shortDelayMs = 1_000
 
@@ -18,11 +17,11 @@ const shortDelayMs = 1_000
 export interface NewEndpointsAwaitingKubeProxySync {
   readonly all: ServiceEndpoints
   /**
-   * Maps each node to the monotonic time at which it got its first endpoint for the Service. Lists only the nodes that layer 2
-   * elections still ignore while kube-proxy syncs.
+   * The nodes whose endpoints are too new for kube-proxy to have installed its rules. Each value is the monotonic time
+   * at which the node got its first endpoint of the Service.
    */
   readonly sinceMs: ReadonlyMap<string, number>
-  /** The monotonic time at which the earliest of the nodes' waits for kube-proxy ends. */
+  /** The monotonic time at which the next node with a new endpoint becomes eligible to announce the Service. */
   readonly dueMs: number
 }
 

@@ -41,7 +41,7 @@ export interface AnnouncerActorState {
   readonly routes: ReplicatedMapSource<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
   /** The Services and their announcements, as sent to the actor that writes status objects and Events. */
   readonly services: ReplicatedMapSource<Layer2ResponderStartupStatus, ServiceKey, ServiceAnnouncementSummary>
-  /** The network health data that was last sent to the status reporter actor. */
+  /** The gossip members, ARP and NDP state and address conflicts that were last sent to the status reporter actor. */
   networkState: SpeakerLayer2HealthSnapshot | undefined
 }
 

@@ -88,7 +88,8 @@ function buildServicePage(
     const { service, decided, shared, requested } = cache.records.get(key) ?? {}
     if (decided === undefined || (query.services === "announced" && decided.announcement === undefined)) continue
     if (bytes >= pageBytes) return { services, continue: key }
-    // If no node won the election, evaluate all nodes and not only the best-ranked, so that the status says why each is excluded.
+    // To save time, explain the layer 2 election only for the best-ranked nodes. If no node won, use all nodes, so that
+    // the speaker's status shows why each node was excluded.
     const shortlist =
       only === undefined && requested === undefined && decided.leader !== undefined ? decided.shortlist : undefined
     const verdict = decideServiceAnnouncement(service, cache.endpoints.get(key), view, { shared, shortlist })

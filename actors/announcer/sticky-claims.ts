@@ -20,7 +20,7 @@ import type { AnnouncerConfig } from "./wiring.ts"
  */
 export interface StickyLeaderElectionState {
   /**
-   * This node's claims, which pin addresses to it in later layer 2 elections. Undefined until this node has computed which
+   * The addresses that stay on this node even if a preferred node returns. Undefined until this node has computed which
    * addresses it announces.
    */
   readonly claiming: OwnStickyIpClaims | undefined
@@ -34,33 +34,41 @@ export const initialStickyLeaderElectionState: StickyLeaderElectionState = {
 
 /** An address that this node announces, and may keep even if a higher-ranked node returns (the election policy `sticky`). */
 export interface IpWithStickyLayer2Leader {
-  /** True if this node would win the address's layer 2 election with all nodes alive and without the election policy `sticky`. */
+  /** True if the address would also be on this node if no node had ever failed, so there is no failback to prevent. */
   readonly isDefaultLeader: boolean
-  /** True if this node just took the address over from a failed node. The address is then pinned to this node without delay. */
+  /** True if this node has just taken the address over from a failed node. */
   readonly isTakenOver: boolean
 }
 
-/** The addresses that this node asks to keep in future layer 2 elections. Each such request is called a claim. */
+/**
+ * The addresses that stay on this node even if a preferred node returns. The node publishes a record, called a claim,
+ * for each of them through gossip.
+ */
 export interface OwnStickyIpClaims {
-  /** This node's `sticky` claims, most important first. Only the claims that fit in the gossip metadata are sent. */
+  /**
+   * One record for each address that this node keeps even if a preferred node returns. The most important records come
+   * first, because gossip metadata has limited space.
+   */
   readonly claims: readonly NodeClaimToKeepAnnouncingIp[]
   /** For each address, the time since which this node has announced it without interruption. */
   readonly sinceMs: ReadonlyMap<Ip, number>
-  /** The time at which the next address is due to be pinned to this node. Infinity if no address is waiting to be pinned. */
+  /**
+   * The time at which this node will have announced another address long enough to protect that address from failback.
+   * Infinity if there is no such address.
+   */
   readonly dueMs: number
 }
 
 /**
- * How long a node must announce an address before it pins the address to itself for later elections. During a gossip partition, a
- * second node may announce the same address for up to 1.5 seconds. This delay is longer, so that node never pins the address.
+ * How long a node must announce an address before the address is protected from failback to a preferred node. The delay
+ * is longer than the 1.5 seconds for which a gossip partition can make a second node announce the address by mistake.
  */
 const claimAfterMs = 2000
 const maxEpoch = 65_535
 
 /**
- * Computes this node's claims. A claim pins an address to a node in later layer 2 elections. The claim with the highest epoch
- * (sequence number) wins, and a new claim gets a higher epoch than all known ones. After a network partition, the address
- * therefore stays on the node that took it over last.
+ * Computes this node's claims. A claim is a gossip record that keeps an address on its current node, even if a
+ * preferred node returns. If several nodes claim an address, as after a network partition, the newest claim wins.
  */
 export function claimStickyIpsToPreventFailback(
   before: Pick<OwnStickyIpClaims, "claims" | "sinceMs">,
@@ -81,14 +89,16 @@ export function claimStickyIpsToPreventFailback(
       dueMs = Math.min(dueMs, since + claimAfterMs)
       continue
     }
+    // The claim with the highest sequence number (epoch) wins, so a new claim gets a higher number than all known
+    // claims.
     const next = epoch ?? Math.min(maxEpoch, (getNewestClaimOfOtherNodes(address) ?? 0) + 1)
     claims.set(address, {
       epoch: next,
       isDefaultLeader: isDefaultLeader && (claims.get(address)?.isDefaultLeader ?? true),
     })
   }
-  // Gossip metadata has limited space. Put first the addresses that would move to another node without a claim. Break ties by the
-  // previous order, with new claims last.
+  // Gossip metadata has limited space, so list first the addresses that are at risk of failing back to a preferred
+  // node. Otherwise keep the previous order, with new addresses last.
   const places = new Map(before.claims.map(({ address }, i) => [address, i]))
   const getPlace = (address: number) => places.get(address) ?? before.claims.length
   const inOrder = [...claims].sort(
@@ -104,7 +114,7 @@ export function claimStickyIpsToPreventFailback(
  */
 export const ipOwnershipGossipDebounceMs = 10
 
-/** The inputs for computing this node's claims, which pin addresses to it in later layer 2 elections. */
+/** The inputs for computing which addresses stay on this node even if a preferred node returns. */
 export interface StickyLeaderElectionInput {
   readonly nodeName: string
   readonly records: CachedServicesByKey
@@ -115,8 +125,8 @@ export interface StickyLeaderElectionInput {
 }
 
 /**
- * Computes this node's claims, which pin addresses to it in later layer 2 elections. Elections read claims only from gossip
- * metadata, including this node's own claims, so that all speakers elect the same node.
+ * Computes which addresses stay on this node even if a preferred node returns. The result takes effect only after it is
+ * published through gossip, so that all speakers elect the same node.
  */
 export function computeOwnStickyIpClaims(
   before: OwnStickyIpClaims | undefined,
@@ -136,7 +146,10 @@ export function computeOwnStickyIpClaims(
   return claimStickyIpsToPreventFailback({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
 }
 
-/** Returns the claims that pin addresses to this node. After a restart, recovers them from this node's old gossip metadata. */
+/**
+ * Returns this node's records of the addresses that it protects from failback. After a restart, the records come from
+ * this node's old gossip metadata.
+ */
 const getOwnClaims = (
   claiming: OwnStickyIpClaims | undefined,
   nodeName: string,
@@ -146,7 +159,9 @@ const getOwnClaims = (
   byName.get(nodeName)?.nodeMeta?.claims ??
   membership.received?.find(({ name }) => name === nodeName)?.nodeMeta?.claims
 
-/** Returns the addresses that this node may pin to itself for later layer 2 elections. Empty if it has no usable interface. */
+/**
+ * Returns the addresses that this node answers ARP or NDP for and that use the `sticky` election policy (no failback).
+ */
 function findHeldAddresses(
   { records, layer2, yieldedToWitness }: StickyLeaderElectionInput,
   nowMs: number,
@@ -158,8 +173,8 @@ function findHeldAddresses(
     const { failoverRank, announcement } = decided ?? {}
     const [ip] = failoverRank?.ips ?? []
     if (failoverRank?.sticky === undefined || ip === undefined) continue
-    // Only the layer 2 leader of an address, or a node that just took it over, may pin it with a claim. The newest claim wins.
-    // Without this rule, two nodes would keep taking the address from each other after a network partition.
+    // Protect an address from failback only while this node really answers for it. Otherwise two nodes would keep
+    // taking the address from each other after a network partition.
     const isTakenOver = isJustTaken(ip)
     const isLeader = announcement?.layer2?.interfacesMissing === false && !isYielded(ip) && !yieldedToWitness.has(ip)
     if (isTakenOver || isLeader) held.set(ip, { isDefaultLeader: failoverRank.sticky.isDefaultLeader, isTakenOver })
@@ -178,8 +193,8 @@ export function buildOwnGossipMetadata(
 ): GossipNodeMeta | undefined {
   const { claiming } = stickyPolicy
   if (config.gossip === undefined || config.livenessConfig === undefined || report?.macs === undefined) return undefined
-  // After a restart, only the peers still know which addresses were pinned to this node. Wait until they have sent this node's
-  // old gossip metadata, because publishing now would overwrite it.
+  // After a restart, wait for the other speakers to send back this node's old gossip metadata. That metadata lists the
+  // addresses to protect from failback, and publishing now would overwrite the list.
   if (claiming === undefined && members.membership.received === undefined) return undefined
   return omitUndefined({
     version: gossipNodeMetaVersion,

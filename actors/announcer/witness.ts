@@ -17,7 +17,10 @@ export interface SplitBrainTrackingState {
   readonly lastSent: SplitBrainDetectorCommand | undefined
   /** The addresses that this node withdrew to end a split brain. */
   readonly yielded: ReadonlySet<string>
-  /** When each split brain's withdrawal delay started. The key is the address and the other node's name, joined by a space. */
+  /**
+   * For each address that another node also announces, the time since which gossip has listed that node as alive during
+   * the conflict. The key is `<address> <node name>`.
+   */
   readonly aliveSinceMs: ReadonlyMap<string, number>
 }
 
@@ -29,8 +32,8 @@ export const initialSplitBrainTrackingState: SplitBrainTrackingState = {
 }
 
 /**
- * Recomputes which addresses this node must withdraw to end a split brain. Reuses the previous set if it is unchanged. Call this
- * function again at the returned `dueMs`, unless that is infinity.
+ * Recomputes which addresses this node must stop announcing because another node announces them too (a split brain).
+ * The returned `dueMs` is the time at which to call this function again, or infinity if no call is needed.
  */
 export function updateIpsWithdrawnForSplitBrain(
   splitBrain: SplitBrainTrackingState,
@@ -44,7 +47,8 @@ export function updateIpsWithdrawnForSplitBrain(
   const conflicts = splitBrain.report?.conflicts ?? []
   const since = new Map<string, number>()
   for (const { ip, node } of conflicts) {
-    // The withdrawal delay counts only while gossip lists the other node as alive. Any other state may mean a network partition.
+    // Measure a conflict's duration only while gossip lists the other node as alive. Any other state may mean a network
+    // partition.
     if (inputs.members.get(node)?.state !== "alive") continue
     const pair = `${ip} ${node}`
     since.set(pair, splitBrain.aliveSinceMs.get(pair) ?? nowMs)
@@ -107,7 +111,8 @@ export function buildMessageForSplitBrainDetector(
   return {
     kind: "announced",
     macs,
-    // A node without a usable interface announces nothing.
+    // List the addresses that this node answers ARP or NDP for. There are none if no interface has a usable MAC
+    // address.
     claim: macs.length === 0 ? [] : [...new Set([...answered, ...(report?.liveness?.taken ?? [])])].sort(),
     watch: [...splitBrain.yielded],
   }

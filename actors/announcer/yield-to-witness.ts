@@ -3,16 +3,16 @@ import type { SplitBrainDetectorCommand, SplitBrainAddressConflict } from "../..
 import type { ActorRef } from "../../supervision/reference.ts"
 
 /**
- * A speaker's reaction when the witness (an external store) shows that two nodes announce the same address.
- * - `report`: both nodes keep announcing, and the conflict is reported.
- * - `settle`: the node that started announcing first withdraws the address, but only if the nodes reach each other by gossip.
- * - `fence`: the node that started announcing first always withdraws the address.
+ * What a speaker does when the shared Redis server (`--witness`) shows that two nodes announce the same address.
+ * - `report`: both nodes report the conflict and keep announcing.
+ * - `fence`: the node that took the address last keeps it, and the other node stops announcing.
+ * - `settle`: like `fence`, but only if the two nodes can reach each other through gossip.
  */
 export type ReactionToSplitBrain = "report" | "settle" | "fence"
-/** The valid reactions to a split brain. */
+/** The values of the option that selects what a speaker does when two nodes announce the same address. */
 export const validReactionsToSplitBrain: readonly ReactionToSplitBrain[] = ["report", "settle", "fence"]
 
-/** The actor that detects split brains, and this node's reaction to them. */
+/** The settings for handling a split brain: a reference to the actor that detects it, and this node's reaction. */
 export interface SplitBrainHandlingConfig {
   readonly ref: ActorRef<SplitBrainDetectorCommand>
   readonly onSplit: ReactionToSplitBrain
@@ -22,15 +22,16 @@ interface SplitBrainWithdrawalContext {
   readonly self: string
   readonly onSplit: ReactionToSplitBrain
   /**
-   * Returns how long the conflict has lasted while gossip continuously listed the other node as alive.
-   * Returns undefined if the other node is not listed as alive.
+   * Returns how long both nodes have announced the address while in contact through gossip. Returns undefined if gossip
+   * does not list the other node as alive.
    */
   readonly getAliveMs: (conflict: SplitBrainAddressConflict) => number | undefined
 }
 
 /**
- * How long this node waits before it withdraws an address to end a split brain, if `onSplit` is `settle`. The wait gives gossip
- * time to detect a network partition. During a partition, both nodes keep announcing.
+ * How long two nodes that seem connected through gossip may announce the same address before one of them stops. The
+ * wait gives gossip time to detect a network partition, in which both nodes keep announcing. Applies to the reaction
+ * `settle`.
  */
 export const splitBrainAddressWithdrawalDelayMs = 20_000
 

@@ -248,7 +248,8 @@ function close(state: BfdActorState, key: string, context: Self): BfdActorState 
   const entry = state.sessions.get(key)
   if (entry === undefined || entry.isClosing) return state
   const next: BfdActorState = { ...state, sessions: new Map(state.sessions).set(key, { ...entry, isClosing: true }) }
-  // A restarting session actor has no socket to send AdminDown on. There is nothing to wait for, so finish closing now.
+  // If the BFD session's actor is not running, it cannot send AdminDown to the peer. Treat the session as closed at
+  // once.
   if (!entry.isAlive) return onClosed(next, key, context)
   context.send(entry.ref, { kind: "close" })
   return next
@@ -348,9 +349,10 @@ function schedulePublish(state: BfdActorState, context: Self): BfdActorState {
   return { ...state, isPublishScheduled: true }
 }
 
-/** Sends the state of all BFD sessions to the subscribers. Every report must use `sendUrgent`, or reports could be reordered. */
+/** Sends the state of all BFD sessions to the subscribers. */
 function publish(state: BfdActorState, context: Self): BfdActorState {
   const report = buildReport(state)
+  // Urgent messages overtake ordinary messages. Send every report as urgent, so that the reports stay in order.
   for (const subscriber of state.subscribers) context.sendUrgent(subscriber, report)
   return { ...state, isStale: false, isPublishScheduled: false, droppedReported: state.receiver.droppedTotal }
 }

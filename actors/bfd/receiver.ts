@@ -128,8 +128,8 @@ export class BfdReceiver {
     const { to, ttl, interfaceIndex } = arrival
     const envelope = { from: from.address, to, ttl, multihop, vrf, interface: this.interfaces.get(interfaceIndex) }
     if (spec.isEcho) {
-      // A standard Echo packet is addressed to its own sender (RFC 5881 §4), so the kernel forwards it back. FRR addresses its
-      // IPv6 Echo packets to this node instead, so this process must send them back.
+      // Check the peer's Echo packet and send it back. The kernel normally does that by forwarding (RFC 5881 §4), but
+      // FRR addresses its IPv6 Echo packets to this node, so they arrive here.
       const reason = findBfdEchoDropReason(this.#directory, envelope)
       if (reason !== undefined) return this.#drop(reason)
       return void this.#sockets.get(toSocketKey(spec))?.socket.send(bytes, from, interfaceIndex)

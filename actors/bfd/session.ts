@@ -137,7 +137,11 @@ function configure(state: BfdSessionActorState, desired: DesiredBfdSession, cont
   }
   const { withoutEcho, settings } = plan.value
   if (withoutEcho !== undefined && withoutEcho !== state.plan?.withoutEcho) {
-    context.log.warn("BFD echo mode not used", { op: "setSession", peer: desired.peer, reason: withoutEcho })
+    context.log.warn("the BFDProfile enables echo mode, but this BFD session cannot use echo mode", {
+      op: "setSession",
+      peer: desired.peer,
+      reason: withoutEcho,
+    })
   }
   const planned = { ...next, plan: plan.value }
   if (planned.session === undefined) return startSession(planned, context)

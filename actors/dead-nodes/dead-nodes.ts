@@ -37,8 +37,8 @@ interface StoredReport {
   readonly report: ReceivedUnresponsiveNodesReport
   readonly atMs: number
   /**
-   * The nodes that the speaker must report as unresponsive once more, because its first report may be stale.
-   * Maps each node to the time at which the controller started waiting for the next report.
+   * The unresponsive nodes that the speaker reported late. Such a node may have recovered, so the controller waits for
+   * a second report. Each value is the time at which that wait started.
    */
   readonly late: ReadonlyMap<string, number>
 }
@@ -51,7 +51,7 @@ interface DeadNodesState {
    * started is ignored until the speaker renews it.
    */
   readonly reports: Map<string, StoredReport>
-  /** True once the initial list of SilentNodeReports has arrived from the API server. */
+  /** True once the API server has delivered the initial list of the speakers' reports of unresponsive nodes. */
   hasListedReports: boolean
   /** The nodes that are declared dead, each with the reasons. */
   readonly dead: Map<string, DeadNodeVerdict>
@@ -69,8 +69,8 @@ interface DeadNodesState {
    */
   readonly leases: Map<string, { readonly readMs: number; readonly first?: string; readonly isRenewed: boolean }>
   /**
-   * The last time that any speaker stopped reporting a node as unresponsive. This can mean that a network partition has ended.
-   * The controller discards older TCP probe results, because those probes may have failed only due to the partition.
+   * The last time that any speaker stopped reporting a node as unresponsive. The controller ignores its own node probes
+   * from before this time, because a network partition may have made them fail.
    */
   lastRecoveryMs: number
   /** The time and result of this controller's last TCP probe of each unresponsive node. */
@@ -81,13 +81,13 @@ interface DeadNodesState {
 }
 
 /**
- * A speaker's first report of an unresponsive node may be stale if the node has already been silent for longer than this.
- * The speaker must then confirm with a second report.
+ * The time within which a speaker is expected to report that a node has become unresponsive. A later report may be out
+ * of date, so it counts only after the speaker repeats it.
  */
 const maxPromptSilenceMs = 1_000
 /**
- * If a speaker's report of an unresponsive node may be stale, the speaker must confirm with a second report.
- * The second report counts only if it arrives at least this much later, so that the speaker had time to probe the node again.
+ * The minimum time between a speaker's late report of an unresponsive node and the second report that confirms it. The
+ * interval lets the speaker probe the node again.
  */
 const confirmAfterMs = 400
 /** How long a speaker's report of unresponsive nodes stays valid unless the speaker renews it. */
@@ -166,7 +166,8 @@ export const deadNodeDetectorActor: Actor<DeadNodeDetectorConfig, DeadNodesState
       case "configuration":
       case "speaker-pods":
       case "service-reports":
-        return state // This actor does not watch these resources.
+        // Dead node detection does not watch Services, endpoints, the configuration, speaker Pods or Service reports.
+        return state
     }
     evaluate(state, nowMs, context)
     return state
@@ -196,7 +197,8 @@ function storeReports(state: DeadNodesState, reports: readonly ReceivedUnrespons
     for (const [node, forMs] of report.silentForMs) {
       const isNewAndLate = !before?.report.silentForMs.has(node) && forMs > maxPromptSilenceMs
       const sinceMs = before?.late.get(node)
-      // If the speaker's previous report has expired, the new one may have been delayed. Do not count it as confirmation.
+      // True if the speaker sent no list of unresponsive nodes for so long that its last list expired. The new list may
+      // then have been delayed too, so it does not prove that a node is still unresponsive.
       const hasGap = before !== undefined && nowMs - before.atMs >= reportTtlMs
       if (isNewAndLate || (sinceMs !== undefined && hasGap)) late.set(node, nowMs)
       else if (sinceMs !== undefined && nowMs - sinceMs < confirmAfterMs) late.set(node, sinceMs)
@@ -332,7 +334,12 @@ function markDead(state: DeadNodesState, node: string, verdict: DeadNodeVerdict,
   dead.set(node, verdict)
   state.deaths++
   const reason = describeVerdict(verdict)
-  context.log.warn("a node is dead", { event: "nodeDead", node, reason, fence: config.shouldFence })
+  context.log.warn("the controller has declared an unreachable node dead", {
+    event: "nodeDead",
+    node,
+    reason,
+    fence: config.shouldFence,
+  })
   if (!config.shouldFence) return
   fenced.add(node)
   config.api.setDesiredPodReadiness(node, "not-ready")
@@ -368,7 +375,7 @@ function markAlive(
   dead.delete(node)
   const hasEvent = nodesWithEvent.delete(node)
   const reason = describeVerdict(verdict)
-  // The node has not recovered: Kubernetes has marked it NotReady and handles the failure. Do not restore its Pods' readiness.
+  // If Kubernetes has marked the dead node NotReady, leave the failure to Kubernetes. The node's Pods stay not ready.
   if (verdict.reasons.some(({ rule }) => rule === "node-not-ready")) {
     context.log.info(
       "a node that this controller declared dead is now also NotReady in Kubernetes, which handles the failure from now on",

@@ -3,7 +3,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 /** Requests a `DeadNodeDetectionStatus`. */
 export interface DeadNodeDetectionStatusRequest {
   readonly kind: "status"
-  /** An extra node to include in the reply. By default, the reply lists only dead and unresponsive nodes. */
+  /** A node whose status to return even if it is healthy. By default, only dead and unresponsive nodes are returned. */
   readonly node?: string
   readonly replyTo: ActorRef<DeadNodeDetectionStatus>
 }

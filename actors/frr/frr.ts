@@ -30,7 +30,7 @@ interface FrrState {
   /** The desired BGP peers. Undefined before the first update. */
   readonly peers: readonly DesiredBgpPeer[] | undefined
   readonly table: DesiredBgpPeerTable
-  /** True once this speaker has had a BGP peer. Until then, the speaker only clears leftover FRR configuration. */
+  /** True once this speaker has had a BGP peer. Until then, the speaker gives FRR no configuration. */
   readonly isConfigured: boolean
   /** The configuration that was last sent to FRR. A `router bgp` block stays in it for a while after losing its last neighbor. */
   readonly lastSent: FrrConfiguration

@@ -47,8 +47,9 @@ export function buildFrrConfiguration(peers: readonly DesiredBgpPeer[]): FrrConf
 }
 
 /**
- * Returns an empty copy of each `router bgp` block that is in `before` but not in `next`. FRR must remove the neighbors first.
- * Removing a whole block at once sends no NOTIFICATION, so peers with graceful restart would keep the routes.
+ * Returns the `router bgp` blocks that are in `before` but not in `next`, with their neighbors removed. Applying these
+ * empty blocks makes FRR send each peer a NOTIFICATION. Deleting a whole block sends none, so peers with graceful
+ * restart would keep the routes.
  */
 export const findRemovedFrrRouters = (before: FrrConfiguration, next: FrrConfiguration): readonly FrrRouter[] =>
   before.routers

@@ -41,19 +41,22 @@ function describeAction(entry: EventHistoryEntry, daemonName: string): string {
     case "announcement-ended": {
       const { ips, service, protocol, to } = entry
       if (protocol === "bgp") return `${daemonName} withdraws ${ips.join(", ")} for ${service} from BGP`
-      const now = to === undefined ? "" : ` in favor of ${to}`
-      return `${daemonName} stops announcing ${ips.join(", ")} for ${service}${now}`
+      return to === undefined
+        ? `${daemonName} stops announcing ${ips.join(", ")} for ${service}`
+        : `${daemonName} stops announcing ${ips.join(", ")} for ${service} in favor of ${to}`
     }
     case "taken-over":
       return `${daemonName} takes over ${entry.ips.join(", ")} from ${entry.from}`
     case "handed-back":
       return `${daemonName} yields ${entry.ips.join(", ")} to ${entry.to}`
     case "handed-over":
-      return `${daemonName} stops answering for ${entry.ips.join(", ")}${entry.to === undefined ? "" : ` after ${entry.to} took over`}`
+      return entry.to === undefined
+        ? `${daemonName} stops answering for ${entry.ips.join(", ")}`
+        : `${daemonName} stops answering for ${entry.ips.join(", ")} after ${entry.to} took over`
     case "conflict":
       return `${daemonName} detects an address conflict with ${entry.mac} for ${entry.ips.join(", ")}`
     case "split-brain":
-      return `${daemonName} detects a split brain with ${entry.node} for ${entry.ips.join(", ")}`
+      return `${daemonName} detects that node ${entry.node} also announces ${entry.ips.join(", ")} (split brain)`
     case "session-up":
       return `${daemonName} establishes a BGP session to ${entry.peer} (${entry.address})`
     case "session-down":

@@ -39,7 +39,8 @@ export class EventHistoryBuffer {
   constructor(maxEntries: number, instanceId: string, lines: readonly string[] = []) {
     this.#maxEntries = maxEntries
     this.#instanceId = instanceId
-    // Remove duplicate lines. After a rotation, the entries that describe current state are in both the old and the new file.
+    // Remove duplicate lines. Rotating the history file copies some entries, such as ongoing announcements, to the new
+    // file.
     const entries = [...new Set(lines)].flatMap((line) => parseLine(line) ?? [])
     for (const entry of entries.toSorted((a, b) => a.atMs - b.atMs)) this.add(entry)
   }
@@ -49,7 +50,8 @@ export class EventHistoryBuffer {
     const line = JSON.stringify(entry)
     const position = this.#dropped + this.#lines.length
     const subject = getSubject(entry)
-    // A restart ends the daemon's announcements and sessions. Assigned addresses and recorded cluster objects stay valid.
+    // When the daemon restarts, the history treats its announcements and sessions as ended. The pattern spares the
+    // entries for assigned addresses (`address`) and for snapshots of cluster objects (`fact`).
     if (entry.type === "started") this.#deactivate(/^(?!address |fact )/)
     if (entry.type === "fact" && entry.subject === "everything" && entry.value === undefined) this.#deactivate(/^fact /)
     if (subject !== undefined) {
@@ -111,8 +113,8 @@ export class EventHistoryBuffer {
   }
 
   /**
-   * Returns the history entries that describe current state, such as an ongoing announcement, as JSON lines, oldest first.
-   * Omits the input data for `troupe history replay`.
+   * Returns the history entries that are still in effect, such as the start of an ongoing announcement. The entries are
+   * JSON lines, oldest first. Snapshots of cluster objects are omitted.
    */
   listActiveLines(): readonly string[] {
     const lines = [...this.#active.values()].toSorted((a, b) => a.position - b.position).map(({ line }) => line)
@@ -138,8 +140,8 @@ export class EventHistoryBuffer {
   }
 
   /**
-   * Stops keeping the recorded state of Services that have no address and no announcement. The history does not record the
-   * deletion of such a Service, so its state would otherwise stay in memory forever.
+   * Forgets the snapshots of Services that have no address and are not announced. No history entry marks the deletion
+   * of such a Service, so its snapshot would otherwise stay in memory forever.
    */
   #dropIdleServices(): void {
     const listSubjects = (service: string) => ["address", "bgp", "layer2"].map((kind) => `${kind} ${service}`)

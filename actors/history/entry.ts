@@ -21,7 +21,7 @@ export type EventHistoryEntry = {
   | { readonly type: "stopped" }
 )
 
-/** A controller's allocation decision. */
+/** A history entry that records that the controller assigned, kept, released or refused a Service's addresses. */
 type AddressEntry =
   | {
       readonly type: "address-assigned" | "address-kept" | "address-released"

@@ -46,7 +46,8 @@ export function reconstructStateFromHistory(
         break
       case "announcement-ended":
         if (entry.protocol === "bgp") change(entry.ips, (address) => ({ ...address, bgp: removeName(address.bgp, by) }))
-        // If the address moves to another node (`entry.to`), the old node is still answering. A later entry records the move.
+        // Mark the layer 2 addresses as unannounced only if no node is taking them over. During a handover, this
+        // speaker keeps answering ARP and NDP.
         else if (entry.to === undefined) change(entry.ips, (address) => replaceAnnouncer(address, by))
         break
       case "taken-over":

@@ -20,9 +20,11 @@ export function buildLayer2HistoryEntry({
       return { atMs, type: "handed-back", ips: [event.ip], to: event.to, reason: `on ${name}` }
     case "handed-over": {
       const { ip, to, mac, afterMs } = event
-      const observation =
-        mac === undefined ? "no takeover was observed" : `${to ?? "the new leader"} announced it from ${mac}`
-      const reason = `on ${name}, ${observation} after ${Math.round(afterMs)} ms`
+      const elapsedMs = Math.round(afterMs)
+      const reason =
+        mac === undefined
+          ? `on ${name}, this node saw no other node announce the address within ${elapsedMs} ms`
+          : `on ${name}, ${to ?? "another node"} announced the address from MAC ${mac} after ${elapsedMs} ms`
       return omitUndefined({ atMs, type: "handed-over", ips: [ip], to, reason })
     }
     case "conflict": {

@@ -15,7 +15,7 @@ export interface EventHistoryWithFetchTimestamps {
 
 /**
  * Merges the histories of several daemons, oldest entry first, and converts their timestamps to this machine's clock.
- * When an address moves, the new node starts announcing before the old node stops. That order is restored if clocks are skewed.
+ * Also corrects the order of related entries that clock skew has swapped.
  */
 export function mergeHistories(
   histories: readonly EventHistoryWithFetchTimestamps[],
@@ -43,8 +43,8 @@ function estimateClockOffsetMs(
 const maxSkewMs = 100
 
 /**
- * Corrects the order of history entries when an address moves between nodes. The new node starts announcing before the old node
- * stops, but clock skew can make the timestamps show the opposite.
+ * Reorders history entries so that a cause comes before its effect, despite clock skew. The cause is that a node starts
+ * to announce an address. The effect is that the previous node stops answering for that address.
  */
 function sortCausesFirst(
   entries: readonly HistoryEntryWithReportingDaemon[],

@@ -30,9 +30,13 @@ import type { AllocationRequestAndPoolResponse } from "./messages.ts"
 
 /** The result of recomputing a daemon's recorded allocation or announcement decisions with this version of Troupe. */
 export interface EventHistoryReplayResult {
-  /** The node whose speaker recorded the history. Absent for a controller's history, or if the speaker's snapshot is missing. */
+  /**
+   * The node whose speaker recorded the history. Absent if a controller recorded it, or if it does not name the node.
+   */
   readonly nodeName?: string
-  /** The number of allocation and announcement decisions whose recomputed result equals the recorded result. */
+  /**
+   * The number of past allocation and announcement decisions for which `troupe history replay` got the original result.
+   */
   readonly same: number
   readonly differences: readonly PastDecisionThatDiffersOnReplay[]
   /** The number of past allocation and announcement decisions that cannot be replayed because the history lacks their inputs. */
@@ -40,15 +44,18 @@ export interface EventHistoryReplayResult {
 }
 
 /**
- * An allocation or announcement decision whose recomputed result (`now`) differs from the recorded result (`was`).
- * A recomputation cannot finish if it makes an allocator request that was not recorded. In that case, `now` holds the request.
+ * A past allocation or announcement decision for which `troupe history replay` got a different result. `was` is the
+ * original result, and `now` is the new result.
  */
 export interface PastDecisionThatDiffersOnReplay {
   readonly was: Decision
+  /** The result of the replay, or the pool request at which the replay stopped because no answer was recorded. */
   readonly now: EventHistoryEntry | Unchanged | AllocationRequest
 }
 
-/** The result of a recomputed decision that leaves the Service's addresses or announcement as they were. */
+/**
+ * The result when `troupe history replay` repeats a past decision and finds that nothing should change for the Service.
+ */
 interface Unchanged {
   readonly type: "unchanged"
   readonly reason?: string
@@ -115,7 +122,8 @@ function replayAllocation(
   const { atMs, service: key } = entry
   const inputs = snapshots.getService(key)
   if (inputs === undefined) return undefined
-  // A deleted Service has no allocation to recompute. Return the recorded result, so that no difference is reported.
+  // The replay cannot repeat the address allocation of a deleted Service. Return the original result, which counts as a
+  // match.
   if (inputs === "gone") return entry
   const { service, hints = {}, exchanges } = inputs
   if (exchanges === undefined) return undefined
@@ -132,8 +140,8 @@ function replayAllocation(
 }
 
 /**
- * Recomputes an address allocation, using the recorded responses in place of a real allocator. Returns the allocation decision.
- * If the recomputation makes a request that does not match the recording, returns that request instead.
+ * Repeats a past address allocation for `troupe history replay`, and returns the decision. Requests to address pools
+ * are answered from the recorded `exchanges`. If a request has no recorded answer, that request is returned instead.
  */
 function runWithRecordedResponses(
   steps: ReturnType<typeof reconcileServiceAddressAllocation>,
@@ -170,7 +178,8 @@ class SnapshotStore {
   /** Returns the Service's last recorded state, or `gone` if it was deleted. Returns undefined if the history is incomplete. */
   getService(key: ServiceKey): ServiceSnapshotInEventHistory | "gone" | undefined {
     const snapshot = this.#bySubject.get(`service ${key}`) as ServiceSnapshotInEventHistory | "gone" | undefined
-    // Even an incomplete history is enough for a deleted Service, because its outcome does not depend on nodes or pools.
+    // Replaying a decision needs the recorded nodes and pools, which an incomplete history may lack. A deleted Service
+    // is the exception.
     return this.#isComplete || snapshot === "gone" ? snapshot : undefined
   }
 

@@ -22,8 +22,8 @@ export interface ClusterObjectSnapshot {
   readonly atMs: number
   readonly type: "fact"
   /**
-   * The object whose state is recorded, such as `speaker`, `node alpha`, `pool default` or `service default/web`.
-   * A record with the special subject `everything` and no `value` discards the recorded state of all objects.
+   * The object that this snapshot describes, such as `speaker`, `node alpha`, `pool default` or `service default/web`.
+   * The special name `everything` stands for all objects.
    */
   readonly subject: string
   /** The state of the object that `subject` names, such as a node, a pool or a Service. Absent if the object was deleted. */
@@ -60,9 +60,14 @@ export interface ServiceSnapshotInEventHistory {
   readonly service: ParsedService
   readonly endpoints?: ServiceEndpoints
   readonly shared?: ServiceGroupSharingLayer2Ip
-  /** Maps each node that asks to keep the Service's first address (policy `sticky`) to a sequence number. The highest wins. */
+  /**
+   * The nodes that have recently announced the Service's first address, each with a sequence number. To prevent
+   * failback, the layer 2 election prefers the node with the highest number.
+   */
   readonly claims?: ReadonlyMap<string, number>
-  /** The nodes that the election policy `spread` prefers for the Service's first IP address, best first. */
+  /**
+   * The preferred nodes for the Service's first address, best first, if addresses are distributed evenly among nodes.
+   */
   readonly order?: readonly string[]
   /**
    * The calls to the address allocator during this allocation (such as assign or release), each with its response. Only the
@@ -72,12 +77,15 @@ export interface ServiceSnapshotInEventHistory {
   readonly hints?: AddressAllocationHints
 }
 
-/** If an allocation makes more allocator calls than this, the history records none of them. */
+/**
+ * The maximum number of requests to address pools that the history records for one allocation. Above it, none is
+ * recorded.
+ */
 const maxExchanges = 50
 
 /**
- * Yields history records with the inputs of a Service's announcement decision. The parts of the cluster state that have not
- * changed since `lastRecordedView` are not recorded again.
+ * Yields snapshots of a Service and the cluster, so that `troupe history replay` can later repeat the decision whether
+ * to announce the Service. Skips the nodes and pools that have not changed since `lastRecordedView`.
  */
 export function* snapshotAnnouncementDecisionInputs(
   atMs: number,
@@ -129,7 +137,10 @@ export function* snapshotIpAllocationDecisionInputs(
   yield createSnapshot(atMs, `service ${key}`, state)
 }
 
-/** Creates a history record that marks an object, such as `node alpha`, as deleted. `everything` discards all recorded state. */
+/**
+ * Creates a history record that marks an object, such as `node alpha`, as deleted. Pass "everything" as `kindAndName`
+ * to mark all objects as deleted.
+ */
 export const createDeletedObjectSnapshot = (atMs: number, kindAndName: string): ClusterObjectSnapshot => ({
   atMs,
   type: "fact",
@@ -155,13 +166,16 @@ function* recordChanges<T>(
     if (!now.has(name)) yield createDeletedObjectSnapshot(atMs, `${kind} ${name}`)
 }
 
-/** Removes the per-address data from the layer 2 election's inputs. The history records that data with each Service instead. */
+/**
+ * Returns the layer 2 election's inputs without the preferred nodes of each address. `troupe history` saves those
+ * preferences separately, with each Service.
+ */
 const withoutAddresses = (election: GossipDataForLayer2Election): GossipDataForLayer2Election =>
   election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptyIpToNodeAssignment }
 
 /**
- * Removes all labels except `node.kubernetes.io/*` before a node is written to the history. The other labels matter only to node
- * selectors, and the history already stores the selected nodes with each pool.
+ * Returns a copy of a Node with only its `node.kubernetes.io/*` labels. `troupe history replay` needs no other labels,
+ * because it does not evaluate node selectors again.
  */
 const trimNode = ({ labels, ...node }: ParsedNode): ParsedNode => ({
   ...node,

@@ -30,16 +30,15 @@ export function updateAnnouncementBursts(
   return next
 }
 
-/**
- * Schedules another burst of gratuitous ARP or NDP packets for addresses that this node already announces.
- * The burst omits the first packet of a full burst, because that packet has a high priority that is meant for new addresses.
- */
+/** Schedules another series of gratuitous ARP or NDP packets for addresses that this node already announces. */
 export function restartAnnouncementBursts(
   bursts: GratuitousAnnouncementSchedule,
   ips: readonly Ip[],
   nowMs: number,
 ): GratuitousAnnouncementSchedule {
   const next = new Map(bursts)
+  // Schedule one packet fewer than for a new address. An address with the full count would be treated as new, and sent
+  // first.
   for (const ip of ips) next.set(ip, { left: Math.max(burstsPerAddress - 1, bursts.get(ip)?.left ?? 0), dueMs: nowMs })
   return next
 }
@@ -55,8 +54,8 @@ export function queueGratuitousAnnouncements(
 }
 
 /**
- * Returns the addresses whose gratuitous announcement is due, and the updated schedule. New addresses come first. Stops when
- * `trySend` returns false. If `repeatMs` is set, addresses are announced at that interval after their initial burst.
+ * Returns the addresses that are due for a gratuitous ARP or NDP packet, new addresses first, and the updated schedule.
+ * Stops early if `trySend` returns false.
  */
 export function takeDueAnnouncements(
   bursts: GratuitousAnnouncementSchedule,

@@ -32,7 +32,7 @@ export interface ArpNdpProbeCountsFromOneSpeaker {
   readonly byBroadcast: number
   readonly unicastToThisNode: number
   readonly answered: number
-  /** The monotonic time at which the sender's last ARP or NDP probe for `ip` was received. */
+  /** The monotonic time at which this node received the other speaker's latest ARP or NDP probe for the address. */
   readonly atMs: number
 }
 const maxProbeSenders = 256
@@ -44,8 +44,8 @@ export class ArpNdpFrameCounter {
   #isEmpty = true
 
   /**
-   * `onFirstCount` is called when new counts become available, so that the caller can schedule `take()`.
-   * It is also called with `isUrgent` set when a probe from `troupe diagnose` arrives, at most once between calls of `take()`.
+   * `onFirstCount` tells the caller that there are new ARP or NDP frame counts to collect. Its argument is true if the
+   * counts should be collected soon, because `troupe diagnose` is waiting for them.
    */
   constructor(onFirstCount: (isUrgent: boolean) => void) {
     this.#onFirstCount = onFirstCount
@@ -132,8 +132,8 @@ export class NodeWideArpNdpFrameCounter {
   }
 
   /**
-   * Limits the ARP and NDP counters that are kept for addresses that this node no longer handles. Beyond `maxDeparted` addresses,
-   * the oldest counters are deleted. `ips` lists the addresses whose status may have changed.
+   * Deletes the oldest ARP and NDP counters if too many belong to addresses that this node no longer handles. Pass in
+   * `ips` the addresses that this node may have started or stopped handling.
    */
   prune(ips: Iterable<Ip>): void {
     for (const ip of ips) {

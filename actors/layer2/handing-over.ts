@@ -34,8 +34,8 @@ export const markAddressHandOverDoneOnInterface = (
   handOver && { ...handOver, waitingFor: new Set([...handOver.waitingFor].filter((other) => other !== interfaceName)) }
 
 /**
- * Notifies `handOver.waiters` if all interfaces have handed their addresses over to other nodes. Returns the new state: undefined
- * if the hand-over is complete, otherwise `handOver` unchanged.
+ * Notifies the waiting actors once other nodes have taken over this node's Service addresses on every interface.
+ * Returns undefined in that case. Otherwise, returns `handOver` unchanged.
  */
 export function notifySubscribersIfIpHandOverDone(
   handOver: AddressHandOverToOtherNodes | undefined,

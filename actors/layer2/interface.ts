@@ -39,7 +39,7 @@ export interface Layer2InterfaceActorConfig {
   readonly settings: InterfaceArpNdpSettings
   readonly resources: StateSharedByLayer2Interfaces
   readonly parent: ActorRef<MessageFromLayer2InterfaceActor | NodeFailureDetectorNotification>
-  /** The layer 2 election results by address. All interface actors share this map, and get a `desired` message on changes. */
+  /** This node's role in the layer 2 election for each Service address. The parent actor updates this map in place. */
   readonly table: ReadonlyMap<Ip, IpInArpNdpResponderTable>
   readonly isOwnMac: (mac: string) => boolean
 }
@@ -62,17 +62,17 @@ interface InterfaceDesiredState {
   readonly link: NetworkInterface
   readonly arp: boolean
   readonly ndp: boolean
-  /** The addresses whose layer 2 election result has changed. A newly started actor reads all addresses, not only these. */
+  /** The Service addresses whose layer 2 election result has changed since the previous message. */
   readonly changed: readonly Ip[]
   /**
-   * The settings for detecting failed nodes on this interface, or one of two values that turn detection off:
-   * - undefined: release the addresses that were taken over from failed nodes.
-   * - `frozen`: keep those addresses. Used while the speaker shuts down.
+   * The settings for detecting failed nodes on this interface. Undefined turns detection off, and this node stops
+   * answering ARP and NDP in place of failed nodes. `frozen` also turns detection off, but this node keeps answering. A
+   * speaker uses `frozen` while it shuts down.
    */
   readonly watch: Layer2FailureDetectionConfig | "frozen" | undefined
   /**
-   * The Service addresses that this interface has taken over from failed nodes. A restarted interface actor uses this field to
-   * restore those takeovers. The field is read only when failure detection starts.
+   * The Service addresses for which this node answers ARP or NDP in place of a failed node. The list lets a restarted
+   * actor keep answering for them.
    */
   readonly taken: ReadonlySet<Ip> | undefined
 }
@@ -98,11 +98,11 @@ export interface Layer2InterfaceActorState {
    */
   readonly answers: Map<Ip, AnnouncedOnThisOrOtherInterface>
   /**
-   * New layer 2 election results that have not taken effect yet. They wait until the failure detection actor has had a chance to
-   * override them (see `applyDesired`).
+   * The layer 2 election results that this node has received but not applied yet. The short delay lets the failure
+   * detector keep an address on this node until the address's new owner answers ARP or NDP.
    */
   readonly waiting: Map<Ip, AnnouncedOnThisOrOtherInterface> | undefined
-  /** The Service addresses to which fast failover or address conflict detection applies on this interface. */
+  /** The Service addresses that this interface monitors for a failure of their node, or for use by another host. */
   readonly watched: Set<Ip>
   readonly isWatchStarted: boolean
   readonly watch: ActorRef<NodeFailureDetectorMessage> | undefined
@@ -112,7 +112,10 @@ export interface Layer2InterfaceActorState {
   /** The addresses that this interface announces. An address is listed only while its ARP or NDP socket is open. */
   readonly announced: Set<Ip>
   readonly bursts: GratuitousAnnouncementSchedule
-  /** This interface's name. Set while the parent actor waits for addresses to finish moving to other nodes. */
+  /**
+   * Set while the parent actor waits for this node's addresses to move to other nodes. The value is the interface name
+   * to put in the reply.
+   */
   readonly handingOver?: string
 }
 type Self = ActorContext<Layer2InterfaceActorMessage>
@@ -121,7 +124,7 @@ type Self = ActorContext<Layer2InterfaceActorMessage>
 const flushMs = 2000
 const urgentFlushMs = 200
 const limitRetryMs = 100
-/** How long new layer 2 election results wait for the failure detection actor to confirm or override them. */
+/** How long to wait for the failure detector's reply before new layer 2 election results are applied without it. */
 const failureDetectorTimeoutMs = 50
 
 /** Answers ARP and NDP on one interface, and announces new addresses. */
@@ -188,8 +191,8 @@ export const layer2InterfaceActor: Actor<
 }
 
 /**
- * Applies new settings and layer 2 election results. The failure detection actor can override a result, for example to keep
- * answering until the new owner does. The results therefore wait for its reply, for at most `failureDetectorTimeoutMs`.
+ * Handles new interface settings and layer 2 election results. If failure detection is on, the results are first sent
+ * to the failure detector, which may keep an address on this node until the new owner answers ARP or NDP.
  */
 function applyDesired(
   before: Layer2InterfaceActorState,
@@ -200,6 +203,7 @@ function applyDesired(
   const { link, taken } = message
   const livenessConfig = message.watch === "frozen" ? undefined : message.watch
   const readsAll = before.desired === undefined || toSelectionKey(before.desired) !== toSelectionKey(message)
+  // Read every address on the first message, and after a change of settings that affect all addresses.
   const changed = readsAll
     ? [...new Set([...config.table.keys(), ...answers.keys(), ...watched, ...message.changed])]
     : message.changed
@@ -234,7 +238,8 @@ function applyDesired(
     return commit({ ...state, watch: undefined, isWatchStarted: false }, overrides, context)
   }
   const next = { ...state, watch: state.watch ?? spawnWatch(state, context), generation: state.generation + 1 }
-  // Apply the election results after a timeout if the failure detection actor does not reply. Later updates do not extend it.
+  // Start a timer that applies the new election results even if the failure detector never acknowledges them. Further
+  // results do not restart the timer.
   if (before.waiting === undefined)
     context.timers.set("failure-detector-timed-out", failureDetectorTimeoutMs, { kind: "failure-detector-timed-out" })
   if (state.isWatchStarted) updateWatch(next, readsAll ? undefined : changed, context)
@@ -243,11 +248,11 @@ function applyDesired(
     : next
 }
 
-/** Returns a comparison key for the settings that affect every address on an interface, such as whether ARP is enabled. */
+/** Joins the settings that affect every address on an interface into one string, so that a change is easy to detect. */
 const toSelectionKey = ({ arp, ndp, watch }: InterfaceDesiredState): string =>
   [arp, ndp, typeof watch === "object" ? watch.gossip !== undefined : watch].join()
 
-/** Applies the pending election results (`state.waiting`), so that the interface starts or stops answering for addresses. */
+/** Makes the interface start or stop answering ARP and NDP for addresses, according to the latest election results. */
 function commit(
   state: Layer2InterfaceActorState,
   overrides: IpsFailedOverToOrFromThisNode,
@@ -296,13 +301,14 @@ function updateWatch(state: Layer2InterfaceActorState, changed: readonly Ip[] | 
 }
 
 /**
- * Returns the initial state for a new failure detection actor, such as the addresses taken over from failed nodes.
- * This node may still announce an address that now belongs to another node. Such an address is added to `handingOver`.
+ * Returns the failover state that a newly started failure detector continues from, such as the addresses that this node
+ * has taken over from failed nodes.
  */
 function getInheritedOverrides(
   { overrides, announced }: Layer2InterfaceActorState,
   addresses: readonly LocalNodeRankInLayer2Election[],
 ): IpsFailedOverToOrFromThisNode {
+  // Find the addresses that this node still announces although another node is now elected. They must be handed over.
   const others = addresses.filter(({ ip, role }) => role !== "own" && announced.has(ip) && !overrides.taken.has(ip))
   if (others.length === 0) return overrides
   return {
@@ -339,8 +345,8 @@ const tryAnnounce = ({ responders }: Layer2InterfaceActorState, ip: Ip): boolean
   responders[getProtocol(ip)]?.announce(ip) !== false
 
 /**
- * Updates the sockets, multicast groups and announcements for the `changed` addresses. `overrides` lists the addresses for which
- * this node deviates from the layer 2 election, such as those that it has taken over from a failed node.
+ * Updates the sockets, multicast groups and announcements for the `changed` addresses. `overrides` takes precedence
+ * over the election results. For example, it lists the addresses taken over from failed nodes.
  */
 function reconcile(
   state: Layer2InterfaceActorState,
@@ -364,8 +370,8 @@ function reconcile(
     const protocol = getProtocol(ip)
     const isAnswered = responders[protocol] !== undefined && effective.get(ip) === "here"
     if (protocol === "ndp") ndp?.setListening(ip, isAnswered)
-    // During a hand-over, this node still replies to requests for the address. Only the new owner sends gratuitous
-    // announcements.
+    // Send no gratuitous ARP or NDP for an address whose clients should use another node, even if this node still
+    // replies to requests for the address.
     if (!isAnswered || overrides.handingOver?.has(ip) === true || overrides.unannounced?.has(ip) === true) {
       if (announced.delete(ip)) ended.add(ip)
     } else if (!announced.has(ip) || responders[protocol] !== state.responders[protocol]) {

@@ -169,7 +169,8 @@ export const layer2Actor: Actor<Layer2Config, Layer2ThreadState, Layer2ActorMess
         return state
       case "liveness-counted": {
         const watchReports = new Map(state.watchReports)
-        // A failure detection actor sends a last report when it stops. Discard the report if detection is off on the interface.
+        // Ignore the report if failure detection is off on the interface. A stopping failure detector sends one last
+        // report.
         if (!state.watching.has(message.name)) watchReports.delete(message.name)
         else watchReports.set(message.name, message)
         state.totals.add({ ...emptyArpNdpFrameCounts, dropped: message.dropped })

@@ -63,14 +63,14 @@ export function logServiceIpOwnershipEvent(
       const fields = { event: "handOver", ip, to, mac, afterMs: Math.round(afterMs), ...logFields }
       if (mac === undefined)
         return log.warn(
-          "this node stopped answering for a Service address, but saw no other node take it over in time",
+          "this node timed out waiting for another node to announce a Service address, and has stopped answering ARP or NDP for the address",
           fields,
         )
       return log.info("another node has taken over an address from this node", fields)
     }
     case "paused":
       return log.debug(
-        "this speaker's layer 2 thread stalled and may have missed heartbeat replies, so it waits longer before it considers another speaker failed",
+        "this speaker stalled and may have missed replies from other speakers, so it waits longer before it declares any of them dead",
         { lateMs: event.lateMs, ...logFields },
       )
     default:

@@ -59,7 +59,7 @@ export interface ArpNdpRequestStatisticsMessage {
   readonly requesters: readonly RecentArpNdpRequester[]
 }
 
-/** Confirms that this node has stopped answering for the addresses that it lost. It is the reply to `await-hand-over`. */
+/** Confirms that this node has stopped answering ARP and NDP for the addresses that are moving to other nodes. */
 export interface IpHandOverToOtherNodesDoneMessage {
   readonly kind: "handed-over"
 }
@@ -77,13 +77,13 @@ export interface IpInArpNdpResponderTable {
   /** The nodes that rank higher than this node in the election, highest first. The list includes failed nodes. */
   readonly ahead?: readonly string[]
   /**
-   * The nodes that are not in `ahead`, but that a speaker with stale gossip data may rank above this node. For example, a speaker
-   * may not know yet that a higher-ranked node has been drained.
+   * The nodes that this node outranks in the layer 2 election, but that a speaker with outdated gossip data may still
+   * prefer. An example is a node that has just been drained.
    */
   readonly aheadWithStaleGossip?: readonly string[]
   /**
-   * Maps each higher-ranked node (see `ahead`) to the interfaces on which it would announce the address. Omits nodes that use all
-   * interfaces. Set only if this node is a standby for the address.
+   * The interfaces on which other nodes would announce the address, by node name. Lists only nodes that rank above this
+   * node in the election and do not use all interfaces. Set only if this node is a standby for the address.
    */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
 }
@@ -128,8 +128,8 @@ export interface Layer2StatusReport {
   /** The interfaces that are down, and their subnets. Omits subnets that a working interface also has. Absent if all are up. */
   readonly down?: { readonly interfaces: readonly string[]; readonly subnets: NodeInterfaceSubnets["list"] }
   /**
-   * True if this layer 2 report is incremental. Its ARP and NDP counters then list only the addresses whose counts have changed
-   * since the last report. A count of 0 means that the receiver must delete its counter for that address.
+   * True if the report's ARP and NDP counters list only the addresses whose counts have changed since the last report.
+   * An address whose counter was deleted is listed with a count of 0.
    */
   readonly isPartial?: true
   readonly requestsReceived: Readonly<Record<string, number>>
@@ -152,8 +152,8 @@ export interface Layer2FailureDetectionStatus {
   /** Addresses that this node still answers for until the newly elected node announces them. Absent if there are none. */
   readonly handingOver?: readonly string[]
   /**
-   * Maps an address to its elected node, if that node answers heartbeats but does not answer ARP or NDP for the address. Absent
-   * if there are no such addresses.
+   * The Service addresses that get no ARP or NDP reply although their elected node is running. Each value is that
+   * node's name. Absent if there are none.
    */
   readonly silentLeaders?: Readonly<Record<string, string>>
 }

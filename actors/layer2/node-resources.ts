@@ -81,7 +81,10 @@ export class StateSharedByLayer2Interfaces {
     )
   }
 
-  /** Reserves a time slot for asking another speaker to probe an address by ARP or NDP. All interfaces share one rate limit. */
+  /**
+   * Returns the monotonic time at which the caller may next ask another speaker to test one of this node's addresses by
+   * ARP or NDP. Each call returns a later time, so that all interfaces share one rate limit.
+   */
   reserveCheckMs(): number {
     this.#nextCheckMs = Math.max(this.#clock.monotonicMs(), this.#nextCheckMs) + checkIntervalMs
     return this.#nextCheckMs

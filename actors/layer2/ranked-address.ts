@@ -6,8 +6,8 @@ import { includesInterface } from "./answers.ts"
 import type { IpInArpNdpResponderTable, Layer2FailureDetectionConfig } from "./messages.ts"
 
 /**
- * Returns what failure detection needs to know about an address: this node's election role and the higher-ranked nodes.
- * Returns undefined if the address is not monitored on `link`, for example because it is announced only on other interfaces.
+ * Returns this node's position in the layer 2 election for an address: its role, and the nodes that rank above it.
+ * Returns undefined if the failure detector of the interface `link` should ignore the address.
  */
 export function getLocalNodeRankInLayer2Election(
   { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
@@ -18,7 +18,8 @@ export function getLocalNodeRankInLayer2Election(
   if (address === undefined || !includesInterface(address.interfaces, link.name)) return undefined
   if (!(getIpFamily(ip) === "ipv4" ? arp : ndp)) return undefined
   const { role, ahead = [], aheadWithStaleGossip, interfacesOf } = address
-  // An elected node monitors its address only for conflicts. Without gossip, it cannot distinguish speakers from other hosts.
+  // The elected node monitors its own address only to detect other hosts that use it. Skip that if gossip is off,
+  // because other speakers would be mistaken for such hosts.
   if (role === "own" && failureDetection.gossip === undefined) return undefined
   const elsewhere = ahead.filter((name) => interfacesOf?.[name]?.includes(link.name) === false)
   return omitUndefined({

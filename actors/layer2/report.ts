@@ -21,7 +21,7 @@ export function listLayer2InterfaceMacs(interfacesByName: ReadonlyMap<string, Ar
   return [...new Set([...addressed, ...links].map(formatLinkMac))]
 }
 
-/** Returns the fields of a `Layer2StatusReport` that describe this node's network interfaces. Elections depend on these fields. */
+/** Returns the names, MACs and subnets of this node's network interfaces, for use in layer 2 elections. */
 export const summarizeLayer2Interfaces = (
   state: Layer2ThreadState,
 ): Pick<Layer2StatusReport, "interfaces" | "masters" | "macs" | "subnets" | "down"> =>

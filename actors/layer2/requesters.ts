@@ -18,8 +18,8 @@ export interface RecentArpNdpRequester extends Omit<ArpNdpRequester, "atMs"> {
 export type ArpNdpRequestersByAddress = ReadonlyMap<Ip, readonly ArpNdpRequester[]>
 
 /**
- * The maximum number of hosts that are remembered as senders of ARP or NDP requests for one address. A speaker that checks the
- * address's reachability counts as one of these hosts.
+ * The maximum number of hosts that are remembered as senders of ARP or NDP requests for one address. The limit includes
+ * other speakers, which send test requests.
  */
 export const maxRememberedArpNdpRequestersPerIp = 8
 

@@ -52,7 +52,7 @@ export interface ArpNdpResponderOptions {
   readonly failed: (error: Error) => void
 }
 
-/** Drop reasons for valid frames that are not meant for this node. They are not counted. */
+/** The reasons for ignoring a valid frame that is not meant for this node. Such frames are not counted as dropped. */
 const harmless: ReadonlySet<string> = new Set([
   "ip-not-announced",
   "announced-on-other-interface",

@@ -41,8 +41,8 @@ export type NodeFailureDetectorNotification =
 /** Messages from a failure detection actor to its parent, the actor that answers ARP and NDP on the same interface. */
 export type FailoverCommandForArpNdpResponder =
   /**
-   * Lists the addresses that this node has taken over or given up, contrary to the layer 2 election. Sent when the list changes.
-   * Also sent to acknowledge each `desired` message. `generation` is the sequence number of the last `desired` message.
+   * Lists the addresses that failover has moved to or from this node. The failure detector sends the list when it
+   * changes, and in reply to new election results. `generation` identifies the latest results that it has received.
    */
   | { readonly kind: "overrides"; readonly generation: number; readonly overrides: IpsFailedOverToOrFromThisNode }
   | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly mode: "burst" | "once" }
@@ -88,7 +88,7 @@ export type NodeFailureDetectorMessage =
   | LivenessDesiredState
   /** Makes the failure detector report its counters and state. */
   | { readonly kind: "count" }
-  /** Makes the failure detector send its queued output: address ownership changes, gratuitous ARP or NDP, and log events. */
+  /** Makes the failure detector send the address changes, announcements and events that it has collected. */
   | { readonly kind: "flush" }
   | { readonly kind: "failed"; readonly error: Error }
 
@@ -267,7 +267,8 @@ class NodeFailureDetectorState implements SpeakerLivenessMonitorEnvironment {
 
   countDrop(reason: string): void {
     this.#dropped.set(reason, (this.#dropped.get(reason) ?? 0) + 1)
-    // Report unauthenticated heartbeats less often than other drops. Another cluster on the segment may send them constantly.
+    // Report a dropped frame soon, unless it is an unauthenticated heartbeat. Another cluster on the same network may
+    // send such heartbeats constantly.
     this.#countWithin(reason === "unauthenticated-heartbeat" ? routineStatusReportDelayMs : urgentStatusReportDelayMs)
   }
 

@@ -32,11 +32,11 @@ export interface UnreachableNodeReporterConfig {
 /** The TCP ports on which other nodes are probed. A refused connection counts as a reply. */
 export interface TcpPortsForNodeLivenessProbes {
   /**
-   * The TCP port for periodic liveness probes of healthy nodes. Speakers listen on this port only on loopback, so the probed
-   * node's kernel refuses the connection. That refusal proves that the node is up.
+   * The TCP port to which this node connects periodically to check that another node is up. The port need not be open,
+   * because a refused connection also proves that the node is up.
    */
   readonly routine: number
-  /** The gossip and kubelet ports. They are probed in addition to the `routine` port when a node seems unresponsive. */
+  /** Additional TCP ports to try when a node seems unresponsive: the gossip port and the kubelet port. */
   readonly others: readonly number[]
 }
 
@@ -135,7 +135,7 @@ export const unreachableNodeReporterActor: Actor<UnreachableNodeReporterConfig, 
       case "speaker-pods":
       case "service-reports":
       case "silent-nodes":
-        return state // This actor does not watch these resources.
+        return state // Ignore Kubernetes watch events that have no effect on which nodes are probed.
     }
   },
 }
@@ -175,12 +175,10 @@ function schedule(state: NodeWatchState, probeRound: NodeLivenessProbeRound, con
   context.timers.set("start-round", probeRound.inMs, { kind: "start-round" })
 }
 
-/**
- * Replaces the scheduled round of TCP probes with `next` if `next` starts earlier. A running round is replaced only to upgrade it
- * to a thorough round, which probes several ports per node.
- */
+/** Reschedules the TCP probes of other nodes if `next` would start sooner than the probes that are already planned. */
 function scheduleEarlier(state: NodeWatchState, next: NodeLivenessProbeRound, context: ActorContext<Message>): void {
   const { probeRound, planned } = state
+  // Probes that are already running are interrupted only to try more ports on each node.
   const isEarlier =
     probeRound === undefined
       ? planned !== undefined && getNowMs(context) + next.inMs < planned.atMs
@@ -224,7 +222,7 @@ function sendProbes(
           context.send(context.self, { kind: "reply", round, node: name, port }),
         )
     if (!probeRound.isThorough) continue
-    // Also ask gossip to ping the node's speaker, directly and through other members.
+    // In addition to the TCP probes, send a gossip ping to the probed node, both directly and through other members.
     const verify = { kind: "verify", name, timeoutMs: nodeLivenessProbeTimeoutMs - probeRetryMs } as const
     context.send(config.gossip, { ...verify, replyTo: context.self })
   }

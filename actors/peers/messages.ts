@@ -14,10 +14,9 @@ import type {
 } from "../session/messages.ts"
 
 /*
- *   announcer ── advertise ──►┌───────┐── peers, paths ──► BGP thread ── bgp-report ──► peers
- *                             │ peers │── sessions ──────► BFD thread ── bfd-report ──► peers
- *                             └───────┘── needed ────────► /speaker, which starts and ends these threads
- *                                 └── peers ──► reports
+ * The `peers` actor receives the routes that this node should advertise. It sends the desired sessions and routes to
+ * the BGP and BFD threads, which report their session states back. It also tells the speaker's root actor when to start
+ * or stop these threads, and keeps the actor that writes status objects up to date.
  */
 
 /** The messages accepted by `/speaker/peers`, the actor that decides which BGP and BFD sessions run. */

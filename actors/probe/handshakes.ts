@@ -93,7 +93,8 @@ export class TcpUdpPortProber {
     const result = await new Promise<TcpUdpPortProbeOutcome>((resolve) => {
       const end = (outcome: Omit<TcpUdpPortProbeOutcome, "afterMs">) => {
         const afterMs = roundToTenthOfMs(clock.monotonicMs() - sentMs)
-        // Resolve in an `immediate` callback, because this thread's custom event loop runs no microtasks after a packet handler.
+        // Resolve the promise in a separate callback. If a packet handler resolved it directly, the awaiting code would
+        // not resume promptly, because this thread runs no microtasks after a packet handler.
         this.#environment.immediate(() => resolve({ ...outcome, afterMs }))
       }
       const waiting = { segment, isUdp, end }

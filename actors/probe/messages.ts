@@ -53,7 +53,9 @@ export interface ServiceDiagnosticProbeTargets {
   readonly omittedEndpoints: number
   /** The node that should answer ARP and NDP, if one is known. */
   readonly leader?: AnnouncingNode
-  /** The IP addresses of a node that announces the Service by BGP. The `nextHop` probe tests the Service through that node. */
+  /**
+   * The IP addresses of one node that announces the Service by BGP. Used to test that node directly, bypassing routers.
+   */
   readonly nextHopAddresses: readonly string[]
   readonly sessions: readonly BgpSessionReport[]
 }

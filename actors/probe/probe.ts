@@ -70,7 +70,7 @@ export const diagnosticProbeActor: Actor<DiagnosticProbeActorConfig, ProbeState,
     const observer =
       state.observer ?? (needsObserver ? context.spawnThread({ id: "observer", entry: config.observer }) : undefined)
     if (needsObserver) context.timers.set("unneeded", idleTimeoutMs, { kind: "unneeded" })
-    // Do not await the result, so that several probe requests can run concurrently.
+    // Do not await the result, so that this actor can probe several Services at the same time.
     handleRequest({ config, observer }, message, context).catch((error: unknown) => {
       // Log the error and do not rethrow it. An unhandled rejection would terminate the speaker.
       context.log.error("failed to probe a Service", { op: "probe", error: formatThrownError(error) })

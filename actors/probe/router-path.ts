@@ -28,7 +28,7 @@ export function findNextHopToBgpPeer(
 ): DiagnosticProbeResult<NextHopToBgpPeer> {
   const peer = parseIp(transport.remote.address) ?? parseIp(address)
   if (peer === undefined) return toProbeFailure("not-known", "the unnumbered BGP peer has not been discovered yet")
-  // A link-local peer cannot be found by a route lookup.
+  // If the BGP session names its interface, use that interface. A route lookup cannot find a link-local peer.
   const named = links.find(({ name }) => name === transport.interface)
   if (named !== undefined) return toProbeSuccess({ link: named, peer })
   const path = host.reach(peer, transport.vrf)
@@ -54,7 +54,7 @@ export async function resolveNextHopMac(
   const found = await resolveMac(link, near, context)
   const mac = found === undefined ? undefined : parseMac(found)
   return mac === undefined
-    ? toProbeFailure("no-neighbor", `${near} does not answer ARP or NDP on ${link.name}`)
+    ? toProbeFailure("no-neighbor", `the next hop ${near} does not answer ARP or NDP on interface ${link.name}`)
     : toProbeSuccess(mac)
 }
 

@@ -7,8 +7,8 @@ import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix
 const martians = ["0.0.0.0/8", "127.0.0.0/8", "224.0.0.0/3"].flatMap((text) => parsePrefix(text) ?? [])
 
 /**
- * Picks an example address in `prefix`. It avoids `excludedAddresses` and the more specific prefixes in `competingRoutes`.
- * Returns undefined if there is none.
+ * Picks an address in `prefix` to use as an example client when testing the route to that prefix. Skips excluded
+ * addresses, and addresses that a more specific route covers. Returns undefined if no address is left.
  */
 export function pickExampleClientIpInPrefix(
   prefix: Prefix,
@@ -31,8 +31,8 @@ export function pickExampleClientIpInPrefix(
 }
 
 /**
- * Removes each route that has the same `rp_filter` result and return path as the closest route that covers it. Returns the
- * remaining routes, longest prefix first.
+ * Shortens a list of routes to client subnets. A subnet is left out if this node treats its packets like those of the
+ * next larger subnet in the list. Returns the remaining routes, longest prefix first.
  */
 export function removeRedundantReturnRoutes(
   routes: readonly ReplyRouteForClientSubnet[],
@@ -51,8 +51,10 @@ export function removeRedundantReturnRoutes(
 }
 
 /**
- * Returns true if the `rp_filter` result and the outgoing interface of two routes are equal. Gateways are compared only for
- * dropped subnets. Otherwise, the probe result would list every node's Pod subnet, since each has its own gateway.
+ * Returns true if this node treats two client subnets alike: `rp_filter` gives the same result for both, and replies
+ * leave through the same interface.
  */
 const hasSameResult = (a: ReplyRouteForClientSubnet, b: ReplyRouteForClientSubnet): boolean =>
+  // Compare gateways only if `rp_filter` drops the packets. Each node's Pod subnet has its own gateway, and listing
+  // them all would clutter the result.
   a.accepted === b.accepted && a.returnInterface === b.returnInterface && (a.accepted || a.gateway === b.gateway)

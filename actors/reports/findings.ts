@@ -6,7 +6,7 @@ import {
 } from "../../config/cluster-api.ts"
 import type { Log } from "../../supervision/actor.ts"
 
-/** The last ServiceReport that was written. */
+/** The Service problems that this speaker last reported to the controller in its ServiceReport object. */
 export interface LastWrittenServiceProblemsReport {
   readonly findings: readonly DetectedServiceProblem[]
   readonly atMs: number
@@ -32,10 +32,11 @@ export function reportServiceProblemsIfDue(
   const findings = allProblems.slice(0, maxServiceProblemsPerReport)
   const omittedCount = allProblems.length - findings.length
   if (omittedCount > 0 && lastReport.omittedCount === 0)
-    log.warn(
-      "this node has detected more problems with Services than fit in its report to the controller (ServiceReport), so some are not reported",
-      { event: "serviceReport", reported: findings.length, omittedCount },
-    )
+    log.warn("this node's ServiceReport is full, so some problems with Services are not reported to the controller", {
+      event: "serviceReport",
+      reported: findings.length,
+      omittedCount,
+    })
   const isDue = findings.length > 0 && nowMs - lastReport.atMs >= repeatReportMs
   if (!isDue && isDeepStrictEqual(findings, lastReport.findings)) return { ...lastReport, omittedCount }
   api.reportServices({ nodeName: self, findings })

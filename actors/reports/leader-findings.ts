@@ -21,7 +21,10 @@ interface CounterSample {
 
 /** The minimum time to count ARP and NDP packets for an unreachable Service, to learn whether requests or replies get lost. */
 const minObservationMs = 20_000
-/** The extra time to count packets, per unreachable Service. Other nodes probe the addresses one at a time. */
+/**
+ * How much longer ARP and NDP packets are counted for each unreachable Service, before the cause is diagnosed. More
+ * Services need more time, because other nodes test their addresses one at a time.
+ */
 const perServiceMs = 2_000
 
 /** Returns true if this node announces the Service by layer 2, but other nodes report that the Service is unreachable. */

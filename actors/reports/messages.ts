@@ -20,11 +20,11 @@ export interface AnnounceableServicesUpdate {
   readonly update: ReplicatedMapUpdate<Layer2ResponderStartupStatus, ServiceKey, ServiceAnnouncementSummary>
 }
 
-/** The part of an `AnnounceableServicesUpdate` that applies to the whole node and not to a single Service. */
+/** Tells whether this node's ARP and NDP responder has been given the addresses to answer for. */
 export interface Layer2ResponderStartupStatus {
   /**
-   * True once the announcer actor has published its address table to the layer 2 thread. Until then, ServiceL2Status objects
-   * are left unchanged, because the thread may still answer for the addresses from before an announcer restart.
+   * True once the layer 2 election results have been sent to the ARP and NDP responder. Until then, the responder may
+   * still use older results, so ServiceL2Status objects are left unchanged.
    */
   readonly hasLayer2Table: boolean
 }
@@ -52,7 +52,10 @@ export interface SpeakerLayer2HealthSnapshot {
   readonly liveMembers: ReadonlySet<string>
   /** The addresses that this node does not announce although it is their leader, because another device answers for them. */
   readonly yielded: readonly string[]
-  /** Maps each address that does not answer this node's ARP or NDP probes to the node that should announce it. */
+  /**
+   * The Service addresses for which this node's ARP or NDP test requests get no reply. Each value is the name of the
+   * node that should reply.
+   */
   readonly silentLeaders: ReadonlyMap<string, string>
   /**
    * The number of ARP and NDP requests and replies per address since the layer 2 thread started. The announcer updates these

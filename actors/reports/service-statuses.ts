@@ -25,7 +25,10 @@ export class AnnouncementStatusTracker {
   readonly #byAddress = new SecondaryIndex<string>()
   readonly #byPrefix = new SecondaryIndex<string>()
   readonly #dirty = new Set<ServiceKey>()
-  /** The last status returned for each Service: interfaces for layer 2, peers for BGP. Used to skip unchanged statuses. */
+  /**
+   * The content last queued for each ServiceL2Status (interfaces) and ServiceBGPStatus (peers). Used to skip writes
+   * that would change nothing.
+   */
   readonly #written: { [K in Kind]?: Map<ServiceKey, readonly string[]> } = {}
 
   /** The Services that this node may announce. Undefined until the announcer has evaluated every Service. */
@@ -38,8 +41,8 @@ export class AnnouncementStatusTracker {
   }
 
   /**
-   * Applies an update to this actor's copy of the Services, and returns the keys of the changed Services. Returns undefined if
-   * nothing was applied: the message is only a periodic version check, or an earlier update was missed.
+   * Applies an update to this actor's copy of the Services, and returns the keys of the changed Services. Returns
+   * undefined if the update has no data, or cannot be applied because an earlier update was missed.
    */
   applyServices({ update }: AnnounceableServicesUpdate, context: Sender): readonly ServiceKey[] | undefined {
     const previous = this.#services.apply(update, context)
@@ -90,7 +93,8 @@ export class AnnouncementStatusTracker {
   takeChanges(): readonly Omit<DesiredL2OrBgpStatusObjects, "nodeName">[] {
     const { header, entries } = this.#services
     if (header === undefined) return []
-    // ServiceL2Status objects cannot be written before the layer 2 election results are known. Until then, keep Services dirty.
+    // Keep the list of changed Services until the layer 2 election results are known. Their ServiceL2Status objects
+    // cannot be written before then.
     const dirty = header.hasLayer2Table ? drainSetToArray(this.#dirty) : [...this.#dirty]
     const isKnown = { layer2: header.hasLayer2Table, bgp: this.peers !== undefined }
     return (["layer2", "bgp"] as const).flatMap((kind) => {

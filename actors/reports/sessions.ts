@@ -21,7 +21,9 @@ export const initialBgpOutageTrackingState: BgpSessionOutages = {
   missingSinceMs: new Map(),
 }
 
-/** Returns `before` with new desired peers or session reports merged in. Records the time at which each outage began. */
+/**
+ * Updates the record of which BGP sessions are down, and since when, after the peers or session states have changed.
+ */
 export function updateBgpSessionOutages(
   before: BgpSessionOutages,
   changes: Partial<Pick<BgpSessionOutages, "peers" | "reports">>,

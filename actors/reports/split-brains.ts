@@ -9,7 +9,10 @@ import {
   type SplitBrainRecord,
 } from "./split-texts.ts"
 
-/** The split brains in which this node and another announce the same address, keyed by reason, address and the other node. */
+/**
+ * The detected split brains, in which this node and another node announce the same address. There is one entry per
+ * address, other node and detection method.
+ */
 export type DetectedSplitBrains = ReadonlyMap<string, SplitBrainRecord>
 
 const maxSplits = 4096
@@ -97,8 +100,9 @@ export function listSplitBrainServiceProblems(
 }
 
 /**
- * Recovers a split brain from the Service's `SplitBrain` condition, so that a speaker restart does not clear the condition.
- * Returns undefined unless this node has given up one of the Service's addresses to another node (`yielded`).
+ * Rebuilds the report of an ongoing split brain from the Service's `SplitBrain` condition, so that a speaker restart
+ * does not clear the condition. Returns undefined unless this node is leaving one of the Service's addresses to another
+ * node.
  */
 function buildFindingFromCondition(
   { conditions, ips }: ServiceAnnouncementSummary,

@@ -24,7 +24,7 @@ export const describeSplitBrainFromGossipPartition = (
   self: string,
   { ip, node, mac, interface: name, ownMac }: ObservedClaim,
 ): string =>
-  `split brain: node "${node}" announces ${ip} on ${name} with MAC ${mac}, although gossip on node "${self}" (${ownMac}) considers "${node}" dead`
+  `split brain: node "${node}" announces ${ip} with MAC ${mac}, although gossip on node "${self}" considers "${node}" dead. Node "${self}" saw the announcement on its interface ${name} (${ownMac})`
 
 /** Builds the Event and condition message for a split brain that the witness (an external store) detected. */
 export const describeSplitBrainDetectedInRedis = (
@@ -33,5 +33,7 @@ export const describeSplitBrainDetectedInRedis = (
   { ip, node, macs, epoch, ownEpoch }: SplitBrainAddressConflict,
 ): string => {
   const [own, other] = [`node "${self}" (${ownMacs.join(", ")})`, `node "${node}" (${macs.join(", ")})`]
-  return `split brain: Redis (--witness) shows that ${own} and ${other} both announce ${ip}, so traffic may reach either node. Their announcements have the sequence numbers ${ownEpoch} and ${epoch} (higher is newer)`
+  const summary = `split brain: Redis (--witness) shows that ${own} and ${other} both announce ${ip}, so traffic may reach either node`
+  if (ownEpoch === undefined || epoch === ownEpoch) return summary
+  return `${summary}. Node "${epoch > ownEpoch ? node : self}" started announcing the address more recently`
 }

@@ -78,7 +78,9 @@ interface BgpState {
 type BgpContext = ActorContext<Message>
 
 const reportEveryMs = 100
-/** The maximum number of subscribers. Beyond it, a new subscriber replaces the oldest one. */
+/**
+ * The maximum number of actors that receive BGP status reports. Beyond it, a new subscriber replaces the oldest one.
+ */
 const subscriberLimit = 8
 /**
  * The default time between GRACEFUL_SHUTDOWN and the withdrawal of routes. It must give routers a few milliseconds to reroute,
@@ -182,12 +184,10 @@ function setPeers(state: BgpState, desired: readonly DesiredBgpPeer[], context: 
   return scheduleReport(syncKernelRoutes(reconcileListenersAndAdvertisers(next, desired, context), context), context)
 }
 
-/**
- * Starts the actor that installs imported routes in the kernel. The session actors are named after their BGPPeers.
- * A BGPPeer name cannot contain a colon, so this ID cannot clash with theirs.
- */
+/** Starts the actor that installs the routes imported from BGP peers in the kernel. */
 const spawnKernel = (context: BgpContext): ActorRef<KernelRoutesActorMessage> =>
   context.spawn({
+    // Sibling actors are named after BGPPeers. The colon prevents a clash, because no BGPPeer name contains one.
     id: "kernel:routes",
     actor: kernelRoutesActor,
     config: { parent: context.self },

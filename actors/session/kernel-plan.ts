@@ -12,8 +12,8 @@ export const kernelRouteProtocolId = 179
 /** The priority of Troupe's policy routing rules: after those of most CNIs, before the main table (32766). */
 const routingRulePriority = 17_900
 /**
- * The priority of the rules that send packets from the `sources` prefixes to the main table first, ignoring its default route.
- * These rules come just before the rules for routes imported from BGP peers.
+ * The priority of the policy routing rules that make Pod traffic try the main routing table first. The kernel evaluates
+ * these rules just before the rules that select routes imported from BGP peers.
  */
 const mainFirstPriority = 17_899
 const mainTable = 254
@@ -43,8 +43,8 @@ export interface SourceBasedRoutingPolicy {
   readonly table: number
   readonly prefixes: readonly string[]
   /**
-   * Additional source prefixes, typically Pod CIDRs. Their packets try the main routing table first, ignoring its default route.
-   * If no route matches there, they use the routes imported from the BGP peer.
+   * Source prefixes, typically Pod CIDRs, whose packets use the routes imported from the BGP peer as a fallback. The
+   * fallback applies if the main routing table has no matching route other than its default route.
    */
   readonly sources?: readonly string[]
 }

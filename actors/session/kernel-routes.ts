@@ -28,7 +28,10 @@ export interface KernelRouteSyncStatusMessage {
 }
 
 export type KernelRoutesActorMessage =
-  /** Sets all routes imported from BGP peers, and the source-based routing policies. */
+  /**
+   * Tells the actor what to install in the kernel: the routes imported from BGP peers, and the rules that select those
+   * routes by a packet's source address. Replaces the previous desired state.
+   */
   | {
       readonly kind: "desired"
       readonly imports: readonly RoutesImportedFromBgpPeer[]

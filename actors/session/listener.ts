@@ -9,10 +9,9 @@ import { describeNetworkError } from "./network-error.ts"
 import type { BgpPeerActorMessage } from "./peer-state.ts"
 
 /*
- *          admit                      incoming, listening
- *   bgp ──────────► listener ────────────────────────────► peer
- *       ◄──────────    ▲
- *        listener      └── TCP: inbound connections
+ * The listener actor accepts inbound BGP connections on one TCP socket. Its parent tells it which peers may connect.
+ * The listener passes each connection to that peer's actor, and reports the socket's status to the parent and the
+ * peers' actors.
  */
 
 /** One listening socket for all peers of one family, port and VRF that may connect to this node. */

@@ -9,7 +9,7 @@ interface NextHopInputs {
   /** This node's address on the connection. */
   readonly local: Ip
   readonly peer: string
-  /** All addresses of the interface that has the address `local`. */
+  /** All IP addresses of this node's interface for the BGP connection. */
   readonly interfaceAddresses: readonly string[]
   /** Configured address families. */
   readonly families: readonly IpFamily[]

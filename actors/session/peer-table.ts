@@ -21,8 +21,8 @@ export class DesiredBgpPeerTable {
   #peers: readonly DesiredBgpPeer[] = []
 
   /**
-   * Applies an incremental update, and returns all desired BGP peers with their routes. Returns undefined if nothing was applied:
-   * the message is only a periodic version check, or an earlier update was missed.
+   * Applies a route update, and returns all desired BGP peers with their routes. Returns undefined if the update has no
+   * data, or cannot be applied because an earlier update was missed.
    */
   apply(
     { update }: DesiredBgpPeersUpdate,

@@ -19,10 +19,8 @@ import { validateAndConvertBgpSettings, hasSameTcpAuthKeys, hasSameBgpPeerAddres
 import { dispatchBgpSessionEvent, dispatchEventToCollidingBgpSession, onInboundConnection } from "./collision.ts"
 
 /*
- *           desired, close                       events of the session
- *   parent ───────────────► peer ◄──────────────────────────────────── connection ◄──► TCP
- *          ◄───────────────      ───────────────────────────────────►
- *           session, closed                      messages
+ * A peer actor runs the BGP session with one peer. Its parent sends it the desired settings and routes, and tells it
+ * when to close. The actor exchanges BGP messages over a TCP connection, and reports the session's state to the parent.
  */
 
 export const bgpPeerActor: Actor<BgpPeerActorConfig, BgpPeerActorState, BgpPeerActorMessage> = {

@@ -34,7 +34,8 @@ export function buildBgpSessionReport(state: BgpPeerActorState, desired: Desired
     lostMs: state.lostMs,
     passwordChangedMs: state.passwordChangedMs,
     lastError: session?.state === "established" ? lastError : (listenError ?? lastError),
-    // Without an Adj-RIB-Out, the prefix count is an estimate: a prefix with two sets of path attributes may count twice.
+    // While the session is not established, the number of prefixes is only an estimate. A prefix with two sets of path
+    // attributes may be counted twice.
     prefixesDesired: ribOut?.wanted ?? countPrefixesInPeerFamilies(desired.session, desired.routes),
     prefixesSent: ribOut?.sent.size ?? 0,
     updatesSent: state.updatesSent,

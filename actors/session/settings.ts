@@ -37,7 +37,8 @@ export function validateAndConvertBgpSettings(
       myASN,
       peerASN,
       holdSeconds,
-      // A passive session refuses the peer's connections during its back-off, so the back-off is kept short.
+      // After a failure, a passive session refuses the peer's connections until the retry delay ends. Keep that delay
+      // short.
       retry: isPassive
         ? { firstMs: retry.firstMs, maxMs: Math.min(retry.maxMs, maxPassiveIdleMs) }
         : connectMs === undefined

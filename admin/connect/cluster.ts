@@ -77,7 +77,10 @@ function readCurrentContext(file: string): string | undefined {
   }
 }
 
-/** Returns a local test cluster's kubeconfig path. The result includes the name only if `troupe lab` started the cluster. */
+/**
+ * Returns the kubeconfig path of the local test cluster `name`. If `troupe lab` started that cluster, also returns
+ * `name` in the field `lab`.
+ */
 function selectLab(name: string) {
   const directory = getTestLabDirectory(name)
   const kubeconfig = `${directory}/kubeconfig`

@@ -72,7 +72,7 @@ export async function withSelectedDaemons<T>(
   return withClusterClient(options, async (cluster) => use(await listClusterDaemons(cluster, options)))
 }
 
-/** Returns true if the command should use the speaker on this machine. `withSelectedDaemons` lists the order of defaults. */
+/** Returns true if the command should talk to the speaker on this machine, because no cluster is selected. */
 function isLocalSpeaker(
   { kubeconfig, context, lab }: DaemonSelectionOptions,
   selection: SelectedKubernetesCluster,

@@ -176,11 +176,12 @@ async function sendRequest(
   const token = method === "POST" && typeof at === "object" ? await at.token?.() : undefined
   const stream = typeof at === "object" && "connect" in at ? await at.connect() : undefined
   stream?.on("error", () => undefined)
+  // If there is a port-forward stream, send the request over it. Set no HTTP agent in that case, because an agent would
+  // open its own connection.
   const location =
     stream === undefined
       ? { ...(typeof at === "string" ? { socketPath: at } : at), agent: false as const }
-      : // An HTTP agent would open its own connection instead of using the forwarded one.
-        { createConnection: () => stream, host: "localhost" }
+      : { createConnection: () => stream, host: "localhost" }
   try {
     const headers = omitUndefined<http.OutgoingHttpHeaders>({
       connection: "close",

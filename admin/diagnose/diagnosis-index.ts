@@ -158,7 +158,10 @@ export function buildDiagnosisInputsForAllServices(gathered: ObservedClusterStat
         disruptions: historyKeys
           .flatMap((historyKey) => disruptions.get(historyKey) ?? [])
           .filter(({ agoMs }) => agoMs < ageMs),
-        network: { kind: "skipped", reason: "only the state was read" },
+        network: {
+          kind: "skipped",
+          reason: "this check reads the cluster's objects and status, and sends no test packets",
+        },
         client,
       })
     },

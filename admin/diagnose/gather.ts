@@ -16,7 +16,10 @@ import { listSpeakerStatusCollections } from "../manifests/reported-status.ts"
 import { readSpeakerStatuses } from "../status/read.ts"
 import type { ObservedClusterState } from "./diagnosis-index.ts"
 
-/** At most this many speakers are asked for their full list of Services. What the other speakers announce is predicted. */
+/**
+ * The maximum number of speakers that are asked for their full list of Services. For the other speakers, the
+ * announcements are computed from the cluster's objects.
+ */
 const maxFullStatuses = 8
 
 /** Options that tell `gatherClusterState` which Troupe installation and which Services to read. */

@@ -12,9 +12,14 @@ import { listServiceAddresses } from "../../diagnosis/text.ts"
 import type { ControllerOrSpeakerProcess } from "../connect/daemons.ts"
 import { RateLimitError, requestServiceDiagnosticProbes } from "../connect/debug-client.ts"
 
-/** Each ARP or NDP probe delays the next request to a speaker by this much. A speaker accepts at most 10 requests per second. */
+/**
+ * The time that `troupe diagnose` allows a speaker per ARP or NDP test packet, before it sends that speaker more work.
+ * The pause keeps the command below the speaker's limit of 10 requests per second.
+ */
 const packetIntervalMs = 150
-/** The maximum number of Services that one node probes at a time. It keeps the queue for the speaker's rate limiter short. */
+/**
+ * The maximum number of Services that one speaker probes at a time. More would only wait for the speaker's rate limit.
+ */
 const maxServicesPerNode = 4
 const maxBusyRetries = 5
 

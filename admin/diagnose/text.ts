@@ -35,13 +35,13 @@ export function describeDiagnosis(diagnosis: ServiceReachabilityDiagnosis, width
 /** Groups the Services by the text that `getReason` returns, and formats one line for each group. */
 function formatByReason(
   all: readonly ServiceReachabilityDiagnosis[],
-  state: string,
   getReason: (diagnosis: ServiceReachabilityDiagnosis) => string | undefined,
+  describeGroup: (count: number, reason: string | undefined) => string,
 ): readonly string[] {
   return [...Map.groupBy(all, getReason)].flatMap(([reason, group]) => {
     if (group.length === 1) return group.map(({ line }) => line)
     const services = group.map(({ service }) => service)
-    return `${group.length} Services ${state} because ${reason} (${formatList(services, 3)})`
+    return `${describeGroup(group.length, reason)} (${formatList(services, 3)})`
   })
 }
 
@@ -49,8 +49,8 @@ function formatByReason(
 export const formatBrokenServicesByCause = (diagnoses: readonly ServiceReachabilityDiagnosis[]): readonly string[] =>
   formatByReason(
     diagnoses.filter(({ state }) => state === "broken"),
-    "are broken",
     ({ reason }) => reason,
+    (count, reason) => `${count} Services are broken because ${reason}`,
   )
 
 /** Formats the output of `troupe diagnose` for several Services: failures, untested Services, warnings and a summary line. */
@@ -67,8 +67,8 @@ export function describeDiagnoses(
         ...formatBrokenServicesByCause(diagnoses),
         ...formatByReason(
           unknown,
-          "were not fully tested",
           ({ checks }) => summarizeDiagnosticChecks(checks).unknown[0],
+          (count, reason) => `${count} Services were not fully tested because ${reason}`,
         ),
         ...formatWarnings(diagnoses),
       ]
@@ -81,7 +81,8 @@ export function describeDiagnoses(
     ] as const
   ).flatMap(([group, state]) => (group.length === 0 ? [] : `${group.length} ${state}`))
   const { untestable } = summarizeDiagnosticChecks(works.flatMap(({ checks }) => checks))
-  const limits = untestable.length === 0 ? "" : ` Cannot be tested from inside the cluster: ${formatList(untestable)}.`
+  const limits =
+    untestable.length === 0 ? "" : ` The following cannot be tested from inside the cluster: ${formatList(untestable)}.`
   const hint = isVerbose
     ? []
     : broken.slice(0, 1).map(({ service }) => `For details, run: troupe diagnose service ${service}`)

@@ -186,7 +186,8 @@ function findOffset(node: Node | null, path: string): number | undefined {
   if (!isMap(node)) return undefined
   for (const { key, value } of node.items) {
     if (!isScalar(key)) continue
-    // Do not split `path` at dots, because a key can contain dots, as label keys do. Check if `path` starts with the key.
+    // Compare the whole YAML key with the start of the field path. Splitting the path at dots would not work, because
+    // keys such as label names contain dots.
     const name = String(key.value)
     const rest = path.slice(name.length)
     if (!path.startsWith(name) || !/^(?:$|\.|\[)/.test(rest)) continue

@@ -21,7 +21,7 @@ import {
 
 /** A document that cannot be applied as is, such as a kustomize patch or a template. `text` explains how to render it. */
 export interface ManifestNeedsRenderingError extends ManifestFileError {
-  /** The schema errors that kustomize or variable substitution would not fix. */
+  /** The document's schema violations that would remain after it is rendered. */
   readonly errors: readonly ManifestFileError[]
 }
 

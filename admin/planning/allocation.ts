@@ -64,8 +64,8 @@ export class AllocationSimulator {
     const { namespace, objects } = options
     const readConfigMap = (name: string) =>
       asStringMap(objects?.get(toKubernetesObjectKey({ kind: "ConfigMap", namespace, name }))?.["data"])
-    // This ConfigMap remembers each Service's addresses. If `troupe addresses import` created it, `retention` is missing.
-    // In that case, assume the controller's default of 7 days.
+    // Read the ConfigMap in which the controller reserves addresses for their former Services. If it has reservations
+    // but no retention period, as after `troupe addresses import`, assume the default of 7 days.
     const { assignments = "", retention = assignments === "" ? "0" : "168h" } = readConfigMap(
       serviceIpReservationsConfigMapName,
     )
@@ -114,8 +114,8 @@ export class AllocationSimulator {
   }
 
   /**
-   * Reconciles the queued Services. Set `expectsPools` if more pools will be applied later. With that option, a Service that is
-   * waiting for an address stays queued if it requests no specific address and its previous one is outside all current pools.
+   * Runs address allocation for the queued Services, and returns the decisions. Set `expectsPools` if more pools will
+   * be added later, so that a Service can wait for the pool of its former address.
    */
   settle({ expectsPools = false } = {}): readonly SimulatedAllocationDecision[] {
     const results: SimulatedAllocationDecision[] = []
@@ -128,6 +128,7 @@ export class AllocationSimulator {
       this.#queue.delete(key)
       const entry = this.#services.get(key)
       if (entry === undefined) continue
+      // Postpone a Service whose former address is in no current pool. A pool that is added later may contain it.
       if (expectsPools && this.#reservations.isRetainedPoolMissing(entry.service, pools)) {
         deferred.push(entry.service)
         continue

@@ -27,8 +27,8 @@ export interface ConfigurationInEffectPerNode extends Pick<ParsedClusterObjects,
   /** Returns the other Services that share an IP address, and therefore a layer 2 election, with this Service. */
   readonly listSharers: (service: ParsedService) => readonly ServiceWithEndpoints[]
   /**
-   * The cluster-wide configuration, with the BGPPeers and BGPAdvertisements of all nodes. If the resources are invalid, the
-   * fallback is the previous configuration, or else the valid resources alone. Absent if both fallbacks fail.
+   * The configuration for the whole cluster, with the BGPPeers and BGPAdvertisements of all nodes. Absent if no valid
+   * configuration can be built.
    */
   readonly clusterWide?: ValidatedLoadBalancerConfig
   /** The validation errors in the current MetalLB resources, for the whole cluster. */
@@ -63,6 +63,7 @@ export function compileSpeakerConfiguration(
     snapshots,
     ignoresExcludeLabel: parsedObjects.ignoresExcludeLabel,
     listSharers: createSharerLookup(parsedObjects),
+    // If some resources are invalid, use the previous configuration. Without one, use only the valid resources.
     clusterWide: everywhere.ok ? everywhere.value : (before?.clusterWide ?? validSubset?.snapshot),
     errors: everywhere.ok ? [] : everywhere.error,
     omitted: validSubset?.without,
@@ -128,8 +129,8 @@ export interface AnnouncingNodePredictionInputs {
 export const serviceAnnouncedByNoNode: NodesAnnouncingService = { bgp: [], verdicts: new Map() }
 
 /**
- * Predicts which nodes announce a Service, by computing each speaker's decision. Every speaker runs the layer 2 election itself.
- * The prediction skips it for the losers once the winner is known, unless `electsOnEveryNode` is true.
+ * Predicts which nodes announce a Service, by computing each speaker's decision. All speakers elect the same layer 2
+ * node, so by default the election is not repeated for each of them. Set `electsOnEveryNode` to repeat it.
  */
 export function predictServiceAnnouncingNodes(
   service: ParsedService,
@@ -167,7 +168,8 @@ export function predictServiceAnnouncingNodes(
       if (selected.length > 0) bgp.push({ node, prefix, peers: selected })
     }
   }
-  // The winner's own decision tells whether it announces the address, and on which interfaces.
+  // Compute the decision of the elected layer 2 node, to learn whether and on which interfaces it announces the
+  // address.
   const own = leader === undefined ? undefined : snapshots.get(leader)
   if (leader !== undefined && own !== undefined) {
     const verdict = decideOn(leader, own, true)

@@ -58,7 +58,9 @@ export interface ServiceIpAndAnnouncementExplanation {
     readonly rule?: string
     /** Whether each pool could give the Service an address, in the order in which the allocator tries the pools. */
     readonly pools: readonly { readonly pool: string; readonly result: string }[]
-    /** A message that lists the addresses the Service should have. Present only if the controller has yet to update them. */
+    /**
+     * Holds one message if the controller has yet to update the Service's addresses. The message names the right ones.
+     */
     readonly due?: readonly string[]
   }
   readonly sharesWith: readonly ServiceKey[]
@@ -192,7 +194,12 @@ function explainAllocation(
     ]
     return { state: "not-decided", reasons, pools: [] }
   }
-  if (pools === undefined) return { state: "not-decided", reasons: ["no valid pools are known"], pools: [] }
+  if (pools === undefined)
+    return {
+      state: "not-decided",
+      reasons: ["the address assignment cannot be predicted because the IPAddressPools are invalid"],
+      pools: [],
+    }
   const verdict = allocation.preview(service)
   const { state, hasChanged, ingress } = verdict.decision
   const rule = verdict.decision.condition?.status === "True" ? verdict.decision.condition.message : undefined
@@ -228,17 +235,20 @@ function explainPools(
         return `would assign ${assigned.addresses.join(", ")} (${assignmentMethodDescriptions[assigned.method]})`
       if (refusals.length > 0) return [...new Set(refusals.map(describeAllocationReason))].join("; ")
       if (refused !== undefined) return describeAddressAllocationError(refused)
-      if (requested.ok && requested.value.length > 0) return "skipped: the Service requests specific addresses"
+      if (requested.ok && requested.value.length > 0)
+        return "this pool is skipped because the Service requests specific addresses"
       if (requestedName !== "" && !getRequestedPools(service).includes(pool.name))
-        return `skipped: the Service requests pool ${requestedName}`
+        return `this pool is skipped because the Service requests pool ${requestedName}`
       const refusal = reasons.findLast((reason) => reason.kind === "not-assigned")
-      if (requestedName !== "") return refusal === undefined ? "skipped" : describeAllocationReason(refusal)
+      if (requestedName !== "")
+        return refusal === undefined ? "this pool is skipped" : describeAllocationReason(refusal)
       if (!pool.autoAssign)
         return describeAllocationReason({ kind: "pool-skipped", pool: pool.name, cause: "auto-assign-off" })
-      if (!tried.includes(pool)) return "skipped: its serviceAllocation matches no namespace"
-      if (assigned?.method === "retained") return "skipped: the Service has a retained address"
-      if (assigned !== undefined) return `skipped: pool ${assigned.pool} comes first`
-      return refusal === undefined ? "skipped" : describeAllocationReason(refusal)
+      if (!tried.includes(pool)) return "this pool is skipped because its serviceAllocation matches no namespace"
+      if (assigned?.method === "retained")
+        return "this pool is skipped because the Service gets its previous address back"
+      if (assigned !== undefined) return `this pool is skipped because the controller prefers pool ${assigned.pool}`
+      return refusal === undefined ? "this pool is skipped" : describeAllocationReason(refusal)
     }
     return { pool: pool.name, result: describeResult() }
   })
@@ -259,8 +269,8 @@ function explainAnnouncements(
     omitUndefined({ nodes, speakers, loadBalancerClass, live }),
     true,
   )
-  // If the configuration is invalid and no speaker was queried, announcements cannot be predicted reliably. Use the
-  // ServiceL2Status and ServiceBGPStatus objects instead.
+  // With an invalid configuration, only the running speakers know what they announce. If their status was not fetched,
+  // rely on the ServiceL2Status and ServiceBGPStatus objects that they wrote.
   const written = active.omitted === undefined || live !== undefined ? undefined : reported.announced.get(service.key)
   const leader = layer2?.node ?? written?.layer2[0]
   const decided = layer2 && verdicts.get(layer2.node)

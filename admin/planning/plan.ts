@@ -136,7 +136,7 @@ export function planManifestChanges(
         : []),
       ...(before.errors.length > 0
         ? [
-            "`troupe plan` cannot tell which nodes announce the Services now, because the current configuration is invalid",
+            "the cluster's current configuration is invalid, so `troupe plan` cannot tell which nodes currently announce the Services",
           ]
         : []),
       ...planned.unreadable.map(
@@ -317,7 +317,7 @@ const withDue = (change: PredictedServiceChange, due: ReadonlySet<ServiceKey>): 
         ...change,
         notes: [
           ...change.notes,
-          "this Service's address assignment is already out of date, so the controller will update it even if you apply nothing",
+          "the controller will update this Service's address assignment even if you do not apply the planned changes",
         ],
       }
     : change

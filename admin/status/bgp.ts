@@ -8,7 +8,7 @@ import type {
 } from "../../actors/session/messages.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
 import { formatElapsedTime } from "../../common/elapsed.ts"
-import { formatTable } from "../table.ts"
+import { formatTable, toLabeledRows } from "../table.ts"
 
 /** One BGP session of one speaker, with its BFD sessions and routes. */
 export interface SpeakerBgpSession {
@@ -75,7 +75,7 @@ export function describeBgpSession({ node, session, bfd, routes }: SpeakerBgpSes
       ? [["BFD", session.bfd]]
       : bfd.length === 0
         ? [["BFD", "disabled"]]
-        : bfd.map((report) => ["BFD", describeBfd(report, nowMs)])),
+        : bfd.flatMap((report) => toLabeledRows("BFD", describeBfd(report, nowMs)))),
   ]
   lines.push(formatTable(items.map(([label = "", text = ""]) => [`  ${label}`, text])), "")
   if (session.messages !== undefined) lines.push(formatMessageCounts(session.messages))
@@ -89,7 +89,7 @@ const formatCount = (count: number): string => (count === 1 ? "once" : `${count}
 function describePeer({ transport, myASN, peerASN, negotiated }: BgpSessionReport): string[][] {
   const { local, remote, authentication, ttlSecurityHops, interface: device, vrf } = transport
   const signed = { none: "no authentication", md5: "signed with TCP MD5", ao: "signed with TCP-AO" }[authentication]
-  const ttl = ttlSecurityHops === undefined ? "no TTL security" : `TTL security within ${ttlSecurityHops} hops`
+  const ttl = ttlSecurityHops === undefined ? "no TTL security" : `TTL security allows at most ${ttlSecurityHops} hops`
   const options = [signed, ttl]
   if (device !== undefined) options.push(`interface ${device}`)
   if (vrf !== undefined) options.push(`VRF ${vrf}`)
@@ -105,9 +105,9 @@ function describeImport({ imported }: BgpSessionReport): string[][] {
   if (imported === undefined) return []
   const { accepted, maximum, surplus, rejected } = imported
   const left = Object.entries(rejected).filter(([, count]) => count > 0)
-  const more = surplus ? "; the peer sent more" : ""
   return [
-    ["imported", `${accepted} routes (limit ${maximum})${more}`],
+    ["imported", `${accepted} routes (limit ${maximum})`],
+    ...(surplus ? [["", "the peer exceeded the limit, so some routes were dropped"]] : []),
     ...(left.length === 0 ? [] : [["rejected", left.map(([reason, count]) => `${count} ${reason}`).join(", ")]]),
   ]
 }
@@ -122,9 +122,8 @@ function describeNegotiated(negotiated: NegotiatedBgpParametersReport): string[]
   const { holdSeconds, keepaliveSeconds, families, restart } = negotiated
   const timers =
     holdSeconds === 0
-      ? "none: the hold time is 0"
+      ? "KEEPALIVE messages are off because the hold time is 0"
       : `hold ${holdSeconds} s, KEEPALIVE every ${round(keepaliveSeconds)} s`
-  const kept = restart === undefined ? "" : `, ${restart.notifications ? "also" : "but not"} after a NOTIFICATION`
   return [
     ["timers", timers],
     ["families", families.map(formatFamily).join(", ") || "none in common"],
@@ -137,7 +136,17 @@ function describeNegotiated(negotiated: NegotiatedBgpParametersReport): string[]
         `extended next hop ${formatYesNo(negotiated.extendedNextHop)}`,
       ].join(", "),
     ],
-    ["graceful restart", restart === undefined ? "disabled" : `routes stay for ${restart.seconds} s${kept}`],
+    ...toLabeledRows("graceful restart", describeGracefulRestart(restart)),
+  ]
+}
+
+function describeGracefulRestart(restart: NegotiatedBgpParametersReport["restart"]): string[] {
+  if (restart === undefined) return ["disabled"]
+  return [
+    `the peer keeps routes for ${restart.seconds} s after the session drops`,
+    restart.notifications
+      ? "the peer also keeps routes after a BGP NOTIFICATION"
+      : "the peer does not keep routes after a BGP NOTIFICATION",
   ]
 }
 
@@ -145,17 +154,22 @@ const formatYesNo = (value: boolean): string => (value ? "yes" : "no")
 const round = (seconds: number): string => String(Math.round(seconds * 10) / 10)
 const formatFamily = (family: IpFamily): string => (family === "ipv4" ? "IPv4 unicast" : "IPv6 unicast")
 
-/** Returns one table row for each BGP capability. `label` appears only in the first row. */
+/** Returns one table row for each BGP capability. */
 const describeCapabilities = (label: string, capabilities: BgpSessionReport["offered"] = []): string[][] =>
-  capabilities.map(({ text }, i) => [i === 0 ? label : "", text])
+  toLabeledRows(
+    label,
+    capabilities.map(({ text }) => text),
+  )
 
 function describeBfd(
   { state, sinceMs, diagnostic, key, transmitIntervalMs, detectionTimeMs }: BfdSessionReport,
   nowMs: number,
-) {
-  const detects = detectionTimeMs === undefined ? "" : `, detection time ${round(detectionTimeMs)} ms`
-  const every = `a packet every ${round(transmitIntervalMs)} ms${detects}`
-  return `${state} for ${formatElapsedTime(nowMs - sinceMs)} (${diagnostic}), ${every}, ${key}`
+): string[] {
+  return [
+    `${state} for ${formatElapsedTime(nowMs - sinceMs)} (${diagnostic}), ${key}`,
+    `this node sends a BFD packet every ${round(transmitIntervalMs)} ms`,
+    ...(detectionTimeMs === undefined ? [] : [`the BFD detection time is ${round(detectionTimeMs)} ms`]),
+  ]
 }
 
 function formatMessageCounts({ sent, received }: NonNullable<BgpSessionReport["messages"]>): string {

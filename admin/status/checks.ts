@@ -55,7 +55,7 @@ function listProblems(status: SpeakerStatus): readonly string[] {
         `BGP session to ${name} is down (state ${formatState(state)})${lastError === undefined ? "" : `. Last error: ${lastError}`}`,
     ),
     ...bfd.map(({ peer, state }) => state !== "up" && `BFD session to ${peer} is down (state ${formatState(state)})`),
-    witness?.up === false && `The witness ${witness.displayUrl} is unreachable`,
+    witness?.up === false && `The Redis server for split-brain detection is unreachable at ${witness.displayUrl}`,
     ...(witness?.conflicts ?? []).map(({ ip, node }) => `${ip} is also announced by ${node}`),
   ].filter((text) => text !== false)
 }

@@ -3,10 +3,8 @@ import { describeNodeIneligibleReason } from "../../decisions/announcement/node-
 import { formatTable } from "../table.ts"
 
 /** Formats the progress of a drain: the node, each Service and protocol, and the routes that are not withdrawn yet. */
-export function describeDrainStatus({ node, ineligibleReason, services, routes, done }: NodeDrainStatus): string {
-  const state = ineligibleReason === undefined ? "announces" : done ? "announces nothing" : "hands over"
-  const reason =
-    ineligibleReason === undefined ? "the node is not drained" : describeNodeIneligibleReason(ineligibleReason)
+export function describeDrainStatus(status: NodeDrainStatus): string {
+  const { services, routes } = status
   const rows = services.map((drained) => [
     `  ${drained.service}`,
     drained.protocol,
@@ -16,22 +14,31 @@ export function describeDrainStatus({ node, ineligibleReason, services, routes, 
   const left = Object.entries(routes).map(
     ([peer, count]) => `  peer ${peer} still has ${count} prefixes from this node`,
   )
-  return [`${node} ${state}: ${reason}`, ...(rows.length === 0 ? [] : [formatTable(rows)]), ...left].join("\n")
+  const notes = services.some(({ state }) => state === "retained")
+    ? ["  some Services cannot move: their next node's speaker does not support drains"]
+    : []
+  return [describeNode(status), ...(rows.length === 0 ? [] : [formatTable(rows)]), ...notes, ...left].join("\n")
+}
+
+function describeNode({ node, ineligibleReason, done }: NodeDrainStatus): string {
+  if (ineligibleReason === undefined) return `${node} is not drained and may announce Services`
+  const reason = describeNodeIneligibleReason(ineligibleReason)
+  return done ? `${node} announces nothing: ${reason}` : `${node} is handing over its Services: ${reason}`
 }
 
 function describe({ state, to, isOnlyCandidate }: NodeDrainProgressForService): string {
   switch (state) {
     case "announced":
       return isOnlyCandidate
-        ? "announced by this node; no other node can take over"
+        ? "only this node can announce the Service"
         : `a drain would move this Service's IP to ${to ?? "other nodes"}`
     case "handing-over":
-      return `handing over to ${to ?? "another node"}`
+      return `the Service is moving to ${to ?? "another node"}`
     case "moved":
-      return to === undefined ? "other nodes announce it" : `moved to ${to}`
+      return to === undefined ? "other nodes announce the Service" : `the Service has moved to ${to}`
     case "retained":
-      return "still announced: the standby node ignores drains"
+      return "this node still announces the Service"
     case "unannounced":
-      return "not announced"
+      return "no node announces the Service"
   }
 }

@@ -7,13 +7,16 @@ import type {
 import { describeNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import { listElectionCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
-import { formatTable } from "../table.ts"
+import { formatTable, toLabeledRows } from "../table.ts"
 
 /** Which nodes announce one Service by layer 2, or why none does, merged from the status of all speakers. */
 interface Layer2ServiceState {
   readonly service: ServiceKey
   readonly ips: readonly string[]
-  /** The nodes that announce the Service. If no queried speaker announces it, this is the node that won the layer 2 election. */
+  /**
+   * The nodes whose speakers report that they announce the Service. If there are none, the elected node is listed
+   * instead, because its speaker's status may be missing.
+   */
   readonly nodes: readonly string[]
   readonly interfaces: string
   readonly next: readonly string[]
@@ -76,9 +79,11 @@ export function describeSpeakerStatus(status: SpeakerStatus): string {
     ["configuration", [configured, ...configuration.errors].join("; ")],
     ["gossip", describeGossip(gossip)],
     ["liveness", liveness === undefined ? "disabled" : [liveness.state, liveness.reason].filter(Boolean).join(": ")],
-    ...(liveness?.state === "on" ? describeHeartbeats(liveness.report?.heartbeats ?? {}) : []),
-    ...(policies === undefined ? [] : [["elections", describePolicies(policies)]]),
-    ...(witness === undefined ? [] : [["witness", describeWitness(witness)]]),
+    ...(liveness?.state === "on"
+      ? toLabeledRows("heartbeats", describeHeartbeats(liveness.report?.heartbeats ?? {}))
+      : []),
+    ...(policies === undefined ? [] : toLabeledRows("elections", describePolicies(policies))),
+    ...(witness === undefined ? [] : toLabeledRows("witness", describeWitness(witness))),
     ["layer 2", `${counts.layer2} Services announced, interfaces ${status.interfaces.join(", ") || "none"}`],
     ["BGP", `${counts.bgp} Services announced, ${up} of ${sessions.length} sessions established`],
     ["BFD", `${status.bfd.filter(({ state }) => state === "up").length} of ${status.bfd.length} sessions up`],
@@ -86,29 +91,35 @@ export function describeSpeakerStatus(status: SpeakerStatus): string {
   return `${node}\n${formatTable(items.map(([label = "", text = ""]) => [`  ${label}`, text]))}`
 }
 
-function describeHeartbeats(interfaces: Readonly<Record<string, Layer2HeartbeatStatus>>): string[][] {
-  const rows = Object.entries(interfaces).map(([name, { responsive, unresponsive }]) => {
-    if (responsive.length === 0) return ["heartbeats", `${name}: no other speaker answers; failover is slower`]
-    const missing = unresponsive.length === 0 ? "" : `; no answer from ${unresponsive.join(", ")}`
-    return ["heartbeats", `${name}: monitors ${responsive.join(", ")}${missing}`]
+function describeHeartbeats(interfaces: Readonly<Record<string, Layer2HeartbeatStatus>>): string[] {
+  const lines = Object.entries(interfaces).flatMap(([name, { responsive, unresponsive }]) => {
+    if (responsive.length === 0) return [`no other speaker replies on ${name}, so failover takes seconds`]
+    return [
+      `this speaker monitors ${responsive.join(", ")} on ${name}`,
+      ...(unresponsive.length === 0 ? [] : [`this speaker gets no reply from ${unresponsive.join(", ")} on ${name}`]),
+    ]
   })
-  return rows.length > 0 ? rows : [["heartbeats", "this speaker exchanges no heartbeats with others"]]
+  return lines.length > 0 ? lines : ["this speaker sends no heartbeats to detect failed speakers"]
 }
 
-function describePolicies({ state, reason, claims }: Layer2ElectionPoliciesStatus): string {
-  if (state === "off") return `policies are off: ${reason}`
-  return `policies are on; "sticky" keeps ${claims} IPs on this node`
+function describePolicies({ state, reason, claims }: Layer2ElectionPoliciesStatus): string[] {
+  if (state === "off") return [`layer 2 election policies are off: ${reason}`]
+  return ["layer 2 election policies are on", `the "sticky" policy (no failback) keeps ${claims} IPs on this node`]
 }
 
-function describeWitness({ displayUrl, up, claims, conflicts, yielded }: SplitBrainDetectionStatus): string {
-  if (up !== true) return `${displayUrl} ${up === undefined ? "has not answered yet" : "does not answer"}`
-  const also = conflicts.map(({ ip, node }) => `${ip} announced by ${node} too`)
-  return [`${claims} addresses claimed at ${displayUrl}`, ...also, ...yielded.map((ip) => `${ip} yielded`)].join("; ")
+function describeWitness({ displayUrl, up, claims, conflicts, yielded }: SplitBrainDetectionStatus): string[] {
+  if (up === undefined) return [`Redis has not answered yet at ${displayUrl}`]
+  if (!up) return [`Redis does not answer at ${displayUrl}`]
+  return [
+    `this node has recorded ${claims} IPs in ${displayUrl}`,
+    ...conflicts.map(({ ip, node }) => `node ${node} also announces ${ip}`),
+    ...yielded.map((ip) => `this node withdrew ${ip} to end a split brain`),
+  ]
 }
 
 function describeConnection(synced: boolean, connection: SpeakerStatus["connection"]): string {
   if (connection?.connected === false) return `unreachable (${connection.reason})`
-  return synced ? "connected" : "initial sync in progress"
+  return synced ? "connected" : "the speaker is still loading the cluster's objects"
 }
 
 function describeGossip(gossip: SpeakerStatus["gossip"]): string {

@@ -32,8 +32,8 @@ export function mergeAppliedFields(schema: OpenApiSchema | undefined, live: unkn
 }
 
 /**
- * Deletes the fields that a field manager has left out of its new server-side apply configuration. `removed` lists those fields.
- * A field is not deleted if one of its nested fields is listed in `kept`.
+ * Deletes the fields that a field manager has left out of its new server-side apply configuration. `removed` lists
+ * those fields. `kept` lists the fields that still have a manager. These fields and their parents are not deleted.
  */
 export function pruneFieldsOmittedFromApply(
   schema: OpenApiSchema | undefined,

@@ -18,7 +18,7 @@ export class ClusterIpAndNodePortAllocator {
   constructor(networks: readonly string[], ports: readonly [number, number]) {
     this.#networks = networks.map((text) => {
       const prefix = parsePrefix(text)
-      if (prefix === undefined) throw new Error(`service network "${text}" is not a prefix`)
+      if (prefix === undefined) throw new Error(`the cluster IP range "${text}" is not in CIDR notation`)
       return prefix
     })
     this.#ports = ports

@@ -114,12 +114,18 @@ const isMultiple = (value: number | bigint, of: number): boolean =>
 function checkNumber(schema: OpenApiSchema, value: number | bigint, path: string, out: ApiErrorStatusCause[]): void {
   const { minimum, maximum, exclusiveMinimum, exclusiveMaximum, multipleOf, format } = schema
   if (minimum !== undefined && (exclusiveMinimum === true ? value <= minimum : value < minimum)) {
-    const bound = exclusiveMinimum === true ? "greater than" : "greater than or equal to"
-    out.push(invalidValueFieldError(path, value, `${path} in body should be ${bound} ${minimum}`))
+    const message =
+      exclusiveMinimum === true
+        ? `${path} in body should be greater than ${minimum}`
+        : `${path} in body should be greater than or equal to ${minimum}`
+    out.push(invalidValueFieldError(path, value, message))
   }
   if (maximum !== undefined && (exclusiveMaximum === true ? value >= maximum : value > maximum)) {
-    const bound = exclusiveMaximum === true ? "less than" : "less than or equal to"
-    out.push(invalidValueFieldError(path, value, `${path} in body should be ${bound} ${maximum}`))
+    const message =
+      exclusiveMaximum === true
+        ? `${path} in body should be less than ${maximum}`
+        : `${path} in body should be less than or equal to ${maximum}`
+    out.push(invalidValueFieldError(path, value, message))
   }
   if (multipleOf !== undefined && !isMultiple(value, multipleOf)) {
     out.push(invalidValueFieldError(path, value, `${path} in body should be a multiple of ${multipleOf}`))

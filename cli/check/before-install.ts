@@ -67,8 +67,8 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallC
   if (installed !== undefined)
     yield createMigrationFinding(
       "different",
-      `a load balancer in ${installed.namespace}`,
-      "MetalLB or Troupe is already installed. Check the migration first:",
+      `Namespace ${installed.namespace}`,
+      "MetalLB or Troupe is already installed in this namespace. Check the migration first:",
       "troupe migrate check",
     )
   yield* checkClusterEnvironment(objects)

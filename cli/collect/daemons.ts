@@ -86,7 +86,7 @@ export async function collectDaemonDebugFiles({
       // is expected: the controller has no status page, and the history may be disabled.
       if (result.status === 200 || path === "/readyz") files[file] = result.body
       else if (!(result.status === 404 && path.startsWith("/debug/")))
-        gaps.push(`${name}: ${path} by ${transport.name}: HTTP ${result.status}`)
+        gaps.push(`${name}: the request for ${path} through ${transport.name} returned HTTP ${result.status}`)
     }
     if (isReachable) return { files, failures: [...gaps, ...(await addStatusPages(files, name, transport))] }
   }
@@ -136,7 +136,7 @@ export const createPodProxyDebugClient = (
   pod: string,
   port: number,
 ): DebugEndpointClient => ({
-  name: "the API server's proxy",
+  name: "pods/proxy",
   async get(path) {
     const opened = await cluster.open({
       verb: "get",

@@ -25,7 +25,9 @@ export function explainEveryLoadBalancerService(
   const files: { name: string; content: string }[] = []
   const failures: string[] = []
   if (services.length > limit)
-    failures.push(`explain: ${services.length - limit} of ${services.length} Services are left out`)
+    failures.push(
+      `explain: the archive has \`troupe explain\` output for only the first ${limit} of ${services.length} Services`,
+    )
   if (services.length === 0) return { files, failures }
   try {
     const explain = createServiceExplainer(createKubernetesObjectMap(clusterObjects, options.installNamespace), options)

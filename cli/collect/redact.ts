@@ -3,7 +3,10 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 
 // This file redacts secrets in objects and texts. A secret is recognized by its context, such as a field named `password`.
 
-/** Called for each removed secret. `isSurelySecret` is true if it came from a secret field that only administrators write. */
+/**
+ * Called for each removed secret. `isSurelySecret` is true if the text came from a field that is known to hold a
+ * secret, such as a BGP password. It is false if the text only looks like a secret.
+ */
 export type RedactedSecretCallback = (removedText: string, isSurelySecret: boolean) => void
 
 /** The text that replaces a secret. */

@@ -2,8 +2,12 @@
 const minLength = 6
 const maxLength = 8 * 1024
 const lineOfKey = 24
-/** Limits on the suspected secrets that `SecretScrubber` searches for. Any user can create strings that look like secrets. */
+/**
+ * The maximum length of a string that is searched for although it only looks like a secret. The limit keeps the search
+ * fast, because any cluster user can create such strings.
+ */
 const maxUncertainLength = 512
+/** A string that only looks like a secret is skipped if this many search strings start with the same characters. */
 const maxPerPrefix = 16
 
 /**
@@ -87,7 +91,8 @@ function listBase64Forms(bytes: Buffer): readonly string[] {
       .toString("base64")
       .replace(/={1,2}$/, "")
     const from = Math.ceil((offset * 8) / 6)
-    // Drop the last base64 character if it would also encode part of the byte after the secret. That byte is unknown.
+    // The last base64 character may also depend on the unknown data that follows the secret. If so, leave it out of the
+    // search string.
     const to = ((offset + bytes.length) * 8) % 6 === 0 ? encoded.length : encoded.length - 1
     const inner = encoded.slice(from, to)
     return inner.length < minLength ? [] : [inner, inner.replaceAll("+", "-").replaceAll("/", "_")]

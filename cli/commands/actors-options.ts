@@ -18,8 +18,8 @@ Exit code: 0 every daemon responded; 1 a daemon did not.`)
   addDaemonSelectionOptions(actors.command("kill <path>"))
     .description("Crash an internal component (for testing only)")
     .notes(`
-PATH is the component's path in the tree that troupe actors prints, such as /speaker/layer2/eth0. If several daemons are
-selected, write PROCESS:PATH, where PROCESS is the name of one of them.`)
+PATH identifies an internal component, such as /speaker/layer2/eth0. To list the components, run troupe actors.
+If you select several daemons, put one daemon's name before the path: DAEMON:PATH.`)
     .action(async (path: string, _: unknown, command: CliCommand) =>
       exit(await (await import("./actors.ts")).runKillActorCommand(path, command.optsWithGlobals())),
     )

@@ -33,7 +33,9 @@ export const runShowActorTreeCommand = (options: ShowActorTreeOptions): Promise<
         const { actors, messages, restarts, deadLetters } = counters
         if (name !== "") print(`${name}:`)
         print(renderActorTree(tree))
-        print(`${actors} actors, ${messages} messages, ${restarts} restarts, ${deadLetters} dead letters\n`)
+        print(
+          `${actors} components, ${restarts} restarts, ${messages} internal messages, ${deadLetters} undeliverable messages\n`,
+        )
       }
     for (const error of silent) printError(`troupe: ${error}`)
     return silent.length > 0 ? exitCode.unknown : exitCode.ok
@@ -49,7 +51,9 @@ export const runKillActorCommand = (target: string, options: DaemonSelectionOpti
     const chosen = daemons.length === 1 ? daemons[0] : daemons.find(({ name }) => name === process)
     if (!chosen || path === undefined) {
       const names = daemons.map(({ name }) => name).join(", ")
-      throw new UserError(`Name the actor as PROCESS:PATH. Available processes: ${names}`)
+      throw new UserError(
+        `Specify the daemon and the path of the component to crash, as DAEMON:PATH. Available daemons: ${names}`,
+      )
     }
     await killActor(chosen.at, path)
     print(`killed ${target}`)

@@ -23,8 +23,9 @@ Exit code: 0 exported; 1 the cluster could not be read.`)
   )
     .requiredOption("-f, --filename <path>", "File written by `troupe addresses export`, or - for standard input")
     .notes(`
-Run it before you create the Services or the pools. A Service that already has an address keeps it.
+Import the backup file before you create the Services or the pools. A Service that already has an address keeps it.
 
-Exit code: 0 all imported; 2 some were skipped; 1 the file is invalid, or the cluster could not be updated.`)
+Exit code: 0 all addresses were imported; 2 some addresses were skipped; 1 the file is invalid, or the cluster could
+not be updated.`)
     .action(async (options) => exit(await (await import("./addresses.ts")).runImportServiceIpsCommand(options)))
 }

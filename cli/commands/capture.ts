@@ -77,8 +77,8 @@ export async function runCaptureCommand(target: CliResourceArgument, options: Ca
       const delayMs = Math.max(0, Math.min(pollIntervalMs, endMs - performance.now()))
       await setTimeout(delayMs, undefined, { signal }).catch(() => undefined)
     }
-    const lost = dropped === 0 ? "" : `, and ${dropped} more were dropped`
-    printError(`${Math.min(packets, maxPackets)} packets from ${speakers.length - problems.size} nodes${lost}`)
+    printError(`${Math.min(packets, maxPackets)} packets from ${speakers.length - problems.size} nodes`)
+    if (dropped > 0) printError(`${dropped} packets were not captured because a speaker's capture buffer was full`)
     for (const error of missing) printError(`troupe: ${error}`)
     return problems.size + missing.length > 0 ? exitCode.unknown : exitCode.ok
   })

@@ -9,7 +9,7 @@ export function addCollectSupportArchiveCommand(program: CliCommand, exit: (code
     .option("--since <duration>", "Collect only logs newer than this duration, such as 90m (default: all)")
     .option("--max-log-size <MiB>", "Size limit of each log file in the archive. The newest part is kept", "10")
     .option("--max-size <MiB>", "Size limit of the uncompressed archive", "500")
-    .option("--socket <path...>", "Also collect from the daemons at these debug sockets")
+    .option("--socket <path...>", "Also collect status and metrics from the daemons at these debug sockets")
     .option(
       "--local",
       "Also collect the network state of the machine that runs this command, and query the Troupe process on it",

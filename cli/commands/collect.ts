@@ -89,10 +89,10 @@ export async function runCollectSupportArchiveCommand(options: CollectSupportArc
     if (cluster.ok) await cluster.value.close()
   }
   const { files, bytes } = archive.counts()
-  const gaps =
-    errors.length === 0 ? "" : `; ${pluralize(errors.length, "item")} could not be collected, see errors.txt in it`
   const size = `${(bytes / 1024 / 1024).toFixed(1)} MiB before compression`
-  printError(`${usesStdout ? "the archive" : file}: ${files} files, ${size}${gaps}`)
+  printError(`${usesStdout ? "the archive" : file}: ${files} files, ${size}`)
+  if (errors.length > 0)
+    printError(`${pluralize(errors.length, "item")} could not be collected. See errors.txt in the archive.`)
   return exitCode.ok
 }
 
@@ -202,7 +202,8 @@ async function readObjects(
   return lists
 }
 
-// The maximum number of objects in a YAML file. YAML is easier to read than JSON, but too slow for large lists.
+// Object lists up to this length are written to the support archive as YAML, which is easier to read. Longer lists are
+// written as JSON, which is faster.
 const yamlUpTo = 500
 
 async function addObjects(context: CollectContext, file: string, items: readonly JsonObject[]): Promise<void> {

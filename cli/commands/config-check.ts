@@ -90,11 +90,15 @@ function describeKinds(manifests: readonly ManifestObjectInFile[]): string {
 function describeReport({ valid, mode, resources, unrendered, findings }: ConfigValidationReport): string {
   const errors = findings.filter(({ severity }) => severity === "error").length
   const counted = [pluralize(errors, "error"), pluralize(findings.length - errors, "warning")]
-  const success =
-    unrendered === 0 ? "valid" : `${pluralize(unrendered, "more document")} must be rendered for a full check`
+  const success = unrendered === 0 ? "valid" : "partly checked"
   const summary = `${pluralize(resources, "resource")}, mode ${mode}: ${valid ? success : "INVALID"}`
   const counts = findings.length === 0 ? "" : ` (${counted.join(", ")})`
-  return [...findings.map(describeFinding), `${summary}${counts}`].join("\n")
+  const lines = [...findings.map(describeFinding), `${summary}${counts}`]
+  if (valid && unrendered > 0)
+    lines.push(
+      `For a full check, ${pluralize(unrendered, "YAML document")} with patches, templates or variables must be rendered, for example with kustomize or Helm.`,
+    )
+  return lines.join("\n")
 }
 
 function describeFinding({ severity, file, line, object, field, text }: ManifestCheckFinding): string {

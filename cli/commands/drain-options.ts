@@ -7,8 +7,8 @@ import {
   createOutputFormatCliFlag,
 } from "../connect-options.ts"
 
-const codes =
-  "Exit code: 0 the change took effect or, without --wait, has started; 2 --wait timed out; 1 the change was refused, or the speaker did not respond."
+const codes = `Exit code: 0 the drain or undrain has started (with --wait: is complete); 2 --wait timed out; 1 the request was
+refused, or the speaker did not respond.`
 
 /** Returns the node name from the arguments `NAME`, `node NAME` or `node/NAME`. The word `node` alone is taken as the name. */
 const parseNodeName = (words: readonly string[]): string | undefined =>

@@ -79,7 +79,8 @@ function selectOnlySpeaker(daemons: readonly ControllerOrSpeakerProcess[]): Cont
   const speakers = daemons.filter(({ component }) => component !== "controller")
   const [only] = speakers
   if (only === undefined) throw new UserError("No speaker found.")
-  if (speakers.length > 1) throw new UserError(`Name a node. Available: ${speakers.map(({ name }) => name).join(", ")}`)
+  if (speakers.length > 1)
+    throw new UserError(`Specify a node. Available: ${speakers.map(({ name }) => name).join(", ")}`)
   return only
 }
 
@@ -94,7 +95,10 @@ async function applyAction(
 ): Promise<NodeDrainStatus> {
   const isForced = options.force === true
   if (action === "status" || typeof at === "string") return sendNodeDrainOperation(at, action, isForced)
-  if (!("connect" in at)) throw new UserError("Draining needs a cluster, or --socket with the speaker's debug socket.")
+  if (!("connect" in at))
+    throw new UserError(
+      "To drain a node, use a kubeconfig for its cluster, or pass the speaker's debug socket with --socket.",
+    )
   const before = await sendNodeDrainOperation(at, "status", false)
   const stranded = before.services.filter(({ isOnlyCandidate, state }) => isOnlyCandidate && state === "announced")
   if (action === "drain" && stranded.length > 0 && !isForced) {

@@ -34,7 +34,7 @@ export async function runExplainNodeCommand(name: string, options: ExplainNodeOp
 
 function describeNode({ node, dead, reasons }: DeadNodeDetectionStatus["nodes"][number], isFencing: boolean): string {
   const reason = reasons.join("; ")
-  if (!dead) return `The controller's dead node detection does not count ${node} as dead: ${reason}`
+  if (!dead) return `The controller does not consider node ${node} dead: ${reason}`
   const consequence = isFencing
     ? "The node's Pods get no Service traffic until the node responds again."
     : "The dead node's Pods get Service traffic until Kubernetes marks the node NotReady, after about 40 s. --dead-node-endpoints=fence removes their endpoints at once."

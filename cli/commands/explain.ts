@@ -105,7 +105,10 @@ function isServed({ allocation, announcements }: ServiceIpAndAnnouncementExplana
   return allocation.state !== "assigned" || isAnnounced
 }
 
-/** Fetches one Service's status from each speaker given by --socket. Also queries all speakers of a `troupe lab` test cluster. */
+/**
+ * Fetches one Service's status from the speakers given by --socket and from the speakers of the test lab, if one is
+ * selected.
+ */
 async function querySpeakers(options: ExplainCommandOptions, service: string): Promise<readonly Answer[]> {
   const { socket = [], state } = options
   const named = socket.map((path): ControllerOrSpeakerProcess => ({ name: path, at: path }))
@@ -167,32 +170,28 @@ export function formatServiceIpAndAnnouncementReasons(explanation: ExplainComman
   allocation.reasons.forEach(addItem)
   if (allocation.rule !== undefined) addItem(allocation.rule)
   allocation.due?.forEach(addItem)
-  if (sharesWith.length > 0) addItem(`shares it with ${sharesWith.join(", ")}`)
+  if (sharesWith.length > 0) addItem(`the Service shares its address with ${sharesWith.join(", ")}`)
   if (allocation.pools.length > 0) lines.push("", "Candidate pools")
   for (const { pool, result } of allocation.pools) addItem(`${pool}: ${result}`)
   const { layer2, election, nodes } = announcements
   lines.push("", `Layer 2 announcer: ${layer2 ?? "none"}`)
   election.forEach(addItem)
   for (const { node, layer2 } of nodes)
-    addItem(`${node} ${layer2.announces ? "answers" : "does not"}: ${layer2.reasons.join("; ")}`)
+    addItem(`${node} ${layer2.announces ? "answers" : "does not answer"}: ${layer2.reasons.join("; ")}`)
   lines.push(
     "",
     `BGP announcers: ${nodes.flatMap(({ node, bgp }) => (bgp.announces ? [node] : [])).join(", ") || "none"}`,
   )
   for (const { node, bgp } of nodes)
-    addItem(`${node} ${bgp.announces ? "announces" : "does not"}: ${bgp.reasons.join("; ")}`)
-  if (live.length > 0) lines.push("", "Reported by the speakers")
+    addItem(`${node} ${bgp.announces ? "announces" : "does not announce"}: ${bgp.reasons.join("; ")}`)
+  if (live.length > 0) lines.push("", "Current announcements, as reported by each speaker")
   for (const report of live) {
     if ("failure" in report) addItem(`${report.speaker}: ${report.failure}`)
     else {
-      const activities = [
-        ...(report.layer2 ? ["answers ARP and NDP"] : []),
-        ...(report.bgp ? ["announces by BGP"] : []),
-      ]
+      const protocols = [...(report.layer2 ? ["ARP/NDP"] : []), ...(report.bgp ? ["BGP"] : [])].join(" and ")
+      const activity = protocols ? `${report.node} announces by ${protocols}` : `${report.node} announces nothing`
       const sessions = report.sessions.length === 0 ? "" : `; sessions: ${report.sessions.join(", ")}`
-      addItem(
-        `${report.node}: ${activities.join(", ") || "announces nothing"} (${report.reasons.join("; ")})${sessions}`,
-      )
+      addItem(`${activity} (${report.reasons.join("; ")})${sessions}`)
     }
   }
   if (notes.length > 0) lines.push("")

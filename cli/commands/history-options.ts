@@ -32,7 +32,9 @@ Exit code: 0 every daemon responded; 1 a daemon did not.`)
       ),
     )
   addDaemonSelectionOptions(history.command("replay [files...]"))
-    .description("Recompute past address assignments and announcements, and compare them with the recorded results")
+    .description(
+      "Check that the recorded inputs of past address assignments and announcements still give the same results",
+    )
     .addOption(createOutputFormatCliFlag())
     .notes(`
 The daemons record the inputs of each decision. This command recomputes from them which address a Service gets and which node

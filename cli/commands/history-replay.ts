@@ -36,10 +36,12 @@ export async function runReplayEventHistoryCommand(files: readonly string[], opt
   if (isStructuredOutput(options.output)) printJsonOrYaml(options.output, { same, unknown, differences })
   else {
     if (differences.length > 0) print(formatTable(differences.flatMap(formatDifference)))
-    print(`${same} of ${same + differences.length} decisions were reproduced`)
+    print(
+      `The replay gave the recorded result for ${same} of ${same + differences.length} address assignments and announcements.`,
+    )
     if (unknown > 0)
       print(
-        `${unknown} past IP allocations or announcements were not verified, because the history lacks the cluster state at that time`,
+        `The replay skipped ${unknown} address assignments or announcements, because the cluster state at their time was not recorded.`,
       )
   }
   for (const error of silent) printError(`troupe: ${error}`)
@@ -78,7 +80,7 @@ function describeNow(now: PastDecisionThatDiffersOnReplay["now"], daemonName: st
   if ("type" in now && now.type === "unchanged")
     return `${daemonName} changes nothing${now.reason ? `: ${now.reason}` : ""}`
   if ("type" in now) return describeEventHistoryEntry(now, daemonName)
-  if (now.kind === "release") return `${daemonName} first releases the Service's old addresses`
+  if (now.kind === "release") return `${daemonName} releases the Service's current addresses`
   const description = now.kind === "assign" ? now.addresses.join(", ") : now.families.join(" and ")
   return `${daemonName} asks pool ${now.pool} for ${description}`
 }

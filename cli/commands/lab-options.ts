@@ -5,12 +5,8 @@ import type { CliCommand } from "../command.ts"
 export function addTestLabCommand(program: CliCommand, exit: (code: number) => void): void {
   program
     .command("lab")
-    .description("Run a test cluster on this machine, without Kubernetes")
-    .option(
-      "--name <name>",
-      "Name of this local test cluster. Test clusters with different names can run at the same time",
-      "lab",
-    )
+    .description("Run Troupe in a test lab on this machine, without Kubernetes")
+    .option("--name <name>", "Name of this test lab. Test labs with different names can run at the same time", "lab")
     .option("--nodes <n>", "Number of nodes, 1 to 9", Number, 3)
     .addOption(
       new Option("--network <kind>", "Network between the nodes")
@@ -20,9 +16,11 @@ export function addTestLabCommand(program: CliCommand, exit: (code: number) => v
     .option("--bgp <mode>", "BGP implementation: native, or frr (needs root)", "native")
     .option("--script <name>", "Run a scenario and exit. Available: demo")
     .notes(`
-On Linux with iproute2 and curl, nodes are network namespaces and packets are real. Root is not needed if user namespaces are
-allowed. BGP needs BIRD. Elsewhere the same speakers run on a simulated network, with ARP, NDP and gossip.
+The test lab runs Troupe on several virtual nodes. On Linux with iproute2 and curl, each node is a network namespace
+and sends real packets. You do not need root if user namespaces are allowed. To test BGP, install BIRD.
 
-Exit code: 0 the lab was stopped, or every step of the script passed; 1 otherwise.`)
+On other systems, the nodes use a simulated network that carries ARP, NDP and gossip.
+
+Exit code: 0 the test lab was stopped, or every step of the --script scenario passed; 1 otherwise.`)
     .action(async (options) => exit(await (await import("../../lab/command.ts")).runTestLabCommand(options)))
 }

@@ -91,11 +91,19 @@ export function describeMigrationCheck({ installed, findings, ready, next }: Mig
   ].join("\n")
 }
 
+const installMethods = {
+  chart: "MetalLB was installed from its Helm chart, but not as a Helm release.",
+  operator: "MetalLB was installed by the MetalLB Operator.",
+  manifests: "MetalLB was installed from plain YAML manifests.",
+} as const
+
 function describeInstallation(installed: MigrationCheckResult["installed"]): string {
   if (installed === undefined) return "There is no MetalLB in this cluster."
   const { version, namespace, by, bgp, isTroupe } = installed
   if (isTroupe) return `Troupe ${version} is already running in ${namespace}.`
-  const installMethods = { chart: "its chart without Helm", operator: "its operator", manifests: "manifests" } as const
-  const method = typeof by === "object" ? `Helm release ${by.release}` : installMethods[by]
-  return `MetalLB ${version} in ${namespace}, installed by ${method}, BGP by ${bgp === "native" ? "the speakers" : bgp}`
+  return [
+    `MetalLB ${version} runs in namespace ${namespace}.`,
+    typeof by === "object" ? `MetalLB was installed as the Helm release ${by.release}.` : installMethods[by],
+    `MetalLB's BGP backend is ${bgp}.`,
+  ].join("\n")
 }

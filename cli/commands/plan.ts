@@ -133,7 +133,7 @@ function describePlan({ valid, objects, errors, services, unchanged, notes }: Ma
   const others = `${unchanged} ${services.length > 0 ? "other " : ""}Service${unchanged === 1 ? "" : "s"}`
   lines.push("", services.length > 0 ? `${others} unchanged` : `no Service changes (${others} checked)`)
   for (const note of notes) lines.push(`note: ${note}`)
-  return [...lines, ...(valid ? [] : ["the result is not valid"])].join("\n")
+  return [...lines, ...(valid ? [] : ["The planned configuration is invalid. Fix the errors listed above."])].join("\n")
 }
 
 function describeChange({ service, addresses, pool, announcements, notes }: PredictedServiceChange): readonly string[] {

@@ -89,7 +89,8 @@ Exit code: 0 the Service is announced, or the node is alive; 2 the Service is pe
             socket: options.socket?.[0],
           }),
         )
-      if (type === "node" || (name ?? options.selector) === undefined) throw new UsageError("Name a Service or a node.")
+      if (type === "node" || (name ?? options.selector) === undefined)
+        throw new UsageError("Specify the Service or node to explain.")
       exit(await (await import("./explain.ts")).runExplainServiceCommand(name, options))
     })
 

@@ -83,7 +83,7 @@ async function readClusterReport(options: StatusCommandOptions): Promise<Report>
     return { statuses: gathered.statuses, ...checkClusterHealth(gathered) }
   } catch (thrown) {
     if (!(thrown instanceof UserError)) throw thrown
-    // The cluster's objects cannot be read, but the speakers may still be reachable. Check only the speakers.
+    // Reading the cluster's state failed. Fall back to checking only the speakers, which may still be reachable.
     const report = await readSpeakerReport(options)
     const message = `the state of the Services, the controller and the configuration is unknown: ${thrown.message}`
     return { ...report, checks: [...report.checks, { result: "unknown", message }] }

@@ -118,7 +118,7 @@ function listBehaviorChanges(
       impact: "different",
       kind: "L2Advertisement",
       names: selectObjectNames("L2Advertisement", () => true),
-      text: "Addresses are no longer announced on the virtual interfaces that the ConfigMap metallb-excludel2 lists. MetalLB changed this in 0.13.10.",
+      text: "After the migration, the speakers do not announce addresses on certain virtual interfaces, as in MetalLB 0.13.10 and later. The ConfigMap metallb-excludel2 lists the excluded interfaces.",
     },
     {
       isApplicable: isInstallationOlderThan(installed, "0.14.0"),
@@ -156,7 +156,7 @@ function listBehaviorChanges(
       impact: "different",
       kind: "IPAddressPool",
       names: selectNames(pools, ({ spec }) => spec.serviceAllocation !== undefined && spec.autoAssign !== false),
-      text: "Troupe reserves a released address for the Service that last used it. If this pool has only such addresses left, a new Service gets a free address from another eligible pool. See docs/backup.md.",
+      text: "Troupe reserves a released address for the Service that last used it. If all unused addresses of this pool are reserved, a new Service gets an address from another eligible pool. See docs/backup.md.",
     },
     {
       isApplicable: !wasFrr && bgpAdvertisements.some(({ spec }) => !spec.localPref),

@@ -84,8 +84,8 @@ function* checkInstallation(
   else if (by !== "manifests" && by !== "operator")
     yield createMigrationFinding(
       "unknown",
-      "Helm values and objects",
-      "No deployed Helm release of MetalLB was found in this namespace, so it is unknown which objects the migration deletes. Render Troupe's chart with your values, and check that deploying it deletes no IPAddressPool.",
+      "Helm release",
+      "No deployed Helm release of MetalLB was found in this namespace, so your Helm values were not checked. Replacing MetalLB's chart can delete objects that Troupe's chart does not contain. Render Troupe's chart with your values, and check that no IPAddressPool would be deleted.",
     )
   if (by === "manifests" && namespace !== "metallb-system")
     yield createMigrationFinding(
@@ -143,7 +143,10 @@ function* checkBgpBackend({ bgp }: LoadBalancerInstallation, kept: KeptFrr | und
 
 type KeptFrr = "frr" | "frr-k8s"
 
-/** Returns the FRR backend that the Helm values explicitly enable, if any. The migration keeps FRR only in that case. */
+/**
+ * Returns the FRR backend that stays in use after the migration from MetalLB to Troupe. Returns undefined unless the
+ * Helm values explicitly enable one.
+ */
 function findKeptFrr(release: HelmRelease | undefined): KeptFrr | undefined {
   const values = release?.values
   if (getObjectAt(values, "frrk8s")["external"] === true) return "frr-k8s"
@@ -164,7 +167,7 @@ function* checkCustomFrr(
       yield createMigrationFinding(
         "lost",
         `ConfigMap ${namespace}/${name}`,
-        "Only the FRR sidecar reads this ConfigMap. Set speaker.frr.enabled=true to keep the sidecar. BGPPeer annotations can replace most FRR settings (docs/annotations.md).",
+        "The FRR settings in the ConfigMap bgpextras have no effect without the FRR sidecar. Either keep the sidecar with speaker.frr.enabled=true, or replace the settings with BGPPeer annotations. Annotations exist for most settings (docs/annotations.md).",
       )
   }
   const own = objects.filter(
@@ -212,7 +215,11 @@ function* checkConfiguration(
   )
   const counts = [...counted].map(([kind, all]) => `${all.length} ${kind}${all.length === 1 ? "" : "s"}`).sort()
   if (counts.length > 0 && valid)
-    yield createMigrationFinding("same", "configuration", `It is valid for Troupe (${counts.join(", ")}).`)
+    yield createMigrationFinding(
+      "same",
+      "configuration",
+      `Your MetalLB resources are valid for Troupe (${counts.join(", ")}).`,
+    )
 }
 
 /** Returns true for an object that the daemons write, such as a ServiceL2Status or a ConfigurationState. */
@@ -232,7 +239,7 @@ function* checkServices(
     yield createMigrationFinding(
       "different",
       `Service ${service}`,
-      `Its address changes from ${addresses.before.join(", ") || "none"} to ${addresses.after.join(", ") || "none"}. ${addresses.reasons.join("; ")}`,
+      `The Service's address changes from ${addresses.before.join(", ") || "none"} to ${addresses.after.join(", ") || "none"}. ${addresses.reasons.join("; ")}`,
     )
   const unchangedCount = unchanged + services.length - moving.length
   if (unchangedCount > 0)

@@ -64,11 +64,15 @@ export function* checkHelmUpgradeDeletions(
   if (lost)
     yield createMigrationFinding(
       "first",
-      `Objects of the chart ${chart}`,
-      `Helm would delete ${lost}. Annotate them with helm.sh/resource-policy=keep.`,
+      `Helm chart ${chart}`,
+      `The Helm upgrade would delete these objects, because Troupe's chart does not contain them: ${lost}. To keep an object, annotate it with helm.sh/resource-policy=keep.`,
     )
   if (obsolete)
-    yield createMigrationFinding("different", "Objects that only MetalLB needs", `Helm deletes ${obsolete}.`)
+    yield createMigrationFinding(
+      "different",
+      "Helm upgrade",
+      `The upgrade deletes these MetalLB objects, which Troupe does not need: ${obsolete}.`,
+    )
 }
 
 function isReplaced({ template, object }: HelmRelease["objects"][number], { values }: HelmRelease): boolean {

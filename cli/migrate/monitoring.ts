@@ -39,10 +39,20 @@ export function* checkMetricsScrapingAfterMigration(
     yield createMigrationFinding(
       "first",
       subject,
-      `The prometheus.io annotations would point to ${to}, but Troupe serves metrics on ${served}. Update the annotations.`,
+      `The prometheus.io annotations would tell Prometheus to scrape ${to}, but Troupe serves metrics on ${served}. Update the annotations.`,
     )
-  else if (from === to) yield createMigrationFinding("same", subject, `The annotations point to ${to}.`)
-  else yield createMigrationFinding("different", subject, `They change from ${from} to ${to}.`)
+  else if (from === to)
+    yield createMigrationFinding(
+      "same",
+      subject,
+      `The prometheus.io annotations still tell Prometheus to scrape ${to}.`,
+    )
+  else
+    yield createMigrationFinding(
+      "different",
+      subject,
+      `The prometheus.io annotations will tell Prometheus to scrape ${to} instead of ${from}.`,
+    )
 }
 
 /** The `metallb_` metrics that Troupe exports. */
@@ -88,11 +98,17 @@ export function* findAlertRulesBrokenByMigration(
   for (const [source, rules] of rulesBySource) {
     const names = [...new Set(rules.flatMap((rule) => findMetricNames(asString(getObjectAt(rule)["expr"]))))]
     const missing = names.filter((name) => !isAvailable(name))
-    const hint = missing.some((name) => name.startsWith("frrk8s_")) ? " Replace the prefix frrk8s_ with metallb_." : ""
+    const hint = missing.some((name) => name.startsWith("frrk8s_"))
+      ? " In your Prometheus rules, change the metric name prefix frrk8s_ to metallb_."
+      : ""
     if (missing.length > 0)
       yield createMigrationFinding("lost", source, `Troupe does not export ${missing.join(", ")}.${hint}`)
     else if (names.length > 0)
-      yield createMigrationFinding("same", source, `The metric names stay (${names.length} compared).`)
+      yield createMigrationFinding(
+        "same",
+        source,
+        `All MetalLB metrics that these Prometheus rules use still exist after the migration (${names.length} checked).`,
+      )
   }
 }
 

@@ -31,7 +31,7 @@ export class LegacyMetallbConfigSection {
   readText(key: string): string {
     const value = this.#get(key)
     if (isAbsent(value)) return ""
-    if (typeof value !== "string") throw this.#createTypeError(key, "a string")
+    if (typeof value !== "string") throw new LegacyConfigConversionError(`${this.#getPath(key)} must be a string`)
     return value
   }
 
@@ -39,7 +39,7 @@ export class LegacyMetallbConfigSection {
   readNumber(key: string): number | undefined {
     const text = this.readText(key)
     if (text === "") return undefined
-    if (!/^\d{1,15}$/.test(text)) throw this.#createTypeError(key, "a whole number")
+    if (!/^\d{1,15}$/.test(text)) throw new LegacyConfigConversionError(`${this.#getPath(key)} must be a whole number`)
     return Number(text)
   }
 
@@ -48,12 +48,13 @@ export class LegacyMetallbConfigSection {
     if (text === "") return undefined
     if (/^(?:true|yes|on)$/i.test(text)) return true
     if (/^(?:false|no|off)$/i.test(text)) return false
-    throw this.#createTypeError(key, "true or false")
+    throw new LegacyConfigConversionError(`${this.#getPath(key)} must be true or false`)
   }
 
   readTexts(key: string): readonly string[] {
     return this.#list(key).map((item) => {
-      if (typeof item !== "string") throw this.#createTypeError(key, "a list of strings")
+      if (typeof item !== "string")
+        throw new LegacyConfigConversionError(`${this.#getPath(key)} must be a list of strings`)
       return item
     })
   }
@@ -70,10 +71,11 @@ export class LegacyMetallbConfigSection {
   readStringMap(key: string): Readonly<Record<string, string>> {
     const value = this.#get(key)
     if (isAbsent(value)) return {}
-    if (!isObject(value)) throw this.#createTypeError(key, "a mapping")
+    if (!isObject(value)) throw new LegacyConfigConversionError(`${this.#getPath(key)} must be a mapping`)
     return Object.fromEntries(
       Object.entries(value).map(([name, entry]) => {
-        if (typeof entry !== "string") throw this.#createTypeError(`${key}.${name}`, "a string")
+        if (typeof entry !== "string")
+          throw new LegacyConfigConversionError(`${this.#getPath(key)}.${name} must be a string`)
         return [name, entry]
       }),
     )
@@ -87,16 +89,12 @@ export class LegacyMetallbConfigSection {
   #list(key: string): readonly unknown[] {
     const value = this.#get(key)
     if (isAbsent(value)) return []
-    if (!Array.isArray(value)) throw this.#createTypeError(key, "a list")
+    if (!Array.isArray(value)) throw new LegacyConfigConversionError(`${this.#getPath(key)} must be a list`)
     return value
   }
 
   #getPath(key: string): string {
     return this.path === "" ? key : `${this.path}.${key}`
-  }
-
-  #createTypeError(key: string, expectation: string): LegacyConfigConversionError {
-    return new LegacyConfigConversionError(`${this.#getPath(key)} must be ${expectation}`)
   }
 }
 

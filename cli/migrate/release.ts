@@ -74,8 +74,8 @@ function decodeRecord(data: string): JsonObject {
 }
 
 /**
- * Removes two defaults of the MetalLB subchart that Troupe does not share: FRR mode and metrics port 7472. Helm does not record
- * whether the user chose these values on purpose. At worst, removing them causes a needless migration warning.
+ * Resets FRR mode and metrics port 7472 in the Helm values of a MetalLB subchart. Both are defaults in MetalLB but not
+ * in Troupe. Helm does not record whether the user chose them, so assume that the user did not.
  */
 function withoutChangedDefaults(values: JsonObject): JsonObject {
   const { metricsPort } = getObjectAt(values, "prometheus")

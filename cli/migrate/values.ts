@@ -15,18 +15,13 @@ export function formatHelmSetOption({ subchartPath }: HelmRelease, key: string, 
 export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFinding> {
   const { values } = release
   const reportRejected = (key: string, text: string, replacement: string) =>
-    createMigrationFinding(
-      "first",
-      `value ${key}`,
-      `${text} Then add this option to helm upgrade:`,
-      formatHelmSetOption(release, key, replacement),
-    )
+    createMigrationFinding("first", `value ${key}`, text, formatHelmSetOption(release, key, replacement))
   const reportIgnored = (key: string, text: string) => createMigrationFinding("ignored", `value ${key}`, text)
 
   if (values["configInline"] && isHelmValueSet(values["configInline"]))
     yield reportRejected(
       "configInline",
-      "Convert configInline to custom resources with `troupe migrate configmap`.",
+      "Convert configInline to custom resources with `troupe migrate configmap`. Then add this option to helm upgrade:",
       "false",
     )
   const { frr, bgpDebounceTimeout } = getObjectAt(values, "speaker")
@@ -44,19 +39,26 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
     const isUpstream = repository === `quay.io/metallb/${component}`
     if (isUpstream) yield reportIgnored(`${component}.image`, "Troupe's image is used instead of MetalLB's.")
     else if (/^v0\.1\d\./.test(tag))
-      yield reportIgnored(`${component}.image.tag`, `${tag} is a tag of MetalLB's image.`)
+      yield reportIgnored(
+        `${component}.image.tag`,
+        `Troupe's chart ignores the image tag ${tag}, because it is a MetalLB version.`,
+      )
     if (!isUpstream && /metallb[/-](controller|speaker)$/.test(repository))
       yield reportRejected(
         `${component}.image.repository`,
-        `${repository} is a mirror of MetalLB's image. Copy Troupe's image to your registry.`,
+        `The repository ${repository} holds MetalLB's image, not Troupe's. Copy Troupe's image to your registry. Then add this option to helm upgrade:`,
         "REGISTRY/troupe",
       )
   }
   for (const key of findUnknownKeys(values, schema))
-    yield reportIgnored(key, "Troupe's Helm chart does not define this value.")
+    yield reportIgnored(key, "This Helm value has no effect, because Troupe's chart does not define it.")
   const [, errors] = Compile(schema as object).Errors(values)
   for (const { instancePath, message } of errors)
-    yield createMigrationFinding("first", `value ${instancePath.slice(1).replaceAll("/", ".")}`, `It ${message}.`)
+    yield createMigrationFinding(
+      "first",
+      `value ${instancePath.slice(1).replaceAll("/", ".")}`,
+      `This Helm value ${message}.`,
+    )
 }
 
 /** Returns true if a Helm value is present and is not an empty string, list or map. */

@@ -54,7 +54,8 @@ export function readWorkloadsToMigrate(
     const workload = { component, live, applied, before }
     if (by === "operator") return { ...workload, after: before }
     if (by !== "manifests" && release === undefined) return { ...workload, after: undefined }
-    // Find the `env` entries that were added by hand. They survive the upgrade to Troupe, unlike `args` that were added by hand.
+    // Find the environment variables that were added to MetalLB's container by hand. The upgrade to Troupe keeps them,
+    // because Kubernetes merges `env` lists. It replaces `args` as a whole.
     const readVariables = (object: JsonObject) =>
       readDaemonSettings(component, { env: findDaemonContainer(object, component)?.["env"] })
     const addedManually = [...readVariables(live)].filter(([name]) => !readVariables(applied).has(name))
@@ -94,12 +95,12 @@ export function* checkDaemonSettingChanges(
     const subject = isFlag
       ? `${component} flag ${setting}${value === "true" ? "" : `=${value}`}`
       : `${component} variable ${setting}`
-    const change =
-      !after.has(setting) && setting !== "--port"
-        ? "It is removed."
-        : isFlag
-          ? `It becomes ${next}.`
-          : "Its value changes."
+    const isRemoved = !after.has(setting) && setting !== "--port"
+    const flagChange = isRemoved ? "The migration removes this flag." : `The migration sets this flag to ${next}.`
+    const variableChange = isRemoved
+      ? "The migration removes this environment variable."
+      : "The migration changes the value of this environment variable."
+    const change = isFlag ? flagChange : variableChange
     if (isFlag && findControllerOrSpeakerFlag(component, setting) === undefined)
       yield createMigrationFinding("lost", subject, "Troupe has no such flag.")
     else if (next === value) unchanged++
@@ -108,10 +109,10 @@ export function* checkDaemonSettingChanges(
       yield createMigrationFinding(
         "first",
         subject,
-        `${change} Copy this ${isFlag ? "flag" : "variable"} from MetalLB's manifests into Troupe's before you apply them.`,
+        `${change} To keep the current setting, copy ${setting} from MetalLB's manifests into Troupe's before you apply them.`,
       )
     else if (!isFlag)
-      yield createMigrationFinding("first", subject, `${change} Set this environment variable again after the upgrade.`)
+      yield createMigrationFinding("first", subject, `${change} Set ${setting} again after the upgrade.`)
     else {
       const key = getHelmValueKeysByFlag(component)[setting]
       const option =
@@ -121,7 +122,7 @@ export function* checkDaemonSettingChanges(
       yield createMigrationFinding(
         "first",
         subject,
-        `${change} To keep the flag's current value, add this option to helm upgrade:`,
+        `${change} To keep the current value of ${setting}, add this option to helm upgrade:`,
         option,
       )
     }
@@ -132,7 +133,12 @@ export function* checkDaemonSettingChanges(
       "Gossip (memberlist)",
       "The upgrade turns gossip on. The nodes must reach each other on port 7946.",
     )
-  if (unchanged > 0) yield createMigrationFinding("same", subject, `${unchanged} of ${before.size} keep their value.`)
+  if (unchanged > 0)
+    yield createMigrationFinding(
+      "same",
+      subject,
+      `The migration leaves ${unchanged} of ${before.size} settings unchanged.`,
+    )
 }
 
 /** Reports the user's custom Pod settings, such as affinity and tolerations, that the migration to Troupe would remove. */
@@ -192,7 +198,7 @@ export function* checkResourceLimits(
     yield createMigrationFinding(
       "first",
       `${component} memory limit`,
-      `${asString(memory)} is too low for Troupe. Raise it to ${neededMib}Mi or more${release ? " with this option:" : "."}`,
+      `Troupe needs a memory limit of at least ${neededMib}Mi, but the limit is ${asString(memory)}. ${release ? "Add this option to helm upgrade:" : "Raise the limit."}`,
       release && formatHelmSetOption(release, `${component}.resources.limits.memory`, `${neededMib}Mi`),
     )
   if (cpu !== undefined)

@@ -6,7 +6,10 @@ import type { ReceivedArpNdpReplyOrAnnouncement, SpeakerLivenessMonitorContext }
 
 /** An address conflict: another host has recently claimed one of this node's addresses in an ARP or NDP packet. */
 interface Dispute {
-  /** The ARP or NDP packet to handle at `dueMs`. Once it is handled, the conflict expires unless another such packet arrives. */
+  /**
+   * The other host's ARP or NDP packet, kept until this node reacts to it after a short delay. Undefined once this node
+   * has reacted.
+   */
   claim: ReceivedArpNdpReplyOrAnnouncement | undefined
   dueMs: number
   defendedMs: number
@@ -23,7 +26,10 @@ const graceMs = 150
 /** The minimum time between two announcements that defend an address against another speaker. At most `maxDefences` are sent. */
 const minDefenceIntervalMs = 500
 const maxDefences = 16
-/** Under the conflict policy `cease`, this node answers for an address again once no other host has claimed it for this long. */
+/**
+ * After this node has given up an address because of a conflict, it resumes once no other host has claimed the address
+ * for this long.
+ */
 const ceaseMs = 60_000
 const lookupValidMs = 60_000
 
@@ -77,10 +83,10 @@ export class AddressConflictHandler {
     const dispute = this.#disputes.get(ip) ?? createDispute()
     if (dispute.claim !== undefined) return
     const nowMs = this.#context.host.nowMs()
-    // Do not wait `graceMs` for an unresponsive speaker, because it will not give up the address. Wait only 10 ms, so that both
-    // frames of a gratuitous ARP (request and reply) arrive and this node reacts only once.
     const isUnresponsive = name !== undefined && this.#detector.peers.get(name)?.cause !== undefined
     const isUrgent = isUnresponsive && (this.#ownership.getState(ip) === "taken" || !this.#isAhead(name, ip))
+    // React almost at once to a host that will not give up the address, such as an unresponsive speaker. The 10 ms let
+    // both frames of a gratuitous ARP (request and reply) arrive, so that this node reacts only once.
     const delayMs = name === undefined || isUrgent ? 10 : graceMs
     dispute.claim = claim
     dispute.dueMs = Math.max(nowMs + delayMs, name === undefined ? 0 : dispute.defendedMs + minDefenceIntervalMs)
@@ -117,15 +123,16 @@ export class AddressConflictHandler {
   #onAnnouncement(ip: Ip, name: string): void {
     const peer = this.#detector.peers.get(name)
     const isReplaced = peer?.failure !== undefined && this.#isAhead(name, ip) && this.#ownership.isTakenOver(ip)
-    // The peer was declared down, yet it has just sent gratuitous ARP or NDP. If its heartbeats are missing, assume that the
-    // network filters them. If they arrive, the peer evidently cannot receive this node's pings, so it still counts as down.
+    // A peer that was declared down has just sent gratuitous ARP or NDP, so it is running. If none of its heartbeats
+    // arrive, conclude that the network drops them.
     if (
       isReplaced &&
       !peer.isFiltered &&
+      // If its heartbeats do arrive, the peer evidently cannot receive pings, so it still counts as down.
       this.#context.host.nowMs() - peer.lastSeenMs > maxSpeakerStallWithoutFailoverMs
     ) {
       peer.isFiltered = true
-      // Filtered heartbeats cannot show whether the peer is up, so monitor the peer with TCP probes.
+      // The network drops this peer's heartbeats, so use TCP probes to check whether the peer is still up.
       this.#detector.forwarding.track(peer)
       this.#ownership.evaluateAll()
     }
@@ -152,10 +159,11 @@ export class AddressConflictHandler {
   /** Handles another speaker's announcement of an address that this node holds. Defends the address by announcing it again. */
   #onContest(dispute: Dispute, { ip, mac }: ReceivedArpNdpReplyOrAnnouncement, by: string, nowMs: number): void {
     const { host, counts, members } = this.#context
-    // Without heartbeats from the other node, the two nodes cannot agree on an owner. In that case, only the node that ranks
-    // higher in the election announces the address again, so that clients settle on that node.
+    // True if the competing speaker ranks higher in the election, and this node has received no heartbeat from it. The
+    // two cannot negotiate an owner without heartbeats, so this node does not defend the address.
     const isOutranked = this.#isAhead(by, ip) && this.#detector.peers.get(by)?.mac === undefined
-    // If the other speaker has left gossip, it must have restarted. If it also ranks higher, do not compete, to avoid flapping.
+    // A speaker that announces an address after it left gossip must have restarted. If it ranks higher in the election,
+    // do not defend the address against it. Clients would otherwise switch back and forth.
     const hasRestarted = this.#isAhead(by, ip) && members.get(by)?.state === "left"
     const defended = !isOutranked && !hasRestarted && dispute.defences++ < maxDefences
     counts.contests++
@@ -166,9 +174,10 @@ export class AddressConflictHandler {
     if (nowMs - dispute.reportedMs < addressDefendIntervalMs) return
     dispute.reportedMs = nowMs
     host.report({ kind: "contested", ip, by, mac, defended })
+    // Two speakers that announce one address are a split brain only if gossip considers the other speaker dead.
     if ((members.get(by)?.state ?? "dead") !== "dead") return
-    // Gossip lists the other node as dead, yet that node announces the address, so report a split brain. Skip the report if the
-    // node ranks higher in the election and has sent heartbeats on this segment. Its speaker may just have restarted.
+    // Do not report a split brain if the competing speaker ranks higher and has sent heartbeats to this node. That
+    // speaker may just have restarted.
     if (this.#isAhead(by, ip) && !isOutranked) return
     counts.splits++
     host.report({ kind: "split-brain", ip, node: by, mac })

@@ -23,11 +23,14 @@ import type { RemoteSpeakerGossipMember, SpeakerLivenessMonitorContext } from ".
  * failures and recoveries of other speakers, and fetches the address lists to send in heartbeats.
  */
 export interface HeartbeatFailureDetectorListener {
-  /** Returns true if the named speaker's failure or recovery can make this node start or stop answering for an address. */
+  /** Returns true if the addresses that this node answers for depend on whether the named speaker is up. */
   dependsOn(name: string): boolean
   /** Returns true if this node would take over at least one address if the peer failed. */
   isNextAfter(name: string): boolean
-  /** Returns the speakers to ping with the question "Do you answer ARP or NDP for this address?" */
+  /**
+   * Returns the speakers that this node needs to ask whether they answer ARP or NDP for certain Service addresses. The
+   * answers reveal whether two nodes answer for the same address.
+   */
   listQueriedPeers(): Iterable<string>
   buildPingPayload(name: string): SpeakerHeartbeatMessage["addresses"]
   buildAckPayload(ping: SpeakerHeartbeatMessage): Pick<SpeakerHeartbeatMessage, "addresses" | "sample">
@@ -52,7 +55,7 @@ export interface HeartbeatFailureDetectorOptions {
   readonly clockOffsetMs: number
 }
 
-/** The maximum age of a heartbeat ack, or of a request to confirm a peer's failure. Older ones are ignored. */
+/** How long a heartbeat reply, or another speaker's question about a failed node, stays valid. */
 const maxAgeMs = 2000
 const portProbeIntervalMs = 10_000
 
@@ -77,8 +80,8 @@ export class HeartbeatFailureDetector {
   /** The speakers that monitor this node with heartbeat pings. */
   #monitors: readonly RemoteSpeakerLivenessState[] = []
   /**
-   * True if this process stalled while none of the speakers that it monitors was answering. The next heartbeat ack then makes
-   * this node announce its addresses again.
+   * True if this process was paused at a time when no monitored speaker answered its heartbeats. Other nodes may have
+   * taken over its addresses meanwhile, so this node announces them again at the next heartbeat reply.
    */
   #wasIsolatedBeforePause = false
   #nextRoundMs = Infinity
@@ -106,7 +109,7 @@ export class HeartbeatFailureDetector {
     return dueMs
   }
 
-  /** The name of this node's predecessor in the ring of live speakers. The predecessor monitors this node with heartbeats. */
+  /** The name of a speaker that monitors this node: the previous live speaker in name order, wrapping around. */
   get firstMonitor(): string | undefined {
     return this.#ring.at(-1)?.name
   }
@@ -116,13 +119,12 @@ export class HeartbeatFailureDetector {
     return this.#subjects.filter((peer) => peer.isResponsive).map(({ name }) => name)
   }
 
-  /**
-   * Returns true if heartbeats reliably show whether the named speaker is up. They do not if the network filters that speaker's
-   * heartbeats, if that speaker can send but not receive, or if none of the monitored speakers answers this node.
-   */
+  /** Returns true if heartbeats reliably show whether the named speaker is up. */
   covers(name: string): boolean {
     const peer = this.peers.get(name)
     const cannotReceive = peer?.cause !== undefined && this.#context.host.nowMs() - peer.lastSeenMs < maxAgeMs
+    // Heartbeats are unreliable if they get lost on the way to or from that speaker, or if no speaker answers this
+    // node.
     return peer?.isFiltered !== true && !cannotReceive && this.responsive.length > 0
   }
 
@@ -132,8 +134,8 @@ export class HeartbeatFailureDetector {
     for (const peer of this.peers.values()) {
       const member = members.get(peer.name)
       const hasChanged = member?.state !== before.get(peer.name)?.state
-      // If this node does not ping a peer, that peer's state can become stale. Forget the peer when gossip stops listing it as
-      // alive. If the peer is still running, its next hello broadcast adds it again.
+      // Forget a peer that gossip no longer lists as alive, unless this node keeps track of it with pings. Its state
+      // would otherwise go stale. A peer that is still running is discovered again from its broadcasts.
       const isUnwatched =
         member?.state !== "alive" && hasChanged && peer.failure === undefined && !this.#isRelevant(peer)
       if (!config.liveness || isUnwatched || (member === undefined && !peer.isResponsive)) {
@@ -141,8 +143,8 @@ export class HeartbeatFailureDetector {
         this.#suspects.delete(peer)
         this.#deferred.delete(peer)
       } else if (hasChanged) {
-        // The peer's gossip state has changed, perhaps because a firewall now blocks its gossip port. Until the port accepts a
-        // connection again, do not treat a refused connection as a crash of the speaker.
+        // Gossip reports a new state for the peer, possibly because a firewall now blocks its gossip port. Test the
+        // port again, so that the firewall is not mistaken for a crashed speaker.
         this.#retestPort(peer)
         if (peer.suspicion?.cause !== undefined) peer.suspicion.dueMs = this.#context.host.nowMs()
       }
@@ -153,10 +155,11 @@ export class HeartbeatFailureDetector {
   }
 
   /**
-   * Sends a heartbeat ping to another speaker, unless one was just sent. With `deferred`, the ping waits until the rate limit has
-   * spare capacity. If this node sees no live speaker on the segment, it pings only speakers that are already in `peers`.
+   * Sends a heartbeat ping to another speaker, unless one was just sent. With `deferred`, the ping waits until the rate
+   * limit has spare capacity.
    */
   probe(name: string, when: "now" | "deferred" = "now"): void {
+    // While this node sees no live speaker on the segment, do not start tracking a new one.
     const peer = this.#ring.length > 0 ? this.#getPeer(name) : this.peers.get(name)
     if (peer === undefined) return
     const pauseMs =
@@ -217,9 +220,9 @@ export class HeartbeatFailureDetector {
     const { host, members } = this.#context
     const member = members.get(name)
     if (peer === undefined || member === undefined) return
-    // Record that the peer's kernel is up only if the TCP probe used this segment, because the peer may be cut off from the
-    // segment. If the speaker has crashed, the crash explains the missing heartbeats, so the probe's path does not matter.
     const hasCrashed = result === "refused" || peer.failure?.cause === "process-dead"
+    // Record that the peer's machine answered the TCP probe. Unless its speaker has crashed, ignore an answer that came
+    // over another network, because the peer may have lost its link to this segment.
     if (hasCrashed || host.isNeighbor(member.address)) peer.kernelSeenMs = host.nowMs()
     if (result === "accepts" && !peer.isPortOpen) {
       peer.isPortOpen = true
@@ -237,7 +240,8 @@ export class HeartbeatFailureDetector {
     this.#nextRoundMs =
       nowMs + layer2HeartbeatIntervalMs - ((nowMs + this.#options.clockOffsetMs) % layer2HeartbeatIntervalMs)
     for (const peer of this.#subjects) this.#ping(peer)
-    // A peer that is meant to monitor this node may not know this node yet. Answer its discovery broadcast (hello) with a ping.
+    // Ping the speakers that should monitor this node if they have sent a discovery broadcast. The ping makes sure that
+    // they know about this node.
     for (const peer of this.#monitors) if (peer.helloMs > peer.pingedMs) this.#defer(peer)
     const queried = [...this.#listener.listQueriedPeers()].flatMap((name) => this.peers.get(name) ?? [])
     for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, numberOfPeersMonitoringEachNode))
@@ -319,8 +323,8 @@ export class HeartbeatFailureDetector {
     for (const { name } of ping.suspects) {
       const peer = this.#getPeer(name)
       if (peer === undefined) continue
-      // The ping's sender suspects that `peer` is down. Ping `peer` only if the suspicion is reported repeatedly, because a
-      // single report may result from one late ack.
+      // Another speaker suspects that this peer is down. Check the peer only if the suspicion is repeated, because a
+      // single late heartbeat reply can cause one.
       const isRepeated = nowMs - peer.queriedMs < 2 * layer2HeartbeatIntervalMs
       peer.queriedMs = nowMs
       if (peer.failure !== undefined) suspects.push({ name, cause: peer.failure.cause, isConfirmed: true })
@@ -366,8 +370,8 @@ export class HeartbeatFailureDetector {
   }
 
   /**
-   * Handles an alert in which the node `monitor` reports that a third node is down. Pings the third node. May also ping
-   * `monitor` to ask it to confirm the failure.
+   * Handles a broadcast in which the speaker `monitor` warns that another node has stopped answering. This node checks
+   * the suspected node itself. The broadcast could be a replay, so this node may also ask `monitor` to confirm it.
    */
   #onAlert(monitor: RemoteSpeakerLivenessState, [suspect]: readonly SuspectedNodeInHeartbeat[]): void {
     const peer = suspect && this.peers.get(suspect.name)
@@ -376,8 +380,8 @@ export class HeartbeatFailureDetector {
     const { suspicion } = peer
     if (suspicion === undefined || suspicion.confirmation !== undefined) return
     if (this.#subjects.includes(peer)) this.#ping(monitor)
-    // This node does not monitor the suspected peer. It asks the alert's sender to confirm the failure only if it is next in line
-    // for one of the peer's addresses. If every node asked, the sender would be flooded with pings.
+    // Ask for confirmation of the failure only if this node would take over one of the failed node's addresses. If
+    // every node asked, the speaker that reported the failure would be flooded with pings.
     else if (this.#listener.isNextAfter(peer.name)) {
       suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-numberOfPeersMonitoringEachNode)
       this.#probePort(peer)
@@ -415,9 +419,10 @@ export class HeartbeatFailureDetector {
       if (isSubject) this.#send("alert", undefined, { suspects: [{ name: peer.name }] })
       this.#publishNodes()
     }
-    // If the peer's gossip port has not accepted a TCP probe, a firewall may be blocking it. Rely on another node instead,
-    // but only if that node has declared the peer down. A suspicion is not enough, because packet loss can cause one.
+    // True if another speaker has declared the peer down. A mere suspicion does not count, because packet loss can
+    // cause one.
     const isConfirmed = suspicion.confirmation?.isConfirmed === true
+    // Accept the other speaker's verdict if this node cannot test the peer by TCP, for example because of a firewall.
     const canAdopt = isConfirmed && !peer.isPortOpen && suspicion.pings > 1 && evidence.silentMs >= evidence.timeoutMs
     const cause = suspicion.cause ?? (canAdopt ? suspicion.confirmation?.cause : undefined)
     const confirmation = cause && this.#findConfirmation(peer, suspicion, evidence)
@@ -441,15 +446,16 @@ export class HeartbeatFailureDetector {
     if (isRetry && (isSubject || monitor !== undefined)) this.#ping(peer)
     else if (isRetry || (!isSubject && nowMs - peer.pingedMs >= evidence.silentMs / 4)) this.#defer(peer)
     if (isRetry && monitor !== undefined && !isConfirmed) this.#ping(monitor)
-    // A killed speaker's gossip port can accept connections for a short while. Keep probing the port to detect such a crash.
+    // Repeat the TCP probe while the silent peer's gossip port accepts connections. A speaker that was just killed can
+    // still accept them briefly, so only a later probe reveals the crash.
     if (suspicion.port !== "accepts" || cause !== undefined || nowMs < peer.nextPortProbeMs) return
     peer.nextPortProbeMs = nowMs + 2 * computeHeartbeatPingRetryIntervalMs(evidence.timeoutMs)
     this.#probePort(peer)
   }
 
   /**
-   * Describes the evidence that the fault lies with the peer speaker rather than with this node's own link. Returns undefined if
-   * there is no such evidence.
+   * Looks for evidence that the peer's heartbeats are missing because the peer has failed, and not because this node's
+   * own link has. Returns a description of the evidence, or undefined if there is none.
    */
   #findConfirmation(
     peer: RemoteSpeakerLivenessState,
@@ -491,13 +497,12 @@ export class HeartbeatFailureDetector {
     return this.#subjects.includes(peer) || this.#listener.dependsOn(peer.name)
   }
 
-  /**
-   * Returns how long to wait for a heartbeat ack from `peer`. The timeout depends on recent round-trip times, which this node
-   * measures regularly only for the speakers that it monitors. Other peers get the timeout of the last speaker in `#subjects`.
-   */
+  /** Returns how long to wait for `peer` to answer a heartbeat ping, based on recent round-trip times. */
   #getTimeoutMs(peer: RemoteSpeakerLivenessState): number {
     if (peer.ackedMs === -Infinity && peer.mac !== undefined && this.#subjects.includes(peer))
       return layer2HeartbeatIntervalMs
+    // Round-trip times are measured regularly only for monitored speakers. Other peers borrow the timeout of one of
+    // them.
     return this.#subjects.includes(peer) ? peer.timeoutMs : (this.#subjects.at(-1) ?? peer).timeoutMs
   }
 

@@ -10,8 +10,8 @@ export class TrackerOfLiveNodesWithDeadSpeaker {
   /** The time of the next round of TCP probes. The caller must call `tick` then. */
   dueMs = Infinity
   /**
-   * The time of the last heartbeat ack from any speaker. Without recent acks, this node's own link may be down. An unanswered
-   * TCP probe then does not count as evidence that the probed node is down.
+   * The time at which any speaker last answered a heartbeat from this node. A recent answer shows that this node's own
+   * link works, so that an unanswered TCP probe can be blamed on the probed node.
    */
   lastAckMs = -Infinity
   readonly #context: SpeakerLivenessMonitorContext
@@ -71,5 +71,7 @@ export class TrackerOfLiveNodesWithDeadSpeaker {
   }
 }
 
-/** Returns how long TCP probes may go unanswered before the peer's kernel counts as down. */
+/**
+ * Returns how long TCP probes may go unanswered before the peer's whole machine, not just its speaker, counts as down.
+ */
 const getMaxSilenceMs = (peer: RemoteSpeakerLivenessState): number => 2 * layer2HeartbeatIntervalMs + peer.timeoutMs

@@ -19,13 +19,14 @@ export class HeartbeatSendQueue {
   readonly #host: Pick<SpeakerLivenessMonitorEnvironment, "nowMs" | "send" | "countDrop">
   readonly #queues = { high: new Map<string, Queued>(), normal: new Map<string, Queued>() }
   /**
-   * The time at which the token bucket counts as empty. It gains one token every `frameIntervalMs` after that, until it is full.
-   * The bucket starts empty, so that repeated restarts cannot exceed the rate limit.
+   * The state of the rate limit for heartbeat frames, stored as a time. For each frame interval that has passed since
+   * this time, one frame may be sent, up to the maximum burst size.
    */
   #emptyMs: number
 
   constructor(host: Pick<SpeakerLivenessMonitorEnvironment, "nowMs" | "send" | "countDrop">) {
     this.#host = host
+    // Start with no tokens, so that repeated restarts cannot exceed the rate limit.
     this.#emptyMs = host.nowMs()
   }
 
@@ -35,8 +36,8 @@ export class HeartbeatSendQueue {
   }
 
   /**
-   * The earliest time at which a low-priority ping may be sent. Such a ping waits until the token bucket is almost full, so that
-   * it does not delay regular heartbeats.
+   * The earliest time at which the rate limit has room for a heartbeat ping that is not urgent. Such a ping waits so
+   * that it does not delay the regular heartbeats.
    */
   get spareMs(): number {
     return this.#emptyMs + (maxHeartbeatFramesPerBurst - 1) * frameIntervalMs
@@ -46,10 +47,10 @@ export class HeartbeatSendQueue {
   send(message: SpeakerHeartbeatMessage, mac: string | undefined, priority: "high" | "normal"): void {
     if (this.dueMs === Infinity && this.#takeToken()) return this.#host.send([message], mac)
     const queue = this.#queues[priority]
-    // For each recipient and message kind, queue only the heartbeat with the latest `sentMs`. An ack echoes the `sentMs` of its
-    // ping, so replaying an old ping cannot displace a newer ack.
+    // Queue only the newest heartbeat of each kind for each recipient.
     const key = `${message.kind} ${message.to || message.suspects[0]?.name} ${message.session}`
     const queued = queue.get(key)
+    // A reply carries the send time of its ping, so the reply to a replayed old ping never replaces a newer reply.
     if (queued === undefined && queue.size >= maxQueued) this.#host.countDrop("heartbeat-queue-full")
     else if (queued === undefined || queued.message.sentMs <= message.sentMs) queue.set(key, { message, mac })
   }

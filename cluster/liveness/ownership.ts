@@ -31,11 +31,11 @@ type Entry =
 
 interface Active {
   /**
-   * The reason why this node answers for the address:
+   * The reason why this node answers ARP and NDP for the address:
    * - `own`: this node is elected.
    * - `taken`: this node has taken the address over from a failed node.
-   * - `covering`: another node's speaker has failed, but that node still forwards traffic. This node answers ARP and NDP
-   *   requests in place of the failed speaker, but sends no gratuitous announcements, which would break existing connections.
+   * - `covering`: another node's speaker has failed, but that node still forwards traffic. This node sends no
+   *   gratuitous ARP or NDP, so that existing connections stay on that node.
    */
   readonly state: "own" | "taken" | "covering"
   announcedMs: number
@@ -54,9 +54,9 @@ interface HandOver {
 
 /** How long an address's old owner keeps answering after the new owner has started, so that no ARP or NDP request is lost. */
 const overlapMs = 50
-/** By default, `reannounce` starts no burst of gratuitous ARP or NDP for an address this soon after the previous burst began. */
+/** The default minimum interval between two bursts of gratuitous ARP or NDP for the same address. */
 const burstMs = 3000
-/** The delay before a gratuitous ARP or NDP that corrects clients' neighbor caches is repeated, in case it was lost. */
+/** How long to wait before repeating a gratuitous ARP or NDP packet, in case the first packet was lost. */
 const repeatMs = 200
 
 const isAnnouncing = (entry: Entry | undefined): entry is Active => entry?.state === "own" || entry?.state === "taken"
@@ -69,7 +69,7 @@ const isActive = (entry: Entry | undefined): entry is Active => entry?.state ===
  */
 export class Layer2AddressOwnershipTracker {
   readonly table = new Map<Ip, LocalNodeRankInLayer2Election>()
-  /** For each peer name, the addresses to query in heartbeat pings. The peer replies whether it answers ARP or NDP for them. */
+  /** The addresses that each other speaker may be announcing, by node name. This node asks that speaker to confirm. */
   readonly queries = new Map<string, Set<Ip>>()
   /** The time of the next scheduled action: ending an address hand-over, or repeating a gratuitous announcement. */
   dueMs = Infinity
@@ -133,8 +133,8 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Stores this node's role and rank in the layer 2 election for an address. Set `wasAnswered` if this node was already answering
-   * ARP or NDP for the address before this object was created. The address then starts in the state `own`.
+   * Stores this node's rank in the election that decides which node answers ARP and NDP for an address.
+   * @param wasAnswered True if this node was already answering for the address, and should continue to answer.
    */
   upsert(watched: LocalNodeRankInLayer2Election, wasAnswered: boolean): void {
     if (wasAnswered && !this.table.has(watched.ip)) this.#set(watched.ip, { state: "own", announcedMs: -Infinity })
@@ -149,7 +149,8 @@ export class Layer2AddressOwnershipTracker {
   evaluateAll(): void {
     this.#previousDependencies = this.#dependencies
     this.#dependencies = new Set()
-    // Without peers, as on a Pod's veth, no failover can occur. Then skip the addresses for which this node is only a standby.
+    // If no other speaker is known on this interface, this node cannot take over any address. In that case, check only
+    // the addresses that it already handles.
     for (const ip of (this.#detector.peers.size === 0 ? this.#entries : this.table).keys()) this.evaluate(ip)
     this.#previousDependencies.clear()
     for (const name of this.queries.keys()) if (!this.#isReachable(name)) this.queries.delete(name)
@@ -170,8 +171,8 @@ export class Layer2AddressOwnershipTracker {
       replaced ??= { ...failure, from: name }
       isForwarded &&= this.#detector.forwarding.has(this.#detector.peers.get(name))
     }
-    // Keep an address that this node has taken over from a failed node. There can be a short gap between gossip reporting the
-    // failure and this node winning the election. Releasing the address in that gap would interrupt traffic.
+    // After taking an address over from a failed node, keep the address until the election is rerun without that node.
+    // Releasing the address in the meantime would interrupt traffic.
     const isKept = watched.role === "standby" && isTakenOver(entry) && this.#context.config.liveness
     if (replaced !== undefined)
       this.#acquire(watched, entry, isForwarded && !isAnnouncing(entry) ? "covering" : "taken", replaced)
@@ -194,8 +195,8 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Returns the addresses to ask the speaker `name` about in the next heartbeat ping. `precedence` says how strongly this node
-   * claims each address. A ping holds a limited number of addresses, so successive pings cycle through them.
+   * Returns the addresses for the next heartbeat ping to the speaker `name`. The ping asks whether that speaker
+   * announces them. If they do not all fit, successive pings cycle through them.
    */
   buildPingPayload(name: string): readonly ServiceIpClaimInHeartbeat[] {
     const ips = this.queries.get(name)
@@ -206,8 +207,8 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Builds the address list of a heartbeat ack. For each address in the ping, it says how strongly this node claims the address.
-   * If the ping's sender has just stopped announcing an address that this node holds, this node also sends gratuitous ARP or NDP.
+   * Builds the reply to another speaker's heartbeat ping. For each address in the ping, the reply says whether this
+   * node answers ARP or NDP for it, and which of the two nodes ranks higher in the election.
    */
   buildAckPayload({ from, addresses }: SpeakerHeartbeatMessage): readonly ServiceIpClaimInHeartbeat[] {
     return addresses.map(({ ip, precedence }) => {
@@ -242,7 +243,10 @@ export class Layer2AddressOwnershipTracker {
     if (this.queries.get(from)?.size === 0) this.queries.delete(from)
   }
 
-  /** Called when another host answers ARP or NDP for an address. A running hand-over of the address ends within `overlapMs`. */
+  /**
+   * Called when another host answers ARP or NDP for an address. If this node was waiting for another node to take the
+   * address over, it stops answering shortly afterward.
+   */
   onSuccessor(ip: Ip, to: string | undefined, mac: string): void {
     const entry = this.#entries.get(ip)
     if (entry?.state !== "handing-over" || entry.successor !== undefined) return
@@ -265,10 +269,7 @@ export class Layer2AddressOwnershipTracker {
     return true
   }
 
-  /**
-   * Sends gratuitous ARP or NDP for the address, because clients may have cached another node's MAC. Sends a burst, or a single
-   * announcement if a burst began within the last `burstMs`. Announces once more after `repeatMs`, in case a frame is lost.
-   */
+  /** Sends gratuitous ARP or NDP for the address, because clients may have cached another node's MAC. */
   reclaim(ip: Ip): void {
     const { host } = this.#context
     if (!this.reannounce(ip)) host.announce(ip, "once")
@@ -307,8 +308,8 @@ export class Layer2AddressOwnershipTracker {
       if (nowMs < entry.endMs) this.dueMs = Math.min(this.dueMs, entry.endMs)
       else {
         this.#set(ip, undefined)
-        // No node took the address over. The other nodes probably still consider this node the owner, unaware of its drain.
-        // Force a failover by no longer answering their heartbeat pings.
+        // If no node has taken this address over, the other speakers have probably missed that this node is being
+        // drained. Stop answering their heartbeats, so that they consider this node failed and take over.
         const isOrphaned = entry.successor === undefined && this.table.get(ip)?.role === "handing-over"
         if (isOrphaned && this.#entries.size === 0)
           this.#detector.mutedUntilMs = nowMs + layer2HandOverTimeoutByNodeRoleMs.standby
@@ -319,8 +320,8 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Handles an address that another speaker has stopped announcing. Clients may still use that speaker's MAC, so this node sends
-   * gratuitous ARP or NDP. Any delay that was meant to preserve connections through the other node ends now.
+   * Handles an address that another speaker has stopped announcing. If this node answers for the address, it sends
+   * gratuitous ARP or NDP, because clients may still use the other node's MAC.
    */
   #onReleased(ip: Ip): void {
     const { peers, forwarding } = this.#detector
@@ -334,8 +335,8 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Returns why the node `name` was declared down on this segment, or undefined if it was not. Also returns undefined if the
-   * network filters the node's heartbeats, or if nothing indicates that the node is attached to this segment.
+   * Returns why heartbeats show that the node `name` has failed. Returns undefined if they show no failure, or if they
+   * are inconclusive, for example because a switch drops them.
    */
   #getFailure(name: string, { ip, elsewhere }: LocalNodeRankInLayer2Election): FailureOfOtherSpeaker | undefined {
     const { peers } = this.#detector
@@ -372,10 +373,7 @@ export class Layer2AddressOwnershipTracker {
     if (entry.state === "taken") this.#context.host.announce(ip, "burst")
   }
 
-  /**
-   * Starts answering ARP and NDP for the address, unless a node that ranks higher in the election may still hold it. That is
-   * assumed if the node answers heartbeats although gossip lists it as dead. This node then stays silent.
-   */
+  /** Makes this node start answering ARP and NDP for an address, unless a higher-ranked node may still be answering. */
   #succeed(
     { ip, role, ahead }: LocalNodeRankInLayer2Election,
     from: string | undefined,
@@ -387,6 +385,7 @@ export class Layer2AddressOwnershipTracker {
     const isPresent = (name: string) =>
       this.#isReachable(name) &&
       (this.#detector.peers.get(name)?.unansweredPings ?? 0) < minMissedHeartbeatsToDeclareNodeDown
+    // A node that gossip lists as dead may still announce the address if it still answers heartbeats.
     const holder = ahead.find((name, i) => i >= firstIndex && members.get(name)?.state === "dead" && isPresent(name))
     if (holder !== undefined) {
       this.#set(ip, { state: "yielded", holder, sinceMs: host.nowMs() })
@@ -396,7 +395,8 @@ export class Layer2AddressOwnershipTracker {
     this.#set(ip, { state, announcedMs: host.nowMs() })
     if (from === undefined || failure === undefined) return
     const { cause, reasons } = failure
-    // The peer may be healthy, with the network dropping its heartbeats. Test whether it still answers ARP or NDP for `ip`.
+    // Missing heartbeats do not prove that a speaker has failed, because a switch may be dropping them. Send the
+    // speaker an ARP or NDP request for `ip`: a reply shows that it still works.
     if (state === "covering" && cause !== "process-dead") host.resolve(ip, this.#detector.peers.get(from)?.mac)
     counts.takeovers = { ...counts.takeovers, [cause]: (counts.takeovers[cause] ?? 0) + 1 }
     host.report({ kind: "taken-over", ip, from, cause, reasons })
@@ -427,9 +427,8 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Handles an address for which both this node and the speaker `from` answer ARP or NDP. The node with the weaker claim (see
-   * `serviceIpClaimPrecedencesLowToHigh`) stops answering. In a tie, the node whose name sorts last stops.
-   * Returns false if this node wins. Otherwise, the caller must keep checking whether `from` still answers for the address.
+   * Resolves a conflict in which both this node and the speaker `from` answer ARP or NDP for an address. The node that
+   * ranks lower in the election stops answering. Returns true if this node has lost, or may still lose.
    */
   #contest(
     ip: Ip,

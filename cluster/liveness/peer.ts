@@ -13,7 +13,7 @@ export interface EvidenceThatOtherNodeFailed {
   port?: "accepts" | "refused"
   /** Why the suspected speaker has failed, according to this node's own evidence. Absent until that evidence is sufficient. */
   cause?: NodeFailureCause
-  /** When this node last tested its own link with ARP or NDP, to rule the link out as the cause of the missed heartbeats. */
+  /** When this node last checked that its own network link works, by sending ARP or NDP requests to its neighbors. */
   linkTestMs?: number
   /** True if this node has tested its own link with ARP or NDP requests and got no reply. */
   hasLinkTestFailed?: boolean
@@ -52,7 +52,7 @@ export class RemoteSpeakerLivenessState {
   ackedMs = -Infinity
   /** The number of heartbeat pings since the peer's last reply. A pause or link outage of this node does not reset the count. */
   unansweredPings = 0
-  /** When a ping from another speaker last listed this peer as suspected of being down. */
+  /** When another speaker last asked this node whether this peer is down. */
   queriedMs = -Infinity
   suspicion: EvidenceThatOtherNodeFailed | undefined
   failure: FailureOfOtherSpeaker | undefined
@@ -61,12 +61,15 @@ export class RemoteSpeakerLivenessState {
    * probably filters the heartbeats, so only gossip decides whether that speaker is up.
    */
   isFiltered = false
-  /** True if the peer's gossip port has accepted a connection. While false, failed TCP probes do not count against the peer. */
+  /**
+   * True if a TCP connection to the peer's gossip port has succeeded. Until then, a failed connection does not show
+   * that the peer is down, because a firewall may block the port.
+   */
   isPortOpen = false
   nextPortProbeMs = 0
   /**
-   * The last time that the peer's kernel answered a TCP probe of the gossip port. It answers even if the speaker is dead.
-   * An answer that may have come over another network counts only if the speaker has crashed.
+   * When the peer's node last accepted or refused a TCP connection to its gossip port. Either response shows that the
+   * node's kernel is running, even if the speaker has crashed.
    */
   kernelSeenMs = -Infinity
   /** How many times this node has declared the peer down. The counter wraps from 255 to 1. */

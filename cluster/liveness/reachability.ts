@@ -5,7 +5,7 @@ import type { SpeakerLivenessMonitorContext } from "./state.ts"
 
 /** The results of checking, on one segment, whether other speakers answer ARP and NDP for their Service addresses. */
 export interface ArpNdpReachabilityResult {
-  /** Maps an address to its announcing node, if that node answers heartbeats but not ARP or NDP requests for the address. */
+  /** The Service addresses that get no ARP or NDP reply although their node is up. Each value is the node's name. */
   readonly addresses: ReadonlyMap<Ip, string>
   /** The nodes on this segment that answered when this node sent a test ARP or NDP request for an address that they announce. */
   readonly responsive: ReadonlySet<string>
@@ -17,15 +17,18 @@ const reportAfterMs = 20_000
 const maxUnanswered = 1024
 
 /**
- * Detects switches that drop ARP or NDP for Service addresses. Once a second, each node names one of its Service addresses in a
- * heartbeat ack. The recipient tests that address with an ARP or NDP request. Failures are reported, but cause no failover.
+ * Detects switches that drop ARP or NDP for Service addresses. Once a second, each speaker asks another speaker to send
+ * an ARP or NDP request for one of its addresses. Failures are reported, but cause no failover.
  */
 export class ArpNdpReachabilityChecker {
   readonly #context: SpeakerLivenessMonitorContext
   readonly #ownership: Layer2AddressOwnershipTracker
   #samples: Iterator<Ip, undefined> | undefined
   #nextSampleMs = 0
-  /** The speaker whose addresses this node tests with ARP or NDP requests. `misses` counts the requests since the last reply. */
+  /**
+   * The speaker to which this node sends test ARP or NDP requests, to detect a switch that drops them.
+   * `sampledMs` is when that speaker last asked for a test. `misses` counts the requests since its last reply.
+   */
   #subject: { readonly name: string; sampledMs: number; requests: number; misses: number } | undefined
   readonly #unanswered = new Map<Ip, { readonly sinceMs: number; readonly misses: number }>()
 
@@ -50,8 +53,8 @@ export class ArpNdpReachabilityChecker {
   }
 
   /**
-   * Selects a Service address for another speaker to test with an ARP or NDP request. Cycles through the addresses that this
-   * node announces. Returns undefined if no test is due.
+   * Returns the next of this node's Service addresses that another speaker should test, to check that ARP or NDP
+   * requests reach this node. Returns undefined if there is no address, or if the last test was too recent.
    */
   takeSample(): Ip | undefined {
     const { host } = this.#context
@@ -72,14 +75,15 @@ export class ArpNdpReachabilityChecker {
     }
     const subject = this.#subject
     subject.sampledMs = host.nowMs()
-    // Choose the address for the next test ARP or NDP request. Alternate between `sample`, which the peer has just proposed, and
-    // the oldest unanswered address. After `minMisses` unanswered requests in a row, always choose `sample`.
+    // Choose which of the other speaker's addresses to test with ARP or NDP. Alternate between a new address and a
+    // retry of the oldest unanswered one. Skip the retries while the speaker answers no test at all.
     const [oldest = sample] = this.#unanswered.keys()
     const ip = subject.requests++ % 2 === 0 && subject.misses < minMisses ? oldest : sample
     const { sinceMs = host.nowMs(), misses = 0 } = this.#unanswered.get(ip) ?? {}
     if (host.resolve(ip, misses === 0 ? mac : undefined) !== "sent") return
     subject.misses++
-    // An address that gets no ARP or NDP reply may have moved. Ask the speaker `from` whether it still announces the address.
+    // An address that gets no ARP or NDP reply may have moved. Ask its last known speaker whether it still announces
+    // it.
     if (this.#unanswered.has(oldest)) this.#ownership.query(from, oldest)
     this.#unanswered.delete(ip)
     if (this.#unanswered.size >= maxUnanswered) this.#unanswered.delete(oldest)
@@ -92,7 +96,7 @@ export class ArpNdpReachabilityChecker {
     this.#subject.misses = 0
   }
 
-  /** Discards the ARP and NDP check results of a node that has failed or restarted. */
+  /** Forgets whether the node `name` answers ARP and NDP for its addresses. Call it when the node fails or restarts. */
   forget(name: string): void {
     if (this.#subject?.name === name) this.#subject = undefined
   }

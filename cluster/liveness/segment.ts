@@ -53,7 +53,9 @@ export class SpeakerLivenessMonitor {
     return Math.min(this.#detector.dueMs, this.#ownership.dueMs, this.#conflicts.dueMs)
   }
 
-  /** A snapshot of the addresses that this node has taken over or given up, contrary to the election result. */
+  /**
+   * The addresses that this node answers ARP and NDP for without being elected, or is elected for but does not answer.
+   */
   get answering(): IpsFailedOverToOrFromThisNode {
     return this.#ownership.answering
   }
@@ -77,9 +79,9 @@ export class SpeakerLivenessMonitor {
   }
 
   /**
-   * Applies new layer 2 election results.
-   * @param removed The addresses to forget. If given, `desired.addresses` lists only the changed addresses instead of all.
-   * @param inherited The failover state from before this object was created, so that this node keeps answering ARP and NDP.
+   * Applies the latest results of the elections that decide which node answers ARP and NDP for each address.
+   * @param removed The addresses to forget. If given, `desired.addresses` lists only the changed addresses.
+   * @param inherited The addresses that this node was already answering for when failure detection (re)started.
    */
   update(
     desired: SpeakerLivenessMonitorConfig,
@@ -102,9 +104,10 @@ export class SpeakerLivenessMonitor {
       this.#detector.update(before)
       this.#conflicts.invalidate()
       ownership.evaluateAll()
-      // While a member was out of contact, it may have announced this node's addresses. So announce them again when membership
-      // changes, as MetalLB does. This is not needed if heartbeats reliably detect failures of all the changed members.
+      // A speaker that was out of contact may have announced this node's addresses. So announce them again when a
+      // speaker joins or leaves gossip, as MetalLB does.
       const changed = before.size === 0 ? [] : members.filter(({ name, state }) => state !== before.get(name)?.state)
+      // Skip the gratuitous ARP or NDP if heartbeats already detect the outages of all these speakers.
       if (changed.some(({ name }) => !this.#detector.covers(name))) this.#reannounce()
     }
     for (const { ip } of addresses) ownership.evaluate(ip)

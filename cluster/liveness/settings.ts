@@ -1,4 +1,4 @@
-/** The number of nodes that monitor each node on a segment. */
+/** How many other speakers on the same layer 2 network send heartbeat pings to each speaker, to detect its failure. */
 export const numberOfPeersMonitoringEachNode = 3
 /** The heartbeat ping interval. A node pings three speakers and acks the pings of three, so it sends 48 frames a second. */
 export const layer2HeartbeatIntervalMs = 125
@@ -19,13 +19,15 @@ export const extraTimeoutForFirstHeartbeatMs = 600
 /** If a timer is late by more than this, the speaker assumes that its own process was paused. */
 export const processPauseDetectionThresholdMs = 100
 /**
- * The longest time that this node keeps answering ARP and NDP for an address while it waits for the newly elected node.
- * `standby` applies if this node can still be elected. That timeout is longer, because the elected speaker may still be starting.
+ * When an address moves to another node, the old node keeps answering ARP and NDP until the new node answers. These are
+ * the limits of that wait.
+ * - `standby`: the old node was outranked. This limit is longer, because the new node's speaker may still be starting.
+ * - `handing-over`: the old node is no longer eligible, for example because it is being drained.
  */
 export const layer2HandOverTimeoutByNodeRoleMs = { standby: 10_000, "handing-over": 2000 } as const
 /**
- * The longest delay of gratuitous ARP and NDP after another speaker fails. The kernel of that speaker's node may still forward
- * traffic, and redirecting clients would break their connections. Normally, gossip declares the speaker dead before this limit.
+ * If a speaker fails but its node still forwards traffic, the next node postpones its gratuitous ARP and NDP for at
+ * most this long. Announcing would move clients to the next node and break their open connections.
  */
 export const maxGratuitousArpNdpDelayOnTakeoverMs = 10_000
 /** Time in which gossip normally resolves a disagreement about the election. */

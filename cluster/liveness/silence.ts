@@ -14,7 +14,10 @@ export interface MissedHeartbeatEvidence {
   readonly silentMs: number
   /** How long to wait for the peer speaker to acknowledge a heartbeat ping. */
   readonly timeoutMs: number
-  /** The result of the latest TCP probe of the peer's gossip port. Always `unknown` until the port has accepted a probe. */
+  /**
+   * The result of a TCP connection attempt to the peer's gossip port. The value is `unknown` if no attempt has ever
+   * succeeded, because a firewall may block the port.
+   */
   readonly port: "unknown" | "no-answer" | "accepts" | "refused"
   /** Whether the peer has ever been seen on this segment. */
   readonly wasSeen: boolean
@@ -47,8 +50,8 @@ const causes: Readonly<Record<NodeFailureCause, string>> = {
   "process-dead": "the speaker that announced the address has died",
   "node-gone": "the node that announced the address is unreachable",
   "heartbeat-timeout":
-    "the speaker that announced the address has stopped answering heartbeats on this layer 2 segment",
-  "not-on-segment": "no heartbeat has arrived on this layer 2 segment from the speaker that announced the address",
+    "the speaker that announced the address has stopped answering heartbeat pings on the local network",
+  "not-on-segment": "the speaker that announced the address has never answered a heartbeat ping on the local network",
   released: "the speaker that announced the address no longer answers ARP or NDP for it",
 }
 

@@ -6,10 +6,7 @@ export interface SpeakerLivenessMonitorConfig {
   readonly self: string
   /** The MAC of this node's interface on the monitored layer 2 segment. */
   readonly mac: string
-  /**
-   * The other speakers. Passing a different array object, even with equal contents, makes this node re-evaluate which addresses
-   * it answers for.
-   */
+  /** The other speakers. Reuse the same array while they are unchanged, because a new array causes extra work. */
   readonly members: readonly RemoteSpeakerGossipMember[]
   readonly addresses: readonly LocalNodeRankInLayer2Election[]
   /**
@@ -47,11 +44,14 @@ export interface LocalNodeRankInLayer2Election {
   readonly role: "own" | "standby" | "handing-over"
   /** The nodes that rank higher than this node in the election, highest first. The list includes failed nodes. */
   readonly ahead: readonly string[]
-  /** The higher-ranked nodes whose L2Advertisements for the address do not include this interface. */
+  /**
+   * The nodes that outrank this node in the election for the address, but announce it only on other interfaces. They
+   * are not expected to send heartbeats on this interface.
+   */
   readonly elsewhere?: readonly string[]
   /**
-   * The nodes that another speaker may wrongly rank above this node, because that speaker's gossip is stale. For example, it may
-   * not know yet that a node is drained.
+   * The nodes that could outrank this node in the election for the address, if their gossip data is out of date. An
+   * example is a drained node whose drain is not yet known to all speakers.
    */
   readonly aheadWithStaleGossip?: readonly string[]
 }
@@ -91,11 +91,11 @@ export interface SpeakerLivenessMonitorEnvironment {
   reserveCheckMs(): number
   /** Sends gratuitous ARP or an unsolicited Neighbor Advertisement. `once` sends one, and `burst` sends a series. */
   announce(ip: Ip, mode: "burst" | "once"): void
-  /** Returns true if the address is in a subnet of this interface. Also returns true if no interface has a matching subnet. */
+  /** Returns false if the address is in a subnet of another interface, but not of this one. Otherwise returns true. */
   isOnLink(ip: Ip): boolean
-  /** Returns true if this interface is the only one whose subnets contain the address. */
+  /** Returns true if the address is directly reachable through this interface, and through no other interface. */
   isNeighbor(ip: Ip): boolean
-  /** Called when this node starts or stops overriding a layer 2 election result, as when it takes over from a failed node. */
+  /** Called when a failover, handover or conflict changes the addresses that this node answers ARP and NDP for. */
   onAnsweringChange(): void
   onNodesChange(nodes: NodeNamesByHeartbeatState): void
   report(event: ServiceIpOwnershipEvent): void
@@ -115,11 +115,11 @@ export interface IpsFailedOverToOrFromThisNode {
   /** The addresses that this node has taken over, because all higher-ranked nodes are down on this segment. */
   readonly taken: ReadonlySet<Ip>
   /**
-   * The addresses that this node has taken over without sending gratuitous ARP or NDP. The old owner's kernel still forwards
-   * their traffic, so redirecting the clients to this node would break their connections. Absent if empty.
+   * The addresses that this node has taken over from a failed speaker without sending gratuitous ARP or NDP. That
+   * speaker's node is still up, so existing clients can keep their connections through it. Absent if empty.
    */
   readonly unannounced?: ReadonlySet<Ip>
-  /** The addresses for which this node won the election, but currently does not answer ARP or NDP. */
+  /** The addresses that this node is elected for, but has stopped announcing because another host announces them. */
   readonly yielded: ReadonlySet<Ip>
   /** The addresses being handed over. This node answers ARP and NDP for them until the new owner does. Absent if empty. */
   readonly handingOver?: ReadonlySet<Ip>
@@ -128,7 +128,7 @@ export interface IpsFailedOverToOrFromThisNode {
 /** Counts the takeovers, address conflicts, heartbeat pings and other events of layer 2 failure detection, for the metrics. */
 export interface Layer2FailoverCounters {
   readonly takeovers: Readonly<Partial<Record<NodeFailureCause, number>>>
-  /** The number of addresses that this node has given up to a node that takes precedence in the election. */
+  /** How many times this node has stopped announcing an address in favor of another speaker. */
   readonly yields: number
   /** The number of times that another speaker has announced an address that this node answers for. */
   readonly contests: number
@@ -141,7 +141,7 @@ export interface Layer2FailoverCounters {
   readonly probesMissed: number
 }
 
-/** The state that the failure detector, the ownership tracker and the conflict handler of one interface share. */
+/** The settings, gossip members, counters and I/O functions that layer 2 failover uses on one network interface. */
 export interface SpeakerLivenessMonitorContext {
   readonly host: SpeakerLivenessMonitorEnvironment
   readonly counts: { -readonly [Name in keyof Layer2FailoverCounters]: Layer2FailoverCounters[Name] }
@@ -191,7 +191,10 @@ export type ServiceIpOwnershipEvent =
       readonly mac: string
       readonly answer: "defended" | "ceased"
     }
-  /** This node has stopped answering for an address, because the new owner has announced it or the hand-over timed out. */
+  /**
+   * An address has moved away from this node. Another node now answers ARP or NDP for it, or the wait for one timed
+   * out.
+   */
   | {
       readonly kind: "handed-over"
       readonly ip: Ip

@@ -21,7 +21,10 @@ export interface NodeReachabilityProbeSchedule {
 /** The plan for the next round of probes that check whether other nodes are alive. */
 export interface NodeLivenessProbeRound {
   readonly nodes: readonly string[]
-  /** If true, the liveness check tries harder: it retries once, tries several TCP ports, and asks other speakers to ping. */
+  /**
+   * If true, each node is probed on several TCP ports and pinged through gossip, with one retry. If false, each node is
+   * probed once, on one TCP port.
+   */
   readonly isThorough: boolean
   readonly inMs: number
 }
@@ -51,14 +54,14 @@ export const nodeLivenessProbeTimeoutMs = 250
 const watchedNodes = 3
 /** The maximum number of nodes that a speaker probes for liveness at a time. This is enough to recognize a network partition. */
 const maxProbed = 32
-/** The minimum delay between routine rounds of liveness probes is this value times the number of routinely probed nodes. */
+/** While all nodes are up, a speaker waits at least this long per monitored node before it probes the nodes again. */
 const perNodeMs = 250
 /** The interval between TCP probes of a node that answers layer 2 heartbeats. Such a node needs only occasional probes. */
 const withHeartbeatsEveryMs = 5_000
 const silenceIntervalMs = 1_000
 /**
- * For `forMs` after a node stops answering, probe rounds are only `pauseMs` apart. Each round is reported to the controller. The
- * controller needs a second report if the first arrives late, so frequent rounds shorten its wait.
+ * For the first `forMs` after a node stops answering, the speaker repeats its probes with a pause of only `pauseMs`.
+ * This lets the controller confirm the node's failure sooner.
  */
 const newSilence = { forMs: 4_000, pauseMs: 100 }
 /** Liveness probes slow down once a node has been unresponsive for this long. Kubernetes has noticed the failure by then. */
@@ -82,8 +85,8 @@ export const initialNodeLivenessProbeSchedule: NodeReachabilityProbeSchedule = {
 }
 
 /**
- * Sets the nodes to probe for liveness. Remembers when each of the `existingNodes` last answered, even if it is no longer probed,
- * because a node can be reported as unresponsive only if it is known to have answered before.
+ * Sets the nodes that this speaker probes to check that they are alive.
+ * @param existingNodes All nodes in the cluster. The time of each one's last reply is kept, even if it is not probed.
  */
 export function setNodesToProbeForLiveness(
   schedule: NodeReachabilityProbeSchedule,
@@ -169,8 +172,8 @@ export function applyNodeLivenessProbeResults(
   const probedAllMs = nodes.length >= Math.min(before.others.length, maxProbed) ? nowMs : before.probedAllMs
   const watch = { ...before, answeredMs, probedAllMs }
   if (!isThorough || isLate) {
-    // Do not report these results: the probes were only a quick check, or this process may have been paused.
-    // Instead, confirm any newly unresponsive node with an immediate, thorough round of probes.
+    // A single unanswered probe does not prove that a node is down, and neither does a timeout while this process was
+    // paused. Before reporting such a node to the controller, probe it again with retries.
     const hasNewSilence = silent.some((node) => !before.silentSinceMs.has(node))
     return { watch, next: hasNewSilence ? planImmediateRound(watch) : planNodeLivenessProbeRound(watch, nowMs) }
   }

@@ -8,7 +8,7 @@ export interface GossipBroadcast {
   readonly transmits: number
   /** A sequence number that increases with each queued broadcast. */
   readonly order: number
-  /** True if the broadcast announces that this node leaves the gossip cluster. The leave completes when it has been sent. */
+  /** True if the message says that this node is leaving gossip. The node has left after the last retransmission. */
   readonly isLeave: boolean
   /** True if the message declares another node suspect or dead. */
   readonly isAccusation: boolean

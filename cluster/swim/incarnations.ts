@@ -8,16 +8,16 @@ import type { SwimIncarnationIncreaseRateLimit, GossipMemberRecord, GossipProtoc
 /** The highest incarnation that is sent or accepted. memberlist would wrap to 0 and then be ignored. */
 export const maxGossipIncarnationNumber = 0xffff_0000
 /**
- * The highest gossip incarnation number that is accepted for a newly seen node. After a restart, this node also accepts up to
- * this number for itself, because it has forgotten its own.
+ * The highest incarnation number (the version of a node's gossip state) that is accepted when the node's previous
+ * number is unknown.
  */
 const maxInitialIncarnation = 0x8000_0000
 /** How fast a gossip incarnation number may grow. At this rate, an attacker needs months to exhaust the 32-bit range. */
 const perSecond = 100
 const burst = 1000
 /**
- * Other gossip members limit how fast this node's incarnation number may grow. This node keeps this many increments in reserve,
- * so that it can still refute a suspicion.
+ * A safety margin for this node's incarnation number (the version of its gossip state). The number stays this far below
+ * the highest value that other members accept, so that this node can still raise it to deny a false failure report.
  */
 const reserve = 500
 
@@ -25,8 +25,8 @@ const computeAvailableSteps = ({ incarnationBudget }: GossipMemberRecord, nowMs:
   Math.min(burst, incarnationBudget.steps + ((nowMs - incarnationBudget.atMs) / 1000) * perSecond)
 
 /**
- * A token bucket limits how fast a node's gossip incarnation number may grow. Each increment costs one token.
- * Returns the state of the bucket after the number has been raised to `incarnation`.
+ * Updates the rate limit on a node's incarnation number (the version of its gossip state), after the number has risen
+ * to `incarnation`. Returns the remaining allowance.
  */
 export function rateLimitSwimIncarnationIncrease(
   node: GossipMemberRecord | undefined,
@@ -40,9 +40,9 @@ export function rateLimitSwimIncarnationIncrease(
 }
 
 /**
- * Returns the highest gossip incarnation number that this node accepts for the node `name`.
- * `isVerified` is true if this node opened a TCP connection to that node and got the number in the reply. For this node's own
- * number, a reply from any configured peer counts.
+ * Returns the highest incarnation number (the version of a node's gossip state) to accept for the node `name`.
+ * @param isVerified True if the number came from a trusted source, over a TCP connection that this node opened. The
+ *   limit is then higher.
  */
 export function computeMaxAcceptedGossipIncarnation(
   { name: self }: Pick<GossipProtocolState, "name">,

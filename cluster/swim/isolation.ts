@@ -8,7 +8,10 @@ import { sendWithPiggybackedGossip, setGossipProtocolTimer, type GossipStateMach
  * discards the unsent suspicions instead, and gives the suspected members more time to show that they are alive.
  */
 
-/** Records inbound traffic, and recovers from isolation if there was none for three probe intervals. */
+/**
+ * Records that a gossip message has arrived. After a long silence, this node was probably cut off from the network, so
+ * it gives the members that it suspects more time to respond.
+ */
 export function onGossipTrafficReceived(context: GossipStateMachineContext): void {
   const { draft, nowMs } = context
   const silentMs = nowMs - draft.lastReceivedMs

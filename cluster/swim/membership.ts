@@ -40,7 +40,11 @@ import {
  * incarnation number, a version counter. The higher number wins. In a tie, dead overrides suspect, and suspect overrides alive.
  */
 
-/** Applies an alive message. `isBootstrap` is true if this node generated it. For `isVerified`, see `incarnations.ts`. */
+/**
+ * Handles a gossip message that says that a node is alive.
+ * - `isBootstrap` is true if this node generated the message.
+ * - `isVerified` is true if the message came from a trusted source, over a TCP connection that this node opened.
+ */
 export function onGossipMemberAliveMessage(
   context: GossipStateMachineContext,
   message: GossipMemberAliveMessage,
@@ -161,6 +165,8 @@ export function mergeRemoteMemberList(
   const isRemote = ({ address, port }: GossipIpAndPort): boolean => address === remote?.address && port === remote.port
   const isConfiguredPeer = remote !== undefined && peers.some(isRemote)
   for (const { name, addr, port, meta, incarnation, state, vsn } of nodes) {
+    // Trust what a node says about itself in reply to this node's request. For this node's own entry, trust the reply
+    // of any configured peer.
     const isVerified =
       name === self ? isConfiguredPeer : isRemote(getNodeGossipEndpoint({ addr: addr ?? new Uint8Array(), port }))
     switch (gossipMemberStatesByWireCode[state]) {
@@ -198,8 +204,8 @@ function refute(context: GossipStateMachineContext, self: GossipMemberRecord, ac
   adjustOwnGossipHealthScore(context, 1)
   storeNode(context, node)
   const { name, addr, port, meta, vsn, incarnation } = node
-  // A broadcast replaces any queued broadcast with the same key. Like memberlist, key this `alive` message by IP address instead
-  // of node name, so that other queued broadcasts about this node are kept.
+  // Queue this message under the node's IP address, as memberlist does. Under the node's name, it would replace another
+  // queued message about this node.
   broadcast(context, formatGossipNodeAddress(addr), { kind: "alive", node: name, addr, port, meta, vsn, incarnation })
 }
 
@@ -231,7 +237,7 @@ function leaveTemporarily(context: GossipStateMachineContext): void {
   rejectGossipMessage(
     context,
     "incarnations-used-up",
-    `this node leaves the gossip cluster and rejoins in ${Math.round(awayMs / 1000)} s, because the version counter of its membership record has reached the maximum`,
+    `this node leaves the gossip cluster for ${Math.round(awayMs / 1000)} s to reset a gossip protocol counter (the incarnation number), which has reached its maximum`,
   )
   draft.leaving = "away"
   onGossipMemberDeadMessage(context, {

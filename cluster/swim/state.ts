@@ -153,7 +153,7 @@ export type GossipProtocolEvent =
   | { readonly kind: "meta"; readonly meta: Uint8Array }
   /** Starts a push/pull (full state exchange) with the node. */
   | { readonly kind: "sync"; readonly node: string }
-  /** Asks whether `node` answers gossip pings. The state machine replies with a `verified` output that has the same `id`. */
+  /** A request to check whether `node` answers gossip pings. The result carries the same `id` as the request. */
   | {
       readonly kind: "verify"
       readonly id: string
@@ -215,7 +215,7 @@ export type GossipProtocolEffect =
       readonly detail: string
       readonly node?: string
     }
-  /** The node answered a gossip ping over TCP, but not over UDP. */
+  /** A gossip ping over UDP got no reply, but the fallback ping over TCP then succeeded. */
   | { readonly kind: "late-success"; readonly node: string }
   | { readonly kind: "verified"; readonly id: string; readonly outcome: "alive" | "silent" | "unknown" }
   /** The leave message was sent. `isComplete` is false if the timeout expired before its last retransmission. */

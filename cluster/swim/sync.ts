@@ -43,7 +43,7 @@ export function startGossipPushPullWith(context: GossipStateMachineContext, node
   if (node && isAliveOrSuspect(node) && nodeName !== context.draft.name) exchangeTables(context, node)
 }
 
-/** When a dead node comes back, about this many members exchange member lists with it, whatever the size of the cluster. */
+/** The average number of gossip members that send their member list to a recovered node, so that it catches up. */
 const catchUpMembers = 8
 const catchUpEveryMs = 1000
 
@@ -157,7 +157,7 @@ function checkGossipVersions(
     for (const { name, vsn } of all) {
       const currentVersion = vsn?.[at + 2] ?? 0
       if (currentVersion < lowest || currentVersion > highest)
-        return `${label} version ${currentVersion} of ${name} is outside ${lowest} to ${highest}`
+        return `node ${name} uses gossip ${label} version ${currentVersion}, but only versions ${lowest} to ${highest} are supported by all live nodes`
     }
   }
   return undefined
@@ -170,7 +170,7 @@ export function setExpectedGossipPeers(context: GossipStateMachineContext, peers
   draft.peers = peers.slice(0, gossipMemberAndPendingRequestLimits.peers)
   draft.failedRounds = 0
   if (!draft.round) return joinMissingGossipPeers(context)
-  // Gossip join attempts are in progress. Add the new peers to this round, because the next round may be a minute away.
+  // This node is already trying to join other gossip peers. Try the new peers too, instead of up to a minute later.
   const added = listMissingPeers(context).filter((peer) => !known.has(toEndpointKey(peer)))
   const { waiting, expected } = draft.round
   advanceRound(context, { ...draft.round, waiting: [...waiting, ...added], expected: expected + added.length })
@@ -182,7 +182,7 @@ const ROUND_MS = 60_000
 
 export function joinMissingGossipPeers(context: GossipStateMachineContext): void {
   const { draft } = context
-  // If this node has temporarily left the gossip cluster to reset its incarnation number, postpone the join attempts.
+  // While this node is deliberately staying out of the gossip cluster for a while, postpone any attempt to join.
   if (draft.leaving === "away") return setGossipProtocolTimer(context, "join", ROUND_MS)
   if (draft.leaving !== "no" || draft.round) return
   const waiting = listMissingPeers(context)
@@ -207,7 +207,8 @@ function advanceRound(context: GossipStateMachineContext, round: GossipJoinAttem
     if (!peer) break
     waiting = rest
     if (!stillMissing.has(toEndpointKey(peer))) {
-      // The peer has joined the gossip cluster meanwhile, or was removed from `peers`. Count it as joined to avoid a retry.
+      // This node no longer needs to contact the peer, which has joined gossip or is no longer expected. Count the
+      // attempt as a success, because a failure would schedule a retry.
       joined++
       continue
     }

@@ -7,8 +7,8 @@ import type { IpOwnersRecordedInRedis, NodeClaimOnServiceIpInRedis } from "./mes
 const splitAfterMs = 3000
 
 /**
- * Returns the newest Redis record of another node that announces the same address. If this node announces the address too,
- * another node counts only after both have announced it for `splitAfterMs`.
+ * Returns the Redis record of another node that announces the same address, or the newest record if there are several.
+ * Ignores a node whose announcement has overlapped with this node's only briefly, as in a normal failover.
  */
 export function findOtherNodeClaimingSameAddress({
   own,
@@ -22,8 +22,8 @@ const computeOverlapMs = (a: NodeClaimOnServiceIpInRedis, b: NodeClaimOnServiceI
   Math.min(a.renewedMs, b.renewedMs) - Math.max(a.sinceMs, b.sinceMs)
 
 /**
- * Compares two nodes' claims to announce the same address, and returns true if `a` wins. The claim with the higher sequence
- * number (`epoch`) wins. The numbers can be equal if the store of claims has lost its data; the lower node name then wins.
+ * Decides which of two nodes keeps an address that both announce, and returns true if `a` does. The node with the
+ * higher sequence number (`epoch`) started later, and wins. In a tie, the name that sorts first wins.
  */
 export const isNewerAddressOwnershipClaim = (
   a: Pick<NodeClaimOnServiceIpInRedis, "epoch" | "node">,

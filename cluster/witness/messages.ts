@@ -7,7 +7,10 @@ import type { ActorRef } from "../../supervision/reference.ts"
 export interface RedisClientForSplitBrainDetection {
   /** The URL of the Redis server for display, without the password. */
   readonly displayUrl: string
-  /** Sends the requests to the store that detects split brains. Returns one response each, in order. Rejects on failure. */
+  /**
+   * Reads or updates the Redis records of which nodes announce which addresses. Returns one response per request, in
+   * order. Rejects on failure.
+   */
   exchange(
     by: NodeIdentityForSplitBrainDetection,
     requests: readonly RequestToRecordIpOwnerInRedis[],
@@ -25,7 +28,7 @@ export interface NodeIdentityForSplitBrainDetection {
   readonly ttlMs: number
 }
 
-/** A request to the external store that detects split brains. It records, reads or removes nodes' claims to one address. */
+/** A request to read or update the Redis records that say which nodes announce one address. */
 export interface RequestToRecordIpOwnerInRedis {
   readonly ip: string
   /**
@@ -39,7 +42,7 @@ export interface RequestToRecordIpOwnerInRedis {
     | { readonly kind: "release" }
 }
 
-/** The nodes that now claim an address, as returned by the external store that detects split brains (the witness). */
+/** The nodes that currently announce one address, according to the Redis server that detects split brains. */
 export interface IpOwnersRecordedInRedis {
   /** The Redis record that says that this node announces the address. Set only in the response to a `claim` operation. */
   readonly own?: NodeClaimOnServiceIpInRedis
@@ -59,8 +62,9 @@ export interface NodeClaimOnServiceIpInRedis {
 /** Messages to the actor that detects split brains by recording this node's announced addresses in an external store. */
 export type SplitBrainDetectorCommand =
   /**
-   * `claim`: the addresses that this node announces, and must record in Redis.
-   * `watch`: the addresses that this node withdrew to end a split brain. Redis shows whether another node still announces them.
+   * Tells the split-brain detector which addresses to track.
+   * - `claim`: the addresses that this node announces.
+   * - `watch`: the addresses that this node has stopped announcing because another node announces them too.
    */
   | {
       readonly kind: "announced"
@@ -82,7 +86,7 @@ export interface SplitBrainDetectorStatusReport {
   readonly up: boolean | undefined
   /** The number of announced addresses that this node has recorded in Redis for split-brain detection. */
   readonly claims: number
-  /** The number of announced addresses that are not recorded in Redis, because they exceed the limit `maxClaims`. */
+  /** How many of this node's addresses are not checked for split brains, because the node announces too many. */
   readonly unclaimed: number
   /**
    * The addresses that another node announces too, according to Redis. An overlap shorter than `splitAfterMs` does not count.
@@ -101,7 +105,9 @@ export interface SplitBrainAddressConflict {
   readonly node: string
   readonly macs: readonly string[]
   readonly epoch: number
-  /** The `epoch` (sequence number) of this node's own record in Redis. Absent if this node has withdrawn the address. */
+  /**
+   * The sequence number that Redis gave this node's announcement of the address. Absent if this node has withdrawn it.
+   */
   readonly ownEpoch?: number
 }
 

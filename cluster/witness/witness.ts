@@ -39,14 +39,17 @@ type Announced = Omit<Extract<SplitBrainDetectorCommand, { readonly kind: "annou
 interface SplitBrainDetectorState {
   readonly config: SplitBrainDetectorConfig
   readonly announced: Announced
-  /** This node stores a record in Redis for each address that it announces. This map holds each record's sequence number. */
+  /**
+   * The sequence number (epoch) that Redis assigned when this node started to announce each address. If two nodes
+   * announce the same address, the higher number wins.
+   */
   readonly epochs: ReadonlyMap<string, number>
   /** The addresses that this node no longer announces. Their records must still be deleted from Redis. */
   readonly released: ReadonlySet<string>
   readonly inFlight:
     | { readonly exchange: number; readonly requests: readonly RequestToRecordIpOwnerInRedis[] }
     | undefined
-  /** True if this node's announced addresses have changed since it last sent them to the split-brain witness store. */
+  /** True if the list of addresses that this node announces has changed since it was last sent to Redis. */
   readonly isDirty: boolean
   readonly exchanges: number
   readonly failuresInARow: number
@@ -110,7 +113,7 @@ function release(state: SplitBrainDetectorState): SplitBrainDetectorState {
   const claimed = new Set(announced.claim)
   const released = new Set([...state.released].filter((ip) => !claimed.has(ip)))
   for (const ip of epochs.keys()) if (!claimed.has(ip)) released.add(ip)
-  // Limit how many Redis records wait to be deleted. A record that is not deleted expires in a few seconds anyway.
+  // Limit the backlog of withdrawn addresses to delete from Redis. Redis expires them within seconds anyway.
   const bounded = new Set([...released].slice(-maxClaims))
   return { ...state, epochs: new Map([...epochs].filter(([ip]) => claimed.has(ip))), released: bounded }
 }
@@ -134,7 +137,10 @@ function buildRequests({
   ]
 }
 
-/** Sends the announced addresses to Redis. The send is deferred if the previous request is still pending or has failed. */
+/**
+ * Records this node's announced addresses in Redis, so that speakers can detect a split brain. If the previous request
+ * is pending or has failed, the addresses are sent with the next request instead.
+ */
 function exchange(state: SplitBrainDetectorState, context: Self): SplitBrainDetectorState {
   if (state.inFlight !== undefined || state.failuresInARow > 0) return { ...state, isDirty: true }
   return startExchange(state, context)
@@ -159,7 +165,7 @@ function startExchange(state: SplitBrainDetectorState, context: Self): SplitBrai
   return { ...state, exchanges: number, inFlight: { exchange: number, requests }, isDirty: false }
 }
 
-/** Times out the pending request to the split-brain witness. If no request is pending, sends the next one. */
+/** Fails the pending Redis request with a timeout. If no request is pending, sends the next one. */
 function onTimer(state: SplitBrainDetectorState, context: Self): SplitBrainDetectorState {
   if (state.inFlight === undefined) return startExchange(state, context)
   return onFailure(state, `no answer within ${exchangeTimeoutMs} ms`, context)
@@ -180,7 +186,8 @@ function onResponses(
     if (answer === undefined) continue
     const { own } = answer
     if (operation.kind === "release") released.delete(ip)
-    // This node may have stopped announcing an address while waiting for Redis. If so, queue the address's record for deletion.
+    // Redis now lists this node as announcing the address. If this node has stopped announcing it since the request was
+    // sent, schedule the removal of that entry.
     if (operation.kind === "claim" && own !== undefined) {
       if (claimed.has(ip)) epochs.set(ip, own.epoch)
       else released.add(ip)

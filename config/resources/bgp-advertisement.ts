@@ -32,7 +32,10 @@ export const bgpAdvertisementSchema = objectSchema(
     ...poolSelectorFieldSchemas,
     localPref: integerSchema({ format: "int32", description: "The LOCAL_PREF that is sent to iBGP peers." }),
     nodeSelectors: labelSelectorListSchema("Selects the nodes that announce the routes. If empty, all nodes do."),
-    peers: arraySchema(stringSchema(), "The names of the BGPPeers to announce to. If empty, all peers get the routes."),
+    peers: arraySchema(
+      stringSchema(),
+      "The names of the BGPPeers that receive the routes to the Service addresses. If empty, all peers receive the routes.",
+    ),
     serviceSelectors: labelSelectorListSchema(
       "Only Services that match one of these label selectors are announced. If this field is set, aggregationLength must be 32 and aggregationLengthV6 must be 128, so that each address has its own route.",
     ),

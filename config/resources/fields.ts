@@ -9,7 +9,7 @@ export const labelSelectorSchema = (description: string) =>
     {
       matchExpressions: arraySchema(
         objectSchema(
-          "One condition on a label.",
+          "A label selector requirement. The operator compares an object's label with the listed values.",
           {
             key: stringSchema("The label's key."),
             operator: stringSchema("In, NotIn, Exists or DoesNotExist."),

@@ -24,7 +24,7 @@ export interface OpenApiSchemaKeywords {
   readonly "x-kubernetes-validations"?: readonly CelRule[]
 }
 
-/** A CEL rule. The API server evaluates it; `check.ts` does not. */
+/** A CEL validation rule of a CRD. Only the Kubernetes API server evaluates it; Troupe's own schema check does not. */
 export interface CelRule {
   readonly message: string
   readonly rule: string

@@ -76,7 +76,7 @@ export const controllerFlags = defineCommandLineFlags([
   { name: "deployment", env: "METALLB_DEPLOYMENT", help: "Name of the Deployment that owns the memberlist Secret." },
   {
     name: "resources-secret",
-    help: "Name of the Helm chart's Secret that lists pools, advertisements and peers. The controller creates these resources, unless this flag is empty. MetalLB has no such flag.",
+    help: "Name of the Secret in which the Helm chart stores the pools, advertisements and peers from its values. The controller creates these resources in the cluster. If empty, no resources are created. MetalLB has no such flag.",
   },
   {
     name: "leader-elect",
@@ -145,7 +145,11 @@ export const controllerFlags = defineCommandLineFlags([
 export const speakerFlags = defineCommandLineFlags([
   ...shared,
   { name: "node-name", env: "METALLB_NODE_NAME", help: "Name of this node. Required." },
-  { name: "host", env: "METALLB_HOST", help: "Ignored, as in MetalLB." },
+  {
+    name: "host",
+    env: "METALLB_HOST",
+    help: "This flag has no effect. It exists only for compatibility with MetalLB, which also ignores it.",
+  },
   {
     name: "ml-bindaddr",
     env: "METALLB_ML_BIND_ADDR",
@@ -220,7 +224,7 @@ export const speakerFlags = defineCommandLineFlags([
   {
     name: "witness-split",
     default: "settle",
-    help: "What to do when the Redis server (--witness) shows a split brain, in which two nodes announce the same address. With `report`, both nodes report it and keep announcing. With `fence`, the node that claimed the address first stops announcing it. With `settle`, that node stops only after the two nodes have been connected by gossip for 20 s.",
+    help: "Action when two nodes announce the same address (a split brain). Needs --witness. `report`: both nodes report the conflict and keep announcing. `fence`: the node that claimed the address first stops announcing at once. `settle`: like `fence`, but only after the two nodes have been able to reach each other by gossip for 20 s.",
   },
   {
     name: "capture",

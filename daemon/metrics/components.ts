@@ -42,7 +42,8 @@ export function exportGossipMetrics(exporter: MetricsExporter, counters: GossipC
 
 /** Exports the number of requests to run diagnostic probes, by outcome. */
 export function exportDiagnosticProbeMetrics(exporter: MetricsExporter, samples: MetricSamples): void {
-  exporter.counter("troupe_probe_requests_total", "Probe requests, by outcome", ["outcome"], samples)
+  const help = "Requests from `troupe diagnose` that ask this speaker to test a Service over the network, by outcome"
+  exporter.counter("troupe_probe_requests_total", help, ["outcome"], samples)
 }
 
 /** Exports how often each thread has lost its real-time scheduling priority for using too much CPU. */

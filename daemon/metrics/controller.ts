@@ -90,7 +90,7 @@ export function exportAllocatorMetrics(
   )
   exporter.counter(
     "troupe_address_retention_evictions_total",
-    "Times that the controller forgot a Service's former addresses early, because the ConfigMap that stores them was full",
+    "Times that the controller stopped reserving released addresses for their former Service, because the ConfigMap that stores the reservations was full",
     [],
     toUnlabeledMetricSample(retention.evictions),
   )

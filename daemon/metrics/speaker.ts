@@ -90,13 +90,13 @@ export function listSpeakerWorkQueueMetrics(metrics: SpeakerMetrics): readonly W
 function exportPolicyMetrics(exporter: MetricsExporter, { state, claims }: Layer2ElectionPoliciesStatus): void {
   exporter.gauge(
     "troupe_layer2_election_policies",
-    `1 if the L2Advertisement annotation ${apiGroup}/election-policy is in effect when the announcing node is elected. 0 if MetalLB's default election is used`,
+    `1 if the speaker follows the L2Advertisement annotation ${apiGroup}/election-policy to choose the node that announces an address. 0 if it chooses the node as MetalLB does`,
     [],
     toUnlabeledMetricSample(state === "on"),
   )
   exporter.gauge(
     "troupe_layer2_sticky_claims",
-    "Layer 2 addresses that stay on this node because their L2Advertisements set the election policy sticky",
+    `Layer 2 addresses that stay on this node because their L2Advertisements disable failback (${apiGroup}/election-policy: sticky)`,
     [],
     toUnlabeledMetricSample(claims),
   )
@@ -132,12 +132,12 @@ function exportLivenessMetrics(
     [
       "troupe_layer2_split_brains_total",
       counts.splits,
-      "Times that another speaker announced an address although gossip had declared that speaker dead",
+      "Split brains detected by this speaker: memberlist gossip reported another speaker as dead, but that speaker was still running and announced an address",
     ],
     [
       "troupe_layer2_pauses_total",
       counts.pauses,
-      "Times that this speaker's thread for ARP, NDP and heartbeats stalled. A stall can make this speaker miss heartbeats, so it then waits longer before it declares another speaker dead",
+      "Times that this speaker's thread for ARP, NDP and heartbeats ran more than 100 ms late, usually because the node was overloaded",
     ],
     ["troupe_layer2_probes_sent_total", counts.probesSent, "Heartbeat pings sent to other speakers"],
     [

@@ -15,12 +15,12 @@ export function exportSplitBrainDetectorMetrics(
   exportGauge("up", "1 if the Redis server that detects split brains is reachable, 0 if it is not", Number(up === true))
   exportGauge(
     "claims",
-    "Addresses that this node announces and has registered in Redis, so that a split brain can be detected",
+    "Addresses that this node announces and has recorded in Redis. Speakers compare these records to detect a split brain, in which two nodes announce one address",
     claims,
   )
   exportGauge(
     "unclaimed",
-    "Addresses that this node announces without split-brain detection, because a node registers only a limited number of addresses in Redis",
+    "Addresses of this node that are not checked for a split brain (two nodes announce one address), because the node announces more addresses than it may record in Redis",
     unclaimed,
   )
   exportGauge(
@@ -30,7 +30,7 @@ export function exportSplitBrainDetectorMetrics(
   )
   exportGauge(
     "left_addresses",
-    "Addresses that this node stopped announcing to end a split brain, because Redis shows that another node began to announce them more recently",
+    "Addresses that this node stopped announcing because another node also announced them. The Redis server that detects such split brains showed that the other node started later",
     yielded.length,
   )
   exportCounter(

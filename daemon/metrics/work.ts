@@ -29,7 +29,7 @@ export function exportWorkQueueMetrics(exporter: MetricsExporter, allQueues: rea
     "workqueue_depth",
     "Current depth of workqueue by workqueue and priority",
     [...labels, "priority"],
-    // The `priority` label is always empty, as in MetalLB.
+    // The third label of `workqueue_depth`, `priority`, is always empty, as in MetalLB.
     queues.map(({ name, counts }) => [[name, name, ""], counts.depth]),
   )
   exporter.counter(

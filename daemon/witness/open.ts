@@ -23,7 +23,7 @@ export function configureSplitBrainDetection(
   const onSplit = validReactionsToSplitBrain.find((choice) => choice === chosen)
   if (onSplit === undefined) {
     throw new UserError(
-      `--witness-split must be one of ${validReactionsToSplitBrain.join(", ")}, got ${JSON.stringify(chosen)}`,
+      `--witness-split must be one of ${validReactionsToSplitBrain.join(", ")}, got ${JSON.stringify(chosen)}. The flag sets how speakers react when two nodes announce the same address`,
     )
   }
   if (text === "") return undefined

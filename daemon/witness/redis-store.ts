@@ -12,8 +12,8 @@ import type { RedisConnectionOptions } from "./address.ts"
 
 const addressesPerScript = 64
 /**
- * How long Redis keeps the counter that numbers an address's successive announcers. The counter must not expire while any node
- * still announces the address, even a node that is cut off from the network.
+ * The TTL of the Redis counter that gives each new announcer of an address a higher number, so that the newest node
+ * wins a split brain. The TTL is long, because a node that is cut off from Redis may still use an old number.
  */
 const counterTtlMs = 30 * 24 * 3600 * 1000
 const connectWithinMs = 2000
@@ -113,7 +113,7 @@ function parseResponses(reply: unknown, expected: number): readonly IpOwnersReco
 function parseClaim(reply: unknown): NodeClaimOnServiceIpInRedis {
   const [node, epoch, sinceMs, renewedMs, macs] = Array.isArray(reply) ? (reply as unknown[]) : []
   if (typeof node !== "string" || typeof macs !== "string" || ![epoch, sinceMs, renewedMs].every(Number.isSafeInteger))
-    throw new Error("malformed claim in Redis")
+    throw new Error("Redis returned a malformed record of which node announces an address")
   const numbers = { epoch: Number(epoch), sinceMs: Number(sinceMs), renewedMs: Number(renewedMs) }
   return { node, macs: macs === "" ? [] : macs.split(" "), ...numbers }
 }

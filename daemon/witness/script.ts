@@ -1,10 +1,14 @@
 /**
- * The Lua script that atomically updates claims in Redis. A claim records that a node announces an address.
- * A claim's epoch is a sequence number: newer claims have higher epochs.
- * - Keys, per address: a hash that maps each node to its claim (`epoch:since:renewed:MACs`), and an epoch counter.
- * - Argument, per address: 0 makes a new claim, a claim's epoch renews the claim, -1 only reads, and -2 releases the claim.
- * A renewal keeps the epoch. It resets `since` if the last renewal is more than half a TTL old.
- * If Redis loses the counter, counting resumes from the epochs that the nodes send.
+ * The Lua script that atomically records in Redis which nodes announce which addresses.
+ *
+ * Each address has two Redis keys. The first is a hash with one record per node, in the form
+ * `epoch:since:renewed:MACs`. The second is a counter that gives each new record a higher sequence number (epoch).
+ *
+ * Each address also has one argument, which selects the operation:
+ * - 0 creates this node's record.
+ * - A positive number renews the record that has this epoch. It also restores the counter if Redis has lost it.
+ * - -1 only reads the records.
+ * - -2 deletes this node's record.
  */
 export const redisAddressClaimLuaScript = `
 local node, macs, ttl, counterTtl = ARGV[1], ARGV[2], tonumber(ARGV[3]), ARGV[4]

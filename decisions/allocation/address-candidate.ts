@@ -23,7 +23,7 @@ export interface AddressReservation {
   readonly probe?: AddressConflictProbeResult
 }
 
-/** Maps addresses of one pool to the reasons not to assign them to a Service, such as an address conflict. */
+/** The addresses that a pool should avoid assigning, each with the reasons, such as an address conflict. */
 export type ReservationsByAddress = ReadonlyMap<Ip, AddressReservation>
 
 /** An unassigned address of a pool, with any reasons to avoid it. For example, it may be retained for another Service. */

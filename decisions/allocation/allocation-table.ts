@@ -18,12 +18,12 @@ import { LazyDeletionMap } from "./tombstone-map.ts"
 export type AllocationRequest = PoolAllocationRequest | { readonly kind: "release"; readonly key: ServiceKey }
 
 /**
- * A request to assign addresses from `pool` to a Service. On success, the Service releases its addresses in other pools.
- * The addresses in `otherPool` are not released, so that a dual-stack Service can use two pools.
+ * A request to assign addresses from `pool` to a Service. On success, they replace the Service's previous addresses.
  */
 export type PoolAllocationRequest = AddressAssignmentOptions & {
   readonly pool: string
   readonly terms: AddressSharingConstraints
+  /** For a dual-stack Service that uses two pools, the name of the second pool. The Service keeps its address there. */
   readonly otherPool?: string
 } & (
     | { readonly kind: "assign"; readonly addresses: readonly Ip[] }
@@ -53,8 +53,8 @@ export function handlePoolAllocationRequest(
 }
 
 /**
- * Returns a Service's assignment after a pool has assigned `newAddresses`. The new addresses replace the old ones.
- * Old addresses from `request.otherPool` stay, so that a dual-stack Service can use two pools.
+ * Returns all addresses that a Service has after a pool has assigned `newAddresses` to it. These are the new addresses,
+ * plus the existing address from the second pool if a dual-stack Service uses two pools.
  */
 export function mergeNewAddressesIntoAssignment(
   before: MultiPoolAddressAssignment | undefined,
@@ -120,7 +120,9 @@ export class AllocationTable {
     return this.#assignments.get(key)
   }
 
-  /** Updates the addresses that each pool avoids in new assignments. `changes` is keyed by pool name. */
+  /**
+   * Tells each pool which addresses to avoid when it assigns an address to a Service. `changes` is keyed by pool name.
+   */
   reserve(changes: ReadonlyMap<string, ReservationsByAddress>): void {
     for (const [pool, reservations] of changes) this.#allocators.get(pool)?.reserve(reservations)
   }

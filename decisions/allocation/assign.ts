@@ -68,8 +68,8 @@ export function* assignAllGivenAddressesOrNone(
 }
 
 /**
- * Returns the addresses that a `pool-exhausted` error suggests as a last resort, such as one reserved for another Service.
- * The result is empty or holds one suggestion, which has one address per requested IP family.
+ * Returns the addresses that an exhausted pool could still assign as a last resort, such as an address that is reserved
+ * for its former Service. Returns an empty list for any other error.
  */
 export const listReservedIpsUsableAsLastResort = (
   allocationError: AddressAllocationError,
@@ -77,9 +77,10 @@ export const listReservedIpsUsableAsLastResort = (
   allocationError.kind === "pool-exhausted" && allocationError.fallback !== undefined ? [allocationError.fallback] : []
 
 /**
- * Assigns the best entry of `candidates`, as a last resort when no address is free. Returns undefined if there is no entry.
- * Each entry has one address per IP family, and is ranked by its least suitable address (`compareIpsByAllocationPreference`).
- * The Service also keeps the addresses in `alreadyAssigned`.
+ * Assigns last-resort addresses when no address is free, such as an address that is reserved for its former Service.
+ * Picks the most suitable entry of `candidates`, or returns undefined if there is none.
+ * @param candidates The alternatives to choose from. Each has one address per IP family.
+ * @param alreadyAssigned The addresses that the Service keeps in addition.
  */
 export function* assignFallbackIpsOnPoolExhaustion(
   context: ServiceIpAllocationInputs,
@@ -104,9 +105,9 @@ export function* assignFallbackIpsOnPoolExhaustion(
 }
 
 /**
- * Assigns one address of each IP family from the named pools. The Service also keeps the addresses in `alreadyAssigned`.
- * If no address is free, takes one that is reserved for the Service that last had it. As a last resort, deliberately takes an
- * address with a known conflict, such as a node's address. That causes an `AddressInUse` warning.
+ * Assigns one address of each IP family from the named pools, in addition to those in `alreadyAssigned`.
+ * If no address is free, takes one that is reserved for another Service. The last resort is an address with a known
+ * conflict, such as a node's address.
  */
 export function* assignFromPool(
   context: ServiceIpAllocationInputs,
@@ -150,8 +151,9 @@ export function* assignFromPool(
 }
 
 /**
- * Runs the allocation `steps` so that pools check new addresses, as configured by the pool annotations `troupe.dev/exclude` and
- * `troupe.dev/probe-before-assign`. Stops with the error `probe-pending` as soon as an address needs an ARP or NDP probe.
+ * Wraps an address allocation (`steps`) to add two checks of each new address, if its pool enables them. The address
+ * must not be excluded from the pool, and an ARP or NDP probe must show that no other host uses it.
+ * Returns the error `probe-pending` if an address has yet to be probed.
  */
 export function* withAddressConflictChecks<T>(
   { service, pools, hints }: ServiceIpAllocationInputs,

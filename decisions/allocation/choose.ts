@@ -76,7 +76,8 @@ function* assignRequested(
 function listFamilyOptions(family: IpFamilyOrDualStack, { ipFamilyPolicy, ipFamilies }: ParsedService): FamilyOptions {
   if (family !== "dual") return [[family]]
   if (ipFamilyPolicy === "RequireDualStack") return [["ipv4", "ipv6"]]
-  if (ipFamilyPolicy !== "PreferDualStack") return [] // The API server rejects such a Service.
+  // The API server rejects a single-stack Service that has cluster IPs of both families.
+  if (ipFamilyPolicy !== "PreferDualStack") return []
   const primary: IpFamily = ipFamilies[0] === "IPv6" ? "ipv6" : "ipv4"
   return [["ipv4", "ipv6"], [primary], [primary === "ipv4" ? "ipv6" : "ipv4"]]
 }
@@ -99,7 +100,8 @@ function* restoreRetained(
       const pool = findPoolContainingAddresses(pools, [address])
       const use = hints.knownUses?.get(address)
       if (pool !== undefined && isEligible(pool) && use === undefined) return true
-      // Record why the address is not restored. `tryKeepCurrentAddresses` already did so for the addresses in the status.
+      // Record why the Service cannot get its former address back. Skip an address that is still in the Service's
+      // status, because that reason was recorded earlier.
       if (!parseServiceStatusAddresses(service).includes(address))
         reasons.push({
           kind: "not-restored",
@@ -140,9 +142,8 @@ function* chooseFromPools(
 }
 
 /**
- * Assigns addresses to a Service that requests no pool. Tries the pools whose `serviceAllocation` selects the Service, and then
- * the unrestricted pools. Within each of these two tiers, getting all wanted IP families matters more than pool priority.
- * If no address is free, falls back to `assignFallbackIpsOnPoolExhaustion`.
+ * Assigns addresses to a Service that requests no pool. Tries the pools whose `serviceAllocation` selects the Service
+ * first, and then the pools that are open to all Services.
  */
 function* chooseFromAnyPool(
   context: ServiceIpAllocationInputs,
@@ -156,11 +157,12 @@ function* chooseFromAnyPool(
     { addresses: readonly CandidateAddressForAllocation[]; families: readonly IpFamily[] }
   >()
   let acceptable = options
+  // Within each group of pools, getting both IP families matters more than a pool's priority.
   for (const tier of [pinned, open])
     for (const families of options)
       for (const { name: pool } of tier) {
-        // If a pool can supply both IP families only by using a reserved address, do not retry that pool for a single family.
-        // `addFamily` would add the reserved address afterward anyway.
+        // Skip IP family combinations that have been ruled out. Also skip a pool that has already offered last-resort
+        // addresses, such as one reserved for another Service. Those offers are compared after the loop.
         if (!acceptable.includes(families) || offers.has(pool)) continue
         const response = yield { kind: "take", pool, terms, families, keep: [] }
         if (response.ok)
@@ -169,8 +171,9 @@ function* chooseFromAnyPool(
         const [addresses] = listReservedIpsUsableAsLastResort(response.error)
         if (addresses === undefined) continue
         offers.set(pool, { addresses, families })
-        // For a PreferDualStack Service, taking an address reserved for another Service is better than losing an IP family.
-        // So drop the options after `families`. Keep them if an offered address has a known conflict, such as with a node.
+        // This pool can supply these IP families by using an address that is reserved for another Service. That is
+        // better than losing a family, so rule out the less preferred families, unless an offered address has a known
+        // conflict.
         if (addresses.every(({ knownUse }) => knownUse === undefined))
           acceptable = options.slice(0, options.indexOf(families) + 1)
       }

@@ -64,18 +64,17 @@ export function buildAddressAssignedCondition(
   return { ...condition, message: sanitize(condition.message) }
 }
 
-/**
- * Returns true if the `AddressAssigned` condition alone justifies a status write. Returns false if the condition is missing but
- * the Service has all its addresses. This avoids rewriting every Service after a migration from MetalLB.
- */
+/** Returns true if the Service's `AddressAssigned` status condition is out of date and must be written. */
 export function needsAddressAssignedConditionUpdate(
   { conditions }: ParsedService,
   wanted: ServiceCondition | undefined,
   isWaitingForFreeAddress: boolean,
 ): boolean {
-  // Do not write the status just to say that an ARP or NDP probe of the address is pending. The probe ends within seconds.
+  // Do not update the Service just to say that its new address is being checked for conflicts. That takes only seconds.
   if (wanted?.reason === refusalReason["probe-pending"]) return false
   const present = conditions?.[addressAssignedConditionType]
+  // Do not add the condition to a Service that has all its addresses. Otherwise a migration from MetalLB would rewrite
+  // every Service.
   if (present === undefined) return wanted !== undefined && (wanted.status !== "True" || isWaitingForFreeAddress)
   if (wanted === undefined) return true
   return (["status", "reason", "message"] as const).some((field) => present[field] !== wanted[field])
@@ -112,7 +111,7 @@ function buildUnassigned(
   ingress: readonly string[],
 ): ServiceCondition {
   const last = reasons.at(-1)
-  const keeps = ingress.length > 0 ? `keeps ${ingress.join(", ")} meanwhile; ` : ""
+  const keeps = ingress.length > 0 ? `the Service keeps ${ingress.join(", ")} meanwhile; ` : ""
   if (last?.kind === "not-assigned") {
     const { refusal } = last
     const message =
@@ -178,7 +177,9 @@ function describeSkippedPools(
     else if (cause.kind === "pool-incompatible")
       skipReasons.set(
         name,
-        cause.cause === "namespace" ? `not for namespace ${service.namespace}` : "not for its labels",
+        cause.cause === "namespace"
+          ? `serviceAllocation excludes namespace ${service.namespace}`
+          : "serviceAllocation does not match the Service's labels",
       )
     else if (cause.kind === "pool-exhausted") {
       const families = lacking.get(name) ?? new Set<string>()
@@ -190,7 +191,7 @@ function describeSkippedPools(
   for (const [name, families] of lacking) skipReasons.set(name, [...families].sort().join(" and "))
   const poolsByReason = new Map<string, string[]>()
   for (const name of pools.keys()) {
-    const text = skipReasons.get(name) ?? "its serviceAllocation matches no namespace"
+    const text = skipReasons.get(name) ?? "serviceAllocation matches no namespace"
     poolsByReason.set(text, [...(poolsByReason.get(text) ?? []), name])
   }
   const lines = [...poolsByReason].map(([text, names]) => `${names.join(", ")}: ${text}`)

@@ -30,7 +30,9 @@ import type { Ip } from "../../protocols/ip.ts"
 /** The address pools, with a method that answers allocation requests synchronously. */
 type InMemoryPoolAllocator = Pick<AllocationTable, "pools" | "handle">
 
-/** Chooses a Service's addresses synchronously with `reconcileServiceAddressAllocation`, and records the assignment in `table`. */
+/**
+ * Chooses a Service's addresses synchronously, and records them in `table`, an in-memory model of the address pools.
+ */
 export function decideAllocation(
   service: ParsedService,
   table: InMemoryPoolAllocator,

@@ -28,7 +28,7 @@ export class FreeAddressIndex {
   findLowest(): bigint | undefined {
     for (let hole = this.#holes.min(); hole !== undefined; hole = this.#holes.min()) {
       if (!this.#taken.has(hole)) return hole
-      this.#holes.removeMin() // It was taken again after its release.
+      this.#holes.removeMin() // This released address has been assigned again, so it is no longer free.
     }
     while (this.#next <= this.#last && (this.#taken.has(this.#next) || !this.#isUsable(this.#next))) this.#next++
     return this.#next <= this.#last ? this.#next : undefined

@@ -19,12 +19,13 @@ import {
   getRequestedPools,
 } from "./request.ts"
 
-/** Whether a Service can keep its current addresses. `settled` means that the outcome is final, with or without an address. */
+/** The result of checking whether a Service can keep its current addresses. */
 export type KeepOrReallocateIpsDecision =
   /** The Service keeps its address, and may get a second one of the other IP family. */
   | { readonly kind: "holds"; readonly addresses: readonly Ip[]; readonly pool: string }
   /** The Service needs new addresses, because it has none or cannot keep them. */
   | { readonly kind: "needs" }
+  /** No address needs to be allocated. `conclusion` lists the Service's final addresses, which may be none. */
   | { readonly kind: "settled"; readonly conclusion: DesiredServiceAddresses }
 
 /** Decides whether the Service keeps the addresses in its status. */

@@ -29,8 +29,8 @@ export interface DesiredServiceAddresses {
   /** The desired `status.loadBalancer.ingress`. */
   readonly ingress: readonly string[]
   /**
-   * The name of the pool that the addresses come from, or two names separated by a comma. Absent if the Service gets no address,
-   * or if its current addresses and annotations must be left unchanged.
+   * The name of the addresses' pool, or `a,b` if a dual-stack Service uses two pools. Absent if the Service gets no
+   * address, or if the controller leaves the Service unchanged.
    */
   readonly pool?: string
   /** True if the Service must be requeued when another Service releases an address or port. */
@@ -82,10 +82,7 @@ export function warnIfAssignedIpsAreUsedElsewhere(
 export const getNormalizedLoadBalancerIps = ({ ingress }: ParsedService): readonly string[] =>
   ingress.filter(({ ip }) => ip !== "").map(({ ip }) => parseIp(ip) ?? "<nil>")
 
-/**
- * Adds the annotations, condition and Events to the result of an allocation.
- * `hasChanged` compares only the IPs in `status.loadBalancer.ingress`, because the API server adds other fields there.
- */
+/** Completes the result of an address allocation with the Service's annotations, status condition and Events. */
 export function buildAllocationDecisionWithReasons(
   { service, pools, reasons, events }: ServiceIpAllocationInputs,
   result: DesiredServiceAddresses,
@@ -93,6 +90,7 @@ export function buildAllocationDecisionWithReasons(
   const { ingress, pool } = result
   const isUntouched = pool === undefined && ingress.length > 0
   const present = getNormalizedLoadBalancerIps(service)
+  // Compare only the IPs in `status.loadBalancer.ingress`, because the API server adds other fields there.
   const hasMoved = !isUntouched && (present.length !== ingress.length || present.some((ip, i) => ip !== ingress[i]))
   const annotations: Record<string, string | undefined> = {}
   if (!isUntouched && service.annotations[allocatedFromPoolAnnotation] !== pool)

@@ -11,9 +11,14 @@ export interface PendingServiceStatusWrite {
   readonly desired: DesiredServiceStatus
   /** True once the API server has accepted the write. */
   readonly isWritten: boolean
-  /** The `resourceVersion` values that the Service is known to have had before this status write. */
+  /**
+   * The Service's known `resourceVersion` values from before this write. A cached Service with any of them is stale.
+   */
   readonly basedOn: readonly string[]
-  /** The IP lists that the status may hold before this write. An earlier write may have been applied despite an error. */
+  /**
+   * The possible values of the Service's load balancer IPs before this write, used to recognize a stale cached Service.
+   * There can be several, because an earlier write that returned an error may still have been applied.
+   */
   readonly baseIngresses: readonly (readonly string[])[]
 }
 
@@ -49,7 +54,7 @@ export function applyPendingServiceStatusWrite(
   })
 }
 
-/** Returns true if the Service's `resourceVersion` is known to predate the controller's pending write to its status. */
+/** Returns true if the cached Service is known to be older than the controller's latest write to its status. */
 export const isCachedServiceVersionStale = (
   pendingWrite: PendingServiceStatusWrite | undefined,
   cachedService: ParsedService,

@@ -47,8 +47,9 @@ export interface AddressAssignmentOptions {
   /** If true, the pool returns the result without changing anything. */
   readonly dryRun?: boolean
   /**
-   * Makes the pool refuse addresses that match `troupe.dev/exclude`, or that an ARP or NDP probe found in use by another host.
-   * With `requireProbe`, the pool also refuses addresses that have not been probed yet. Addresses in `except` skip these checks.
+   * If set, the pool refuses an address that is excluded (`troupe.dev/exclude`) or that another host already uses.
+   * - `except` lists the addresses to accept without this check.
+   * - `requireProbe` also refuses an address until an ARP or NDP probe has shown that it is unused.
    */
   readonly checkNew?: { readonly except: readonly Ip[]; readonly requireProbe: boolean }
 }
@@ -124,7 +125,7 @@ export class PoolAllocator {
     options: AddressAssignmentOptions = {},
   ): Result<readonly Ip[], AddressAllocationError> {
     const before = this.#assignments.get(terms.key)
-    this.release(terms.key) // The search treats the Service's own addresses as free.
+    this.release(terms.key) // Release the Service's addresses temporarily, so that they can be chosen again.
     const found = families.flatMap((family) => this.#findLowest(terms, family) ?? [])
     const refusal = found.length < families.length ? this.#buildExhaustedRefusal(terms, families) : undefined
     if (before !== undefined) this.#record(before.terms, before.addresses)
@@ -216,7 +217,10 @@ export class PoolAllocator {
     if (this.#updateFreeSpace(address)) this.#available[getIpFamily(address)]++
   }
 
-  /** Updates the entry of `address` in `#shared`. An empty `sharing` key removes the entry. */
+  /**
+   * Updates the index that finds the addresses that Services can share. `sharing` is the `allow-shared-ip` annotation
+   * of the Services on `address`. If it is empty, the address cannot be shared and is removed from the index.
+   */
   #reindex(
     address: Ip,
     used: AddressUsers,
@@ -239,7 +243,7 @@ export class PoolAllocator {
     const used = this.#used.get(address)
     if (used === undefined) return undefined
     const others = used.sharers.filter(({ key }) => key !== terms.key)
-    if (others.length === 0) return undefined // A Service that does not share the address may change its key and ports.
+    if (others.length === 0) return undefined // Sharing rules do not apply if no other Service uses the address.
     const cause = used.sharing === "" || used.sharing !== terms.sharing ? "key" : "pods"
     if (cause === "key" || used.backend !== terms.backend)
       return { kind: "sharing-conflict", service: terms.key, others: others.map(({ key }) => key).sort(), cause }

@@ -17,8 +17,9 @@ export type AddressAllocationError =
       readonly allocation: PoolServiceAllocationPolicy
     }
   /**
-   * The Service cannot share the address with `others`. `cause` is `key` if the sharing keys differ or are missing,
-   * and `pods` if the traffic policies or selectors differ.
+   * The Service cannot share an address with the Services in `others`. The `cause` is one of:
+   * - `key`: their `allow-shared-ip` annotations differ or are missing.
+   * - `pods`: they may send traffic to different Pods, because their traffic policies or selectors differ.
    */
   | {
       readonly kind: "sharing-conflict"
@@ -33,7 +34,10 @@ export type AddressAllocationError =
       readonly pool: string
       readonly wanted: readonly IpFamily[]
       readonly free: readonly IpFamily[]
-      /** Addresses to assign as a last resort, one per family in `wanted`. At least one is reserved or has a known conflict. */
+      /**
+       * Addresses to assign as a last resort, one per requested IP family. At least one of them is reserved for another
+       * Service, or conflicts with another host.
+       */
       readonly fallback?: readonly CandidateAddressForAllocation[]
     }
   | { readonly kind: "address-excluded"; readonly address: Ip; readonly pool: string }
@@ -109,7 +113,7 @@ export type AddressAssignmentMethod =
 /** Describes each way that a Service can get its addresses. Used in Service conditions, `troupe explain` and `troupe plan`. */
 export const assignmentMethodDescriptions: Readonly<Record<AddressAssignmentMethod, string>> = {
   "requested-addresses": "requested by address",
-  retained: "retained for this Service",
+  retained: "the Service gets its previous address back",
   "requested-pool": "the Service requests this pool",
   pinned: "the pool's serviceAllocation selects this Service",
   automatic: "assigned automatically",
@@ -211,9 +215,9 @@ export function describeAllocationReason(reason: AllocationReason): string {
     case "not-kept":
       return `cannot keep ${reason.addresses.join(", ")}: ${describeAddressAllocationError(reason.refusal)}`
     case "other-pool-requested":
-      return `requests pool ${reason.pool}, but has an address from pool ${reason.current}`
+      return `the Service requests pool ${reason.pool}, but has an address from pool ${reason.current}`
     case "other-addresses-requested":
-      return `requests ${reason.addresses.join(", ")}, but has ${reason.current.join(", ")}`
+      return `the Service requests ${reason.addresses.join(", ")}, but has ${reason.current.join(", ")}`
     case "pool-skipped":
       return reason.cause === "auto-assign-off"
         ? `pool ${reason.pool} has autoAssign false`
@@ -227,11 +231,11 @@ export function describeAllocationReason(reason: AllocationReason): string {
     case "address-in-use":
       return reason.use
     case "retention-overridden":
-      return `${reason.address} was retained for its previous Service ${reason.service}, but is reassigned because no other address is free`
+      return `${reason.address} is reassigned because no other address is free. The address was reserved for Service ${reason.service}, which had it before`
     case "not-probed":
       return reason.cause === "timed-out"
         ? `${reason.address} was assigned without a conflict probe because no speaker returned a result in time`
-        : `the controller would first check by ARP or NDP whether another host uses ${reason.address}`
+        : `before the controller assigns ${reason.address}, it checks by ARP or NDP that no other host uses the address. This prediction omits that check`
     case "family-not-added":
       return `cannot assign additional IP in PreferDualStack: ${describeAddressAllocationError(reason.refusal)}`
     case "not-assigned":

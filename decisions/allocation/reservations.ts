@@ -12,7 +12,7 @@ import { ServiceIpReservationTable } from "./retention-table.ts"
 
 type Pools = ReadonlyMap<string, ValidatedAddressPool>
 
-/** Extra inputs of an allocation decision: the Service's former addresses, known address conflicts, and whether to probe. */
+/** Extra inputs for choosing a Service's addresses, such as its former addresses and known address conflicts. */
 export interface AddressAllocationHints {
   /** The addresses that were last assigned to a Service with this namespace and name, in order of preference. */
   readonly retained?: readonly Ip[]
@@ -42,8 +42,10 @@ export class AddressReservationTracker {
   }
 
   /**
-   * Replaces the addresses that `source` uses but did not get from a pool, such as cluster IPs or node addresses.
-   * `source` is a Service's `namespace/name`, or the string `configuration` for the addresses of nodes and BGP peers.
+   * Records addresses that are in use without having been assigned from a pool, so that pools avoid them. Each call
+   * replaces the previous list from the same `source`.
+   * @param source A Service's `namespace/name` for addresses such as its cluster IPs, or `configuration` for the
+   *   addresses of nodes and BGP peers.
    */
   setKnownUses(source: string, uses: AddressInUseMessagesByIp | undefined): void {
     const previous = this.#usesBySource.get(source)
@@ -62,7 +64,10 @@ export class AddressReservationTracker {
     }
   }
 
-  /** Forgets the addresses that deleted Services used, such as their cluster IPs. `services` lists the existing Services. */
+  /**
+   * Lets pools assign the addresses that deleted Services blocked, such as their cluster IPs.
+   * @param services The Services that still exist.
+   */
   pruneKnownUses(services: ReadonlySet<ServiceKey>): void {
     for (const source of this.#usesBySource.keys())
       if (source !== "configuration" && !services.has(source)) this.setKnownUses(source, undefined)
@@ -83,7 +88,10 @@ export class AddressReservationTracker {
     return omitUndefined({ retained, knownUses: knownUses.size > 0 ? knownUses : undefined })
   }
 
-  /** Returns true if the Service has no address, requests none, and previously had an address that is now in no pool. */
+  /**
+   * Returns true if the Service is waiting for an address, and the pool of its former address no longer exists. Returns
+   * false if the Service requests a specific address.
+   */
   isRetainedPoolMissing(service: ParsedService, pools: Pools): boolean {
     const [address] = this.retention.records.get(service.key)?.addresses ?? []
     if (address === undefined || service.ingress.length > 0) return false
@@ -92,7 +100,7 @@ export class AddressReservationTracker {
     )
   }
 
-  /** Makes the next `takeChanges` call return all reservations. Use it to initialize a new `PoolAllocator`. */
+  /** Marks every address that pools should avoid as changed, so that newly created pools receive the complete list. */
   markAllChanged(): void {
     for (const map of [this.retention.byAddress, this.#sourcesByAddress, this.#probes])
       for (const address of map.keys()) this.#changed.add(address)

@@ -15,9 +15,8 @@ import { findPoolContainingAddresses } from "./pool-index.ts"
 import { getAddressSharingConstraints } from "./request.ts"
 
 /**
- * How long to remember an address from a deleted pool after its Service has moved to another pool.
- * If all pools are deleted one by one, Services briefly move to the remaining pools. Such a move must not erase the original
- * address, which the Service should get back when the pools are recreated.
+ * How long a Service's old address is remembered after its pool was deleted and the Service moved to another pool. This
+ * lets Services get their original addresses back if all pools are deleted one by one and then recreated.
  */
 const replacementGraceMs = 60_000
 
@@ -72,7 +71,8 @@ export class ServiceIpReservationTable {
   }
 
   /**
-   * Marks the Service's addresses as released, which starts their retention period. Does nothing if they are already released.
+   * Records that a Service has released its addresses. They stay reserved for that Service for a limited time. Repeated
+   * calls do not extend the time.
    */
   release(key: ServiceKey, nowMs: number): void {
     const record = this.#records.get(key)
@@ -81,21 +81,24 @@ export class ServiceIpReservationTable {
   }
 
   /**
-   * Updates this table after another controller has changed the table's ConfigMap. `base` is the old content, `stored` the new.
-   * Skips Services that currently hold addresses. The imported addresses count as released until `update` records them as held.
+   * Imports another controller's changes to the ConfigMap that stores each Service's most recent addresses. Skips the
+   * Services that this controller knows to have an address now.
+   * @param base The ConfigMap's previous content.
+   * @param stored The ConfigMap's new content.
    */
   merge(base: IpReservationsByService, stored: IpReservationsByService, nowMs: number): void {
     for (const key of new Set([...base.keys(), ...stored.keys()])) {
       const [current, record] = [this.#records.get(key), stored.get(key)]
       const isHeld = current !== undefined && current.releasedAtMs === undefined
       if (isHeld || isDeepStrictEqual(base.get(key), record)) continue
+      // Treat an imported address as released, until this controller sees that the Service still has it.
       this.#set(key, record && { ...record, releasedAtMs: Math.min(record.releasedAtMs ?? nowMs, nowMs) })
     }
   }
 
   /**
-   * Removes expired entries from this table. If the table is still too large, removes the entries of released addresses, oldest
-   * first, and then the entries of assigned addresses.
+   * Forgets the former addresses of Services once their reservations expire. If the remaining records do not fit into
+   * their ConfigMap, drops more of them, starting with the addresses that were released first.
    */
   prune(nowMs: number): void {
     for (const [key, { addresses, sinceMs }] of this.#replacements) {
@@ -115,7 +118,7 @@ export class ServiceIpReservationTable {
     }
   }
 
-  /** Removes a released address from the entries of its former owners, so that it is no longer kept for them. */
+  /** Cancels the reservation of a released address for the Services that previously had it. */
   #forget(address: Ip): void {
     for (const { service, releasedAtMs } of this.#byAddress.get(address) ?? []) {
       const addresses = this.#records.get(service)?.addresses.filter((ip) => ip !== address) ?? []

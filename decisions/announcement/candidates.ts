@@ -40,11 +40,14 @@ export interface Layer2LeaderElectionInputs {
   readonly advertisements: readonly L2Advertisement[]
   /** The endpoints per node. Undefined unless `externalTrafficPolicy` is Local. */
   readonly local: LocalEndpointCounts | undefined
-  /** Makes the election prefer nodes with local endpoints. Empty while any MetalLB speaker runs, so that all speakers agree. */
+  /**
+   * The number of endpoints on each node, used to prefer nodes with local endpoints in the election. Empty while any
+   * MetalLB speaker runs, because all speakers must elect the same node.
+   */
   readonly preferred: Pick<NodePreferencesForLayer2Election, "local">
   /**
-   * The node whose own IP address is also an address of the Service. Only that node can win the layer 2 election. Undefined while
-   * any MetalLB speaker is running, because elections then use only MetalLB's rules.
+   * The node that has one of the Service's addresses as its own node IP. Only that node can be elected. Undefined while
+   * any MetalLB speaker runs, because MetalLB does not have this rule.
    */
   readonly owner: string | undefined
   readonly policies: ServiceLayer2ElectionPolicies | undefined
@@ -53,7 +56,10 @@ export interface Layer2LeaderElectionInputs {
 
 /** The inputs of the single layer 2 election that is held for all Services that share an address. */
 export interface ServiceGroupSharingLayer2Ip {
-  /** Every address of the Services in this group, shared or not. The election hashes `ips[0]` with each node's name. */
+  /**
+   * All addresses of the Services that share an IP, including any unshared address of the other IP family. The election
+   * ranks nodes by a hash of the first address and the node's name.
+   */
   readonly ips: readonly [Ip, ...Ip[]]
   /** The `namespace/name` of the first few Services that share the address, sorted. They are used only in messages. */
   readonly services: readonly ServiceKey[]
@@ -64,7 +70,7 @@ export interface ServiceGroupSharingLayer2Ip {
 export interface Layer2ElectionOptions {
   /** Set if the Service shares an address with other Services, so that one node is elected for all of them. */
   readonly shared?: ServiceGroupSharingLayer2Ip | undefined
-  /** Restricts the election to these nodes. If undefined, the election considers every node and explains its result for each. */
+  /** The only nodes to consider in the election. If undefined, all nodes are considered. */
   readonly shortlist?: { readonly nodes: readonly string[] } | undefined
 }
 
@@ -151,8 +157,8 @@ export function findExclusionReasonIgnoringLiveness(
   const reason = findNodeExclusion(node, context)
   const { speakers } = context.view
   if (reason !== undefined || typeof speakers === "string" || !hasLostLink(node, context)) return reason
-  // `node` has lost its link to the address's network. Exclude it from the election only if another candidate still has a
-  // link. If none has, clients may still reach the address through another interface.
+  // This candidate's link to the address's network is down. Exclude it only if another candidate's link is up, because
+  // an announcement on some other interface is better than none.
   const hasAlternative = speakers
     .values()
     .some((other) => findNodeExclusion(other, context) === undefined && !hasLostLink(other, context))

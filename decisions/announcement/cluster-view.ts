@@ -31,11 +31,14 @@ export interface ClusterStateSeenBySpeaker {
   readonly ignoreExcludeLoadBalancer: boolean
   /** The nodes drained by `troupe drain`. Absent if there are none. */
   readonly drained?: ReadonlySet<string>
-  /** The nodes whose speaker ignores drains, as MetalLB's does. Absent if there are no such nodes, or if no node is drained. */
+  /** The nodes whose speaker does not support `troupe drain`, such as MetalLB's. Set only while a node is drained. */
   readonly withoutDrainSupport?: ReadonlySet<string>
   /** True while this speaker shuts down. */
   readonly leaving?: boolean
-  /** True if fast failover is on. The speaker then also computes which nodes rank before this node in each election. */
+  /**
+   * True if the speaker computes its place in line for each layer 2 address, so that it can take over quickly when the
+   * nodes ahead of it fail.
+   */
   readonly hasFailoverRanks?: boolean
   /** Inputs for layer 2 election policies. Absent if no L2Advertisement sets a policy, or if no gossip data is available. */
   readonly election?: GossipDataForLayer2Election

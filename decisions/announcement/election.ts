@@ -9,9 +9,9 @@ export interface RankedElectionCandidate {
   readonly unserved?: number
   /** The number of Services with `externalTrafficPolicy: Local` that have only terminating endpoints on the node. Absent means 0. */
   readonly terminating?: number
-  /** Under the policy `sticky`, a node claims an address to keep announcing it. Newer claims have higher numbers and win. */
+  /** The sequence number of the node's claim to keep the address under the `sticky` policy. The highest wins. */
   readonly claim?: number
-  /** The node's rank for this address under the election policy `spread`. 0 is best. */
+  /** The node's rank under the `spread` election policy, which balances addresses across nodes. 0 is best. */
   readonly place?: number
   /** The node's preference score: the sum of its preference weights in the L2Advertisements that select it. */
   readonly score: number
@@ -68,12 +68,12 @@ export function toRankedElectionCandidate(
 }
 
 /**
- * Orders layer 2 election candidates, best first. The criteria, from most to least important:
- * 1. Local endpoints.
- * 2. The most recent request to keep announcing the address (policy `sticky`).
- * 3. The node order that balances addresses across nodes (policy `spread`).
- * 4. The highest sum of L2Advertisement preference weights.
- * 5. The lowest hash of node name and address.
+ * Orders the candidates of a layer 2 election, best first. The criteria, from most to least important:
+ * 1. The node has endpoints for the Services with `externalTrafficPolicy: Local`.
+ * 2. The node claimed the address most recently (the `sticky` policy, which prevents failback).
+ * 3. The node is chosen to balance the addresses across nodes (the `spread` policy).
+ * 4. The node has the highest sum of L2Advertisement preference weights.
+ * 5. The node has the lowest hash of node name and address.
  */
 export const compareElectionCandidates = (a: RankedElectionCandidate, b: RankedElectionCandidate): number =>
   (a.unserved ?? 0) - (b.unserved ?? 0) ||

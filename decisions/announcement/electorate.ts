@@ -8,13 +8,7 @@ export interface NodeLayer2ElectionEligibility {
   readonly reason: ReasonNodeCannotBeLayer2Leader | undefined
 }
 
-/**
- * Selects the nodes that can win a layer 2 election.
- *
- * MetalLB's speakers ignore drains. If a drained node ranks first, they still consider it the leader and do not take over.
- * In that case, only speakers that support drains can win. If there is none, the drained node keeps the address, unless the node
- * is out of service.
- */
+/** Selects the nodes that can win a layer 2 election, and lists why the other nodes cannot. */
 export function selectLayer2LeaderCandidates(
   eligibilities: readonly NodeLayer2ElectionEligibility[],
   nodesUnawareOfDrains: ReadonlySet<string>,
@@ -29,16 +23,19 @@ export function selectLayer2LeaderCandidates(
     eligibilities.flatMap(({ node, reason }) => (isIgnoredByMetallb(reason) ? [[node, reason]] : [])),
   )
   const incompatibleNodes = eligible.filter((node) => nodesUnawareOfDrains.has(node))
+  // MetalLB's speakers cannot see drains. If a drained node ranks first, they wait for it and do not take over.
   const first =
     incompatibleNodes.length === 0 || drained.size === 0 ? undefined : findLeader([...eligible, ...drained.keys()])
   const drainReason = first === undefined ? undefined : drained.get(first)
   if (first === undefined || drainReason === undefined) return { candidates: eligible, reasons: listExclusions() }
+  // If no speaker would take over, the drained node keeps the address, unless that node is out of service.
   if (incompatibleNodes.length === eligible.length && canKeepAnsweringArpNdpDuringHandOver(drainReason)) {
     return {
       candidates: [first],
       reasons: [...listExclusions(first), { rule: "drain-waits", node: first, for: incompatibleNodes }],
     }
   }
+  // Only speakers that can see the drain may replace the drained node.
   const unsupported = incompatibleNodes.map(
     (node): Layer2AnnouncementReason => ({ rule: "candidate-excluded", node, reason: "drain-unsupported" }),
   )
@@ -48,9 +45,7 @@ export function selectLayer2LeaderCandidates(
   }
 }
 
-/**
- * Returns true if `reason` excludes a node from Troupe's layer 2 elections but not from MetalLB's.
- * Returns false for `leaving`, because MetalLB notices a speaker's shutdown through gossip.
- */
+/** Returns true for the reasons to exclude a node from a layer 2 election that MetalLB's speakers do not know about. */
 const isIgnoredByMetallb = (reason: ReasonNodeCannotBeLayer2Leader | undefined): reason is ReasonNodeCannotAnnounce =>
+  // A speaker shutdown is not listed, because MetalLB notices it through gossip.
   reason === "drain-taint" || reason === "drain-command" || reason === "out-of-service"

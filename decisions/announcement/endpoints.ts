@@ -21,7 +21,7 @@ export const hasLocalTrafficPolicy = (service: ParsedService): boolean => servic
 /** Returns true if the endpoint's `ready` condition is true or unset. */
 export const isEndpointReady = (endpoint: EndpointSliceEntry): boolean => endpoint.ready !== false
 
-/** Counts how many Services on one address each node can serve. Only Services with `externalTrafficPolicy: Local` count. */
+/** Per-node endpoint counts for the Services that share one address and have `externalTrafficPolicy: Local`. */
 export interface LocalEndpointCounts {
   /** The number of Services on the address that have `externalTrafficPolicy: Local`. */
   readonly services: number

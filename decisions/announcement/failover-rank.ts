@@ -24,13 +24,16 @@ export interface OwnPositionInLayer2FailoverOrder {
   readonly interfaces: "all" | readonly string[]
   /** The nodes that rank before this node in the election, best first. Nodes without a speaker are omitted. */
   readonly ahead: readonly string[]
-  /** Set if more than `maxStandbyNodesPerAddress` candidates outrank this node. `ahead` may then omit some of them. */
+  /** Set if this node ranks too low in the layer 2 election to be a failover standby for the address. */
   readonly isDistant?: true
-  /** The interfaces on which each node in `ahead` would announce. Omits nodes that would announce on all interfaces. */
+  /**
+   * By node name, the interfaces on which each higher-ranked node would announce the address.
+   * A node that would use all its interfaces has no entry.
+   */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
   /**
-   * Nodes that are not in `ahead`, but that outrank this node in the view of a speaker with stale gossip data.
-   * Such a speaker may have missed a drain, or this node's request to keep the address (election policy `sticky`).
+   * Additional nodes that a speaker with outdated gossip data would rank above this node in the layer 2 election.
+   * For example, that speaker may not know yet that one of these nodes is drained.
    */
   readonly aheadWithStaleGossip?: readonly string[]
   /**
@@ -40,7 +43,7 @@ export interface OwnPositionInLayer2FailoverOrder {
   readonly sticky?: { readonly isDefaultLeader: boolean }
 }
 
-/** A node is a failover standby for an address only if at most this many live speakers outrank it. */
+/** The number of standby nodes per address. Standbys are the live nodes that rank next after the layer 2 leader. */
 export const maxStandbyNodesPerAddress = 4
 /**
  * The maximum number of dead speakers to track per address. Dead speakers that outrank this node matter because they may only be
@@ -88,15 +91,16 @@ export function computeOwnPositionInFailoverOrder(
   const getScore = (node: string) => computeNodePreferenceScore(node, advertisements)
   const rank = (criteria: NodePreferencesForLayer2Election, among = eligible): readonly string[] =>
     rankElectionCandidates(among, election.ip, getScore, { ...preferred, ...criteria }).map(({ node }) => node)
-  // Include the speakers that gossip reports as dead. They may only be cut off from gossip, and still announce the address.
-  // If no speaker is dead, reuse the election's order.
+  // Rank all eligible nodes, including those that gossip reports as dead. Such a node may only be cut off from gossip,
+  // and may still announce the address.
   const elected = election.candidates.map(({ node }) => node)
   const canReuseElection = view.withoutDrainSupport === undefined && eligible.length === elected.length
   const order = canReuseElection ? elected : rank(precedence)
   const inElection = listAhead(order, me, speakers)
-  // Also compute the order as seen by a speaker that is cut off from gossip. That speaker has missed this node's request to keep
-  // the address (policy `sticky`). Under the policy `spread`, that speaker knows only the most preferred node.
+  // Rank the nodes again from the viewpoint of a speaker that is cut off from gossip.
+  // That speaker does not know that this node has claimed the address (the `sticky` election policy).
   const withoutOwnClaim: NodePreferencesForLayer2Election = omitUndefined({
+    // A cut-off speaker knows only the first choice of the `spread` policy, which balances addresses across nodes.
     spread: spread?.slice(0, 1),
     claims: claims && new Map([...claims].filter(([node]) => node !== me)),
   })

@@ -11,7 +11,10 @@ export type Layer2AnnouncementReason =
   | { readonly rule: "no-advertisement-covers-node"; readonly advertisements: readonly string[] }
   | { readonly rule: "members-unknown" }
   | { readonly rule: "candidate-excluded"; readonly node: string; readonly reason: ReasonNodeCannotBeLayer2Leader }
-  /** `node` is drained but keeps announcing, because the other candidates (`for`) ignore drains and would not take over. */
+  /**
+   * A drained node keeps announcing, because all other candidates (`for`) run MetalLB or an older Troupe.
+   * Those speakers cannot see the drain, so they would not take over.
+   */
   | { readonly rule: "drain-waits"; readonly node: string; readonly for: readonly string[] }
   | { readonly rule: "no-candidates" }
   /** The Service shares an address with other Services, so one election covers them all. `services` names up to five others. */
@@ -40,11 +43,11 @@ export function describeLayer2AnnouncementReason(reason: Layer2AnnouncementReaso
     case "members-unknown":
       return "gossip has not reported yet which speakers are alive"
     case "candidate-excluded":
-      return `${reason.node} is not a candidate: ${describeElectionExclusion(reason.reason)}`
+      return `${reason.node} is not eligible to announce the address: ${describeElectionExclusion(reason.reason)}`
     case "drain-waits":
-      return `${reason.node} is drained but keeps announcing the address, because the speakers on ${reason.for.join(", ")} are too old or run MetalLB, and would not take the address over`
+      return `${reason.node} keeps announcing the address despite the request to drain the node. The speakers on ${reason.for.join(", ")} would not take over, because they run MetalLB or a Troupe version without drain support`
     case "no-candidates":
-      return "no node is a candidate"
+      return "no node is eligible to announce the address"
     case "shared-address":
       return `the address is shared with ${reason.services.join(", ")}, so one node is elected for all these Services`
     case "leader-lacks-endpoint":
@@ -65,12 +68,13 @@ export function describeLayer2AnnouncementReason(reason: Layer2AnnouncementReaso
 }
 
 function describeRanked({ node, unserved, terminating, claim, place, score, digest }: RankedElectionCandidate): string {
-  const missing =
-    unserved === undefined
-      ? ""
-      : `ranked lower in the election because it has no local endpoint for ${unserved} ${unserved === 1 ? "Service" : "Services"} with this address, `
-  const ending = terminating === undefined ? "" : "only terminating endpoints, "
-  const claimed = claim === undefined ? "" : `claim ${claim}, `
-  const placed = place === undefined ? "" : `place ${place + 1}, `
-  return `${node} (${missing}${ending}${claimed}${placed}score ${score}, digest ${digest.slice(0, 16)})`
+  const criteria = [
+    unserved !== undefined && `the node has no endpoint for ${unserved} of the Services with this address`,
+    terminating !== undefined && "a Service has only terminating endpoints on the node",
+    claim !== undefined && `claim ${claim}`,
+    place !== undefined && `place ${place + 1}`,
+    `score ${score}`,
+    `digest ${digest.slice(0, 16)}`,
+  ]
+  return `${node} (${criteria.filter(Boolean).join(", ")})`
 }

@@ -151,7 +151,10 @@ export function findNodeToHandAddressTo(
   return isIneligibleReason(own.reason) && canKeepAnsweringArpNdpDuringHandOver(own.reason) ? leader : undefined
 }
 
-/** Returns true if the recorded reason for excluding this node is a drain, the out-of-service taint or a speaker shutdown. */
+/**
+ * Returns true if the node was excluded from a layer 2 election because it is drained.
+ * The out-of-service taint and a speaker shutdown also count as drains.
+ */
 export function isExcludedOnlyByDrain(
   { reasons }: DecisionWithReasons<Layer2AnnouncementDecision, Layer2AnnouncementReason>,
   nodeName: string,

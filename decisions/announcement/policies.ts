@@ -7,19 +7,19 @@ import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix
 import type { NodePreferencesForLayer2Election, RankedElectionCandidate } from "./election.ts"
 import type { BalancedIpToNodeAssignment } from "./spread.ts"
 
-/** The data that the election policies `sticky`, `spread` and `subnet-aware` need. All speakers get the same data by gossip. */
+/** The gossip data for the optional layer 2 election rules, such as each node's subnets and claimed addresses. */
 export type GossipDataForLayer2Election =
   | {
       readonly kind: "on"
       readonly subnets: ReadonlyMap<string, NodeSubnets>
       /**
-       * Under the election policy `sticky`, a node gossips a claim to each address that it wants to keep announcing. Newer claims
-       * have higher sequence numbers. This map holds those numbers, keyed by `hashIpAddress` and then by node.
+       * The nodes' claims to keep the addresses that they announce, under the `sticky` election policy (no failback).
+       * Maps the hash of an address to each claiming node's sequence number. A newer claim has a higher number.
        */
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
       readonly spread: BalancedIpToNodeAssignment
     }
-  /** The election policies, such as `sticky`, are off. Either a speaker does not support them, or fast failover is off. */
+  /** The optional layer 2 election rules cannot be used, for example because one speaker does not support them. */
   | { readonly kind: "off"; readonly reason: string }
 
 /** The subnets that a speaker publishes by gossip. `interface` is a hash of the interface name, from `hashInterfaceName`. */
@@ -32,9 +32,12 @@ export interface NodeSubnets {
 /** How an election policy, such as `sticky` or `spread`, affected the election, or why it had no effect. */
 export type EffectOfPolicyOnLayer2Election =
   | { readonly rule: "policies-off"; readonly policies: readonly Layer2ElectionPolicy[]; readonly reason: string }
-  /** The L2Advertisements set these election `policies`, but `troupe explain` and `troupe plan` lack the needed gossip data. */
+  /**
+   * The effect of the optional election rules in `policies` is unknown. Only speakers have the data to evaluate them,
+   * and this election is a prediction by `troupe explain` or `troupe plan`.
+   */
   | { readonly rule: "policies-unknown"; readonly policies: readonly Layer2ElectionPolicy[] }
-  /** An election policy is ignored, because some of the Service's L2Advertisements (listed in `advertisements`) do not set it. */
+  /** An optional election rule is ignored, because the listed L2Advertisements of the Service do not turn it on. */
   | {
       readonly rule: "policy-not-shared"
       readonly policy: Layer2ElectionPolicy
@@ -171,13 +174,13 @@ export function describePolicyEffectOnLayer2Election(reason: EffectOfPolicyOnLay
     case "policies-off":
       return `the speakers use the default layer 2 election instead of the policy ${reason.policies.join(", ")}, because ${reason.reason}`
     case "policies-unknown":
-      return `the announcing node may differ from this prediction, because only the speakers can evaluate the election policy ${reason.policies.join(", ")}. Run \`troupe status layer2\` to see the elected node`
+      return `another node may announce the address, because this prediction ignores the L2Advertisement's election-policy annotation (${reason.policies.join(", ")}). Run \`troupe status layer2\` to see the elected node`
     case "policy-not-shared":
-      return `election policy ${reason.policy} is ignored, because L2Advertisement ${reason.advertisements.join(", ")} also selects the Service and does not set this policy`
+      return `the annotation election-policy: ${reason.policy} has no effect unless every L2Advertisement of the Service sets it. It is missing from L2Advertisement ${reason.advertisements.join(", ")}`
     case "kept":
-      return `${reason.node} keeps ${reason.ip} because the sticky election policy prefers the node that announced it last (claim sequence number ${reason.epoch})`
+      return `${reason.node} keeps ${reason.ip} because the sticky election policy prefers the node that announced it last. The node's claim to the address has sequence number ${reason.epoch}`
     case "spread":
-      return `the spread election policy distributes ${reason.of} layer 2 addresses evenly over the nodes, and assigns ${reason.has} of them to ${reason.node}`
+      return `the annotation election-policy: spread distributes layer 2 addresses evenly over the nodes. ${reason.node} gets ${reason.has} of ${reason.of}`
   }
 }
 
@@ -185,6 +188,7 @@ export function describePolicyEffectOnLayer2Election(reason: EffectOfPolicyOnLay
 export function describeNodeSubnetMismatch(mismatch: NodeSubnetMismatch): string {
   if (mismatch.kind === "subnets-unknown") return "the node's speaker has not published the node's subnets yet"
   const { ip, interfaces } = mismatch
-  const subject = interfaces === "all" ? "no interface" : `none of the interfaces ${interfaces.join(", ")}`
-  return `${subject} has an address in the subnet of ${ip}`
+  return interfaces === "all"
+    ? `the node has no address in the subnet of ${ip}`
+    : `the node has no address in the subnet of ${ip} on the selected interfaces (${interfaces.join(", ")})`
 }

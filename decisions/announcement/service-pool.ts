@@ -5,7 +5,7 @@ import { prefixContains } from "../../protocols/prefix.ts"
 
 /** The pool of a Service. If the Service has addresses from pools `a` and `b`, this is a merged pool named `a,b`. */
 export interface PoolContainingServiceAddresses extends ValidatedAddressPool {
-  /** The only address to announce by layer 2. Set if the Service has addresses from two pools and just one pool uses layer 2. */
+  /** The address to announce by layer 2, if only one of a dual-stack Service's two pools uses layer 2. */
   readonly layer2Ips?: readonly [Ip]
 }
 
@@ -36,7 +36,8 @@ export function findPoolForServiceAddresses(
       ),
     }))
     .filter(({ advertisements }) => advertisements.length > 0)
-  // One node announces both addresses. So each pool that uses layer 2 must have an L2Advertisement that selects that node.
+  // The same node announces the Service's IPv4 and IPv6 addresses. That node must therefore be selected by an
+  // L2Advertisement in each pool that uses layer 2.
   const isAllowed = (node: string) =>
     layer2.every(({ advertisements }) => advertisements.some(({ nodes }) => nodes.has(node)))
   const byName = new Map(

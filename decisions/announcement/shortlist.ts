@@ -15,13 +15,16 @@ import { findLayer2AddressesAndPool } from "./service.ts"
 import { maxDeadSpeakersTrackedPerAddress, maxStandbyNodesPerAddress } from "./failover-rank.ts"
 
 /**
- * The few best-ranked nodes in a layer 2 election of a large cluster. An election among them gives the same leader and standbys
- * as one among all nodes, so the speaker can ignore changes to lower-ranked nodes.
+ * The shortlist of a layer 2 election: the few nodes that rank high enough to be the leader or a standby.
+ * In a large cluster, the shortlist lets a speaker ignore changes to all other nodes.
  */
 export interface TopLayer2ElectionCandidates {
   /** The sorted names of the nodes that the layer 2 election must consider, including this speaker's own node. */
   readonly nodes: readonly string[]
-  /** An unlisted node affects the election only if it outranks this candidate. Absent if `nodes` lists all candidates. */
+  /**
+   * The last standby in the layer 2 election. Nodes that rank below it cannot affect the result.
+   * Absent if there are so few candidates that every one matters.
+   */
   readonly cutoff?: RankedElectionCandidate
 }
 
@@ -37,15 +40,14 @@ export interface AnnouncementDecisionInput {
 const maxUnabridgedNodes = 8
 
 /**
- * Returns the few best-ranked nodes in a Service's layer 2 election. Returns undefined if the election must consider all nodes:
- * - The cluster is small.
- * - The live speakers are unknown.
- * - A node is drained, but some speakers ignore drains. Those speakers cannot always take over, so any node might win.
+ * Returns the shortlist of a Service's layer 2 election: the few nodes that can be the leader or a standby.
+ * Returns undefined if the election must consider all nodes.
  */
 export function selectTopLayer2ElectionCandidates(
   input: AnnouncementDecisionInput,
 ): TopLayer2ElectionCandidates | undefined {
   const { nodes, speakers, speakerNodes, nodeName, withoutDrainSupport } = input.view
+  // A small cluster needs no shortlist. If some speakers cannot see a drain, even a low-ranked node might win.
   if (nodes.size <= maxUnabridgedNodes || withoutDrainSupport !== undefined || speakers === "unknown") return undefined
   const context = buildContext(input)
   if (context === undefined) return { nodes: [] }
@@ -64,14 +66,15 @@ export function selectTopLayer2ElectionCandidates(
   }
   const cutoff = candidates[maxStandbyNodesPerAddress]
   const listed = [...candidates, ...[...dead, ...drained].filter((ranked) => isBefore(ranked, cutoff))]
+  // Always shortlist the nodes that an election policy prefers, because the ranking above ignores the policies.
   const { claims, spread = [] } = getNodePreferencesForLayer2Election(context.ips[0], context.policies)
   const names = new Set([nodeName, ...listed.map(({ node }) => node), ...(claims?.keys() ?? []), ...spread])
   return omitUndefined({ nodes: [...names].sort(), cutoff })
 }
 
 /**
- * Returns true if `node` belongs among the best-ranked nodes of a Service's layer 2 election. The node must outrank `cutoff`, and
- * no election rule may exclude it. Exception: a node with a dead speaker or drained by `troupe drain` still qualifies.
+ * Returns true if `node` belongs on the shortlist of a Service's layer 2 election.
+ * The node must be eligible, and must rank above the last standby (`cutoff`).
  */
 export function isTopLayer2ElectionCandidate(
   node: string,
@@ -81,6 +84,7 @@ export function isTopLayer2ElectionCandidate(
   const context = buildContext(input)
   if (context === undefined || !isBefore(rankNode(context, node), cutoff)) return false
   const reason = findExclusionReasonIgnoringLiveness(node, context)
+  // A node drained by `troupe drain` still counts, because speakers that missed the drain may rank it first.
   return reason === undefined || reason === "drain-command"
 }
 
@@ -106,10 +110,7 @@ function buildContext({
     : buildLayer2LeaderElectionInputs(service, found.ips, advertisements, endpoints, view, shared)
 }
 
-/**
- * Computes a node's sort key for `selectTopLayer2ElectionCandidates`. The key ignores the policies `sticky` and `spread`.
- * A node that one of these policies prefers is always selected, regardless of its key.
- */
+/** Computes the values that rank a node in a layer 2 election: its local endpoints, preference score and hash. */
 const rankNode = (
   { ips, advertisements, preferred }: Layer2LeaderElectionInputs,
   node: string,

@@ -1,7 +1,7 @@
 import type { Ip } from "../../protocols/ip.ts"
 import { computeElectionDigest } from "./election.ts"
 
-/** An address that uses the election policy `spread`, with the nodes that can announce it. */
+/** An address that the `spread` election policy balances across nodes, with the nodes that can announce it. */
 export interface IpAndNodesThatMayAnnounceIt {
   readonly ip: Ip
   /** The nodes that the configuration allows to announce the address, including dead ones, sorted by name. */
@@ -12,7 +12,12 @@ export interface IpAndNodesThatMayAnnounceIt {
 
 /** The assignment of addresses to nodes under the election policy `spread`, which balances the addresses per node. */
 export interface BalancedIpToNodeAssignment {
-  /** Up to three nodes per address, best first: the usual node, a substitute while that node is unavailable, and a successor. */
+  /**
+   * The preferred nodes for each address, best first:
+   * 1. The node that announces the address when all nodes are available.
+   * 2. The node that announces the address now, if that is a different node.
+   * 3. The node that takes over if the announcing node fails.
+   */
   readonly orders: ReadonlyMap<Ip, readonly string[]>
   /** The number of addresses that the election policy `spread` currently assigns to each node. */
   readonly shares: ReadonlyMap<string, number>
@@ -27,18 +32,16 @@ export const emptyIpToNodeAssignment: BalancedIpToNodeAssignment = {
 type Loads = Map<string, number>
 
 /**
- * Distributes addresses evenly over nodes. The result does not depend on the order of `entries`, so all speakers agree.
- * There are three rounds:
- * 1. Each address is placed on one of the nodes that the configuration allows for it, even if that node is down.
- * 2. Addresses on nodes that cannot announce now move to the remaining candidates.
- * 3. Each address gets a successor, in case its node fails.
- * A failure therefore moves only the failed node's addresses, and they return when it recovers. Among addresses with
- * the same nodes, the counts of two nodes differ by at most one.
+ * Distributes addresses evenly over the nodes that can announce them. If a node fails, only its own addresses move, and
+ * they return when the node recovers.
+ * The result does not depend on the order of `entries`, so all speakers agree.
  */
 export function spreadAddressesOverNodes(entries: readonly IpAndNodesThatMayAnnounceIt[]): BalancedIpToNodeAssignment {
+  // First, give each address its usual node, as if all nodes were available.
   const places = new Map<Ip, string>()
   layOut(entries, ({ allowed }) => allowed, new Map(), places)
 
+  // Next, move the addresses of unavailable nodes to the remaining candidates.
   const holders = new Map<Ip, string>()
   const loads: Loads = new Map()
   const orphans: IpAndNodesThatMayAnnounceIt[] = []
@@ -52,6 +55,7 @@ export function spreadAddressesOverNodes(entries: readonly IpAndNodesThatMayAnno
   }
   layOut(orphans, ({ candidates }) => candidates, loads, holders)
 
+  // Finally, choose for each address the node that takes over if the announcing node fails.
   const successors = new Map<Ip, string>()
   const byHolder = Map.groupBy(entries, ({ ip }) => holders.get(ip))
   for (const [holder, held] of byHolder) {
@@ -66,8 +70,8 @@ export function spreadAddressesOverNodes(entries: readonly IpAndNodesThatMayAnno
 }
 
 /**
- * Chooses a node for each address and records the choice in `nodeByAddress`. Updates the per-node address counts in `loads`.
- * Addresses with more eligible nodes are placed first.
+ * Assigns each address to one of its eligible nodes, keeping the number of addresses per node even.
+ * Writes the assignments to `nodeByAddress`, and updates the per-node counts in `loads`.
  */
 function layOut(
   entries: readonly IpAndNodesThatMayAnnounceIt[],
@@ -76,6 +80,7 @@ function layOut(
   nodeByAddress: Map<Ip, string>,
 ): void {
   const groups = Map.groupBy(entries, (entry) => getNodes(entry).join())
+  // Place the addresses with the most eligible nodes first.
   const inOrder = [...groups.entries()]
     .map(([key, group]) => ({ key, group, nodes: group[0] === undefined ? [] : getNodes(group[0]) }))
     .filter(({ nodes }) => nodes.length > 0)
@@ -108,8 +113,9 @@ function placeEvenly(
 }
 
 /**
- * Computes how to spread `more` new addresses evenly over nodes. `loads` holds each node's current address count.
- * @returns `full` and `extra`: every node gets at least `full` addresses in total, and `extra` nodes then get one more.
+ * Computes how many addresses each node should have after `more` addresses are added as evenly as possible.
+ * `loads` holds each node's current number of addresses.
+ * @returns `full`, the number up to which every node is filled, and `extra`, the number of addresses left over.
  */
 function computeEvenLoad(loads: readonly number[], more: number): { readonly full: number; readonly extra: number } {
   const sorted = loads.toSorted((a, b) => a - b)
@@ -135,7 +141,7 @@ function addLoad(loads: Loads, node: string): void {
 const distances = new Map<string, number>()
 const maxDistances = 200_000
 
-/** Returns the first 48 bits of the election hash of a node and an address. An address prefers the node with the lowest value. */
+/** Returns the first 48 bits of the SHA-256 of `<node>#<ip>`. Nodes with lower values are tried first for `ip`. */
 function getDistance(node: string, ip: Ip): number {
   const pair = `${node}#${ip}`
   const known = distances.get(pair)

@@ -19,7 +19,10 @@ export interface ClusterChangesAffectingAnnouncements {
   readonly nodes: readonly string[]
   /** The nodes that may rank higher in layer 2 elections than before, for example because their speaker came back. */
   readonly promoted: readonly string[]
-  /** The hashes of the addresses for which the `sticky` or `spread` election policy may now prefer another node. */
+  /**
+   * The hashes of the addresses whose layer 2 election must be repeated, because their preferred nodes changed.
+   * The preferences come from the election policies `sticky` (no failback) and `spread` (balancing).
+   */
   readonly addressTags: ReadonlySet<number>
 }
 
@@ -51,8 +54,8 @@ export function findChangesAffectingAnnouncements(
     const [old, now] = [readBefore(node), readAfter(node)]
     const hasSameInputs = old.inputs === now.inputs
     if (hasSameInputs && old.isAlive === now.isAlive && old.ineligibleReason === now.ineligibleReason) continue
-    // Re-evaluate all Services if the local node changed, if many nodes changed, or if any node has a link down.
-    // A node that lost its link can win a layer 2 election only if no other candidate has a working link.
+    // Re-evaluate all Services if this speaker's node changed, or if many nodes changed.
+    // Do the same while any node has a link down, because that node's eligibility depends on all other nodes.
     if (isOwn || after.downLinks !== undefined || nodes.push(node) > maxChangedNodes) return "all"
     if (!hasSameInputs || !old.isAlive || old.ineligibleReason !== undefined) promoted.push(node)
   }
@@ -75,7 +78,8 @@ export function isServiceAffectedByClusterChange(
   if (addressTags.size > 0 && (shared?.ips ?? ips).some((ip) => addressTags.has(hashIpAddress(ip)))) return true
   if (shortlist === undefined) return nodes.length > 0
   if (nodes.some((node) => shortlist.nodes.includes(node))) return true
-  // With `externalTrafficPolicy: Local`, the BGP decision also depends on the state of the other nodes that have endpoints.
+  // Re-evaluate a Service with `externalTrafficPolicy: Local` if a node with one of its endpoints changed.
+  // A node with only terminating endpoints withdraws its BGP routes if another node can take the traffic.
   if (
     service !== undefined &&
     hasLocalTrafficPolicy(service) &&
@@ -91,7 +95,7 @@ const listNodes = ({ nodes, speakers, speakerNodes = new Set() }: ClusterStateSe
   ...(typeof speakers === "string" ? [] : speakers),
 ]
 
-/** Returns the cluster-wide part of a `ClusterStateSeenBySpeaker`, without the data about individual nodes and addresses. */
+/** Returns the inputs of announcement decisions that affect all Services, such as the pools. Omits per-node data. */
 const getClusterWideInputs = (view: ClusterStateSeenBySpeaker) => ({
   ...view,
   nodes: undefined,

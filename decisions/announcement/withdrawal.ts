@@ -1,6 +1,6 @@
 /**
- * The `reason` in MetalLB's log line `withdrawing service announcement`. The last three values are Troupe's. MetalLB's
- * `internalError` cannot occur.
+ * Why a node stops announcing a Service, as shown in the log line `withdrawing service announcement`.
+ * The values are the same as in MetalLB, except where noted.
  */
 export type WithdrawalReason =
   | "serviceDeleted"
@@ -17,6 +17,7 @@ export type WithdrawalReason =
   | "nodeLabeledExcludeBalancers"
   | "noLocalEndpoints"
   | "noEndpoints"
+  // MetalLB does not have the following reasons.
   | "nodeOutOfService"
   | "nodeDrained"
   | "speakerStopping"

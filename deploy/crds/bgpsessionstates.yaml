@@ -66,7 +66,7 @@ spec:
                   description: "State of the session: Idle, Connect, Active, OpenSent, OpenConfirm or Established."
                 bfdStatus:
                   type: string
-                  description: "State of the path: up, down, init, adminDown, or N/A without BFD."
+                  description: "State of the BFD session with the peer: up, down, init or adminDown. N/A if BFD is not used."
                 node:
                   type: string
                   description: The node whose speaker runs this BGP session.

@@ -83,7 +83,7 @@ spec:
                               required:
                                 - key
                                 - operator
-                              description: One condition on a label.
+                              description: A label selector requirement. The operator compares an object's label with the listed values.
                               properties:
                                 key:
                                   type: string
@@ -127,7 +127,7 @@ spec:
                               required:
                                 - key
                                 - operator
-                              description: One condition on a label.
+                              description: A label selector requirement. The operator compares an object's label with the listed values.
                               properties:
                                 key:
                                   type: string

@@ -71,7 +71,7 @@ spec:
                           required:
                             - key
                             - operator
-                          description: One condition on a label.
+                          description: A label selector requirement. The operator compares an object's label with the listed values.
                           properties:
                             key:
                               type: string
@@ -112,7 +112,7 @@ spec:
                           required:
                             - key
                             - operator
-                          description: One condition on a label.
+                          description: A label selector requirement. The operator compares an object's label with the listed values.
                           properties:
                             key:
                               type: string
@@ -158,7 +158,7 @@ spec:
                               required:
                                 - key
                                 - operator
-                              description: One condition on a label.
+                              description: A label selector requirement. The operator compares an object's label with the listed values.
                               properties:
                                 key:
                                   type: string
@@ -201,7 +201,7 @@ spec:
                           required:
                             - key
                             - operator
-                          description: One condition on a label.
+                          description: A label selector requirement. The operator compares an object's label with the listed values.
                           properties:
                             key:
                               type: string

@@ -108,7 +108,7 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
       },
       {
         title: "BFD sessions",
-        description: "Only BGPPeers with a BFD profile have sessions.",
+        description: "A BGPPeer has BFD sessions only if it has a BFD profile.",
         shows: "now",
         queries: defineQuery("min by (instance, peer) (metallb_bfd_session_up)", "{{instance}} → {{peer}}"),
         redBelow: 1,
@@ -128,18 +128,21 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
     title: "Layer 2",
     panels: [
       {
-        title: "Take-overs",
-        description: "Addresses that a node took over because the node that announced them stopped responding.",
+        title: "Address takeovers",
+        description: "The number of Service addresses that were taken over from an unresponsive node.",
         shows: "graph",
         queries: defineQuery("sum by (reason) (increase(troupe_layer2_takeovers_total[5m]))", "{{reason}}"),
       },
       {
         title: "Address conflicts and split brains",
         description:
-          "There should be no address conflicts (a foreign host claims a Service address) and no split brains (two nodes announce one address). The Kubernetes Events addressConflict and splitBrain name the hosts that claim the same address.",
+          "There should be no address conflicts (a host outside the cluster uses a Service address) and no split brains (two nodes announce one address). The Kubernetes Events addressConflict and splitBrain name the hosts that claim the same address.",
         shows: "graph",
         queries: [
-          { expr: "sum by () (increase(troupe_layer2_conflicts_total[5m]))", legend: "claims by foreign hosts" },
+          {
+            expr: "sum by () (increase(troupe_layer2_conflicts_total[5m]))",
+            legend: "address conflicts with hosts outside the cluster",
+          },
           { expr: "sum by () (increase(troupe_layer2_split_brains_total[5m]))", legend: "split brains" },
         ],
       },
@@ -156,7 +159,7 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
       {
         title: "ARP and NDP requests, top 10 addresses",
         description:
-          "ARP and NDP requests received per address. Includes the requests that speakers send to check each other's reachability, one per second for each announcing node.",
+          "ARP and NDP requests received per address. The rate includes the speakers' own reachability checks, which add one request per second for each announcing node.",
         shows: "graph",
         queries: defineQuery("topk(10, sum by (ip) (rate(metallb_layer2_requests_received[5m])))", "{{ip}}"),
         unit: "reqps",
@@ -193,13 +196,13 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
         unit: "mps",
       },
       {
-        title: "Sessions lost, per hour",
+        title: "BGP sessions lost, per hour",
         description: "`troupe status bgp PEER` shows the last error.",
         shows: "graph",
         queries: defineQuery("increase(troupe_bgp_session_downs_total[1h])", "{{instance}} → {{peer}}"),
       },
       {
-        title: "Routes imported from routers",
+        title: "BGP routes imported into the nodes' routing tables",
         description: `Routes are imported only from BGPPeers with the annotation ${apiGroup}/import-prefixes.`,
         shows: "graph",
         queries: defineQuery("sum by (instance) (troupe_kernel_routes)", "{{instance}}"),
@@ -238,8 +241,9 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
         unit: "reqps",
       },
       {
-        title: "Which controller assigns addresses",
-        description: "The graph shows 1 for the controller that is the leader. There should be exactly one leader.",
+        title: "Which controller replica is the leader",
+        description:
+          "The graph shows 1 for the leader, which assigns the addresses. There should be exactly one leader.",
         shows: "graph",
         queries: defineQuery("troupe_leader", "{{instance}}"),
       },
@@ -280,15 +284,15 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
         unit: "s",
       },
       {
-        title: "Actor restarts, per hour",
+        title: "Restarts of crashed internal components, per hour",
         description:
           "The number of internal components (actors) of a controller or speaker that crashed and were restarted. It should be 0. The log of the Pod has the error.",
         shows: "graph",
         queries: defineQuery("increase(troupe_actor_restarts_total[1h])", "{{instance}}"),
       },
       {
-        title: "Speaker stalls, per 10 minutes",
-        description: "How often a speaker was stalled, usually because its node was overloaded.",
+        title: "Speaker stalls longer than 100 ms, per 10 minutes",
+        description: "How often a speaker's layer 2 thread ran late, usually because its node was overloaded.",
         shows: "graph",
         queries: defineQuery("increase(troupe_layer2_pauses_total[10m])", "{{instance}}"),
       },

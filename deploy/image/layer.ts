@@ -48,7 +48,7 @@ export async function buildLayerTar(files: readonly ImageLayerFile[]): Promise<B
   }
   pack.finalize()
   const archive = await buffer(pack)
-  // Overwrite each text placeholder in the archive with the binary value of the `security.capability` attribute.
+  // Write each file's capabilities into the tar archive, over the placeholder text that reserved their space.
   for (const [placeholder, bytes] of capabilities) bytes.copy(archive, archive.indexOf(placeholder))
   return archive
 }

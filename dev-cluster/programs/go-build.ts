@@ -11,7 +11,7 @@ export interface GoModule {
   readonly directory: string
   /** The name of the directory in which the built binaries are cached. */
   readonly name: string
-  /** Files whose content is part of the cache key. */
+  /** The Go module's files to hash. If one of them changes, the cached binaries are rebuilt. */
   readonly sources: readonly string[]
   readonly flags: readonly string[]
   /** The Go `main` packages to build. Each binary is named after the last element of its package's path. */

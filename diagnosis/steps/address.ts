@@ -165,7 +165,7 @@ function explainReason(
       return last.refusal.kind === "none-available"
         ? explainNoPool(input, reasons)
         : explainRefusal(input, last.refusal)
-    // These reasons are never the final reason of a failed allocation, so they need no explanation.
+    // The following reasons never cause an address allocation to fail, so there is no failure to explain.
     case "not-a-load-balancer":
     case "family-changed":
     case "kept":
@@ -302,17 +302,25 @@ function explainExhaustedPools(
   })
   const full = lacking.filter(({ families }) => families.length === 0)
   const names = deduplicate((full.length > 0 ? full : lacking).map(({ pool }) => pool))
-  const subject = `${selectSingularOrPlural(names, "pool", "pools")} ${formatList(names)} ${selectSingularOrPlural(names, "has", "have")}`
+  const list = formatList(names)
   const run = `kubectl -n ${installNamespace} edit ipaddresspool ${names[0] ?? ""}`
   if (full.length > 0)
-    return { cause: "pool-full", reason: `${subject} no free address`, fix: [{ text: "Add addresses", run }] }
+    return {
+      cause: "pool-full",
+      reason: selectSingularOrPlural(names, `pool ${list} has no free address`, `pools ${list} have no free address`),
+      fix: [{ text: "Add addresses to the pool", run }],
+    }
   const families = deduplicate(lacking.flatMap((entry) => entry.families.map((family) => ipFamilyNames[family])))
   return {
     cause: "pool-lacks-family",
     reason:
       families.length > 1
         ? "the Service requires IPv4 and IPv6 from one pool, and no available pool has both"
-        : `the Service requires an ${families.join()} address, and ${subject} no ${families.join()} range`,
+        : selectSingularOrPlural(
+            names,
+            `the Service requires an ${families.join()} address, and pool ${list} has no ${families.join()} range`,
+            `the Service requires an ${families.join()} address, and pools ${list} have no ${families.join()} range`,
+          ),
     fix: [
       { text: "Add an address range of the missing IP family to the pool", run },
       { text: "Or change ipFamilyPolicy and ipFamilies of the Service" },

@@ -44,7 +44,9 @@ function explainOtherHost(input: ServiceDiagnosisInput, address: string, mac: st
     evidence:
       addresses.length === 0
         ? []
-        : [`The nodes' neighbor tables list other IP addresses for MAC ${mac}: ${formatList(addresses)}.`],
+        : [
+            `The host with MAC ${mac} also uses ${formatList(addresses)}, according to the nodes' neighbor tables. This may help you identify the host.`,
+          ],
     candidates: [
       { text: "Another host uses the address, either statically or from a DHCP range that overlaps the pool" },
       { text: "Another load balancer answers for the address, or a router answers for it by proxy ARP" },
@@ -111,7 +113,7 @@ function explainOtherNode(
     candidates: [
       { text: "The speakers disagree about which node should announce the address", run: "troupe status layer2" },
       {
-        text: `The kernel of ${other} answers for the address, for example because kube-proxy uses IPVS without strictARP. Check on ${other} whether the address is assigned to an interface, which shows as a route of type local`,
+        text: `The kernel of ${other} answers for the address, for example because kube-proxy uses IPVS without strictARP. If so, this command prints "local" on ${other}`,
         run: `ip route get ${address}`,
       },
       {

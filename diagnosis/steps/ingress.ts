@@ -57,9 +57,12 @@ export function checkLoadBalancerSourceRanges(input: ServiceDiagnosisInput): rea
         cause: "client-not-in-source-ranges",
         effect: `${service.key} rejects traffic from ${client}`,
         reason: "the client is outside spec.loadBalancerSourceRanges",
-        measured: `the Service admits only ${formatList(sourceRanges)}`,
+        measured: `the Service accepts only clients from ${formatList(sourceRanges)}`,
         fix: [
-          { text: "Add the client's network", run: `kubectl -n ${service.namespace} edit service ${service.name}` },
+          {
+            text: "Add the client's network to spec.loadBalancerSourceRanges of the Service",
+            run: `kubectl -n ${service.namespace} edit service ${service.name}`,
+          },
         ],
       },
     ),
@@ -76,7 +79,7 @@ export function checkServicePortsReachable(
   function checkNode(kind: Path["kind"], node: string, address: string, probers: readonly string[]) {
     const subject = { address, node }
     const probeName = kind === "layer2" ? "ingress" : "nextHop"
-    const untestable = "whether the Service's ports are open on a node that is alone on its layer 2 segment"
+    const untestable = "the Service's ports on a node (the test needs a second node on the same layer 2 segment)"
     if (probers.length === 0)
       return [
         buildCannotBeTestedResult(
@@ -129,7 +132,8 @@ function checkPort(input: ServiceDiagnosisInput, path: Path, { protocol, port }:
   if (sent.length === 0)
     return reportUntestable("the nodes that send the test packets have no usable source address in the same IP family")
   const allowed = sent.filter(({ source = "", outcome }) => outcome === "accepted" || isAllowed(input, source))
-  if (allowed.length === 0) return reportUntestable("loadBalancerSourceRanges excludes the nodes")
+  if (allowed.length === 0)
+    return reportUntestable("loadBalancerSourceRanges excludes the nodes that send the test packets")
   const probes = allowed.filter(({ outcome }) => path.kind !== "router" || outcome !== "looped-back")
   const bad = probes.find(({ outcome }) => outcome !== "accepted" && (protocol === "TCP" || outcome !== "silent"))
   if (bad !== undefined) return buildFailedCheck(subject, explainPortFailure(input, path, bad))
@@ -139,7 +143,7 @@ function checkPort(input: ServiceDiagnosisInput, path: Path, { protocol, port }:
   return buildCannotBeTestedResult(
     subject,
     `connections ${place}`,
-    `connections to ${name} cannot be tested, because router ${path.name} sent every test packet back to the sending node. This is normal if that node also announces the address`,
+    `connections to ${name} cannot be tested, because router ${path.name} routed every test packet back to the sending node. This is normal if that node announces the address, because the node is then one of the router's next hops`,
   )
 }
 
@@ -198,7 +202,7 @@ function explainPortFailure(input: ServiceDiagnosisInput, path: Path, probe: Pro
       candidates: [
         { text: `${path.name} has no route to the nodes, or prefers another route. Check its routing table` },
         {
-          text: `A firewall on router ${path.name} blocks the test packets that the nodes sent through it. Clients may be unaffected, because the firewall may block only packets that enter and leave on the same interface`,
+          text: `A firewall on router ${path.name} blocks the nodes' test packets. Clients may be unaffected: some firewalls block only packets that return to the network they came from`,
         },
         firewall,
       ],
@@ -237,7 +241,7 @@ function findSegmentProblem(
       cause: "several-interfaces-answer",
       reason: `${node} answers on ${formatList([...working, findInterfaceName(mac)])}, and ${problem}`,
       evidence: [
-        `Connections fail for clients that resolve the address to ${mac}, the MAC of ${findInterfaceName(mac)}.`,
+        `Clients that resolve the address to MAC ${mac} send their traffic to interface ${findInterfaceName(mac)}, where the test connection failed.`,
       ],
       fix: [
         {

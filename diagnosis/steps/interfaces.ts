@@ -51,7 +51,7 @@ function explainUnusableInterface(
   const needed = attached.length > 0 ? attached : selected
   const [link] = needed
   if (link === undefined || needed.some(canAnswer)) return undefined
-  const { name, restriction = "no-arp", master = "a bridge, bond or VRF" } = link
+  const { name, restriction = "no-arp", master } = link
   const commands = [{ text: `On ${node}`, run: `ip -d link show ${name}` }]
   if (restriction === "down")
     return {
@@ -69,10 +69,16 @@ function explainUnusableInterface(
   if (restriction === "has-master")
     return {
       cause: "interface-is-port",
-      reason: `${name} on ${node} is a port of ${master}, and speakers do not answer on bridge, bond or VRF ports`,
+      reason:
+        master === undefined
+          ? `${name} on ${node} is a bridge, bond or VRF port, and speakers do not answer on such ports`
+          : `${name} on ${node} is a port of ${master}, and speakers do not answer on bridge, bond or VRF ports`,
       fix: [
         {
-          text: `Replace ${name} with ${master} in spec.interfaces of the L2Advertisement`,
+          text:
+            master === undefined
+              ? `Replace ${name} with its bridge, bond or VRF in spec.interfaces of the L2Advertisement`
+              : `Replace ${name} with ${master} in spec.interfaces of the L2Advertisement`,
           run: `kubectl -n ${input.installNamespace} edit l2advertisements`,
         },
       ],

@@ -70,7 +70,7 @@ function checkLayer2(
           )
         : buildCannotBeTestedResult(
             subject,
-            `${protocol} resolution of the Service's address (only one node is on the segment)`,
+            `${protocol} replies for the Service's address (the test needs a second node on the same layer 2 segment)`,
             `${protocol} cannot be tested because no other node is on the segment of ${node}`,
           )
     return [check, ...subnetChecks]
@@ -80,9 +80,10 @@ function checkLayer2(
   const segments = Map.groupBy(resolutions, (attempt) => (hasSubnet ? "" : attempt.interface))
   const checks = [...segments].flatMap(([name, segment]) => {
     const answered = segment.filter(isAnswered)
-    // Collect the probes that got no reply for the Service address. If other probes did get one, keep only those that could
-    // resolve the announcing node's own IP address. For the rest, the probing node's link is at fault.
+    // Collect the unanswered ARP or NDP probes for the Service's address.
     const lost = segment.filter(
+      // If another probe was answered, ignore a node that cannot even resolve the announcing node's own address. Its
+      // own link is at fault.
       (attempt) => !isAnswered(attempt) && (answered.length === 0 || attempt.forNodeAddress?.replies.length),
     )
     if (lost.length === 0)
@@ -111,7 +112,7 @@ function checkForeignSubnet(
 ): readonly ServiceDiagnosticCheck[] {
   const { layer2, bgp } = input.announced
   if (bgp.length > 0 || listRecentArpNdpRequestSenders(input).some((client) => client.address === address)) return []
-  const message = `pool ${input.pool?.name ?? ""} is outside all subnets of the nodes, and no client or router has sent an ${getNeighborProtocol(address)} request for the address recently`
+  const message = `pool ${input.pool?.name ?? ""} is outside all subnets of the nodes and may be unreachable. No client or router has sent an ${getNeighborProtocol(address)} request for the address recently`
   const isIntended = listNodeInterfaces(input, node).some(
     ({ name, addresses }) =>
       layer2?.interfaces !== "all" &&
@@ -120,7 +121,11 @@ function checkForeignSubnet(
   )
   return [
     isIntended
-      ? buildCannotBeTestedResult({ address }, "whether clients can reach a pool outside the nodes' subnets", message)
+      ? buildCannotBeTestedResult(
+          { address },
+          "client access to the pool (the pool is outside the nodes' subnets)",
+          message,
+        )
       : buildInconclusiveCheck({ address }, message),
   ]
 }
@@ -161,10 +166,10 @@ function checkBgpOnly(
         fix: [
           { text: `Add an L2Advertisement for pool ${pool}, or use a range outside ${subnet}` },
           {
-            text: `Clients outside ${subnet} can use the BGP route. If all your clients are outside it, run the diagnosis again with --from and the address of one of them`,
+            text: `Only clients in ${subnet} are affected. If you have none there, run troupe diagnose with --from and a client's address`,
           },
         ],
-        // If the pool has an L2Advertisement, "BGP only" is not the real cause. Report why no node announces by layer 2 instead.
+        // If the pool has an L2Advertisement, a node should answer ARP or NDP. Report why none does as the cause.
         ...(input.pool?.l2Advertisements.length
           ? explainNoLayer2Announcement(input, [...input.announced.verdicts.values()])
           : {}),

@@ -20,7 +20,7 @@ import {
 import { findInterfacesInSubnet, isSameIpFamily, findSubnet } from "../subnets.ts"
 import { listServiceAddresses, formatList, formatSysctlName } from "../text.ts"
 
-const outsidePath = "the network path from external clients"
+const outsidePath = "the network path from external clients to the cluster"
 
 /** Checks that each announcing node accepts the client's packets and has a route back to the client. Covers IPv4 only. */
 export function checkRouteBackToClient(
@@ -95,12 +95,12 @@ function checkClient(
   input: ServiceDiagnosisInput,
   node: string,
   links: readonly InterfaceWithRoutesBackToClients[],
-  { address, origin }: ClientAddressUnderDiagnosis,
+  { address, description }: ClientAddressUnderDiagnosis,
 ): ServiceDiagnosticCheck {
   if (links.some(({ omittedSources }) => omittedSources > 0))
     return buildCannotBeTestedResult(
       { node },
-      "whether nodes with a very large routing table have a route back to the client",
+      "the route back to the client on nodes with a very large routing table",
       `the routing table of ${node} is too large to check the route back to the client`,
     )
   const routes = links.flatMap((link) => {
@@ -109,7 +109,7 @@ function checkClient(
   })
   const working = routes.find(({ route }) => route.accepted)
   if (working !== undefined)
-    return buildPassedCheck({ node }, `${node} reaches ${address}${origin} through ${working.route.returnInterface}`)
+    return buildPassedCheck({ node }, `${node} reaches ${description} through ${working.route.returnInterface}`)
   const effect = `${input.service.key} does not answer at ${formatList(listServiceAddresses(input))} from client ${address}`
   const strict = routes.find(({ link }) => link.rpFilter === 1)
   if (strict !== undefined)
@@ -120,7 +120,7 @@ function checkClient(
       cause: "no-return-route",
       effect,
       reason: `${node} has no route back to the client`,
-      measured: `${node} has no route to ${address}${origin}`,
+      measured: `${node} has no route to ${description}`,
       fix: [
         { text: `On ${node}, add a route to the client or a default route`, run: `ip route add ${address} via ROUTER` },
       ],
@@ -154,7 +154,7 @@ function checkRoutedClients(
         `the reverse path filter on interface ${link.interface} of ${node} drops client traffic from ${route.prefix}. To test a specific client, pass its address with --from`,
       ),
     ]
-  const effect = `${input.service.key} probably does not answer at ${formatList(listServiceAddresses(input))} from some clients`
+  const effect = `${input.service.key} probably does not answer at ${formatList(listServiceAddresses(input))} for some clients`
   return [buildFailedCheck({ node }, { ...finding, effect, certainty: "probable" })]
 }
 

@@ -78,7 +78,7 @@ export function checkRoutesOnRouters(
       ({ unreachable }) => unreachable !== undefined && !filtered.includes(unreachable.reason),
     )
     if (rejected !== undefined) return buildFailedCheck({ address }, explainMissingRoute(input.service.key, rejected))
-    // A probe timeout does not prove that the router lacks a route to the Service. `checkServicePortsReachable` reports timeouts.
+    // The probes neither confirmed nor disproved the router's route. A timeout, for example, can have other causes.
     return buildCannotBeTestedResult(
       { address },
       `the route on ${peer}`,
@@ -97,7 +97,9 @@ function explainMissingRoute(
     cause: "router-has-no-route",
     certainty: isCertain ? "certain" : "probable",
     effect: describeUnreachableAddresses(service, [address]),
-    reason: `${peer} ${isCertain ? "has no" : "probably has no working"} route to the address, although the BGP session is up`,
+    reason: isCertain
+      ? `${peer} has no route to the address, although the BGP session is up`
+      : `${peer} probably has no working route to the address, although the BGP session is up`,
     measured: `${unreachable?.by} replies with an ICMP error (${unreachable?.reason})`,
     candidates: [
       {

@@ -34,8 +34,14 @@ export function explainUnansweredArpNdpRequests(
     return {
       cause: "arp-broadcasts-lost",
       effect,
-      reason: `${leader} answers unicast ${protocol} requests, but ${kind} requests are lost`,
-      measured: `${nodes} got no reply to ${kind} ${protocol} requests for ${address} on ${links}`,
+      reason:
+        protocol === "ARP"
+          ? `${leader} answers unicast ARP requests, but broadcast requests are lost`
+          : `${leader} answers unicast NDP requests, but multicast requests are lost`,
+      measured:
+        protocol === "ARP"
+          ? `${nodes} got no reply to broadcast ARP requests for ${address} on ${links}`
+          : `${nodes} got no reply to multicast NDP requests for ${address} on ${links}`,
       candidates: [
         {
           text: `The network card drops ${kind} ${protocol} requests. To try promiscuous mode, set --layer2-promiscuous on the speakers`,
@@ -76,7 +82,7 @@ export function explainUnansweredArpNdpRequests(
     ...describeLosses(input, leader, address)[
       received === 0 ? "RequestsLost" : replied === 0 ? "NotAnswering" : "RepliesLost"
     ],
-    measured: `${leader} received ${pluralize(received, "request")} and sent ${pluralize(replied, "reply", "replies")}, and ${measured}`,
+    measured: `${measured}. The announcing node ${leader} received ${received} of these requests and sent ${pluralize(replied, "reply", "replies")}`,
     evidence,
   }
 }
@@ -105,7 +111,10 @@ function explainWrongSegment(
   }
 }
 
-/** Explains an outage from the `reason` of the Service's Reachable condition. Without a probe, the cause is only `probable`. */
+/**
+ * Explains unanswered ARP or NDP requests, using only the `reason` of the Service's Reachable condition.
+ * The cause is marked as probable, because the diagnosis has sent no test packets to confirm it.
+ */
 export function explainWhyServiceIsUnreachable(
   input: ServiceDiagnosisInput,
   leader: string,

@@ -27,7 +27,8 @@ export interface CertificateGenerationResult {
  */
 export async function issueCertificatesInSubprocess(dnsName: string, nowMs: number): Promise<WebhookCertificates> {
   const { ca, server } = await runIssuer({ kind: "ca-and-server", dnsName, nowMs })
-  if (ca === undefined) throw new Error("no CA was issued")
+  if (ca === undefined)
+    throw new Error("the subprocess that generates the webhook certificates returned no CA certificate")
   return { ca: toKeyPair(ca), server: toKeyPair(server) }
 }
 

@@ -77,7 +77,11 @@ export function createTokenAuthorizer({
     if (isNew && newClientReviews >= maxInFlight) {
       counts.refusedAsBusy++
       const reason = `the limit of ${maxInFlight} concurrent TokenReview requests for new clients is reached`
-      return { kind: "unavailable", text: "Authentication failed: too many concurrent requests", reason }
+      return {
+        kind: "unavailable",
+        text: "Authentication failed: the server is busy verifying other tokens. Try again later",
+        reason,
+      }
     }
     counts.reviews++
     if (isNew) newClientReviews++

@@ -4,8 +4,8 @@ import type { ApiClientClock } from "./time.ts"
 /** Aggregates bursts of Service Events, as after a node failure, into one Event of the Node. */
 export interface EventAggregator {
   /**
-   * Returns true if the caller should record this Event on its own. If false, the Event is counted in a summary Event that is
-   * recorded within a second.
+   * Returns true if the Service Event should be recorded as a separate Kubernetes Event.
+   * Otherwise, the aggregator counts it in a summary Event, which is recorded within a second.
    */
   shouldRecordSeparately(event: KubernetesServiceEvent): boolean
   stop(): void
@@ -76,7 +76,8 @@ export function createEventAggregator(
     if (first?.summaryNode === undefined) return
     const { type, reason, component, key, message, summaryNode: node } = first
     const others = count === 1 ? "1 more Service" : `${count} more Services`
-    record({ node, type, reason, component, message: `${others} had a similar Event, for example ${key}: ${message}` })
+    const summary = `this Event summarizes the ${reason} Events of ${others}. The first was for ${key}: ${message}`
+    record({ node, type, reason, component, message: summary })
   }
 
   return {

@@ -26,7 +26,7 @@ export interface KubernetesEventCountsByOutcome {
   readonly written: number
   /** The number of Events that were not sent, because their object had reached its rate limit. */
   readonly suppressed: number
-  /** The number of Service Events that were combined into a summary Event on a Node. */
+  /** The number of Service Events that came in a burst, and were replaced by a summary Event on the Node object. */
   readonly gathered: number
   /** The number of Events that were dropped, because the queue was full or the API server rejected them. */
   readonly lost: number
@@ -144,7 +144,7 @@ export function createEventRecorder(cluster: ApiServerClient, time: ApiClientClo
       waiting--
       counts[(await write(work)) ? "written" : "lost"]++
     }
-    // Do not `await` between the loop and this line. An Event queued in that gap would be stuck, as it starts no new `send`.
+    // Mark this queue as idle, with no `await` since it was found empty. An Event added in between would not be sent.
     lane.sending = undefined
   }
 
@@ -164,7 +164,7 @@ export function createEventRecorder(cluster: ApiServerClient, time: ApiClientClo
           continue
         }
         if (error.reason === "AlreadyExists" && !work.series.isCreated) {
-          // An earlier attempt created the Event, but its response was lost.
+          // The Event object already exists: an earlier create request succeeded, but its response was lost.
           work.series.isCreated = true
           continue
         }

@@ -22,7 +22,10 @@ export function findConflictingFrrConfigurations(
     .sort()
 }
 
-/** Returns the serialized settings of each router, neighbor and BFD profile. */
+/**
+ * Returns the settings of each router, neighbor and BFD profile in an FRRConfiguration's `spec`, as JSON text.
+ * Each key identifies one of them, such as `profile fast`.
+ */
 function collectSettings(spec: unknown): ReadonlyMap<string, string> {
   const bgp = getObjectAt(spec, "bgp")
   const subjects = new Map<string, string>()

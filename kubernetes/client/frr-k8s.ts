@@ -122,16 +122,16 @@ export function createFrrK8sBackend(
   function publish(): void {
     const node = watching?.nodes.values.get(nodeName)
     const problem = refusal ?? node?.problem
-    // Look up the conflicting FRRConfigurations first, because the error message names them. Changing the message after it
-    // is reported would cause a second Kubernetes Event.
+    // Before reporting a new frr-k8s error, find the FRRConfigurations that conflict with this speaker's.
+    // Adding their names to the error message later would cause a second Kubernetes Event.
     if (refusal === undefined && problem !== undefined && conflicts?.problem !== problem)
       return void findConflicts(problem)
     const others = refusal === undefined ? (conflicts?.names ?? []) : []
-    const named = others.length === 0 ? "" : `; it conflicts with FRRConfiguration ${others.join(", ")}`
+    const conflict = `The speaker's FRRConfiguration conflicts with FRRConfiguration ${others.join(", ")}`
     const status: FrrStatus = omitUndefined({
       sessions: new Map(watching?.sessions.values.values().map(({ id, session }) => [id, session])),
       announced: node?.announced ?? new Set(),
-      problem: problem !== undefined ? `${problem}${named}` : undefined,
+      problem: problem !== undefined && others.length > 0 ? `${problem}. ${conflict}` : problem,
     })
     if (isDeepStrictEqual(status, lastPublished)) return
     lastPublished = status

@@ -190,13 +190,11 @@ export class LeaseLeaderElector {
     cancelDeadline()
   }
 
-  /**
-   * Waits until the Lease is due for renewal. Returns early if leadership is lost or shutdown begins.
-   * If the `stopped` handler is already running, returns when the handler finishes, instead of when shutdown begins.
-   */
+  /** Waits until the Lease is due for renewal. Returns early if leadership is lost or the process shuts down. */
   async #waitForRenewal(lost: AbortSignal): Promise<void> {
     const drained = new AbortController()
     void this.#draining?.then(() => drained.abort())
+    // Wake up when shutdown begins. If the leader is already stopping its work, wake up when that work has stopped.
     const early = this.#draining === undefined ? this.#stopping.signal : drained.signal
     await sleep(this.#time, this.#options.retryPeriodMs, AbortSignal.any([lost, early]))
   }

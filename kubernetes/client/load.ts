@@ -41,7 +41,7 @@ export async function loadApiServerClient(
 
 interface FoundLogin {
   readonly login: ApiServerAccessConfig
-  /** Where the credentials came from, such as a kubeconfig path. Used in error messages. */
+  /** The start of an error message about the credentials. It names their source, such as a kubeconfig path. */
   readonly from: string
 }
 
@@ -53,7 +53,7 @@ async function findLogin({
   if (kubeconfig !== undefined) return loadFromKubeconfig([kubeconfig], context)
   const defaultFiles = findKubeconfigOrInClusterConfig(root)
   if (defaultFiles === "in-cluster") {
-    const from = "the Pod's service account"
+    const from = "cannot use the Pod's service account"
     if (context !== undefined) return err(`context "${context}" cannot be selected without a kubeconfig`)
     return ok({ login: loadInClusterAccessConfig(process.env, root), from })
   }

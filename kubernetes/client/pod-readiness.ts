@@ -48,8 +48,8 @@ export function createPodReadinessWriter(
     const listed = await cluster.request({ verb: "list", path: "/api/v1/pods", resource: "pods", query, signal })
     if (!listed.ok) return toReconcileResult(listed.error)
     const pods = getListItems(listed.value)
-    // Update the Pods behind LoadBalancer Services first, because kube-proxy applies only the first endpoint change at once.
-    // kube-proxy delays further changes by a second.
+    // Change the readiness of the Pods behind LoadBalancer Services before that of other Pods.
+    // kube-proxy applies one endpoint change immediately, but delays the following changes by a second.
     const known = [...getCachedServices().values()].map(({ service }) => service)
     const { urgent = [], others = [] } = Object.groupBy(pods, (pod) =>
       isBehindLoadBalancer(pod, known) ? "urgent" : "others",
@@ -59,15 +59,15 @@ export function createPodReadinessWriter(
     if (early.kind !== "done") return early
     const isReady = desired === "restored"
     const earlySlices = await writeEndpoints(urgent, isReady, signal)
-    // Give kube-proxy time to remove the endpoints of LoadBalancer Services first. Wait even if their Pods were already marked
-    // as not ready, because another controller replica may have marked them just now.
+    // Pause before updating the node's other Pods, so that kube-proxy can remove the LoadBalancer endpoints.
+    // Pause even if nothing was written, because another controller replica may have just made the same writes.
     if (desired === "not-ready" && urgent.length > 0) await sleep(time, headStartMs, signal)
     if (desiredByNode.get(node) !== desired) return early
     const late = await writeAll(others, change, signal)
     if (late.kind !== "done") return late
     const lateSlices = await writeEndpoints(others, isReady, signal)
-    // Do not retry an EndpointSlice update after a permanent error, such as a missing permission. The retry's back-off would
-    // also delay the next readiness change of this node's Pods.
+    // Do not retry an EndpointSlice update after a permanent error, such as a missing permission.
+    // Retries back off per node, so they would hold up later updates of this node's Pods.
     const failure = [earlySlices, lateSlices].find(({ kind }) => kind !== "done")
     if (failure?.kind === "failed" && failure.isPermanent)
       log.warn("cannot update EndpointSlices", { node, reason: failure.reason })

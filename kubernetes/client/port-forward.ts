@@ -41,11 +41,11 @@ export async function forwardPort(
   const opened = await waitWithTimeout(time, openWithinMs, opening)
   if (opened === undefined) {
     void opening.then((late) => late.ok && late.value?.close())
-    return fail(`no answer within ${openWithinMs / 1000} s`)
+    return fail(`the API server did not answer the port-forward request within ${openWithinMs / 1000} s`)
   }
   if (!opened.ok) return opened
   const socket = opened.value
-  if (!socket) return fail("no connection")
+  if (!socket) return fail("the port-forward request did not open a connection")
   if (firstError !== undefined) {
     socket.close()
     return fail(firstError)
@@ -56,4 +56,5 @@ export async function forwardPort(
   return ok(stream)
 }
 
-const getMessage = (thrown: unknown): string => asString(getObjectAt(thrown)["message"]) || "refused"
+const getMessage = (thrown: unknown): string =>
+  asString(getObjectAt(thrown)["message"]) || "the port-forward request was refused"

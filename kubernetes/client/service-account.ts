@@ -13,7 +13,7 @@ export function loadInClusterAccessConfig(environment: NodeJS.ProcessEnv, root: 
   const read = (name: string) => readFileSync(`${root}${directory}/${name}`, "utf8")
   return {
     server: `https://${isIPv6(host) ? `[${host}]` : host}:${port}`,
-    context: "the Pod's service account",
+    context: "this Pod's cluster",
     namespace: readOptionalFile(`${root}${directory}/namespace`),
     loadCredentials: async () => ({
       headers: { Authorization: `Bearer ${read("token").trim()}` },
@@ -21,7 +21,7 @@ export function loadInClusterAccessConfig(environment: NodeJS.ProcessEnv, root: 
     }),
     describeFailure(thrown) {
       const { code, path } = thrown as { readonly code?: string; readonly path?: string }
-      return `${path ?? "the service account's files"} cannot be read (${code ?? "unknown error"})`
+      return `${path ?? directory} cannot be read (${code ?? "unknown error"})`
     },
     // Import the large Kubernetes client library on demand, because only CLI commands forward ports.
     forward: async (time, podPort) =>

@@ -27,7 +27,10 @@ export interface ServiceAnnouncementStatusObject {
 
 export interface AnnouncementStatusWritePlan {
   readonly delete: readonly ServiceAnnouncementStatusObject[]
-  /** The ServiceL2Status or ServiceBGPStatus to reuse. Undefined if none fits, or if this node does not announce the Service. */
+  /**
+   * The existing ServiceL2Status or ServiceBGPStatus in which this node reports that it announces the Service.
+   * Undefined if a new object must be created, or if this node does not announce the Service.
+   */
   readonly keep: ServiceAnnouncementStatusObject | undefined
   readonly shouldCreate: boolean
   readonly ownerReferences: readonly unknown[] | undefined
@@ -53,7 +56,8 @@ export function planAnnouncementStatusWrites(
 ): AnnouncementStatusWritePlan {
   const { kind, nodeName, list } = desired
   const own = objects.filter(({ node }) => node === nodeName).sort((a, b) => (a.name < b.name ? -1 : 1))
-  // The node and Service fields of a status are immutable once set. Do not reuse an object that names another node or Service.
+  // Choose the existing ServiceL2Status or ServiceBGPStatus to update, preferring one that is already correct.
+  // Skip objects whose `status` names another node or Service, because those fields are immutable.
   const best =
     own.find(({ status }) => matches(status, desired)) ?? own.find(({ status }) => mayBecome(status, desired))
   const keep = list === undefined ? undefined : best

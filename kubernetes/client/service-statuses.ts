@@ -68,7 +68,7 @@ export function createAnnouncementStatusWriter(kind: L2OrBgpStatusKind, context:
     return omitUndefined({ kind: "done", hasWritten, requeueAfterMs: written.has(service) ? watchLagMs : undefined })
   }
 
-  /** Fetches an object from the API server if this speaker's write to it is missing from the cache after `watchLagMs`. */
+  /** Reads a Service's status objects from the API server if the watch is slow to deliver this speaker's own writes. */
   async function refreshWritten(service: ServiceKey, signal: AbortSignal): Promise<Result<void, ApiFailure>> {
     for (const { name, readMs } of written.get(service)?.values() ?? []) {
       if (time.monotonicMs() - readMs < watchLagMs) continue

@@ -15,7 +15,7 @@ export interface ClusterChangeFeed {
   listeners: Set<ChangeFeedListener>
 }
 
-/** A function that reports a change of watched Kubernetes objects by calling the matching handler in `handlers`. */
+/** A change of watched Kubernetes objects that awaits delivery. Call it with a subscriber's handlers to deliver it. */
 export type PendingWatchNotification = (handlers: ClusterWatchHandlers) => void
 
 interface ChangeFeedListener {

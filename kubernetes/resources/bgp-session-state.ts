@@ -6,7 +6,9 @@ import type { CrdGeneratorInput } from "./kind.ts"
 /** The schema of a BGPSessionState's status. frr-k8s also defines a BGPSessionState, and shares the first five fields. */
 const status = objectSchema("The state of the BGP session.", {
   bgpStatus: stringSchema("State of the session: Idle, Connect, Active, OpenSent, OpenConfirm or Established."),
-  bfdStatus: stringSchema("State of the path: up, down, init, adminDown, or N/A without BFD."),
+  bfdStatus: stringSchema(
+    "State of the BFD session with the peer: up, down, init or adminDown. N/A if BFD is not used.",
+  ),
   node: stringSchema("The node whose speaker runs this BGP session."),
   peer: stringSchema("Address of the peer, or the interface of an unnumbered peer."),
   vrf: stringSchema("The VRF in which the session runs, if any."),

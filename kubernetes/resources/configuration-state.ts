@@ -3,7 +3,7 @@ import type { CrdGeneratorInput } from "./kind.ts"
 
 /** The schema of a `metav1.Condition`. */
 const condition = objectSchema(
-  "The result of one configuration check in the controller or speaker.",
+  "A condition that shows whether the controller or speaker accepted the configuration resources, such as IPAddressPools and BGPPeers.",
   {
     lastTransitionTime: stringSchema({
       format: "date-time",
@@ -21,7 +21,10 @@ const condition = objectSchema(
       pattern: "^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$",
       description: "The reason in one CamelCase word.",
     }),
-    status: enumSchema({ enum: ["True", "False", "Unknown"], description: "Whether the condition holds." }),
+    status: enumSchema({
+      enum: ["True", "False", "Unknown"],
+      description: "True if the configuration was accepted. False if the configuration has an error.",
+    }),
     type: stringSchema({
       maxLength: 316,
       pattern:

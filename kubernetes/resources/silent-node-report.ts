@@ -24,7 +24,7 @@ export const unresponsiveNodesReportSpecSchema = objectSchema(
     renewTime: stringSchema({
       format: "date-time",
       description:
-        "When the speaker last wrote this report. The speaker renews it for as long as any node fails to answer its probes.",
+        "When the speaker last wrote this SilentNodeReport. The speaker updates this time regularly while it cannot reach another node.",
     }),
     silent: arraySchema(silent, {
       maxItems: maxUnresponsiveNodesPerReport,

@@ -151,8 +151,12 @@ export function createWebhookHandler({ cluster, namespace, mode, log }: WebhookO
       namespace,
     }
     count(rule.path, verdict.decision)
-    if (verdict.decision === "denied") log.error("a write was denied", { ...fields, error: verdict.text })
-    else log.debug("a write was allowed", fields)
+    if (verdict.decision === "denied")
+      log.error("the validating webhook denied a change to a configuration resource", {
+        ...fields,
+        error: verdict.text,
+      })
+    else log.debug("the validating webhook allowed a change to a configuration resource", fields)
     return buildAdmissionResponse(admission, verdict)
   }
 
@@ -170,7 +174,10 @@ export function createWebhookHandler({ cluster, namespace, mode, log }: WebhookO
     const { response, failure } = converted.value
     count(conversionWebhookPath, failure === undefined ? "converted" : "failed")
     if (failure !== undefined)
-      log.error("a BGPPeer was not converted", { webhook: conversionWebhookPath, error: failure })
+      log.error("cannot convert a BGPPeer to the requested API version", {
+        webhook: conversionWebhookPath,
+        error: failure,
+      })
     return toJsonResponse(200, response)
   }
 

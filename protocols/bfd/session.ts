@@ -11,14 +11,13 @@ import {
 } from "./timing.ts"
 
 /*
- * The BFD state machine in asynchronous mode (RFC 5880 §6). It is pure: it takes events and returns effects, including timers.
+ * The BFD state machine in asynchronous mode (RFC 5880 §6).
+ * It is pure: it takes events and returns effects, including timers.
  *
- *              peer: down            peer: init, up
- *    down ─────────────────► init ─────────────────► up
- *     │ ▲                     │                       │
- *     │ └─ detection time ────┴── detection time, ────┘
- *     └──── peer: init ─────────► peer: down,  (up)
- *                                 admin-down, echo lost
+ * A session starts in Down. It moves to Init when the peer reports Down, and to Up when the peer reports Init.
+ * From Init, it also moves to Up when the peer reports Up.
+ * It returns to Down when the detection time expires, Echo packets are lost, or the peer reports AdminDown.
+ * From Up, it also returns to Down when the peer reports Down.
  */
 
 /** An input of the BFD state machine. */

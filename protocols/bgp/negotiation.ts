@@ -63,8 +63,7 @@ export function validateOpenAndNegotiate(
   local: LocalBgpOpenParameters,
 ): Result<NegotiatedBgpParameters, BgpProtocolError> {
   const asn = getAsnFromOpenMessage(open)
-  if (!isExpectedAsn(asn, local))
-    return rejectOpen(bgpOpenErrorSubcode.badPeerAs, `unexpected peer ASN ${asn}, want ${describeExpectedAsn(local)}`)
+  if (!isExpectedAsn(asn, local)) return rejectOpen(bgpOpenErrorSubcode.badPeerAs, describeUnexpectedAsn(asn, local))
   if (open.holdSeconds === 1 || open.holdSeconds === 2) {
     return rejectOpen(
       bgpOpenErrorSubcode.unacceptableHoldTime,
@@ -123,10 +122,10 @@ function isExpectedAsn(asn: number, { myASN, peerASN }: LocalBgpOpenParameters):
   return asn === peerASN
 }
 
-function describeExpectedAsn({ myASN, peerASN }: LocalBgpOpenParameters): string {
-  if (peerASN === "internal") return `${myASN} (the local ASN)`
-  if (peerASN === "external") return "any ASN except the local one"
-  return String(peerASN)
+function describeUnexpectedAsn(asn: number, { myASN, peerASN }: LocalBgpOpenParameters): string {
+  if (peerASN === "internal") return `unexpected peer ASN ${asn}, want ${myASN} (the local ASN)`
+  if (peerASN === "external") return `unexpected peer ASN ${asn}, want any ASN except the local one`
+  return `unexpected peer ASN ${asn}, want ${peerASN}`
 }
 
 const rejectOpen = (subcode: number, reason: string, data?: Uint8Array): BgpErrorResult =>

@@ -47,7 +47,7 @@ function diffSortedPrefixes(
   let last = ""
   for (const prefix of after) {
     let old = before[at]
-    // `before` is assumed to be sorted, so check the order of `after` only where the two lists differ.
+    // This diff needs sorted prefixes. The old list is sorted, so check the new list's order only where they differ.
     if (prefix !== old) {
       if (prefix <= last) return undefined
       while (old !== undefined && old < prefix) {

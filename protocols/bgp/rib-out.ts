@@ -115,7 +115,8 @@ function diffFromBaseline(
   sent: SentPathAttributesByPrefix,
   context: BgpUpdateEncodingParameters,
 ): AdjRibOutDiff | undefined {
-  // If the number of prefixes to advertise has more than halved, a full Adj-RIB-Out diff is cheaper than an incremental one.
+  // Give up on the incremental diff if fewer than half as many prefixes remain as before.
+  // Comparing the remaining routes in full is then cheaper than processing each removal.
   if (2 * countPrefixes(groups) < wanted) return undefined
   const change = diffPrefixesGroupedByPathAttributes(before, groups, toAttributeKey)
   if (change === undefined) return undefined
@@ -123,7 +124,8 @@ function diffFromBaseline(
   for (const prefix of change.removed) touch(prefix)
   for (const { prefixes } of change.added) {
     for (const prefix of prefixes) {
-      // An advertised prefix has gained a second set of path attributes. Fall back to `diffAllRoutes` to merge the communities.
+      // Give up on the incremental diff if a prefix is now listed twice, with different path attributes.
+      // Only the full diff can merge the BGP communities of both entries into one route.
       if (sent.has(prefix) && !change.removed.has(prefix)) return undefined
       touch(prefix)
     }
@@ -175,8 +177,9 @@ function diffAllRoutes(
   })
 }
 
-/** Why a route is not advertised to the peer. An absent `reason` means that the route's IP family is not enabled for the peer. */
+/** Marks a route that is not advertised to the peer. */
 interface Omission {
+  /** Why the route is refused. Absent if the peer merely does not have the route's IP family enabled. */
   readonly reason?: string
 }
 

@@ -22,16 +22,12 @@ import type { BgpSessionDownReason } from "./down-reason.ts"
 /*
  * The BGP finite state machine (RFC 4271 §8). It is pure: it takes events and returns effects.
  *
- *            start                tcp-opened             open              keepalive
- *   idle ───────────► connect ───────────► open-sent ─────────► open-confirm ─────────► established
- *    ▲ ▲                │ ▲ tcp-closed          │                    │                      │
- *    │ │                ▼ │ retry-timer         │ tcp-closed         │ error, hold-timer,   │
- *    │ │              active ◄──────────────────┘                    │ notification, …      │
- *    │ └── retry-timer: again                                        │                      │
- *    └───────────────────────────────────────────────────────────────┴──────────────────────┘
+ * A session normally goes from Idle through Connect, OpenSent and OpenConfirm to Established.
+ * If TCP fails before the peer's OPEN arrives, the session waits in Active for the next attempt or for the peer.
+ * Other errors, such as an expired hold timer or a NOTIFICATION, return the session to Idle until the next attempt.
  *
- * `active` means that the session waits for the next attempt or for the peer. An inbound connection arrives as
- * `tcp-opened`. A second connection to the same peer runs its own state machine, until `collision.ts` picks one of them.
+ * An inbound connection arrives as the event `tcp-opened`. A second connection to the same peer runs its own state
+ * machine, until `collision.ts` picks one of the two.
  */
 
 /** The states of the BGP finite state machine (RFC 4271 §8.2.2). */
@@ -135,7 +131,10 @@ export type BgpFsmEffect =
     }
 
 type Step = readonly [BgpSession, readonly BgpFsmEffect[]]
-/** A function that handles one kind of event in one BGP state. `random` is a random unsigned 32-bit integer. */
+/**
+ * One cell of the BGP state table: the function that handles one kind of event in one state.
+ * `random` is a random unsigned 32-bit integer, used for timer jitter.
+ */
 type Cell<K extends BgpFsmEvent["kind"]> = (
   session: BgpSession,
   event: Extract<BgpFsmEvent, { kind: K }>,

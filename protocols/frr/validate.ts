@@ -16,9 +16,7 @@ export function validateFrrNeighbor(
   const words = { interface: at, vrf, bfdProfile }
   for (const [field, text] of Object.entries(words))
     if (text !== undefined && !isWord(text))
-      return `FRR requires ${field} ${JSON.stringify(text)} to be ${allowedCharacters}`
+      return `FRR requires ${field} ${JSON.stringify(text)} to be printable ASCII without spaces`
   if (password === undefined || (isWord(password) && password.length <= maxPasswordLength)) return undefined
-  return `FRR requires the password to be at most ${maxPasswordLength} characters of ${allowedCharacters}`
+  return `FRR requires the password to be at most ${maxPasswordLength} printable ASCII characters without spaces`
 }
-
-const allowedCharacters = "printable ASCII without spaces"

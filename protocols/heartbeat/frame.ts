@@ -14,14 +14,17 @@ import {
 } from "./message.ts"
 
 /*
- * After the Ethernet header, in network byte order:
+ * The wire format of the heartbeats that speakers exchange. Numbers are in network byte order.
+ * The Ethernet payload has three parts:
  *
- *   0  "Trh" and the version   4  length up to the tags (2)   6  number of tags   7  the sender's MAC (6)
- *  13  fields: type, code, length (one byte each), value. Unknown types are skipped.
- *      tags: for each key, the first 16 bytes of the HMAC-SHA-256 of all of the above.
+ * 1. A header: "Trh" (3 bytes), the version (1), the combined length of parts 1 and 2 (2), the number of signatures
+ *    (1), and the sender's MAC (6).
+ * 2. A list of fields. Each has a type (1 byte), a code (1), a length (1) and a value. Unknown types are skipped.
+ * 3. One signature ("tag") per key: the first 16 bytes of the HMAC-SHA-256 of parts 1 and 2.
  *
- * The field `from` comes first. Each field `message` starts a message, to which the following fields belong. Its code is
- * the kind, and its value is downCount, session (4) and sentMs (IEEE 754, 8).
+ * The first field holds the sender's node name. Each field of type `message` starts a new heartbeat, to which the
+ * following fields belong. Its code is the kind of heartbeat. Its value holds how often the sender has declared the
+ * recipient down (1 byte), a session ID (4), and a timestamp in milliseconds (8, IEEE 754).
  */
 const magic = 0x54726801
 const fixedBytes = 13

@@ -10,7 +10,7 @@ export const reasonsToConsiderNodeDown = [
   "not-on-segment",
   "released",
 ] as const
-/** Whether a heartbeat's sender announces a Service IP, and with what precedence, lowest first. The index is the wire value. */
+/** The strengths of a speaker's claim to a Service IP, weakest first. Heartbeats encode each one by its index. */
 export const serviceIpClaimPrecedencesLowToHigh = [
   "none",
   "released",
@@ -37,13 +37,19 @@ export interface SpeakerHeartbeatMessage {
   /** A random ID that lets a restarted sender ignore acks to its earlier pings. Acks echo the ping's `session` and `sentMs`. */
   readonly session: number
   readonly sentMs: number
-  /** How many times the sender has declared the recipient down. It wraps from 255 to 1, and is set only in an `ack` heartbeat. */
+  /**
+   * How often the speaker that sends this heartbeat reply has declared the receiving node down. Wraps from 255 to 1.
+   * A new value tells the receiving node that its addresses may have been taken over. Other heartbeats carry 0.
+   */
   readonly downCount: number
   /** The nodes that do not answer the sender's heartbeats. A reply (`ack`) lists only nodes that the request (`ping`) listed. */
   readonly suspects: readonly SuspectedNodeInHeartbeat[]
   /** Service addresses, and whether the sender announces each one. A heartbeat ack lists the same addresses as its ping. */
   readonly addresses: readonly ServiceIpClaimInHeartbeat[]
-  /** In a heartbeat ack, one Service address that the sender announces. The recipient can test that address with ARP or NDP. */
+  /**
+   * One Service address that the sender of a heartbeat reply announces.
+   * The recipient sends an ARP or NDP request for that address, to check that the sender really answers.
+   */
   readonly sample: Ip | undefined
 }
 
@@ -63,12 +69,14 @@ export interface SuspectedNodeInHeartbeat {
 export interface ServiceIpClaimInHeartbeat {
   readonly ip: Ip
   /**
-   * Whether the sender announces the address, and whether the sender or the recipient ranks higher in the election for it.
+   * The strength of the sender's claim to the address. If two nodes announce the address, this decides which stops.
    * - `none`: The sender does not announce the address.
    * - `released`: The sender has just stopped announcing it.
-   * - `outranked-by-peer`: The sender announces it, but believes that the recipient ranks higher.
-   * - `may-outrank-peer`: The sender announces it and believes that the recipient ranks lower. The recipient may disagree.
-   * - `outranks-peer`: The sender announces it and is certain that the recipient ranks lower.
+   *
+   * With the other values, the sender announces the address, and compares itself to the recipient in the election:
+   * - `outranked-by-peer`: The recipient ranks higher.
+   * - `may-outrank-peer`: The sender ranks higher, but the recipient may disagree.
+   * - `outranks-peer`: The sender certainly ranks higher.
    */
   readonly precedence: (typeof serviceIpClaimPrecedencesLowToHigh)[number]
 }

@@ -112,7 +112,7 @@ export function lzwDecompress(compressed: Uint8Array, limit: number): Result<Uin
     if (highest < 1 << width) continue
     if (width < MAX_WIDTH) width++
     else {
-      // The LZW dictionary is full. No entries are added until the input contains a clear code.
+      // The LZW dictionary is full, so undo the increment of the highest code. Add no entries until a clear code.
       highest--
       isFull = true
       previous = -1

@@ -103,7 +103,10 @@ const errorReplies: Partial<Record<GossipStreamDecodeError["kind"], string>> = {
  * again whenever more data arrives, so tiny chunks could waste CPU time. Normal senders cause a ratio of at most two.
  */
 const maxReparseFactor = 4
-/** To save CPU time, a gossip stream is rejected if the bytes parsed exceed `maxReparseFactor` × bytes received + this value. */
+/**
+ * A fixed allowance, in bytes, on top of the limit on how much of a gossip TCP stream may be parsed repeatedly.
+ * The decoder parses an incomplete entry again whenever more data arrives.
+ */
 const reparseAllowanceBytes = 64 << 10
 /** The room for the label and encryption headers, in bytes. It is added to the size limit of a gossip message over TCP. */
 const headerBytes = 1024

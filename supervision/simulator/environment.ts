@@ -58,7 +58,9 @@ export function createSimulator(seed: number, options: NetworkSimulatorOptions =
     while (!(await condition())) {
       if (await schedule.step(endMs)) continue
       if (await condition()) return
-      throw new Error(`seed ${seed}: condition not met within ${withinMs} ms of virtual time: ${condition.toString()}`)
+      throw new Error(
+        `the simulation with random seed ${seed} did not meet this condition within ${withinMs} ms of simulated time: ${condition.toString()}`,
+      )
     }
   }
 

@@ -79,7 +79,9 @@ export class SimulatedNetworkTopology {
     for (const address of host.addresses) {
       const owner = this.#byAddress.get(address)
       if (owner !== undefined && owner.name !== name)
-        throw new Error(`simulation: ${address} belongs to ${owner.name} and ${name}`)
+        throw new Error(
+          `cannot assign ${address} to the simulated host ${name}, because ${owner.name} already has that address`,
+        )
       this.#byAddress.set(address, host)
     }
     this.hosts.set(name, host)
@@ -92,7 +94,7 @@ export class SimulatedNetworkTopology {
 
   getHost(name: string): SimulatedHost {
     const host = this.hosts.get(name)
-    if (host === undefined) throw new Error(`simulation: no host ${name}`)
+    if (host === undefined) throw new Error(`the simulation has no host named ${name}`)
     return host
   }
 

@@ -64,7 +64,7 @@ export class SimulatedTcp {
       if (!canReply || !isDelivered(this.#fabric, side.host, target))
         return void schedule.after(undefined, retryMs, "tcp", () => this.#sendSyn(side, to))
       if (target.process.isDead) return this.#accept(side, to, target)
-      // The kernel completes or refuses the handshake even while the process is paused.
+      // Simulate a real kernel, which completes or refuses a TCP handshake even while the server process is paused.
       if (target.process.isPaused && this.#fabric.isResponsive(target)) {
         if (this.#listeners.find(to) === undefined) return this.#accept(side, to, target)
         schedule.after(side.process, this.#fabric.delayMs(target, side.host), "tcp answer", () => side.open())

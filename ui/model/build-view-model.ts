@@ -90,8 +90,8 @@ export function buildClusterViewModel(
   ])
   const down = new Set(sessions.flatMap((session) => (session.up ? [] : [getSessionKey(session)])))
   const hasStatuses = !isMissing("ServiceL2Status") && !isMissing("ServiceBGPStatus")
-  const text = JSON.stringify([[...speakers], [...silent], [...down], [...readErrors.keys()]])
-  const context: ServiceContext = { answering: options.answering, mayRun, down, hasStatuses, text }
+  const cacheKey = JSON.stringify([[...speakers], [...silent], [...down], [...readErrors.keys()]])
+  const context: ServiceContext = { answering: options.answering, mayRun, down, hasStatuses, cacheKey }
   const buildServiceModels = (services: readonly JsonObject[]) =>
     services
       .map(readServiceFields)
@@ -131,8 +131,9 @@ interface CachedPools {
 const pools = new WeakMap<KubernetesObjectMap, CachedPools>()
 
 /**
- * Returns the cached view models of the IPAddressPools. Calls `fill` to rebuild them if any element of `from` has changed since
- * the previous call.
+ * Returns the dashboard's view models of the IPAddressPools, from a cache if possible.
+ * @param from The inputs of the view models. If any input has changed, the cache is out of date.
+ * @param fill Builds the view models when the cache is out of date.
  */
 function getPoolModels(
   objects: KubernetesObjectMap,
@@ -204,7 +205,7 @@ function findSilentNodes(reports: readonly JsonObject[], atMs: number): Readonly
   const silent = new Set(
     freshReports.flatMap(({ silentForMs, answered }) => (answered.length > 0 ? [...silentForMs.keys()] : [])),
   )
-  // Ignore a speaker's report if other speakers now find its node unreachable, because the report is then out of date.
+  // Keep only the reachability reports of speakers that can reach another node and are reachable themselves.
   const liveReports = freshReports.filter(({ nodeName, answered }) => answered.length > 0 && !silent.has(nodeName))
   return new Set(liveReports.flatMap(({ silentForMs }) => [...silentForMs.keys()]))
 }
@@ -263,8 +264,8 @@ interface ServiceContext {
   readonly hasStatuses: boolean
   /** The BGP sessions that are down, as keys from `getSessionKey`. */
   readonly down: ReadonlySet<string>
-  /** The cache key for Service view models. It covers speaker states, BGP session states and API read errors. */
-  readonly text: string
+  /** The cluster state that Service view models depend on, as JSON. When it changes, cached view models are rebuilt. */
+  readonly cacheKey: string
 }
 
 const noAnnouncements: NodesReportingServiceAnnouncement = { layer2: [], bgp: [] }
@@ -285,9 +286,10 @@ function getServiceModel(
 ): ServiceDashboardViewModel {
   if (fields.addresses.some((ip) => context.answering.has(ip))) return buildServiceModel(fields, reported, context)
   const before = serviceCache.get(fields)
-  if (before !== undefined && before.reported === reported && before.contextKey === context.text) return before.model
+  if (before !== undefined && before.reported === reported && before.contextKey === context.cacheKey)
+    return before.model
   const model = buildServiceModel(fields, reported, context)
-  serviceCache.set(fields, { reported, contextKey: context.text, model })
+  serviceCache.set(fields, { reported, contextKey: context.cacheKey, model })
   return model
 }
 
@@ -298,7 +300,7 @@ function buildServiceModel(
 ): ServiceDashboardViewModel {
   const { key, addresses, pool, ports, createdMs, pendingReason } = fields
   const { answering, down } = context
-  // Failovers are recorded per address, so a Service with two addresses can list the same node twice. Remove duplicates.
+  // Find the nodes that recently took over the Service's addresses. They override the slower ServiceL2Status.
   const moved = addresses.flatMap((ip) => answering.get(ip) ?? [])
   const layer2 = moved.length === 0 ? written : [...new Set(moved.map(({ node }) => node))]
   const takeoverReason = moved[0]?.reason

@@ -67,7 +67,7 @@ export function watchClusterObjects(
   }
 }
 
-/** Converts a watch key (`namespace/name` or `name`) to the key of a `KubernetesObjectMap`. */
+/** Converts a watch key (`namespace/name` or `name`) to a key that includes the kind: `Kind namespace/name`. */
 function toObjectSetKey(kind: string, key: string): string {
   const [name = "", namespace = ""] = key.split("/").reverse()
   return toKubernetesObjectKey({ kind, namespace, name })

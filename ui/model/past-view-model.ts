@@ -22,7 +22,7 @@ export function buildHistoricalClusterViewModel(
           pool: pools.get(key),
           layer2: answering,
           bgp,
-          problem: answering.length + bgp.length === 0 ? "no node announced it" : undefined,
+          problem: answering.length + bgp.length === 0 ? "no node announced this Service" : undefined,
         }),
       )
     }

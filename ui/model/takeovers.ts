@@ -34,7 +34,7 @@ export class Layer2FailoverTracker {
         this.#set(entry.ips, { node: entry.to })
   }
 
-  /** Handles a write of the ServiceL2Status for `ips`. From now on, the UI takes their announcing node from that object. */
+  /** Forgets the recorded failovers of `ips`, because their ServiceL2Status was just written and is now up to date. */
   onStatusWritten(ips: readonly string[]): void {
     for (const ip of ips) this.#answering.delete(ip)
   }

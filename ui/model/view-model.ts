@@ -39,7 +39,7 @@ export interface ClusterHealthSummaryItem {
 /** The severity of a problem or event. The dashboard uses it as a CSS class. */
 export type DisplaySeverity = "good" | "warn" | "bad" | "plain"
 
-/** The difference between two versions of the view model. */
+/** The changes between two versions of the cluster data that the dashboard displays. */
 export interface ClusterViewModelUpdate {
   readonly version: string
   /** True if the update contains the whole view model instead of only the changes. */
@@ -66,7 +66,7 @@ export interface NodeDashboardViewModel {
   readonly segment?: string
 }
 
-/** A Service of type LoadBalancer. */
+/** The data that the dashboard displays for one Service of type LoadBalancer. */
 export interface ServiceDashboardViewModel {
   /** The Service's `namespace/name`. */
   readonly key: string

@@ -234,7 +234,8 @@ function renderFooter({ keys = [] }: TerminalDashboardData, state: TerminalViewS
 
 const renderHelp = ({ hints = [] }: TerminalDashboardData): readonly string[] => [
   "/    Filter by Service, address, node or pool. Esc clears the filter.",
-  "p    Show all problems. ! marks a failed check, ? an incomplete one.",
+  "p    Show all problems.",
+  '     Failed checks are marked with "!", and incomplete checks with "?".',
   "↑ ↓  Scroll. Page Up and Page Down scroll faster.",
   ...(hints.length === 0
     ? ["", "This screen shows reported state only. Run troupe diagnose to test the network."]

@@ -13,7 +13,8 @@ export function rejectUnauthorizedDashboardRequest(
   const host = header("host")
   // Browsers omit port 80 from the Host header.
   const isOwn = (name: string) => host === `${name}:${port}` || (port === 80 && host === name)
-  if (!["127.0.0.1", "localhost"].some(isOwn)) return textResponse("open this page as http://127.0.0.1", 403)
+  if (!["127.0.0.1", "localhost"].some(isOwn))
+    return textResponse(`the dashboard does not accept this host name or port. Use http://127.0.0.1:${port}`, 403)
   const origin = header("origin")
   if (origin !== "" && origin !== `http://${host}`) return textResponse("cross-origin requests are not allowed", 403)
   // The dashboard's static files contain no cluster data, so they are served without the access token.

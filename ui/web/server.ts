@@ -151,6 +151,8 @@ function parseExperiment(body: string): InjectableFault {
     typeof node !== "string" ||
     typeof isBroken !== "boolean"
   )
-    throw new UserError('The request must set "node", "isBroken" and "target" (speaker, link or gossip).')
+    throw new UserError(
+      'A request to inject or repair a fault must set "node" (a node name), "target" (speaker, link or gossip) and "isBroken" (true to inject, false to repair).',
+    )
   return { target, node, isBroken }
 }

@@ -97,7 +97,9 @@ export function startDashboardUpdatePublisher(build: () => ClusterDashboardViewM
 interface Snapshot {
   readonly atMs: number
   readonly services: ReadonlyMap<string, ServiceDashboardViewModel>
-  /** The top-level fields of the `ClusterDashboardViewModel`, except `atMs` and `services`, by field name. */
+  /**
+   * The dashboard's data other than the Services, such as `nodes` and `pools`. Each part is resent only if it changes.
+   */
   readonly parts: ReadonlyMap<string, unknown>
 }
 

@@ -26,7 +26,7 @@ import { findAnnouncingNodeIpInLocalSubnet, selectDiagnosticProbeInterfaces } fr
 
 /** How long to wait for replies to the first ARP or NDP probe. Linux delays proxy ARP replies by up to 800 ms (`proxy_delay`). */
 const proxyDelayMs = 850
-/** The announcing node answers ARP and NDP within this time. A later reply from that node may belong to a different request. */
+/** The time within which the node that announces an address is expected to answer an ARP or NDP request. */
 const promptMs = 20
 const replyTimeoutMs = 400
 
@@ -55,7 +55,7 @@ async function probeAll(
   if (leader?.isThisNode === true)
     return toProbeFailure(
       "not-known",
-      "this node announces the address, so it cannot test who answers ARP or NDP for it",
+      "this node does not probe an address that it announces, because any ARP or NDP reply would count as an address conflict",
     )
   const probes = addresses
     .flatMap((text) => parseIp(text) ?? [])
@@ -90,15 +90,18 @@ async function probeLink(
   }
   const request = async (target: Ip, to?: string) => collect(target, await resolver.request(target, to))
 
-  // Give the first request a sender IP address, as a client would. Hosts with proxy ARP ignore requests without one.
+  // Send an ARP or NDP request with this node's IP as the sender, as a client would. Hosts with proxy ARP ignore
+  // requests that have no sender IP.
   const first = await collect(address, await resolver.request(address, undefined, true), proxyDelayMs)
   const isInSubnet = findOwnAddressInSameSubnet(link, address) !== undefined
   const common = { address, interface: link.name, ownMac: formatMac(link.mac), isInSubnet }
-  // Ignore slow replies from the announcing node. They may answer other ARP or NDP requests that the probing node has sent.
+  // Count a reply from the announcing node only if it came promptly. A late one could be the reply to an unrelated ARP
+  // or NDP request from this node.
   const replies = first.replies.filter(({ mac, afterMs }) => afterMs < promptMs || !leader?.macs.includes(mac))
   if (replies.length > 0 || leader === undefined) return { ...common, byBroadcast: first }
 
-  // Ask again, for ARP with the sender IP 0.0.0.0. Replies to ordinary requests go to a real IP, so `collect` ignores them.
+  // The first request got no usable reply, so send a second one. For ARP, the sender IP is now 0.0.0.0, so that the
+  // reply cannot be confused with replies to this node's ordinary requests.
   const second = await request(address)
   if (second.replies.length > 0) return { ...common, byBroadcast: { requestsSent: 2, replies: second.replies } }
   const nodeAddress = findAnnouncingNodeIpInLocalSubnet(link, getIpFamily(address), leader)

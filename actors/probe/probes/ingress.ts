@@ -57,7 +57,7 @@ export async function probeServicePortsViaBgpNextHop(
   if (path === undefined)
     return toProbeFailure(
       "not-applicable",
-      "cannot send test packets directly to the announcing node, which is in no subnet of this node's BGP interfaces",
+      "test packets cannot bypass the router, because this node's BGP interfaces share no subnet with the announcing node",
     )
   const mac = await resolveNextHopMac(path, context)
   if (!("observation" in mac)) return mac
@@ -84,10 +84,8 @@ async function probeThrough(
 }
 
 /**
- * Probes the Service's ports. If a port does not answer, sends a gratuitous ARP for the probe's source IP and probes again.
- *
- * The gratuitous ARP gives the remote node this node's MAC, which is needed for the reply. Normal ARP can fail here: the remote
- * node may use the Service address as the ARP sender IP, and Linux drops ARP requests whose sender IP is a local address.
+ * Probes the Service's ports on another node. If a port does not answer, that node may not know this node's MAC. The
+ * function then sends a gratuitous ARP and probes again.
  */
 export const probeServicePortsViaMacWithRetry: typeof probeServicePortsViaMac = async (link, target, context) => {
   const { source } = target
@@ -95,6 +93,8 @@ export const probeServicePortsViaMacWithRetry: typeof probeServicePortsViaMac = 
   if (!("observation" in probed)) return probed
   const isSilent = probed.observation.some(({ outcome }) => outcome === "silent")
   if (!isSilent || source === undefined || getIpFamily(source) !== "ipv4") return probed
+  // The other node may be unable to learn this node's MAC by itself. Its ARP requests may have the Service address as
+  // their sender IP, and Linux drops them if this node has that address too.
   const opened = openNeighborResolver(link, "ipv4", context)
   if (opened.ok) await opened.value.request(source, undefined, true).finally(() => opened.value.close())
   const retried = await probeServicePortsViaMac(link, target, context)

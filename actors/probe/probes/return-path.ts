@@ -25,7 +25,10 @@ const maxSources = 100
 const watchedMs = 500
 const dropCounter = "IPReversePathFilter"
 
-/** Tests which client subnets pass `rp_filter` on each ingress interface. Each routing table prefix counts as one subnet. */
+/**
+ * Tests whether `rp_filter` accepts client packets on each interface that receives Service traffic. The test uses one
+ * example client address from each prefix in the routing table.
+ */
 export async function probeReversePathFilter({
   environment,
   host,
@@ -38,7 +41,8 @@ export async function probeReversePathFilter({
   const routes = host.listRoutes(maxRoutes)
   if (!routes.ok) return convertErrnoToProbeFailure(routes.error)
   const names = new Map(links.map(({ index, name }) => [index, name]))
-  // This node's own addresses cannot stand in for a client. In IPVS mode, they include every Service address.
+  // Collect this node's own addresses, so that none is picked as an example client address. With kube-proxy in IPVS
+  // mode, they include every Service address.
   const ownAddresses = new Set(links.flatMap((link) => link.addresses.map(({ address }) => address)))
   const arriving: InterfaceWithRoutesBackToClients[] = []
   for (const link of links.filter((link) => isIngressLink(link, subject)).slice(0, maxInterfaces)) {

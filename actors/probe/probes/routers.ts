@@ -13,7 +13,10 @@ import { resolveNextHopMac, findNextHopToBgpPeer, selectSourceAddress } from "..
 
 const maxRouters = 16
 
-/** Probes each port of the Service through each BGP peer. An established session does not prove that the peer accepts routes. */
+/**
+ * Sends a test packet for each Service port to each BGP peer's MAC, to check that the peer routes it to the Service. An
+ * established session alone does not prove that the peer accepts routes.
+ */
 export async function probeServicePortsViaBgpPeers(
   context: DiagnosticProbeContext,
 ): Promise<DiagnosticProbeResult<readonly ServicePortProbeResultViaBgpPeer[]>> {

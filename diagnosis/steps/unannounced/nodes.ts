@@ -96,7 +96,7 @@ function describeCause(
         fix: [
           { text: "Schedule a Pod on a node that the advertisement selects, or widen its nodeSelectors" },
           {
-            text: "Or allow all nodes",
+            text: "To let nodes without a Pod announce the address instead, set externalTrafficPolicy to Cluster",
             run: `kubectl -n ${service.namespace} patch service ${service.name} -p '{"spec":{"externalTrafficPolicy":"Cluster"}}'`,
           },
         ],
@@ -131,7 +131,7 @@ function describeCause(
         reason: "no node has an interface in the subnet of the address",
         fix: [
           {
-            text: `Use an address from the nodes' subnet. To let nodes in other subnets announce the address instead, remove "subnet-aware" from the L2Advertisement's annotation ${apiGroup}/election-policy`,
+            text: `Use an address from the nodes' subnet. The "subnet-aware" election policy lets only nodes in the address's subnet announce the address. To disable the policy instead, remove it from the L2Advertisement's annotation ${apiGroup}/election-policy`,
             run: `kubectl -n ${installNamespace} edit l2advertisements`,
           },
         ],
@@ -143,7 +143,10 @@ function describeCause(
       }
     case "no-speaker":
       return {
-        reason: `the speaker on ${formatList(nodes)} is not running or not responding${service.externalTrafficPolicy === "Local" ? ", and no other eligible node has a local endpoint" : ""}`,
+        reason:
+          service.externalTrafficPolicy === "Local"
+            ? `the speaker on ${formatList(nodes)} is not running or not responding, and no other node that may announce the address has a local endpoint`
+            : `the speaker on ${formatList(nodes)} is not running or not responding`,
         fix: [{ text: "Check the speaker Pods", run: `kubectl -n ${installNamespace} get pods -o wide` }],
       }
   }

@@ -41,7 +41,9 @@ export function createCustomResourceParser({ kind }: ApiResourceCollection<Confi
     if (parsed.ok) return parsed.value
     for (const { message } of parsed.error.slice(0, 10))
       log.error(
-        `${kind} ${parsed.name}: ${message}; ${previous ? "its last valid version stays active" : "it is ignored"}`,
+        previous
+          ? `${kind} ${parsed.name}: ${message}. The last valid version of this resource stays active`
+          : `${kind} ${parsed.name}: ${message}. This resource is ignored`,
       )
     return previous
   }

@@ -38,7 +38,7 @@ test("interrupting a starting cluster cleans up, and the next start cleans up af
   t.not(leftovers(name).length, 0, "something was left")
 
   const next = command("--name", name, "--nodes", "1")
-  await next.waitForOutput("the API server answers")
+  await next.waitForOutput("the API server is now accepting requests")
   const second = command("--name", name)
   t.is(await second.ended, 1)
   t.regex(second.output(), /^cluster: A test lab named \S+ is already running/)

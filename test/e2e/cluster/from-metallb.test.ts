@@ -147,14 +147,14 @@ test("migrate check names what a customized MetalLB 0.13 would lose, and Helm ac
   const sections = out.split("\n\n").map((section) => section.replaceAll(/\s+/g, " "))
   const section = (title: string) => sections.find((text) => text.startsWith(title)) ?? ""
   t.regex(section("MetalLB"), /v0\.13\.12 .* Helm release metallb/)
-  t.regex(section("DO THIS FIRST"), /speaker flag --ml-wan-config: It is removed/)
-  t.regex(section("DO THIS FIRST"), /speaker memory limit: 64Mi is too low/)
+  t.regex(section("DO THIS FIRST"), /speaker flag --ml-wan-config: The migration removes this flag/)
+  t.regex(section("DO THIS FIRST"), /speaker memory limit: Troupe needs .* the limit is 64Mi/)
   t.regex(section("DO THIS FIRST"), /Node node-1, node-2: Your MetalLB ignores the label/)
   t.regex(section("LOST"), /Service default\/web: No node would announce this Service/)
   t.regex(section("LOST"), /PrometheusRule default\/sessions: Troupe does not export frrk8s_bfd_session_up\./)
   t.regex(section("IGNORED"), /value prometheus\.rbacProxy/)
   t.regex(section("DIFFERENT"), /speaker metrics: HTTP port \d+ becomes HTTPS port 9120/)
-  t.regex(section("DIFFERENT"), /scrape annotations: They change from http port 7472 to https port 9120/)
+  t.regex(section("DIFFERENT"), /scrape annotations: .* scrape https port 9120 instead of http port 7472/)
 
   const remedies = (out.match(/--set \S+/g) ?? []).flatMap((option) => option.split(" "))
   const rendered = await helm("upgrade", chart, "--reset-then-reuse-values", "--dry-run=server", ...remedies)

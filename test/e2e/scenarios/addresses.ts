@@ -63,7 +63,10 @@ export const addressScenarios: readonly Scenario[] = [
       t.is((await gets("there", ["192.0.2.1"], team)).pool, "by-name")
       t.is((await gets("front", ["192.0.2.3"])).pool, "by-service")
       const { condition } = await waitForFailure("pending", /NoAddressAvailable/)
-      t.regex(condition, /by-label, by-name: not for namespace troupe-apps; by-service: not for its labels/)
+      t.regex(
+        condition,
+        /by-label, by-name: serviceAllocation excludes namespace troupe-apps; by-service: .* match the Service's labels/,
+      )
       await event(
         "pending",
         'Warning AllocationFailed: Failed to allocate IP for "troupe-apps/pending": no available IPs',

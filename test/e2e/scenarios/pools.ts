@@ -60,7 +60,7 @@ export const poolScenarios: readonly Scenario[] = [
       t.deepEqual((await see("moves")).addresses, ["192.0.2.3"])
       // The pool excludes this namespace, so the Service waits if there is no other pool.
       await apply(pool("p", ["192.0.2.0/32", "192.0.2.3/32"], { serviceAllocation: { namespaces: ["elsewhere"] } }))
-      t.is((await waitForFailure("moves", /p: not for namespace troupe-apps/)).pool, undefined)
+      t.is((await waitForFailure("moves", /p: serviceAllocation excludes namespace troupe-apps/)).pool, undefined)
       t.deepEqual((await see("stays")).addresses, [])
       await apply(pool("other", ["198.51.100.0/24"]))
       await gets("moves", ["198.51.100.0"])

@@ -49,5 +49,5 @@ test("notes are listed", (t) => {
   t.deepEqual(findings(machine("w1", "windows")), ["different Node w1"])
   t.deepEqual(findings(named("DaemonSet", "calico-node")), ["different Calico"])
   t.deepEqual(findings(named("CustomResourceDefinition", "ciliumbgpclusterconfigs.cilium.io")), ["different Cilium"])
-  t.deepEqual(findings(...installedMetalLB()), ["different a load balancer in metallb-system"])
+  t.deepEqual(findings(...installedMetalLB()), ["different Namespace metallb-system"])
 })

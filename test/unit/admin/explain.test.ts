@@ -46,7 +46,7 @@ test("every pool is listed with its result", (t) => {
   t.deepEqual(result(explained), {
     full: "no available IPs in pool full",
     good: "would assign 10.5.0.0 (assigned automatically)",
-    later: "skipped: pool good comes first",
+    later: "this pool is skipped because the controller prefers pool good",
     elsewhere: "pool elsewhere not compatible for ip assignment: the pool is restricted to Services in namespace other",
     labelled:
       "pool labelled not compatible for ip assignment: the pool is restricted to Services with the labels tier=db",
@@ -65,7 +65,7 @@ test("a waiting Service shows its request and the reason", (t) => {
   t.true(explained.request.includes("addresses 10.0.0.1"))
   t.true(explained.request.includes("pool a"))
   t.regex(explained.allocation.reasons.join("\n"), /sharing key for "default\/web".*default\/holder/)
-  t.is(result(explained)["a"], "skipped: the Service requests specific addresses")
+  t.is(result(explained)["a"], "this pool is skipped because the Service requests specific addresses")
 })
 
 test("a full requested pool is reported", (t) => {
@@ -86,7 +86,7 @@ test("an address that would no longer be chosen is shown as kept", (t) => {
     service("web", { ip: "10.0.0.2", pool: "a" }),
   )
   t.is(result(explained)["pinned"], "would assign 10.1.0.0 (the pool's serviceAllocation selects this Service)")
-  t.is(result(explained)["a"], "skipped: pool pinned comes first")
+  t.is(result(explained)["a"], "this pool is skipped because the controller prefers pool pinned")
   t.deepEqual(explained.addresses, ["10.0.0.2"])
 })
 
@@ -121,7 +121,10 @@ test("layer 2 shows the leader, the standbys and the ineligible nodes", (t) => {
     web,
   )
   t.is(announcements.layer2, second)
-  t.regex(announcements.election.join("\n"), new RegExp(`${first} is not a candidate: the node has the label`))
+  t.regex(
+    announcements.election.join("\n"),
+    new RegExp(`${first} is not eligible to announce the address: the node has the label`),
+  )
   t.regex(announcements.election.join("\n"), new RegExp(`candidates for 10\\.0\\.0\\.1 in election order: ${second} `))
   const of = new Map(announcements.nodes.map(({ node, layer2 }) => [node, layer2]))
   t.deepEqual(of.get(second), { announces: true, reasons: ["on all interfaces"] })

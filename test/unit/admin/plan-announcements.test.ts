@@ -85,7 +85,7 @@ test("a label on the leader's node hands over to the next", (t) => {
   t.like(found.announcements.layer2, { before: first, after: leader("10.0.0.1", rest) })
   t.regex(
     found.announcements.layer2.reasons.join("\n"),
-    new RegExp(`${first} is not a candidate: the node has the label`),
+    new RegExp(`${first} is not eligible to announce the address: the node has the label`),
   )
 })
 
@@ -177,7 +177,7 @@ test("assumptions are listed as notes", (t) => {
     "no speaker Pod was found, so every node is assumed to run one",
   ])
   t.deepEqual(change([node("n1"), speaker("n1"), wide, service("late")], peer("p")).services[0]?.notes, [
-    "this Service's address assignment is already out of date, so the controller will update it even if you apply nothing",
+    "the controller will update this Service's address assignment even if you do not apply the planned changes",
   ])
 })
 
@@ -198,10 +198,10 @@ test("a drain taint on the leader moves the address, with a reason", (t) => {
     nodes.filter((name) => name !== led),
   )
   for (const [key, text] of [
-    ["troupe.dev/drain", `${led} is not a candidate: the node has the taint troupe.dev/drain`],
+    ["troupe.dev/drain", `${led} is not eligible to announce the address: the node has the taint troupe.dev/drain`],
     [
       "node.kubernetes.io/out-of-service",
-      `${led} is not a candidate: the node has the taint node.kubernetes.io/out-of-service`,
+      `${led} is not eligible to announce the address: the node has the taint node.kubernetes.io/out-of-service`,
     ],
   ] as const) {
     const tainted = { ...node(led ?? ""), spec: { taints: [{ key, effect: "NoSchedule" }] } }

@@ -102,7 +102,7 @@ test.serial("the archive has objects, logs, explanations and the daemons' status
   gateway.forwards.set("controller-1", path.join(directory, "controller.sock"))
 
   const { files, error } = await collect("--since", "90m")
-  t.regex(error, /^the archive: \d+ files, 0\.\d MiB before compression; \d items could not be collected/)
+  t.regex(error, /^the archive: \d+ files, 0\.\d MiB before compression\n\d items could not be collected/)
   t.like(JSON.parse(files.get("about.json") ?? ""), { namespace, server: gateway.url, context: "x" })
   t.is(files.get("pods/controller-1/controller.log"), "2026-07-16T15:00:00Z newest\n")
   t.is(files.get("pods/controller-1/controller.previous.log"), "2026-07-16T14:00:00Z before the crash\n")

@@ -81,12 +81,13 @@ test("the drain status has one line for each Service and protocol", (t) => {
       ineligibleReason: "drain-command",
       routes: { router: 1 },
     }),
-    `alpha hands over: the node was drained with \`troupe drain\`
-  default/web   layer2  192.0.2.10                 moved to bravo
-  default/mail  layer2  192.0.2.10                 handing over to bravo
-  default/far   bgp     198.51.100.1, 2001:db8::1  moved to bravo
-  default/lone  layer2  192.0.2.10                 not announced
-  default/old   layer2  192.0.2.10                 still announced: the standby node ignores drains
+    `alpha is handing over its Services: the node was drained with \`troupe drain\`
+  default/web   layer2  192.0.2.10                 the Service has moved to bravo
+  default/mail  layer2  192.0.2.10                 the Service is moving to bravo
+  default/far   bgp     198.51.100.1, 2001:db8::1  the Service has moved to bravo
+  default/lone  layer2  192.0.2.10                 no node announces the Service
+  default/old   layer2  192.0.2.10                 this node still announces the Service
+  some Services cannot move: their next node's speaker does not support drains
   peer router still has 1 prefixes from this node`,
   )
 })

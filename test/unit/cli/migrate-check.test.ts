@@ -46,14 +46,18 @@ test("a native MetalLB from manifests has no blocker, and the next command is sh
   )
   t.is(
     describeMigrationCheck(found),
-    `MetalLB v0.16.1 in metallb-system, installed by manifests, BGP by the speakers
+    `MetalLB v0.16.1 runs in namespace metallb-system.
+MetalLB was installed from plain YAML manifests.
+MetalLB's BGP backend is native.
 
 THE SAME
-  controller flags and variables: 1 of 1 keep their value.
-  speaker flags and variables: 1 of 1 keep their value.
+  controller flags and variables: The migration leaves 1 of 1 settings
+    unchanged.
+  speaker flags and variables: The migration leaves 1 of 1 settings unchanged.
   BGP backend: The speakers keep using built-in BGP. The upgrade restarts each
     BGP session once.
-  configuration: It is valid for Troupe (1 IPAddressPool, 1 L2Advertisement).
+  configuration: Your MetalLB resources are valid for Troupe (1 IPAddressPool, 1
+    L2Advertisement).
   Services: The migration changes no Service's address (1 compared).
 
 Nothing was changed. Next step:
@@ -145,14 +149,14 @@ test("for MetalLB rendered by Argo CD, the check warns that its manifests would 
       "first definitions of frrk8s.metallb.io",
       `lost FRRConfiguration ${installNamespace}/mine`,
       "different BGP backend",
-      "unknown Helm values and objects",
+      "unknown Helm release",
       "unknown controller flags and variables",
       "unknown speaker flags and variables",
     ],
   )
   t.regex(
     describeMigrationCheck(found),
-    /^MetalLB v0\.16\.1 in metallb-system, installed by its chart without Helm, BGP by frr-k8s\n/,
+    /^MetalLB v0\.16\.1 .*\n.* from its Helm chart, but not as a Helm release\.\n.* backend is frr-k8s\.\n/,
   )
 })
 
@@ -223,7 +227,7 @@ test("for a subchart, the check lists what a direct upgrade deletes and advises 
 test("a pool in a copy of MetalLB's chart would be deleted, unless it has Helm's keep policy", (t) => {
   const installed = installedMetalLB({ values: {}, templates: { "metallb/templates/pool.yaml": pool("b", []) } })
   const live = pool("b", ["10.1.0.0/24"])
-  t.deepEqual(changes(...installed, live), ["first Objects of the chart metallb"])
+  t.deepEqual(changes(...installed, live), ["first Helm chart metallb"])
   const metadata = { name: "b", namespace: installNamespace, annotations: { "helm.sh/resource-policy": "keep" } }
   t.deepEqual(changes(...installed, { ...live, metadata }), [])
 })
@@ -311,7 +315,7 @@ test("scrape annotations are compared with the new metrics endpoint", (t) => {
   }
   t.is(
     scrapeFinding({ prometheus: { scrapeAnnotations: true } })?.text,
-    "They change from http port 7472 to https port 9120.",
+    "The prometheus.io annotations will tell Prometheus to scrape https port 9120 instead of http port 7472.",
   )
   t.is(scrapeFinding({ speaker: { podAnnotations } })?.impact, "first")
 })
@@ -357,7 +361,7 @@ test("the check reads a real API server, sets the exit code, and writes nothing"
   // The installation is found regardless of the namespace flag.
   const { code, out } = await run("-n", "elsewhere")
   t.is(code, 2)
-  t.regex(out, /^MetalLB v0\.16\.1 in metallb-system, installed by Helm release lb, /)
+  t.regex(out, /^MetalLB v0\.16\.1 runs in namespace metallb-system\.\n.* as the Helm release lb\.\n/)
   t.regex(out, /DO THIS FIRST\n {2}value configInline: /)
   t.is((JSON.parse((await run("-o", "json")).out) as JsonObject)["ready"], false)
   t.is(server.revision(), revision)

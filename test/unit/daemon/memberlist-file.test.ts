@@ -41,14 +41,20 @@ test("every key is applied, regardless of case", (t) => {
 })
 
 test("errors name the invalid key", (t) => {
-  t.deepEqual(parseMemberlistSettings("{"), { ok: false, error: "not valid JSON" })
-  t.deepEqual(parseMemberlistSettings("[]"), { ok: false, error: "not a JSON object" })
+  t.deepEqual(parseMemberlistSettings("{"), { ok: false, error: "the file is not valid JSON" })
+  t.deepEqual(parseMemberlistSettings("[]"), { ok: false, error: "the file must contain a JSON object" })
   t.deepEqual(read({ ProbeTimeout: "soon" }), {
     ok: false,
-    error: 'ProbeTimeout: "soon" is not a duration such as "500ms"',
+    error: 'ProbeTimeout is "soon": the value must be a duration such as "500ms"',
   })
-  t.deepEqual(read({ GossipNodes: 1.5 }), { ok: false, error: "GossipNodes: 1.5 is not a whole number" })
-  t.deepEqual(read({ DisableTcpPings: "no" }), { ok: false, error: 'DisableTcpPings: "no" is neither true nor false' })
+  t.deepEqual(read({ GossipNodes: 1.5 }), {
+    ok: false,
+    error: "GossipNodes is 1.5: the value must be a whole number, 0 or greater",
+  })
+  t.deepEqual(read({ DisableTcpPings: "no" }), {
+    ok: false,
+    error: 'DisableTcpPings is "no": the value must be true or false',
+  })
   for (const key of Object.keys(whole)) {
     t.deepEqual(read({ [key]: undefined }), { ok: false, error: `${key} is missing` })
   }

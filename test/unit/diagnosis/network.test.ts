@@ -417,7 +417,7 @@ test("without --from, the return path is checked for the last client", (t) => {
     verdictOf(layer2, network, client).steps.find(({ step }) => step === "return-path")
   t.like(wayTo(segment({ clients: ["203.0.113.2", "203.0.113.1"] })), {
     result: "passed",
-    text: `${leader} reaches 203.0.113.2 (it sent an ARP request 12s ago) through eth0; the network path outside the cluster cannot be probed`,
+    text: `${leader} reaches 203.0.113.2 (this client sent an ARP request 12s ago) through eth0; the network path outside the cluster cannot be probed`,
   })
   const none = /^cannot check the route back to the client without its address\. Pass it with --from$/
   t.regex(wayTo(segment())?.text ?? "", none)
@@ -436,7 +436,7 @@ test("healthy", (t) => {
   t.is(layer.state, "works")
   t.is(
     layer.line,
-    `default/web works: ${leader} announces ${address}, and TCP port 80 accepts connections. Cannot be tested from inside the cluster: the network path from external clients.`,
+    `default/web works: ${leader} announces ${address}, and TCP port 80 accepts connections. The following cannot be tested from inside the cluster: the network path from external clients to the cluster.`,
   )
   t.is(verdictOf(routed, byRouter({ outcome: "accepted", afterMs: 1 })).state, "works")
   // A node with an interface on another segment receives nothing there.
@@ -583,7 +583,10 @@ test("a failure is cleared by a probe that passes, and not by silence", (t) => {
     }),
   )
   const quiet = verdictOf(udp, segment({ ingress: { ...silent, protocol: "UDP" } }))
-  t.regex(quiet.line, /passed all checks that could be run: .* Cannot be tested from inside the cluster: .*UDP port 80/)
+  t.regex(
+    quiet.line,
+    /passed all checks that could be run: .* The following cannot be tested from inside the cluster: .*UDP port 80/,
+  )
   t.is(combineSuccessiveDiagnoses(closed, quiet).cause, "udp-port-closed")
 })
 

@@ -295,7 +295,7 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
         },
       },
     ],
-    'has no stable address: another program ("kube-vip") also writes status.loadBalancer',
+    'can lose its address at any time: another program ("kube-vip") also writes status.loadBalancer',
   ],
   "a BGPAdvertisement and no BGPPeer": [
     "no-bgp-peer",
@@ -339,7 +339,7 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
   "policy Local, and the speaker beside the only Pod is gone": [
     "no-speaker",
     [...nodes.map((name) => node(name)), speaker("n2"), speaker("n3"), segment, layer2, endpoints("web", "n1"), local],
-    "does not answer at 192.0.2.200: the speaker on n1 is not running or not responding, and no other eligible node has a local endpoint",
+    "does not answer at 192.0.2.200: the speaker on n1 is not running or not responding, and no other node that may announce the address has a local endpoint",
   ],
   "policy Local, and the node of the only Pod is excluded": [
     "node-excluded",

@@ -88,7 +88,7 @@ test("virtual hours pass instantly, and a failed wait names the seed", async (t)
   t.is(environment.clock.wallMs() - before, 3_600_000)
   await t.throwsAsync(
     sim.runUntil(() => false, { withinMs: 100 }),
-    { message: /seed 42: condition not met within 100 ms/ },
+    { message: /seed 42 did not meet this condition within 100 ms/ },
   )
   t.is(sim.nowMs(), 3_600_100)
 })

@@ -81,7 +81,7 @@ function* diffService(
   const [from, to] = [old?.layer2.join(", ") ?? "", layer2.join(", ")]
   const ips = addresses.join(", ")
   if (from === "" && to !== "")
-    yield { severity: "good", group: "Services are now announced", text: `${to} announces ${ips}` }
+    yield { severity: "good", group: "Services are now announced in layer 2 mode", text: `${to} announces ${ips}` }
   else if (from !== to && to !== "")
     yield {
       severity: "warn",
@@ -89,7 +89,7 @@ function* diffService(
       text: `${ips} moved from ${from} to ${to}`,
       ...(reason !== undefined && { reason }),
     }
-  // Report a new or changed problem, unless the dashboard still shows a node as announcing the Service in layer 2 mode.
+  // Add a Service's new or changed problem to the list of changes, if the Service has no layer 2 node (`to` is empty).
   if (problem !== undefined && problem !== old?.problem && to === "")
     yield { severity: "bad", group: `Services: ${problem}`, text: `${key}: ${problem}` }
 }

@@ -20,7 +20,7 @@ interface AddressesProps {
   readonly services: readonly ServiceDashboardViewModel[]
   readonly focus: TopologyDiagramDisplayOptions
   readonly protocol: "layer 2" | "BGP"
-  /** The name of the node that announces the addresses, or of the router that receives them. */
+  /** The name of the node or router whose card shows this list of Service addresses. */
   readonly nodeOrRouterName: string
 }
 

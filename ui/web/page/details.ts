@@ -83,10 +83,10 @@ function ExplanationPanel({ explanation }: { readonly explanation: ExplanationWi
   const { addresses, allocation, announcements, sharesWith } = explanation
   return html`
     <details open>
-      <summary>${addresses.length === 0 ? "Why it has no address" : "Why it has this address"}</summary>
+      <summary>${addresses.length === 0 ? "Why the Service has no address" : "Why the Service has this address"}</summary>
       <ul>
         ${[...allocation.reasons, allocation.rule].map((text) => text && html`<li>${text}</li>`)}
-        ${sharesWith.length > 0 && html`<li>shares it with ${sharesWith.join(", ")}</li>`}
+        ${sharesWith.length > 0 && html`<li>the Service shares the address with ${sharesWith.join(", ")}</li>`}
       </ul>
       ${
         addresses.length === 0 &&

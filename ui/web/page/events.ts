@@ -25,7 +25,7 @@ export function TimelineEventItem({
   const title = service && view ? html`<a href=${toDashboardHref({ view, service })}>${text}</a>` : text
   return html`
     <li class=${isDimmed === true ? "muted" : ""}>
-      ${onSelect ? html`<button type="button" aria-label=${`Show the map at ${formatTimeOfDay(atMs)}`} onClick=${() => onSelect(atMs)}>${time}</button>` : time}
+      ${onSelect ? html`<button type="button" aria-label=${`Show the cluster as it was at ${formatTimeOfDay(atMs)}`} onClick=${() => onSelect(atMs)}>${time}</button>` : time}
       <i class=${`mark ${severity}`}></i>
       <div>
         ${details ? html`<details><summary>${text}</summary>${details.map((line) => html`<small>${line}</small>`)}</details>` : title}

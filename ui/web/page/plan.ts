@@ -87,7 +87,7 @@ function Planned({ answer }: { readonly answer: Answer }) {
         !valid
           ? "The configuration would be invalid. The last valid one would stay active."
           : services.length === 0
-            ? "No Service would change"
+            ? "Applying the manifests would not change any Service"
             : `${formatCount(services.length, "Service")} would change`
       }
     </h3>
@@ -114,7 +114,8 @@ function applyPlan(
       ...(services.get(key)?.bgp ?? []).filter((node) => !stops.has(node)),
       ...bgp.starts.flatMap((item) => item.nodes),
     ]
-    // Show the node that now announces the Service in layer 2 mode, unless the previewed manifests change the election result.
+    // Choose the layer 2 node to show in the preview of a configuration change.
+    // Use the predicted node if the change moves the Service. Otherwise, keep the node that really announces it.
     const answering =
       layer2.before === layer2.after ? (services.get(key)?.layer2 ?? []) : layer2.after ? [layer2.after] : []
     services.set(key, {

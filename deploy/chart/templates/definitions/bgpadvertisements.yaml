@@ -88,7 +88,7 @@ spec:
                           required:
                             - key
                             - operator
-                          description: One condition on a label.
+                          description: A label selector requirement. The operator compares an object's label with the listed values.
                           properties:
                             key:
                               type: string
@@ -133,7 +133,7 @@ spec:
                           required:
                             - key
                             - operator
-                          description: One condition on a label.
+                          description: A label selector requirement. The operator compares an object's label with the listed values.
                           properties:
                             key:
                               type: string
@@ -154,7 +154,7 @@ spec:
                           type: string
                 peers:
                   type: array
-                  description: The names of the BGPPeers to announce to. If empty, all peers get the routes.
+                  description: The names of the BGPPeers that receive the routes to the Service addresses. If empty, all peers receive the routes.
                   items:
                     type: string
                 serviceSelectors:
@@ -174,7 +174,7 @@ spec:
                           required:
                             - key
                             - operator
-                          description: One condition on a label.
+                          description: A label selector requirement. The operator compares an object's label with the listed values.
                           properties:
                             key:
                               type: string

@@ -62,7 +62,7 @@ spec:
                       - reason
                       - status
                       - type
-                    description: The result of one configuration check in the controller or speaker.
+                    description: A condition that shows whether the controller or speaker accepted the configuration resources, such as IPAddressPools and BGPPeers.
                     properties:
                       lastTransitionTime:
                         type: string
@@ -88,7 +88,7 @@ spec:
                           - "True"
                           - "False"
                           - Unknown
-                        description: Whether the condition holds.
+                        description: True if the configuration was accepted. False if the configuration has an error.
                         type: string
                       type:
                         type: string

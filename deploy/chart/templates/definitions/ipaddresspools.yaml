@@ -86,7 +86,7 @@ spec:
                               required:
                                 - key
                                 - operator
-                              description: One condition on a label.
+                              description: A label selector requirement. The operator compares an object's label with the listed values.
                               properties:
                                 key:
                                   type: string
@@ -130,7 +130,7 @@ spec:
                               required:
                                 - key
                                 - operator
-                              description: One condition on a label.
+                              description: A label selector requirement. The operator compares an object's label with the listed values.
                               properties:
                                 key:
                                   type: string

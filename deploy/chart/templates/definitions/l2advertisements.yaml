@@ -74,7 +74,7 @@ spec:
                           required:
                             - key
                             - operator
-                          description: One condition on a label.
+                          description: A label selector requirement. The operator compares an object's label with the listed values.
                           properties:
                             key:
                               type: string
@@ -115,7 +115,7 @@ spec:
                           required:
                             - key
                             - operator
-                          description: One condition on a label.
+                          description: A label selector requirement. The operator compares an object's label with the listed values.
                           properties:
                             key:
                               type: string
@@ -158,7 +158,7 @@ spec:
                               required:
                                 - key
                                 - operator
-                              description: One condition on a label.
+                              description: A label selector requirement. The operator compares an object's label with the listed values.
                               properties:
                                 key:
                                   type: string
@@ -200,7 +200,7 @@ spec:
                           required:
                             - key
                             - operator
-                          description: One condition on a label.
+                          description: A label selector requirement. The operator compares an object's label with the listed values.
                           properties:
                             key:
                               type: string

@@ -61,13 +61,13 @@ for (const [title, extra, settings, hint] of [
     "wrong password",
     `password "${password}";`,
     { password: "hunter2" },
-    /a wrong or missing TCP MD5 password on either side/,
+    /the TCP MD5 password may be wrong or missing on this host or on the peer/,
   ],
   [
     "a password that the peer does not have",
     "",
     { password: "hunter2" },
-    /a wrong or missing TCP MD5 password on either side/,
+    /the TCP MD5 password may be wrong or missing on this host or on the peer/,
   ],
   ["no password", `password "${password}";`, {}, /^failed to connect to [\d.]+ port 179: no answer .* within 2000 ms/],
 ] as const)

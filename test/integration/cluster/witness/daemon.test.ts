@@ -42,7 +42,7 @@ for (const [args, message] of [
   [["--witness=http://:hunter2@h"], /^--witness must be redis:\/\/HOST/],
   [
     ["--witness=redis://h", "--witness-split=maybe"],
-    /^--witness-split must be one of report, settle, fence, got "maybe"$/,
+    /^--witness-split must be one of report, settle, fence, got "maybe"\. The flag sets /,
   ],
   [["--witness=redis://h", "--witness-prefix=a b"], /^--witness-prefix must be/],
 ] as const) {

@@ -97,7 +97,7 @@ test("a free address of any pool goes before a retained one, and the oldest of a
   t.is(await create("s1"), "10.0.1.1")
   t.regex(
     JSON.stringify(history.recorded()),
-    /10\.0\.2\.1 was retained for its previous Service ns\/s2, but is reassigned because no other address is free/,
+    /10\.0\.2\.1 is reassigned because no other address is free\. The address was reserved for Service ns\/s2,/,
   )
 })
 

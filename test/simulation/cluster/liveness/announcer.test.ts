@@ -80,7 +80,10 @@ test("a live member without node meta turns liveness off", async (t) => {
   await it.members(member("alpha"), marked("bravo"), marked("charlie"))
   t.false(lastTable(it)?.liveness)
   t.deepEqual(lastTable(it)?.standby, [])
-  t.deepEqual((await it.status()).liveness, { state: "off", reason: "node alpha uses no heartbeats" })
+  t.deepEqual((await it.status()).liveness, {
+    state: "off",
+    reason: "node alpha does not run a speaker with --layer2-liveness",
+  })
   await it.members(...all())
   t.true(lastTable(it)?.liveness)
   t.is(lastTable(it)?.standby.length, 2)

@@ -127,7 +127,7 @@ test("in a gossip partition on an intact segment, one node answers, and both nod
     t.is(event?.type, "Warning")
     t.regex(
       event?.message ?? "",
-      /"charlie" announces 192\.0\.2\.10.*02:.* although gossip on node "bravo" \(02:[0-9a-f:]+\) considers "charlie" dead/,
+      /"charlie" announces 192\.0\.2\.10.*02:.* although gossip on node "bravo" considers "charlie" dead\..* \(02:[0-9a-f:]+\)/,
     )
     t.true(it.logged("splitBrain").length > 0)
 
@@ -143,7 +143,7 @@ test("gossip alone decides while a member sends no heartbeats", async (t) => {
   await it.answeredBy("charlie", 1000)
   t.deepEqual((await it.status("bravo"))?.liveness, {
     state: "off",
-    reason: "node alpha uses no heartbeats",
+    reason: "node alpha does not run a speaker with --layer2-liveness",
     ...((await it.status("bravo"))?.liveness?.report === undefined
       ? {}
       : { report: (await it.status("bravo"))?.liveness?.report }),

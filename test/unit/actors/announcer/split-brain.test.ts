@@ -15,7 +15,7 @@ test("Event and condition name both nodes, both MACs and the address", (t) => {
       interface: "eth0",
       ownMac: macA,
     }),
-    `split brain: node "bravo" announces 192.0.2.10 on eth0 with MAC ${macB}, although gossip on node "alpha" (${macA}) considers "bravo" dead`,
+    `split brain: node "bravo" announces 192.0.2.10 with MAC ${macB}, although gossip on node "alpha" considers "bravo" dead. Node "alpha" saw the announcement on its interface eth0 (${macA})`,
   )
   t.is(
     describeSplitBrainDetectedInRedis("alpha", [macA], {
@@ -25,6 +25,6 @@ test("Event and condition name both nodes, both MACs and the address", (t) => {
       epoch: 2,
       ownEpoch: 1,
     }),
-    `split brain: Redis (--witness) shows that node "alpha" (${macA}) and node "bravo" (${macB}) both announce 192.0.2.10, so traffic may reach either node. Their announcements have the sequence numbers 1 and 2 (higher is newer)`,
+    `split brain: Redis (--witness) shows that node "alpha" (${macA}) and node "bravo" (${macB}) both announce 192.0.2.10, so traffic may reach either node. Node "bravo" started announcing the address more recently`,
   )
 })

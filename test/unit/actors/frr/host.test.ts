@@ -142,6 +142,6 @@ test("sessions, routes and errors are read from frr-k8s, and conflicting FRRConf
   await until(() => seen.at(-1)?.problem?.includes("of-another-team") === true, "the problem")
   t.regex(
     seen.at(-1)?.problem ?? "",
-    /failed: multiple asns specified for 192\.0\.2\.254; it conflicts with FRRConfiguration of-another-team$/,
+    /failed: multiple asns specified for 192\.0\.2\.254\. The speaker's FRRConfiguration conflicts with FRRConfiguration of-another-team$/,
   )
 })

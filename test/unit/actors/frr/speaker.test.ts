@@ -92,9 +92,9 @@ test("the ConfigurationState names settings that frr-k8s does not support", asyn
     status: "True",
     reason: "Reconciled",
     message: [
-      "BGPPeer router: sourceAddress has no effect with frr-k8s",
-      "BGPPeer router: localASN has no effect with frr-k8s",
-      "BGPPeer router: troupe.dev/ttl-security-hops has no effect with frr-k8s",
+      "BGPPeer router: sourceAddress has no effect with the BGP backend frr-k8s",
+      "BGPPeer router: localASN has no effect with the BGP backend frr-k8s",
+      "BGPPeer router: troupe.dev/ttl-security-hops has no effect with the BGP backend frr-k8s",
     ].join("\n"),
   })
 })

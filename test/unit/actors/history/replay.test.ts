@@ -61,7 +61,7 @@ test("`troupe history replay` shows differing decisions with their reasons", asy
   write(lines)
   const same = await run(file)
   t.is(same.code, 0, same.out)
-  t.regex(same.out, /^(\d+) of \1 decisions were reproduced\n$/)
+  t.regex(same.out, /^The replay gave the recorded result for (\d+) of \1 address assignments and announcements\.\n$/)
 
   // Adding the exclude label to the facts changes the decision, as a different version might.
   const labels = { "node.kubernetes.io/exclude-from-external-load-balancers": "" }

@@ -67,7 +67,7 @@ test("a NIC does not mistake the node's other NIC for the next leader", async (t
   table([vip], "handing-over")
   await sim.runFor(5000)
   t.deepEqual(logged("another node has taken over an address from this node"), [])
-  t.is(logged("this node stopped answering for a Service address").length, 2)
+  t.is(logged("this node timed out waiting for another node to announce").length, 2)
 })
 
 for (const [family, address, announce] of [

@@ -117,7 +117,7 @@ test("rejected requests are retried with back-off", async (t) => {
   await until(() => served(server, 1))
   t.deepEqual(failures().map(({ fields }) => [fields["service"], fields["error"]])[0], [
     "default/web",
-    "Internal error occurred: injected",
+    "Internal error occurred: the test API server simulated a failure",
   ])
 })
 

@@ -68,9 +68,10 @@ const cases: Readonly<Record<string, Case>> = {
     },
     before: [service("ns/first"), service("ns/second")],
     reported:
-      "False NoAddressAvailable: no pool can serve this Service. full, full-too: no free IPv4 address; labelled: not for its labels; " +
-      "manual: autoAssign is false; orphaned: its serviceAllocation matches no namespace; others: not for namespace ns; " +
-      "six: no IPv4 range",
+      "False NoAddressAvailable: no pool can serve this Service. full, full-too: no free IPv4 address; " +
+      "labelled: serviceAllocation does not match the Service's labels; " +
+      "manual: autoAssign is false; orphaned: serviceAllocation matches no namespace; " +
+      "others: serviceAllocation excludes namespace ns; six: no IPv4 range",
   },
   "both families or nothing": {
     pools: { four: ["10.0.0.0/30"], six: ["fc00::/126"], full: ["10.0.9.0/32", "fc00:9::/128"] },
@@ -112,7 +113,7 @@ const cases: Readonly<Record<string, Case>> = {
   },
   "an unreadable request beside an address": {
     facts: { ...holding("10.0.0.1"), loadBalancerIP: "nonsense" },
-    reported: 'False InvalidRequest: keeps 10.0.0.1 meanwhile; invalid spec.loadBalancerIP "nonsense"',
+    reported: 'False InvalidRequest: the Service keeps 10.0.0.1 meanwhile; invalid spec.loadBalancerIP "nonsense"',
   },
   "no LoadBalancer any more": { facts: { ...holding("10.0.0.1"), type: "ClusterIP" }, reported: undefined },
 }

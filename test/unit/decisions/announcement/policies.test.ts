@@ -80,7 +80,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "sticky: the node with a claim leads",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(1) }) },
     ["alpha", "charlie", "bravo"],
-    "alpha keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last (claim sequence number 1)",
+    "alpha keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last. The node's claim to the address has sequence number 1",
   ],
   [
     "sticky: no node has a claim",
@@ -92,13 +92,13 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "sticky: of two claims the newer",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(2), bravo: claims(3) }) },
     ["bravo", "alpha", "charlie"],
-    "bravo keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last (claim sequence number 3)",
+    "bravo keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last. The node's claim to the address has sequence number 3",
   ],
   [
     "sticky: of two of the same epoch the first by the hash",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(2), bravo: claims(2) }) },
     ["bravo", "alpha", "charlie"],
-    "bravo keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last (claim sequence number 2)",
+    "bravo keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last. The node's claim to the address has sequence number 2",
   ],
   [
     "sticky goes before a preference",
@@ -107,7 +107,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       facts: on({ alpha: claims(1) }),
     },
     ["alpha", "bravo", "charlie"],
-    "alpha keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last (claim sequence number 1)",
+    "alpha keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last. The node's claim to the address has sequence number 1",
   ],
   [
     "sticky: the claim of a node that is not a candidate",
@@ -117,25 +117,25 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       around: { speakers: new Set(["bravo", "charlie"]) },
     },
     ["charlie", "bravo"],
-    "alpha is not a candidate: the node has no speaker that memberlist gossip reports as alive",
+    "alpha is not eligible to announce the address: the node has no speaker that memberlist gossip reports as alive",
   ],
   [
     "spread: its place",
     { advertisements: [withPolicies("spread")], facts: on({ alpha: claims(1) }, spread("bravo", "alpha")) },
     ["bravo", "alpha", "charlie"],
-    "the spread election policy distributes 1 layer 2 addresses evenly over the nodes, and assigns 3 of them to bravo",
+    "the annotation election-policy: spread distributes layer 2 addresses evenly over the nodes. bravo gets 3 of 1",
   ],
   [
     "both: a claim goes before the place",
     { advertisements: [withPolicies("spread", "sticky")], facts: on({ charlie: claims(1) }, spread("bravo", "alpha")) },
     ["charlie", "bravo", "alpha"],
-    "charlie keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last (claim sequence number 1)",
+    "charlie keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last. The node's claim to the address has sequence number 1",
   ],
   [
     "subnet-aware: a node in the subnet leads",
     { advertisements: [withPolicies("subnet-aware")], facts: on({ alpha: lan, bravo: elsewhere, charlie: elsewhere }) },
     ["alpha"],
-    "charlie is not a candidate: no interface has an address in the subnet of 192.0.2.10",
+    "charlie is not eligible to announce the address: the node has no address in the subnet of 192.0.2.10",
   ],
   [
     "subnet-aware: no node is in the subnet",
@@ -144,13 +144,13 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       facts: on({ alpha: elsewhere, bravo: elsewhere, charlie: subnets() }),
     },
     [],
-    "no node is a candidate",
+    "no node is eligible to announce the address",
   ],
   [
     "subnet-aware: a node that has not advertised its subnets yet",
     { advertisements: [withPolicies("subnet-aware")], facts: on({ alpha: lan, bravo: lan }) },
     ["bravo", "alpha"],
-    "charlie is not a candidate: the node's speaker has not published the node's subnets yet",
+    "charlie is not eligible to announce the address: the node's speaker has not published the node's subnets yet",
   ],
   [
     "subnet-aware: a node with more subnets than its node meta holds is never excluded",
@@ -168,7 +168,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       facts: on({ alpha: lan, bravo: subnets(["eth1", "192.0.2.0/24"]), charlie: elsewhere }),
     },
     ["alpha"],
-    "bravo is not a candidate: none of the interfaces eth0, eth7 has an address in the subnet of 192.0.2.10",
+    "bravo is not eligible to announce the address: the node has no address in the subnet of 192.0.2.10 on the selected interfaces (eth0, eth7)",
   ],
   [
     "subnet-aware: a pair needs both",
@@ -178,7 +178,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       facts: on({ alpha: subnets(["eth0", "192.0.2.0/24"], ["eth1", "2001:db8::/64"]), bravo: lan, charlie: lan }),
     },
     ["alpha"],
-    "bravo is not a candidate: no interface has an address in the subnet of 2001:db8::5",
+    "bravo is not eligible to announce the address: the node has no address in the subnet of 2001:db8::5",
   ],
   [
     "subnet-aware narrows its own advertisement alone",
@@ -187,13 +187,13 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       facts: on({ alpha: elsewhere, bravo: elsewhere, charlie: lan }),
     },
     ["charlie", "bravo"],
-    "alpha is not a candidate: no interface has an address in the subnet of 192.0.2.10",
+    "alpha is not eligible to announce the address: the node has no address in the subnet of 192.0.2.10",
   ],
   [
     "two advertisements, one without sticky: it does not count",
     { advertisements: [withPolicies("sticky"), l2({ name: "other" })], facts: on({ alpha: claims(1) }) },
     ["charlie", "bravo", "alpha"],
-    "election policy sticky is ignored, because L2Advertisement other also selects the Service and does not set this policy",
+    "the annotation election-policy: sticky has no effect unless every L2Advertisement of the Service sets it. It is missing from L2Advertisement other",
   ],
   [
     "two advertisements that both request it",
@@ -202,7 +202,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       facts: on({ alpha: claims(1) }),
     },
     ["alpha", "charlie", "bravo"],
-    "alpha keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last (claim sequence number 1)",
+    "alpha keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last. The node's claim to the address has sequence number 1",
   ],
   [
     "off: a foreign speaker",
@@ -214,7 +214,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "off where nothing is known of the others",
     { advertisements: [withPolicies("sticky")] },
     ["charlie", "bravo", "alpha"],
-    "the announcing node may differ from this prediction, because only the speakers can evaluate the election policy sticky. Run `troupe status layer2` to see the elected node",
+    "another node may announce the address, because this prediction ignores the L2Advertisement's election-policy annotation (sticky). Run `troupe status layer2` to see the elected node",
   ],
 ]
 for (const [name, input, order, text] of table) {

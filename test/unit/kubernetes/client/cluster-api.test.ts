@@ -225,8 +225,8 @@ test("an object that fails its schema is logged, and the last valid one stays", 
   t.deepEqual(
     log.lines.filter((line) => line.startsWith("error")).map((line) => line.replace(" {}", "")),
     [
-      "error IPAddressPool bad: spec.addresses must be a list; it is ignored",
-      "error IPAddressPool blue: spec.addresses is required; its last valid version stays active",
+      "error IPAddressPool bad: spec.addresses must be a list. This resource is ignored",
+      "error IPAddressPool blue: spec.addresses is required. The last valid version of this resource stays active",
     ],
   )
 })

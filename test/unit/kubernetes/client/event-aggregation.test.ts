@@ -59,13 +59,16 @@ test("of a thousand Events, a hundred are recorded individually and the rest in 
       type: "Normal",
       reason: "nodeAssigned",
       component: "metallb-speaker",
-      message: `900 more Services had a similar Event, for example shop/web-100: announcing from node "alpha" with protocol "layer2"`,
+      message: `this Event summarizes the nodeAssigned Events of 900 more Services. The first was for shop/web-100: announcing from node "alpha" with protocol "layer2"`,
     },
   ])
   // After a second, ten more are allowed.
   t.is(alone(11), 10)
   pass(1000)
-  t.regex(recorded[1]?.message ?? "", /^1 more Service had a similar Event, for example shop\/web-10:/)
+  t.regex(
+    recorded[1]?.message ?? "",
+    /^this Event summarizes the nodeAssigned Events of 1 more Service\. The first was for shop\/web-10:/,
+  )
   pass(60_000)
   t.is(recorded.length, 2)
   t.is(alone(101), 100)

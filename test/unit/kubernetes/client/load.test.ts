@@ -118,7 +118,8 @@ test.serial("in a Pod the service account is used, with its namespace", async (t
   const { cluster } = await inPod("fd00::1", "6443", { token: "pod-token", "ca.crt": "" })
   t.like(cluster, { server: "https://[fd00::1]:6443", namespace: "metallb-system" })
   await t.throwsAsync(inPod("10.0.0.1", "443", { token: "pod-token" }), {
-    message: "the Pod's service account: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt cannot be read (ENOENT)",
+    message:
+      "cannot use the Pod's service account: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt cannot be read (ENOENT)",
   })
 })
 
