@@ -1,7 +1,7 @@
 import type {
   KubernetesWatchAndWriteApi,
   ReceivedServiceProblemsReport,
-  ReceivedUnresponsiveNodesReport,
+  ParsedUnresponsiveNodesReport,
   KubernetesResourcesToWatch,
 } from "../config/cluster-api.ts"
 import type {
@@ -26,7 +26,7 @@ export type KubernetesWatchMessage =
   | { readonly kind: "configuration"; readonly resources: MetallbConfigResources }
   | { readonly kind: "speaker-pods"; readonly pods: readonly SpeakerPodNameAndIp[] }
   | { readonly kind: "service-reports"; readonly reports: readonly ReceivedServiceProblemsReport[] }
-  | { readonly kind: "silent-nodes"; readonly reports: readonly ReceivedUnresponsiveNodesReport[] }
+  | { readonly kind: "silent-nodes"; readonly reports: readonly ParsedUnresponsiveNodesReport[] }
   | { readonly kind: "synced"; readonly services: ReadonlySet<ServiceKey>; readonly nodes: ReadonlySet<string> }
   | { readonly kind: "connection"; readonly connected: boolean; readonly reason: string }
 

@@ -1,7 +1,7 @@
 import type { KubernetesWatchAndWriteApi } from "../config/cluster-api.ts"
 import type { Actor, ActorContext } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
-import { allocatorActor } from "./allocator/allocator.ts"
+import { ipAllocatorActor } from "./allocator/allocator.ts"
 import { serviceStatusWriterActor } from "./allocator/writer.ts"
 import { kubernetesWatchActor } from "./api.ts"
 import { serviceConditionsActor } from "./service-conditions/service-conditions.ts"
@@ -89,7 +89,7 @@ function lead(state: ControllerState, context: Self): ControllerState {
     retention,
     probeStore,
   })
-  const allocator = context.spawn({ id: "allocator", actor: allocatorActor, config, mailbox: largeMailbox })
+  const allocator = context.spawn({ id: "allocator", actor: ipAllocatorActor, config, mailbox: largeMailbox })
   const watched = { services: true, configuration: true }
   const watches = context.spawn({
     id: "api",

@@ -5,17 +5,17 @@ import type { ValidatedLoadBalancerConfig } from "../config/snapshot.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { Actor, ActorContext, ThreadEntryPoint } from "../supervision/actor.ts"
 import type { Ip } from "../protocols/ip.ts"
-import { ReplicatedMapFollower } from "../supervision/desired-state.ts"
+import { VersionedMapReplica } from "../supervision/desired-state.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import { createActorRef } from "../supervision/system.ts"
 import type { RedisClientForSplitBrainDetection } from "../cluster/witness/messages.ts"
 import { splitBrainDetectorActor } from "../cluster/witness/witness.ts"
 import { announcerActor } from "./announcer/announcer.ts"
-import type { NodeDrainStatus, SpeakerShutdownIpHandOverSummary } from "./announcer/drain-messages.ts"
+import type { NodeDrainStatus, ServicesMovedOnShutdown } from "./announcer/drain-messages.ts"
 import type { ReactionToSplitBrain } from "./announcer/yield-to-witness.ts"
 import type {
-  IpHandOverToOtherNodesDoneMessage,
-  IpInArpNdpResponderTable,
+  IpHandOverCompletedMessage,
+  ArpNdpResponderEntry,
   Layer2Command,
   SettingsForAllLayer2Interfaces,
   Layer2AddressTableUpdate,
@@ -35,9 +35,9 @@ import {
   type UnreachableNodeReporterMessage,
   type TcpPortsForNodeLivenessProbes,
 } from "./node-watch/node-watch.ts"
-import type { DiagnosticProbeThreadRequest, RunDiagnosticProbesCommand } from "./probe/messages.ts"
+import type { RunNetworkProbesRequest, RunDiagnosticProbesCommand } from "./probe/messages.ts"
 import { diagnosticProbeActor } from "./probe/probe.ts"
-import type { BgpPasswordSecretReader } from "./peers/sessions.ts"
+import type { ComponentThatReadsBgpPasswords } from "./peers/sessions.ts"
 import { speakerStatusReporterActor } from "./reports/reports.ts"
 import type {
   BgpCommand,
@@ -63,10 +63,10 @@ export interface SpeakerConfig
     /** The BFD thread. It runs while a peer uses BFD. Absent if BFD is not available. */
     readonly bfd?: ThreadEntryPoint<BfdCommand>
     /** The probe thread. It runs while `troupe diagnose` probes a Service. Absent if probing is not available. */
-    readonly observer?: ThreadEntryPoint<DiagnosticProbeThreadRequest>
+    readonly observer?: ThreadEntryPoint<RunNetworkProbesRequest>
   }
   /** The FRR backend. Absent for native BGP. */
-  readonly frr?: { readonly mode: "frr" | "frr-k8s"; readonly secrets: BgpPasswordSecretReader }
+  readonly frr?: { readonly mode: "frr" | "frr-k8s"; readonly secrets: ComponentThatReadsBgpPasswords }
   /** The optional external store that reveals when two nodes announce one address (split brain), and how this node reacts. */
   readonly witness?: { readonly store: RedisClientForSplitBrainDetection; readonly onSplit: ReactionToSplitBrain }
   /** The TCP ports on which this speaker checks that other nodes are alive. Requires gossip. Absent if nodes are not checked. */
@@ -126,9 +126,9 @@ interface SpeakerState {
    * A copy of the addresses for which this node is elected or is a standby. If the actor that runs the layer 2
    * elections restarts, it continues from this copy.
    */
-  readonly lastTable: ReplicatedMapFollower<SettingsForAllLayer2Interfaces, Ip, IpInArpNdpResponderTable>
+  readonly lastTable: VersionedMapReplica<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry>
   /** A copy of the desired BGP peers and routes. It is sent to the `peers` actor after that actor restarts. */
-  readonly lastPeers: ReplicatedMapFollower<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
+  readonly lastPeers: VersionedMapReplica<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
   /** The gossip encryption keys from the latest key rotation, if any. They are sent again when the gossip thread restarts. */
   readonly keyring?: GossipKeyring
   /** True if `troupe drain` drained this node. The root actor keeps this flag, so that it survives a restart of a child actor. */
@@ -243,8 +243,8 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
       nodeWatch,
       api: undefined,
       lastValid: undefined,
-      lastTable: new ReplicatedMapFollower(),
-      lastPeers: new ReplicatedMapFollower(),
+      lastTable: new VersionedMapReplica(),
+      lastPeers: new VersionedMapReplica(),
       isDrained: false,
     }
   },
@@ -460,17 +460,13 @@ async function shutDown(
 async function requestShutdownPlan(
   { config, gossip, layer2, announcer }: SpeakerState,
   context: ActorContext<Message>,
-): Promise<SpeakerShutdownIpHandOverSummary | undefined> {
+): Promise<ServicesMovedOnShutdown | undefined> {
   if (config.livenessConfig !== undefined && gossip !== undefined) {
-    const createRequest = (replyTo: ActorRef<SpeakerShutdownIpHandOverSummary>): AnnouncerCommand => ({
+    const createRequest = (replyTo: ActorRef<ServicesMovedOnShutdown>): AnnouncerCommand => ({
       kind: "leave",
       replyTo,
     })
-    const plan = await context.ask<AnnouncerCommand, SpeakerShutdownIpHandOverSummary>(
-      announcer,
-      createRequest,
-      planTimeoutMs,
-    )
+    const plan = await context.ask<AnnouncerCommand, ServicesMovedOnShutdown>(announcer, createRequest, planTimeoutMs)
     if (plan.ok) return plan.value
   }
   // Stop the announcer, so that it cannot send an update that reopens BGP sessions.
@@ -481,7 +477,7 @@ async function requestShutdownPlan(
 
 async function handOver(
   { layer2 }: SpeakerState,
-  { handOverCount, withoutSuccessor }: SpeakerShutdownIpHandOverSummary,
+  { handOverCount, withoutSuccessor }: ServicesMovedOnShutdown,
   context: ActorContext<Message>,
 ): Promise<void> {
   const logFields = { op: "shutdown", event: "handOver" }
@@ -496,7 +492,7 @@ async function handOver(
   if (handOverCount === 0) return
   const { clock } = context.environment
   const fromMs = clock.monotonicMs()
-  const done = await context.ask<Layer2Command, IpHandOverToOtherNodesDoneMessage>(
+  const done = await context.ask<Layer2Command, IpHandOverCompletedMessage>(
     layer2,
     (replyTo) => ({ kind: "await-hand-over", replyTo }),
     leaveMs,

@@ -1,4 +1,4 @@
-import type { EventHistoryWithFetchTimestamps, HistoryEntryWithReportingDaemon } from "../actors/history/merge.ts"
+import type { TimestampedEventHistory, HistoryEntryWithReportingDaemon } from "../actors/history/merge.ts"
 import type { EventHistoryHttpResponse } from "../actors/history/messages.ts"
 import { UserError } from "../common/user-error.ts"
 import { fetchDaemonEventHistory, type DaemonEventHistoryQuery } from "./connect/debug-client.ts"
@@ -6,7 +6,7 @@ import type { ControllerOrSpeakerProcess } from "./connect/daemons.ts"
 import { doesEventMentionAnyName } from "../actors/history/entry.ts"
 
 /** The event history fetched from one daemon, with the times at which the fetch started and ended. */
-export interface EventHistoryFetchedFromDaemon extends EventHistoryWithFetchTimestamps {
+export interface EventHistoryFetchedFromDaemon extends TimestampedEventHistory {
   readonly daemon: ControllerOrSpeakerProcess
   readonly history: EventHistoryHttpResponse
 }
@@ -59,7 +59,7 @@ export async function tryFetchDaemonEventHistory(
  * Returns the terms with which to search the controller's and speakers' history: `name` and, if it names a Service, that
  * Service's IP addresses. Layer 2 history entries can be found only by address, because they do not name the Service.
  */
-export function listEventHistorySearchTerms(
+export function expandServiceNameToItsAddresses(
   name: string,
   entries: readonly HistoryEntryWithReportingDaemon[],
 ): readonly string[] {

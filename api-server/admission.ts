@@ -1,5 +1,5 @@
 import { stringifyLosslessJson } from "../common/exact-json.ts"
-import { getApiVersion, type ServedResourceKind } from "./kinds/kind.ts"
+import { getApiVersion, type ApiResourceDefinition } from "./kinds/kind.ts"
 import { decodeMetadata, validateMetadata } from "./metadata.ts"
 import {
   type ApiErrorStatusCause,
@@ -22,7 +22,7 @@ const MAX_SHOWN = 1024
  * Returns a copy of a request body.
  * @throws {ApiError} 400 if it is not an object of this kind.
  */
-export function decodeRequestObject(kind: ServedResourceKind, body: unknown): KubeObject {
+export function decodeRequestObject(kind: ApiResourceDefinition, body: unknown): KubeObject {
   const apiVersion = getApiVersion(kind)
   if (!isMutableJsonObject(body)) {
     throw badRequestError(
@@ -53,7 +53,7 @@ export function decodeRequestObject(kind: ServedResourceKind, body: unknown): Ku
  * @throws {ApiError} 400 if a field has a type that kube-apiserver cannot decode.
  */
 export function pruneAndDefaultObject(
-  kind: ServedResourceKind,
+  kind: ApiResourceDefinition,
   object: KubeObject,
   { shouldApplyDefaults = true } = {},
 ): { readonly object: KubeObject; readonly unknown: string[] } {
@@ -80,7 +80,7 @@ export function pruneAndDefaultObject(
 
 /** Returns all validation errors of an object's metadata, schema and kind-specific rules. */
 export function validateObject(
-  kind: ServedResourceKind,
+  kind: ApiResourceDefinition,
   object: KubeObject,
   old: KubeObject | undefined,
   subresource: string,

@@ -1,7 +1,7 @@
 import { formatTimestamp } from "../common/timestamp.ts"
 import type { ObjectChangeEvent } from "./history.ts"
-import type { ServedResourceKind } from "./kinds/kind.ts"
-import { isMutableJsonObject, type ObjectStorageKey, type KubeObject, getArrayAt, getStringAt } from "./object.ts"
+import type { ApiResourceDefinition } from "./kinds/kind.ts"
+import { isMutableJsonObject, type KubeObjectStorageKey, type KubeObject, getArrayAt, getStringAt } from "./object.ts"
 import { conflictError, forbiddenError, notFoundError } from "./status.ts"
 import type { RevisionedObjectStore } from "./store.ts"
 
@@ -17,7 +17,7 @@ export class CascadingObjectDeleter {
   readonly #store: RevisionedObjectStore
   readonly #nowMs: () => number
   /** Dependent objects, by the uid of their owner. */
-  readonly #dependents = new Map<string, Map<string, ObjectStorageKey>>()
+  readonly #dependents = new Map<string, Map<string, KubeObjectStorageKey>>()
   readonly #finishing = new Set<string>()
 
   constructor(store: RevisionedObjectStore, nowMs: () => number) {
@@ -26,8 +26,8 @@ export class CascadingObjectDeleter {
   }
 
   delete(
-    kind: ServedResourceKind,
-    key: ObjectStorageKey,
+    kind: ApiResourceDefinition,
+    key: KubeObjectStorageKey,
     options: DeleteOptions,
     isDryRun: boolean,
   ): { object: KubeObject; isRemoved: boolean } {
@@ -49,7 +49,7 @@ export class CascadingObjectDeleter {
   }
 
   /** Returns true if finalizers keep the object after its deletion. */
-  hasFinalizers(kind: ServedResourceKind, object: KubeObject): boolean {
+  hasFinalizers(kind: ApiResourceDefinition, object: KubeObject): boolean {
     return hasFinalizers(object, isNamespace(kind))
   }
 
@@ -65,7 +65,7 @@ export class CascadingObjectDeleter {
 
   /** Deletes the objects in a terminating namespace, and then the namespace itself. Finalizers can delay both steps. */
   finishNamespace(name: string): void {
-    const key: ObjectStorageKey = { storageKey: "/namespaces", namespace: "", name }
+    const key: KubeObjectStorageKey = { storageKey: "/namespaces", namespace: "", name }
     if (this.#finishing.has(name) || this.#store.get(key)?.metadata.deletionTimestamp === undefined) return
     this.#finishing.add(name)
     for (const entry of this.#store.listKeysInNamespace(name)) {
@@ -82,7 +82,7 @@ export class CascadingObjectDeleter {
   }
 
   #removeOrMark(
-    key: ObjectStorageKey,
+    key: KubeObjectStorageKey,
     object: KubeObject,
     isNamespaceObject: boolean,
   ): { object: KubeObject; isRemoved: boolean } {
@@ -108,7 +108,7 @@ export class CascadingObjectDeleter {
     }
   }
 
-  #index(key: ObjectStorageKey, old: KubeObject | undefined, object: KubeObject, isRemoved: boolean): void {
+  #index(key: KubeObjectStorageKey, old: KubeObject | undefined, object: KubeObject, isRemoved: boolean): void {
     const id = `${key.storageKey} ${key.namespace}/${key.name}`
     const before = old === undefined ? [] : getOwnerUids(old)
     const now = isRemoved ? [] : getOwnerUids(object)
@@ -119,7 +119,7 @@ export class CascadingObjectDeleter {
       if (keys?.size === 0) this.#dependents.delete(owner)
     }
     for (const owner of now) {
-      const keys = this.#dependents.get(owner) ?? new Map<string, ObjectStorageKey>()
+      const keys = this.#dependents.get(owner) ?? new Map<string, KubeObjectStorageKey>()
       keys.set(id, key)
       this.#dependents.set(owner, keys)
     }
@@ -130,7 +130,7 @@ function getOwnerUids(object: KubeObject): string[] {
   return (object.metadata.ownerReferences ?? []).filter(isMutableJsonObject).map((owner) => getStringAt(owner, "uid"))
 }
 
-const isNamespace = (kind: ServedResourceKind): boolean => kind.storageKey === "/namespaces"
+const isNamespace = (kind: ApiResourceDefinition): boolean => kind.storageKey === "/namespaces"
 
 function hasFinalizers(object: KubeObject, isNamespaceObject: boolean): boolean {
   if ((object.metadata.finalizers ?? []).length > 0) return true

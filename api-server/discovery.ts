@@ -1,5 +1,5 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { type ServedResourceKind, getApiVersion } from "./kinds/kind.ts"
+import { type ApiResourceDefinition, getApiVersion } from "./kinds/kind.ts"
 import { computeStorageVersionHash } from "./names.ts"
 import type { MutableJsonObject } from "./object.ts"
 import type { ResourceKindRegistry } from "./registry.ts"
@@ -46,13 +46,13 @@ const subVerbs: Readonly<Record<string, readonly string[]>> = {
   token: ["create"],
 }
 
-function getSubresourceKind(kind: ServedResourceKind, name: string): GroupVersionKind {
+function getSubresourceKind(kind: ApiResourceDefinition, name: string): GroupVersionKind {
   if (name === "scale") return ["autoscaling", "v1", "Scale"]
   return otherKinds[`${kind.resource}/${name}`] ?? getOwnKind(kind)
 }
 
 /** Returns the group, version and kind that API discovery lists for a resource. */
-function getOwnKind(kind: ServedResourceKind): GroupVersionKind {
+function getOwnKind(kind: ApiResourceDefinition): GroupVersionKind {
   // Like kube-apiserver, leave the group and version empty for built-in resources.
   return kind.isCustom ? [kind.group, kind.version, kind.kind] : ["", "", kind.kind]
 }
@@ -62,10 +62,10 @@ function getSubresourceVerbs(name: string): readonly string[] {
 }
 
 /** Groups the served kinds by API group and then by version. The preferred version of each API group comes first. */
-function groupKinds(registry: ResourceKindRegistry): Map<string, Map<string, ServedResourceKind[]>> {
-  const result = new Map<string, Map<string, ServedResourceKind[]>>()
+function groupKinds(registry: ResourceKindRegistry): Map<string, Map<string, ApiResourceDefinition[]>> {
+  const result = new Map<string, Map<string, ApiResourceDefinition[]>>()
   for (const kind of registry.kinds) {
-    const versions = result.get(kind.group) ?? new Map<string, ServedResourceKind[]>()
+    const versions = result.get(kind.group) ?? new Map<string, ApiResourceDefinition[]>()
     result.set(kind.group, versions)
     versions.set(kind.version, [...(versions.get(kind.version) ?? []), kind])
   }
@@ -99,7 +99,7 @@ export function buildAggregatedDiscoveryDocument(registry: ResourceKindRegistry,
   return { kind: "APIGroupDiscoveryList", apiVersion: "apidiscovery.k8s.io/v2", metadata: {}, items }
 }
 
-function toAggregatedResource(kind: ServedResourceKind): MutableJsonObject {
+function toAggregatedResource(kind: ApiResourceDefinition): MutableJsonObject {
   return omitUndefined({
     resource: kind.resource,
     responseKind: toResponseKind(getOwnKind(kind)),
@@ -153,7 +153,7 @@ function buildApiGroup(name: string, versions: readonly string[]): MutableJsonOb
   return { name, versions: entries, preferredVersion: entries[0] }
 }
 
-function buildResourceList(group: string, version: string, kinds: readonly ServedResourceKind[]): MutableJsonObject {
+function buildResourceList(group: string, version: string, kinds: readonly ApiResourceDefinition[]): MutableJsonObject {
   return {
     kind: "APIResourceList",
     groupVersion: getApiVersion({ group, version }),

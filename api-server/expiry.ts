@@ -1,5 +1,5 @@
 import type { ObjectChangeEvent } from "./history.ts"
-import type { ObjectStorageKey } from "./object.ts"
+import type { KubeObjectStorageKey } from "./object.ts"
 import type { RevisionedObjectStore } from "./store.ts"
 
 const EVENTS = "/events"
@@ -10,7 +10,7 @@ export class ExpiredKubernetesEventDeleter {
   readonly #nowMs: () => number
   readonly #limits: { readonly seconds: number; readonly count: number }
   /** The Kubernetes Events that are waiting to expire, oldest first. Some may already have been deleted. */
-  #queue: { readonly key: ObjectStorageKey; readonly uid: string | undefined; readonly untilMs: number }[] = []
+  #queue: { readonly key: KubeObjectStorageKey; readonly uid: string | undefined; readonly untilMs: number }[] = []
 
   constructor(
     store: RevisionedObjectStore,
@@ -35,7 +35,7 @@ export class ExpiredKubernetesEventDeleter {
     if (ended > 0) this.#queue = this.#queue.slice(ended)
   }
 
-  #enqueue(key: ObjectStorageKey, uid: string | undefined): void {
+  #enqueue(key: KubeObjectStorageKey, uid: string | undefined): void {
     this.#queue.push({ key, uid, untilMs: this.#nowMs() + this.#limits.seconds * 1000 })
   }
 }

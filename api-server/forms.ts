@@ -1,5 +1,5 @@
 import { stringifyLosslessJson } from "../common/exact-json.ts"
-import type { ServedResourceKind } from "./kinds/kind.ts"
+import type { ApiResourceDefinition } from "./kinds/kind.ts"
 import {
   isJsonEqual,
   getOwnProperty,
@@ -14,13 +14,13 @@ import {
 // This file converts Kubernetes objects between their storage version and other API versions, and compares objects.
 
 /** Converts a stored object to the request's version. */
-export function toServedVersion(kind: ServedResourceKind, object: KubeObject): KubeObject {
+export function toServedVersion(kind: ApiResourceDefinition, object: KubeObject): KubeObject {
   return kind.rules.decode?.(object) ?? object
 }
 
 /** Converts an object to the API version in which it is stored. Calls `modify` to prepare and validate the object. */
 export function toStorageVersion(
-  kind: ServedResourceKind,
+  kind: ApiResourceDefinition,
   object: KubeObject,
   modify: (working: KubeObject) => void,
 ): KubeObject {
@@ -63,7 +63,7 @@ export function withManagedFields(object: KubeObject, managedFields: readonly Ma
 }
 
 /** Increases `metadata.generation` in place if the desired state differs from that of `old`. */
-export function bumpGeneration(kind: ServedResourceKind, object: KubeObject, old: KubeObject): void {
+export function bumpGeneration(kind: ApiResourceDefinition, object: KubeObject, old: KubeObject): void {
   if (kind.rules.hasGeneration !== true) return
   const ignored = new Set(["metadata", "apiVersion", "kind"])
   if (kind.rules.hasStatusSubresource === true) ignored.add("status")

@@ -1,16 +1,16 @@
-import type { ObjectStorageKey, KubeObject } from "./object.ts"
+import type { KubeObjectStorageKey, KubeObject } from "./object.ts"
 
 export interface ObjectChangeEvent {
   readonly revision: number
   readonly type: "ADDED" | "MODIFIED" | "DELETED"
-  readonly key: ObjectStorageKey
+  readonly key: KubeObjectStorageKey
   readonly object: KubeObject
   /** The object before the change. Undefined for ADDED. */
   readonly old: KubeObject | undefined
 }
 
 /** Keeps recent events for watches that start at an old revision, and notifies subscribers of new ones. */
-export class WatchEventHistory {
+export class WatchCache {
   readonly #limit: number
   readonly #listeners = new Set<(event: ObjectChangeEvent) => void>()
   readonly #undelivered: ObjectChangeEvent[] = []

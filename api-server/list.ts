@@ -1,6 +1,6 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { toServedVersion } from "./forms.ts"
-import { getApiVersion, type ServedResourceKind } from "./kinds/kind.ts"
+import { getApiVersion, type ApiResourceDefinition } from "./kinds/kind.ts"
 import { isMutableJsonObject, type MutableJsonObject, type KubeObject, omit, formatNamespacedName } from "./object.ts"
 import { parseFieldSelector, parseLabelSelector, type ObjectPredicate } from "./selectors.ts"
 import {
@@ -18,7 +18,7 @@ export interface ObjectListPage {
 }
 
 /** Parses the label and field selectors of a request into a predicate on stored objects. */
-export function parseLabelAndFieldSelectors(kind: ServedResourceKind, query: URLSearchParams): ObjectPredicate {
+export function parseLabelAndFieldSelectors(kind: ApiResourceDefinition, query: URLSearchParams): ObjectPredicate {
   const labels = parseLabelSelector(query.get("labelSelector") ?? "")
   const fields = parseFieldSelector(kind, query.get("fieldSelector") ?? "")
   return (object) => labels(object) && fields(object)
@@ -45,7 +45,7 @@ export function parseResourceVersion(query: URLSearchParams): number | undefined
  */
 export function listObjects(
   store: RevisionedObjectStore,
-  kind: ServedResourceKind,
+  kind: ApiResourceDefinition,
   namespace: string,
   query: URLSearchParams,
 ): ObjectListPage {
@@ -84,7 +84,7 @@ export function listObjects(
 }
 
 /** Builds a list response. Items of built-in kinds omit `apiVersion` and `kind`. */
-export function buildListResponseBody(kind: ServedResourceKind, result: ObjectListPage): MutableJsonObject {
+export function buildListResponseBody(kind: ApiResourceDefinition, result: ObjectListPage): MutableJsonObject {
   const items = kind.isCustom ? result.items : result.items.map((object) => omit(object, "apiVersion", "kind"))
   return { kind: kind.listKind, apiVersion: getApiVersion(kind), metadata: result.metadata, items }
 }

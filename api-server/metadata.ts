@@ -1,4 +1,4 @@
-import type { ServedResourceKind } from "./kinds/kind.ts"
+import type { ApiResourceDefinition } from "./kinds/kind.ts"
 import { validateObjectName } from "./names.ts"
 import { type ApiErrorStatusCause, isMutableJsonObject, type KubeObject, type ObjectMetadata } from "./object.ts"
 import { findJsonTypeMismatch } from "./schema/decode.ts"
@@ -46,7 +46,7 @@ const invalidKeyMessage =
   "name part must consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is '([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]')"
 
 /** Returns the validation errors of names, labels, annotations and finalizers. */
-export function validateMetadata(kind: ServedResourceKind, metadata: ObjectMetadata): ApiErrorStatusCause[] {
+export function validateMetadata(kind: ApiResourceDefinition, metadata: ObjectMetadata): ApiErrorStatusCause[] {
   const out: ApiErrorStatusCause[] = []
   const { name = "", generateName = "", labels = {}, annotations = {}, finalizers = [] } = metadata
   const generateNameError = generateName === "" ? undefined : validateObjectName(kind.rules.names, generateName, true)

@@ -126,7 +126,7 @@ export function omit<T extends object, K extends keyof T>(object: T, ...keys: re
 }
 
 /** The storage key of an object: `group/resource`, namespace (empty for cluster scope) and name. */
-export interface ObjectStorageKey {
+export interface KubeObjectStorageKey {
   readonly storageKey: string
   readonly namespace: string
   readonly name: string

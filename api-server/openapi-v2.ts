@@ -1,4 +1,4 @@
-import type { ServedResourceKind } from "./kinds/kind.ts"
+import type { ApiResourceDefinition } from "./kinds/kind.ts"
 import { getApiVersionPath, openApiInfo } from "./openapi.ts"
 import type { ResourceKindRegistry } from "./registry.ts"
 
@@ -30,7 +30,7 @@ export function buildOpenApiV2(
  * Encodes the OpenAPI v2 path entry of a kind as a protobuf NamedPathItem. The protobuf field numbers are:
  * NamedPathItem { 1: URL path, 2: PathItem }, PathItem { 8: PATCH Operation }, Operation { 8: parameters, 13: extensions }.
  */
-function encodePathItem(kind: ServedResourceKind): Buffer[] {
+function encodePathItem(kind: ApiResourceDefinition): Buffer[] {
   const name = `/${getApiVersionPath(kind)}${kind.isNamespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}/{name}`
   // Declare the query parameter `dryRun`. The protobuf messages are nested as ParametersItem > Parameter > NonBodyParameter >
   // QueryParameterSubSchema. In the innermost message, field 2 is the parameter's location and field 4 is its name.

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { OpenApiSchema } from "./definition.ts"
-import { type ServedResourceKind, getApiVersion } from "./kinds/kind.ts"
+import { type ApiResourceDefinition, getApiVersion } from "./kinds/kind.ts"
 import type { MutableJsonObject } from "./object.ts"
 import type { ResourceKindRegistry } from "./registry.ts"
 
@@ -11,7 +11,7 @@ import type { ResourceKindRegistry } from "./registry.ts"
 export const openApiInfo = { title: "Kubernetes", version: "v1.36.2" }
 
 /** Returns the path of a kind's API version, such as `apis/apps/v1`. */
-export function getApiVersionPath(kind: ServedResourceKind): string {
+export function getApiVersionPath(kind: ApiResourceDefinition): string {
   return kind.group === "" ? `api/${kind.version}` : `apis/${kind.group}/${kind.version}`
 }
 
@@ -49,16 +49,16 @@ export function buildOpenApiDocument(
 }
 
 /** Returns a schema name, such as `io.metallb.v1beta1.IPAddressPool`. */
-function getSchemaName(kind: ServedResourceKind): string {
+function getSchemaName(kind: ApiResourceDefinition): string {
   const group = kind.group === "" ? "io.k8s.api.core" : kind.group.split(".").reverse().join(".")
   return `${group}.${kind.version}.${kind.kind}`
 }
 
-function toGroupVersionKind(kind: ServedResourceKind): MutableJsonObject {
+function toGroupVersionKind(kind: ApiResourceDefinition): MutableJsonObject {
   return { group: kind.group, version: kind.version, kind: kind.kind }
 }
 
-function buildOperations(kind: ServedResourceKind): [string, MutableJsonObject][] {
+function buildOperations(kind: ApiResourceDefinition): [string, MutableJsonObject][] {
   const base = `/${getApiVersionPath(kind)}${kind.isNamespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}`
   const toQueryParameter = (name: string) => ({ name, in: "query", schema: { type: "string", uniqueItems: true } })
   const parameters = ["dryRun", "fieldManager", "fieldValidation"].map(toQueryParameter)
@@ -84,7 +84,7 @@ function buildOperations(kind: ServedResourceKind): [string, MutableJsonObject][
   ]
 }
 
-function buildSchema(kind: ServedResourceKind): MutableJsonObject {
+function buildSchema(kind: ApiResourceDefinition): MutableJsonObject {
   const schema = kind.schema ?? openSchema
   return {
     ...withoutPatchExtensions(schema),

@@ -11,10 +11,10 @@ import {
   isNoOpUpdate,
   withManagedFields,
 } from "./forms.ts"
-import { getApiVersion, type ServedResourceKind } from "./kinds/kind.ts"
+import { getApiVersion, type ApiResourceDefinition } from "./kinds/kind.ts"
 import { copyImmutableMetadata } from "./metadata.ts"
 import { appendRandomNameSuffix } from "./names.ts"
-import { getValueAt, cloneJson, type ObjectStorageKey, type KubeObject, type ManagedFieldsEntry } from "./object.ts"
+import { getValueAt, cloneJson, type KubeObjectStorageKey, type KubeObject, type ManagedFieldsEntry } from "./object.ts"
 import {
   alreadyExistsError,
   ApiError,
@@ -33,7 +33,7 @@ import type { RevisionedObjectStore } from "./store.ts"
 
 /** The resource, namespace, name and subresource that an API request addresses. */
 export interface ApiResourceRequestContext {
-  readonly kind: ServedResourceKind
+  readonly kind: ApiResourceDefinition
   readonly namespace: string
   readonly name: string
   readonly subresource: string
@@ -172,7 +172,7 @@ export class KubernetesObjectStoreWithValidation {
       if (causes.length > 0) throw invalidObjectError(kind, metadata.name ?? "", causes)
     })
     const name = metadata.name ?? ""
-    const key: ObjectStorageKey = { storageKey: kind.storageKey, namespace: metadata.namespace ?? "", name }
+    const key: KubeObjectStorageKey = { storageKey: kind.storageKey, namespace: metadata.namespace ?? "", name }
     if (this.#store.get(key) !== undefined) throw alreadyExistsError(kind, name)
     if (this.#store.isFull)
       throw new ApiError(
@@ -312,14 +312,14 @@ export class KubernetesObjectStoreWithValidation {
   }
 }
 
-function createEmptyObject(kind: ServedResourceKind): KubeObject {
+function createEmptyObject(kind: ApiResourceDefinition): KubeObject {
   return { ...cloneJson(kind.empty), apiVersion: getApiVersion(kind), kind: kind.kind, metadata: {} }
 }
 
 /** Returns the key of a request's object. The namespace of a cluster-scoped kind is ignored. */
 export function toObjectStorageKey(
   target: Pick<ApiResourceRequestContext, "kind" | "namespace" | "name">,
-): ObjectStorageKey {
+): KubeObjectStorageKey {
   const { kind, namespace, name } = target
   return { storageKey: kind.storageKey, namespace: kind.isNamespaced ? namespace : "", name }
 }

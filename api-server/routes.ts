@@ -1,10 +1,10 @@
-import type { ServedResourceKind } from "./kinds/kind.ts"
+import type { ApiResourceDefinition } from "./kinds/kind.ts"
 import type { ResourceKindRegistry } from "./registry.ts"
 import { ApiError, methodNotAllowedError } from "./status.ts"
-import { servedSubresources } from "./subresources.ts"
+import { supportedSubresources } from "./subresources.ts"
 
 export interface ParsedResourceUrlPath {
-  readonly kind: ServedResourceKind
+  readonly kind: ApiResourceDefinition
   readonly namespace: string
   /** The object's name. Empty for a request on the collection. */
   readonly name: string
@@ -42,7 +42,7 @@ export function resolveResourcePath(registry: ResourceKindRegistry, path: readon
     throw new ApiError(404, "NotFound", "the server could not find the requested resource", {})
   }
   if (kind.isNamespaced && namespace === "" && name !== "") throw new UnknownUrlPathError()
-  if (subresource !== "" && !(servedSubresources.has(subresource) && kind.subresources.includes(subresource))) {
+  if (subresource !== "" && !(supportedSubresources.has(subresource) && kind.subresources.includes(subresource))) {
     if (kind.subresources.includes(subresource)) throw methodNotAllowedError()
     throw new ApiError(404, "NotFound", "the server could not find the requested resource", {})
   }

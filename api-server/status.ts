@@ -1,5 +1,5 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { ServedResourceKind } from "./kinds/kind.ts"
+import type { ApiResourceDefinition } from "./kinds/kind.ts"
 import { type ApiErrorStatusCause, type MutableJsonObject, formatJsonValue } from "./object.ts"
 
 /** An error that a handler throws to answer the client with a Status object. Any other exception is a bug. */
@@ -32,13 +32,13 @@ export class ApiError extends Error {
 }
 
 /** Returns the resource name with its group, such as `leases.coordination.k8s.io`, or `services` for the core group. */
-function formatResourceName(kind: ServedResourceKind): string {
+function formatResourceName(kind: ApiResourceDefinition): string {
   return kind.group === "" ? kind.resource : `${kind.resource}.${kind.group}`
 }
 
 /** Builds the `details` of a Status about one object. */
 export const buildApiStatusDetails = (
-  kind: ServedResourceKind,
+  kind: ApiResourceDefinition,
   name: string,
   extraFields: MutableJsonObject = {},
 ): MutableJsonObject => omitUndefined({ name, group: kind.group || undefined, kind: kind.resource, ...extraFields })
@@ -50,23 +50,23 @@ export function badRequestError(message: string): ApiError {
 
 /** Creates the 400 error for a body that cannot be decoded as this kind. */
 export function undecodableBodyError(
-  { kind, version }: Pick<ServedResourceKind, "kind" | "version">,
+  { kind, version }: Pick<ApiResourceDefinition, "kind" | "version">,
   reason: string,
 ): ApiError {
   return badRequestError(`${kind} in version "${version}" cannot be handled as a ${kind}: ${reason}`)
 }
 
-export function notFoundError(kind: ServedResourceKind, name: string): ApiError {
+export function notFoundError(kind: ApiResourceDefinition, name: string): ApiError {
   const message = `${formatResourceName(kind)} "${name}" not found`
   return new ApiError(404, "NotFound", message, buildApiStatusDetails(kind, name))
 }
 
-export function alreadyExistsError(kind: ServedResourceKind, name: string): ApiError {
+export function alreadyExistsError(kind: ApiResourceDefinition, name: string): ApiError {
   const message = `${formatResourceName(kind)} "${name}" already exists`
   return new ApiError(409, "AlreadyExists", message, buildApiStatusDetails(kind, name))
 }
 
-export function conflictError(kind: ServedResourceKind, name: string, reason: string): ApiError {
+export function conflictError(kind: ApiResourceDefinition, name: string, reason: string): ApiError {
   const message = `Operation cannot be fulfilled on ${formatResourceName(kind)} "${name}": ${reason}`
   return new ApiError(409, "Conflict", message, buildApiStatusDetails(kind, name))
 }
@@ -75,7 +75,7 @@ export const objectModifiedMessage =
   "the object has been modified; please apply your changes to the latest version and try again"
 
 export function forbiddenError(
-  kind: ServedResourceKind,
+  kind: ApiResourceDefinition,
   name: string,
   reason: string,
   causes?: readonly ApiErrorStatusCause[],
@@ -86,7 +86,7 @@ export function forbiddenError(
 
 /** Creates the 422 Invalid error for an object. `identifyBy` selects whether it names the kind or the plural resource. */
 export function invalidObjectError(
-  kind: ServedResourceKind,
+  kind: ApiResourceDefinition,
   name: string,
   causes: readonly ApiErrorStatusCause[],
   identifyBy: "kind" | "resource" = "kind",

@@ -1,12 +1,12 @@
-import { WatchEventHistory, type ObjectChangeEvent } from "./history.ts"
-import { type ObjectStorageKey, type KubeObject, formatNamespacedName } from "./object.ts"
+import { WatchCache, type ObjectChangeEvent } from "./history.ts"
+import { type KubeObjectStorageKey, type KubeObject, formatNamespacedName } from "./object.ts"
 
 /**
  * Stores all objects under one revision counter. Each write creates one event with the next revision, which becomes the object's
  * `metadata.resourceVersion`. Stored objects are shared, and readers must not mutate them.
  */
 export class RevisionedObjectStore {
-  readonly history: WatchEventHistory
+  readonly history: WatchCache
   readonly #objects = new Map<string, Map<string, KubeObject>>()
   readonly #uids = new Set<string>()
   readonly #maxObjects: number
@@ -14,7 +14,7 @@ export class RevisionedObjectStore {
   #count = 0
 
   constructor(limits: { readonly events: number; readonly objects: number }) {
-    this.history = new WatchEventHistory(limits.events)
+    this.history = new WatchCache(limits.events)
     this.#maxObjects = limits.objects
   }
 
@@ -30,7 +30,7 @@ export class RevisionedObjectStore {
     return this.#count >= this.#maxObjects
   }
 
-  get(key: ObjectStorageKey): KubeObject | undefined {
+  get(key: KubeObjectStorageKey): KubeObject | undefined {
     return this.#objects.get(key.storageKey)?.get(formatNamespacedName(key))
   }
 
@@ -49,7 +49,7 @@ export class RevisionedObjectStore {
   }
 
   /** Returns the keys of all objects in a namespace. */
-  listKeysInNamespace(namespace: string): ObjectStorageKey[] {
+  listKeysInNamespace(namespace: string): KubeObjectStorageKey[] {
     const prefix = `${namespace}/`
     return [...this.#objects].flatMap(([storageKey, paths]) =>
       [...paths.keys()]
@@ -74,7 +74,7 @@ export class RevisionedObjectStore {
   }
 
   /** Stores an object at the next revision, without validation. */
-  put(key: ObjectStorageKey, object: KubeObject): KubeObject {
+  put(key: KubeObjectStorageKey, object: KubeObject): KubeObject {
     const old = this.get(key)
     const stored = this.#stampRevision(object)
     this.#set(key, stored)
@@ -83,7 +83,7 @@ export class RevisionedObjectStore {
   }
 
   /** Deletes an object. Returns its last state with the resourceVersion of the deletion, or undefined if it does not exist. */
-  remove(key: ObjectStorageKey, last?: KubeObject): KubeObject | undefined {
+  remove(key: KubeObjectStorageKey, last?: KubeObject): KubeObject | undefined {
     const old = this.get(key)
     if (old === undefined) return undefined
     this.#objects.get(key.storageKey)?.delete(formatNamespacedName(key))
@@ -94,7 +94,7 @@ export class RevisionedObjectStore {
     return stored
   }
 
-  #set(key: ObjectStorageKey, object: KubeObject): void {
+  #set(key: KubeObjectStorageKey, object: KubeObject): void {
     if (this.get(key) === undefined) this.#count++
     const objects = this.#objects.get(key.storageKey) ?? new Map<string, KubeObject>()
     this.#objects.set(key.storageKey, objects.set(formatNamespacedName(key), object))

@@ -4,7 +4,7 @@ import { getValueAt, isMutableJsonObject, type MutableJsonObject, type KubeObjec
 import { badRequestError } from "./status.ts"
 
 /** The implemented subresources. Others, such as `exec`, appear in discovery and get 405. */
-export const servedSubresources: ReadonlySet<string> = new Set(["status", "scale", "token"])
+export const supportedSubresources: ReadonlySet<string> = new Set(["status", "scale", "token"])
 
 /** Returns the Scale subresource of a workload. */
 export function toScaleSubresource(object: KubeObject): MutableJsonObject {

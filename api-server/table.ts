@@ -4,14 +4,14 @@ import { formatAge } from "./duration.ts"
 import type { AdditionalPrinterColumn } from "./definition.ts"
 import { evaluateJsonPath } from "./jsonpath.ts"
 import { nameColumn } from "./kinds/columns.ts"
-import type { TableColumn, ServedResourceKind } from "./kinds/kind.ts"
+import type { TableColumn, ApiResourceDefinition } from "./kinds/kind.ts"
 import { type MutableJsonObject, type KubeObject, omit } from "./object.ts"
 
 export type TableIncludeObjectPolicy = "None" | "Metadata" | "Object"
 
 /** Builds the `meta.k8s.io/v1` Table that kubectl prints. `metadata` is that of the list or of the single object. */
 export function buildTableResponse(
-  kind: ServedResourceKind,
+  kind: ApiResourceDefinition,
   rows: readonly KubeObject[],
   options: {
     readonly metadata: MutableJsonObject
@@ -42,7 +42,7 @@ export function toPartialObjectMetadata(object: KubeObject, version: string): Mu
   return { kind: "PartialObjectMetadata", apiVersion: `meta.k8s.io/${version}`, metadata: object.metadata }
 }
 
-function getColumns(kind: ServedResourceKind): readonly TableColumn[] {
+function getColumns(kind: ApiResourceDefinition): readonly TableColumn[] {
   return kind.printerColumns === undefined ? kind.columns : [nameColumn, ...kind.printerColumns.map(toTableColumn)]
 }
 

@@ -1,6 +1,6 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { ObjectChangeEvent } from "./history.ts"
-import { type ServedResourceKind, getApiVersion } from "./kinds/kind.ts"
+import { type ApiResourceDefinition, getApiVersion } from "./kinds/kind.ts"
 import { parseLabelAndFieldSelectors, parseResourceVersion } from "./list.ts"
 import type { MutableJsonObject, KubeObject } from "./object.ts"
 import { toServedVersion } from "./forms.ts"
@@ -19,7 +19,7 @@ type WatchObjectRenderer = (object: KubeObject, isFirst: boolean) => MutableJson
 
 export interface WatchRequestHandlerOptions {
   readonly store: RevisionedObjectStore
-  readonly kind: ServedResourceKind
+  readonly kind: ApiResourceDefinition
   readonly namespace: string
   readonly query: URLSearchParams
   readonly render: WatchObjectRenderer
@@ -100,7 +100,7 @@ export function handleWatchRequest(options: WatchRequestHandlerOptions): () => v
  */
 function relay(
   event: ObjectChangeEvent,
-  kind: ServedResourceKind,
+  kind: ApiResourceDefinition,
   namespace: string,
   matches: ObjectPredicate,
   send: (type: string, object: KubeObject) => void,

@@ -9,7 +9,7 @@
 //   live          The same with an actor for each pool and Service, an in-memory cluster, and status writes.
 //
 // The figures are medians of the rounds in CPU time, which other load on the machine disturbs less than wall time.
-import { AllocationTable } from "../decisions/allocation/allocation-table.ts"
+import { IpAllocationTable } from "../decisions/allocation/allocation-table.ts"
 import { decideAllocation } from "../decisions/allocation/decide.ts"
 import { type AddressSharingConstraints, PoolAllocator } from "../decisions/allocation/pool-allocator.ts"
 import type { ValidatedAddressPool } from "../config/snapshot.ts"
@@ -79,8 +79,11 @@ const manyPools = (blockOf: (i: number) => string): Record<string, readonly stri
   Object.fromEntries(Array.from({ length: poolCount }, (_, i) => [poolName(i), [blockOf(i)]]))
 
 /** An allocation table of 1,000 pools with 256 addresses each. */
-function buildTable(pools: ReadonlyMap<string, ValidatedAddressPool>, heldIn: (i: number) => number): AllocationTable {
-  const allocator = new AllocationTable(pools)
+function buildTable(
+  pools: ReadonlyMap<string, ValidatedAddressPool>,
+  heldIn: (i: number) => number,
+): IpAllocationTable {
+  const allocator = new IpAllocationTable(pools)
   for (let i = 0; i < poolCount; i++)
     for (let k = heldIn(i); k > 0; k--)
       allocator.handle({
@@ -93,7 +96,7 @@ function buildTable(pools: ReadonlyMap<string, ValidatedAddressPool>, heldIn: (i
   return allocator
 }
 
-function oneDecision(allocator: AllocationTable, annotations: Readonly<Record<string, string>>): number {
+function oneDecision(allocator: IpAllocationTable, annotations: Readonly<Record<string, string>>): number {
   return perSecond((i) => {
     const facts = service(`new/${i}`, { annotations })
     const { decision } = decideAllocation(facts, allocator)

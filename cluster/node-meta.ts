@@ -150,10 +150,7 @@ const tagBytes = 3
 const maxGroupSize = 255
 
 /** Encodes the addresses that this node wants to keep even if a higher-ranked node returns. Uses at most `budgetBytes`. */
-function encodeStickyAddressClaims(
-  claims: readonly NodeClaimToKeepAnnouncingIp[],
-  budgetBytes: number,
-): readonly number[] {
+function encodeStickyAddressClaims(claims: readonly IpPinnedToNode[], budgetBytes: number): readonly number[] {
   const groups: { readonly epoch: number; readonly tags: number[] }[] = []
   let remainingBytes = budgetBytes
   for (const { address, epoch } of claims) {
@@ -172,8 +169,8 @@ function encodeStickyAddressClaims(
 }
 
 /** Decodes a node's address claims for the election policy `sticky` from gossip metadata. Returns undefined if truncated. */
-function decodeStickyAddressClaims(bytes: Uint8Array): readonly NodeClaimToKeepAnnouncingIp[] | undefined {
-  const claims: NodeClaimToKeepAnnouncingIp[] = []
+function decodeStickyAddressClaims(bytes: Uint8Array): readonly IpPinnedToNode[] | undefined {
+  const claims: IpPinnedToNode[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   for (let at = 0; at < bytes.length; ) {
     if (at + claimsHeadBytes > bytes.length) return undefined
@@ -202,7 +199,7 @@ export interface GossipNodeMeta {
    * The Service addresses that the node wants to keep announcing, instead of failing them back to a recovered node. If
    * absent, the list that the node last published still applies.
    */
-  readonly claims?: readonly NodeClaimToKeepAnnouncingIp[]
+  readonly claims?: readonly IpPinnedToNode[]
   /** True if the node is drained: it hands over its addresses and takes none over. */
   readonly drained?: true
   /** True if the node does not take part in layer 2 failure detection. */
@@ -235,7 +232,7 @@ interface NodeMetaSubnet {
   readonly prefix: string
 }
 /** A node's request to keep announcing an address even if a higher-ranked node returns (the election policy `sticky`). */
-export interface NodeClaimToKeepAnnouncingIp {
+export interface IpPinnedToNode {
   /** The Service address, hashed by `hashIpAddress` to save space in the gossip metadata. */
   readonly address: number
   /**

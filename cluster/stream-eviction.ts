@@ -23,7 +23,7 @@ export interface GossipStreamResourceUsage {
  * Selects the inbound gossip connection to close at a resource limit: the oldest one from the IP address that uses the most of
  * that resource. Non-members are disconnected before gossip members. `streams` must be in arrival order.
  */
-export function selectGossipStreamToClose<G extends GossipStreamResourceUsage>(
+export function selectGossipConnectionToEvict<G extends GossipStreamResourceUsage>(
   streams: readonly G[],
   getUsage: (stream: G) => number,
   isMemberAddress: (address: string) => boolean,

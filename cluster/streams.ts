@@ -14,7 +14,7 @@ import type { SocketApi, TcpConnection, TcpHandlers, TcpConnectOptions } from ".
 import {
   type GossipStreamResourceUsage,
   inboundGossipStreamLimits,
-  selectGossipStreamToClose,
+  selectGossipConnectionToEvict,
 } from "./stream-eviction.ts"
 import type { KnownGossipMemberAddresses } from "./known-ring.ts"
 import type { GossipIpAndPort } from "./swim/state.ts"
@@ -145,7 +145,9 @@ export class GossipTcpConnectionManager {
   }
 
   #selectEviction(weigh: (stream: GossipStreamResourceUsage) => number): InboundStream | undefined {
-    return selectGossipStreamToClose([...this.#inbound.values()], weigh, (address) => this.#options.ring.has(address))
+    return selectGossipConnectionToEvict([...this.#inbound.values()], weigh, (address) =>
+      this.#options.ring.has(address),
+    )
   }
 
   #evict(stream: InboundStream | undefined, reason: string): void {

@@ -30,7 +30,7 @@ const isMac = (text: string): boolean => /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/.test(t
  * Encodes the controller's two ConfigMap entries for address conflict probes. `request` asks speakers to check by ARP or NDP
  * whether an address is in use. `conflicts` maps each address that was already found in use to the MAC that replied.
  */
-export const buildAddressConflictConfigMapData = (
+export const encodeAddressConflictsAsConfigMapData = (
   request: AddressConflictProbeRequest | undefined,
   conflicts: ReadonlyMap<Ip, string>,
 ): ConfigMapData => ({

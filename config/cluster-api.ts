@@ -31,7 +31,7 @@ export interface KubernetesWatchAndWriteApi {
    * Sets a node's desired ServiceL2Status or ServiceBGPStatus objects, and deletes its other objects of that kind. No objects are
    * written or deleted before the first call.
    */
-  setDesiredServiceStatuses(desired: DesiredL2OrBgpStatusObjects): void
+  setDesiredServiceStatuses(desired: DesiredServiceStatusObjects): void
   /** Sets the desired BGPSessionStates of a node. Any other BGPSessionState of that node is deleted. */
   setDesiredSessionStates(desired: DesiredBgpSessionStates): void
   /** Sets the desired status condition of one type on the listed Services. Other Services are unchanged. Controller only. */
@@ -83,7 +83,7 @@ export interface ClusterWatchHandlers {
   /** Receives the ServiceReports of all speakers. */
   serviceReports?(reports: readonly ReceivedServiceProblemsReport[]): void
   /** Receives every speaker's report of the nodes that do not answer its probes. */
-  silentNodes?(reports: readonly ReceivedUnresponsiveNodesReport[]): void
+  silentNodes?(reports: readonly ParsedUnresponsiveNodesReport[]): void
   /** Called with the complete list of speaker Pods. */
   speakerPods?(pods: readonly SpeakerPodNameAndIp[]): void
   synced(): void
@@ -157,7 +157,7 @@ export type ConfigurationCondition =
   | { readonly status: "False"; readonly reason: "ConfigurationError" | "UnknownError"; readonly message: string }
 
 /** The desired ServiceL2Status or ServiceBGPStatus objects of one node. There is one object for each Service. */
-export interface DesiredL2OrBgpStatusObjects {
+export interface DesiredServiceStatusObjects {
   readonly kind: "layer2" | "bgp"
   readonly nodeName: string
   /**
@@ -232,7 +232,7 @@ export interface UnresponsiveNodesReport {
 }
 
 /** A speaker's report of unresponsive nodes, as the controller reads it from a SilentNodeReport object. */
-export interface ReceivedUnresponsiveNodesReport extends Omit<UnresponsiveNodesReport, "wallMs"> {
+export interface ParsedUnresponsiveNodesReport extends Omit<UnresponsiveNodesReport, "wallMs"> {
   /** The SilentNodeReport's `renewTime`. It changes with every write, so it shows whether the speaker has renewed the report. */
   readonly renewed: string
 }

@@ -9,11 +9,7 @@ import type { ValidationError, ConfigurationKind } from "./validation-error.ts"
 import { parseL2Advertisements } from "./l2-advertisements.ts"
 import { toFrrPeerSettings } from "./frr-mode.ts"
 import { type BgpMode, findSettingsUnsupportedInBgpMode } from "./modes.ts"
-import {
-  validateBfdEchoMode,
-  validateBgpPeerReferences,
-  type AvailableSecretsAndBfdProfiles,
-} from "./peer-references.ts"
+import { validateBfdEchoMode, validateBgpPeerReferences, type ObjectsReferencedByBgpPeers } from "./peer-references.ts"
 import { parseBgpPeers } from "./peers.ts"
 import { parseIpAddressPools } from "./pools.ts"
 import { validateTypesAgainstSchema } from "./resources/check.ts"
@@ -138,7 +134,7 @@ function readPeersAndReferences(
 ) {
   const found: ValidationError[] = []
   const read = parseBgpPeers(peers, namespace, found, profiles, passwordSecrets)
-  const targets: AvailableSecretsAndBfdProfiles = omitUndefined({
+  const targets: ObjectsReferencedByBgpPeers = omitUndefined({
     namespace,
     secrets: passwordSecrets,
     profiles: bfdProfiles && new Set(bfdProfiles.map(({ name }) => name)),

@@ -8,7 +8,7 @@ import { quoteStringLikeGo } from "./go-text.ts"
 type BgpPeerResource = ParsedCustomResource<BGPPeerSpec>
 
 /** The objects that a BGPPeer can refer to. */
-export interface AvailableSecretsAndBfdProfiles {
+export interface ObjectsReferencedByBgpPeers {
   readonly namespace: string
   /** The Secrets of the namespace. If the list is absent, references to Secrets are not checked. */
   readonly secrets?: readonly ParsedSecret[]
@@ -22,7 +22,7 @@ type SecretError = Pick<ValidationError, "text" | "isTransient">
 /** Validates a peer's references to Secrets and to its BFD profile. MetalLB checks these last. */
 export function validateBgpPeerReferences(
   peer: BgpPeerResource,
-  targets: AvailableSecretsAndBfdProfiles,
+  targets: ObjectsReferencedByBgpPeers,
 ): ValidationError[] {
   const object = { kind: "BGPPeer", name: peer.name } as const
   const errors: ValidationError[] = []
@@ -47,7 +47,7 @@ export function validateBgpPeerReferences(
 /** Validates the Secret with the TCP-AO key. */
 function validateKeySecret(
   { annotations }: BgpPeerResource,
-  { namespace, secrets }: AvailableSecretsAndBfdProfiles,
+  { namespace, secrets }: ObjectsReferencedByBgpPeers,
 ): SecretError | undefined {
   const annotation = `${apiGroup}/tcp-ao-secret`
   const secretName = annotations?.[annotation] ?? ""
@@ -66,7 +66,7 @@ function validateKeySecret(
 
 function validatePasswordSecret(
   { name, spec }: BgpPeerResource,
-  { namespace, secrets }: AvailableSecretsAndBfdProfiles,
+  { namespace, secrets }: ObjectsReferencedByBgpPeers,
 ): SecretError | undefined {
   const secretName = spec.passwordSecret?.name ?? ""
   // Skip the check if `password` is set too, because a separate error reports that combination.

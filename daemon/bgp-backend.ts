@@ -1,6 +1,6 @@
 import { hostname } from "node:os"
 import path from "node:path"
-import { frrActor } from "../actors/frr/frr.ts"
+import { frrBackendActor } from "../actors/frr/frr.ts"
 import type { BgpCommand } from "../actors/session/messages.ts"
 import type { SpeakerConfig } from "../actors/speaker.ts"
 import type { FrrBackendApi } from "../config/frr-host.ts"
@@ -58,7 +58,7 @@ export function selectBgpBackend(type = "native", flags: ParsedCommandLineFlags,
 /** Runs the FRR actor on the main thread, because its work is not time-critical. */
 export const createFrrActorEntryPoint = (frrBackend: FrrBackendApi): ThreadEntryPoint<BgpCommand> => ({
   kind: "inline",
-  actor: frrActor as unknown as Actor<unknown, unknown, BgpCommand>,
+  actor: frrBackendActor as unknown as Actor<unknown, unknown, BgpCommand>,
   config: { host: frrBackend },
 })
 

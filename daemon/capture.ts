@@ -1,12 +1,12 @@
 import { packetCaptureSupervisorActor } from "../actors/capture/capture.ts"
-import type { CapturedFramesRequest, CapturedFrames } from "../actors/capture/messages.ts"
-import { allocateWorkerFdTrackingBuffer } from "../io/descriptors.ts"
+import type { FetchCapturedFramesRequest, CapturedFrames } from "../actors/capture/messages.ts"
+import { createSharedListOfOpenFileDescriptors } from "../io/descriptors.ts"
 import { parseIp } from "../protocols/ip.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import type { ActorSystem } from "../supervision/system.ts"
 import type { LogLevel } from "./logging.ts"
 import type { PacketCaptureThreadConfig } from "./threads/capture.ts"
-import { getThreadModuleUrl } from "./threads/thread.ts"
+import { getWorkerScriptUrl } from "./threads/thread.ts"
 import { type HttpHandler, jsonResponse, textResponse } from "./http/serve.ts"
 
 const disabledReply: CapturedFrames = {
@@ -31,8 +31,8 @@ export function createPacketCaptureHandler(
   system: ActorSystem,
   { isAllowed, gossip, logLevel }: CaptureOptions,
 ): HttpHandler {
-  const config: PacketCaptureThreadConfig = { gossip, logLevel, descriptors: allocateWorkerFdTrackingBuffer() }
-  const thread = { kind: "module", url: getThreadModuleUrl("capture"), config } as const
+  const config: PacketCaptureThreadConfig = { gossip, logLevel, descriptors: createSharedListOfOpenFileDescriptors() }
+  const thread = { kind: "module", url: getWorkerScriptUrl("capture"), config } as const
   const actor = isAllowed
     ? system.spawn({ id: "capture", actor: packetCaptureSupervisorActor, config: { thread } })
     : undefined
@@ -48,13 +48,13 @@ export function createPacketCaptureHandler(
         400,
       )
     if (address === undefined) return textResponse("the parameter `address` must be an IP address", 400)
-    const createRequest = (replyTo: ActorRef<CapturedFrames>): CapturedFramesRequest => ({
+    const createRequest = (replyTo: ActorRef<CapturedFrames>): FetchCapturedFramesRequest => ({
       kind: "capture",
       id,
       address,
       replyTo,
     })
-    const reply = await system.ask<CapturedFramesRequest, CapturedFrames>(actor, createRequest, replyTimeoutMs)
+    const reply = await system.ask<FetchCapturedFramesRequest, CapturedFrames>(actor, createRequest, replyTimeoutMs)
     return reply.ok
       ? jsonResponse(reply.value)
       : textResponse("the speaker timed out while reading its captured packets", 503)

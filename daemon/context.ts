@@ -36,7 +36,7 @@ export interface DaemonStartupContext {
 }
 
 /** The role, description and flags of the controller or the speaker. They are available before its main code is loaded. */
-export interface DaemonDefinition {
+export interface DaemonCommandLineSpec {
   readonly role: "controller" | "speaker"
   /** The first line of the output of `--help`. */
   readonly description: string
@@ -52,7 +52,7 @@ const namespaceFile = "/var/run/secrets/kubernetes.io/serviceaccount/namespace"
  * @throws {UserError} if a flag is invalid.
  */
 export function initializeDaemon(
-  { role, description, flags: definitions, healthHost }: DaemonDefinition,
+  { role, description, flags: definitions, healthHost }: DaemonCommandLineSpec,
   args: readonly string[],
 ): DaemonStartupContext | undefined {
   if (args.some((arg) => /^--?(h|help)$/.test(arg))) {

@@ -4,7 +4,7 @@ import fs from "node:fs"
  * The name of the file that maps the positions of log calls in the bundled program to source files and lines. It is generated
  * with `deploy/image/log-call-sites.ts`.
  */
-export const logCallSitesFile = "log-call-sites.json"
+export const logSourceMapFileName = "log-call-sites.json"
 
 /** Returns true for the source files of the logger and the actor runtime. They are skipped when finding a log line's `caller`. */
 export const isFileSkippedWhenFindingLogCaller = (file: string): boolean =>
@@ -12,10 +12,10 @@ export const isFileSkippedWhenFindingLogCaller = (file: string): boolean =>
 
 const bundledCallSites = import.meta.url.endsWith(".ts")
   ? undefined
-  : (JSON.parse(fs.readFileSync(new URL(logCallSitesFile, import.meta.url), "utf8")) as Record<string, string>)
+  : (JSON.parse(fs.readFileSync(new URL(logSourceMapFileName, import.meta.url), "utf8")) as Record<string, string>)
 
 /** Returns the source position of the current log call, as in `announcer.ts:120`, or "troupe" if the actor runtime logs. */
-export function findLogCaller(): string {
+export function findLogCallerFileAndLine(): string {
   const limit = Error.stackTraceLimit
   Error.stackTraceLimit = 8
   const stack = new Error().stack ?? ""

@@ -8,7 +8,7 @@ import { type SpeakerConfig, type SpeakerMessage, speakerActor } from "../actors
 import type { GossipCounters } from "../cluster/messages.ts"
 import { resolveGossipConfig } from "../cluster/gossip-config.ts"
 import { gossipNodeMetaVersion } from "../cluster/node-meta.ts"
-import { allocateWorkerFdTrackingBuffer } from "../io/descriptors.ts"
+import { createSharedListOfOpenFileDescriptors } from "../io/descriptors.ts"
 import { disableParallelGarbageCollection } from "../io/priority.ts"
 import { createTokenAuthorizer } from "../kubernetes/client/access.ts"
 import { createInstrumentedKubernetesClient } from "../kubernetes/client/cluster-api.ts"
@@ -27,7 +27,7 @@ import type { GossipThreadConfig } from "./threads/gossip.ts"
 import type { Layer2ThreadConfig } from "./threads/layer2.ts"
 import { createFrrReadinessCheck } from "./frr/readiness.ts"
 import { allocateCounterOfRealTimePriorityLosses, readTimesThreadLostRealTimePriority } from "./threads/real-time.ts"
-import { getThreadModuleUrl } from "./threads/thread.ts"
+import { getWorkerScriptUrl } from "./threads/thread.ts"
 import type { LogLevel } from "./logging.ts"
 import type { DaemonStartupContext } from "./context.ts"
 import { selectBgpBackend, connectFrrSidecar, createFrrActorEntryPoint } from "./bgp-backend.ts"
@@ -273,15 +273,15 @@ function parseConflictPolicy(text: string): "defend" | "cease" {
   )
 }
 
-const createThreadEntry = (name: Parameters<typeof getThreadModuleUrl>[0], config: unknown) =>
-  ({ kind: "module", url: getThreadModuleUrl(name), config }) as const
+const createThreadEntry = (name: Parameters<typeof getWorkerScriptUrl>[0], config: unknown) =>
+  ({ kind: "module", url: getWorkerScriptUrl(name), config }) as const
 
 const configureDetectorThread = (logLevel: LogLevel) =>
   createThreadEntry(
     "address-probe",
     omitUndefined<AddressConflictDetectorThreadConfig>({
       logLevel,
-      descriptors: allocateWorkerFdTrackingBuffer(),
+      descriptors: createSharedListOfOpenFileDescriptors(),
       excludeInterfaces: readExcludedInterfaces(),
     }),
   )
@@ -293,7 +293,11 @@ function configureBgpThreads(
 ): Pick<SpeakerConfig["threads"], "bgp" | "bfd"> {
   if (frr !== undefined) return { bgp: createFrrActorEntryPoint(frr) }
   const bgp: BgpThreadConfig = { logLevel }
-  const bfd: BfdThreadConfig = { logLevel, descriptors: allocateWorkerFdTrackingBuffer(), stepDowns: stepDowns.bfd }
+  const bfd: BfdThreadConfig = {
+    logLevel,
+    descriptors: createSharedListOfOpenFileDescriptors(),
+    stepDowns: stepDowns.bfd,
+  }
   return { bgp: createThreadEntry("bgp", bgp), bfd: createThreadEntry("bfd", bfd) }
 }
 
@@ -309,7 +313,7 @@ function configureThreads(
     )
   const layer2: Layer2ThreadConfig = omitUndefined({
     logLevel,
-    descriptors: allocateWorkerFdTrackingBuffer(),
+    descriptors: createSharedListOfOpenFileDescriptors(),
     stepDowns: stepDowns.layer2,
     excludeInterfaces,
     repeatSeconds: flags.number("layer2-repeat-seconds") || undefined,
@@ -319,7 +323,7 @@ function configureThreads(
   })
   const observer: DiagnosticProbeThreadConfig = omitUndefined({
     logLevel,
-    descriptors: allocateWorkerFdTrackingBuffer(),
+    descriptors: createSharedListOfOpenFileDescriptors(),
     excludeInterfaces,
   })
   return { layer2: createThreadEntry("layer2", layer2), observer: createThreadEntry("probe", observer) }

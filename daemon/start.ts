@@ -1,16 +1,16 @@
 import { UserError } from "../common/user-error.ts"
 import { exitCode } from "../common/exit-code.ts"
 import { printError } from "../common/output.ts"
-import { type DaemonStartupContext, initializeDaemon, type DaemonDefinition } from "./context.ts"
+import { type DaemonStartupContext, initializeDaemon, type DaemonCommandLineSpec } from "./context.ts"
 import { awaitDaemonAndLogFatalError } from "./fatal.ts"
 
-export interface DaemonDefinitionWithEntryPoint extends DaemonDefinition {
+export interface RunnableDaemon extends DaemonCommandLineSpec {
   /** Runs until shutdown, and returns the exit code. */
   readonly run: (context: DaemonStartupContext) => Promise<number>
 }
 
 /** Runs the controller or the speaker, and then exits the process. The health port opens before most code is loaded. */
-export async function startDaemon(program: DaemonDefinitionWithEntryPoint, args: readonly string[]): Promise<never> {
+export async function startDaemon(program: RunnableDaemon, args: readonly string[]): Promise<never> {
   try {
     // Exit without waiting for open handles to close, because the Pod's termination grace period is short.
     process.exit(await awaitDaemonAndLogFatalError(runDaemon(program, args)))
@@ -21,7 +21,7 @@ export async function startDaemon(program: DaemonDefinitionWithEntryPoint, args:
   }
 }
 
-async function runDaemon({ run, ...daemon }: DaemonDefinitionWithEntryPoint, args: readonly string[]): Promise<number> {
+async function runDaemon({ run, ...daemon }: RunnableDaemon, args: readonly string[]): Promise<number> {
   const context = initializeDaemon(daemon, args)
   if (context === undefined) return exitCode.ok
   const { ports, log, flags } = context

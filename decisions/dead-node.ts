@@ -20,7 +20,7 @@ export interface DeadNodeEvidence {
   readonly isLeaseRenewed: boolean
   /** How long this controller has been connected to the API server without a gap. */
   readonly connectedForMs: number
-  readonly limits: LimitsOnDeclaringNodesDead
+  readonly limits: DeadNodeDetectionSafetyLimits
 }
 
 /** The state of a Node according to Kubernetes, as far as it affects whether the node is declared dead. */
@@ -31,7 +31,7 @@ export interface KubernetesNodeStatus {
 }
 
 /** The configured limits on declaring nodes dead: a minimum delay, and a maximum number of dead nodes. */
-export interface LimitsOnDeclaringNodesDead {
+export interface DeadNodeDetectionSafetyLimits {
   /** How long a node must stay unresponsive before it is declared dead. The time counts from detection by the speakers. */
   readonly afterMs: number
   /**
@@ -42,7 +42,7 @@ export interface LimitsOnDeclaringNodesDead {
 }
 
 /** One reason why the controller does or does not declare a node dead. */
-export type EvidenceWhetherNodeIsDead =
+export type NodeLivenessEvidence =
   | { readonly rule: "unresponsive-to-speakers"; readonly to: readonly string[]; readonly forMs: number }
   | { readonly rule: "responds-to-speaker"; readonly to: string }
   | { readonly rule: "responds-to-controller" }
@@ -59,7 +59,7 @@ export type EvidenceWhetherNodeIsDead =
   | { readonly rule: "too-many-dead"; readonly dead: readonly string[]; readonly max: number }
 
 /** Whether a node is dead, with the reasons. The last reason is the deciding one. */
-export type DeadNodeVerdict = DecisionWithReasons<"dead" | "not-dead", EvidenceWhetherNodeIsDead>
+export type DeadNodeVerdict = DecisionWithReasons<"dead" | "not-dead", NodeLivenessEvidence>
 
 /**
  * How long the controller waits after reconnecting to the API server before it declares a node dead. This gives the speakers'
@@ -73,7 +73,7 @@ const minConnectedMs = 10_000
  */
 export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVerdict {
   const { node, nodes, dead, limits } = evidence
-  const decideNotDead = (...reasons: readonly EvidenceWhetherNodeIsDead[]): DeadNodeVerdict => ({
+  const decideNotDead = (...reasons: readonly NodeLivenessEvidence[]): DeadNodeVerdict => ({
     decision: "not-dead",
     reasons,
   })
@@ -91,7 +91,7 @@ export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVer
     return forMs === undefined ? [] : [{ to, forMs }]
   })
   const forMs = Math.min(...silences.map(({ forMs }) => forMs))
-  const silent: EvidenceWhetherNodeIsDead = {
+  const silent: NodeLivenessEvidence = {
     rule: "unresponsive-to-speakers",
     to: silences.map(({ to }) => to).toSorted(),
     forMs,
@@ -121,7 +121,7 @@ export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVer
 }
 
 /** Describes why a node is or is not declared dead, for logs, Events and `troupe explain node`. */
-export function describeEvidenceWhetherNodeIsDead(reason: EvidenceWhetherNodeIsDead): string {
+export function describeNodeLivenessEvidence(reason: NodeLivenessEvidence): string {
   switch (reason.rule) {
     case "unresponsive-to-speakers":
       return `the node has not answered reachability probes from ${reason.to.length === 1 ? "node" : "nodes"} ${reason.to.join(", ")} for ${(reason.forMs / 1000).toFixed(1)} s`

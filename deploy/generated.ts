@@ -17,7 +17,7 @@ import { buildHelmValueKeyTree, buildHelmValuesSchema } from "./values-schema.ts
 import { renderMetricsDocsPage } from "./metrics-page.ts"
 
 /** Returns the text of every generated file, by its path relative to `deploy/`. */
-export function generateDeployFiles(): ReadonlyMap<string, string> {
+export function generateManifestsAndChartFiles(): ReadonlyMap<string, string> {
   const files = new Map<string, string>()
   const readSource = (file: string) => readFileSync(new URL(file, import.meta.url), "utf8")
   for (const definition of customResourceDefinitions) {

@@ -1,6 +1,6 @@
 import { UserError } from "../common/user-error.ts"
 import * as actions from "../lab/actions.ts"
-import { type DemoStepRunner, createDemoStepRunner, runCreateServiceDemoStep } from "../lab/demo.ts"
+import { type DemoStepRunner, createDemoStepRunner, demonstrateServiceCreation } from "../lab/demo.ts"
 import { curlFromTestLabClient } from "../lab/client.ts"
 import { pollUntil } from "../lab/wait.ts"
 import type { DevCluster } from "./cluster.ts"
@@ -15,13 +15,13 @@ import { createDemoService, restartSpeakers } from "./troupe.ts"
 export async function runClusterDemo(cluster: DevCluster, report: (line: string) => void): Promise<void> {
   const step = createDemoStepRunner(report)
   const nodes = cluster.layout.nodes.map(({ name }) => name)
-  const web = await runCreateServiceDemoStep(step, cluster, createDemoService, "web")
+  const web = await demonstrateServiceCreation(step, cluster, createDemoService, "web")
   for (const ip of [web.ipv4, web.ipv6]) {
     await step(`check that the Pod on each node answers HTTP requests to ${ip}`, () =>
       waitForHttpResponseFromEveryNode(cluster, ip),
     )
   }
-  const shop = await runCreateServiceDemoStep(step, cluster, createDemoService, "shop", "routed")
+  const shop = await demonstrateServiceCreation(step, cluster, createDemoService, "shop", "routed")
   for (const ip of [shop.ipv4, shop.ipv6]) {
     const prefix = `${ip}/${ip.includes(":") ? 128 : 32}`
     await step(`check that the router has a BGP route to ${prefix} through every node`, () =>

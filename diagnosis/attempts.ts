@@ -15,7 +15,7 @@ export function isDiagnosisConclusive(attempts: readonly ServiceReachabilityDiag
  * Combines two successive diagnoses of one Service into the result to report, which is normally `later`.
  * If only `earlier` found a failure, the result mentions that failure.
  */
-export function combineSuccessiveDiagnoses(
+export function mergeDiagnosisWithItsRetry(
   earlier: ServiceReachabilityDiagnosis,
   later: ServiceReachabilityDiagnosis,
 ): ServiceReachabilityDiagnosis {

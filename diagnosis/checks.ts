@@ -72,7 +72,7 @@ export const buildCannotBeTestedResult = (
 })
 
 /** Builds a check with the result `unknown`, for a probe that `node` did not complete. */
-export function buildUnknownResultForUnfinishedProbe(
+export function buildInconclusiveCheckForUnfinishedProbe(
   input: ServiceDiagnosisInput,
   node: string,
   probeName: DiagnosticProbeName,

@@ -1,6 +1,6 @@
 import { formatElapsedTime } from "../common/elapsed.ts"
 import type { ServiceDiagnosisInput } from "./input.ts"
-import type { ArpNdpRequestSender } from "./observations.ts"
+import type { HostThatSentArpNdpRequest } from "./observations.ts"
 import { getDataCollectedByDiagnosticProbe } from "./checks.ts"
 
 /** The client whose return path is checked. */
@@ -14,7 +14,7 @@ export interface ClientAddressUnderDiagnosis {
 const maxAgeMs = 10 * 60_000
 
 /** Lists the hosts outside the cluster that recently sent ARP or NDP requests for the Service, the latest first. */
-export const listRecentArpNdpRequestSenders = (input: ServiceDiagnosisInput): readonly ArpNdpRequestSender[] =>
+export const listRecentArpNdpRequestSenders = (input: ServiceDiagnosisInput): readonly HostThatSentArpNdpRequest[] =>
   (getDataCollectedByDiagnosticProbe(input, input.announced.layer2?.node ?? "", "clients") ?? []).filter(
     ({ lastAgoMs }) => lastAgoMs < maxAgeMs,
   )
@@ -23,7 +23,7 @@ export const listRecentArpNdpRequestSenders = (input: ServiceDiagnosisInput): re
  * Selects the client whose return path is checked: the address given with `--from`, or else the host that most recently sent an
  * ARP request for the Service and is not a router.
  */
-export function selectClientForReturnPathCheck(input: ServiceDiagnosisInput): ClientAddressUnderDiagnosis | undefined {
+export function selectClientIpToDiagnose(input: ServiceDiagnosisInput): ClientAddressUnderDiagnosis | undefined {
   if (input.client !== undefined) return { address: input.client, description: input.client }
   const arriving =
     getDataCollectedByDiagnosticProbe(input, input.announced.layer2?.node ?? "", "returnPath")?.arriving ?? []

@@ -1,11 +1,11 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { quoteUntrustedText, toSingleLine } from "../common/plain-text.ts"
 import {
-  type DiagnosisAdvice,
+  type TroubleshootingAdvice,
   type ServiceReachabilityDiagnosis,
   type DiagnosisFinding,
   type ServiceDiagnosticCheck,
-  type DiagnosisStep,
+  type ServiceTroubleshootingStep,
   type DiagnosisStepName,
   diagnosisStepNames,
 } from "./diagnosis.ts"
@@ -126,7 +126,7 @@ const hasAllAnswers = (input: ServiceDiagnosisInput, { probeNames }: DiagnosisPr
 function toCauseFields(finding: DiagnosisFinding, isComplete: boolean) {
   const { cause, certainty = "certain", evidence = [], candidates = [], fix, commands = [] } = finding
   const caveat = isComplete ? [] : ["Some diagnostic checks did not complete, so the reported cause may be wrong."]
-  const sanitize = ({ text, run }: DiagnosisAdvice): DiagnosisAdvice =>
+  const sanitize = ({ text, run }: TroubleshootingAdvice): TroubleshootingAdvice =>
     omitUndefined({ text: text && toSingleLine(text), run: run && toSingleLine(run) })
   return {
     line: toSingleLine(formatServiceFailureSummary(finding)),
@@ -142,7 +142,7 @@ function toCauseFields(finding: DiagnosisFinding, isComplete: boolean) {
 
 const maxMessages = 4
 
-function summarizeStep(step: DiagnosisStepName, all: readonly StepCheck[]): DiagnosisStep {
+function summarizeStep(step: DiagnosisStepName, all: readonly StepCheck[]): ServiceTroubleshootingStep {
   const checks = all.filter((check) => check.step === step)
   if (checks.length === 0) return { step, result: "unknown", text: "skipped because an earlier check failed" }
   const { state, failed, unknown } = summarizeDiagnosticChecks(checks)

@@ -14,28 +14,28 @@ export interface ServiceReachabilityDiagnosis {
   /** How certain the cause is. `probable` means that another cause would give the same observations. */
   readonly certainty?: "certain" | "probable"
   /** The check results, grouped into steps that follow a client's packet from address assignment to the return path. */
-  readonly steps: readonly DiagnosisStep[]
+  readonly steps: readonly ServiceTroubleshootingStep[]
   readonly checks: readonly (DiagnosticCheckOutcome & DiagnosticCheckTarget & { readonly step: DiagnosisStepName })[]
   /** Further observations that support the diagnosis, as complete sentences. */
   readonly evidence: readonly string[]
   /** Possible explanations that the probes cannot distinguish, each with an optional command that helps to confirm it. */
-  readonly candidates: readonly DiagnosisAdvice[]
-  readonly fix: readonly DiagnosisAdvice[]
+  readonly candidates: readonly TroubleshootingAdvice[]
+  readonly fix: readonly TroubleshootingAdvice[]
   /** Commands that show the problem. */
-  readonly commands: readonly DiagnosisAdvice[]
+  readonly commands: readonly TroubleshootingAdvice[]
   /** Past problems, and current problems that do not break this Service. */
   readonly warnings: readonly string[]
   readonly skippedReason?: string
 }
 
 /** Advice in a diagnosis: a sentence without its final period, a command that the user can run, or both. */
-export interface DiagnosisAdvice {
+export interface TroubleshootingAdvice {
   readonly text?: string
   readonly run?: string
 }
 
 /** The combined result of the checks in one step of a diagnosis, such as `address` or `endpoints`. */
-export interface DiagnosisStep {
+export interface ServiceTroubleshootingStep {
   readonly step: DiagnosisStepName
   readonly result: DiagnosticCheckStatus
   readonly text: string

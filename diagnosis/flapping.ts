@@ -53,7 +53,7 @@ function describe({ kind, by, reason, count, agoMs }: Series): string {
 }
 
 /** Finds another controller that keeps writing `status.loadBalancer`. */
-export function findCompetingStatusWriter(input: ServiceDiagnosisInput): DiagnosisFinding | undefined {
+export function findOtherControllerWritingServiceStatus(input: ServiceDiagnosisInput): DiagnosisFinding | undefined {
   const { service, pool } = input
   const series = groupIntoSeries(input).find(({ kind, isOngoing }) => kind === "overwritten" && isOngoing)
   const manager =

@@ -72,19 +72,19 @@ export interface ResultTypeOfEachDiagnosticProbe {
   /** The ARP and NDP request counters of the announcing node. */
   readonly receivedRequests: readonly ArpNdpCountersForAddress[]
   /** The hosts that recently resolved the Service's addresses. Only the announcing node records them. */
-  readonly clients: readonly ArpNdpRequestSender[]
+  readonly clients: readonly HostThatSentArpNdpRequest[]
   /** The results of test packets to the Service's ports, sent to each host that answers ARP or NDP for the Service. */
   readonly ingress: readonly PortProbeResult[]
   /** The results of test packets to the Service's ports, sent straight to a BGP next hop (an announcing node). */
   readonly nextHop: readonly PortProbeResult[]
   /** The results of probing the Service's ports through each BGP peer. */
-  readonly routers: readonly ServicePortProbeResultViaBgpPeer[]
+  readonly routers: readonly PortProbeResultThroughRouter[]
   /** For each client prefix, how this node routes replies and whether `rp_filter` accepts the client's packets. */
-  readonly returnPath: ObservedRoutesBackToClients
+  readonly returnPath: ReturnPathProbeResult
   /** Whether the Service's endpoints accept connections from this node. */
   readonly endpoints: EndpointConnectionTestResults
   /** The state of the node's BGP sessions, with the results of test connections to the peers whose session is down. */
-  readonly sessions: BgpSessionsObservation
+  readonly sessions: BgpSessionsProbeResult
 }
 
 /** A node's network interfaces and neighbor entries, as reported by the `interfaces` probe. */
@@ -191,7 +191,7 @@ interface ReceivedNeighborProbeCounters {
 }
 
 /** A host that sent an ARP or NDP request for a Service address. It may be a router. */
-export interface ArpNdpRequestSender {
+export interface HostThatSentArpNdpRequest {
   /** The Service address. */
   readonly address: string
   readonly client: string
@@ -227,14 +227,14 @@ export interface PortProbeResult extends Omit<ConnectionProbeResult, "outcome">,
 }
 
 /** A port probe that was sent through a router that has a BGP session with this node. */
-export interface ServicePortProbeResultViaBgpPeer extends PortProbeResult {
+export interface PortProbeResultThroughRouter extends PortProbeResult {
   /** The name of the BGPPeer. */
   readonly peer: string
   readonly router: string
 }
 
 /** A node's routes back to clients and its `rp_filter` drops, as reported by the `returnPath` probe. */
-export interface ObservedRoutesBackToClients {
+export interface ReturnPathProbeResult {
   /** One entry for each interface on which the Service's traffic can arrive. */
   readonly arriving: readonly InterfaceWithRoutesBackToClients[]
   /** Packets that this node dropped because of `rp_filter`, since it started (TcpExtIPReversePathFilter). */
@@ -251,7 +251,7 @@ export interface InterfaceWithRoutesBackToClients {
    * For each IPv4 prefix in the node's routing table, how the node routes replies to clients in that prefix.
    * The longest prefix is first, so the first match applies.
    */
-  readonly sources: readonly ReplyRouteForClientSubnet[]
+  readonly sources: readonly RouteToClientSubnet[]
   /**
    * The number of routing table prefixes that were left out of this result to limit its size.
    * At least 1 if the routing table was too large to read in full.
@@ -260,7 +260,7 @@ export interface InterfaceWithRoutesBackToClients {
 }
 
 /** A node's route back to the clients in one prefix, and whether their packets pass the node's reverse path filter. */
-export interface ReplyRouteForClientSubnet {
+export interface RouteToClientSubnet {
   /** A prefix from the node's routing table. `0.0.0.0/0` stands for all addresses outside the other prefixes. */
   readonly prefix: string
   /** True if packets from this prefix pass the reverse path filter of the interface. */
@@ -287,7 +287,7 @@ export interface EndpointConnectionResult extends ConnectionProbeResult {
 }
 
 /** The state of a speaker's BGP sessions, as reported by the `sessions` probe. */
-export interface BgpSessionsObservation {
+export interface BgpSessionsProbeResult {
   readonly sessions: readonly ObservedBgpSession[]
 }
 
@@ -309,14 +309,14 @@ export interface ObservedBgpSession {
   readonly vrf?: string
   readonly lastError?: string
   /** The results of test connections to the peer. They are present only while the session is down. */
-  readonly attempts?: BgpConnectionAttempts
+  readonly attempts?: BgpPortProbeResults
 }
 
 /**
  * The results of half-open TCP test connections to a BGP peer, without TCP MD5 or TCP-AO. The peer's BGP process does not see
  * these connections.
  */
-export interface BgpConnectionAttempts {
+export interface BgpPortProbeResults {
   /** The result of connecting from the node's address to the peer's BGP port, without TCP MD5 or TCP-AO. */
   readonly unsigned: DiagnosticProbeResult<ConnectionProbeResult>
   /**

@@ -1,6 +1,6 @@
 import type { ServiceDiagnosisInput } from "./input.ts"
 import type { DiagnosticProbeName } from "./observations.ts"
-import { listElectionCandidates } from "./steps/unannounced/reasons.ts"
+import { listLayer2LeaderAndStandbys } from "./steps/unannounced/reasons.ts"
 import { deduplicate } from "./text.ts"
 
 /** Which nodes run which probes to diagnose one Service. `troupe diagnose` runs these probes and then checks their results. */
@@ -77,7 +77,7 @@ function selectResolvers(
   speakers: readonly string[],
 ): readonly string[] {
   const selected = pool?.l2Advertisements.flatMap(({ nodes }) => [...nodes]) ?? []
-  return deduplicate([...listElectionCandidates(announced.verdicts.get(leader)), ...selected, ...speakers])
+  return deduplicate([...listLayer2LeaderAndStandbys(announced.verdicts.get(leader)), ...selected, ...speakers])
     .filter((node) => node !== leader && speakers.includes(node))
     .slice(0, resolverCount)
 }

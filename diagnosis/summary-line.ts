@@ -7,7 +7,7 @@ export interface ServiceFailureSummary {
 }
 
 /** Describes ARP or NDP replies that get lost. `isCertain` is true if the announcing node has confirmed that it sent them. */
-export const summarizeArpNdpRepliesLostInTransit = (
+export const describeLostArpNdpReplies = (
   service: string,
   address: string,
   leader: string,
@@ -18,7 +18,7 @@ export const summarizeArpNdpRepliesLostInTransit = (
 })
 
 /** Describes ARP or NDP requests that do not reach the announcing node. */
-export const summarizeArpNdpRequestsLostInTransit = (
+export const describeLostArpNdpRequests = (
   service: string,
   address: string,
   leader: string,

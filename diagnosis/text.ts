@@ -1,5 +1,5 @@
 import type { ServiceDiagnosisInput } from "./input.ts"
-import type { PoolContainingServiceAddresses } from "../decisions/announcement/service-pool.ts"
+import type { AddressPoolOfService } from "../decisions/announcement/service-pool.ts"
 
 /** Joins names as `a, b and c`. A long list ends with "and N more". */
 export function formatList(names: readonly string[], maxNames = 4): string {
@@ -17,7 +17,7 @@ export const listServiceAddresses = ({ service }: Pick<ServiceDiagnosisInput, "s
  * A dual-stack Service with two pools may use layer 2 for one address and BGP for the other.
  */
 export function isProtocolApplicableToAddress(
-  { pool }: { readonly pool?: PoolContainingServiceAddresses },
+  { pool }: { readonly pool?: AddressPoolOfService },
   address: string,
   protocol: "layer2" | "bgp",
 ): boolean {

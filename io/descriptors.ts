@@ -37,7 +37,7 @@ export class FileDescriptorTable {
 }
 
 /** Allocates the shared memory in which a worker thread records its open file descriptors. */
-export function allocateWorkerFdTrackingBuffer(maxOpenDescriptors = 8192): SharedArrayBuffer {
+export function createSharedListOfOpenFileDescriptors(maxOpenDescriptors = 8192): SharedArrayBuffer {
   return new SharedArrayBuffer(maxOpenDescriptors * Int32Array.BYTES_PER_ELEMENT)
 }
 

@@ -11,7 +11,7 @@ import {
 } from "./linux.ts"
 import { syscallSuccess, type SyscallResult, toSyscallFailureWithStrerrorMessage } from "./outcome.ts"
 import { bind, closeFileDescriptor, getInterfaceIndexByName, socket, sendToSocketAddress } from "./system-calls.ts"
-import { toMissingDeviceFailure, setIntegerSocketOption, setTcpOptions } from "./tcp-options.ts"
+import { toNoSuchInterfaceFailure, setIntegerSocketOption, setTcpOptions } from "./tcp-options.ts"
 
 /**
  * Sends an ICMPv6 message to ff02::1 on `device`. The source is link-local, as Router Advertisements require (RFC 4861
@@ -19,7 +19,7 @@ import { toMissingDeviceFailure, setIntegerSocketOption, setTcpOptions } from ".
  */
 export function sendIcmpv6ToAllNodes(device: string, message: Uint8Array): SyscallResult<void> {
   const index = getInterfaceIndexByName(device)
-  if (index <= 0) return toMissingDeviceFailure(device)
+  if (index <= 0) return toNoSuchInterfaceFailure(device)
   const source = networkInterfaces()[device]?.find(({ address }) => address.startsWith("fe80:"))
   if (source === undefined) {
     const text = `interface "${device}" is down or has no IPv6 link-local address`

@@ -2,7 +2,7 @@ import { withIcmpv6Socket } from "./link-messages.ts"
 import { listKernelNeighbors } from "./neighbors.ts"
 import type { SyscallResult } from "./outcome.ts"
 import { getInterfaceIndexByName } from "./system-calls.ts"
-import { toMissingDeviceFailure } from "./tcp-options.ts"
+import { toNoSuchInterfaceFailure } from "./tcp-options.ts"
 
 /**
  * Returns the link-local address of the most recently confirmed router on an interface. The kernel's neighbor table marks each
@@ -10,7 +10,7 @@ import { toMissingDeviceFailure } from "./tcp-options.ts"
  */
 export function findRouterLinkLocalAddress(device: string): SyscallResult<string> {
   const index = getInterfaceIndexByName(device)
-  if (index <= 0) return toMissingDeviceFailure(device)
+  if (index <= 0) return toNoSuchInterfaceFailure(device)
   const solicited = solicit(device, index)
   const found = listKernelNeighbors("ipv6")
   if (!found.ok) return found

@@ -1,5 +1,9 @@
 import type { CancelFunction } from "../common/host-network.ts"
-import { FileDescriptorTable, allocateWorkerFdTrackingBuffer, closeLeakedFileDescriptors } from "./descriptors.ts"
+import {
+  FileDescriptorTable,
+  createSharedListOfOpenFileDescriptors,
+  closeLeakedFileDescriptors,
+} from "./descriptors.ts"
 import { errno, pollEventFlags } from "./linux.ts"
 import { convertErrnoToNetworkError } from "./outcome.ts"
 import { EpollSet } from "./poll-set.ts"
@@ -186,7 +190,7 @@ export class SocketPollEventLoop {
  * memory. Descriptors that a previous worker left open are closed first. Without the table, a terminated thread leaks sockets.
  */
 export function createSocketPollEventLoop(
-  descriptors: SharedArrayBuffer = allocateWorkerFdTrackingBuffer(),
+  descriptors: SharedArrayBuffer = createSharedListOfOpenFileDescriptors(),
 ): SocketPollEventLoop {
   closeLeakedFileDescriptors(descriptors)
   const loop = new SocketPollEventLoop(new FileDescriptorTable(descriptors))

@@ -88,10 +88,10 @@ function bindToDevice(fd: number, name: string): SyscallResult<void> {
     return result < 0
       ? toSyscallFailureWithStrerrorMessage(`cannot bind to network device "${name}"`, result)
       : syscallSuccess
-  return toMissingDeviceFailure(name)
+  return toNoSuchInterfaceFailure(name)
 }
 
-export const toMissingDeviceFailure = (name: string): SyscallFailure => ({
+export const toNoSuchInterfaceFailure = (name: string): SyscallFailure => ({
   ok: false,
   error: { code: "ENODEV", message: `network device "${name}" doesn't exist on this host` },
 })

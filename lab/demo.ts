@@ -37,7 +37,7 @@ export async function runTestLabDemo(lab: TestLab, report: (line: string) => voi
     return "applied"
   })
   await step("gossip has converged", () => actions.waitForGossipConvergence(lab))
-  const web = await runCreateServiceDemoStep(step, lab, actions.createDualStackTestLabService, "web")
+  const web = await demonstrateServiceCreation(step, lab, actions.createDualStackTestLabService, "web")
   await runRequestSteps(lab, step, web, (ip) => `${verb} ${ip} from the client`)
   const leader = await step(`ARP responder for ${web.ipv4}`, () => actions.waitForArpReply(lab, web.ipv4))
   await step(`NDP responder for ${web.ipv6}`, () => actions.waitForArpReply(lab, web.ipv6))
@@ -71,7 +71,7 @@ export async function runTestLabDemo(lab: TestLab, report: (line: string) => voi
 }
 
 /** Runs a demo step that creates a dual-stack Service. Returns the addresses that the Service was assigned. */
-export async function runCreateServiceDemoStep<Target>(
+export async function demonstrateServiceCreation<Target>(
   step: DemoStepRunner,
   target: Target,
   addService: (target: Target, name: string, pool?: string) => Promise<actions.DualStackAddresses>,
@@ -98,7 +98,7 @@ async function runRequestSteps(
 /** Runs the BGP part of the demo. The router's log must show that graceful restart keeps the routes through each crash. */
 async function runBgpSteps(lab: TestLab, step: DemoStepRunner, victim: string) {
   const names = lab.layout.nodes.map(({ name }) => name)
-  const shop = await runCreateServiceDemoStep(step, lab, actions.createDualStackTestLabService, "shop", "routed")
+  const shop = await demonstrateServiceCreation(step, lab, actions.createDualStackTestLabService, "shop", "routed")
   const prefixes = [`${shop.ipv4}/32`, `${shop.ipv6}/128`]
   for (const prefix of prefixes)
     await step(`the router has ${prefix}`, () => actions.waitForBgpRoute(lab, prefix, names))

@@ -1,6 +1,6 @@
 import { UserError } from "../common/user-error.ts"
 import type { FaultInjector } from "../ui/web/content.ts"
-import type { InjectableFault } from "../ui/model/view-model.ts"
+import type { LabFaultInjectionAction } from "../ui/model/view-model.ts"
 import { waitForArpReply } from "./actions.ts"
 import type { TestLab } from "./lab.ts"
 import { testLabInstallNamespace } from "./objects.ts"
@@ -14,7 +14,7 @@ export function createFaultInjector(lab: TestLab): FaultInjector {
   const cut = { link: new Set<string>(), gossip: new Set<string>() }
   const { nodes } = lab.layout
 
-  async function change({ target, node, isBroken }: InjectableFault): Promise<void> {
+  async function change({ target, node, isBroken }: LabFaultInjectionAction): Promise<void> {
     const host = nodes.find(({ name }) => name === node)
     if (host === undefined) throw new UserError(`The test lab has no node named ${node}.`)
     if (target === "speaker") {
@@ -66,7 +66,7 @@ export function createFaultInjector(lab: TestLab): FaultInjector {
   }
 }
 
-const descriptions: Readonly<Record<InjectableFault["target"], (node: string, isBroken: boolean) => string>> = {
+const descriptions: Readonly<Record<LabFaultInjectionAction["target"], (node: string, isBroken: boolean) => string>> = {
   speaker: (node, isBroken) => `The speaker on ${node} ${isBroken ? "was killed" : "is restarting"}`,
   link: (node, isBroken) => `The link of ${node} ${isBroken ? "was cut" : "is up again"}`,
   gossip: (node, isBroken) => `Gossip with ${node} ${isBroken ? "was cut" : "works again"}`,

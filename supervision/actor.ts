@@ -38,7 +38,7 @@ export interface ChildActorSpec<Config, State, Message, ParentMessage = never> {
   readonly restart?: ActorRestartPolicy
   /** The timeout for `stop`. Default: 5 seconds. */
   readonly shutdownMs?: number
-  readonly mailbox?: MailboxLimits
+  readonly mailbox?: ActorMailboxLimits
   /**
    * Builds the message that notifies the parent actor each time this child starts or restarts. The parent can then send the child
    * the state that it needs.
@@ -47,7 +47,7 @@ export interface ChildActorSpec<Config, State, Message, ParentMessage = never> {
 }
 
 /** The size of a mailbox, and which message is dropped when it is full. */
-export interface MailboxLimits {
+export interface ActorMailboxLimits {
   readonly capacity: number
   readonly overflow: "drop-newest" | "drop-oldest"
 }

@@ -1,13 +1,13 @@
 import { Actor as NactActor } from "nact/lib/actor.js"
 import type { CancelFunction } from "../common/host-network.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { Actor, ActorExit, MailboxLimits, ActorRestartPolicy } from "./actor.ts"
+import type { Actor, ActorExit, ActorMailboxLimits, ActorRestartPolicy } from "./actor.ts"
 import { ActorContextImplementation } from "./context.ts"
 import { formatThrownError } from "./describe.ts"
 import type { ChildActorSupervisor } from "./family.ts"
 import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime } from "./kernel.ts"
-import { type TimerOrChildActorEvent, ActorMailbox, cancelledActorMessageMarker } from "./mailbox.ts"
+import { type ActorRuntimeNotification, ActorMailbox, cancelledActorMessageMarker } from "./mailbox.ts"
 import type { ActorRef } from "./reference.ts"
 import type { ActorRunQueueEntry } from "./run-queue.ts"
 import { snapshotActor } from "./tree-node.ts"
@@ -21,7 +21,7 @@ export interface ChildActorSpecWithDefaults {
   readonly config: unknown
   readonly restart: ActorRestartPolicy
   readonly shutdownMs: number
-  readonly mailbox?: MailboxLimits
+  readonly mailbox?: ActorMailboxLimits
   readonly started?: (child: ActorRef<unknown>) => unknown
   /** Called synchronously when `start` has succeeded. */
   readonly ready?: () => void
@@ -92,7 +92,7 @@ export class ActorInstance extends NactActor implements ActorRunQueueEntry {
     this.#schedule()
   }
 
-  post(letter: TimerOrChildActorEvent): void {
+  post(letter: ActorRuntimeNotification): void {
     if (this.isEnding) return
     this.mailbox.post(letter)
     this.#schedule()

@@ -8,7 +8,7 @@ import type {
   ActorRequestResult,
 } from "./actor.ts"
 import type { ActorInstance } from "./cell.ts"
-import { NamedActorTimers } from "./named-timers.ts"
+import { ActorTimersByName } from "./named-timers.ts"
 import type { ActorRef } from "./reference.ts"
 import type { ActorEnvironment } from "./environment.ts"
 
@@ -22,7 +22,7 @@ export class ActorContextImplementation implements ActorContext<unknown> {
   readonly #cell: ActorInstance
   readonly self: ActorRef<unknown>
   #log: Log | undefined
-  #timers: NamedActorTimers | undefined
+  #timers: ActorTimersByName | undefined
   #watches: Map<string, Watch> | undefined
   #asks: Set<CancelFunction> | undefined
 
@@ -39,8 +39,8 @@ export class ActorContextImplementation implements ActorContext<unknown> {
     return (this.#log ??= addActorField(this.#cell.kernel.log, this.#cell.location))
   }
 
-  get timers(): NamedActorTimers {
-    return (this.#timers ??= new NamedActorTimers(this.#cell))
+  get timers(): ActorTimersByName {
+    return (this.#timers ??= new ActorTimersByName(this.#cell))
   }
 
   send<M>(to: ActorRef<M>, message: M): void {

@@ -6,7 +6,7 @@ import type { ActorRef } from "./reference.ts"
 
 /*
  * Replicates a map of desired state, such as the BGP routes to advertise, from one actor to others.
- * The owner keeps the map in a `ReplicatedMapSource`. Each other actor keeps a copy in a `ReplicatedMapFollower`.
+ * The owner keeps the map in a `VersionedMapPublisher`. Each other actor keeps a copy in a `VersionedMapReplica`.
  *
  * An update carries a version number and only the keys that changed. The full map is sent first, and after a restart. A
  * follower that notices a gap in the version numbers asks for the full map again.
@@ -16,9 +16,9 @@ import type { ActorRef } from "./reference.ts"
  * A message with the changes to a map, such as the BGP routes, from the actor that owns the map to actors that keep a
  * copy. It may also hold the whole map, and it can cross threads.
  */
-export interface ReplicatedMapUpdate<MapWideSettings, Key, Value> {
+export interface VersionedMapUpdate<Settings, Key, Value> {
   /** The actor that owns the desired state. When it restarts, it gets a new `uid` and its version numbers start over. */
-  readonly owner: ActorRef<ReplicatedMapResyncRequest>
+  readonly owner: ActorRef<FullResyncRequest>
   /** The name of the map that this update applies to, such as `bgp-routes`. One actor can own several maps. */
   readonly topic: string
   /** The version of the desired state that this incremental update applies to. Absent if the update is a full copy. */
@@ -28,20 +28,20 @@ export interface ReplicatedMapUpdate<MapWideSettings, Key, Value> {
    * Settings that are sent along with the map but belong to no single key, such as the BGP peers for a map of routes.
    * Absent if the update carries only changes and these settings have not changed.
    */
-  readonly header?: MapWideSettings
+  readonly header?: Settings
   /** The map entries that changed, or all entries in a full update. An undefined value deletes the entry. */
   readonly entries: ReadonlyMap<Key, Value | undefined>
 }
 
-/** Asks the actor that owns a `ReplicatedMapSource` to resend the whole map, because an update was missed. */
-export interface ReplicatedMapResyncRequest {
+/** Asks the actor that owns a `VersionedMapPublisher` to resend the whole map, because an update was missed. */
+export interface FullResyncRequest {
   readonly kind: "resync"
   readonly topic: string
 }
 
 /** A copy of an actor's desired state. The actor's supervisor keeps it, so that the state survives a restart of the actor. */
-export interface DesiredStateSavedForActorRestart<MapWideSettings, Key, Value> {
-  readonly header: MapWideSettings
+export interface VersionedMapSnapshot<Settings, Key, Value> {
+  readonly header: Settings
   readonly entries: ReadonlyMap<Key, Value>
 }
 
@@ -52,14 +52,14 @@ export const replicatedMapSyncCheckIntervalMs = 10_000
  * A versioned key-value map that one actor owns and replicates to other actors with incremental updates. The `header` holds
  * settings that belong to no single key. Do not mutate the header or a value after setting it.
  */
-export class ReplicatedMapSource<MapWideSettings, Key, Value> {
-  readonly #origin: Pick<ReplicatedMapUpdate<MapWideSettings, Key, Value>, "owner" | "topic">
+export class VersionedMapPublisher<Settings, Key, Value> {
+  readonly #origin: Pick<VersionedMapUpdate<Settings, Key, Value>, "owner" | "topic">
   #entries = new Map<Key, Value>()
   #changes = new Map<Key, Value | undefined>()
-  #header: MapWideSettings | undefined
+  #header: Settings | undefined
   #version = 0
 
-  constructor(owner: ActorRef<ReplicatedMapResyncRequest>, topic: string) {
+  constructor(owner: ActorRef<FullResyncRequest>, topic: string) {
     this.#origin = { owner, topic }
   }
 
@@ -71,7 +71,7 @@ export class ReplicatedMapSource<MapWideSettings, Key, Value> {
    * The settings that are sent along with this map's entries, such as the BGP peers for a map of routes.
    * Undefined until the map is first committed or restored.
    */
-  get header(): MapWideSettings | undefined {
+  get header(): Settings | undefined {
     return this.#header
   }
 
@@ -94,7 +94,7 @@ export class ReplicatedMapSource<MapWideSettings, Key, Value> {
    * Creates the next version of the desired state, and returns an update with the changes since the previous version. Returns
    * undefined if nothing has changed. The first update contains the whole state.
    */
-  commit(header: MapWideSettings): ReplicatedMapUpdate<MapWideSettings, Key, Value> | undefined {
+  commit(header: Settings): VersionedMapUpdate<Settings, Key, Value> | undefined {
     const entries = this.#changes
     const hasNewHeader = !isDeepStrictEqual(header, this.#header)
     if (this.isPublished && !hasNewHeader && entries.size === 0) return undefined
@@ -112,7 +112,7 @@ export class ReplicatedMapSource<MapWideSettings, Key, Value> {
   }
 
   /** Returns an update that carries this whole map, or undefined if the map was never committed or restored. */
-  fullUpdate(): ReplicatedMapUpdate<MapWideSettings, Key, Value> | undefined {
+  fullUpdate(): VersionedMapUpdate<Settings, Key, Value> | undefined {
     if (this.#header === undefined) return undefined
     return { ...this.#origin, version: this.#version, header: this.#header, entries: new Map(this.#entries) }
   }
@@ -121,7 +121,7 @@ export class ReplicatedMapSource<MapWideSettings, Key, Value> {
    * Returns an update that carries only the map's version number. Its recipients use the number to detect a missed update.
    * Returns undefined if the map has no version yet.
    */
-  versionCheck(): ReplicatedMapUpdate<MapWideSettings, Key, Value> | undefined {
+  versionCheck(): VersionedMapUpdate<Settings, Key, Value> | undefined {
     if (!this.isPublished) return undefined
     return { ...this.#origin, baseVersion: this.#version, version: this.#version, entries: new Map() }
   }
@@ -129,16 +129,16 @@ export class ReplicatedMapSource<MapWideSettings, Key, Value> {
   /**
    * Refills this map from a saved copy after the actor that owns the map restarts. Call it before any update is sent.
    */
-  restore({ header, entries }: DesiredStateSavedForActorRestart<MapWideSettings, Key, Value>): void {
+  restore({ header, entries }: VersionedMapSnapshot<Settings, Key, Value>): void {
     this.#header = header
     this.#entries = new Map(entries)
   }
 }
 
 /** A copy of the desired state that another actor publishes. Applying that actor's updates keeps the copy current. */
-export class ReplicatedMapFollower<MapWideSettings, Key, Value> {
+export class VersionedMapReplica<Settings, Key, Value> {
   readonly #entries = new Map<Key, Value>()
-  #header: MapWideSettings | undefined
+  #header: Settings | undefined
   #ownerUid: number | undefined
   #version: number | undefined
   #isResyncing = false
@@ -151,7 +151,7 @@ export class ReplicatedMapFollower<MapWideSettings, Key, Value> {
    * The settings that were received along with this map's entries, such as the BGP peers for a map of routes.
    * Undefined until the whole map has been received once.
    */
-  get header(): MapWideSettings | undefined {
+  get header(): Settings | undefined {
     return this.#header
   }
 
@@ -160,7 +160,7 @@ export class ReplicatedMapFollower<MapWideSettings, Key, Value> {
    * Returns undefined if the update carries only a version number, or if an earlier update was missed.
    */
   apply(
-    update: ReplicatedMapUpdate<MapWideSettings, Key, Value>,
+    update: VersionedMapUpdate<Settings, Key, Value>,
     context: Pick<ActorContext<never>, "send">,
   ): ReadonlyMap<Key, Value | undefined> | undefined {
     const { owner, topic, baseVersion, version, header, entries } = update
@@ -191,7 +191,7 @@ export class ReplicatedMapFollower<MapWideSettings, Key, Value> {
    * Returns a snapshot of this map, from which its owner can recover after a restart.
    * Returns undefined until the whole map has been received once.
    */
-  save(): DesiredStateSavedForActorRestart<MapWideSettings, Key, Value> | undefined {
+  save(): VersionedMapSnapshot<Settings, Key, Value> | undefined {
     return this.#header === undefined ? undefined : { header: this.#header, entries: new Map(this.#entries) }
   }
 }

@@ -14,7 +14,7 @@ import { ChildActorSupervisor } from "./family.ts"
 import { AdapterForNactActorLibrary } from "./nact-adapter.ts"
 import type { ActorRef } from "./reference.ts"
 import { ActorRunQueue } from "./run-queue.ts"
-import { defaultThreadLivenessCheck, createWorkerThreadActorSpec } from "./thread-host.ts"
+import { defaultThreadWatchdogTiming, createWorkerThreadActorSpec } from "./thread-host.ts"
 import type { ActorEnvironment } from "./environment.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { err, ok } from "../common/result.ts"
@@ -135,7 +135,7 @@ export class ActorRuntime {
     const common = { id, config: entry.config, restart, shutdownMs, started }
     if (entry.kind === "inline")
       return this.spawn<unknown, unknown, M>(parent, omitUndefined({ ...common, actor: entry.actor }))
-    const liveness = thread.liveness ?? defaultThreadLivenessCheck
+    const liveness = thread.liveness ?? defaultThreadWatchdogTiming
     const cell = this.#getSupervisor(parent).add(createWorkerThreadActorSpec({ ...common, url: entry.url, liveness }))
     return { thread: id, path: cell.location, uid: 0 }
   }

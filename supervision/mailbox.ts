@@ -1,21 +1,21 @@
-import type { MailboxLimits } from "./actor.ts"
+import type { ActorMailboxLimits } from "./actor.ts"
 import { Fifo } from "./fifo.ts"
 
-export const defaultMailboxLimits: MailboxLimits = { capacity: 10_000, overflow: "drop-newest" }
+export const defaultMailboxLimits: ActorMailboxLimits = { capacity: 10_000, overflow: "drop-newest" }
 
 /**
  * A notification from the runtime to an actor that a timer fired, a watched actor exited, or a child started. The message is
  * built on delivery, so a timer that was cancelled in the meantime delivers nothing. Notifications do not count against the
  * mailbox's capacity.
  */
-export interface TimerOrChildActorEvent {
+export interface ActorRuntimeNotification {
   /** Builds the message to deliver to the actor. Returns undefined if the timer or watch was canceled in the meantime. */
   open(): { readonly message: unknown } | undefined
 }
 
 class Sealed {
-  readonly letter: TimerOrChildActorEvent
-  constructor(letter: TimerOrChildActorEvent) {
+  readonly letter: ActorRuntimeNotification
+  constructor(letter: ActorRuntimeNotification) {
     this.letter = letter
   }
 }
@@ -30,7 +30,7 @@ export class ActorMailbox {
   /** The number of actor system messages, such as timer events, in the non-urgent queue. They do not count toward `capacity`. */
   #systemMessages = 0
 
-  constructor(limits: MailboxLimits = defaultMailboxLimits) {
+  constructor(limits: ActorMailboxLimits = defaultMailboxLimits) {
     this.capacity = limits.capacity
     this.#shouldDropOldest = limits.overflow === "drop-oldest"
   }
@@ -53,7 +53,7 @@ export class ActorMailbox {
     return this.#dropOldestMessage(lane)
   }
 
-  post(letter: TimerOrChildActorEvent): void {
+  post(letter: ActorRuntimeNotification): void {
     this.#systemMessages++
     this.#ordinary.push(new Sealed(letter))
   }

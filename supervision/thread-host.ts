@@ -31,7 +31,7 @@ export interface WorkerThreadSpec {
 }
 
 /** The default timing of the check for a hung worker thread. A thread that ignores pings for four to six seconds is restarted. */
-export const defaultThreadLivenessCheck = { everyMs: 2_000, silentMs: 6_000 }
+export const defaultThreadWatchdogTiming = { everyMs: 2_000, silentMs: 6_000 }
 /** The timeout for a new worker to call `runActorInThisThread`. */
 const loadMs = 30_000
 /** The timeout for `terminate`. A worker in a system call does not exit immediately. */

@@ -19,7 +19,7 @@ import type { ConfigMapStore } from "../../config/config-map-store.ts"
 import { ServiceReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
 import { AddressReservationTracker } from "../../decisions/allocation/reservations.ts"
 import { AddressConflictProbeCoordinator } from "./probe-coordinator.ts"
-import type { ServiceIpReservationConfigMapSyncer } from "./retention-sync.ts"
+import type { IpReservationStore } from "./retention-sync.ts"
 
 /** The settings of the address allocator, and references to the actors that it sends messages to. */
 export interface AllocatorConfig {
@@ -47,7 +47,7 @@ interface PoolActorEntry {
 }
 
 /** The allocator's state for one Service. `ref` is the Service's actor, and `last` is the result of the latest reconcile. */
-export interface AllocatorServiceRecord {
+export interface ServiceAllocationState {
   service: ParsedService
   readonly ref: ActorRef<ServiceReconcileRequest>
   last: ServiceReconcileResult | undefined
@@ -77,7 +77,7 @@ export interface AllocatorState {
   arePoolsUp: boolean
   /** Names of pools whose status must be updated. */
   readonly poolStatusesDue: Set<string>
-  readonly services: Map<ServiceKey, AllocatorServiceRecord>
+  readonly services: Map<ServiceKey, ServiceAllocationState>
   /** Services to requeue when an address, port or sharing key is released. */
   readonly waitingForRelease: Set<ServiceKey>
   /** True once all Kubernetes watches have delivered their initial list of objects. */
@@ -101,7 +101,7 @@ export interface AllocatorState {
    * Persists retained addresses, which stay reserved for their former Services, in a ConfigMap. Undefined until the watches
    * have synced, or if address retention is off.
    */
-  retentionSync: ServiceIpReservationConfigMapSyncer | undefined
+  retentionSync: IpReservationStore | undefined
   readonly probes: AddressConflictProbeCoordinator | undefined
   /**
    * The Services that wait for the IPAddressPool of their previous address to be created, for example during a restore

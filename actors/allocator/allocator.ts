@@ -12,16 +12,16 @@ import type { AllocatorInternalMessage, AllocatorMessage, AllocatorContext } fro
 import { countAddressesInUse, collectAllocatorMetrics, toPoolStatus } from "./metrics.ts"
 import { haveAllPoolActorsStarted, applyPoolConfiguration } from "./pool-set.ts"
 import { allocatedFromPoolAnnotation } from "../../decisions/allocation/request.ts"
-import { serviceAllocationActor, type ServiceAllocationConfig } from "./service.ts"
+import { serviceIpReconcilerActor, type ServiceIpReconcilerConfig } from "./service.ts"
 import {
   startAllocatorResync,
   requeueServicesWaitingForAddress,
   requeueServiceAfterActorCrash,
   reconcileNextService,
   onServiceReconciled,
-  exemptAddressesFromConflictProbe,
+  skipConflictProbeForCurrentAddresses,
 } from "./reconcile.ts"
-import { ServiceIpReservationConfigMapSyncer } from "./retention-sync.ts"
+import { IpReservationStore } from "./retention-sync.ts"
 import { findServiceIpsAssignedByOthers } from "../../decisions/allocation/addresses-in-use.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
 
@@ -31,7 +31,7 @@ type Message = AllocatorMessage | AllocatorInternalMessage
 const statusEveryMs = 1_000
 
 /** Supervises one actor per pool and per Service, and reconciles the Services one at a time. */
-export const allocatorActor: Actor<AllocatorConfig, AllocatorState, Message> = {
+export const ipAllocatorActor: Actor<AllocatorConfig, AllocatorState, Message> = {
   kind: "allocator",
   supervision: {
     strategy: "one_for_one",
@@ -144,8 +144,7 @@ function onSynced(state: AllocatorState, existing: ReadonlySet<ServiceKey>, cont
     .values()
     .some(({ service: resources }) => resources.conditions?.[addressAssignedConditionType] !== undefined)
   state.retentionSync =
-    config.retention &&
-    new ServiceIpReservationConfigMapSyncer(reservations.retention, config.retention.store, hasRunBefore, context)
+    config.retention && new IpReservationStore(reservations.retention, config.retention.store, hasRunBefore, context)
   startAllocatorResync(state, "everything")
 }
 
@@ -197,8 +196,8 @@ function onServiceUpdated(
   } else {
     if (!needsAllocationReconcile(service)) return
     const { writer, history } = state.config
-    const config = omitUndefined<ServiceAllocationConfig>({ key, allocator: context.self, writer, history })
-    const ref = context.spawn({ id: `services/${key}`, actor: serviceAllocationActor, config })
+    const config = omitUndefined<ServiceIpReconcilerConfig>({ key, allocator: context.self, writer, history })
+    const ref = context.spawn({ id: `services/${key}`, actor: serviceIpReconcilerActor, config })
     state.services.set(key, {
       service,
       ref,
@@ -248,7 +247,7 @@ function removeService(state: AllocatorState, key: ServiceKey, context: Allocato
   state.reservations.retention.release(key, context.environment.clock.wallMs())
   state.probes?.setWaiting(key, undefined)
   state.probes?.takeTimeout(key)
-  exemptAddressesFromConflictProbe(state, entry)
+  skipConflictProbeForCurrentAddresses(state, entry)
   const { assignment, isCertain = !entry.hasStarted } = entry.last ?? {}
   for (const [name, { ref }] of state.pools)
     if (!isCertain || assignment?.byPool.has(name)) context.send(ref, { kind: "release", key })

@@ -10,7 +10,7 @@ type State = Pick<AllocatorState, "directory" | "running">
  * Remembers which pools had no free address during a Service's allocation, so that other Services skip them. Does nothing if an
  * address may have been released in the meantime.
  */
-export function cacheExhaustedPools(
+export function rememberExhaustedPools(
   state: State,
   reasons: readonly AllocationReason[],
   mayHaveReleasedAddress: boolean,

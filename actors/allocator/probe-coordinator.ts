@@ -2,7 +2,7 @@ import { setOrDelete } from "../../common/collections.ts"
 import {
   type AddressConflictProbeRequest,
   decodeNodeAddressConflictProbeResult,
-  buildAddressConflictConfigMapData,
+  encodeAddressConflictsAsConfigMapData,
   addressConflictProbeConfigMapName,
 } from "../../config/address-probes.ts"
 import { compileConfiguration, omitSpeakerOnlyConfiguration } from "../../config/compile.ts"
@@ -25,7 +25,7 @@ const maxResults = 4_096
  * The result of an ARP or NDP probe that checked whether an address is in use, and the Services that waited for the result. If
  * a device on the network answered, `mac` is its MAC address.
  */
-export interface FinishedAddressConflictProbe {
+export interface CompletedAddressConflictProbe {
   readonly address: Ip
   readonly services: readonly ServiceKey[]
   readonly mac?: string
@@ -110,22 +110,24 @@ export class AddressConflictProbeCoordinator {
     this.#hasChanges = false
     const conflicts = new Map<Ip, string>()
     for (const [ip, { status }] of this.#results) if (status.kind === "conflict") conflicts.set(ip, status.mac)
-    this.#writing = this.#store.apply(buildAddressConflictConfigMapData(this.#request, conflicts)).then((result) => {
-      if (!result.ok)
-        context.log.warn("cannot write the ConfigMap that asks speakers to probe for address conflicts", {
-          configMap: addressConflictProbeConfigMapName,
-          error: result.error,
-        })
-      this.#writing = undefined
-      context.send(context.self, { kind: "wake" })
-    })
+    this.#writing = this.#store
+      .apply(encodeAddressConflictsAsConfigMapData(this.#request, conflicts))
+      .then((result) => {
+        if (!result.ok)
+          context.log.warn("cannot write the ConfigMap that asks speakers to probe for address conflicts", {
+            configMap: addressConflictProbeConfigMapName,
+            error: result.error,
+          })
+        this.#writing = undefined
+        context.send(context.self, { kind: "wake" })
+      })
   }
 
   /**
    * Checks whether the speakers have finished probing an address for conflicts by ARP or NDP, and returns the result if
    * so. `data` is the ConfigMap in which the speakers report. Pass "timeout" to stop waiting for more reports.
    */
-  evaluate(data: ConfigMapData | "timeout"): FinishedAddressConflictProbe | undefined {
+  evaluate(data: ConfigMapData | "timeout"): CompletedAddressConflictProbe | undefined {
     if (data !== "timeout") this.#data = data
     const request = this.#request
     if (request === undefined) return undefined
@@ -162,7 +164,7 @@ export class AddressConflictProbeCoordinator {
   #finish(
     { address }: AddressConflictProbeRequest,
     status: AddressConflictProbeResult | undefined,
-  ): FinishedAddressConflictProbe {
+  ): CompletedAddressConflictProbe {
     this.#request = undefined
     this.#context.timers.cancel("probe")
     this.counts[status?.kind ?? "timeout"]++

@@ -4,9 +4,9 @@ import {
   type AllocatorState,
   enqueueServiceForAllocation,
   sortServicesByAddressCount,
-  type AllocatorServiceRecord,
+  type ServiceAllocationState,
 } from "./allocator-state.ts"
-import { invalidateExhaustedPoolCache, cacheExhaustedPools } from "./exhausted.ts"
+import { invalidateExhaustedPoolCache, rememberExhaustedPools } from "./exhausted.ts"
 import type {
   AllocatorInternalMessage,
   ServiceReconcileRequest,
@@ -104,7 +104,7 @@ function sendReservations({ reservations: all, directory }: AllocatorState, cont
  * Exempts a Service's current addresses from the ARP or NDP check that an address is unused. The cluster's own speakers
  * may answer for those addresses, which would look like a conflict.
  */
-export function exemptAddressesFromConflictProbe(state: AllocatorState, service: AllocatorServiceRecord): void {
+export function skipConflictProbeForCurrentAddresses(state: AllocatorState, service: ServiceAllocationState): void {
   const { probes, directory } = state
   for (const [pool, addresses] of service.last?.assignment?.byPool ?? [])
     if (directory.definitions.get(pool)?.probeBeforeAssign) for (const address of addresses) probes?.exempt(address)
@@ -116,13 +116,13 @@ export function exemptAddressesFromConflictProbe(state: AllocatorState, service:
  */
 function prepareDecision(
   state: AllocatorState,
-  entry: AllocatorServiceRecord,
+  entry: ServiceAllocationState,
   context: AllocatorContext,
 ): AddressAllocationHints {
   const { reservations, probes } = state
   const { service } = entry
   state.deciding.begin(service.key)
-  exemptAddressesFromConflictProbe(state, entry)
+  skipConflictProbeForCurrentAddresses(state, entry)
   sendReservations(state, context)
   const hints = reservations.getHints(service)
   return probes ? { ...hints, probing: probes.takeTimeout(service.key) ? "timed-out" : "required" } : hints
@@ -190,13 +190,13 @@ export function onServiceReconciled(
     state.stalled.add(key)
     context.timers.set("retry", retryMs, { kind: "retry" })
   }
-  cacheExhaustedPools(state, outcome.verdict?.reasons ?? [], mayHaveChanged)
+  rememberExhaustedPools(state, outcome.verdict?.reasons ?? [], mayHaveChanged)
   if (outcome.hasReleasedAddress) requeueServicesWaitingForAddress(state)
 }
 
 function recordVerdict(
   state: AllocatorState,
-  entry: AllocatorServiceRecord,
+  entry: ServiceAllocationState,
   { decision, reasons }: AllocationDecisionWithReasons,
   context: AllocatorContext,
 ): void {

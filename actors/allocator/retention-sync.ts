@@ -25,7 +25,7 @@ const fields = { op: "addressRetention", configMap: serviceIpReservationsConfigM
  * batched and conditional on the resource version. Changes by other writers are merged. Allocation continues if a request
  * fails.
  */
-export class ServiceIpReservationConfigMapSyncer {
+export class IpReservationStore {
   /** True once the ConfigMap with each Service's last addresses has been read, or reading it has failed repeatedly. */
   isLoaded = false
   /** Counts errors with the ConfigMap that stores each Service's last addresses: failed requests, and missing or damaged data. */

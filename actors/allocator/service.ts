@@ -5,12 +5,12 @@ import { parseIp, type Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type {
-  AllocationInputs,
-  AllocationRequestAndPoolResponse,
+  RecordedIpAllocationInputs,
+  RecordedIpAllocationAttempt,
   EventHistoryActorCommand,
 } from "../history/messages.ts"
 import {
-  type AllocationRequest,
+  type IpAssignOrReleaseRequest,
   type PoolAllocationResponse,
   mergeNewAddressesIntoAssignment,
   type MultiPoolAddressAssignment,
@@ -44,7 +44,7 @@ import { groupAddressesByPermittedPool } from "../../decisions/allocation/assign
 /** The timeout for requests to a pool actor or the status writer actor. Both reply without I/O, so a timeout means a failure. */
 const requestTimeoutMs = 10_000
 
-export interface ServiceAllocationConfig {
+export interface ServiceIpReconcilerConfig {
   readonly key: ServiceKey
   readonly allocator: ActorRef<AllocatorInternalMessage>
   readonly writer: ActorRef<ServiceStatusWriterMessage>
@@ -52,7 +52,7 @@ export interface ServiceAllocationConfig {
   readonly history?: ActorRef<EventHistoryActorCommand>
 }
 
-interface ServiceState extends ServiceAllocationConfig {
+interface ServiceState extends ServiceIpReconcilerConfig {
   /** The addresses that the pools have allocated to this Service. */
   readonly assignment: MultiPoolAddressAssignment | undefined
   /**
@@ -67,7 +67,7 @@ interface ServiceState extends ServiceAllocationConfig {
 type Self = ActorContext<ServiceReconcileRequest>
 
 /** Reconciles one LoadBalancer Service: requests addresses from the pools, and sends the status to the status writer actor. */
-export const serviceAllocationActor: Actor<ServiceAllocationConfig, ServiceState, ServiceReconcileRequest> = {
+export const serviceIpReconcilerActor: Actor<ServiceIpReconcilerConfig, ServiceState, ServiceReconcileRequest> = {
   kind: "service",
   start(config, context) {
     context.send(config.allocator, { kind: "service-actor-started", key: config.key })
@@ -181,7 +181,7 @@ async function decideAndApply(
   context: Self,
 ): Promise<Reconciled> {
   const steps = reconcileServiceAddressAllocation(observed.effective, pools.definitions, hints)
-  const exchanges: AllocationRequestAndPoolResponse[] = []
+  const exchanges: RecordedIpAllocationAttempt[] = []
   let current = state
   let step = steps.next()
   while (step.done !== true) {
@@ -208,7 +208,7 @@ async function decideAndApply(
  */
 const findCachedResponse = (
   { isCertain, assignment }: ServiceState,
-  request: AllocationRequest,
+  request: IpAssignOrReleaseRequest,
   { exhausted }: ConfiguredAddressPools,
 ) =>
   request.kind !== "release" && isCertain && !assignment?.byPool.has(request.pool)
@@ -225,7 +225,7 @@ const mayHaveReleased = (before: ServiceState, current: ServiceState): boolean =
 /** Sends an allocation request to the actor of an address pool. Returns undefined if that actor is unavailable. */
 async function sendRequest(
   state: ServiceState,
-  request: AllocationRequest,
+  request: IpAssignOrReleaseRequest,
   pools: ConfiguredAddressPools,
   context: Self,
 ): Promise<{ readonly state: ServiceState; readonly response: PoolAllocationResponse } | undefined> {
@@ -276,7 +276,7 @@ function applyVerdict(
   state: ServiceState,
   observed: ObservedService,
   { decision, reasons }: AllocationDecisionWithReasons,
-  inputs: AllocationInputs,
+  inputs: RecordedIpAllocationInputs,
   overwrittenBy: string | undefined,
   context: Self,
 ): boolean {

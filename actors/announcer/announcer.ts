@@ -6,23 +6,23 @@ import { setOrDelete } from "../../common/collections.ts"
 import { hasLocalTrafficPolicy } from "../../decisions/announcement/endpoints.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { KubernetesWatchMessage } from "../api.ts"
-import type { ServiceIpOwnershipEventMessage, Layer2StatusReport } from "../layer2/messages.ts"
+import type { IpFailoverOrConflictMessage, Layer2StatusReport } from "../layer2/messages.ts"
 import { collectServiceDiagnosisDetails } from "./service-details.ts"
-import {
-  logConfigurationActivation,
-  tryActivateSpeakerConfiguration,
-  storeConfigurationWithoutActivating,
-} from "./configuration.ts"
+import { logConfigurationReload, tryReloadSpeakerConfiguration, storePendingConfiguration } from "./configuration.ts"
 import { computeNodeDrainStatus } from "./drain-status.ts"
-import { listServicesBlockingNodeDrain, removeServiceFromNodeDrainWaitList, recordAddressHandOverEnd } from "./drain.ts"
+import {
+  listServicesBlockingNodeDrain,
+  removeServiceFromNodeDrainWaitList,
+  recordEndOfIpMoveToOtherNode,
+} from "./drain.ts"
 import {
   queueAllAnnouncementDecisions,
   storeAnnouncementDecision,
   queueServiceForAnnouncementReconcile,
-  decideWhetherToAnnounceQueuedServices,
-  rebuildSpeakerClusterView,
+  reconcileQueuedServices,
+  rebuildClusterStateSeenBySpeaker,
   storeServiceAndQueueReconcile,
-  recordActorStartAndDetectCrashLoop,
+  detectServiceActorCrashLoop,
 } from "./evaluate.ts"
 import {
   iterateAnnouncedServices,
@@ -30,20 +30,20 @@ import {
   updateNodeInSpeakerCache,
   pruneDeletedNodesAndEndpoints,
 } from "./cache.ts"
-import { describeGossipJoinBlocker } from "./joining.ts"
-import { recordAddressTakenOverOrGivenUp, applyLayer2StatusReport } from "./layer2-table.ts"
+import { explainWhyGossipIsNotJoined } from "./joining.ts"
+import { recordIpFailoverEvent, applyLayer2StatusReport } from "./layer2-table.ts"
 import {
-  storeGossipMemberList,
+  withLatestGossipMembers,
   type GossipMembersForLayer2Election,
   stopWaitingForMissingGossipMembers,
   planGossipSyncOnAddressConflict,
-  updateKnownGossipMembers,
+  updateGossipMemberIndex,
 } from "./members.ts"
 import { type AnnouncerActorState, createAnnouncerActorState } from "./state.ts"
 import { collectSpeakerMetrics, buildSpeakerStatus } from "./status.ts"
-import { ipOwnershipGossipDebounceMs } from "./sticky-claims.ts"
+import { gossipUpdateDebounceMs } from "./sticky-claims.ts"
 import {
-  refreshOwnStickyIpClaims,
+  refreshIpsPinnedToThisNode,
   publishLayer2AddressesAndBgpRoutes,
   scheduleLayer2AndBgpUpdate,
   publishNodeDrainState,
@@ -52,14 +52,14 @@ import {
   sendLayer2StateToStatusReporter,
   publishServicesToStatusReporter,
   resendDesiredStateToSubscribers,
-  getClusterWideAnnouncementInputs,
+  getClusterStateAffectingAnnouncements,
   resendAllServiceIpsToLayer2Thread,
   sendAnnouncedIpsToSplitBrainDetector,
   initializeStartedWorkerThread,
   namesOfMapsReplicatedByAnnouncer,
 } from "./publish.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
-import { updateIpsWithdrawnForSplitBrain, logSplitBrainWithdrawals } from "./witness.ts"
+import { selectIpsToWithdrawDuringSplitBrain, logIpsWithdrawnDuringSplitBrain } from "./witness.ts"
 import { delayNewEndpointsForKubeProxySync } from "./stabilizing-endpoints.ts"
 
 /**
@@ -104,9 +104,9 @@ function propagateChanges(
 ): void {
   const hasChanged = !isSame(before, state)
   if (hasChanged) {
-    rebuildSpeakerClusterView(state, context)
+    rebuildClusterStateSeenBySpeaker(state, context)
     joinWhenReady(state, context)
-    if (!isSame(getClusterWideAnnouncementInputs(before), getClusterWideAnnouncementInputs(state))) {
+    if (!isSame(getClusterStateAffectingAnnouncements(before), getClusterStateAffectingAnnouncements(state))) {
       state.pending.isDirty = true
       // Schedule the update here only if the cluster snapshot is unchanged. A new snapshot schedules its own update.
       if (state.view === before.view) scheduleLayer2AndBgpUpdate(state, context)
@@ -167,7 +167,7 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       return
     case "configuration":
       cache.updates++
-      state.configuration = storeConfigurationWithoutActivating(state.configuration, message.resources)
+      state.configuration = storePendingConfiguration(state.configuration, message.resources)
       if (cache.isSynced) configure(state, context)
       return
     case "speaker-pods":
@@ -186,7 +186,7 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       return
     case "members": {
       const { membership, speakerAddresses } = state.members
-      return onMembership(state, storeGossipMemberList(membership, message.members, speakerAddresses), context)
+      return onMembership(state, withLatestGossipMembers(membership, message.members, speakerAddresses), context)
     }
     case "settle":
       return onMembership(state, stopWaitingForMissingGossipMembers(state.members.membership), context)
@@ -205,7 +205,7 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       state.pending.reportDeadlineMs = undefined
       return publishServicesToStatusReporter(state, context)
     case "claims-due":
-      return refreshOwnStickyIpClaims(state, context)
+      return refreshIpsPinnedToThisNode(state, context)
     case "thread-started":
       return initializeStartedWorkerThread(state, message.thread, context)
     case "peers-started":
@@ -229,12 +229,12 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       if (state.layer2.isWaiting) resendAllServiceIpsToLayer2Thread(state, context)
       return
     case "service-started":
-      if (recordActorStartAndDetectCrashLoop(state, message.key, context)) scheduleLayer2AndBgpUpdate(state, context)
+      if (detectServiceActorCrashLoop(state, message.key, context)) scheduleLayer2AndBgpUpdate(state, context)
       return
     case "evaluate-due":
       // Evaluate the queued Services. Each result triggers a layer 2 and BGP update. If no Service needs to be
       // evaluated, schedule that update directly.
-      if (!decideWhetherToAnnounceQueuedServices(state, context)) scheduleLayer2AndBgpUpdate(state, context)
+      if (!reconcileQueuedServices(state, context)) scheduleLayer2AndBgpUpdate(state, context)
       return
     case "decided":
       storeAnnouncementDecision(state, message, context)
@@ -299,14 +299,9 @@ function configure(state: AnnouncerActorState, context: ActorContext<AnnouncerMe
   const { config, configuration, cache } = state
   if (configuration.resources === undefined) return
   const announcements = iterateAnnouncedServices(cache.records)
-  const { next, verdict } = tryActivateSpeakerConfiguration(
-    configuration,
-    configuration.resources,
-    config,
-    announcements,
-  )
+  const { next, verdict } = tryReloadSpeakerConfiguration(configuration, configuration.resources, config, announcements)
   state.configuration = next
-  logConfigurationActivation(verdict, configuration, context.log)
+  logConfigurationReload(verdict, configuration, context.log)
   if (verdict.kind === "accepted") context.send(config.stateHolder, verdict)
   const { reported: condition } = next
   if (condition === undefined) return
@@ -326,7 +321,7 @@ function onSpeakerPods(
   state.members = { ...state.members, speakerAddresses: addresses }
   const { membership } = state.members
   if (membership.received !== undefined)
-    onMembership(state, storeGossipMemberList(membership, membership.received, addresses), context)
+    onMembership(state, withLatestGossipMembers(membership, membership.received, addresses), context)
 }
 
 /**
@@ -352,7 +347,7 @@ function logJoinBlocker(
   lastLogged: string | undefined,
   { log, timers }: ActorContext<AnnouncerMessage>,
 ): void {
-  const missing = describeGossipJoinBlocker(state)
+  const missing = explainWhyGossipIsNotJoined(state)
   if (missing === undefined) return
   if (missing !== lastLogged)
     log.warn(`this speaker has not fully joined the gossip cluster because ${missing}`, {
@@ -375,7 +370,7 @@ function onMembership(
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const { members, cache, config } = state
-  state.members = updateKnownGossipMembers(members, membership, cache.nodes, config.nodeName)
+  state.members = updateGossipMemberIndex(members, membership, cache.nodes, config.nodeName)
   if (membership.isSettled) context.timers.cancel("settle")
   else if (members.membership.received === undefined) scheduleAcceptMembers(state, context)
   yieldToWitness(state, context)
@@ -393,7 +388,7 @@ function yieldToWitness(
   if (config.witness === undefined || splitBrain.report === undefined) return
   const nowMs = environment.clock.monotonicMs()
   const yieldInput = { self: config.nodeName, onSplit: config.witness.onSplit, members: members.byName }
-  const { next, dueMs } = updateIpsWithdrawnForSplitBrain(splitBrain, yieldInput, nowMs)
+  const { next, dueMs } = selectIpsToWithdrawDuringSplitBrain(splitBrain, yieldInput, nowMs)
   state.splitBrain = next
   for (const text of next.yielded.symmetricDifference(splitBrain.yielded)) {
     const ip = parseIp(text)
@@ -401,7 +396,7 @@ function yieldToWitness(
   }
   if (dueMs === Number.POSITIVE_INFINITY) timers.cancel("witness")
   else timers.set("witness", dueMs - nowMs, { kind: "witness-due" })
-  logSplitBrainWithdrawals(splitBrain, next, log)
+  logIpsWithdrawnDuringSplitBrain(splitBrain, next, log)
 }
 
 function onLayer2Report(
@@ -411,24 +406,24 @@ function onLayer2Report(
 ): void {
   const known = state.layer2.report
   state.layer2 = applyLayer2StatusReport(state.layer2, report, context.environment.clock.monotonicMs())
-  if (!isDeepStrictEqual(known?.liveness, report.liveness)) refreshOwnStickyIpClaims(state, context)
+  if (!isDeepStrictEqual(known?.liveness, report.liveness)) refreshIpsPinnedToThisNode(state, context)
   sendAnnouncedIpsToSplitBrainDetector(state, context)
 }
 
 function onLayer2Event(
   state: AnnouncerActorState,
-  message: ServiceIpOwnershipEventMessage,
+  message: IpFailoverOrConflictMessage,
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const { config, drain, layer2, members } = state
   const nowMs = context.environment.clock.monotonicMs()
   context.send(config.reports, message)
   if (config.history !== undefined) context.send(config.history, message)
-  recordAddressHandOverEnd(drain, message)
-  recordAddressTakenOverOrGivenUp(layer2, message, nowMs)
+  recordEndOfIpMoveToOtherNode(drain, message)
+  recordIpFailoverEvent(layer2, message, nowMs)
   const { kind } = message.event
   if (kind === "taken-over" || kind === "yielded") {
-    context.timers.set("claims", ipOwnershipGossipDebounceMs, { kind: "claims-due" })
+    context.timers.set("claims", gossipUpdateDebounceMs, { kind: "claims-due" })
   }
   if (config.gossip === undefined) return
   const { next, syncWith } = planGossipSyncOnAddressConflict(members, message, nowMs)

@@ -11,7 +11,7 @@ import {
 import { findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 
 /** Counts the nodes that advertise a Service by BGP, including this node. */
-export type AdvertisingNodeCounter = (
+export type CountNodesAdvertisingService = (
   service: ParsedService,
   endpoints: ServiceEndpoints | undefined,
   poolName: string,
@@ -21,7 +21,10 @@ export type AdvertisingNodeCounter = (
  * Creates a function that counts the nodes that advertise a Service by BGP. All speakers apply the same rules, so the count can
  * be computed locally.
  */
-export function createAdvertisingNodeCounter({ snapshot, ...view }: ClusterStateSeenBySpeaker): AdvertisingNodeCounter {
+export function createAdvertisingNodeCounter({
+  snapshot,
+  ...view
+}: ClusterStateSeenBySpeaker): CountNodesAdvertisingService {
   const { nodes, speakers } = view
   const eligible = [...nodes.values()].filter(
     ({ name }) =>

@@ -1,14 +1,14 @@
 import type { AnnouncementDecisionInput } from "../../decisions/announcement/shortlist.ts"
 import { isDeepStrictEqual } from "node:util"
 import { SecondaryIndex, setOrDelete } from "../../common/collections.ts"
-import type { ServiceGroupSharingLayer2Ip } from "../../decisions/announcement/candidates.ts"
+import type { ServicesSharingOneIp } from "../../decisions/announcement/candidates.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ServiceEndpoints, ParsedNode, ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { KubernetesWatchMessage } from "../api.ts"
 import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import { matchesLoadBalancerClass } from "../../decisions/announcement/service.ts"
-import type { ActiveBgpAndLayer2Announcement } from "../../decisions/announcement/transition.ts"
+import type { ActiveServiceAnnouncement } from "../../decisions/announcement/transition.ts"
 import type { AnnouncementDecisionRequest, LocalServiceAnnouncementState } from "./service.ts"
 import type { NewEndpointsAwaitingKubeProxySync } from "./stabilizing-endpoints.ts"
 
@@ -52,7 +52,7 @@ export interface ServiceEntryInSpeakerCache {
   requested: AnnouncementDecisionInput | undefined
   /** The valid addresses in the Service's status. */
   ips: readonly Ip[]
-  shared: ServiceGroupSharingLayer2Ip | undefined
+  shared: ServicesSharingOneIp | undefined
 }
 
 export const createSpeakerServiceAndNodeCache = (): CacheOfServicesAndNodes => ({
@@ -108,7 +108,7 @@ export function pruneDeletedNodesAndEndpoints(
 }
 
 /** Updates a Service's record, and the indexes that find Services by address and by prefix. */
-export function updateServiceRecordAndIndexes(
+export function updateCachedService(
   { byAddress, byPrefix }: CacheOfServicesAndNodes,
   key: ServiceKey,
   record: ServiceEntryInSpeakerCache,
@@ -138,11 +138,11 @@ export const buildAnnouncementDecisionInput = (
   shared,
 })
 
-export type ServiceAnnouncements = Iterable<readonly [ServiceKey, ActiveBgpAndLayer2Announcement]>
+export type ServiceAnnouncements = Iterable<readonly [ServiceKey, ActiveServiceAnnouncement]>
 
 /** Yields the Services that this node announces, in key order. Does no work until it is iterated. */
 export function* iterateAnnouncedServices(records: CachedServicesByKey): ServiceAnnouncements {
-  const announcements: [ServiceKey, ActiveBgpAndLayer2Announcement][] = []
+  const announcements: [ServiceKey, ActiveServiceAnnouncement][] = []
   for (const [key, { decided }] of records) {
     if (decided?.announcement !== undefined) announcements.push([key, decided.announcement])
   }

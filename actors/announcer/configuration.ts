@@ -50,7 +50,7 @@ export const createSpeakerConfigurationState = (getNowMs: () => number): Speaker
 })
 
 /** The result of trying to replace this speaker's active configuration with the newest custom resources. */
-export type ConfigurationActivationResult =
+export type ConfigurationReloadResult =
   /** The configuration is accepted. `notes` describes settings that have no effect. */
   | { readonly kind: "accepted"; readonly snapshot: ValidatedLoadBalancerConfig; readonly notes: readonly string[] }
   | { readonly kind: "unchanged"; readonly notes: readonly string[] }
@@ -70,7 +70,7 @@ function decideConfiguration(
   { nodeName, mode = "native" }: { readonly nodeName: string; readonly mode?: BgpMode },
   active: ValidatedLoadBalancerConfig | undefined,
   announcements: ServiceAnnouncements,
-): ConfigurationActivationResult {
+): ConfigurationReloadResult {
   const compiled = compileConfiguration(resources, { nodeName, mode })
   if (!compiled.ok) return { kind: "invalid", errors: compiled.error }
   const snapshot = compiled.value
@@ -86,7 +86,7 @@ function decideConfiguration(
  * Returns the condition for the ConfigurationState resource. A configuration that would leave an announced Service without a
  * pool is reported as an error.
  */
-function toConfigurationCondition(verdict: ConfigurationActivationResult): ConfigurationCondition {
+function toConfigurationCondition(verdict: ConfigurationReloadResult): ConfigurationCondition {
   if ("notes" in verdict) return { status: "True", reason: "Reconciled", message: verdict.notes.join("\n") }
   const texts = verdict.kind === "invalid" ? verdict.errors.map(({ text }) => text) : listErrorTexts(verdict)
   return { status: "False", reason: "ConfigurationError", message: `configuration error: ${texts.join("\n")}` }
@@ -99,7 +99,7 @@ const formatConfigurationError = ({ object, field, text }: ValidationError): str
   `${object.kind} ${object.name}${field === undefined ? "" : `, ${field}`}: ${text}`
 
 /** Stores the newest configuration resources without activating them. */
-export function storeConfigurationWithoutActivating(
+export function storePendingConfiguration(
   configuration: SpeakerConfigurationState,
   resources: MetallbConfigResources,
 ): SpeakerConfigurationState {
@@ -112,12 +112,12 @@ export function storeConfigurationWithoutActivating(
  * Activates the configuration resources, unless they are invalid or would leave an announced Service without a pool. Returns
  * the new state and the verdict.
  */
-export function tryActivateSpeakerConfiguration(
+export function tryReloadSpeakerConfiguration(
   configuration: SpeakerConfigurationState,
   resources: MetallbConfigResources,
   options: { readonly nodeName: string; readonly mode?: BgpMode },
   announcements: ServiceAnnouncements,
-): { readonly next: SpeakerConfigurationState; readonly verdict: ConfigurationActivationResult } {
+): { readonly next: SpeakerConfigurationState; readonly verdict: ConfigurationReloadResult } {
   const { snapshot, reported, refusedFor, meter } = configuration
   meter.begin("configuration")
   const verdict = decideConfiguration(resources, options, snapshot, announcements)
@@ -136,14 +136,14 @@ export function tryActivateSpeakerConfiguration(
   return { next, verdict }
 }
 
-function listErrorTexts(verdict: ConfigurationActivationResult): readonly string[] {
+function listErrorTexts(verdict: ConfigurationReloadResult): readonly string[] {
   if (verdict.kind === "invalid") return verdict.errors.map(formatConfigurationError)
   return verdict.kind === "refused" ? [`${verdict.service}: ${refusalMessage}`] : []
 }
 
 /** Logs whether a configuration was accepted. Repeated refusals because of the same Service are logged only once. */
-export function logConfigurationActivation(
-  verdict: ConfigurationActivationResult,
+export function logConfigurationReload(
+  verdict: ConfigurationReloadResult,
   { refusedFor }: SpeakerConfigurationState,
   log: Log,
 ): void {

@@ -2,7 +2,7 @@ import type { ServiceKey } from "../../config/objects.ts"
 import type { ReasonNodeCannotAnnounce } from "../../decisions/announcement/node-eligibility.ts"
 
 /** The reply to a shutdown request. It summarizes how this speaker's layer 2 Services move to other nodes. */
-export interface SpeakerShutdownIpHandOverSummary {
+export interface ServicesMovedOnShutdown {
   readonly kind: "prepared"
   /** The number of Services that other nodes take over when this speaker shuts down. */
   readonly handOverCount: number

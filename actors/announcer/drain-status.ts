@@ -1,18 +1,18 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ParsedService } from "../../config/objects.ts"
-import type { ActiveBgpAndLayer2Announcement } from "../../decisions/announcement/transition.ts"
+import type { ActiveServiceAnnouncement } from "../../decisions/announcement/transition.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { BgpPeeringStatus } from "../peers/messages.ts"
 import { decideBgpAnnouncement } from "../../decisions/announcement/bgp.ts"
 import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
-import { isExcludedOnlyByDrain, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
+import { isNodeIneligibleOnlyBecauseOfDrain, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
 import {
   isNodeExclusionIgnoredByMetallb,
   findNodeIneligibleReason,
 } from "../../decisions/announcement/node-eligibility.ts"
 import { decideServiceAnnouncement, type AnnouncementDecision } from "../../decisions/announcement/service.ts"
 import type { NodeDrainProgressForService, NodeDrainStatus } from "./drain-messages.ts"
-import { findDrainedNodes, isHandingOverAddress } from "./drain.ts"
+import { findDrainedNodes, isIpMovingToOtherNode } from "./drain.ts"
 import type { CacheOfServicesAndNodes, ServiceEntryInSpeakerCache } from "./cache.ts"
 import type { AnnouncerActorState } from "./state.ts"
 import { findPoolForServiceAddresses } from "../../decisions/announcement/service-pool.ts"
@@ -64,7 +64,7 @@ function listDrainedServices(
   if (now.kind !== "considered" || afterDrain.kind !== "considered") return []
   const current = { service, announcement: decided.announcement, now }
   const wasOwn = (ip: Ip) => layer2.table.entries.get(ip)?.role === "handing-over" || drain.handingOver.has(ip)
-  const isHandedOver = (ip: string) => !isHandingOverAddress(drain, layer2, ip, nowMs)
+  const isHandedOver = (ip: string) => !isIpMovingToOtherNode(drain, layer2, ip, nowMs)
   return [
     buildLayer2Status(current, afterDrain, view, wasOwn, isHandedOver),
     buildBgpStatus(cache, current, view),
@@ -75,7 +75,7 @@ type Considered = Extract<AnnouncementDecision, { kind: "considered" }>
 
 interface CurrentDecision {
   readonly service: ParsedService
-  readonly announcement: ActiveBgpAndLayer2Announcement | undefined
+  readonly announcement: ActiveServiceAnnouncement | undefined
   readonly now: Considered
 }
 
@@ -94,7 +94,8 @@ function buildLayer2Status(
   const leader = findLayer2Leader(afterDrain.layer2)
   const to = leader === nodeName ? undefined : leader
   const wasAnnouncedLocally = ips.some(wasOwn) && (isDrained || !isDone)
-  const isUnannounced = to === undefined && !isAnnouncedLocally && isExcludedOnlyByDrain(now.layer2, nodeName)
+  const isUnannounced =
+    to === undefined && !isAnnouncedLocally && isNodeIneligibleOnlyBecauseOfDrain(now.layer2, nodeName)
   if (!isAnnouncedLocally && !wasAnnouncedLocally && !isUnannounced) return undefined
   const localState = isDrained ? "retained" : "announced"
   const state = isAnnouncedLocally ? localState : isUnannounced ? "unannounced" : isDone ? "moved" : "handing-over"

@@ -2,11 +2,11 @@ import { minGossipVersionSupportingNodeDrain } from "../../cluster/node-meta.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { IpInArpNdpResponderTable, ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
+import type { ArpNdpResponderEntry, IpFailoverOrConflictMessage } from "../layer2/messages.ts"
 import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
-import type { SpeakerShutdownIpHandOverSummary } from "./drain-messages.ts"
+import type { ServicesMovedOnShutdown } from "./drain-messages.ts"
 import type { CachedServicesByKey } from "./cache.ts"
-import type { ArpNdpResponderTableAndStatus } from "./layer2-table.ts"
+import type { ArpNdpResponderState } from "./layer2-table.ts"
 import { type KnownGossipMembers, isLiveGossipMember } from "./members.ts"
 import type { AnnouncementDecisionResult } from "./service.ts"
 
@@ -31,7 +31,7 @@ export interface NodeDrainState {
    */
   readonly waitingFor: Set<ServiceKey> | undefined
   /** The actor that requested the speaker's shutdown. It is told how many Services move to other nodes. */
-  readonly replyTo: ActorRef<SpeakerShutdownIpHandOverSummary> | undefined
+  readonly replyTo: ActorRef<ServicesMovedOnShutdown> | undefined
   /** When this node began to hand each address over to another node. An entry is removed when the hand-over ends or times out. */
   readonly handingOver: Map<string, number>
   /** The number of address hand-overs that the new leader confirmed, and the number that timed out. */
@@ -72,10 +72,10 @@ export function removeServiceFromNodeDrainWaitList(drain: NodeDrainState, decisi
 }
 
 /** Summarizes which Services other nodes take over at shutdown. */
-export function planShutdownHandOver(
+export function summarizeServicesMovedOnShutdown(
   records: CachedServicesByKey,
-  { table }: ArpNdpResponderTableAndStatus,
-): SpeakerShutdownIpHandOverSummary {
+  { table }: ArpNdpResponderState,
+): ServicesMovedOnShutdown {
   let handOverCount = 0
   const withoutSuccessor: ServiceKey[] = []
   for (const [key, { decided }] of records) {
@@ -93,11 +93,11 @@ export function planShutdownHandOver(
 const handOverWithinMs = 3000
 
 /** Records when this node stops being the layer 2 leader for an address and starts to transfer it to another node. */
-export function recordAddressHandOverStart(
+export function recordStartOfIpMoveToOtherNode(
   { handingOver }: NodeDrainState,
   ip: string,
-  oldRole: IpInArpNdpResponderTable | undefined,
-  newRole: IpInArpNdpResponderTable | undefined,
+  oldRole: ArpNdpResponderEntry | undefined,
+  newRole: ArpNdpResponderEntry | undefined,
   nowMs: number,
 ): void {
   if (newRole === undefined || newRole.role === "own") handingOver.delete(ip)
@@ -105,9 +105,9 @@ export function recordAddressHandOverStart(
 }
 
 /** Records that the transfer of an address to another node has completed or timed out. */
-export function recordAddressHandOverEnd(
+export function recordEndOfIpMoveToOtherNode(
   { handingOver, handOvers }: NodeDrainState,
-  { event }: ServiceIpOwnershipEventMessage,
+  { event }: IpFailoverOrConflictMessage,
 ): void {
   if (event.kind !== "handed-over") return
   handingOver.delete(event.ip)
@@ -116,9 +116,9 @@ export function recordAddressHandOverEnd(
 }
 
 /** Returns true while this node still answers ARP or NDP for an address that is moving to another node. */
-export const isHandingOverAddress = (
+export const isIpMovingToOtherNode = (
   { handingOver }: NodeDrainState,
-  { report }: ArpNdpResponderTableAndStatus,
+  { report }: ArpNdpResponderState,
   ip: string,
   nowMs: number,
 ): boolean =>

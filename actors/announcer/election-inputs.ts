@@ -6,7 +6,7 @@ import {
   selectL2AdvertisementsForService,
   listNodesInLayer2Election,
   buildLayer2LeaderElectionInputs,
-  type ServiceGroupSharingLayer2Ip,
+  type ServicesSharingOneIp,
   computeNodePreferenceScore,
   findReasonNodeCannotBeLayer2Leader,
   findReasonMetallbWouldNotElectNode,
@@ -19,21 +19,21 @@ import {
 import { findLayer2AddressesAndPool } from "../../decisions/announcement/service.ts"
 import {
   emptyIpToNodeAssignment,
-  type BalancedIpToNodeAssignment,
+  type IpToNodeAssignment,
   type IpAndNodesThatMayAnnounceIt,
   spreadAddressesOverNodes,
 } from "../../decisions/announcement/spread.ts"
 import type { CacheOfServicesAndNodes } from "./cache.ts"
-import { type KnownGossipMembers, decideFastFailoverState, isLiveGossipMember } from "./members.ts"
+import { type KnownGossipMembers, checkIfAllSpeakersSupportFastFailover, isLiveGossipMember } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The last input and result of the election policy `spread`, which distributes addresses evenly over the nodes. */
-export interface BalancedIpToNodeAssignmentCache {
+export interface CachedIpToNodeAssignment {
   readonly entries: readonly IpAndNodesThatMayAnnounceIt[]
-  readonly spread: BalancedIpToNodeAssignment
+  readonly spread: IpToNodeAssignment
 }
 
-export const emptyBalancedIpToNodeAssignmentCache: BalancedIpToNodeAssignmentCache = {
+export const emptyCachedIpToNodeAssignment: CachedIpToNodeAssignment = {
   entries: [],
   spread: emptyIpToNodeAssignment,
 }
@@ -47,7 +47,7 @@ export function collectGossipDataForLayer2Election(
   config: AnnouncerConfig,
   snapshot: ValidatedLoadBalancerConfig,
   members: KnownGossipMembers,
-  ipDistribution: BalancedIpToNodeAssignmentCache,
+  ipDistribution: CachedIpToNodeAssignment,
 ): GossipDataForLayer2Election | undefined {
   if (!usesPolicy(snapshot, () => true)) return undefined
   const metas = new Map<string, GossipNodeMeta>()
@@ -65,7 +65,7 @@ export function collectGossipDataForLayer2Election(
       reason: `the speaker on node ${name} is too old to support policies for choosing the announcing node`,
     }
   }
-  const liveness = decideFastFailoverState(config, members)
+  const liveness = checkIfAllSpeakersSupportFastFailover(config, members)
   if (liveness === "on") return buildGossipDataForLayer2Election(metas, ipDistribution.spread)
   if (liveness === undefined) return { kind: "off", reason: "fast failover is not configured" }
   return { kind: "off", reason: `fast failover is off (${liveness.off})` }
@@ -81,10 +81,10 @@ const usesPolicy = ({ pools }: ValidatedLoadBalancerConfig, matches: (policy: st
  * new assignment equals the previous one, the previous object is reused.
  */
 export function rebalanceServiceIpsAcrossNodes(
-  before: BalancedIpToNodeAssignmentCache,
+  before: CachedIpToNodeAssignment,
   cache: CacheOfServicesAndNodes,
   view: ClusterStateSeenBySpeaker,
-): BalancedIpToNodeAssignmentCache {
+): CachedIpToNodeAssignment {
   if (view.election?.kind !== "on") return before
   const entries = usesPolicy(view.snapshot, (policy) => policy === "spread") ? listSpreadEntries(cache, view) : []
   if (isDeepStrictEqual(entries, before.entries)) return before
@@ -116,7 +116,7 @@ function buildSpreadEntry(
   service: ParsedService,
   endpoints: ServiceEndpoints | undefined,
   view: ClusterStateSeenBySpeaker,
-  shared: ServiceGroupSharingLayer2Ip | undefined,
+  shared: ServicesSharingOneIp | undefined,
 ): IpAndNodesThatMayAnnounceIt | undefined {
   const { speakers } = view
   const found = findLayer2AddressesAndPool(service, view)

@@ -11,10 +11,7 @@ import type { ActorContext } from "../../supervision/actor.ts"
 import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import { hasDrainingTaint } from "../../decisions/announcement/node-eligibility.ts"
 import type { GossipDataForLayer2Election } from "../../decisions/announcement/policies.ts"
-import {
-  findServicesSharingAddresses,
-  buildServiceGroupSharingLayer2Ip,
-} from "../../decisions/announcement/shared-address.ts"
+import { findServicesSharingAddresses, groupServicesSharingOneIp } from "../../decisions/announcement/shared-address.ts"
 import {
   findChangesAffectingAnnouncements,
   isServiceAffectedByClusterChange,
@@ -26,10 +23,10 @@ import {
   buildAnnouncementDecisionInput,
   isManagedService,
   listAdvertisedPrefixes,
-  updateServiceRecordAndIndexes,
+  updateCachedService,
 } from "./cache.ts"
-import { collectDownLinksByNode, decideFastFailoverState, isLiveGossipMember } from "./members.ts"
-import { type AnnouncementDecisionResult, serviceAnnouncementActor } from "./service.ts"
+import { collectDownLinksByNode, checkIfAllSpeakersSupportFastFailover, isLiveGossipMember } from "./members.ts"
+import { type AnnouncementDecisionResult, serviceAnnouncerActor } from "./service.ts"
 import type { AnnouncerActorState } from "./state.ts"
 import type { AnnouncerMessage } from "./wiring.ts"
 
@@ -43,7 +40,7 @@ function buildView(state: AnnouncerActorState): ClusterStateSeenBySpeaker | unde
   const isRelevant = drained !== undefined || cache.nodes.values().some(hasDrainingTaint)
   const isMetallbSpeaker = (member: GossipMember) =>
     member.name !== config.nodeName && member.nodeMeta === undefined && isLiveGossipMember(member)
-  const isLivenessOn = decideFastFailoverState(config, members) === "on"
+  const isLivenessOn = checkIfAllSpeakersSupportFastFailover(config, members) === "on"
   return omitUndefined({
     nodeName: config.nodeName,
     snapshot,
@@ -100,7 +97,10 @@ function findNodesWithoutPeer({ configuration, cache }: AnnouncerActorState): Re
  * Rebuilds the snapshot of nodes, speakers and configuration against which Services are evaluated. Requeues the Services that
  * the changes affect.
  */
-export function rebuildSpeakerClusterView(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
+export function rebuildClusterStateSeenBySpeaker(
+  state: AnnouncerActorState,
+  context: ActorContext<AnnouncerMessage>,
+): void {
   const before = state.view
   const view = buildView(state)
   if (isDeepStrictEqual(before, view)) return
@@ -211,10 +211,7 @@ function scheduleEvaluation(
  * Asks the actor of each Service that needs re-evaluation whether this node should announce the Service. Returns true
  * if at least one request was sent.
  */
-export function decideWhetherToAnnounceQueuedServices(
-  state: AnnouncerActorState,
-  context: ActorContext<AnnouncerMessage>,
-): boolean {
+export function reconcileQueuedServices(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): boolean {
   const { pending } = state
   pending.isEvaluating = false
   renewSharing(state)
@@ -237,7 +234,7 @@ function renewSharing(state: AnnouncerActorState): void {
         ? []
         : [{ key, record, service: record.service, endpoints: cache.endpoints.get(key) }]
     })
-    const shared = buildServiceGroupSharingLayer2Ip(group, view)
+    const shared = groupServicesSharingOneIp(group, view)
     for (const { key, record } of group) {
       if (!isDeepStrictEqual(record.shared, shared)) queue(state, key)
       record.shared = shared
@@ -286,7 +283,7 @@ export function storeServiceAndQueueReconcile(
     if (!isManagedService(service, config.loadBalancerClass)) return
     const actor = context.spawn({
       id: key.replace("/", "~"),
-      actor: serviceAnnouncementActor,
+      actor: serviceAnnouncerActor,
       config: { key, api: config.api, announcer: context.self },
       started: () => ({ kind: "service-started", key }),
     })
@@ -295,7 +292,7 @@ export function storeServiceAndQueueReconcile(
     pending.undecided.add(key)
   }
   for (const ip of record.ips) pending.sharing.add(ip)
-  updateServiceRecordAndIndexes(cache, key, record, {
+  updateCachedService(cache, key, record, {
     service,
     ips: service ? parseServiceStatusAddresses(service) : [],
   })
@@ -312,7 +309,7 @@ const maxBlockingStarts = 3
  * Handles the start or restart of a Service's actor, which decides whether to announce that Service. Returns true if the actor
  * has now crashed too often. The announcer then proceeds without this Service.
  */
-export function recordActorStartAndDetectCrashLoop(
+export function detectServiceActorCrashLoop(
   state: AnnouncerActorState,
   key: ServiceKey,
   context: ActorContext<AnnouncerMessage>,
@@ -352,7 +349,7 @@ export function storeAnnouncementDecision(
     const changed = { atMs, service: key, before, after: announcement, verdict, inputs: input }
     context.send(config.history, { kind: "announcement-changed", ...changed })
   }
-  updateServiceRecordAndIndexes(cache, key, record, { decided: outcome })
+  updateCachedService(cache, key, record, { decided: outcome })
   pending.undecided.delete(key)
   const { loadBalancerClass } = config
   if (
@@ -360,7 +357,7 @@ export function storeAnnouncementDecision(
     !isManagedService(input.service, loadBalancerClass) &&
     !isManagedService(record.service, loadBalancerClass)
   ) {
-    updateServiceRecordAndIndexes(cache, key, record, { ips: [], decided: undefined })
+    updateCachedService(cache, key, record, { ips: [], decided: undefined })
     records.delete(key)
     pending.deciding.drop(key)
     context.stop(record.actor)

@@ -17,7 +17,7 @@ const maxNamed = 5
  * Describes why this speaker has not joined the other speakers in gossip yet. The text is a clause that can follow
  * "because". Returns undefined if the speaker has joined, or if gossip is off.
  */
-export function describeGossipJoinBlocker({ config, cache, configuration, members }: JoinState): string | undefined {
+export function explainWhyGossipIsNotJoined({ config, cache, configuration, members }: JoinState): string | undefined {
   const { speakerAddresses, membership } = members
   if (config.gossip === undefined) return undefined
   if (!cache.isSynced || speakerAddresses === undefined) {

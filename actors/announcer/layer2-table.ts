@@ -4,25 +4,29 @@ import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import { mergeAdvertisementInterfaces } from "../../decisions/announcement/interfaces.ts"
-import type { ReplicatedMapSource } from "../../supervision/desired-state.ts"
+import type { VersionedMapPublisher } from "../../supervision/desired-state.ts"
 import { mergeLayer2StatusReports } from "../layer2/counts.ts"
 import type {
-  IpInArpNdpResponderTable,
-  ServiceIpOwnershipEventMessage,
+  ArpNdpResponderEntry,
+  IpFailoverOrConflictMessage,
   SettingsForAllLayer2Interfaces,
   Layer2StatusReport,
 } from "../layer2/messages.ts"
 import type { CacheOfServicesAndNodes } from "./cache.ts"
-import { type KnownGossipMembers, decideFastFailoverState, classifyMemberAsAliveLeftOrDead } from "./members.ts"
+import {
+  type KnownGossipMembers,
+  checkIfAllSpeakersSupportFastFailover,
+  classifyMemberAsAliveLeftOrDead,
+} from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The table of addresses that the layer 2 thread should answer for, and the thread's latest report. */
-export interface ArpNdpResponderTableAndStatus {
+export interface ArpNdpResponderState {
   /**
    * The addresses for which the layer 2 thread should answer ARP and NDP. The table survives a restart of the announcer
    * actor.
    */
-  readonly table: ReplicatedMapSource<SettingsForAllLayer2Interfaces, Ip, IpInArpNdpResponderTable>
+  readonly table: VersionedMapPublisher<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry>
   /** True if the layer 2 thread has started, but has not yet been told which addresses to answer ARP and NDP for. */
   readonly isWaiting: boolean
   readonly report: Layer2StatusReport | undefined
@@ -38,9 +42,9 @@ export interface ArpNdpResponderTableAndStatus {
   readonly yielded: Map<Ip, number>
 }
 
-export const createArpNdpResponderTableAndStatus = (
-  responderEntriesByIp: ArpNdpResponderTableAndStatus["table"],
-): ArpNdpResponderTableAndStatus => ({
+export const createArpNdpResponderState = (
+  responderEntriesByIp: ArpNdpResponderState["table"],
+): ArpNdpResponderState => ({
   table: responderEntriesByIp,
   isWaiting: false,
   report: undefined,
@@ -61,10 +65,10 @@ const isRecent = (atMs: number | undefined, nowMs: number): boolean =>
  * Stores the layer 2 thread's periodic status report, and discards expired records of addresses taken over or given up.
  */
 export function applyLayer2StatusReport(
-  layer2: ArpNdpResponderTableAndStatus,
+  layer2: ArpNdpResponderState,
   report: Layer2StatusReport,
   nowMs: number,
-): ArpNdpResponderTableAndStatus {
+): ArpNdpResponderState {
   const keepRecent = (times: ReadonlyMap<Ip, number>) => new Map([...times].filter(([, atMs]) => isRecent(atMs, nowMs)))
   return {
     ...layer2,
@@ -78,9 +82,9 @@ export function applyLayer2StatusReport(
  * Updates the announcer's state as soon as this node takes an address over or gives it up. The layer 2 thread's periodic status
  * report can take up to one second to show the same change.
  */
-export function recordAddressTakenOverOrGivenUp(
-  { taken, yielded }: ArpNdpResponderTableAndStatus,
-  { event }: ServiceIpOwnershipEventMessage,
+export function recordIpFailoverEvent(
+  { taken, yielded }: ArpNdpResponderState,
+  { event }: IpFailoverOrConflictMessage,
   nowMs: number,
 ): void {
   if (event.kind !== "taken-over" && event.kind !== "yielded") return
@@ -95,7 +99,7 @@ export function recordAddressTakenOverOrGivenUp(
  * Returns two predicates. `isJustTaken` is true for an address that this node has just taken over from a failed node. `isYielded`
  * is true for one that it stopped announcing because another device answers for it.
  */
-export function createIpTakenOverOrGivenUpPredicates(layer2: ArpNdpResponderTableAndStatus, nowMs: number) {
+export function findRecentIpFailovers(layer2: ArpNdpResponderState, nowMs: number) {
   const { report, taken, yielded } = layer2
   const reported = new Set<string>(report?.liveness?.yielded)
   return {
@@ -105,7 +109,7 @@ export function createIpTakenOverOrGivenUpPredicates(layer2: ArpNdpResponderTabl
 }
 
 /** The inputs for deciding whether and how this node answers ARP or NDP for an address. */
-export interface InputsForAnsweringArpNdpForIp {
+export interface ArpNdpResponderEntryOptions {
   readonly config: Pick<AnnouncerConfig, "livenessConfig">
   readonly cache: Pick<CacheOfServicesAndNodes, "records" | "byAddress">
   /** The addresses that this node withdrew to end a split brain. */
@@ -120,11 +124,11 @@ export interface InputsForAnsweringArpNdpForIp {
  * Returns this node's ARP and NDP role for an address (leader, backup, or handing over to another node), or undefined if it has
  * none. The result also lists the interfaces to answer on. If Services share the address, the leader merges their interfaces.
  */
-export function buildArpNdpResponderTableEntry(
+export function buildArpNdpResponderEntry(
   ip: Ip,
-  previousEntry: IpInArpNdpResponderTable | undefined,
-  inputs: InputsForAnsweringArpNdpForIp,
-): IpInArpNdpResponderTable | undefined {
+  previousEntry: ArpNdpResponderEntry | undefined,
+  inputs: ArpNdpResponderEntryOptions,
+): ArpNdpResponderEntry | undefined {
   const { config, cache, yieldedToWitness, taken, handingOver } = inputs
   const outcomes = cache.byAddress
     .get(ip)
@@ -165,7 +169,7 @@ export function buildArpNdpResponderTableEntry(
 }
 
 /** Builds the failover and address conflict settings that are sent to the layer 2 thread with its address table. */
-export function buildSettingsForAllLayer2Interfaces(
+export function buildLayer2FailoverSettings(
   config: AnnouncerConfig,
   membersByName: KnownGossipMembers["byName"],
   { snapshot }: ClusterStateSeenBySpeaker,
@@ -179,7 +183,7 @@ export function buildSettingsForAllLayer2Interfaces(
   return {
     livenessConfig: omitUndefined({
       self,
-      liveness: decideFastFailoverState(config, { byName: membersByName }) === "on",
+      liveness: checkIfAllSpeakersSupportFastFailover(config, { byName: membersByName }) === "on",
       conflictPolicy: livenessConfig.conflictPolicy,
       members: [...membersByName.values()].filter(({ name }) => name !== self).flatMap(toLivenessMember),
       watchesNodesOn: covering.length > 0 ? mergeAdvertisementInterfaces(covering) : undefined,
@@ -189,7 +193,7 @@ export function buildSettingsForAllLayer2Interfaces(
 }
 
 /** Returns the addresses that this node took over from failed nodes. */
-export const listAddressesTakenFromFailedNodes = ({ taken, report }: ArpNdpResponderTableAndStatus): ReadonlySet<Ip> =>
+export const listAddressesTakenFromFailedNodes = ({ taken, report }: ArpNdpResponderState): ReadonlySet<Ip> =>
   new Set([...taken.keys(), ...(report?.liveness?.taken ?? []).flatMap((text) => parseIp(text) ?? [])])
 
 function toLivenessMember(member: GossipMember): WireMember[] {

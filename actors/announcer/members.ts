@@ -4,7 +4,7 @@ import type { RemoteSpeakerGossipMember as WireMember } from "../../cluster/live
 import type { GossipMember } from "../../cluster/messages.ts"
 import type { DownInterfacesAndUnreachableSubnets, GossipNodeMeta } from "../../cluster/node-meta.ts"
 import type { ParsedNode } from "../../config/objects.ts"
-import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
+import type { IpFailoverOrConflictMessage } from "../layer2/messages.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The speakers of the cluster: their Pods, their state in gossip, and their node metadata. */
@@ -55,7 +55,7 @@ export const markGossipMemberListIncomplete = ({
  * Stores a gossip member list. Layer 2 elections use the list once it includes all speakers, or once the wait for missing
  * speakers has timed out. `expectedSpeakerPodIps` is undefined until the speaker Pods have been listed.
  */
-export function storeGossipMemberList(
+export function withLatestGossipMembers(
   current: GossipMembersForLayer2Election,
   latestMembers: readonly GossipMember[],
   expectedSpeakerPodIps: readonly string[] | undefined,
@@ -106,7 +106,7 @@ const syncIntervalMs = 5_000
  */
 export function planGossipSyncOnAddressConflict(
   members: KnownGossipMembers,
-  { event }: ServiceIpOwnershipEventMessage,
+  { event }: IpFailoverOrConflictMessage,
   nowMs: number,
 ): { readonly next: KnownGossipMembers; readonly syncWith: string | undefined } {
   if (event.kind !== "contested") return { next: members, syncWith: undefined }
@@ -137,7 +137,7 @@ export function collectDownLinksByNode({
  * Returns the state of fast failover, or undefined if it is not configured. Fast failover is on only if all live speakers support
  * it. A speaker without support would keep answering for an address after another node took it over.
  */
-export function decideFastFailoverState(
+export function checkIfAllSpeakersSupportFastFailover(
   config: Pick<AnnouncerConfig, "livenessConfig" | "gossip">,
   { byName }: Pick<KnownGossipMembers, "byName">,
 ): "on" | { readonly off: string } | undefined {
@@ -154,7 +154,7 @@ export function decideFastFailoverState(
  * Stores the latest gossip member list. A member that has disappeared from the list is remembered as dead until its
  * Node is deleted.
  */
-export function updateKnownGossipMembers(
+export function updateGossipMemberIndex(
   members: KnownGossipMembers,
   membership: GossipMembersForLayer2Election,
   nodes: ReadonlyMap<string, ParsedNode>,

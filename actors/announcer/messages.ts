@@ -4,15 +4,15 @@ import type { ValidatedLoadBalancerConfig } from "../../config/snapshot.ts"
 import type { WorkQueueCounts } from "../../common/work-meter.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { DesiredStateSavedForActorRestart } from "../../supervision/desired-state.ts"
+import type { VersionedMapSnapshot } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { KubernetesWatchMessage } from "../api.ts"
 import type { BgpPeeringStatus } from "../peers/messages.ts"
-import type { ServiceDiagnosisDetails } from "./service-details.ts"
-import type { NodeDrainStatus, SpeakerShutdownIpHandOverSummary } from "./drain-messages.ts"
+import type { ServiceStateSeenBySpeaker } from "./service-details.ts"
+import type { NodeDrainStatus, ServicesMovedOnShutdown } from "./drain-messages.ts"
 import type {
-  IpInArpNdpResponderTable,
-  ServiceIpOwnershipEventMessage,
+  ArpNdpResponderEntry,
+  IpFailoverOrConflictMessage,
   SettingsForAllLayer2Interfaces,
   Layer2StatusReport,
   Layer2FailureDetectionStatus,
@@ -30,7 +30,7 @@ export type AnnouncerCommand =
   | { readonly kind: "api-exited" }
   | GossipMemberList
   | Layer2StatusReport
-  | ServiceIpOwnershipEventMessage
+  | IpFailoverOrConflictMessage
   | SplitBrainDetectorStatusReport
   /** The named thread has started or restarted, and needs its full state. */
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "split-brain-detector" }
@@ -44,20 +44,18 @@ export type AnnouncerCommand =
    */
   | {
       readonly kind: "restore"
-      readonly saved:
-        | DesiredStateSavedForActorRestart<SettingsForAllLayer2Interfaces, Ip, IpInArpNdpResponderTable>
-        | undefined
+      readonly saved: VersionedMapSnapshot<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry> | undefined
     }
   /** Drains or undrains this node for `troupe drain`. The message is resent if the announcer restarts during a drain. */
   | { readonly kind: "drain"; readonly isDrained: boolean }
   /** Requests this node's drain status. `bgp` is the state of the BGP sessions, which is needed to compute that status. */
   | { readonly kind: "drain-status"; readonly replyTo: ActorRef<NodeDrainStatus>; readonly bgp: BgpPeeringStatus }
   /** Moves all layer 2 addresses to other nodes before a shutdown. BGP sessions are closed separately. */
-  | { readonly kind: "leave"; readonly replyTo: ActorRef<SpeakerShutdownIpHandOverSummary> }
+  | { readonly kind: "leave"; readonly replyTo: ActorRef<ServicesMovedOnShutdown> }
   | {
       readonly kind: "get-service-details"
       readonly key: ServiceKey
-      readonly replyTo: ActorRef<ServiceDiagnosisDetails>
+      readonly replyTo: ActorRef<ServiceStateSeenBySpeaker>
     }
   | {
       readonly kind: "status"

@@ -9,20 +9,20 @@ import {
   canKeepAnsweringArpNdpDuringHandOver,
   findNodeIneligibleReason,
 } from "../../decisions/announcement/node-eligibility.ts"
-import { recordAddressHandOverStart, planShutdownHandOver } from "./drain.ts"
+import { recordStartOfIpMoveToOtherNode, summarizeServicesMovedOnShutdown } from "./drain.ts"
 import type { CacheOfServicesAndNodes } from "./cache.ts"
 import {
-  buildArpNdpResponderTableEntry,
-  buildSettingsForAllLayer2Interfaces,
+  buildArpNdpResponderEntry,
+  buildLayer2FailoverSettings,
   listAddressesTakenFromFailedNodes,
 } from "./layer2-table.ts"
 import { markGossipMemberListIncomplete } from "./members.ts"
 import type { ServiceAnnouncementWorkQueues } from "./pending.ts"
 import { listAnnounceableServices, collectLayer2HealthSnapshot } from "./report.ts"
 import type { AnnouncerActorState } from "./state.ts"
-import { computeOwnStickyIpClaims, buildOwnGossipMetadata } from "./sticky-claims.ts"
+import { computeIpsPinnedToThisNode, buildLocalNodeGossipMetadata } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
-import { buildMessageForSplitBrainDetector } from "./witness.ts"
+import { listAnnouncedIpsForSplitBrainDetector } from "./witness.ts"
 
 /** Schedules an update of the layer 2 addresses and BGP routes. Messages that are already in the mailbox are handled first. */
 export function scheduleLayer2AndBgpUpdate(
@@ -45,7 +45,7 @@ export function publishLayer2AddressesAndBgpRoutes(
   publishTable(state, view, context)
   publishRoutes(state, view, context)
   pending.isDirty = !state.layer2.table.isPublished || !state.routes.isPublished
-  refreshOwnStickyIpClaims(state, context)
+  refreshIpsPinnedToThisNode(state, context)
   sendAnnouncedIpsToSplitBrainDetector(state, context)
   scheduleReports(pending, context)
 }
@@ -70,7 +70,7 @@ const reportAtLatestMs = 2_000
  * Returns the cluster-wide state that determines this node's layer 2 addresses and BGP routes. When any part of it changes, the
  * addresses and routes are published to the other actors again.
  */
-export const getClusterWideAnnouncementInputs = (state: AnnouncerActorState) => ({
+export const getClusterStateAffectingAnnouncements = (state: AnnouncerActorState) => ({
   view: state.view,
   byName: state.members.byName,
   yieldedToWitness: state.splitBrain.yielded,
@@ -101,11 +101,11 @@ function publishTable(
   }
   for (const ip of drainSetToArray(pending.addresses)) {
     const before = table.entries.get(ip)
-    const after = buildArpNdpResponderTableEntry(ip, before, tableInputs)
-    recordAddressHandOverStart(drain, ip, before, after, nowMs)
+    const after = buildArpNdpResponderEntry(ip, before, tableInputs)
+    recordStartOfIpMoveToOtherNode(drain, ip, before, after, nowMs)
     table.set(ip, after)
   }
-  sendTable(config, table.commit(buildSettingsForAllLayer2Interfaces(config, members.byName, view)), context)
+  sendTable(config, table.commit(buildLayer2FailoverSettings(config, members.byName, view)), context)
 }
 
 function sendTable(
@@ -176,7 +176,7 @@ export function resendDesiredStateToSubscribers(
  * Recomputes which addresses stay on this node even if a preferred node returns (the `sticky` election policy). Sets a
  * timer if the result is due to change.
  */
-export function refreshOwnStickyIpClaims(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
+export function refreshIpsPinnedToThisNode(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
   const { config, cache, members, layer2, splitBrain, sticky, pending } = state
   // After a restart, change nothing until all Services have been evaluated. Before that, this node does not know which addresses
   // it announces.
@@ -184,7 +184,7 @@ export function refreshOwnStickyIpClaims(state: AnnouncerActorState, context: Ac
   const nowMs = context.environment.clock.monotonicMs()
   const records: CacheOfServicesAndNodes["records"] = state.view?.election?.kind === "on" ? cache.records : new Map()
   const held = { nodeName: config.nodeName, records, members, layer2, yieldedToWitness: splitBrain.yielded }
-  const claiming = computeOwnStickyIpClaims(sticky.claiming, held, nowMs)
+  const claiming = computeIpsPinnedToThisNode(sticky.claiming, held, nowMs)
   state.sticky = { ...sticky, claiming }
   if (claiming.dueMs === Number.POSITIVE_INFINITY) context.timers.cancel("claims")
   else context.timers.set("claims", Math.max(1, claiming.dueMs - nowMs), { kind: "claims-due" })
@@ -193,7 +193,7 @@ export function refreshOwnStickyIpClaims(state: AnnouncerActorState, context: Ac
 /** Sends this node's metadata to gossip if it changed. */
 export function publishGossipMetadata(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
   const { config, members, layer2, sticky, drain } = state
-  const nodeMeta = buildOwnGossipMetadata(sticky, config, members, layer2.report, drain.isPublished, state.view)
+  const nodeMeta = buildLocalNodeGossipMetadata(sticky, config, members, layer2.report, drain.isPublished, state.view)
   if (config.gossip === undefined || nodeMeta === undefined || isDeepStrictEqual(nodeMeta, sticky.nodeMeta)) return
   state.sticky = { ...sticky, nodeMeta }
   context.send(config.gossip, { kind: "node-meta", nodeMeta })
@@ -205,7 +205,7 @@ export function sendAnnouncedIpsToSplitBrainDetector(
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const { config, splitBrain, layer2 } = state
-  const command = config.witness && buildMessageForSplitBrainDetector(splitBrain, layer2)
+  const command = config.witness && listAnnouncedIpsForSplitBrainDetector(splitBrain, layer2)
   if (config.witness === undefined || command === undefined || isDeepStrictEqual(command, splitBrain.lastSent)) return
   state.splitBrain = { ...splitBrain, lastSent: command }
   context.send(config.witness.ref, command)
@@ -243,7 +243,7 @@ export function publishNodeDrainState(state: AnnouncerActorState, context: Actor
   publishLayer2AddressesAndBgpRoutes(state, context)
   const { drain, cache, layer2 } = state
   state.drain = { ...drain, waitingFor: undefined, isPublished: drain.isDrained, replyTo: undefined }
-  if (drain.replyTo !== undefined) context.send(drain.replyTo, planShutdownHandOver(cache.records, layer2))
+  if (drain.replyTo !== undefined) context.send(drain.replyTo, summarizeServicesMovedOnShutdown(cache.records, layer2))
 }
 
 /** Subscribes to the reports and events of the layer 2 thread. */

@@ -1,16 +1,16 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import type { ServiceAnnouncementSummary, SpeakerLayer2HealthSnapshot } from "../reports/messages.ts"
-import { createAdvertisingNodeCounter, type AdvertisingNodeCounter } from "./bgp-nodes.ts"
+import { createAdvertisingNodeCounter, type CountNodesAdvertisingService } from "./bgp-nodes.ts"
 import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import {
   describeNodeIneligibleReason,
   findNodeIneligibleReason,
 } from "../../decisions/announcement/node-eligibility.ts"
 import type { CacheOfServicesAndNodes } from "./cache.ts"
-import type { ArpNdpResponderTableAndStatus } from "./layer2-table.ts"
+import type { ArpNdpResponderState } from "./layer2-table.ts"
 import type { KnownGossipMembers } from "./members.ts"
-import type { SplitBrainTrackingState } from "./witness.ts"
+import type { SplitBrainDetectionState } from "./witness.ts"
 
 /**
  * Yields each Service key with the data for that Service's status report. The data is undefined if the Service was deleted or has
@@ -21,7 +21,7 @@ export function* listAnnounceableServices(
   { records, endpoints }: CacheOfServicesAndNodes,
   view: ClusterStateSeenBySpeaker,
 ): Iterable<readonly [ServiceKey, ServiceAnnouncementSummary | undefined]> {
-  let countNodes: AdvertisingNodeCounter | undefined
+  let countNodes: CountNodesAdvertisingService | undefined
   for (const key of keys) {
     const { service, decided } = records.get(key) ?? {}
     if (service === undefined || decided === undefined) {
@@ -44,8 +44,8 @@ export function* listAnnounceableServices(
 /** Collects the live gossip members, the ARP and NDP state and any split-brain conflicts, for the speaker's problem detection. */
 export function collectLayer2HealthSnapshot(
   members: KnownGossipMembers,
-  layer2: ArpNdpResponderTableAndStatus,
-  splitBrain: SplitBrainTrackingState,
+  layer2: ArpNdpResponderState,
+  splitBrain: SplitBrainDetectionState,
   view: ClusterStateSeenBySpeaker | undefined,
 ): SpeakerLayer2HealthSnapshot {
   const { byName } = members

@@ -5,7 +5,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { CacheOfServicesAndNodes } from "./cache.ts"
 
 /** This speaker's view of one Service, the gossip members and the Nodes, for `troupe diagnose`. */
-export interface ServiceDiagnosisDetails {
+export interface ServiceStateSeenBySpeaker {
   readonly kind: "get-service-details"
   /** The Service's details. Absent if it does not exist or belongs to another load balancer. */
   readonly known?: ServiceIpsPortsAndEndpoints
@@ -26,9 +26,9 @@ export interface ServiceIpsPortsAndEndpoints {
 /** Collects a Service's addresses, ports, endpoints and announcing node for `troupe diagnose`. */
 export function collectServiceDiagnosisDetails(
   { records, endpoints, nodes }: CacheOfServicesAndNodes,
-  members: ServiceDiagnosisDetails["members"],
+  members: ServiceStateSeenBySpeaker["members"],
   key: ServiceKey,
-): ServiceDiagnosisDetails {
+): ServiceStateSeenBySpeaker {
   const { service, decided } = records.get(key) ?? {}
   if (service === undefined) return { kind: "get-service-details", members, nodes }
   const known: ServiceIpsPortsAndEndpoints = omitUndefined({

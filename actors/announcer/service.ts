@@ -7,8 +7,8 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import { findAnnouncementWarnings } from "./warnings.ts"
 import { findNodeToHandAddressTo, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
 import {
-  describePolicyEffectOnLayer2Election,
-  isEffectOfPolicyOnLayer2Election,
+  describeLeaderElectionPolicyReason,
+  isLeaderElectionPolicyReason,
 } from "../../decisions/announcement/policies.ts"
 import {
   decideServiceAnnouncement,
@@ -24,7 +24,7 @@ import {
   computeOwnPositionInFailoverOrder,
 } from "../../decisions/announcement/failover-rank.ts"
 import {
-  type ActiveBgpAndLayer2Announcement,
+  type ActiveServiceAnnouncement,
   applyAnnouncementDecision,
   type ServiceAnnouncedOrWithdrawnEvent,
 } from "../../decisions/announcement/transition.ts"
@@ -35,7 +35,7 @@ export interface AnnouncementDecisionRequest {
   readonly kind: "evaluate"
   readonly input: AnnouncementDecisionInput
   /** This node's current announcement of the Service. A restarted Service actor uses it to avoid repeating Events and logs. */
-  readonly announcement: ActiveBgpAndLayer2Announcement | undefined
+  readonly announcement: ActiveServiceAnnouncement | undefined
 }
 
 /** The reply of a Service's actor, which says whether and how this node announces the Service. */
@@ -54,7 +54,7 @@ export interface LocalServiceAnnouncementState {
   /** The addresses in `ips` that use layer 2. A dual-stack Service may have one address from a pool that does not use layer 2. */
   readonly layer2Ips: readonly Ip[]
   /** How this node announces the Service, if it does. The same object is reused until the announcement changes. */
-  readonly announcement: ActiveBgpAndLayer2Announcement | undefined
+  readonly announcement: ActiveServiceAnnouncement | undefined
   /**
    * This node's position in the order in which nodes take over the Service's address after a failure. Undefined if this
    * node is not a candidate, or if heartbeat-based failover is off.
@@ -81,13 +81,13 @@ interface ServiceState {
   readonly config: ServiceConfig
   /** How this node last announced the Service, and the warnings found at that time. Absent before the first evaluation. */
   readonly last?: {
-    readonly announcement: ActiveBgpAndLayer2Announcement | undefined
+    readonly announcement: ActiveServiceAnnouncement | undefined
     readonly warnings: readonly string[]
   }
 }
 
 /** Decides whether this node announces one Service, emits the Events and log lines, and reports to the parent announcer actor. */
-export const serviceAnnouncementActor: Actor<ServiceConfig, ServiceState, AnnouncementDecisionRequest> = {
+export const serviceAnnouncerActor: Actor<ServiceConfig, ServiceState, AnnouncementDecisionRequest> = {
   kind: "announced-service",
   start: (config) => ({ config }),
   receive({ config, last }, message, context) {
@@ -123,7 +123,7 @@ export const serviceAnnouncementActor: Actor<ServiceConfig, ServiceState, Announ
 
 function buildOutcome(
   { decision }: AnnouncementDecisionWithReasons,
-  announcement: ActiveBgpAndLayer2Announcement | undefined,
+  announcement: ActiveServiceAnnouncement | undefined,
   shortlist: TopLayer2ElectionCandidates | undefined,
   { service, endpoints, view, shared }: AnnouncementDecisionInput,
 ): LocalServiceAnnouncementState {
@@ -154,7 +154,7 @@ function buildOutcome(
 const describePolicyReasons = ({ decision }: AnnouncementDecisionWithReasons): readonly string[] =>
   decision.kind === "considered"
     ? decision.layer2.reasons.flatMap((reason) =>
-        isEffectOfPolicyOnLayer2Election(reason) ? [describePolicyEffectOnLayer2Election(reason)] : [],
+        isLeaderElectionPolicyReason(reason) ? [describeLeaderElectionPolicyReason(reason)] : [],
       )
     : []
 
@@ -163,7 +163,7 @@ const describePolicyReasons = ({ decision }: AnnouncementDecisionWithReasons): r
  * is listed too.
  */
 function listPortWarnings(
-  announcement: ActiveBgpAndLayer2Announcement | undefined,
+  announcement: ActiveServiceAnnouncement | undefined,
   { view }: AnnouncementDecisionInput,
 ): string[] {
   const names = announcement?.layer2?.interfaces ?? "all"

@@ -1,6 +1,6 @@
 import type { ServiceKey } from "../../config/objects.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
-import { ReplicatedMapSource } from "../../supervision/desired-state.ts"
+import { VersionedMapPublisher } from "../../supervision/desired-state.ts"
 import type { BgpPeerSelectionInputs } from "../peers/messages.ts"
 import type {
   ServiceAnnouncementSummary,
@@ -11,14 +11,14 @@ import type { AdvertisedRoutesForPrefix } from "../session/messages.ts"
 import { type SpeakerConfigurationState, createSpeakerConfigurationState } from "./configuration.ts"
 import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import { type NodeDrainState, createNodeDrainState } from "./drain.ts"
-import { emptyBalancedIpToNodeAssignmentCache, type BalancedIpToNodeAssignmentCache } from "./election-inputs.ts"
+import { emptyCachedIpToNodeAssignment, type CachedIpToNodeAssignment } from "./election-inputs.ts"
 import { type CacheOfServicesAndNodes, createSpeakerServiceAndNodeCache } from "./cache.ts"
-import { type ArpNdpResponderTableAndStatus, createArpNdpResponderTableAndStatus } from "./layer2-table.ts"
+import { type ArpNdpResponderState, createArpNdpResponderState } from "./layer2-table.ts"
 import { type KnownGossipMembers, initialKnownGossipMembers } from "./members.ts"
 import { createServiceAnnouncementWorkQueues, type ServiceAnnouncementWorkQueues } from "./pending.ts"
-import { initialStickyLeaderElectionState, type StickyLeaderElectionState } from "./sticky-claims.ts"
+import { initialIpToNodePinningState, type IpToNodePinningState } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
-import { initialSplitBrainTrackingState, type SplitBrainTrackingState } from "./witness.ts"
+import { initialSplitBrainTrackingState, type SplitBrainDetectionState } from "./witness.ts"
 
 /**
  * The state of the actor that decides what this node announces. Changes are detected by reference, so replace a field's value
@@ -29,18 +29,18 @@ export interface AnnouncerActorState {
   cache: CacheOfServicesAndNodes
   configuration: SpeakerConfigurationState
   members: KnownGossipMembers
-  layer2: ArpNdpResponderTableAndStatus
-  sticky: StickyLeaderElectionState
-  splitBrain: SplitBrainTrackingState
+  layer2: ArpNdpResponderState
+  sticky: IpToNodePinningState
+  splitBrain: SplitBrainDetectionState
   drain: NodeDrainState
   /** The snapshot of nodes, speakers and configuration for evaluating Services. Undefined without a valid configuration. */
   view: ClusterStateSeenBySpeaker | undefined
-  spreadPolicy: BalancedIpToNodeAssignmentCache
+  spreadPolicy: CachedIpToNodeAssignment
   readonly pending: ServiceAnnouncementWorkQueues
   /** The routes to advertise, by prefix. Changes are sent to the `peers` actor, which manages the BGP peers. */
-  readonly routes: ReplicatedMapSource<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
+  readonly routes: VersionedMapPublisher<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
   /** The Services and their announcements, as sent to the actor that writes status objects and Events. */
-  readonly services: ReplicatedMapSource<Layer2ResponderStartupStatus, ServiceKey, ServiceAnnouncementSummary>
+  readonly services: VersionedMapPublisher<Layer2ResponderStartupStatus, ServiceKey, ServiceAnnouncementSummary>
   /** The gossip members, ARP and NDP state and address conflicts that were last sent to the status reporter actor. */
   networkState: SpeakerLayer2HealthSnapshot | undefined
 }
@@ -55,15 +55,15 @@ export function createAnnouncerActorState(
     cache: createSpeakerServiceAndNodeCache(),
     configuration: createSpeakerConfigurationState(getNowMs),
     members: initialKnownGossipMembers,
-    layer2: createArpNdpResponderTableAndStatus(new ReplicatedMapSource(self, "layer2-addresses")),
-    sticky: initialStickyLeaderElectionState,
+    layer2: createArpNdpResponderState(new VersionedMapPublisher(self, "layer2-addresses")),
+    sticky: initialIpToNodePinningState,
     splitBrain: initialSplitBrainTrackingState,
     drain: createNodeDrainState(),
     view: undefined,
-    spreadPolicy: emptyBalancedIpToNodeAssignmentCache,
+    spreadPolicy: emptyCachedIpToNodeAssignment,
     pending: createServiceAnnouncementWorkQueues(getNowMs),
-    routes: new ReplicatedMapSource(self, "bgp-routes"),
-    services: new ReplicatedMapSource(self, "service-statuses"),
+    routes: new VersionedMapPublisher(self, "bgp-routes"),
+    services: new VersionedMapPublisher(self, "service-statuses"),
     networkState: undefined,
   }
 }

@@ -14,13 +14,13 @@ import {
   type AnnouncementDecisionWithReasons,
 } from "../../decisions/announcement/service.ts"
 import {
-  type ActiveBgpAndLayer2Announcement,
+  type ActiveServiceAnnouncement,
   type AnnouncementProtocol,
   listAnnouncedAddresses,
 } from "../../decisions/announcement/transition.ts"
 import type { WithdrawalReason } from "../../decisions/announcement/withdrawal.ts"
-import { describeGossipJoinBlocker } from "./joining.ts"
-import { decideFastFailoverState } from "./members.ts"
+import { explainWhyGossipIsNotJoined } from "./joining.ts"
+import { checkIfAllSpeakersSupportFastFailover } from "./members.ts"
 import type {
   FastFailoverStatus,
   Layer2ElectionPoliciesStatus,
@@ -51,7 +51,7 @@ export function buildSpeakerStatus(
       errors: configuration.errors,
     },
     gossip: buildGossipStatus(state),
-    missingToJoin: describeGossipJoinBlocker(state),
+    missingToJoin: explainWhyGossipIsNotJoined(state),
     interfaces: layer2.report?.interfaces ?? [],
     liveness: buildLivenessStatus(state),
     policies: buildPoliciesStatus(state),
@@ -104,7 +104,7 @@ const findOwnIneligibleReason = ({ view, config }: AnnouncerActorState): ReasonN
   view && findNodeIneligibleReason(view, config.nodeName)
 
 function buildLivenessStatus({ config, members, layer2 }: AnnouncerActorState): FastFailoverStatus | undefined {
-  const liveness = decideFastFailoverState(config, members)
+  const liveness = checkIfAllSpeakersSupportFastFailover(config, members)
   if (liveness === undefined) return undefined
   const reason = liveness === "on" ? undefined : liveness.off
   return omitUndefined({ state: liveness === "on" ? "on" : "off", reason, report: layer2.report?.liveness })
@@ -142,7 +142,7 @@ function buildGossipStatus({ config, members }: AnnouncerActorState): SpeakerSta
 
 function buildServiceStatus(
   key: ServiceKey,
-  announcement: ActiveBgpAndLayer2Announcement | undefined,
+  announcement: ActiveServiceAnnouncement | undefined,
   verdict: AnnouncementDecisionWithReasons,
 ): ServiceAnnouncementStatus {
   const { decision, reasons } = verdict

@@ -1,6 +1,6 @@
 import {
   hashIpAddress,
-  type NodeClaimToKeepAnnouncingIp,
+  type IpPinnedToNode,
   gossipNodeMetaVersion,
   type GossipNodeMeta,
 } from "../../cluster/node-meta.ts"
@@ -10,7 +10,7 @@ import { selectDownLinksAffectingLayer2 } from "../../decisions/announcement/dow
 import type { Ip } from "../../protocols/ip.ts"
 import type { Layer2StatusReport } from "../layer2/messages.ts"
 import type { CachedServicesByKey } from "./cache.ts"
-import { createIpTakenOverOrGivenUpPredicates, type ArpNdpResponderTableAndStatus } from "./layer2-table.ts"
+import { findRecentIpFailovers, type ArpNdpResponderState } from "./layer2-table.ts"
 import type { KnownGossipMembers } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
@@ -18,22 +18,22 @@ import type { AnnouncerConfig } from "./wiring.ts"
  * The state of the election policy `sticky`, which keeps an address on the node that answers for it. Each node publishes a
  * claim for such addresses in its gossip metadata, and the newest claim wins. `nodeMeta` is the metadata last sent.
  */
-export interface StickyLeaderElectionState {
+export interface IpToNodePinningState {
   /**
    * The addresses that stay on this node even if a preferred node returns. Undefined until this node has computed which
    * addresses it announces.
    */
-  readonly claiming: OwnStickyIpClaims | undefined
+  readonly claiming: IpsPinnedToThisNode | undefined
   readonly nodeMeta: GossipNodeMeta | undefined
 }
 
-export const initialStickyLeaderElectionState: StickyLeaderElectionState = {
+export const initialIpToNodePinningState: IpToNodePinningState = {
   claiming: undefined,
   nodeMeta: undefined,
 }
 
 /** An address that this node announces, and may keep even if a higher-ranked node returns (the election policy `sticky`). */
-export interface IpWithStickyLayer2Leader {
+export interface IpPinnedToAnnouncingNode {
   /** True if the address would also be on this node if no node had ever failed, so there is no failback to prevent. */
   readonly isDefaultLeader: boolean
   /** True if this node has just taken the address over from a failed node. */
@@ -44,12 +44,12 @@ export interface IpWithStickyLayer2Leader {
  * The addresses that stay on this node even if a preferred node returns. The node publishes a record, called a claim,
  * for each of them through gossip.
  */
-export interface OwnStickyIpClaims {
+export interface IpsPinnedToThisNode {
   /**
    * One record for each address that this node keeps even if a preferred node returns. The most important records come
    * first, because gossip metadata has limited space.
    */
-  readonly claims: readonly NodeClaimToKeepAnnouncingIp[]
+  readonly claims: readonly IpPinnedToNode[]
   /** For each address, the time since which this node has announced it without interruption. */
   readonly sinceMs: ReadonlyMap<Ip, number>
   /**
@@ -70,12 +70,12 @@ const maxEpoch = 65_535
  * Computes this node's claims. A claim is a gossip record that keeps an address on its current node, even if a
  * preferred node returns. If several nodes claim an address, as after a network partition, the newest claim wins.
  */
-export function claimStickyIpsToPreventFailback(
-  before: Pick<OwnStickyIpClaims, "claims" | "sinceMs">,
-  announcedAddresses: ReadonlyMap<Ip, IpWithStickyLayer2Leader>,
+export function pinIpsToThisNodeToPreventFailback(
+  before: Pick<IpsPinnedToThisNode, "claims" | "sinceMs">,
+  announcedAddresses: ReadonlyMap<Ip, IpPinnedToAnnouncingNode>,
   getNewestClaimOfOtherNodes: (address: number) => number | undefined,
   nowMs: number,
-): OwnStickyIpClaims {
+): IpsPinnedToThisNode {
   const claimed = new Map(before.claims.map(({ address, epoch }) => [address, epoch]))
   const sinceMs = new Map<Ip, number>()
   const claims = new Map<number, { readonly epoch: number; readonly isDefaultLeader: boolean }>()
@@ -112,14 +112,14 @@ export function claimStickyIpsToPreventFailback(
  * The delay between taking over an address and telling the other speakers that this node will keep it. The delay batches many
  * addresses into one gossip update.
  */
-export const ipOwnershipGossipDebounceMs = 10
+export const gossipUpdateDebounceMs = 10
 
 /** The inputs for computing which addresses stay on this node even if a preferred node returns. */
-export interface StickyLeaderElectionInput {
+export interface IpToNodePinningInput {
   readonly nodeName: string
   readonly records: CachedServicesByKey
   readonly members: Pick<KnownGossipMembers, "byName" | "membership">
-  readonly layer2: ArpNdpResponderTableAndStatus
+  readonly layer2: ArpNdpResponderState
   /** The addresses that this node withdrew to end a split brain. */
   readonly yieldedToWitness: ReadonlySet<string>
 }
@@ -128,11 +128,11 @@ export interface StickyLeaderElectionInput {
  * Computes which addresses stay on this node even if a preferred node returns. The result takes effect only after it is
  * published through gossip, so that all speakers elect the same node.
  */
-export function computeOwnStickyIpClaims(
-  before: OwnStickyIpClaims | undefined,
-  input: StickyLeaderElectionInput,
+export function computeIpsPinnedToThisNode(
+  before: IpsPinnedToThisNode | undefined,
+  input: IpToNodePinningInput,
   nowMs: number,
-): OwnStickyIpClaims {
+): IpsPinnedToThisNode {
   const { nodeName, members } = input
   const epochs = new Map<number, number>()
   for (const { name, nodeMeta } of members.byName.values()) {
@@ -143,7 +143,7 @@ export function computeOwnStickyIpClaims(
   const claims = getOwnClaims(before, nodeName, members) ?? []
   const sinceMs = before?.sinceMs ?? new Map<Ip, number>()
   const held = findHeldAddresses(input, nowMs)
-  return claimStickyIpsToPreventFailback({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
+  return pinIpsToThisNodeToPreventFailback({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
 }
 
 /**
@@ -151,9 +151,9 @@ export function computeOwnStickyIpClaims(
  * this node's old gossip metadata.
  */
 const getOwnClaims = (
-  claiming: OwnStickyIpClaims | undefined,
+  claiming: IpsPinnedToThisNode | undefined,
   nodeName: string,
-  { byName, membership }: StickyLeaderElectionInput["members"],
+  { byName, membership }: IpToNodePinningInput["members"],
 ): GossipNodeMeta["claims"] =>
   claiming?.claims ??
   byName.get(nodeName)?.nodeMeta?.claims ??
@@ -163,12 +163,12 @@ const getOwnClaims = (
  * Returns the addresses that this node answers ARP or NDP for and that use the `sticky` election policy (no failback).
  */
 function findHeldAddresses(
-  { records, layer2, yieldedToWitness }: StickyLeaderElectionInput,
+  { records, layer2, yieldedToWitness }: IpToNodePinningInput,
   nowMs: number,
-): ReadonlyMap<Ip, IpWithStickyLayer2Leader> {
-  const held = new Map<Ip, IpWithStickyLayer2Leader>()
+): ReadonlyMap<Ip, IpPinnedToAnnouncingNode> {
+  const held = new Map<Ip, IpPinnedToAnnouncingNode>()
   if (layer2.report?.macs?.length === 0) return held
-  const { isJustTaken, isYielded } = createIpTakenOverOrGivenUpPredicates(layer2, nowMs)
+  const { isJustTaken, isYielded } = findRecentIpFailovers(layer2, nowMs)
   for (const { decided } of records.values()) {
     const { failoverRank, announcement } = decided ?? {}
     const [ip] = failoverRank?.ips ?? []
@@ -183,10 +183,10 @@ function findHeldAddresses(
 }
 
 /** Builds this node's gossip metadata. Returns undefined if it publishes none, or if the inputs are not known yet. */
-export function buildOwnGossipMetadata(
-  stickyPolicy: StickyLeaderElectionState,
+export function buildLocalNodeGossipMetadata(
+  stickyPolicy: IpToNodePinningState,
   config: Pick<AnnouncerConfig, "nodeName" | "gossip" | "livenessConfig">,
-  members: StickyLeaderElectionInput["members"],
+  members: IpToNodePinningInput["members"],
   report: Layer2StatusReport | undefined,
   isDrained: boolean,
   view: ClusterStateSeenBySpeaker | undefined,

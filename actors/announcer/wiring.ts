@@ -2,7 +2,7 @@ import type { GossipCommand } from "../../cluster/messages.ts"
 import type { KubernetesWatchAndWriteApi } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import type { ValidatedLoadBalancerConfig } from "../../config/snapshot.ts"
-import type { ReplicatedMapResyncRequest } from "../../supervision/desired-state.ts"
+import type { FullResyncRequest } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { EventHistoryActorCommand } from "../history/messages.ts"
 import type { Layer2Command, Layer2AddressTableUpdate } from "../layer2/messages.ts"
@@ -44,7 +44,7 @@ export interface AnnouncerConfig {
 export type AnnouncerMessage =
   | AnnouncerCommand
   | AnnouncementDecisionResult
-  | ReplicatedMapResyncRequest
+  | FullResyncRequest
   | TimerOrChildActorMessage
 type TimerOrChildActorMessage =
   | { readonly kind: "service-started"; readonly key: ServiceKey }

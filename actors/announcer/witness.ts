@@ -4,15 +4,15 @@ import type { Log } from "../../supervision/actor.ts"
 import {
   selectIpsToWithdrawForSplitBrain,
   type ReactionToSplitBrain,
-  splitBrainAddressWithdrawalDelayMs,
+  delayBeforeWithdrawingIpInSplitBrainMs,
 } from "./yield-to-witness.ts"
-import type { ArpNdpResponderTableAndStatus } from "./layer2-table.ts"
+import type { ArpNdpResponderState } from "./layer2-table.ts"
 
 /**
  * The last messages exchanged with the witness, the external store that detects split brains. Also holds the addresses that this
  * node stopped announcing to end a split brain.
  */
-export interface SplitBrainTrackingState {
+export interface SplitBrainDetectionState {
   readonly report: SplitBrainDetectorStatusReport | undefined
   readonly lastSent: SplitBrainDetectorCommand | undefined
   /** The addresses that this node withdrew to end a split brain. */
@@ -24,7 +24,7 @@ export interface SplitBrainTrackingState {
   readonly aliveSinceMs: ReadonlyMap<string, number>
 }
 
-export const initialSplitBrainTrackingState: SplitBrainTrackingState = {
+export const initialSplitBrainTrackingState: SplitBrainDetectionState = {
   report: undefined,
   lastSent: undefined,
   yielded: new Set(),
@@ -35,15 +35,15 @@ export const initialSplitBrainTrackingState: SplitBrainTrackingState = {
  * Recomputes which addresses this node must stop announcing because another node announces them too (a split brain).
  * The returned `dueMs` is the time at which to call this function again, or infinity if no call is needed.
  */
-export function updateIpsWithdrawnForSplitBrain(
-  splitBrain: SplitBrainTrackingState,
+export function selectIpsToWithdrawDuringSplitBrain(
+  splitBrain: SplitBrainDetectionState,
   inputs: {
     readonly self: string
     readonly onSplit: ReactionToSplitBrain
     readonly members: ReadonlyMap<string, GossipMember>
   },
   nowMs: number,
-): { readonly next: SplitBrainTrackingState; readonly dueMs: number } {
+): { readonly next: SplitBrainDetectionState; readonly dueMs: number } {
   const conflicts = splitBrain.report?.conflicts ?? []
   const since = new Map<string, number>()
   for (const { ip, node } of conflicts) {
@@ -65,15 +65,15 @@ export function updateIpsWithdrawnForSplitBrain(
   return {
     next: { ...splitBrain, aliveSinceMs: since, yielded: isSame ? splitBrain.yielded : yielded },
     dueMs: Math.min(
-      ...[...since.values()].map((ms) => ms + splitBrainAddressWithdrawalDelayMs).filter((ms) => ms > nowMs),
+      ...[...since.values()].map((ms) => ms + delayBeforeWithdrawingIpInSplitBrainMs).filter((ms) => ms > nowMs),
     ),
   }
 }
 
 /** Logs each address that this node withdraws to end a split brain, and each address that it may announce again. */
-export function logSplitBrainWithdrawals(
-  before: SplitBrainTrackingState,
-  { yielded, report }: SplitBrainTrackingState,
+export function logIpsWithdrawnDuringSplitBrain(
+  before: SplitBrainDetectionState,
+  { yielded, report }: SplitBrainDetectionState,
   log: Log,
 ): void {
   for (const ip of yielded.difference(before.yielded)) {
@@ -100,9 +100,9 @@ export function logSplitBrainWithdrawals(
  * Builds the message that lists this node's announced addresses for the split-brain detector. Returns undefined until the layer 2
  * thread has been sent its addresses.
  */
-export function buildMessageForSplitBrainDetector(
-  splitBrain: SplitBrainTrackingState,
-  { table, report }: ArpNdpResponderTableAndStatus,
+export function listAnnouncedIpsForSplitBrainDetector(
+  splitBrain: SplitBrainDetectionState,
+  { table, report }: ArpNdpResponderState,
 ): SplitBrainDetectorCommand | undefined {
   if (!table.isPublished) return undefined
   const macs = report?.macs ?? []

@@ -1,4 +1,4 @@
-import { isNewerAddressOwnershipClaim } from "../../cluster/witness/claims.ts"
+import { isNewerAnnouncingNodeRecord } from "../../cluster/witness/claims.ts"
 import type { SplitBrainDetectorCommand, SplitBrainAddressConflict } from "../../cluster/witness/messages.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 
@@ -33,7 +33,7 @@ interface SplitBrainWithdrawalContext {
  * wait gives gossip time to detect a network partition, in which both nodes keep announcing. Applies to the reaction
  * `settle`.
  */
-export const splitBrainAddressWithdrawalDelayMs = 20_000
+export const delayBeforeWithdrawingIpInSplitBrainMs = 20_000
 
 /** Returns the addresses that this node must withdraw to end a split brain. The more recent announcer keeps an address. */
 export function selectIpsToWithdrawForSplitBrain(
@@ -46,8 +46,8 @@ export function selectIpsToWithdrawForSplitBrain(
     if (onSplit === "report" || (onSplit === "settle" && aliveMs === undefined)) return false
     const { ownEpoch } = conflict
     if (ownEpoch === undefined) return alreadyWithdrawn.has(conflict.ip)
-    const isDue = onSplit === "fence" || (aliveMs ?? 0) >= splitBrainAddressWithdrawalDelayMs
-    return isDue && isNewerAddressOwnershipClaim(conflict, { node: self, epoch: ownEpoch })
+    const isDue = onSplit === "fence" || (aliveMs ?? 0) >= delayBeforeWithdrawingIpInSplitBrainMs
+    return isDue && isNewerAnnouncingNodeRecord(conflict, { node: self, epoch: ownEpoch })
   })
   return new Set(yielded.map(({ ip }) => ip).sort())
 }

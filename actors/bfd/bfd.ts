@@ -2,9 +2,9 @@ import type { CancelFunction, NetworkInterface } from "../../common/host-network
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, ActorContext, ActorExit } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { syncBfdReceiverWithSessions, getBfdControlSocketSpec } from "./sync-receiver.ts"
+import { reconcileBfdReceiveSockets, getBfdControlSocketSpec } from "./sync-receiver.ts"
 import { zeroBfdCounters, sumBfdCounters } from "./counters.ts"
-import { selectBfdSingleOrMultihop } from "./hops.ts"
+import { setBfdMultihopUnlessPeerIsDirectlyConnected } from "./hops.ts"
 import {
   toBfdSessionKey,
   type BfdCommand,
@@ -176,7 +176,7 @@ const resolveHopMode = (
 ): DesiredBfdSession =>
   known?.report.state === "up"
     ? { ...requested, multihop: known.desired.multihop }
-    : selectBfdSingleOrMultihop(requested, links)
+    : setBfdMultihopUnlessPeerIsDirectlyConnected(requested, links)
 
 /**
  * Selects single-hop or multihop mode again after this node's interface addresses have changed. Sessions that are Up keep their
@@ -240,7 +240,7 @@ function pickDiscriminator(sessions: ReadonlyMap<string, Entry>, { environment }
 }
 
 function updateReceiver(state: BfdActorState): BfdActorState {
-  syncBfdReceiverWithSessions(state.receiver, state.sessions.values())
+  reconcileBfdReceiveSockets(state.receiver, state.sessions.values())
   return state
 }
 

@@ -10,7 +10,7 @@ type Link = Pick<NetworkInterface, "name" | "index" | "masterIndex" | "addresses
  * FRR uses the same rule for iBGP peers.
  * The selection applies only if `multihopOffLink` is set and the node's interfaces (`links`) are known.
  */
-export function selectBfdSingleOrMultihop(
+export function setBfdMultihopUnlessPeerIsDirectlyConnected(
   desired: DesiredBfdSession,
   links: readonly Link[] | undefined,
 ): DesiredBfdSession {

@@ -12,7 +12,7 @@ interface SessionEntry {
 }
 
 /** Opens the UDP sockets that the BFD sessions need, and updates the table that matches received packets to sessions. */
-export function syncBfdReceiverWithSessions(receiver: BfdReceiver, sessions: Iterable<SessionEntry>): void {
+export function reconcileBfdReceiveSockets(receiver: BfdReceiver, sessions: Iterable<SessionEntry>): void {
   const needed: BfdReceiveSocketSpec[] = []
   const targets: BfdSessionLookupEntry<ActorRef<ReceivedBfdControlPacket>>[] = []
   for (const { ref, desired, discriminator } of sessions) {

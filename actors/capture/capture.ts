@@ -4,21 +4,21 @@ import { parseIp } from "../../protocols/ip.ts"
 import { toEnclosingPrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Actor, ActorContext, ThreadEntryPoint } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { CapturedFramesRequest, CapturedFrames, CapturedFrame } from "./messages.ts"
+import type { FetchCapturedFramesRequest, CapturedFrames, CapturedFrame } from "./messages.ts"
 
 /** The idle time after which the capture thread stops. The thread uses about 14 MB. */
 const idleTimeoutMs = 30_000
 
 interface CaptureState {
-  readonly entry: ThreadEntryPoint<CapturedFramesRequest>
-  readonly thread: ActorRef<CapturedFramesRequest> | undefined
+  readonly entry: ThreadEntryPoint<FetchCapturedFramesRequest>
+  readonly thread: ActorRef<FetchCapturedFramesRequest> | undefined
 }
 
 /** Starts the capture thread on demand and forwards requests to it. No other actor depends on it. */
 export const packetCaptureSupervisorActor: Actor<
-  { readonly thread: ThreadEntryPoint<CapturedFramesRequest> },
+  { readonly thread: ThreadEntryPoint<FetchCapturedFramesRequest> },
   CaptureState,
-  CapturedFramesRequest | { readonly kind: "idle" }
+  FetchCapturedFramesRequest | { readonly kind: "idle" }
 > = {
   kind: "capture",
   supervision: {
@@ -63,7 +63,7 @@ const maxFrames = 5_000
 const maxBytes = 2 * 1024 * 1024
 const pollTimeoutMs = 10_000
 
-type CaptureThreadMessage = CapturedFramesRequest | { readonly kind: "expire" }
+type CaptureThreadMessage = FetchCapturedFramesRequest | { readonly kind: "expire" }
 
 /** Buffers captured frames until they are polled. Runs in its own thread, so that a flood delays no other actor. */
 export const frameCaptureActor: Actor<CaptureWorkerThreadConfig, CaptureThreadBuffers, CaptureThreadMessage> = {

@@ -1,5 +1,5 @@
 import { setOrDelete } from "../../common/collections.ts"
-import type { KubernetesWatchAndWriteApi, ReceivedUnresponsiveNodesReport } from "../../config/cluster-api.ts"
+import type { KubernetesWatchAndWriteApi, ParsedUnresponsiveNodesReport } from "../../config/cluster-api.ts"
 import type { ParsedNode } from "../../config/objects.ts"
 import { isNodeCordoned, hasNotReadyTaint } from "../../config/node-taints.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
@@ -10,9 +10,9 @@ import {
   decideWhetherNodeIsDead,
   type KubernetesNodeStatus,
   type DeadNodeEvidence,
-  type LimitsOnDeclaringNodesDead,
+  type DeadNodeDetectionSafetyLimits,
   type DeadNodeVerdict,
-  describeEvidenceWhetherNodeIsDead,
+  describeNodeLivenessEvidence,
 } from "../../decisions/dead-node.ts"
 
 /** The settings of the actor that declares nodes dead. */
@@ -20,7 +20,7 @@ export interface DeadNodeDetectorConfig {
   readonly api: KubernetesWatchAndWriteApi
   /** If true, the Pods of a dead node are marked not ready. Otherwise the node is only reported. */
   readonly shouldFence: boolean
-  readonly limits: LimitsOnDeclaringNodesDead
+  readonly limits: DeadNodeDetectionSafetyLimits
   /** Returns true if this controller is the leader. Only the leader records Events. */
   readonly isLeader: () => boolean
 }
@@ -34,7 +34,7 @@ type Message =
   | { readonly kind: "probe-result"; readonly node: string; readonly answers: "yes" | "no" }
 
 interface StoredReport {
-  readonly report: ReceivedUnresponsiveNodesReport
+  readonly report: ParsedUnresponsiveNodesReport
   readonly atMs: number
   /**
    * The unresponsive nodes that the speaker reported late. Such a node may have recovered, so the controller waits for
@@ -189,7 +189,7 @@ function onNodeChanged(state: DeadNodesState, name: string, node: ParsedNode | u
   }
 }
 
-function storeReports(state: DeadNodesState, reports: readonly ReceivedUnresponsiveNodesReport[], nowMs: number): void {
+function storeReports(state: DeadNodesState, reports: readonly ParsedUnresponsiveNodesReport[], nowMs: number): void {
   for (const report of reports) {
     const before = state.reports.get(report.nodeName)
     if (before?.report.renewed === report.renewed) continue
@@ -345,8 +345,7 @@ function markDead(state: DeadNodesState, node: string, verdict: DeadNodeVerdict,
   config.api.setDesiredPodReadiness(node, "not-ready")
 }
 
-const describeVerdict = ({ reasons }: DeadNodeVerdict): string =>
-  reasons.map(describeEvidenceWhetherNodeIsDead).join("; ")
+const describeVerdict = ({ reasons }: DeadNodeVerdict): string => reasons.map(describeNodeLivenessEvidence).join("; ")
 
 /**
  * Records one NodeDead Event for each dead node. A newly elected controller records it again, because the previous leader may
@@ -397,7 +396,7 @@ function buildStatus(state: DeadNodesState, requested: string | undefined, nowMs
   if (requested !== undefined && nodes.has(requested)) names.add(requested)
   const statuses = [...names].map((node) => {
     const { decision, reasons } = decideNode(state, node, nowMs)
-    return { node, dead: decision === "dead", reasons: reasons.map(describeEvidenceWhetherNodeIsDead) }
+    return { node, dead: decision === "dead", reasons: reasons.map(describeNodeLivenessEvidence) }
   })
   return { kind: "dead-nodes", fences: config.shouldFence, nodes: statuses, deaths, returns }
 }

@@ -56,7 +56,7 @@ const emptyStatus: FrrStatus = { sessions: new Map(), announced: new Set() }
  * The BGP backend that configures FRR. It accepts the same commands as the native backend (`../session/README.md`), as far as FRR
  * supports them. FRR keeps advertising its routes while the speaker restarts.
  */
-export const frrActor: Actor<FrrActorConfig, FrrState, Message> = {
+export const frrBackendActor: Actor<FrrActorConfig, FrrState, Message> = {
   kind: "frr",
   start({ host }, context) {
     const subscription = host.follow((status) => context.send(context.self, { kind: "status", status }))

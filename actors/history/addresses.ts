@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { EventHistoryEntry } from "./entry.ts"
-import type { AllocationDecidedMessage } from "./messages.ts"
+import type { IpAllocationDecidedMessage } from "./messages.ts"
 import { describeAddressReuseAndConflicts } from "../../decisions/allocation/reasons.ts"
 
 /** Builds the history entry for an address allocation. Returns undefined if the Service neither had nor needs an address. */
@@ -11,7 +11,7 @@ export function buildAllocationHistoryEntry({
   decision,
   reasons,
   overwrittenBy,
-}: Omit<AllocationDecidedMessage, "kind" | "inputs">): EventHistoryEntry | undefined {
+}: Omit<IpAllocationDecidedMessage, "kind" | "inputs">): EventHistoryEntry | undefined {
   const { state, ingress, condition } = decision
   const text = condition && [condition.message, ...describeAddressReuseAndConflicts(reasons)].join("; ")
   const common = { atMs, service, reason: text, overwrittenBy }

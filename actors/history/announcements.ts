@@ -11,14 +11,14 @@ import {
 } from "../../decisions/announcement/service.ts"
 import { type AnnouncementProtocol, listAnnouncedAddresses } from "../../decisions/announcement/transition.ts"
 import type { EventHistoryEntry } from "./entry.ts"
-import type { AnnouncementChangedMessage } from "./messages.ts"
+import type { ServiceAnnouncementChangedMessage } from "./messages.ts"
 
 /** Returns one entry for each protocol in which this node started or stopped announcing the Service. */
 export const buildAnnouncementHistoryEntries = ({
   before,
   after,
   ...decided
-}: AnnouncementChangedMessage): readonly EventHistoryEntry[] =>
+}: ServiceAnnouncementChangedMessage): readonly EventHistoryEntry[] =>
   protocols.flatMap((protocol) => {
     const change = {
       protocol,
@@ -40,7 +40,12 @@ interface Change {
 /** Builds the history entry for a started or ended announcement. Returns undefined if the announced addresses are unchanged. */
 export function buildAnnouncementHistoryEntry(
   { protocol, before, after }: Change,
-  { atMs, service, verdict, inputs }: Pick<AnnouncementChangedMessage, "atMs" | "service" | "verdict" | "inputs">,
+  {
+    atMs,
+    service,
+    verdict,
+    inputs,
+  }: Pick<ServiceAnnouncementChangedMessage, "atMs" | "service" | "verdict" | "inputs">,
 ): EventHistoryEntry | undefined {
   if (before?.join() === after?.join()) return undefined
   const common = { atMs, service, protocol, reason: describeAnnouncementReasons(verdict, protocol) }

@@ -2,7 +2,7 @@ import type { ServiceKey } from "../../config/objects.ts"
 import type { HistoryEntryWithReportingDaemon } from "./merge.ts"
 
 /** The announcements and BGP sessions at one point in time. */
-export interface AnnouncementsAtPointInTime {
+export interface PastServiceAnnouncements {
   /** The nodes that announce each address. Addresses are in order of first appearance. */
   readonly addresses: ReadonlyMap<string, AnnouncedAddress>
   readonly sessions: readonly { readonly node: string; readonly peer: string; readonly isUp: boolean }[]
@@ -18,12 +18,12 @@ interface AnnouncedAddress {
 }
 
 /** Reconstructs the announcements and BGP sessions at `atMs` (Unix milliseconds) from history entries, sorted oldest first. */
-export function reconstructStateFromHistory(
+export function reconstructPastAnnouncements(
   entries: readonly HistoryEntryWithReportingDaemon[],
   atMs: number,
-): AnnouncementsAtPointInTime {
+): PastServiceAnnouncements {
   const addresses = new Map<string, AnnouncedAddress>()
-  const sessions = new Map<string, AnnouncementsAtPointInTime["sessions"][number]>()
+  const sessions = new Map<string, PastServiceAnnouncements["sessions"][number]>()
   const change = (ips: readonly string[], update: (address: AnnouncedAddress) => AnnouncedAddress) => {
     for (const ip of ips) addresses.set(ip, update(addresses.get(ip) ?? { services: [], bgp: [] }))
   }

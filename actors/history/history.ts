@@ -11,10 +11,10 @@ import { buildAnnouncementHistoryEntries } from "./announcements.ts"
 import type { EventHistoryEntry } from "./entry.ts"
 import { EventHistoryBuffer, averageHistoryEntrySizeLimitChars } from "./entry-list.ts"
 import {
-  snapshotIpAllocationDecisionInputs,
-  snapshotAnnouncementDecisionInputs,
+  recordInputsOfIpAllocation,
+  recordInputsOfAnnouncementDecision,
   type ClusterObjectSnapshot,
-  createDeletedObjectSnapshot,
+  createTombstoneForDeletedObject,
 } from "./snapshots.ts"
 import type { EventHistoryActorCommand, EventHistoryResultPage, EventHistoryPageRequest } from "./messages.ts"
 import { buildBfdHistoryEntries, buildBgpSessionHistoryEntries } from "./sessions.ts"
@@ -108,14 +108,14 @@ const entriesActor: Actor<EventHistoryConfig, EntriesState, Message> = {
         return write(state, [message.entry], context)
       case "addresses-decided": {
         const { atMs, service, inputs } = message
-        const snapshots = snapshotIpAllocationDecisionInputs(atMs, service, inputs, state.pools)
+        const snapshots = recordInputsOfIpAllocation(atMs, service, inputs, state.pools)
         return write({ ...state, pools: inputs.pools }, [...snapshots, buildAllocationHistoryEntry(message)], context)
       }
       case "service-deleted": {
         const { atMs, service, ips } = message
         const reason = "the Service was deleted or changed its load-balancer class"
         const entry = { atMs, type: "address-released", service, ips, reason } as const
-        return write(state, [createDeletedObjectSnapshot(atMs, `service ${service}`), entry], context)
+        return write(state, [createTombstoneForDeletedObject(atMs, `service ${service}`), entry], context)
       }
       case "configuration-checked": {
         const { atMs, condition } = message
@@ -124,7 +124,7 @@ const entriesActor: Actor<EventHistoryConfig, EntriesState, Message> = {
       }
       case "announcement-changed": {
         const { atMs, service, inputs } = message
-        const snapshots = snapshotAnnouncementDecisionInputs(atMs, service, inputs, state.view)
+        const snapshots = recordInputsOfAnnouncementDecision(atMs, service, inputs, state.view)
         return write(
           { ...state, view: inputs.view },
           [...snapshots, ...buildAnnouncementHistoryEntries(message)],

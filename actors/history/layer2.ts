@@ -1,6 +1,6 @@
 import { describeNodeFailureCause } from "../../cluster/liveness/silence.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
+import type { IpFailoverOrConflictMessage } from "../layer2/messages.ts"
 import type { EventHistoryEntry } from "./entry.ts"
 
 /** Converts an event of the layer 2 thread to a history entry. Returns undefined for events that the history does not record. */
@@ -8,7 +8,7 @@ export function buildLayer2HistoryEntry({
   atMs,
   interface: name,
   event,
-}: ServiceIpOwnershipEventMessage): EventHistoryEntry | undefined {
+}: IpFailoverOrConflictMessage): EventHistoryEntry | undefined {
   switch (event.kind) {
     case "taken-over": {
       const { ip, from, cause, reasons } = event

@@ -6,7 +6,7 @@ export type HistoryEntryWithReportingDaemon = EventHistoryEntry &
   Pick<EventHistoryHttpResponse, "component"> & { readonly by: string }
 
 /** One daemon's history, with the request times that are needed to estimate its clock offset. */
-export interface EventHistoryWithFetchTimestamps {
+export interface TimestampedEventHistory {
   readonly history: Pick<EventHistoryHttpResponse, "component" | "name" | "nowMs" | "entries">
   /** When the request was sent and the response received, in Unix milliseconds on the client's clock. */
   readonly requestedAtMs: number
@@ -18,7 +18,7 @@ export interface EventHistoryWithFetchTimestamps {
  * Also corrects the order of related entries that clock skew has swapped.
  */
 export function mergeHistories(
-  histories: readonly EventHistoryWithFetchTimestamps[],
+  histories: readonly TimestampedEventHistory[],
 ): readonly HistoryEntryWithReportingDaemon[] {
   const entries = histories.flatMap(({ history, ...timing }) => {
     const aheadMs = estimateClockOffsetMs(history.nowMs, timing)
@@ -33,7 +33,7 @@ export function mergeHistories(
 /** Estimates how far a daemon's clock is ahead of the client's. Returns 0 if the offset is within the round-trip time. */
 function estimateClockOffsetMs(
   nowMs: number,
-  { requestedAtMs, receivedAtMs }: Pick<EventHistoryWithFetchTimestamps, "requestedAtMs" | "receivedAtMs">,
+  { requestedAtMs, receivedAtMs }: Pick<TimestampedEventHistory, "requestedAtMs" | "receivedAtMs">,
 ): number {
   if (nowMs >= requestedAtMs && nowMs <= receivedAtMs) return 0
   return Math.round(nowMs - (requestedAtMs + receivedAtMs) / 2)

@@ -2,13 +2,13 @@ import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { AllocationRequest, PoolAllocationResponse } from "../../decisions/allocation/allocation-table.ts"
+import type { IpAssignOrReleaseRequest, PoolAllocationResponse } from "../../decisions/allocation/allocation-table.ts"
 import type { AllocationDecision } from "../../decisions/allocation/outcome.ts"
 import type { AnnouncementDecisionWithReasons } from "../../decisions/announcement/service.ts"
-import type { ActiveBgpAndLayer2Announcement } from "../../decisions/announcement/transition.ts"
+import type { ActiveServiceAnnouncement } from "../../decisions/announcement/transition.ts"
 import type { AnnouncementDecisionInput } from "../../decisions/announcement/shortlist.ts"
 import type { BfdStatusReport } from "../bfd/messages.ts"
-import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
+import type { IpFailoverOrConflictMessage } from "../layer2/messages.ts"
 import type { BgpBackendStatusReport } from "../session/messages.ts"
 import type { EventHistoryEntry } from "./entry.ts"
 import type { AllocationReason } from "../../decisions/allocation/reasons.ts"
@@ -19,7 +19,7 @@ import type { AddressAllocationHints } from "../../decisions/allocation/reservat
  * formatting bug cannot crash a sender.
  */
 export type EventHistoryActorCommand =
-  | AllocationDecidedMessage
+  | IpAllocationDecidedMessage
   /** A Service released its addresses because it was deleted or its `loadBalancerClass` changed. */
   | {
       readonly kind: "service-deleted"
@@ -27,8 +27,8 @@ export type EventHistoryActorCommand =
       readonly service: ServiceKey
       readonly ips: readonly string[]
     }
-  | AnnouncementChangedMessage
-  | ServiceIpOwnershipEventMessage
+  | ServiceAnnouncementChangedMessage
+  | IpFailoverOrConflictMessage
   | BgpBackendStatusReport
   | BfdStatusReport
   /** A new Troupe configuration was validated, and was either activated or rejected. */
@@ -40,7 +40,7 @@ export type EventHistoryActorCommand =
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<EventHistoryMetrics> }
 
 /** Notifies the history actor of an allocation decision that changed a Service. */
-export interface AllocationDecidedMessage {
+export interface IpAllocationDecidedMessage {
   readonly kind: "addresses-decided"
   /** The field manager that overwrote the Service's status, or empty if unknown. Absent if the status was not overwritten. */
   readonly overwrittenBy?: string
@@ -50,31 +50,31 @@ export interface AllocationDecidedMessage {
   readonly before: readonly string[]
   readonly decision: Pick<AllocationDecision, "state" | "ingress" | "condition">
   readonly reasons: readonly AllocationReason[]
-  readonly inputs: AllocationInputs
+  readonly inputs: RecordedIpAllocationInputs
 }
 
 /** The inputs of an allocation decision. */
-export interface AllocationInputs {
+export interface RecordedIpAllocationInputs {
   readonly service: ParsedService
   readonly pools: ReadonlyMap<string, ValidatedAddressPool>
   readonly hints: AddressAllocationHints
   /** The requests that the allocator sent to address pools while deciding on this Service, in order, with their responses. */
-  readonly exchanges: readonly AllocationRequestAndPoolResponse[]
+  readonly exchanges: readonly RecordedIpAllocationAttempt[]
 }
 
 /** An allocation request to an address pool and the pool's response, as recorded in the history. */
-export interface AllocationRequestAndPoolResponse {
-  readonly request: AllocationRequest
+export interface RecordedIpAllocationAttempt {
+  readonly request: IpAssignOrReleaseRequest
   readonly response: PoolAllocationResponse
 }
 
 /** Notifies the history actor that this node's announcement of a Service has changed. */
-export interface AnnouncementChangedMessage {
+export interface ServiceAnnouncementChangedMessage {
   readonly kind: "announcement-changed"
   readonly atMs: number
   readonly service: ServiceKey
-  readonly before: ActiveBgpAndLayer2Announcement | undefined
-  readonly after: ActiveBgpAndLayer2Announcement | undefined
+  readonly before: ActiveServiceAnnouncement | undefined
+  readonly after: ActiveServiceAnnouncement | undefined
   readonly verdict: AnnouncementDecisionWithReasons
   readonly inputs: AnnouncementDecisionInput
 }

@@ -4,7 +4,7 @@ import type { ParsedNode, ServiceKey } from "../../config/objects.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import type { AllocationRequest } from "../../decisions/allocation/allocation-table.ts"
+import type { IpAssignOrReleaseRequest } from "../../decisions/allocation/allocation-table.ts"
 import { reconcileServiceAddressAllocation } from "../../decisions/allocation/decide.ts"
 import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
 import type { AllocationDecisionWithReasons } from "../../decisions/allocation/outcome.ts"
@@ -20,13 +20,9 @@ import {
 import { buildAllocationHistoryEntry } from "./addresses.ts"
 import { buildAnnouncementHistoryEntry, describeAnnouncementReasons } from "./announcements.ts"
 import type { EventHistoryEntry } from "./entry.ts"
-import type {
-  ClusterObjectSnapshot,
-  ServiceSnapshotInEventHistory,
-  SpeakerViewSavedInEventHistory,
-} from "./snapshots.ts"
+import type { ClusterObjectSnapshot, ServiceSnapshotInEventHistory, RecordedClusterState } from "./snapshots.ts"
 import { decodeMapsAndSetsFromJson, encodeMapsAndSetsForJson } from "./json-value.ts"
-import type { AllocationRequestAndPoolResponse } from "./messages.ts"
+import type { RecordedIpAllocationAttempt } from "./messages.ts"
 
 /** The result of recomputing a daemon's recorded allocation or announcement decisions with this version of Troupe. */
 export interface EventHistoryReplayResult {
@@ -50,7 +46,7 @@ export interface EventHistoryReplayResult {
 export interface PastDecisionThatDiffersOnReplay {
   readonly was: Decision
   /** The result of the replay, or the pool request at which the replay stopped because no answer was recorded. */
-  readonly now: EventHistoryEntry | Unchanged | AllocationRequest
+  readonly now: EventHistoryEntry | Unchanged | IpAssignOrReleaseRequest
 }
 
 /**
@@ -145,8 +141,8 @@ function replayAllocation(
  */
 function runWithRecordedResponses(
   steps: ReturnType<typeof reconcileServiceAddressAllocation>,
-  exchanges: readonly AllocationRequestAndPoolResponse[],
-): AllocationDecisionWithReasons | AllocationRequest {
+  exchanges: readonly RecordedIpAllocationAttempt[],
+): AllocationDecisionWithReasons | IpAssignOrReleaseRequest {
   let step = steps.next()
   for (const { request, response } of exchanges) {
     if (
@@ -211,8 +207,8 @@ class SnapshotStore {
     return { service, endpoints, shared, view: { ...view, election: own } }
   }
 
-  get #speaker(): SpeakerViewSavedInEventHistory | undefined {
-    return this.#bySubject.get("speaker") as SpeakerViewSavedInEventHistory | undefined
+  get #speaker(): RecordedClusterState | undefined {
+    return this.#bySubject.get("speaker") as RecordedClusterState | undefined
   }
 
   *#list<T>(kind: "node" | "pool"): Iterable<[string, T]> {

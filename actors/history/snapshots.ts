@@ -4,14 +4,14 @@ import type { ServiceEndpoints, ParsedNode, ParsedService, ServiceKey } from "..
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import type { ServiceGroupSharingLayer2Ip } from "../../decisions/announcement/candidates.ts"
+import type { ServicesSharingOneIp } from "../../decisions/announcement/candidates.ts"
 import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import { isEndpointReadyOrServing, isEndpointReady } from "../../decisions/announcement/endpoints.ts"
 import type { GossipDataForLayer2Election } from "../../decisions/announcement/policies.ts"
 import { emptyIpToNodeAssignment } from "../../decisions/announcement/spread.ts"
 import type { AnnouncementDecisionInput } from "../../decisions/announcement/shortlist.ts"
 import { encodeMapsAndSetsForJson } from "./json-value.ts"
-import type { AllocationInputs, AllocationRequestAndPoolResponse } from "./messages.ts"
+import type { RecordedIpAllocationInputs, RecordedIpAllocationAttempt } from "./messages.ts"
 import type { AddressAllocationHints } from "../../decisions/allocation/reservations.ts"
 
 /**
@@ -53,13 +53,13 @@ export const isClusterObjectSnapshot = (value: unknown): value is ClusterObjectS
   Number.isFinite(value.atMs)
 
 /** A speaker's view of the cluster, as the event history stores it. Nodes and pools have their own history records. */
-export type SpeakerViewSavedInEventHistory = Omit<ClusterStateSeenBySpeaker, "nodes" | "snapshot" | "hasFailoverRanks">
+export type RecordedClusterState = Omit<ClusterStateSeenBySpeaker, "nodes" | "snapshot" | "hasFailoverRanks">
 
 /** The data that `troupe history replay` needs to recompute one Service's address allocation or announcement. */
 export interface ServiceSnapshotInEventHistory {
   readonly service: ParsedService
   readonly endpoints?: ServiceEndpoints
-  readonly shared?: ServiceGroupSharingLayer2Ip
+  readonly shared?: ServicesSharingOneIp
   /**
    * The nodes that have recently announced the Service's first address, each with a sequence number. To prevent
    * failback, the layer 2 election prefers the node with the highest number.
@@ -73,7 +73,7 @@ export interface ServiceSnapshotInEventHistory {
    * The calls to the address allocator during this allocation (such as assign or release), each with its response. Only the
    * controller records them. Absent if there were more than `maxExchanges` calls.
    */
-  readonly exchanges?: readonly AllocationRequestAndPoolResponse[]
+  readonly exchanges?: readonly RecordedIpAllocationAttempt[]
   readonly hints?: AddressAllocationHints
 }
 
@@ -87,17 +87,17 @@ const maxExchanges = 50
  * Yields snapshots of a Service and the cluster, so that `troupe history replay` can later repeat the decision whether
  * to announce the Service. Skips the nodes and pools that have not changed since `lastRecordedView`.
  */
-export function* snapshotAnnouncementDecisionInputs(
+export function* recordInputsOfAnnouncementDecision(
   atMs: number,
   key: ServiceKey,
   electionInput: AnnouncementDecisionInput,
   lastRecordedView: ClusterStateSeenBySpeaker | undefined,
 ): Iterable<ClusterObjectSnapshot> {
   const { service, endpoints, view, shared } = electionInput
-  if (lastRecordedView === undefined) yield createDeletedObjectSnapshot(atMs, "everything")
+  if (lastRecordedView === undefined) yield createTombstoneForDeletedObject(atMs, "everything")
   if (view !== lastRecordedView) {
     const { nodes, snapshot, hasFailoverRanks: _, election, ...others } = view
-    const speaker = omitUndefined<SpeakerViewSavedInEventHistory>({
+    const speaker = omitUndefined<RecordedClusterState>({
       ...others,
       election: election && withoutAddresses(election),
     })
@@ -105,7 +105,7 @@ export function* snapshotAnnouncementDecisionInputs(
     yield* recordChanges(atMs, "node", nodes, lastRecordedView?.nodes, trimNode)
     yield* recordChanges(atMs, "pool", snapshot.pools, lastRecordedView?.snapshot.pools, (pool) => pool)
   }
-  if (service === undefined) return yield createDeletedObjectSnapshot(atMs, `service ${key}`)
+  if (service === undefined) return yield createTombstoneForDeletedObject(atMs, `service ${key}`)
   const ip = shared?.ips[0] ?? parseIp(service.ingress[0]?.ip ?? "")
   const { claims, spread } = view.election?.kind === "on" ? view.election : {}
   const known = omitUndefined<ServiceSnapshotInEventHistory>({
@@ -119,14 +119,14 @@ export function* snapshotAnnouncementDecisionInputs(
 }
 
 /** Yields snapshots of the Service and the pools for `troupe history replay`. Skips the pools that have not changed. */
-export function* snapshotIpAllocationDecisionInputs(
+export function* recordInputsOfIpAllocation(
   atMs: number,
   key: ServiceKey,
-  allocationInputs: AllocationInputs,
+  allocationInputs: RecordedIpAllocationInputs,
   lastRecordedPools: ReadonlyMap<string, ValidatedAddressPool> | undefined,
 ): Iterable<ClusterObjectSnapshot> {
   const { service, pools, hints, exchanges } = allocationInputs
-  if (lastRecordedPools === undefined) yield createDeletedObjectSnapshot(atMs, "everything")
+  if (lastRecordedPools === undefined) yield createTombstoneForDeletedObject(atMs, "everything")
   if (pools !== lastRecordedPools) yield* recordChanges(atMs, "pool", pools, lastRecordedPools, (pool) => pool)
   const recorded = exchanges.length > maxExchanges ? undefined : exchanges
   const state = omitUndefined<ServiceSnapshotInEventHistory>({
@@ -141,7 +141,7 @@ export function* snapshotIpAllocationDecisionInputs(
  * Creates a history record that marks an object, such as `node alpha`, as deleted. Pass "everything" as `kindAndName`
  * to mark all objects as deleted.
  */
-export const createDeletedObjectSnapshot = (atMs: number, kindAndName: string): ClusterObjectSnapshot => ({
+export const createTombstoneForDeletedObject = (atMs: number, kindAndName: string): ClusterObjectSnapshot => ({
   atMs,
   type: "fact",
   subject: kindAndName,
@@ -163,7 +163,7 @@ function* recordChanges<T>(
   for (const [name, value] of now)
     if (before?.get(name) !== value) yield createSnapshot(atMs, `${kind} ${name}`, trim(value))
   for (const name of before?.keys() ?? [])
-    if (!now.has(name)) yield createDeletedObjectSnapshot(atMs, `${kind} ${name}`)
+    if (!now.has(name)) yield createTombstoneForDeletedObject(atMs, `${kind} ${name}`)
 }
 
 /**

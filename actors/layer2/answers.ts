@@ -1,25 +1,25 @@
-import type { IpsFailedOverToOrFromThisNode } from "../../cluster/liveness/state.ts"
+import type { IpFailoverState } from "../../cluster/liveness/state.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { IpInArpNdpResponderTable } from "./messages.ts"
+import type { ArpNdpResponderEntry } from "./messages.ts"
 
 /**
  * Where this node announces an address, relative to one interface. `here` means on that interface, and `elsewhere` means only
  * on other interfaces. Undefined means that this node does not announce the address.
  */
-export type AnnouncedOnThisOrOtherInterface = "here" | "elsewhere" | undefined
+export type WhereIpIsAnnounced = "here" | "elsewhere" | undefined
 
 /** Returns true if `interfaces` includes the interface `name`. */
-export const includesInterface = (interfaces: IpInArpNdpResponderTable["interfaces"], name: string): boolean =>
+export const includesInterface = (interfaces: ArpNdpResponderEntry["interfaces"], name: string): boolean =>
   interfaces === "all" || interfaces.includes(name)
 
 /**
  * Returns `here` if this node is elected to announce the address on `interfaceName`. Returns `elsewhere` if this node is elected,
  * but uses only other interfaces. Returns undefined if this node is not elected.
  */
-export function checkIfAnnouncedOnInterface(
+export function findWhereIpIsAnnounced(
   interfaceName: string,
-  address: IpInArpNdpResponderTable | undefined,
-): AnnouncedOnThisOrOtherInterface {
+  address: ArpNdpResponderEntry | undefined,
+): WhereIpIsAnnounced {
   if (address?.role !== "own") return undefined
   return includesInterface(address.interfaces, interfaceName) ? "here" : "elsewhere"
 }
@@ -29,10 +29,10 @@ export function checkIfAnnouncedOnInterface(
  * address that it has taken over from a failed node.
  */
 export function overrideElectionResultWithFailover(
-  electionResult: AnnouncedOnThisOrOtherInterface,
+  electionResult: WhereIpIsAnnounced,
   ip: Ip,
-  failoverOverrides: IpsFailedOverToOrFromThisNode,
-): AnnouncedOnThisOrOtherInterface {
+  failoverOverrides: IpFailoverState,
+): WhereIpIsAnnounced {
   const { taken, yielded, handingOver } = failoverOverrides
   if (yielded.has(ip)) return undefined
   return taken.has(ip) || handingOver?.has(ip) === true ? "here" : electionResult
@@ -41,10 +41,7 @@ export function overrideElectionResultWithFailover(
 const none: ReadonlySet<Ip> = new Set()
 
 /** Returns the addresses whose failover state differs between `before` and `after`, such as a newly taken-over address. */
-export const listIpsWithChangedFailoverState = (
-  before: IpsFailedOverToOrFromThisNode,
-  after: IpsFailedOverToOrFromThisNode,
-): readonly Ip[] =>
+export const listIpsWithChangedFailoverState = (before: IpFailoverState, after: IpFailoverState): readonly Ip[] =>
   (["taken", "unannounced", "yielded", "handingOver"] as const).flatMap((kind) => [
     ...(before[kind] ?? none).symmetricDifference(after[kind] ?? none),
   ])

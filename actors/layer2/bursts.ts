@@ -18,7 +18,7 @@ const intervalMs = 1100
 const batchSize = 64
 
 /** Schedules repeated gratuitous announcements for newly announced addresses, and cancels them for withdrawn addresses. */
-export function updateAnnouncementBursts(
+export function updateGratuitousArpNdpSchedule(
   bursts: GratuitousAnnouncementSchedule,
   oldAddresses: ReadonlySet<Ip>,
   newAddresses: ReadonlySet<Ip>,
@@ -31,7 +31,7 @@ export function updateAnnouncementBursts(
 }
 
 /** Schedules another series of gratuitous ARP or NDP packets for addresses that this node already announces. */
-export function restartAnnouncementBursts(
+export function rescheduleGratuitousArpNdp(
   bursts: GratuitousAnnouncementSchedule,
   ips: readonly Ip[],
   nowMs: number,
@@ -57,7 +57,7 @@ export function queueGratuitousAnnouncements(
  * Returns the addresses that are due for a gratuitous ARP or NDP packet, new addresses first, and the updated schedule.
  * Stops early if `trySend` returns false.
  */
-export function takeDueAnnouncements(
+export function dequeueDueGratuitousArpNdp(
   bursts: GratuitousAnnouncementSchedule,
   nowMs: number,
   repeatMs?: number,

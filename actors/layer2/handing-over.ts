@@ -1,13 +1,13 @@
 import type { ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { IpHandOverToOtherNodesDoneMessage } from "./messages.ts"
+import type { IpHandOverCompletedMessage } from "./messages.ts"
 
 /**
  * Tracks an ongoing hand-over of this node's addresses to other nodes. `waitingFor` names the interfaces that are still handing
  * over addresses. `waiters` are the actors to notify at the end.
  */
-export interface AddressHandOverToOtherNodes {
-  readonly waiters: readonly ActorRef<IpHandOverToOtherNodesDoneMessage>[]
+export interface IpHandOverProgress {
+  readonly waiters: readonly ActorRef<IpHandOverCompletedMessage>[]
   readonly waitingFor: ReadonlySet<string>
 }
 
@@ -15,10 +15,10 @@ const maxWaiters = 16
 
 /** Registers `replyTo` for a notification when every given interface has finished moving its addresses to other nodes. */
 export const subscribeToIpHandOverCompletion = (
-  handOver: AddressHandOverToOtherNodes | undefined,
-  replyTo: ActorRef<IpHandOverToOtherNodesDoneMessage>,
+  handOver: IpHandOverProgress | undefined,
+  replyTo: ActorRef<IpHandOverCompletedMessage>,
   pendingInterfaceNames: Iterable<string>,
-): AddressHandOverToOtherNodes => ({
+): IpHandOverProgress => ({
   waiters: [...(handOver?.waiters ?? []), replyTo].slice(-maxWaiters),
   waitingFor: new Set(pendingInterfaceNames),
 })
@@ -28,9 +28,9 @@ export const subscribeToIpHandOverCompletion = (
  * the interface was removed or its actor restarted.
  */
 export const markAddressHandOverDoneOnInterface = (
-  handOver: AddressHandOverToOtherNodes | undefined,
+  handOver: IpHandOverProgress | undefined,
   interfaceName: string,
-): AddressHandOverToOtherNodes | undefined =>
+): IpHandOverProgress | undefined =>
   handOver && { ...handOver, waitingFor: new Set([...handOver.waitingFor].filter((other) => other !== interfaceName)) }
 
 /**
@@ -38,9 +38,9 @@ export const markAddressHandOverDoneOnInterface = (
  * Returns undefined in that case. Otherwise, returns `handOver` unchanged.
  */
 export function notifySubscribersIfIpHandOverDone(
-  handOver: AddressHandOverToOtherNodes | undefined,
+  handOver: IpHandOverProgress | undefined,
   context: ActorContext<never>,
-): AddressHandOverToOtherNodes | undefined {
+): IpHandOverProgress | undefined {
   if (handOver === undefined || handOver.waitingFor.size > 0) return handOver
   for (const waiter of handOver.waiters) context.send(waiter, { kind: "handed-over" })
   return undefined

@@ -1,5 +1,5 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
-import type { IpsFailedOverToOrFromThisNode, LocalNodeRankInLayer2Election } from "../../cluster/liveness/state.ts"
+import type { IpFailoverState, LocalNodeRankInLayer2Election } from "../../cluster/liveness/state.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatMac, areBytesEqual } from "../../protocols/ethernet/mac.ts"
@@ -7,22 +7,22 @@ import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import {
-  type AnnouncedOnThisOrOtherInterface,
-  checkIfAnnouncedOnInterface,
+  type WhereIpIsAnnounced,
+  findWhereIpIsAnnounced,
   listIpsWithChangedFailoverState,
   includesInterface,
   overrideElectionResultWithFailover,
 } from "./answers.ts"
 import {
   queueGratuitousAnnouncements,
-  restartAnnouncementBursts,
+  rescheduleGratuitousArpNdp,
   type GratuitousAnnouncementSchedule,
-  updateAnnouncementBursts,
+  updateGratuitousArpNdpSchedule,
   getNextAnnouncementDelayMs,
-  takeDueAnnouncements,
+  dequeueDueGratuitousArpNdp,
 } from "./bursts.ts"
 import { type ArpNdpFrameCounts, ArpNdpFrameCounter } from "./counts.ts"
-import type { IpInArpNdpResponderTable, Layer2FailureDetectionConfig } from "./messages.ts"
+import type { ArpNdpResponderEntry, Layer2FailureDetectionConfig } from "./messages.ts"
 import { InboundArpNdpActivityTracker } from "./link-activity.ts"
 import type { StateSharedByLayer2Interfaces } from "./node-resources.ts"
 import { type ArpOrNdp, ArpNdpResponder } from "./responder.ts"
@@ -33,14 +33,14 @@ import {
   type NodeFailureDetectorNotification,
   type FailoverCommandForArpNdpResponder,
 } from "./watch.ts"
-import { emptyAddressFailoverState } from "./overrides.ts"
+import { emptyIpFailoverState } from "./overrides.ts"
 
 export interface Layer2InterfaceActorConfig {
   readonly settings: InterfaceArpNdpSettings
   readonly resources: StateSharedByLayer2Interfaces
   readonly parent: ActorRef<MessageFromLayer2InterfaceActor | NodeFailureDetectorNotification>
   /** This node's role in the layer 2 election for each Service address. The parent actor updates this map in place. */
-  readonly table: ReadonlyMap<Ip, IpInArpNdpResponderTable>
+  readonly table: ReadonlyMap<Ip, ArpNdpResponderEntry>
   readonly isOwnMac: (mac: string) => boolean
 }
 
@@ -96,18 +96,18 @@ export interface Layer2InterfaceActorState {
    * The addresses whose layer 2 election this node has won. The value says whether they are announced on this interface or only
    * on others. Addresses taken over from failed nodes are not included.
    */
-  readonly answers: Map<Ip, AnnouncedOnThisOrOtherInterface>
+  readonly answers: Map<Ip, WhereIpIsAnnounced>
   /**
    * The layer 2 election results that this node has received but not applied yet. The short delay lets the failure
    * detector keep an address on this node until the address's new owner answers ARP or NDP.
    */
-  readonly waiting: Map<Ip, AnnouncedOnThisOrOtherInterface> | undefined
+  readonly waiting: Map<Ip, WhereIpIsAnnounced> | undefined
   /** The Service addresses that this interface monitors for a failure of their node, or for use by another host. */
   readonly watched: Set<Ip>
   readonly isWatchStarted: boolean
   readonly watch: ActorRef<NodeFailureDetectorMessage> | undefined
   readonly generation: number
-  readonly overrides: IpsFailedOverToOrFromThisNode
+  readonly overrides: IpFailoverState
   readonly responders: Readonly<Partial<Record<ArpOrNdp, ArpNdpResponder>>>
   /** The addresses that this interface announces. An address is listed only while its ARP or NDP socket is open. */
   readonly announced: Set<Ip>
@@ -128,7 +128,7 @@ const limitRetryMs = 100
 const failureDetectorTimeoutMs = 50
 
 /** Answers ARP and NDP on one interface, and announces new addresses. */
-export const layer2InterfaceActor: Actor<
+export const arpNdpResponderActor: Actor<
   Layer2InterfaceActorConfig,
   Layer2InterfaceActorState,
   Layer2InterfaceActorMessage
@@ -153,7 +153,7 @@ export const layer2InterfaceActor: Actor<
     isWatchStarted: false,
     watch: undefined,
     generation: 0,
-    overrides: emptyAddressFailoverState,
+    overrides: emptyIpFailoverState,
     responders: {},
     announced: new Set(),
     bursts: new Map(),
@@ -207,10 +207,10 @@ function applyDesired(
   const changed = readsAll
     ? [...new Set([...config.table.keys(), ...answers.keys(), ...watched, ...message.changed])]
     : message.changed
-  const waiting = before.waiting ?? new Map<Ip, AnnouncedOnThisOrOtherInterface>()
+  const waiting = before.waiting ?? new Map<Ip, WhereIpIsAnnounced>()
   for (const ip of changed) {
     const address = config.table.get(ip)
-    const answer = checkIfAnnouncedOnInterface(link.name, address)
+    const answer = findWhereIpIsAnnounced(link.name, address)
     if (answer === answers.get(ip)) waiting.delete(ip)
     else waiting.set(ip, answer)
     if (
@@ -234,7 +234,7 @@ function applyDesired(
   }
   if (!isWatching) {
     if (state.watch !== undefined) context.stop(state.watch)
-    const overrides = message.watch === "frozen" ? state.overrides : emptyAddressFailoverState
+    const overrides = message.watch === "frozen" ? state.overrides : emptyIpFailoverState
     return commit({ ...state, watch: undefined, isWatchStarted: false }, overrides, context)
   }
   const next = { ...state, watch: state.watch ?? spawnWatch(state, context), generation: state.generation + 1 }
@@ -255,7 +255,7 @@ const toSelectionKey = ({ arp, ndp, watch }: InterfaceDesiredState): string =>
 /** Makes the interface start or stop answering ARP and NDP for addresses, according to the latest election results. */
 function commit(
   state: Layer2InterfaceActorState,
-  overrides: IpsFailedOverToOrFromThisNode,
+  overrides: IpFailoverState,
   context: Self,
 ): Layer2InterfaceActorState {
   context.timers.cancel("failure-detector-timed-out")
@@ -307,7 +307,7 @@ function updateWatch(state: Layer2InterfaceActorState, changed: readonly Ip[] | 
 function getInheritedOverrides(
   { overrides, announced }: Layer2InterfaceActorState,
   addresses: readonly LocalNodeRankInLayer2Election[],
-): IpsFailedOverToOrFromThisNode {
+): IpFailoverState {
   // Find the addresses that this node still announces although another node is now elected. They must be handed over.
   const others = addresses.filter(({ ip, role }) => role !== "own" && announced.has(ip) && !overrides.taken.has(ip))
   if (others.length === 0) return overrides
@@ -336,7 +336,7 @@ function reannounce(
   const nowMs = context.environment.clock.monotonicMs()
   const bursts =
     mode === "burst"
-      ? restartAnnouncementBursts(state.bursts, announced, nowMs)
+      ? rescheduleGratuitousArpNdp(state.bursts, announced, nowMs)
       : queueGratuitousAnnouncements(state.bursts, announced)
   return announce({ ...state, bursts }, context)
 }
@@ -350,7 +350,7 @@ const tryAnnounce = ({ responders }: Layer2InterfaceActorState, ip: Ip): boolean
  */
 function reconcile(
   state: Layer2InterfaceActorState,
-  overrides: IpsFailedOverToOrFromThisNode,
+  overrides: IpFailoverState,
   changed: Iterable<Ip>,
   context: Self,
 ): Layer2InterfaceActorState {
@@ -364,7 +364,7 @@ function reconcile(
   const hasSameSockets = arp === state.responders.arp && ndp === state.responders.ndp
   const all = hasSameSockets
     ? []
-    : [...answers.keys(), ...listIpsWithChangedFailoverState(emptyAddressFailoverState, overrides)]
+    : [...answers.keys(), ...listIpsWithChangedFailoverState(emptyIpFailoverState, overrides)]
   const [ended, started] = [new Set<Ip>(), new Set<Ip>()]
   for (const ip of new Set([...changed, ...listIpsWithChangedFailoverState(state.overrides, overrides), ...all])) {
     const protocol = getProtocol(ip)
@@ -381,7 +381,7 @@ function reconcile(
   }
   const next = { ...state, overrides, responders }
   if (ended.size + started.size === 0) return reportHandOverEnd(next, context)
-  const bursts = updateAnnouncementBursts(state.bursts, ended, started, context.environment.clock.monotonicMs())
+  const bursts = updateGratuitousArpNdpSchedule(state.bursts, ended, started, context.environment.clock.monotonicMs())
   return reportHandOverEnd(announce({ ...next, bursts }, context), context)
 }
 
@@ -429,7 +429,7 @@ function ensureResponder(
 
 function announce(state: Layer2InterfaceActorState, context: Self): Layer2InterfaceActorState {
   const nowMs = context.environment.clock.monotonicMs()
-  const { bursts, isLimited } = takeDueAnnouncements(state.bursts, nowMs, state.config.settings.repeatMs, (ip) =>
+  const { bursts, isLimited } = dequeueDueGratuitousArpNdp(state.bursts, nowMs, state.config.settings.repeatMs, (ip) =>
     tryAnnounce(state, ip),
   )
   const waitMs = isLimited ? limitRetryMs : getNextAnnouncementDelayMs(bursts, context.environment.clock.monotonicMs())

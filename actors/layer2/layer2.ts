@@ -7,7 +7,7 @@ import { deriveHeartbeatHmacKeys } from "../../protocols/heartbeat/frame.ts"
 import { areBytesEqual } from "../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
-import { ReplicatedMapFollower } from "../../supervision/desired-state.ts"
+import { VersionedMapReplica } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { listArpNdpRequesters } from "./requesters.ts"
 import { emptyArpNdpFrameCounts, NodeWideArpNdpFrameCounter } from "./counts.ts"
@@ -17,7 +17,7 @@ import {
   markAddressHandOverDoneOnInterface,
 } from "./handing-over.ts"
 import {
-  layer2InterfaceActor,
+  arpNdpResponderActor,
   type Layer2InterfaceActorMessage,
   type MessageFromLayer2InterfaceActor,
   type InterfaceArpNdpSettings,
@@ -42,7 +42,7 @@ import {
 import { listArpNdpCountersByAddress } from "./request-counts.ts"
 import type { ArpNdpInterface, Layer2ThreadState } from "./state.ts"
 import type { NodeFailureDetectorNotification } from "./watch.ts"
-import { sumHeartbeatAndTakeoverCounters } from "./overrides.ts"
+import { sumLayer2FailoverCounters } from "./overrides.ts"
 
 /** Configuration of the layer 2 thread. It must survive structured cloning. */
 export interface Layer2Config {
@@ -89,12 +89,12 @@ const maxSubscribers = 16
  * The root actor of the layer 2 thread. It holds the election result for each address, and supervises one actor per
  * interface.
  */
-export const layer2Actor: Actor<Layer2Config, Layer2ThreadState, Layer2ActorMessage> = {
+export const layer2SupervisorActor: Actor<Layer2Config, Layer2ThreadState, Layer2ActorMessage> = {
   kind: "layer2",
   start(config, context) {
     const exclude = compileOrThrow("excludeInterfaces", config.excludeInterfaces)
     context.send(context.self, { kind: "scan-interfaces" })
-    const table: Layer2ThreadState["table"] = new ReplicatedMapFollower()
+    const table: Layer2ThreadState["table"] = new VersionedMapReplica()
     return {
       useOf: memoize((link) => decideInterfaceArpNdpSupport(link, exclude).decision),
       resources: new StateSharedByLayer2Interfaces(context.environment.clock, config.maxPacketsPerSecond),
@@ -178,7 +178,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2ThreadState, Layer2ActorMess
           {
             ...state,
             watchReports,
-            livenessTotals: sumHeartbeatAndTakeoverCounters(state.livenessTotals, message.counts),
+            livenessTotals: sumLayer2FailoverCounters(state.livenessTotals, message.counts),
           },
           context,
         )
@@ -359,7 +359,7 @@ function spawn(
 ): ActorRef<Layer2InterfaceActorMessage> {
   return context.spawn({
     id: name,
-    actor: layer2InterfaceActor,
+    actor: arpNdpResponderActor,
     config: {
       parent: context.self,
       settings: compileInterfaceSettings(name),

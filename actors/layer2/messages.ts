@@ -9,7 +9,7 @@ import type { NodeInterfaceSubnets } from "../../cluster/node-meta.ts"
 import type { GossipEncryptionKeysSubscription } from "../../cluster/messages.ts"
 import type { ArpNdpCountersForAddress } from "../../diagnosis/observations.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { ReplicatedMapUpdate } from "../../supervision/desired-state.ts"
+import type { VersionedMapUpdate } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { RecentArpNdpRequester } from "./requesters.ts"
 
@@ -18,7 +18,7 @@ export type Layer2Command =
   | Layer2AddressTableUpdate
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<Layer2StatusReport> }
   /** Subscribes to events about changes of address ownership and about address conflicts. Replaces the previous subscriber. */
-  | { readonly kind: "subscribe-events"; readonly to: ActorRef<ServiceIpOwnershipEventMessage> }
+  | { readonly kind: "subscribe-events"; readonly to: ActorRef<IpFailoverOrConflictMessage> }
   /** Subscribes to reports on whether other nodes answer this node's heartbeats. Replaces the previous subscriber. */
   | { readonly kind: "subscribe-nodes"; readonly to: ActorRef<NodeHeartbeatReport> }
   /**
@@ -27,12 +27,12 @@ export type Layer2Command =
    */
   | { readonly kind: "leaving" }
   /** Requests a `handed-over` reply. The reply means that this node no longer answers for addresses that moved to other nodes. */
-  | { readonly kind: "await-hand-over"; readonly replyTo: ActorRef<IpHandOverToOtherNodesDoneMessage> }
+  | { readonly kind: "await-hand-over"; readonly replyTo: ActorRef<IpHandOverCompletedMessage> }
   /** Asks how many ARP and NDP requests this node has received for these addresses. `troupe diagnose` uses the counts. */
   | {
       readonly kind: "get-request-counts"
       readonly addresses: readonly Ip[]
-      readonly replyTo: ActorRef<ArpNdpRequestStatisticsMessage>
+      readonly replyTo: ActorRef<ArpNdpStatisticsReply>
     }
 
 /**
@@ -41,7 +41,7 @@ export type Layer2Command =
  */
 export interface Layer2AddressTableUpdate {
   readonly kind: "table"
-  readonly update: ReplicatedMapUpdate<SettingsForAllLayer2Interfaces, Ip, IpInArpNdpResponderTable>
+  readonly update: VersionedMapUpdate<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry>
   /** Set only after a restart of the layer 2 thread: the addresses that this node had taken over from failed nodes. */
   readonly taken?: ReadonlySet<Ip>
 }
@@ -52,7 +52,7 @@ export interface SettingsForAllLayer2Interfaces {
 }
 
 /** The numbers of ARP and NDP requests for some addresses, in reply to a `get-request-counts` message. */
-export interface ArpNdpRequestStatisticsMessage {
+export interface ArpNdpStatisticsReply {
   readonly kind: "request-counts"
   readonly requests: readonly ArpNdpCountersForAddress[]
   /** The hosts that have recently sent ARP or NDP requests for the queried addresses. */
@@ -60,12 +60,12 @@ export interface ArpNdpRequestStatisticsMessage {
 }
 
 /** Confirms that this node has stopped answering ARP and NDP for the addresses that are moving to other nodes. */
-export interface IpHandOverToOtherNodesDoneMessage {
+export interface IpHandOverCompletedMessage {
   readonly kind: "handed-over"
 }
 
 /** This node's role in the layer 2 election for one address, and the interfaces on which it answers. */
-export interface IpInArpNdpResponderTable {
+export interface ArpNdpResponderEntry {
   /**
    * This node's role in the election for the address:
    * - `own`: this node is elected and answers ARP or NDP.
@@ -164,7 +164,7 @@ export interface NodeHeartbeatReport extends NodeNamesByHeartbeatState {
 }
 
 /** A change of an address's owner, or a conflict over an address, as observed on one interface. */
-export interface ServiceIpOwnershipEventMessage {
+export interface IpFailoverOrConflictMessage {
   readonly kind: "layer2-event"
   /** The time of the event, in Unix milliseconds. */
   readonly atMs: number

@@ -1,11 +1,11 @@
-import type { IpsFailedOverToOrFromThisNode, Layer2FailoverCounters } from "../../cluster/liveness/state.ts"
+import type { IpFailoverState, Layer2FailoverCounters } from "../../cluster/liveness/state.ts"
 import { reasonsToConsiderNodeDown } from "../../protocols/heartbeat/message.ts"
 
 /** The empty failover state: this node has neither taken over nor given up any address. */
-export const emptyAddressFailoverState: IpsFailedOverToOrFromThisNode = { taken: new Set(), yielded: new Set() }
+export const emptyIpFailoverState: IpFailoverState = { taken: new Set(), yielded: new Set() }
 
 /** Adds two sets of layer 2 failover counters, such as takeovers, address conflicts and heartbeat pings. */
-export function sumHeartbeatAndTakeoverCounters(
+export function sumLayer2FailoverCounters(
   a: Layer2FailoverCounters,
   { takeovers: added, ...b }: Layer2FailoverCounters,
 ): Layer2FailoverCounters {

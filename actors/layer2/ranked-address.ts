@@ -3,7 +3,7 @@ import type { LocalNodeRankInLayer2Election } from "../../cluster/liveness/state
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { includesInterface } from "./answers.ts"
-import type { IpInArpNdpResponderTable, Layer2FailureDetectionConfig } from "./messages.ts"
+import type { ArpNdpResponderEntry, Layer2FailureDetectionConfig } from "./messages.ts"
 
 /**
  * Returns this node's position in the layer 2 election for an address: its role, and the nodes that rank above it.
@@ -13,7 +13,7 @@ export function getLocalNodeRankInLayer2Election(
   { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
   failureDetection: Layer2FailureDetectionConfig,
   ip: Ip,
-  address: IpInArpNdpResponderTable | undefined,
+  address: ArpNdpResponderEntry | undefined,
 ): LocalNodeRankInLayer2Election | undefined {
   if (address === undefined || !includesInterface(address.interfaces, link.name)) return undefined
   if (!(getIpFamily(ip) === "ipv4" ? arp : ndp)) return undefined

@@ -1,5 +1,5 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
-import type { IpsFailedOverToOrFromThisNode } from "../../cluster/liveness/state.ts"
+import type { IpFailoverState } from "../../cluster/liveness/state.ts"
 import { memoize } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
@@ -69,7 +69,7 @@ export function mergePerInterfaceHeartbeatResults(
 /** Builds the layer 2 thread's status report. `counterScope` selects all ARP and NDP frame counters, or only those that changed. */
 export function buildLayer2StatusReport(state: Layer2ThreadState, counterScope: "all" | "changes"): Layer2StatusReport {
   const { totals, livenessConfig, watchReports, livenessTotals } = state
-  const collect = (kind: keyof IpsFailedOverToOrFromThisNode) =>
+  const collect = (kind: keyof IpFailoverState) =>
     [...new Set(watchReports.values().flatMap(({ overrides }) => overrides[kind] ?? []))].sort()
   const handingOver = collect("handingOver")
   const silentLeaders = findUnreachableAddresses(watchReports)

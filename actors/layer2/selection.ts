@@ -5,7 +5,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { DecisionWithReasons } from "../../decisions/verdict.ts"
 
 /** The protocols that this node answers on one interface. */
-export interface InterfaceArpNdpSupport {
+export interface ArpNdpSupportOfNetworkInterface {
   /** True unless the interface is excluded by name. This node treats an excluded interface as if it did not exist. */
   readonly isPresent: boolean
   readonly arp: boolean
@@ -31,7 +31,7 @@ const silent = { isPresent: true, arp: false, ndp: false }
 export function decideInterfaceArpNdpSupport(
   link: NetworkInterface,
   exclude: InterfaceNamePattern | undefined,
-): DecisionWithReasons<InterfaceArpNdpSupport, InterfaceSkipReason> {
+): DecisionWithReasons<ArpNdpSupportOfNetworkInterface, InterfaceSkipReason> {
   if (exclude?.test(link.name) === true) {
     return { decision: { ...silent, isPresent: false }, reasons: [{ rule: "excluded", pattern: exclude.source }] }
   }

@@ -1,20 +1,20 @@
 import type { CancelFunction, NetworkInterface } from "../../common/host-network.ts"
 import type { Layer2FailoverCounters, NodeNamesByHeartbeatState } from "../../cluster/liveness/state.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { ReplicatedMapFollower } from "../../supervision/desired-state.ts"
+import type { VersionedMapReplica } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { NodeWideArpNdpFrameCounter } from "./counts.ts"
-import type { AddressHandOverToOtherNodes } from "./handing-over.ts"
+import type { IpHandOverProgress } from "./handing-over.ts"
 import type { Layer2InterfaceActorMessage, InterfaceArpNdpSettings } from "./interface.ts"
 import type {
-  IpInArpNdpResponderTable,
-  ServiceIpOwnershipEventMessage,
+  ArpNdpResponderEntry,
+  IpFailoverOrConflictMessage,
   SettingsForAllLayer2Interfaces,
   NodeHeartbeatReport,
   Layer2StatusReport,
   Layer2FailureDetectionConfig,
 } from "./messages.ts"
-import type { InterfaceArpNdpSupport } from "./selection.ts"
+import type { ArpNdpSupportOfNetworkInterface } from "./selection.ts"
 import type { StateSharedByLayer2Interfaces } from "./node-resources.ts"
 import type { NodeFailureDetectorReport } from "./watch.ts"
 
@@ -28,11 +28,11 @@ export interface ArpNdpInterface {
 
 /** The state of the root actor of the layer 2 thread. */
 export interface Layer2ThreadState {
-  readonly useOf: (link: NetworkInterface) => InterfaceArpNdpSupport
+  readonly useOf: (link: NetworkInterface) => ArpNdpSupportOfNetworkInterface
   readonly resources: StateSharedByLayer2Interfaces
   readonly settingsOf: (name: string) => InterfaceArpNdpSettings
   readonly stopWatching: CancelFunction | undefined
-  readonly table: ReplicatedMapFollower<SettingsForAllLayer2Interfaces, Ip, IpInArpNdpResponderTable>
+  readonly table: VersionedMapReplica<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry>
   /**
    * The addresses that this node took over from failed nodes before the layer 2 thread restarted. The restarted thread resumes
    * answering for them. The next update of the address table replaces this set.
@@ -64,10 +64,10 @@ export interface Layer2ThreadState {
   >
   readonly reportedMs: number
   readonly subscribers: readonly ActorRef<Layer2StatusReport>[]
-  readonly eventSubscriber: ActorRef<ServiceIpOwnershipEventMessage> | undefined
+  readonly eventSubscriber: ActorRef<IpFailoverOrConflictMessage> | undefined
   /** For each interface name, the nodes that this node monitors with heartbeats on that interface. */
   readonly monitoredNodes: ReadonlyMap<string, NodeNamesByHeartbeatState>
   /** The actor that receives reports on which nodes answer this node's heartbeats. */
   readonly nodeWatch: ActorRef<NodeHeartbeatReport> | undefined
-  readonly handingOver: AddressHandOverToOtherNodes | undefined
+  readonly handingOver: IpHandOverProgress | undefined
 }

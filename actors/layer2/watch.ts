@@ -3,7 +3,7 @@ import type { CancelFunction, NetworkInterface } from "../../common/host-network
 import type { ArpNdpReachabilityResult } from "../../cluster/liveness/reachability.ts"
 import { type Layer2HeartbeatStatus, SpeakerLivenessMonitor } from "../../cluster/liveness/segment.ts"
 import type {
-  IpsFailedOverToOrFromThisNode,
+  IpFailoverState,
   ReceivedArpNdpReplyOrAnnouncement,
   SpeakerLivenessMonitorConfig,
   ServiceIpOwnershipEvent,
@@ -18,7 +18,7 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { logServiceIpOwnershipEvent } from "./log-event.ts"
-import type { ServiceIpOwnershipEventMessage } from "./messages.ts"
+import type { IpFailoverOrConflictMessage } from "./messages.ts"
 import type { InboundArpNdpActivityTracker } from "./link-activity.ts"
 import type { StateSharedByLayer2Interfaces } from "./node-resources.ts"
 import { NodeFailureDetectionSockets } from "./watch-sockets.ts"
@@ -34,7 +34,7 @@ export interface NodeFailureDetectorConfig {
 
 /** Messages from a failure detection actor to the root actor of the layer 2 thread. */
 export type NodeFailureDetectorNotification =
-  | ServiceIpOwnershipEventMessage
+  | IpFailoverOrConflictMessage
   | NodeFailureDetectorReport
   | NodeHeartbeatStatusOnInterface
 
@@ -44,7 +44,7 @@ export type FailoverCommandForArpNdpResponder =
    * Lists the addresses that failover has moved to or from this node. The failure detector sends the list when it
    * changes, and in reply to new election results. `generation` identifies the latest results that it has received.
    */
-  | { readonly kind: "overrides"; readonly generation: number; readonly overrides: IpsFailedOverToOrFromThisNode }
+  | { readonly kind: "overrides"; readonly generation: number; readonly overrides: IpFailoverState }
   | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly mode: "burst" | "once" }
 
 /** The counters and the state of failure detection on one interface. */
@@ -53,7 +53,7 @@ export interface NodeFailureDetectorReport {
   readonly name: string
   /** The numbers of address takeovers, conflicts, heartbeat pings and similar events since the previous report. */
   readonly counts: Layer2FailoverCounters
-  readonly overrides: IpsFailedOverToOrFromThisNode
+  readonly overrides: IpFailoverState
   readonly reachability: ArpNdpReachabilityResult
   readonly heartbeats: Layer2HeartbeatStatus
   /** The number of invalid frames since the previous report, by reason. */
@@ -81,7 +81,7 @@ interface LivenessDesiredState {
   /** The addresses to remove. Present only in an incremental update, where `desired.addresses` lists only changed addresses. */
   readonly removed?: readonly Ip[]
   /** The failover state that a newly started failure detection actor inherits, such as addresses taken over from failed nodes. */
-  readonly adopt: IpsFailedOverToOrFromThisNode
+  readonly adopt: IpFailoverState
 }
 
 export type NodeFailureDetectorMessage =

@@ -6,7 +6,7 @@ import {
   applyNodeLivenessProbeResults,
   scheduleNodeProbesIfHeartbeatsStop,
   planNodeLivenessProbeRound,
-  type NodeReachabilityProbeSchedule,
+  type NodeLivenessProbeSchedule,
   initialNodeLivenessProbeSchedule,
   type NodeLivenessProbeRound,
   setNodesToProbeForLiveness,
@@ -58,7 +58,7 @@ type Message =
 interface NodeWatchState {
   readonly config: UnreachableNodeReporterConfig
   readonly nodes: Map<string, ParsedNode>
-  watch: NodeReachabilityProbeSchedule
+  watch: NodeLivenessProbeSchedule
   /** The next round of node liveness probes and its start time. Undefined during a round, and until the Node list has arrived. */
   planned: { readonly probeRound: NodeLivenessProbeRound; readonly atMs: number } | undefined
   /** The running round of TCP probes of other nodes, if any. */

@@ -1,9 +1,5 @@
 import type { ValidatedBgpPeer } from "../../config/snapshot.ts"
-import type {
-  ReplicatedMapResyncRequest,
-  DesiredStateSavedForActorRestart,
-  ReplicatedMapUpdate,
-} from "../../supervision/desired-state.ts"
+import type { FullResyncRequest, VersionedMapSnapshot, VersionedMapUpdate } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { BfdStatusReport, BfdSessionReport } from "../bfd/messages.ts"
 import type {
@@ -22,14 +18,14 @@ import type {
 /** The messages accepted by `/speaker/peers`, the actor that decides which BGP and BFD sessions run. */
 export type BgpPeerManagerCommand =
   | AdvertisedRoutesUpdate
-  | ReplicatedMapResyncRequest
+  | FullResyncRequest
   /** The BGP or BFD thread has started or restarted, so the complete desired state must be sent to it. */
   | { readonly kind: "thread-started"; readonly thread: BgpOrBfdThreadName }
   | { readonly kind: "thread-ended"; readonly thread: BgpOrBfdThreadName }
   /** Restores the desired peers and routes that this actor had before it restarted. They are used until new routes arrive. */
   | {
       readonly kind: "restore"
-      readonly saved: DesiredStateSavedForActorRestart<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
+      readonly saved: VersionedMapSnapshot<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
     }
   | { readonly kind: "reports-started" }
   | { readonly kind: "status"; readonly replyTo: ActorRef<BgpPeeringStatus> }
@@ -42,7 +38,7 @@ export type BgpOrBfdThreadName = "bgp" | "bfd"
 /** An update of the routes that this node advertises, by prefix. */
 export interface AdvertisedRoutesUpdate {
   readonly kind: "advertise"
-  readonly update: ReplicatedMapUpdate<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
+  readonly update: VersionedMapUpdate<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
 }
 
 /** The inputs from which this node's BGP sessions are derived. */

@@ -3,8 +3,8 @@ import type { KubernetesWatchAndWriteApi } from "../../config/cluster-api.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import {
-  ReplicatedMapSource,
-  ReplicatedMapFollower,
+  VersionedMapPublisher,
+  VersionedMapReplica,
   replicatedMapSyncCheckIntervalMs,
 } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -36,7 +36,7 @@ import type {
   BgpPeerManagerCommand,
   BgpPeeringStatus,
 } from "./messages.ts"
-import { selectDesiredBgpPeers, type BgpPasswordSecretReader } from "./sessions.ts"
+import { selectDesiredBgpPeers, type ComponentThatReadsBgpPasswords } from "./sessions.ts"
 import { listBgpAndBfdStatusPerPeer, type BgpSessionStatesByPeer, buildBgpSessionStates } from "./session-states.ts"
 
 export interface BgpPeerManagerConfig {
@@ -49,7 +49,7 @@ export interface BgpPeerManagerConfig {
   readonly history?: ActorRef<EventHistoryActorCommand>
   /** The actor that starts and stops the BGP and BFD threads. It also keeps a backup of the desired peers and routes. */
   readonly stateHolder: ActorRef<StartOrStopBgpAndBfdThreadsMessage | DesiredBgpPeersUpdate>
-  readonly secrets?: BgpPasswordSecretReader
+  readonly secrets?: ComponentThatReadsBgpPasswords
 }
 
 type Message = BgpPeerManagerCommand | { readonly kind: "write-session-states" | "check-versions" }
@@ -57,9 +57,9 @@ type Message = BgpPeerManagerCommand | { readonly kind: "write-session-states" |
 interface PeersState {
   readonly config: BgpPeerManagerConfig
   readonly running: ReadonlySet<BgpOrBfdThreadName>
-  readonly advertised: ReplicatedMapFollower<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
+  readonly advertised: VersionedMapReplica<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
   /** The desired peers and routes, which are replicated to the BGP thread. */
-  readonly desired: ReplicatedMapSource<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
+  readonly desired: VersionedMapPublisher<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
   /**
    * The desired BFD session of each peer. It is undefined until the first BGP settings arrive. Until then, the BFD thread keeps
    * its existing sessions.
@@ -86,8 +86,8 @@ export const bgpPeerManagerActor: Actor<BgpPeerManagerConfig, PeersState, Messag
     return {
       config,
       running: new Set(),
-      advertised: new ReplicatedMapFollower(),
-      desired: new ReplicatedMapSource(context.self, "peers"),
+      advertised: new VersionedMapReplica(),
+      desired: new VersionedMapPublisher(context.self, "peers"),
       bfdSessions: undefined,
       routerAddresses: new Map(),
       paths: {},

@@ -11,13 +11,13 @@ import { deriveRouterId } from "./router-id.ts"
  * - `speaker-and-frr-k8s`: The speaker validates each Secret, and passes only a reference to frr-k8s, which reads the password.
  * - `frr-k8s-only`: The speaker passes the reference to frr-k8s without reading the Secret (`--frrk8s-secret-passthrough`).
  */
-export type BgpPasswordSecretReader = "speaker" | "speaker-and-frr-k8s" | "frr-k8s-only"
+export type ComponentThatReadsBgpPasswords = "speaker" | "speaker-and-frr-k8s" | "frr-k8s-only"
 
 /** Returns the peers that select this node, with their session settings. */
 export function selectDesiredBgpPeers(
   { peers, labels, isDrained }: Pick<BgpPeerSelectionInputs, "peers" | "labels" | "isDrained">,
   nodeName: string,
-  secrets: BgpPasswordSecretReader = "speaker",
+  secrets: ComponentThatReadsBgpPasswords = "speaker",
 ): DesiredBgpPeersWithoutRoutes {
   return (
     peers

@@ -1,11 +1,11 @@
-import type { ArpNdpRequestSender, NodeDiagnosticProbeResults } from "../../diagnosis/observations.ts"
+import type { HostThatSentArpNdpRequest, NodeDiagnosticProbeResults } from "../../diagnosis/observations.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { ServiceDiagnosisDetails, ServiceIpsPortsAndEndpoints } from "../announcer/service-details.ts"
+import type { ServiceStateSeenBySpeaker, ServiceIpsPortsAndEndpoints } from "../announcer/service-details.ts"
 import type { RecentArpNdpRequester } from "../layer2/requesters.ts"
-import type { ArpNdpRequestStatisticsMessage, Layer2Command } from "../layer2/messages.ts"
+import type { ArpNdpStatisticsReply, Layer2Command } from "../layer2/messages.ts"
 import { buildFailedDiagnosticProbeResults, sleepOnActorClock, toProbeSuccess } from "./context.ts"
 import type { ArpNdpStatisticName } from "./messages.ts"
 
@@ -14,29 +14,25 @@ const countedWithinMs = 300
 const answerWithinMs = 500
 
 /** Reads the ARP and NDP request counters and the recent clients from the layer 2 thread. */
-export async function readArpNdpRequestStats<Message>(
+export async function queryArpNdpRequestStatistics<Message>(
   layer2: ActorRef<Layer2Command>,
   probeNames: readonly ArpNdpStatisticName[],
   {
     known,
     members,
     nodes,
-  }: Pick<ServiceDiagnosisDetails, "members" | "nodes"> & { readonly known: ServiceIpsPortsAndEndpoints },
+  }: Pick<ServiceStateSeenBySpeaker, "members" | "nodes"> & { readonly known: ServiceIpsPortsAndEndpoints },
   context: ActorContext<Message>,
 ): Promise<NodeDiagnosticProbeResults["answers"]> {
   if (probeNames.length === 0) return {}
   if (probeNames.includes("receivedRequests")) await sleepOnActorClock(context.environment, countedWithinMs)
   const addresses = known.addresses.flatMap((text) => parseIp(text) ?? [])
-  const buildRequest = (to: ActorRef<ArpNdpRequestStatisticsMessage>): Layer2Command => ({
+  const buildRequest = (to: ActorRef<ArpNdpStatisticsReply>): Layer2Command => ({
     kind: "get-request-counts",
     addresses,
     replyTo: to,
   })
-  const response = await context.ask<Layer2Command, ArpNdpRequestStatisticsMessage>(
-    layer2,
-    buildRequest,
-    answerWithinMs,
-  )
+  const response = await context.ask<Layer2Command, ArpNdpStatisticsReply>(layer2, buildRequest, answerWithinMs)
   if (!response.ok)
     return buildFailedDiagnosticProbeResults(
       probeNames,
@@ -54,9 +50,9 @@ export async function readArpNdpRequestStats<Message>(
 /** Returns the hosts outside the cluster that sent ARP or NDP requests for a Service address, the most recent first. */
 export function listArpNdpRequestersOutsideCluster(
   requesters: readonly RecentArpNdpRequester[],
-  members: ServiceDiagnosisDetails["members"],
-  nodes: ServiceDiagnosisDetails["nodes"],
-): readonly ArpNdpRequestSender[] {
+  members: ServiceStateSeenBySpeaker["members"],
+  nodes: ServiceStateSeenBySpeaker["nodes"],
+): readonly HostThatSentArpNdpRequest[] {
   const macs = new Set([...members.values()].flatMap(({ nodeMeta }) => nodeMeta?.macs ?? []))
   const addresses = new Set<string>([
     ...[...members.values()].map(({ address }) => address),

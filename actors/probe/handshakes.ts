@@ -157,7 +157,7 @@ export function openTcpUdpPortProber(
  * Probes every port of the Service with packets to the MAC address `mac`. If there is no source IP address, nothing is sent, and
  * each port gets the outcome `no-source`.
  */
-export async function probeServicePortsViaMac(
+export async function probeServicePortsAtMacAddress(
   link: InterfaceWithArpNdpCapability,
   frameAddresses: Pick<TcpUdpPortProbeTarget, "destination" | "mac"> & { readonly source: Ip | undefined },
   { environment, subject }: DiagnosticProbeContext,

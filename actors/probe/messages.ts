@@ -27,18 +27,18 @@ export type RunDiagnosticProbesReply =
   | { readonly kind: "unknown-service" }
 
 /** The names of the `troupe diagnose` probes that run in a worker thread. Reading ARP and NDP statistics needs no such thread. */
-export type NetworkProbeName = Exclude<DiagnosticProbeName, ArpNdpStatisticName>
+export type ActiveNetworkProbeName = Exclude<DiagnosticProbeName, ArpNdpStatisticName>
 export type ArpNdpStatisticName = "receivedRequests" | "clients"
 
 /** A request to the probe thread to run probes. The thread sends packets only to the addresses in `subject`. */
-export interface DiagnosticProbeThreadRequest {
+export interface RunNetworkProbesRequest {
   readonly kind: "observe"
-  readonly probeNames: readonly NetworkProbeName[]
+  readonly probeNames: readonly ActiveNetworkProbeName[]
   readonly subject: ServiceDiagnosticProbeTargets
-  readonly replyTo: ActorRef<DiagnosticProbeThreadReply>
+  readonly replyTo: ActorRef<RunNetworkProbesReply>
 }
 
-export interface DiagnosticProbeThreadReply {
+export interface RunNetworkProbesReply {
   readonly kind: "observations"
   readonly answers: NodeDiagnosticProbeResults["answers"]
 }

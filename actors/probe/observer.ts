@@ -12,13 +12,13 @@ import {
   markInterfacesThatCanAnnounce,
   type DiagnosticProbeContext,
 } from "./context.ts"
-import type { DiagnosticProbeThreadRequest, NetworkProbeName } from "./messages.ts"
+import type { RunNetworkProbesRequest, ActiveNetworkProbeName } from "./messages.ts"
 import { probeAddressResolution } from "./probes/answerers.ts"
 import { probeServiceEndpointsByTcp } from "./probes/endpoints.ts"
 import { probeInterfacesAndNeighbors } from "./probes/interfaces.ts"
 import { probeServicePortsViaBgpPeers } from "./probes/routers.ts"
 import { probeBgpSessions } from "./probes/sessions.ts"
-import { probeServicePortsAsLayer2Client, probeServicePortsViaBgpNextHop } from "./probes/ingress.ts"
+import { probeServicePortsFromSameSubnet, probeServicePortsOnAdvertisingNode } from "./probes/ingress.ts"
 import { probeReversePathFilter } from "./probes/return-path.ts"
 import { ArpNdpProbeRateLimiter } from "./request-budget.ts"
 
@@ -34,7 +34,7 @@ interface DiagnosticProbeThreadState {
 }
 
 const probesByName: {
-  readonly [Name in NetworkProbeName]: (
+  readonly [Name in ActiveNetworkProbeName]: (
     context: DiagnosticProbeContext,
   ) =>
     | DiagnosticProbeResult<ResultTypeOfEachDiagnosticProbe[Name]>
@@ -42,8 +42,8 @@ const probesByName: {
 } = {
   interfaces: probeInterfacesAndNeighbors,
   answerers: probeAddressResolution,
-  ingress: probeServicePortsAsLayer2Client,
-  nextHop: probeServicePortsViaBgpNextHop,
+  ingress: probeServicePortsFromSameSubnet,
+  nextHop: probeServicePortsOnAdvertisingNode,
   routers: probeServicePortsViaBgpPeers,
   sessions: probeBgpSessions,
   returnPath: probeReversePathFilter,
@@ -54,7 +54,7 @@ const probesByName: {
 export const diagnosticProbeRunnerActor: Actor<
   DiagnosticProbeRunnerConfig,
   DiagnosticProbeThreadState,
-  DiagnosticProbeThreadRequest
+  RunNetworkProbesRequest
 > = {
   kind: "observer",
   start({ excludeInterfaces }, { environment }) {
@@ -72,8 +72,8 @@ export const diagnosticProbeRunnerActor: Actor<
 
 async function runProbes(
   { exclude, budget }: DiagnosticProbeThreadState,
-  message: DiagnosticProbeThreadRequest,
-  { environment }: ActorContext<DiagnosticProbeThreadRequest>,
+  message: RunNetworkProbesRequest,
+  { environment }: ActorContext<RunNetworkProbesRequest>,
 ): Promise<NodeDiagnosticProbeResults["answers"]> {
   const { host } = environment
   const interfaces = environment.packets.interfaces()
@@ -90,7 +90,7 @@ async function runProbes(
 }
 
 async function runProbe(
-  name: NetworkProbeName,
+  name: ActiveNetworkProbeName,
   context: DiagnosticProbeContext,
 ): Promise<DiagnosticProbeResult<unknown>> {
   try {

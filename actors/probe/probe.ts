@@ -6,18 +6,18 @@ import type {
 import type { Actor, ActorContext, ThreadEntryPoint } from "../../supervision/actor.ts"
 import { formatThrownError } from "../../supervision/describe.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { ServiceDiagnosisDetails, ServiceIpsPortsAndEndpoints } from "../announcer/service-details.ts"
+import type { ServiceStateSeenBySpeaker, ServiceIpsPortsAndEndpoints } from "../announcer/service-details.ts"
 import type { AnnouncerCommand } from "../announcer/messages.ts"
 import type { Layer2Command } from "../layer2/messages.ts"
 import type { BgpPeerManagerCommand, BgpPeeringStatus } from "../peers/messages.ts"
-import { readArpNdpRequestStats } from "./arrivals.ts"
+import { queryArpNdpRequestStatistics } from "./arrivals.ts"
 import { buildFailedDiagnosticProbeResults } from "./context.ts"
 import type {
   ArpNdpStatisticName,
-  DiagnosticProbeThreadRequest,
-  NetworkProbeName,
+  RunNetworkProbesRequest,
+  ActiveNetworkProbeName,
   RunDiagnosticProbesCommand,
-  DiagnosticProbeThreadReply,
+  RunNetworkProbesReply,
 } from "./messages.ts"
 import { addNodeNamesToArpNdpReplies } from "./names.ts"
 import { buildServiceProbeTargets } from "./subject.ts"
@@ -29,17 +29,17 @@ export interface DiagnosticProbeActorConfig {
   readonly peers: ActorRef<BgpPeerManagerCommand>
   readonly layer2: ActorRef<Layer2Command>
   /** The entry point of the thread that sends the probes of `troupe diagnose`. The thread is started on demand. */
-  readonly observer: ThreadEntryPoint<DiagnosticProbeThreadRequest>
+  readonly observer: ThreadEntryPoint<RunNetworkProbesRequest>
 }
 
 type Message = RunDiagnosticProbesCommand | { readonly kind: "unneeded" }
 
 interface ProbeState {
   readonly config: DiagnosticProbeActorConfig
-  readonly observer: ActorRef<DiagnosticProbeThreadRequest> | undefined
+  readonly observer: ActorRef<RunNetworkProbesRequest> | undefined
 }
 
-type KnownServiceDetails = Omit<ServiceDiagnosisDetails, "known"> & {
+type KnownServiceDetails = Omit<ServiceStateSeenBySpeaker, "known"> & {
   readonly known: ServiceIpsPortsAndEndpoints
   readonly targets: DiagnosticProbeRequestOptions
 }
@@ -87,12 +87,12 @@ async function handleRequest(
   const { clock } = context.environment
   const { announcer, nodeName } = state.config
   const [atMs, fromMs] = [clock.wallMs(), clock.monotonicMs()]
-  const buildRequest = (to: ActorRef<ServiceDiagnosisDetails>): AnnouncerCommand => ({
+  const buildRequest = (to: ActorRef<ServiceStateSeenBySpeaker>): AnnouncerCommand => ({
     kind: "get-service-details",
     key: service,
     replyTo: to,
   })
-  const reply = await context.ask<AnnouncerCommand, ServiceDiagnosisDetails>(announcer, buildRequest, queryTimeoutMs)
+  const reply = await context.ask<AnnouncerCommand, ServiceStateSeenBySpeaker>(announcer, buildRequest, queryTimeoutMs)
   const known = reply.ok ? reply.value.known : undefined
   if (reply.ok && known === undefined) return context.send(replyTo, { kind: "unknown-service" })
   const answers =
@@ -115,10 +115,10 @@ async function runProbes(
   details: KnownServiceDetails,
   context: ActorContext<Message>,
 ): Promise<NodeDiagnosticProbeResults["answers"]> {
-  const others = probeNames.filter((name): name is NetworkProbeName => !isArrivalProbe(name))
+  const others = probeNames.filter((name): name is ActiveNetworkProbeName => !isArrivalProbe(name))
   const [observed, arrived] = await Promise.all([
     observer && others.length > 0 ? observe(config, observer, others, details, context) : undefined,
-    readArpNdpRequestStats(config.layer2, probeNames.filter(isArrivalProbe), details, context),
+    queryArpNdpRequestStatistics(config.layer2, probeNames.filter(isArrivalProbe), details, context),
   ])
   const answers = { ...observed, ...arrived }
   const nodes = new Map(
@@ -129,8 +129,8 @@ async function runProbes(
 
 async function observe(
   { peers, nodeName }: DiagnosticProbeActorConfig,
-  observer: ActorRef<DiagnosticProbeThreadRequest>,
-  probeNames: readonly NetworkProbeName[],
+  observer: ActorRef<RunNetworkProbesRequest>,
+  probeNames: readonly ActiveNetworkProbeName[],
   details: KnownServiceDetails,
   context: ActorContext<Message>,
 ): Promise<NodeDiagnosticProbeResults["answers"]> {
@@ -146,13 +146,13 @@ async function observe(
   if (!peersReply.ok)
     return buildFailedDiagnosticProbeResults(probeNames, "the state of the BGP sessions is not available")
   const subject = buildServiceProbeTargets(details.known, details, peersReply.value.sessions, nodeName, details.targets)
-  const buildRequest = (to: ActorRef<DiagnosticProbeThreadReply>): DiagnosticProbeThreadRequest => ({
+  const buildRequest = (to: ActorRef<RunNetworkProbesReply>): RunNetworkProbesRequest => ({
     kind: "observe",
     probeNames,
     subject,
     replyTo: to,
   })
-  const reply = await context.ask<DiagnosticProbeThreadRequest, DiagnosticProbeThreadReply>(
+  const reply = await context.ask<RunNetworkProbesRequest, RunNetworkProbesReply>(
     observer,
     buildRequest,
     probeTimeoutMs,

@@ -25,14 +25,14 @@ export function selectDiagnosticProbeInterfaces(
   const inSubnet = [...named, ...eligible].find((link) => findOwnAddressInSameSubnet(link, address) !== undefined)
   if (inSubnet !== undefined) return [inSubnet]
   if (leader === undefined) return []
-  const shared = named.filter((link) => findAnnouncingNodeIpInLocalSubnet(link, family, leader) !== undefined)
+  const shared = named.filter((link) => findOnLinkIpOfAnnouncingNode(link, family, leader) !== undefined)
   if (leader.interfaces !== undefined || shared.length === 0) return named.slice(0, maxLinks)
   const unnumbered = named.filter(({ addresses }) => addresses.every((own) => isIpv6LinkLocal(own.address)))
   return [...shared, ...unnumbered].slice(0, maxLinks)
 }
 
 /** Returns an IP address of the announcing node. Only addresses in a subnet of this node's `localInterface` qualify. */
-export const findAnnouncingNodeIpInLocalSubnet = (
+export const findOnLinkIpOfAnnouncingNode = (
   localInterface: Pick<NetworkInterface, "addresses">,
   family: IpFamily,
   announcingNode: AnnouncingNode | undefined,

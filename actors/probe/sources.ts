@@ -1,4 +1,4 @@
-import type { ReplyRouteForClientSubnet } from "../../diagnosis/observations.ts"
+import type { RouteToClientSubnet } from "../../diagnosis/observations.ts"
 import { type Ip, ipFromNumber } from "../../protocols/ip.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
@@ -34,9 +34,7 @@ export function pickExampleClientIpInPrefix(
  * Shortens a list of routes to client subnets. A subnet is left out if this node treats its packets like those of the
  * next larger subnet in the list. Returns the remaining routes, longest prefix first.
  */
-export function removeRedundantReturnRoutes(
-  routes: readonly ReplyRouteForClientSubnet[],
-): readonly ReplyRouteForClientSubnet[] {
+export function removeRedundantReturnRoutes(routes: readonly RouteToClientSubnet[]): readonly RouteToClientSubnet[] {
   const parsed = routes.flatMap((source) => {
     const prefix = parsePrefix(source.prefix)
     return prefix === undefined ? [] : [{ source, prefix }]
@@ -54,7 +52,7 @@ export function removeRedundantReturnRoutes(
  * Returns true if this node treats two client subnets alike: `rp_filter` gives the same result for both, and replies
  * leave through the same interface.
  */
-const hasSameResult = (a: ReplyRouteForClientSubnet, b: ReplyRouteForClientSubnet): boolean =>
+const hasSameResult = (a: RouteToClientSubnet, b: RouteToClientSubnet): boolean =>
   // Compare gateways only if `rp_filter` drops the packets. Each node's Pod subnet has its own gateway, and listing
   // them all would clutter the result.
   a.accepted === b.accepted && a.returnInterface === b.returnInterface && (a.accepted || a.gateway === b.gateway)

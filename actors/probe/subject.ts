@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { DiagnosticProbeRequestOptions } from "../../diagnosis/observations.ts"
-import type { ServiceDiagnosisDetails, ServiceIpsPortsAndEndpoints } from "../announcer/service-details.ts"
+import type { ServiceStateSeenBySpeaker, ServiceIpsPortsAndEndpoints } from "../announcer/service-details.ts"
 import type { BgpSessionReport } from "../session/messages.ts"
 import type { ServiceEndpointToProbe, AnnouncingNode, ServiceDiagnosticProbeTargets } from "./messages.ts"
 
@@ -12,7 +12,7 @@ const maxPorts = 128
 /** Collects the addresses, ports, endpoints and peers that may be probed for one Service. */
 export function buildServiceProbeTargets(
   known: ServiceIpsPortsAndEndpoints,
-  { members, nodes }: Pick<ServiceDiagnosisDetails, "members" | "nodes">,
+  { members, nodes }: Pick<ServiceStateSeenBySpeaker, "members" | "nodes">,
   sessions: readonly BgpSessionReport[],
   nodeName: string,
   targets: DiagnosticProbeRequestOptions,
@@ -39,8 +39,8 @@ export function buildServiceProbeTargets(
 function findAnnouncingNode(
   known: ServiceIpsPortsAndEndpoints,
   { leader: node = known.leader, interfaces }: DiagnosticProbeRequestOptions,
-  members: ServiceDiagnosisDetails["members"],
-  nodes: ServiceDiagnosisDetails["nodes"],
+  members: ServiceStateSeenBySpeaker["members"],
+  nodes: ServiceStateSeenBySpeaker["nodes"],
   nodeName: string,
 ): AnnouncingNode | undefined {
   if (node === undefined) return undefined

@@ -1,9 +1,9 @@
 import { describeNodeFailureCause } from "../../cluster/liveness/silence.ts"
-import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
+import type { IpFailoverOrConflictMessage } from "../layer2/messages.ts"
 import { describeSplitBrainFromGossipPartition } from "./split-texts.ts"
 
 /** A Kubernetes Event for the Services that have `ip`. */
-export interface Layer2KubernetesEvent {
+export interface KubernetesEventForServiceIp {
   readonly ip: string
   readonly type: "Normal" | "Warning"
   readonly reason: string
@@ -11,11 +11,11 @@ export interface Layer2KubernetesEvent {
 }
 
 /** Converts a layer 2 event into a Kubernetes Event. Returns undefined for events that are only logged. */
-export function toLayer2KubernetesEvent(
-  { interface: name, mac: own, event }: ServiceIpOwnershipEventMessage,
+export function toKubernetesEventForServiceIp(
+  { interface: name, mac: own, event }: IpFailoverOrConflictMessage,
   node: string,
   handOverReason?: string,
-): Layer2KubernetesEvent | undefined {
+): KubernetesEventForServiceIp | undefined {
   switch (event.kind) {
     case "taken-over": {
       const { ip, from, cause } = event

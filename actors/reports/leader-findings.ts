@@ -3,8 +3,8 @@ import type { ServiceKey } from "../../config/objects.ts"
 import {
   formatServiceFailureSummary,
   summarizeMissingArpNdpReply,
-  summarizeArpNdpRepliesLostInTransit,
-  summarizeArpNdpRequestsLostInTransit,
+  describeLostArpNdpReplies,
+  describeLostArpNdpRequests,
   type ServiceFailureSummary,
 } from "../../diagnosis/summary-line.ts"
 import { serviceReachableCondition } from "../../decisions/service-conditions.ts"
@@ -70,7 +70,7 @@ function classifyLoss(
   requests: number,
   replies: number,
 ): readonly [ServiceProblemReason, ServiceFailureSummary] {
-  if (requests === 0) return ["RequestsLost", summarizeArpNdpRequestsLostInTransit(service, address, self)]
+  if (requests === 0) return ["RequestsLost", describeLostArpNdpRequests(service, address, self)]
   if (replies === 0) return ["NotAnswering", summarizeMissingArpNdpReply(service, address, self)]
-  return ["RepliesLost", summarizeArpNdpRepliesLostInTransit(service, address, self, true)]
+  return ["RepliesLost", describeLostArpNdpReplies(service, address, self, true)]
 }

@@ -1,23 +1,23 @@
 import type { SplitBrainAddressConflict } from "../../cluster/witness/messages.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
-import type { ReplicatedMapUpdate } from "../../supervision/desired-state.ts"
-import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
+import type { VersionedMapUpdate } from "../../supervision/desired-state.ts"
+import type { IpFailoverOrConflictMessage } from "../layer2/messages.ts"
 import type { DesiredBgpPeersUpdate, BgpSessionReport } from "../session/messages.ts"
 
 /** The messages of the actor that writes the speaker's status objects and Events. None has a reply. */
 export type SpeakerStatusReporterCommand =
-  | AnnounceableServicesUpdate
+  | ServiceAnnouncementsUpdate
   | DesiredBgpPeersUpdate
   /** The state of this node's BGP sessions. */
   | { readonly kind: "sessions"; readonly sessions: readonly BgpSessionReport[] }
   | SpeakerLayer2HealthSnapshot
   /** An event from the layer 2 thread, such as an address conflict or an address that moved between nodes. */
-  | ServiceIpOwnershipEventMessage
+  | IpFailoverOrConflictMessage
 
 /** An update of the Services that this node may announce. */
-export interface AnnounceableServicesUpdate {
+export interface ServiceAnnouncementsUpdate {
   readonly kind: "services"
-  readonly update: ReplicatedMapUpdate<Layer2ResponderStartupStatus, ServiceKey, ServiceAnnouncementSummary>
+  readonly update: VersionedMapUpdate<Layer2ResponderStartupStatus, ServiceKey, ServiceAnnouncementSummary>
 }
 
 /** Tells whether this node's ARP and NDP responder has been given the addresses to answer for. */

@@ -3,7 +3,7 @@ import type { SplitBrainAddressConflict } from "../../cluster/witness/messages.t
 import type { KubernetesWatchAndWriteApi, DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
-import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
+import type { IpFailoverOrConflictMessage } from "../layer2/messages.ts"
 import {
   type DetectedSplitBrains,
   recordSplitBrain,
@@ -34,7 +34,7 @@ import {
 } from "./sessions.ts"
 import { describeSplitBrainDetectedInRedis } from "./split-texts.ts"
 import { findServicesWithoutArpOrNdpReply } from "./no-reply.ts"
-import { toLayer2KubernetesEvent, type Layer2KubernetesEvent } from "./layer2-events.ts"
+import { toKubernetesEventForServiceIp, type KubernetesEventForServiceIp } from "./layer2-events.ts"
 
 export interface SpeakerStatusReporterConfig {
   readonly nodeName: string
@@ -183,11 +183,11 @@ function writeStatuses(state: ReportsState): ReportsState {
 
 function onLayer2Event(
   state: ReportsState,
-  message: ServiceIpOwnershipEventMessage,
+  message: IpFailoverOrConflictMessage,
   context: ActorContext<Message>,
 ): ReportsState {
   const { config, networkState } = state
-  const serviceEvent = toLayer2KubernetesEvent(message, config.nodeName, networkState.handOverReason)
+  const serviceEvent = toKubernetesEventForServiceIp(message, config.nodeName, networkState.handOverReason)
   if (serviceEvent !== undefined) recordEvent(state, serviceEvent)
   const nowMs = context.environment.clock.monotonicMs()
   const splits = recordSplitBrain(state.splits, message, networkState, config.nodeName, nowMs)
@@ -215,7 +215,10 @@ const getConflictKey = ({ ip, node, ownEpoch }: SplitBrainAddressConflict): stri
   `${ip} ${node} ${ownEpoch !== undefined}`
 
 /** Records an Event on each Service that has the address. */
-function recordEvent({ config, statuses }: ReportsState, { ip, type, reason, message }: Layer2KubernetesEvent): void {
+function recordEvent(
+  { config, statuses }: ReportsState,
+  { ip, type, reason, message }: KubernetesEventForServiceIp,
+): void {
   for (const key of statuses.getServicesByAddress(ip)) {
     const uid = statuses.services?.get(key)?.uid ?? ""
     const target = { key, uid, component: "metallb-speaker", summaryNode: config.nodeName }

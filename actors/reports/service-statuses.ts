@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util"
 import { SecondaryIndex, setOrDelete, drainSetToArray } from "../../common/collections.ts"
-import type { DesiredL2OrBgpStatusObjects } from "../../config/cluster-api.ts"
+import type { DesiredServiceStatusObjects } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
-import { ReplicatedMapFollower } from "../../supervision/desired-state.ts"
+import { VersionedMapReplica } from "../../supervision/desired-state.ts"
 import type {
   DesiredBgpPeersWithoutRoutes,
   DesiredBgpPeersUpdate,
@@ -12,16 +12,16 @@ import type {
 import type {
   ServiceAnnouncementSummary,
   Layer2ResponderStartupStatus,
-  AnnounceableServicesUpdate,
+  ServiceAnnouncementsUpdate,
 } from "./messages.ts"
 
-type Kind = DesiredL2OrBgpStatusObjects["kind"]
+type Kind = DesiredServiceStatusObjects["kind"]
 type Sender = Pick<ActorContext<never>, "send">
 
 /** Keeps a copy of this node's Services and BGP routes, and derives the ServiceL2Status and ServiceBGPStatus objects from it. */
 export class AnnouncementStatusTracker {
-  readonly #services = new ReplicatedMapFollower<Layer2ResponderStartupStatus, ServiceKey, ServiceAnnouncementSummary>()
-  readonly #routes = new ReplicatedMapFollower<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>()
+  readonly #services = new VersionedMapReplica<Layer2ResponderStartupStatus, ServiceKey, ServiceAnnouncementSummary>()
+  readonly #routes = new VersionedMapReplica<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>()
   readonly #byAddress = new SecondaryIndex<string>()
   readonly #byPrefix = new SecondaryIndex<string>()
   readonly #dirty = new Set<ServiceKey>()
@@ -44,7 +44,7 @@ export class AnnouncementStatusTracker {
    * Applies an update to this actor's copy of the Services, and returns the keys of the changed Services. Returns
    * undefined if the update has no data, or cannot be applied because an earlier update was missed.
    */
-  applyServices({ update }: AnnounceableServicesUpdate, context: Sender): readonly ServiceKey[] | undefined {
+  applyServices({ update }: ServiceAnnouncementsUpdate, context: Sender): readonly ServiceKey[] | undefined {
     const previous = this.#services.apply(update, context)
     for (const [key, before] of previous ?? []) {
       const after = this.#services.entries.get(key)
@@ -90,7 +90,7 @@ export class AnnouncementStatusTracker {
    * Returns the ServiceL2Status and ServiceBGPStatus changes to write. The first write of each kind lists all Services, so that
    * stale objects from an earlier speaker process get deleted.
    */
-  takeChanges(): readonly Omit<DesiredL2OrBgpStatusObjects, "nodeName">[] {
+  takeChanges(): readonly Omit<DesiredServiceStatusObjects, "nodeName">[] {
     const { header, entries } = this.#services
     if (header === undefined) return []
     // Keep the list of changed Services until the layer 2 election results are known. Their ServiceL2Status objects

@@ -1,31 +1,31 @@
 import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
-import type { ServiceIpOwnershipEventMessage } from "../layer2/messages.ts"
+import type { IpFailoverOrConflictMessage } from "../layer2/messages.ts"
 import { serviceSplitBrainCondition } from "../../decisions/service-conditions.ts"
 import type { ServiceAnnouncementSummary, SpeakerLayer2HealthSnapshot } from "./messages.ts"
 import {
   describeSplitBrainDetectedInRedis,
   describeSplitBrainFromGossipPartition,
-  type SplitBrainRecord,
+  type DetectedSplitBrain,
 } from "./split-texts.ts"
 
 /**
  * The detected split brains, in which this node and another node announce the same address. There is one entry per
  * address, other node and detection method.
  */
-export type DetectedSplitBrains = ReadonlyMap<string, SplitBrainRecord>
+export type DetectedSplitBrains = ReadonlyMap<string, DetectedSplitBrain>
 
 const maxSplits = 4096
 /** The time without new evidence after which a split brain counts as ended. */
 const expiryMs = 30_000
 
-const getSplitKey = ({ reason, ip, node }: Pick<SplitBrainRecord, "reason" | "ip" | "node">): string =>
+const getSplitKey = ({ reason, ip, node }: Pick<DetectedSplitBrain, "reason" | "ip" | "node">): string =>
   `${reason} ${ip} ${node}`
 
 /** Records a split brain if an event from the layer 2 thread shows that another node announces the same address. */
 export function recordSplitBrain(
   splitBrains: DetectedSplitBrains,
-  { event, interface: name, mac: ownMac }: ServiceIpOwnershipEventMessage,
+  { event, interface: name, mac: ownMac }: IpFailoverOrConflictMessage,
   { liveMembers }: SpeakerLayer2HealthSnapshot,
   self: string,
   nowMs: number,
@@ -43,7 +43,7 @@ export function recordSplitBrain(
     : addSplits(splitBrains, [{ ...before, lastSeenMs: nowMs }])
 }
 
-function addSplits(known: DetectedSplitBrains, more: readonly SplitBrainRecord[]): DetectedSplitBrains {
+function addSplits(known: DetectedSplitBrains, more: readonly DetectedSplitBrain[]): DetectedSplitBrains {
   const splits = new Map(known)
   for (const split of more) {
     const key = getSplitKey(split)
@@ -60,7 +60,7 @@ export function refreshDetectedSplitBrains(
   nowMs: number,
 ): DetectedSplitBrains {
   const { conflicts, macs, yielded, liveMembers } = evidence
-  const byWitness = conflicts.flatMap((conflict): readonly SplitBrainRecord[] => {
+  const byWitness = conflicts.flatMap((conflict): readonly DetectedSplitBrain[] => {
     if (conflict.ownEpoch === undefined) return []
     const { ip, node } = conflict
     return [

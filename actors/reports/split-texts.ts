@@ -2,7 +2,7 @@ import type { SplitBrainAddressConflict } from "../../cluster/witness/messages.t
 import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
 
 /** A split brain between this node and another. */
-export interface SplitBrainRecord extends Pick<DetectedServiceProblem, "reason" | "message"> {
+export interface DetectedSplitBrain extends Pick<DetectedServiceProblem, "reason" | "message"> {
   readonly ip: string
   /** The other node that announces the address. */
   readonly node: string

@@ -23,7 +23,7 @@ import { DesiredBgpPeerTable } from "./peer-table.ts"
 import { defaultConnectBackoff, type BgpConnectBackoff } from "./settings.ts"
 
 /** Options of the BGP thread. */
-export interface BgpActorConfig {
+export interface BgpPeerSupervisorConfig {
   /** Back-off between connection attempts. Default: MetalLB's. */
   readonly retry?: BgpConnectBackoff
   /**
@@ -90,7 +90,7 @@ const defaultDrainMs = 300
 const shutdownText = "speaker is shutting down"
 
 /** Root actor of the BGP thread, with one child per peer. It resends the desired state to a restarted child. */
-export const bgpActor: Actor<BgpActorConfig, BgpState, Message> = {
+export const bgpPeerSupervisorActor: Actor<BgpPeerSupervisorConfig, BgpState, Message> = {
   kind: "bgp",
   supervision: {
     strategy: "one_for_one",

@@ -13,7 +13,7 @@ import type { BgpConnection } from "./connection.ts"
  * The session on an inbound connection that arrived while this node was also connecting. It exists until the collision is
  * resolved (RFC 4271 §6.8, `protocols/bgp/collision.ts`).
  */
-export interface SecondConnectionInBgpCollision {
+export interface CollidingBgpSession {
   readonly session: BgpSession
   /** The ID of this session's TCP connection. It is a key of the map `BgpPeerActorState.open`. */
   readonly connection: number
@@ -37,7 +37,7 @@ export const createCollidingBgpSession = (
   config: BgpSessionConfig,
   wasEstablished: boolean,
   connection: number,
-): SecondConnectionInBgpCollision => ({
+): CollidingBgpSession => ({
   session: { ...createBgpSession({ ...config, passive: true }), isStarted: true, wasEstablished, state: "active" },
   connection,
 })
@@ -47,11 +47,11 @@ export const createCollidingBgpSession = (
  * undefined if the event has closed it.
  */
 export function stepCollidingBgpSessionFsm(
-  { session: before, connection: number }: SecondConnectionInBgpCollision,
+  { session: before, connection: number }: CollidingBgpSession,
   event: BgpFsmEvent,
   connection: BgpConnection | undefined,
   context: ActorContext<BgpCollisionTimerExpiredMessage>,
-): SecondConnectionInBgpCollision | undefined {
+): CollidingBgpSession | undefined {
   const [session, effects] = stepBgpStateMachine(before, event, context.environment.random.u32())
   let isClosed = false
   for (const effect of effects) isClosed = perform(effect, connection, context) || isClosed

@@ -22,7 +22,7 @@ import { listCapabilities } from "./report.ts"
 import {
   cancelTimersOfCollidingBgpSession,
   createCollidingBgpSession,
-  type SecondConnectionInBgpCollision,
+  type CollidingBgpSession,
   stepCollidingBgpSessionFsm,
 } from "./colliding-session.ts"
 
@@ -148,7 +148,7 @@ function closeCollided(connection: BgpConnection | undefined): void {
 /** Resolves a BGP connection collision by closing the peer's current connection and continuing with the `second` one. */
 function replaceFirst(
   state: BgpPeerActorState,
-  second: SecondConnectionInBgpCollision,
+  second: CollidingBgpSession,
   context: BgpPeerActorContext,
 ): BgpPeerActorState {
   const { session: before, second: _, ...rest } = state

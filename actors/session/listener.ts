@@ -240,7 +240,7 @@ function report(state: ListenerState, context: ActorContext<BgpListenerMessage>)
 }
 
 /** Returns the wildcard address of the same family, or undefined if `address` is not an IP address. */
-export const getWildcardForListenAddress = (address: string): "0.0.0.0" | "::" | undefined => {
+export const getWildcardAddressOfSameFamily = (address: string): "0.0.0.0" | "::" | undefined => {
   const ip = parseIp(address)
   if (ip === undefined) return undefined
   return getIpFamily(ip) === "ipv4" ? "0.0.0.0" : "::"

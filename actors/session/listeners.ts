@@ -6,11 +6,11 @@ import {
   bgpListenerActor,
   type BgpListenerConfig,
   type BgpListenerMessage,
-  getWildcardForListenAddress,
+  getWildcardAddressOfSameFamily,
 } from "./listener.ts"
 import type { DesiredBgpPeer, BgpListenSocketStatus } from "./messages.ts"
 import type { BgpPeerActorMessage } from "./peer-state.ts"
-import { computeMinimumTtlForHops } from "./transport.ts"
+import { computeGtsmMinimumTtl } from "./transport.ts"
 
 interface RunningBgpListener {
   readonly ref: ActorRef<BgpListenerMessage>
@@ -30,7 +30,7 @@ function listDesiredListeners(
   const byId = new Map<string, DesiredListener>()
   for (const { name, session } of peers) {
     const { listenPort, address, vrf, password, authentication, ttlSecurityHops } = session
-    const wildcard = getWildcardForListenAddress(address)
+    const wildcard = getWildcardAddressOfSameFamily(address)
     const ref = getPeerRef(name)
     if (listenPort === undefined || wildcard === undefined || ref === undefined) continue
     const id = ["listener", wildcard === "::" ? "ipv6" : "ipv4", listenPort, ...(vrf === undefined ? [] : [vrf])].join(
@@ -44,7 +44,7 @@ function listDesiredListeners(
         name,
         address,
         key: omitUndefined({ md5Password: password, authentication }),
-        minimumTtl: ttlSecurityHops === undefined ? undefined : computeMinimumTtlForHops(ttlSecurityHops),
+        minimumTtl: ttlSecurityHops === undefined ? undefined : computeGtsmMinimumTtl(ttlSecurityHops),
         ref,
       }),
     )

@@ -2,7 +2,7 @@ import type { FrrPeerSettings, BgpPeerSessionSettings } from "../../config/snaps
 import type { AdvertisedRoute } from "../../decisions/announcement/route.ts"
 import type { RouteRejectionReason } from "../../protocols/bgp/rib-in.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
-import type { ReplicatedMapUpdate } from "../../supervision/desired-state.ts"
+import type { VersionedMapUpdate } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { TcpAoMasterKeyTuple } from "../../supervision/environment.ts"
 
@@ -25,7 +25,7 @@ export type BgpCommand =
  */
 export interface DesiredBgpPeersUpdate {
   readonly kind: "peers-update"
-  readonly update: ReplicatedMapUpdate<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
+  readonly update: VersionedMapUpdate<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
 }
 
 /** The desired BGP sessions, without their routes. */

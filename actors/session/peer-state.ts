@@ -19,7 +19,7 @@ import type {
   AdvertisedRoutesReport,
   BgpSessionReport,
 } from "./messages.ts"
-import type { SecondConnectionInBgpCollision, BgpCollisionTimerExpiredMessage } from "./colliding-session.ts"
+import type { CollidingBgpSession, BgpCollisionTimerExpiredMessage } from "./colliding-session.ts"
 import type { BgpConnectBackoff } from "./settings.ts"
 
 export interface BgpPeerActorConfig {
@@ -86,7 +86,7 @@ export interface BgpPeerActorState {
   /** True if the peer opened the session's connection. */
   readonly isInbound?: boolean
   /** The session on a colliding inbound connection, until the collision is resolved. */
-  readonly second?: SecondConnectionInBgpCollision
+  readonly second?: CollidingBgpSession
   /** All open connections, including those that are only flushing their last message. */
   readonly open: ReadonlyMap<number, BgpConnection>
   readonly connections: number

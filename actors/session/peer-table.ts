@@ -1,5 +1,5 @@
 import type { ActorContext } from "../../supervision/actor.ts"
-import { ReplicatedMapFollower } from "../../supervision/desired-state.ts"
+import { VersionedMapReplica } from "../../supervision/desired-state.ts"
 import type {
   DesiredBgpPeer,
   DesiredBgpPeersWithoutRoutes,
@@ -17,7 +17,7 @@ const maxPatchedPrefixes = 256
 
 /** Receives incremental route updates, which are keyed by prefix, and computes the desired routes of each BGP peer. */
 export class DesiredBgpPeerTable {
-  readonly #replica = new ReplicatedMapFollower<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>()
+  readonly #replica = new VersionedMapReplica<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>()
   #peers: readonly DesiredBgpPeer[] = []
 
   /**

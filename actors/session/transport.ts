@@ -68,7 +68,7 @@ export function buildBgpTcpConnectOptions(
       // If both an interface and a VRF are configured, bind to the interface, which already determines the VRF.
       device: bound,
       ttl: ttlSecurityHops === undefined ? undefined : maxTtl,
-      minimumTtl: ttlSecurityHops === undefined ? undefined : computeMinimumTtlForHops(ttlSecurityHops),
+      minimumTtl: ttlSecurityHops === undefined ? undefined : computeGtsmMinimumTtl(ttlSecurityHops),
     }),
   )
 }
@@ -78,7 +78,7 @@ export const isUnnumberedBgpPeer = ({ address, interface: device }: BgpPeerSetti
   device !== undefined && address === device
 
 /** Returns the lowest TTL to accept from a peer that is `hops` away (RFC 5082 §3). */
-export const computeMinimumTtlForHops = (hops: number): number => maxTtl + 1 - hops
+export const computeGtsmMinimumTtl = (hops: number): number => maxTtl + 1 - hops
 
 function getCanonicalFamily(text: string): "ipv4" | "ipv6" | undefined {
   const ip = parseIp(text)

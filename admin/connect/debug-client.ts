@@ -4,7 +4,7 @@ import type { NodeDrainStatus } from "../../actors/announcer/drain-messages.ts"
 import type { ServiceAnnouncementStatus, SpeakerStatus, SpeakerStatusQuery } from "../../actors/announcer/messages.ts"
 import type { CapturedFrames } from "../../actors/capture/messages.ts"
 import type { DeadNodeDetectionStatus } from "../../actors/dead-nodes/messages.ts"
-import type { EventHistoryWithFetchTimestamps } from "../../actors/history/merge.ts"
+import type { TimestampedEventHistory } from "../../actors/history/merge.ts"
 import type { EventHistoryHttpResponse } from "../../actors/history/messages.ts"
 import type { AdvertisedRoutesReport } from "../../actors/session/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -74,7 +74,10 @@ export const fetchBgpRoutes = (endpoint: DaemonDebugEndpoint, peer: string): Pro
  * Asks the controller which nodes it considers dead. The response covers `node` and all nodes that are dead or suspected. Returns
  * null if the controller timed out.
  */
-export const fetchDeadNodes = (endpoint: DaemonDebugEndpoint, node: string): Promise<DeadNodeDetectionStatus | null> =>
+export const fetchDeadNodeDetectionStatus = (
+  endpoint: DaemonDebugEndpoint,
+  node: string,
+): Promise<DeadNodeDetectionStatus | null> =>
   requestJson(endpoint, "GET", `/debug/dead-nodes?node=${encodeURIComponent(node)}`)
 
 /**
@@ -147,7 +150,7 @@ export interface DaemonEventHistoryQuery {
 export async function fetchDaemonEventHistory(
   endpoint: DaemonDebugEndpoint,
   { subjects, includesSnapshots = false, sinceMs, after, waitSeconds = 0, signal }: DaemonEventHistoryQuery,
-): Promise<EventHistoryWithFetchTimestamps & { readonly history: EventHistoryHttpResponse }> {
+): Promise<TimestampedEventHistory & { readonly history: EventHistoryHttpResponse }> {
   const query = new URLSearchParams()
   for (const name of subjects) query.append("subject", name)
   if (includesSnapshots) query.set("facts", "true")

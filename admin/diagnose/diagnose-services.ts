@@ -1,7 +1,7 @@
 import { setMaxListeners } from "node:events"
 import { UserError } from "../../common/user-error.ts"
 import type { ServiceKey } from "../../config/objects.ts"
-import { combineSuccessiveDiagnoses, isDiagnosisConclusive } from "../../diagnosis/attempts.ts"
+import { mergeDiagnosisWithItsRetry, isDiagnosisConclusive } from "../../diagnosis/attempts.ts"
 import type { ServiceReachabilityDiagnosis } from "../../diagnosis/diagnosis.ts"
 import { diagnoseServiceReachability } from "../../diagnosis/diagnose.ts"
 import type { ServiceDiagnosisInput } from "../../diagnosis/input.ts"
@@ -81,7 +81,7 @@ export async function diagnoseServices(
       })
       await Promise.all(tests)
     } while (pending.size > 0 && !signal.aborted)
-    return [...attempts.values()].map((all) => all.reduce(combineSuccessiveDiagnoses))
+    return [...attempts.values()].map((all) => all.reduce(mergeDiagnosisWithItsRetry))
   })
 }
 

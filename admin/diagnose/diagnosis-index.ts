@@ -24,22 +24,22 @@ import { selectControllerAndSpeakerPods } from "../connect/pods.ts"
 import { type ParsedClusterObjects, parseClusterObjects } from "../manifests/parse-objects.ts"
 import { type KubernetesObjectMap } from "../manifests/objects.ts"
 import { type SpeakerReportedBgpSession, readBgpSessionsAndAnnouncingNodes } from "../manifests/reported-status.ts"
-import { AllocationSimulator } from "../planning/allocation.ts"
+import { IpAllocationDryRun } from "../planning/allocation.ts"
 import {
   predictServiceAnnouncingNodes,
-  compileSpeakerConfiguration,
+  buildSpeakerConfigurationsByNode,
   type AnnouncingNodePredictionInputs,
 } from "../planning/announcements.ts"
 import { indexSpeakerStatusesByNode } from "../planning/live-state.ts"
 import type { EventHistoryHttpResponse } from "../../actors/history/messages.ts"
 import { listServiceAddresses, deduplicate } from "../../diagnosis/text.ts"
 import { listSuspectOrDeadMembers } from "../status/checks.ts"
-import { findGossipPartitions, replaceElectedWithObservedLeader } from "./speaker-views.ts"
-import { findDisruptionsInHistories } from "./disruptions.ts"
+import { findGossipPartitions, correctPredictedLeaderFromSpeakerStatus } from "./speaker-views.ts"
+import { findPastServiceInterruptions } from "./disruptions.ts"
 import { getServiceKey } from "../connect/select-services.ts"
 
 /** The objects of a cluster and the reports of its daemons. */
-export interface ObservedClusterState {
+export interface ClusterObjectsAndDaemonStatuses {
   readonly objects: KubernetesObjectMap
   /** The namespace in which Troupe is installed. */
   readonly installNamespace: string
@@ -67,16 +67,18 @@ export interface DiagnosisInputsForAllServices
 }
 
 /** Returns a lookup of the `ServiceDiagnosisInput` of each Service. Data that all Services share is computed only once. */
-export function buildDiagnosisInputsForAllServices(gathered: ObservedClusterState): DiagnosisInputsForAllServices {
+export function buildDiagnosisInputsForAllServices(
+  gathered: ClusterObjectsAndDaemonStatuses,
+): DiagnosisInputsForAllServices {
   const { objects, installNamespace, loadBalancerClass, statuses, silent, controller, client, nowMs } = gathered
   const parsedObjects = parseClusterObjects(objects, installNamespace)
-  const allocation = new AllocationSimulator({ loadBalancerClass, namespace: installNamespace, objects })
+  const allocation = new IpAllocationDryRun({ loadBalancerClass, namespace: installNamespace, objects })
   const poolErrors = allocation.start(parsedObjects.services.values(), parsedObjects.configuration)
-  const active = compileSpeakerConfiguration(parsedObjects, installNamespace)
+  const active = buildSpeakerConfigurationsByNode(parsedObjects, installNamespace)
   const live = indexSpeakerStatusesByNode(statuses)
   const { sessions } = readBgpSessionsAndAnnouncingNodes(objects.values())
   const speakers = filterReadySpeakers(parsedObjects.speakers, objects)
-  const disruptions = findDisruptionsInHistories(gathered.histories ?? [])
+  const disruptions = findPastServiceInterruptions(gathered.histories ?? [])
   const listKind = (kind: string) => objects.values().filter((object) => object["kind"] === kind)
   const manifests = new Map(listKind("Service").map((object) => [getServiceKey(object), object]))
   const slices = Map.groupBy(listKind("EndpointSlice"), (slice) => parseEndpointSlice(slice)?.service)
@@ -132,7 +134,7 @@ export function buildDiagnosisInputsForAllServices(gathered: ObservedClusterStat
       })
       const elected = predictServiceAnnouncingNodes(service, endpoints, active, speakerContext)
       const pool = findPool(service)
-      const announcement = replaceElectedWithObservedLeader(elected, service, pool, statuses)
+      const announcement = correctPredictedLeaderFromSpeakerStatus(elected, service, pool, statuses)
       const known = listSessions(announcement, statuses, sessions)
       const spec = getObjectAt(manifests.get(key), "spec")
       const ownSlices = slices.get(key) ?? []

@@ -6,7 +6,7 @@ import type { PastServiceInterruptionEvent } from "../../diagnosis/input.ts"
  * Finds past disruptions in the daemons' histories. The result is keyed by `namespace/name` for a Service, by IP address, or by
  * `NODE PEER` for a BGP session.
  */
-export function findDisruptionsInHistories(
+export function findPastServiceInterruptions(
   histories: readonly Pick<EventHistoryHttpResponse, "name" | "nowMs" | "entries">[],
 ): ReadonlyMap<string, readonly PastServiceInterruptionEvent[]> {
   const index = new Map<string, PastServiceInterruptionEvent[]>()

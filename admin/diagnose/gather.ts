@@ -12,9 +12,9 @@ import { fetchDaemonHistories } from "../history.ts"
 import { listApiCollection, listClusterObjects } from "../manifests/cluster.ts"
 import { findLoadBalancerClass } from "../manifests/load-balancer-class.ts"
 import { getKubernetesObjectId, createKubernetesObjectMap } from "../manifests/objects.ts"
-import { listSpeakerStatusCollections } from "../manifests/reported-status.ts"
+import { listApiResourcesWrittenBySpeakers } from "../manifests/reported-status.ts"
 import { readSpeakerStatuses } from "../status/read.ts"
-import type { ObservedClusterState } from "./diagnosis-index.ts"
+import type { ClusterObjectsAndDaemonStatuses } from "./diagnosis-index.ts"
 
 /**
  * The maximum number of speakers that are asked for their full list of Services. For the other speakers, the
@@ -33,7 +33,7 @@ export interface ClusterStateQueryOptions {
 }
 
 /** The cluster state that `troupe diagnose` has read, the speakers that can run probes, and a list of what it could not read. */
-export interface ClusterStateGatheredForDiagnosis extends ObservedClusterState {
+export interface ClusterStateGatheredForDiagnosis extends ClusterObjectsAndDaemonStatuses {
   readonly speakers: readonly ControllerOrSpeakerProcess[]
   /** Describes each daemon whose Pod is not running. */
   readonly missing: readonly string[]
@@ -53,7 +53,7 @@ export async function gatherClusterState(
   { installNamespace, lbClass, client, service }: ClusterStateQueryOptions,
 ): Promise<ClusterStateGatheredForDiagnosis> {
   const [listed, found, misplaced] = await Promise.all([
-    listClusterObjects(cluster, installNamespace, "everything", listSpeakerStatusCollections(installNamespace)),
+    listClusterObjects(cluster, installNamespace, "everything", listApiResourcesWrittenBySpeakers(installNamespace)),
     findDaemons(cluster, selection, { troupeNamespace: installNamespace }).catch(toMissingDaemons),
     listMisplacedResources(cluster, installNamespace),
   ])

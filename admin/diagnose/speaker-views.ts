@@ -24,7 +24,7 @@ export function findGossipPartitions(statuses: readonly SpeakerStatus[]): Servic
  * differ after missed heartbeats have caused a failover, and during a gossip partition. If several nodes answer, selects the node
  * in the larger partition.
  */
-export function replaceElectedWithObservedLeader(
+export function correctPredictedLeaderFromSpeakerStatus(
   predicted: NodesAnnouncingService,
   service: ParsedService,
   pool: ValidatedAddressPool | undefined,

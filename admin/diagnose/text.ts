@@ -1,4 +1,8 @@
-import type { DiagnosisAdvice, ServiceReachabilityDiagnosis, DiagnosisStep } from "../../diagnosis/diagnosis.ts"
+import type {
+  TroubleshootingAdvice,
+  ServiceReachabilityDiagnosis,
+  ServiceTroubleshootingStep,
+} from "../../diagnosis/diagnosis.ts"
 import { summarizeDiagnosticChecks } from "../../diagnosis/summary.ts"
 import {
   formatList,
@@ -16,7 +20,7 @@ export function describeDiagnosis(diagnosis: ServiceReachabilityDiagnosis, width
   const { state, line, steps, evidence, candidates, fix, commands, warnings } = diagnosis
   const shown = state !== "works" || isVerbose ? steps : []
   const column = Math.max(...shown.map(({ step }) => step.length)) + 2
-  const formatSection = (title: string, items: readonly DiagnosisAdvice[]) =>
+  const formatSection = (title: string, items: readonly TroubleshootingAdvice[]) =>
     items.length === 0 ? [] : [`${title}:`, ...items.flatMap((item) => describeAdvice(item, width))]
   const toAdvice = (texts: readonly string[]) => texts.map((text) => ({ text }))
   return [
@@ -46,7 +50,9 @@ function formatByReason(
 }
 
 /** Describes the broken Services, with one line for each cause. */
-export const formatBrokenServicesByCause = (diagnoses: readonly ServiceReachabilityDiagnosis[]): readonly string[] =>
+export const formatUnreachableServicesGroupedByCause = (
+  diagnoses: readonly ServiceReachabilityDiagnosis[],
+): readonly string[] =>
   formatByReason(
     diagnoses.filter(({ state }) => state === "broken"),
     ({ reason }) => reason,
@@ -64,7 +70,7 @@ export function describeDiagnoses(
   const details = isVerbose
     ? diagnoses.map((diagnosis) => `${describeDiagnosis(diagnosis, width, true)}\n`)
     : [
-        ...formatBrokenServicesByCause(diagnoses),
+        ...formatUnreachableServicesGroupedByCause(diagnoses),
         ...formatByReason(
           unknown,
           ({ checks }) => summarizeDiagnosticChecks(checks).unknown[0],
@@ -100,14 +106,18 @@ function formatWarnings(all: readonly ServiceReachabilityDiagnosis[]): readonly 
   return warnings.length > maxWarnings ? [...lines, `Use --verbose to see all ${warnings.length} warnings.`] : lines
 }
 
-function describeStep({ step: name, result, text }: DiagnosisStep, column: number, width: number): readonly string[] {
+function describeStep(
+  { step: name, result, text }: ServiceTroubleshootingStep,
+  column: number,
+  width: number,
+): readonly string[] {
   const head = `  ${signs[result].padEnd(6)}${name.padEnd(column)}`
   return wrapText(text, width - head.length, "", "").map(
     (line, i) => `${i === 0 ? head : " ".repeat(head.length)}${line}`,
   )
 }
 
-function describeAdvice({ text, run }: DiagnosisAdvice, width: number): readonly string[] {
+function describeAdvice({ text, run }: TroubleshootingAdvice, width: number): readonly string[] {
   const lines =
     text === undefined
       ? []

@@ -10,7 +10,7 @@ import { type JsonObject, getObjectAt, asString, asStringArray } from "../../kub
  * The BGP sessions and announcements that speakers report in status resources. They reflect the configuration that the speakers
  * use, which may be older than the one in the cluster.
  */
-export interface BgpSessionsAndAnnouncingNodes {
+export interface StatusReportedBySpeakers {
   readonly sessions: readonly SpeakerReportedBgpSession[]
   readonly announced: ReadonlyMap<ServiceKey, NodesReportingServiceAnnouncement>
 }
@@ -34,14 +34,14 @@ export interface NodesReportingServiceAnnouncement {
 }
 
 /** Returns the API collections of the status resources that speakers write, such as BGPSessionState. */
-export const listSpeakerStatusCollections = (installNamespace: string): readonly ApiResourceCollection[] => [
+export const listApiResourcesWrittenBySpeakers = (installNamespace: string): readonly ApiResourceCollection[] => [
   bgpSessionStateCollection(installNamespace),
   metallbCollection(installNamespace, "servicel2statuses", "ServiceL2Status"),
   metallbCollection(installNamespace, "servicebgpstatuses", "ServiceBGPStatus"),
 ]
 
 /** Collects sessions and announcements from status objects. Other kinds are ignored. */
-export function readBgpSessionsAndAnnouncingNodes(objects: Iterable<JsonObject>): BgpSessionsAndAnnouncingNodes {
+export function readBgpSessionsAndAnnouncingNodes(objects: Iterable<JsonObject>): StatusReportedBySpeakers {
   const sessions: SpeakerReportedBgpSession[] = []
   const announced = new Map<ServiceKey, NodesReportingServiceAnnouncement>()
   for (const object of objects) {

@@ -9,7 +9,7 @@ import { compileConfiguration, omitSpeakerOnlyConfiguration } from "../../config
 import type { MetallbConfigResources, ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
-import { AllocationTable } from "../../decisions/allocation/allocation-table.ts"
+import { IpAllocationTable } from "../../decisions/allocation/allocation-table.ts"
 import { groupAddressesByPermittedPool } from "../../decisions/allocation/assign.ts"
 import { decideAllocation, hasReleasedAddressOrPort } from "../../decisions/allocation/decide.ts"
 import { buildDesiredServiceStatus, applyPendingServiceStatusWrite } from "../../decisions/allocation/pending-write.ts"
@@ -52,13 +52,13 @@ const nowMs = Number.MAX_SAFE_INTEGER
  * Simulates the controller's IP address allocation in memory. It calls the controller's own allocation functions in the same
  * order.
  */
-export class AllocationSimulator {
+export class IpAllocationDryRun {
   readonly #services = new Map<ServiceKey, SimulatedService>()
   readonly #options: SimulationOptions
   readonly #reservations: AddressReservationTracker
   readonly #queue: ServiceReconcileQueue
   #pools: ReadonlyMap<string, ValidatedAddressPool> | undefined
-  #table = new AllocationTable(new Map())
+  #table = new IpAllocationTable(new Map())
 
   constructor(options: SimulationOptions) {
     const { namespace, objects } = options
@@ -181,7 +181,7 @@ export class AllocationSimulator {
   /** Switches to new pools. Keeps the existing address assignments, and queues every Service for a reconcile. */
   #replacePools(pools: ReadonlyMap<string, ValidatedAddressPool>): void {
     const before = this.#table
-    this.#table = new AllocationTable(pools)
+    this.#table = new IpAllocationTable(pools)
     this.#pools = pools
     this.#reservations.markAllChanged()
     this.#queue.clear()

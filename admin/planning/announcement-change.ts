@@ -14,14 +14,14 @@ export interface PredictedServiceAnnouncementChange {
   readonly changes: boolean
   readonly layer2: { readonly before?: string; readonly after?: string; readonly reasons: readonly string[] }
   readonly bgp: {
-    readonly starts: readonly BgpPrefixWithNodesAndPeers[]
-    readonly stops: readonly BgpPrefixWithNodesAndPeers[]
+    readonly starts: readonly PrefixAdvertisedByNodes[]
+    readonly stops: readonly PrefixAdvertisedByNodes[]
     readonly reasons: readonly string[]
   }
 }
 
 /** A prefix that several nodes advertise to the same peers. */
-export interface BgpPrefixWithNodesAndPeers {
+export interface PrefixAdvertisedByNodes {
   readonly prefix: string
   readonly peers: readonly string[]
   readonly nodes: readonly string[]
@@ -70,7 +70,7 @@ const subtractRoutes = (routes: Routes, others: Routes): Routes => {
   })
 }
 
-const groupRoutes = (routes: Routes): readonly BgpPrefixWithNodesAndPeers[] =>
+const groupRoutes = (routes: Routes): readonly PrefixAdvertisedByNodes[] =>
   [...Map.groupBy(routes, ({ prefix, peers }) => `${prefix} ${peers.join(",")}`).values()].flatMap((same) => {
     const [first] = same
     return first ? [{ prefix: first.prefix, peers: first.peers, nodes: same.map(({ node }) => node) }] : []

@@ -6,7 +6,7 @@ import {
 import {
   type ServiceWithEndpoints,
   findServicesSharingAddresses,
-  buildServiceGroupSharingLayer2Ip,
+  groupServicesSharingOneIp,
 } from "../../decisions/announcement/shared-address.ts"
 import { SecondaryIndex } from "../../common/collections.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
@@ -19,10 +19,10 @@ import type { NodesAnnouncingService } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ParsedClusterObjects } from "../manifests/parse-objects.ts"
 import type { AnnouncementsReportedBySpeakers } from "./live-state.ts"
-import { listElectionCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
+import { listLayer2LeaderAndStandbys } from "../../diagnosis/steps/unannounced/reasons.ts"
 
 /** The configuration that each node's speaker should be running, compiled from the resources. Used to predict announcements. */
-export interface ConfigurationInEffectPerNode extends Pick<ParsedClusterObjects, "ignoresExcludeLabel"> {
+export interface SpeakerConfigurationsByNode extends Pick<ParsedClusterObjects, "ignoresExcludeLabel"> {
   readonly snapshots: ReadonlyMap<string, ValidatedLoadBalancerConfig>
   /** Returns the other Services that share an IP address, and therefore a layer 2 election, with this Service. */
   readonly listSharers: (service: ParsedService) => readonly ServiceWithEndpoints[]
@@ -41,11 +41,11 @@ export interface ConfigurationInEffectPerNode extends Pick<ParsedClusterObjects,
  * Compiles the MetalLB resources into one configuration per node. A node whose new configuration is invalid keeps its previous
  * one, passed in `before`. If `before` is omitted, the invalid resources are left out instead.
  */
-export function compileSpeakerConfiguration(
+export function buildSpeakerConfigurationsByNode(
   parsedObjects: ParsedClusterObjects,
   namespace: string,
-  before?: ConfigurationInEffectPerNode,
-): ConfigurationInEffectPerNode {
+  before?: SpeakerConfigurationsByNode,
+): SpeakerConfigurationsByNode {
   const snapshots = new Map<string, ValidatedLoadBalancerConfig>()
   const { peers, bgpAdvertisements } = parsedObjects.configuration
   const variesByNode = [...peers, ...bgpAdvertisements].some(({ spec }) => (spec.nodeSelectors ?? []).length > 0)
@@ -70,10 +70,7 @@ export function compileSpeakerConfiguration(
   })
 }
 
-function createSharerLookup({
-  services,
-  endpoints,
-}: ParsedClusterObjects): ConfigurationInEffectPerNode["listSharers"] {
+function createSharerLookup({ services, endpoints }: ParsedClusterObjects): SpeakerConfigurationsByNode["listSharers"] {
   const listAddresses = (service: ParsedService | undefined) =>
     service?.ingress.flatMap(({ ip }) => parseIp(ip) ?? []) ?? []
   const byAddress = new SecondaryIndex<Ip>()
@@ -126,7 +123,7 @@ export interface AnnouncingNodePredictionInputs {
 }
 
 /** An empty result, in which no node announces the Service. It is used for a Service that does not exist. */
-export const serviceAnnouncedByNoNode: NodesAnnouncingService = { bgp: [], verdicts: new Map() }
+export const noAnnouncingNodes: NodesAnnouncingService = { bgp: [], verdicts: new Map() }
 
 /**
  * Predicts which nodes announce a Service, by computing each speaker's decision. All speakers elect the same layer 2
@@ -135,7 +132,7 @@ export const serviceAnnouncedByNoNode: NodesAnnouncingService = { bgp: [], verdi
 export function predictServiceAnnouncingNodes(
   service: ParsedService,
   endpoints: ServiceEndpoints | undefined,
-  { snapshots, listSharers, ignoresExcludeLabel }: ConfigurationInEffectPerNode,
+  { snapshots, listSharers, ignoresExcludeLabel }: SpeakerConfigurationsByNode,
   speakerContext: AnnouncingNodePredictionInputs,
   electsOnEveryNode = false,
 ): NodesAnnouncingService {
@@ -147,7 +144,7 @@ export function predictServiceAnnouncingNodes(
   const group = [{ service, endpoints }, ...listSharers(service)]
   const decide = (on: ClusterStateSeenBySpeaker) =>
     decideServiceAnnouncement(service, endpoints, on, {
-      shared: on.speakers === "unknown" ? undefined : buildServiceGroupSharingLayer2Ip(group, on),
+      shared: on.speakers === "unknown" ? undefined : groupServicesSharingOneIp(group, on),
     })
   const decideOn = (nodeName: string, snapshot: ValidatedLoadBalancerConfig, shouldElect: boolean) =>
     speakerContext.live?.getVerdict(nodeName, service.key) ??
@@ -159,7 +156,7 @@ export function predictServiceAnnouncingNodes(
     verdicts.set(node, verdict)
     const { decision } = verdict
     if (decision.kind !== "considered") continue
-    leader ??= listElectionCandidates(verdict)[0]
+    leader ??= listLayer2LeaderAndStandbys(verdict)[0]
     if (decision.bgp.decision.kind !== "announce") continue
     for (const { prefix, peers } of decision.bgp.decision.routes) {
       const active = speakerContext.live?.getPeers(node) ?? listNodePeers(snapshot, speakerContext.nodes.get(node))
@@ -185,7 +182,7 @@ export function predictServiceAnnouncingNodes(
 /** Returns the nodes with a speaker, or all nodes if no speaker Pod is known. */
 function listSpeakerNodes(
   { nodes, speakers, live }: AnnouncingNodePredictionInputs,
-  snapshots: ConfigurationInEffectPerNode["snapshots"],
+  snapshots: SpeakerConfigurationsByNode["snapshots"],
 ): readonly string[] {
   const all = live?.speakers ?? speakers
   return [...(all === "off" ? nodes.keys() : all)].filter((node) => snapshots.has(node)).sort()

@@ -25,19 +25,22 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type ParsedClusterObjects, parseClusterObjects } from "../manifests/parse-objects.ts"
 import { formatKubernetesObjectId, type KubernetesObjectMap } from "../manifests/objects.ts"
 import {
-  type BgpSessionsAndAnnouncingNodes,
+  type StatusReportedBySpeakers,
   type SpeakerReportedBgpSession,
   readBgpSessionsAndAnnouncingNodes,
 } from "../manifests/reported-status.ts"
 import { toSingleLine } from "../../common/plain-text.ts"
 import { findAnnotationWarnings } from "../../diagnosis/annotations.ts"
-import { listElectionCandidates, listLayer2AnnouncementReasons } from "../../diagnosis/steps/unannounced/reasons.ts"
+import {
+  listLayer2LeaderAndStandbys,
+  listLayer2AnnouncementReasons,
+} from "../../diagnosis/steps/unannounced/reasons.ts"
 import { isBgpSessionEstablished } from "../status/session-states.ts"
-import { AllocationSimulator } from "./allocation.ts"
+import { IpAllocationDryRun } from "./allocation.ts"
 import {
   predictServiceAnnouncingNodes,
-  type ConfigurationInEffectPerNode,
-  compileSpeakerConfiguration,
+  type SpeakerConfigurationsByNode,
+  buildSpeakerConfigurationsByNode,
 } from "./announcements.ts"
 import type { AnnouncementsReportedBySpeakers } from "./live-state.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
@@ -106,9 +109,9 @@ export function createServiceExplainer(
   options: ExplainServiceOptions,
 ): (key: ServiceKey) => ServiceIpAndAnnouncementExplanation | undefined {
   const parsedObjects = parseClusterObjects(objects, options.installNamespace)
-  const allocation = new AllocationSimulator({ ...options, namespace: options.installNamespace, objects })
+  const allocation = new IpAllocationDryRun({ ...options, namespace: options.installNamespace, objects })
   const errors = allocation.start(parsedObjects.services.values(), parsedObjects.configuration)
-  const active = compileSpeakerConfiguration(parsedObjects, options.installNamespace)
+  const active = buildSpeakerConfigurationsByNode(parsedObjects, options.installNamespace)
   const reported = readBgpSessionsAndAnnouncingNodes(objects.values())
   return (key) => {
     const service = parsedObjects.services.get(key)
@@ -118,10 +121,10 @@ export function createServiceExplainer(
 
 interface ExplainContext {
   readonly parsedObjects: ParsedClusterObjects
-  readonly allocation: AllocationSimulator
+  readonly allocation: IpAllocationDryRun
   readonly errors: readonly ValidationError[]
-  readonly active: ConfigurationInEffectPerNode
-  readonly reported: BgpSessionsAndAnnouncingNodes
+  readonly active: SpeakerConfigurationsByNode
+  readonly reported: StatusReportedBySpeakers
 }
 
 function explainOne(
@@ -183,7 +186,7 @@ function describeRequest(service: ParsedService): readonly string[] {
 
 function explainAllocation(
   service: ParsedService,
-  allocation: AllocationSimulator,
+  allocation: IpAllocationDryRun,
   { loadBalancerClass }: ExplainServiceOptions,
 ): ServiceIpAndAnnouncementExplanation["allocation"] {
   const { pools } = allocation
@@ -257,8 +260,8 @@ function explainPools(
 function explainAnnouncements(
   service: ParsedService,
   parsedObjects: ParsedClusterObjects,
-  active: ConfigurationInEffectPerNode,
-  reported: BgpSessionsAndAnnouncingNodes,
+  active: SpeakerConfigurationsByNode,
+  reported: StatusReportedBySpeakers,
   { loadBalancerClass, live }: ExplainServiceOptions,
 ): ServiceIpAndAnnouncementExplanation["announcements"] {
   const { nodes, speakers, endpoints } = parsedObjects
@@ -280,7 +283,7 @@ function explainAnnouncements(
   const unevaluated = [...nodes.keys()].filter((node) => !verdicts.has(node)).sort()
   return omitUndefined({
     layer2: leader,
-    order: listElectionCandidates(decided),
+    order: listLayer2LeaderAndStandbys(decided),
     election,
     nodes: [
       ...[...verdicts].map(([node, verdict]): NodeAnnouncementExplanation => {
@@ -316,7 +319,7 @@ function explainAnnouncements(
 
 /** Returns the node's BGP sessions that should advertise these routes but are not established. */
 const listDownSessions = (
-  { sessions }: BgpSessionsAndAnnouncingNodes,
+  { sessions }: StatusReportedBySpeakers,
   node: string,
   routes: readonly { readonly peers: readonly string[] }[],
 ): readonly SpeakerReportedBgpSession[] =>

@@ -17,12 +17,12 @@ import {
   type KubernetesObjectMap,
 } from "../manifests/objects.ts"
 import type { ManifestObjectInFile } from "../manifests/parse.ts"
-import { AllocationSimulator, type SimulatedAllocationDecision } from "./allocation.ts"
+import { IpAllocationDryRun, type SimulatedAllocationDecision } from "./allocation.ts"
 import {
   predictServiceAnnouncingNodes,
-  type ConfigurationInEffectPerNode,
-  compileSpeakerConfiguration,
-  serviceAnnouncedByNoNode,
+  type SpeakerConfigurationsByNode,
+  buildSpeakerConfigurationsByNode,
+  noAnnouncingNodes,
   type AnnouncingNodePredictionInputs,
 } from "./announcements.ts"
 import { type PredictedServiceAnnouncementChange, diffServiceAnnouncements } from "./announcement-change.ts"
@@ -36,13 +36,13 @@ export interface ManifestChangePlanOptions {
 }
 
 /** The result of `troupe plan`. */
-export interface ManifestChangePlan {
+export interface PredictedEffectOfApplyingManifests {
   /** True if the API server would accept every object, and the resulting configuration is valid. */
   readonly valid: boolean
   readonly objects: readonly PlannedObjectChange[]
   readonly errors: readonly ManifestPlanError[]
   /** The Services that would change if the manifests were applied, sorted by `namespace/name`. */
-  readonly services: readonly PredictedServiceChange[]
+  readonly services: readonly ServiceChangeInDryRun[]
   /** The number of Services that Troupe manages and that would not change if the manifests were applied. */
   readonly unchanged: number
   readonly notes: readonly string[]
@@ -60,7 +60,7 @@ interface ManifestPlanError {
 }
 
 /** The predicted changes to the addresses and announcements of one Service. */
-export interface PredictedServiceChange {
+export interface ServiceChangeInDryRun {
   readonly service: ServiceKey
   readonly addresses: {
     readonly before: readonly string[]
@@ -77,10 +77,10 @@ export function planManifestChanges(
   present: KubernetesObjectMap,
   manifests: readonly ManifestObjectInFile[],
   options: ManifestChangePlanOptions,
-): ManifestChangePlan {
+): PredictedEffectOfApplyingManifests {
   const { installNamespace } = options
   const current = parseClusterObjects(present, installNamespace)
-  const allocation = new AllocationSimulator({ ...options, namespace: installNamespace, objects: present })
+  const allocation = new IpAllocationDryRun({ ...options, namespace: installNamespace, objects: present })
   const initialErrors = allocation.start(current.services.values(), current.configuration)
   const due = new Set(allocation.settle().flatMap(({ key, verdict }) => (verdict.decision.hasChanged ? [key] : [])))
 
@@ -99,8 +99,8 @@ export function planManifestChanges(
   }
   reconciles.push(...allocation.settle())
   const planned = parseClusterObjects(applying.objects, installNamespace)
-  const before = compileSpeakerConfiguration(current, installNamespace)
-  const after = compileSpeakerConfiguration(planned, installNamespace, before)
+  const before = buildSpeakerConfigurationsByNode(current, installNamespace)
+  const after = buildSpeakerConfigurationsByNode(planned, installNamespace, before)
   const errors = [
     ...applying.errors,
     ...[...after.errors, ...refused]
@@ -119,7 +119,7 @@ export function planManifestChanges(
   const compare = createComparer(current, before, planned, after, allocation, reconciles, options)
   const keys = [...new Set([...current.services.keys(), ...planned.services.keys()])].sort()
   const changes = keys.flatMap((key) => compare(key) ?? [])
-  const startsToWait = ({ service, addresses }: PredictedServiceChange) =>
+  const startsToWait = ({ service, addresses }: ServiceChangeInDryRun) =>
     addresses.after.length === 0 && isLoadBalancer(planned, service) && !isLoadBalancer(current, service)
   const moving = changes
     .filter((change) => isChange(change) || startsToWait(change))
@@ -211,12 +211,7 @@ const applyDefaults = (object: JsonObject, families: ClusterIpFamilies, before?:
   object["kind"] === "Service" ? applyServiceDefaults(object, families, before) : object
 
 /** Applies a Service manifest to the allocation simulator. An existing LoadBalancer Service keeps its assigned addresses. */
-function applyService(
-  allocation: AllocationSimulator,
-  key: string,
-  object: JsonObject,
-  installNamespace: string,
-): void {
+function applyService(allocation: IpAllocationDryRun, key: string, object: JsonObject, installNamespace: string): void {
   for (const service of parseClusterObjects(new Map([[key, object]]), installNamespace).services.values()) {
     const current = allocation.service(service.key)
     if (current === undefined || service.type !== "LoadBalancer") {
@@ -237,13 +232,13 @@ function applyService(
  */
 function createComparer(
   current: ParsedClusterObjects,
-  before: ConfigurationInEffectPerNode,
+  before: SpeakerConfigurationsByNode,
   planned: ParsedClusterObjects,
-  after: ConfigurationInEffectPerNode,
-  allocation: AllocationSimulator,
+  after: SpeakerConfigurationsByNode,
+  allocation: IpAllocationDryRun,
   reconciles: readonly SimulatedAllocationDecision[],
   { loadBalancerClass }: ManifestChangePlanOptions,
-): (key: ServiceKey) => PredictedServiceChange | undefined {
+): (key: ServiceKey) => ServiceChangeInDryRun | undefined {
   const reconcilesByService = Map.groupBy(reconciles, ({ key }) => key)
   const toSpeakerContext = ({ nodes, speakers }: ParsedClusterObjects): AnnouncingNodePredictionInputs => ({
     nodes,
@@ -254,10 +249,9 @@ function createComparer(
   const predict = (
     service: ParsedService | undefined,
     endpoints: ServiceEndpoints | undefined,
-    active: ConfigurationInEffectPerNode,
+    active: SpeakerConfigurationsByNode,
     at: AnnouncingNodePredictionInputs,
-  ) =>
-    service === undefined ? serviceAnnouncedByNoNode : predictServiceAnnouncingNodes(service, endpoints, active, at)
+  ) => (service === undefined ? noAnnouncingNodes : predictServiceAnnouncingNodes(service, endpoints, active, at))
   return (key) => {
     const previous = current.services.get(key)
     const written = planned.services.get(key)
@@ -308,10 +302,10 @@ function assumeEndpointsOnAllNodes(key: ServiceKey, { nodes }: ParsedClusterObje
 const isLoadBalancer = ({ services }: ParsedClusterObjects, key: ServiceKey): boolean =>
   services.get(key)?.type === "LoadBalancer"
 
-const isChange = ({ addresses: { before, after }, announcements }: PredictedServiceChange): boolean =>
+const isChange = ({ addresses: { before, after }, announcements }: ServiceChangeInDryRun): boolean =>
   before.length !== after.length || before.some((ip, i) => ip !== after[i]) || announcements.changes
 
-const withDue = (change: PredictedServiceChange, due: ReadonlySet<ServiceKey>): PredictedServiceChange =>
+const withDue = (change: ServiceChangeInDryRun, due: ReadonlySet<ServiceKey>): ServiceChangeInDryRun =>
   due.has(change.service)
     ? {
         ...change,
@@ -330,12 +324,12 @@ function findOrderDependence(
   objects: KubernetesObjectMap,
   current: ParsedClusterObjects,
   applying: AppliedManifests,
-  stepwise: AllocationSimulator,
+  stepwise: IpAllocationDryRun,
   options: ManifestChangePlanOptions,
 ): readonly string[] {
   const last = applying.steps.findLast(({ object }) => object["kind"] !== "Service")
   if (applying.steps.length < 2) return []
-  const other = new AllocationSimulator({ ...options, namespace: options.installNamespace, objects })
+  const other = new IpAllocationDryRun({ ...options, namespace: options.installNamespace, objects })
   other.start(current.services.values(), current.configuration)
   other.settle()
   if (last !== undefined) other.configure(applying.getConfigurationAfter(last.key))

@@ -4,7 +4,7 @@ import { describeGossipPartitions } from "../../diagnosis/warnings.ts"
 import { pluralize } from "../../diagnosis/text.ts"
 import type { ClusterStateGatheredForDiagnosis } from "../diagnose/gather.ts"
 import { buildDiagnosisInputsForAllServices } from "../diagnose/diagnosis-index.ts"
-import { formatBrokenServicesByCause } from "../diagnose/text.ts"
+import { formatUnreachableServicesGroupedByCause } from "../diagnose/text.ts"
 import { checkSpeakerHealth } from "./checks.ts"
 
 const controllerChecks = {
@@ -29,7 +29,7 @@ export function checkClusterHealth(gathered: ClusterStateGatheredForDiagnosis): 
     .filter(({ state }) => state !== "unmanaged")
   const isReportedBySpeakers = statuses.some(({ configuration }) => configuration.errors.length > 0)
   const failures = [
-    ...formatBrokenServicesByCause(diagnoses),
+    ...formatUnreachableServicesGroupedByCause(diagnoses),
     ...(isReportedBySpeakers ? [] : configurationErrors.map((error) => `the configuration is invalid (${error})`)),
     ...(gossipPartitions.length === 0 ? [] : [describeGossipPartitions(gossipPartitions)]),
     ...missing,

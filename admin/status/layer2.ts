@@ -6,7 +6,7 @@ import type {
 } from "../../actors/announcer/messages.ts"
 import { describeNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { ServiceKey } from "../../config/objects.ts"
-import { listElectionCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
+import { listLayer2LeaderAndStandbys } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { formatTable, toLabeledRows } from "../table.ts"
 
 /** Which nodes announce one Service by layer 2, or why none does, merged from the status of all speakers. */
@@ -48,8 +48,9 @@ function mergeLayer2States(statuses: readonly SpeakerStatus[]): readonly Layer2S
       const nodes = announcing.length > 0 ? announcing.map(({ node }) => node) : [...new Set(leaders)]
       const { interfaces } = announcing[0]?.service.layer2 ?? {}
       const order =
-        views.map((view) => listElectionCandidates(view.service.verdict)).find((candidates) => candidates.length > 0) ??
-        []
+        views
+          .map((view) => listLayer2LeaderAndStandbys(view.service.verdict))
+          .find((candidates) => candidates.length > 0) ?? []
       return {
         service,
         ips: views[0]?.service.ips ?? [],

@@ -4,7 +4,7 @@ import type { MutableJsonObject } from "../object.ts"
 import type { ClusterIpAndNodePortAllocator } from "./allocator.ts"
 import * as columns from "./columns.ts"
 import { coreEventCreateAndUpdateHooks, eventsV1CreateAndUpdateHooks } from "./events.ts"
-import type { TableColumn, ServedResourceKind, ApiServerCreateAndUpdateHooks } from "./kind.ts"
+import type { TableColumn, ApiResourceDefinition, ApiServerCreateAndUpdateHooks } from "./kind.ts"
 import * as rules from "./rules.ts"
 import * as workloads from "./workload-columns.ts"
 import * as schemas from "./schemas.ts"
@@ -26,7 +26,7 @@ interface Details {
 
 const splitWords = (text: string | undefined): string[] => text?.split(" ") ?? []
 
-type Row = (kind: string, resource: string, details?: Details) => ServedResourceKind
+type Row = (kind: string, resource: string, details?: Details) => ApiResourceDefinition
 
 function defineGroup(group: string, version: string, isNamespaced: boolean): Row {
   return (kind, resource, details = {}) =>
@@ -57,7 +57,7 @@ const create: Details = { verbs: ["create"] }
 const extensions: Details = { categories: "api-extensions" }
 
 /** Returns all built-in kinds, in the order in which API discovery lists them. */
-export function createBuiltinKinds(allocator: ClusterIpAndNodePortAllocator): ServedResourceKind[] {
+export function createBuiltinKinds(allocator: ClusterIpAndNodePortAllocator): ApiResourceDefinition[] {
   return [
     ...createCoreKinds(allocator),
     defineGroup("apiregistration.k8s.io", "v1", false)("APIService", "apiservices", { ...status, ...extensions }),
@@ -76,7 +76,7 @@ export function createBuiltinKinds(allocator: ClusterIpAndNodePortAllocator): Se
   ]
 }
 
-function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ServedResourceKind[] {
+function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ApiResourceDefinition[] {
   const row = defineGroup("", "v1", true)
   const cluster = defineGroup("", "v1", false)
   return [
@@ -163,7 +163,7 @@ function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ServedResour
   ]
 }
 
-function createWorkloadKinds(): ServedResourceKind[] {
+function createWorkloadKinds(): ApiResourceDefinition[] {
   const apps = defineGroup("apps", "v1", true)
   const all: Details = { ...status, categories: "all" }
   const scaled: Details = { ...all, subresources: "scale status" }
@@ -182,7 +182,7 @@ function createWorkloadKinds(): ServedResourceKind[] {
   ]
 }
 
-function createReviewKinds(): ServedResourceKind[] {
+function createReviewKinds(): ApiResourceDefinition[] {
   const authentication = defineGroup("authentication.k8s.io", "v1", false)
   const authorization = defineGroup("authorization.k8s.io", "v1", false)
   return [
@@ -195,7 +195,7 @@ function createReviewKinds(): ServedResourceKind[] {
   ]
 }
 
-function createNetworkKinds(): ServedResourceKind[] {
+function createNetworkKinds(): ApiResourceDefinition[] {
   const row = defineGroup("networking.k8s.io", "v1", true)
   const cluster = defineGroup("networking.k8s.io", "v1", false)
   return [
@@ -218,7 +218,7 @@ function createNetworkKinds(): ServedResourceKind[] {
   ]
 }
 
-function createPolicyKinds(): ServedResourceKind[] {
+function createPolicyKinds(): ApiResourceDefinition[] {
   const rbac = defineGroup("rbac.authorization.k8s.io", "v1", true)
   const rbacCluster = defineGroup("rbac.authorization.k8s.io", "v1", false)
   const named: Details = { rules: { names: "path" } }
@@ -250,7 +250,7 @@ function createPolicyKinds(): ServedResourceKind[] {
   ]
 }
 
-function createStorageAndSchedulingKinds(): ServedResourceKind[] {
+function createStorageAndSchedulingKinds(): ApiResourceDefinition[] {
   const storage = defineGroup("storage.k8s.io", "v1", false)
   const flow = defineGroup("flowcontrol.apiserver.k8s.io", "v1", false)
   const resource = defineGroup("resource.k8s.io", "v1", true)

@@ -2,7 +2,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { EmbeddedApiServerCrdVersion, EmbeddedApiServerCrd, OpenApiSchema } from "../definition.ts"
 import type { KubeObject } from "../object.ts"
 import { objectMetaSchema } from "../schema/shape.ts"
-import type { ServedResourceKind, ApiServerCreateAndUpdateHooks } from "./kind.ts"
+import type { ApiResourceDefinition, ApiServerCreateAndUpdateHooks } from "./kind.ts"
 import { enforceStatusSubresource } from "./rules.ts"
 
 /** Converts an object to another version of its resource. The caller sets `apiVersion`. */
@@ -11,11 +11,11 @@ export type ApiVersionConverter = (object: KubeObject, toVersion: string) => Kub
 const verbs = ["delete", "deletecollection", "get", "list", "patch", "create", "update", "watch"]
 const text: OpenApiSchema = { type: "string" }
 
-/** Returns one `ServedResourceKind` for each served version of a CRD. Objects are stored in the storage version. */
+/** Returns one `ApiResourceDefinition` for each served version of a CRD. Objects are stored in the storage version. */
 export function createKindsFromCrd(
   definition: EmbeddedApiServerCrd,
   convert: ApiVersionConverter | undefined,
-): ServedResourceKind[] {
+): ApiResourceDefinition[] {
   const { versions } = definition.spec
   const storage = versions.find((version) => version.storage)?.name ?? versions[0]?.name ?? ""
   return versions
@@ -28,7 +28,7 @@ function createCustomKind(
   version: EmbeddedApiServerCrdVersion,
   storage: string,
   convert: ApiVersionConverter | undefined,
-): ServedResourceKind {
+): ApiResourceDefinition {
   const { group, names, scope } = definition.spec
   const apiVersion = `${group}/${version.name}`
   const hasStatus = version.subresources?.status !== undefined

@@ -5,7 +5,7 @@ import type { ApiErrorStatusCause, MutableJsonObject, KubeObject } from "../obje
  * A resource kind in one API version, as the embedded API server serves it. All versions of a kind have the same `storageKey`, so
  * they show the same objects.
  */
-export interface ServedResourceKind {
+export interface ApiResourceDefinition {
   readonly group: string
   readonly version: string
   readonly kind: string
@@ -16,7 +16,7 @@ export interface ServedResourceKind {
   readonly shortNames: readonly string[]
   readonly categories: readonly string[]
   readonly verbs: readonly string[]
-  /** The subresources that API discovery lists for this kind. Only those in `servedSubresources` are implemented. */
+  /** The subresources that API discovery lists for this kind. Only those in `supportedSubresources` are implemented. */
   readonly subresources: readonly string[]
   readonly storageKey: string
   readonly isCustom: boolean
@@ -80,6 +80,6 @@ export interface TableColumn {
 }
 
 /** Returns a kind's `apiVersion`, such as `v1` or `apps/v1`. */
-export function getApiVersion(kind: Pick<ServedResourceKind, "group" | "version">): string {
+export function getApiVersion(kind: Pick<ApiResourceDefinition, "group" | "version">): string {
   return kind.group === "" ? kind.version : `${kind.group}/${kind.version}`
 }

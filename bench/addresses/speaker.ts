@@ -5,7 +5,7 @@ import type { GossipThreadConfig } from "../../daemon/threads/gossip.ts"
 import { speakerActor } from "../../actors/speaker.ts"
 import type { BgpCommand } from "../../actors/session/messages.ts"
 import { gossipNodeMetaVersion } from "../../cluster/node-meta.ts"
-import { allocateWorkerFdTrackingBuffer } from "../../io/descriptors.ts"
+import { createSharedListOfOpenFileDescriptors } from "../../io/descriptors.ts"
 import { createTestLabTopology } from "../../lab/layout.ts"
 import type { Actor, Log } from "../../supervision/actor.ts"
 import { createRealActorEnvironment } from "../../supervision/real-environment.ts"
@@ -47,7 +47,7 @@ const gossip: GossipThreadConfig = {
 }
 const layer2: Layer2ThreadConfig = {
   logLevel: "error",
-  descriptors: allocateWorkerFdTrackingBuffer(),
+  descriptors: createSharedListOfOpenFileDescriptors(),
   excludeInterfaces: "^lo$",
 }
 startActorSystem({ name, environment: createRealActorEnvironment(), log }).spawn({

@@ -3,7 +3,7 @@
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import type { Layer2Command } from "../../actors/layer2/messages.ts"
-import { allocateWorkerFdTrackingBuffer } from "../../io/descriptors.ts"
+import { createSharedListOfOpenFileDescriptors } from "../../io/descriptors.ts"
 import type { Actor, Log } from "../../supervision/actor.ts"
 import { createRealActorEnvironment } from "../../supervision/real-environment.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -21,7 +21,7 @@ const parent: Actor<undefined, ActorRef<Layer2Command>, "up"> = {
       entry: {
         kind: "module",
         url: new URL("./thread.ts", import.meta.url).href,
-        config: { descriptors: allocateWorkerFdTrackingBuffer() },
+        config: { descriptors: createSharedListOfOpenFileDescriptors() },
       },
       started: () => "up",
     }),

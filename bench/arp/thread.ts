@@ -1,5 +1,5 @@
 // The layer 2 thread, wired as in the speaker.
-import { type Layer2Config, type Layer2ActorMessage, layer2Actor } from "../../actors/layer2/layer2.ts"
+import { type Layer2Config, type Layer2ActorMessage, layer2SupervisorActor } from "../../actors/layer2/layer2.ts"
 import type { Layer2ThreadState } from "../../actors/layer2/state.ts"
 import { createPacketSocketApi } from "../../io/packet-port.ts"
 import { createSocketPollEventLoop } from "../../io/poll-loop.ts"
@@ -10,7 +10,7 @@ import { runActorInThisThread } from "../../supervision/thread.ts"
 const quiet: Log = { debug: () => {}, info: () => {}, warn: console.error, error: console.error }
 
 runActorInThisThread<Layer2Config & { readonly descriptors: SharedArrayBuffer }, Layer2ThreadState, Layer2ActorMessage>(
-  layer2Actor,
+  layer2SupervisorActor,
   {
     environment({ descriptors }) {
       const loop = createSocketPollEventLoop(descriptors)

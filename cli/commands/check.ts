@@ -14,7 +14,7 @@ import { checkBeforeInstall } from "../check/before-install.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { listApiCollection } from "../../admin/manifests/cluster.ts"
-import { type MigrationFinding, formatMigrationFindingSection } from "../migrate/finding.ts"
+import { type MetallbMigrationFinding, formatMigrationFindingSection } from "../migrate/finding.ts"
 import { print } from "../../common/output.ts"
 import { type ClusterSelectionOptions, withClusterClient } from "../../admin/connect/cluster.ts"
 import type { CliOutputFormat } from "../connect-options.ts"
@@ -90,7 +90,7 @@ async function isDenied(cluster: ApiServerClient, group: string, resource: strin
 }
 
 /** Formats the result of `troupe check --pre`. */
-export function describePreInstallFindings(findings: readonly MigrationFinding[]): string {
+export function describePreInstallFindings(findings: readonly MetallbMigrationFinding[]): string {
   const { first = [], others = [] } = Object.groupBy(findings, ({ impact }) => (impact === "first" ? impact : "others"))
   const verdict =
     first.length === 0 ? "Troupe would work in this cluster" : "Troupe would not work in this cluster as it is"

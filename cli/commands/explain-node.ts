@@ -1,6 +1,6 @@
 import type { DeadNodeDetectionStatus } from "../../actors/dead-nodes/messages.ts"
 import { UserError } from "../../common/user-error.ts"
-import { fetchDeadNodes } from "../../admin/connect/debug-client.ts"
+import { fetchDeadNodeDetectionStatus } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 import { type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/connect/daemons.ts"
@@ -20,7 +20,7 @@ export async function runExplainNodeCommand(name: string, options: ExplainNodeOp
     const controllers = daemons.filter(({ component }) => component === "controller")
     if (controllers.length === 0) throw new UserError("No controller is running.")
     for (const { at } of controllers) {
-      const answer = await fetchDeadNodes(at, name)
+      const answer = await fetchDeadNodeDetectionStatus(at, name)
       if (answer !== null) return answer
     }
     throw new UserError(`Cannot tell whether node ${name} is considered dead, because no controller replied in time.`)

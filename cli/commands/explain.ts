@@ -3,11 +3,14 @@ import { diagnoseServiceReachability } from "../../diagnosis/diagnose.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import { fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
-import { type ObservedClusterState, buildDiagnosisInputsForAllServices } from "../../admin/diagnose/diagnosis-index.ts"
+import {
+  type ClusterObjectsAndDaemonStatuses,
+  buildDiagnosisInputsForAllServices,
+} from "../../admin/diagnose/diagnosis-index.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
-import { listSpeakerStatusCollections } from "../../admin/manifests/reported-status.ts"
+import { listApiResourcesWrittenBySpeakers } from "../../admin/manifests/reported-status.ts"
 import { explainService, type ServiceIpAndAnnouncementExplanation } from "../../admin/planning/explain.ts"
 import { indexSpeakerStatusesByNode } from "../../admin/planning/live-state.ts"
 import { selectKubeconfigOrRunningTestLab } from "../../admin/connect/cluster.ts"
@@ -17,11 +20,11 @@ import type { CliOutputFormat } from "../connect-options.ts"
 import {
   type ObjectsListedFromLiveCluster,
   readObjectsFromClusterOrFiles,
-  type LiveClusterOrStateDumpCliOptions,
+  type ClusterStateSourceOptions,
 } from "./plan.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 
-export interface ExplainCommandOptions extends LiveClusterOrStateDumpCliOptions, ServiceFilterOptions {
+export interface ExplainCommandOptions extends ClusterStateSourceOptions, ServiceFilterOptions {
   readonly troupeNamespace: string
   readonly lbClass?: string
   readonly socket?: readonly string[]
@@ -49,7 +52,7 @@ export async function runExplainServiceCommand(
   const present = await readObjectsFromClusterOrFiles(
     options,
     installNamespace,
-    listSpeakerStatusCollections(installNamespace),
+    listApiResourcesWrittenBySpeakers(installNamespace),
   )
   const keys = selectServices(present.objects.values(), name, options, present.namespace).map(getServiceKey)
   if (keys.length === 0) throw new UserError(`No LoadBalancer Service matches -l ${options.selector}.`)
@@ -85,7 +88,7 @@ async function explainOne(
 /** Returns the failure that `troupe diagnose --no-probe` would report, if any. */
 function findProblem(
   key: string,
-  gathered: Pick<ObservedClusterState, "objects" | "installNamespace" | "loadBalancerClass" | "statuses">,
+  gathered: Pick<ClusterObjectsAndDaemonStatuses, "objects" | "installNamespace" | "loadBalancerClass" | "statuses">,
 ) {
   const index = buildDiagnosisInputsForAllServices({
     ...gathered,

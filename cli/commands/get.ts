@@ -8,7 +8,7 @@ import {
 import { listApiCollection } from "../../admin/manifests/cluster.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { createKubernetesObjectMap } from "../../admin/manifests/objects.ts"
-import { listSpeakerStatusCollections } from "../../admin/manifests/reported-status.ts"
+import { listApiResourcesWrittenBySpeakers } from "../../admin/manifests/reported-status.ts"
 import { formatTable } from "../../admin/table.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { printError, print } from "../../common/output.ts"
@@ -120,7 +120,7 @@ async function read(
   const statuses = [
     podCollection(installNamespace, ""),
     unresponsiveNodesReportCollection(installNamespace),
-    ...listSpeakerStatusCollections(installNamespace),
+    ...listApiResourcesWrittenBySpeakers(installNamespace),
   ]
   const related = {
     service: statuses,

@@ -1,10 +1,10 @@
 import { mergeHistories, type HistoryEntryWithReportingDaemon } from "../../actors/history/merge.ts"
-import { reconstructStateFromHistory } from "../../actors/history/historical-state.ts"
+import { reconstructPastAnnouncements } from "../../actors/history/historical-state.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import {
-  listEventHistorySearchTerms,
+  expandServiceNameToItsAddresses,
   fetchDaemonHistories,
   type EventHistoryFetchResults,
   filterHistoryByService,
@@ -94,7 +94,7 @@ async function queryHistories(
 ): Promise<QueryResult> {
   const first = await fetchDaemonHistories(daemons, { subjects, ...since })
   const entries = mergeHistories(first.responses)
-  const more = [...new Set(subjects.flatMap((name) => listEventHistorySearchTerms(name, entries)))]
+  const more = [...new Set(subjects.flatMap((name) => expandServiceNameToItsAddresses(name, entries)))]
   if (more.length === subjects.length) return { ...first, entries, subjects }
   const second = await fetchDaemonHistories(daemons, { subjects: more, ...since })
   const all = mergeHistories(second.responses)
@@ -108,7 +108,7 @@ function printHistoricalState(
   responses: EventHistoryFetchResults["responses"],
   output: CliOutputFormat,
 ): void {
-  const state = reconstructStateFromHistory(entries, atMs)
+  const state = reconstructPastAnnouncements(entries, atMs)
   const incomplete = responses.filter(({ history: { completeSinceMs = 0 } }) => completeSinceMs > atMs)
   for (const { history } of incomplete)
     printError(

@@ -15,8 +15,8 @@ import { exitCode } from "../../common/exit-code.ts"
 import { listApiCollection } from "../../admin/manifests/cluster.ts"
 import { type MigrationCheckResult, checkMigrationFromMetallb } from "../migrate/check.ts"
 import {
-  type MigrationImpactCategory,
-  migrationImpactCategories,
+  type MetallbMigrationFindingCategory,
+  metallbMigrationFindingCategories,
   formatMigrationFindingSection,
 } from "../migrate/finding.ts"
 import { detectLoadBalancerInstallation } from "../migrate/installed.ts"
@@ -68,7 +68,7 @@ export function runPreMigrationCheckCommand(options: PreMigrationCheckOptions): 
   })
 }
 
-const titles: Readonly<Record<MigrationImpactCategory, string>> = {
+const titles: Readonly<Record<MetallbMigrationFindingCategory, string>> = {
   first: "DO THIS FIRST",
   lost: "LOST",
   ignored: "IGNORED",
@@ -82,7 +82,7 @@ export function describeMigrationCheck({ installed, findings, ready, next }: Mig
   const byImpact = Object.groupBy(findings, ({ impact }) => impact)
   return [
     describeInstallation(installed),
-    ...migrationImpactCategories.flatMap((impact) =>
+    ...metallbMigrationFindingCategories.flatMap((impact) =>
       formatMigrationFindingSection(titles[impact], byImpact[impact] ?? []),
     ),
     "",

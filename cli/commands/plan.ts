@@ -10,8 +10,12 @@ import {
 import { type ManifestFileError, parseManifests, type ManifestObjectInFile } from "../../admin/manifests/parse.ts"
 import { loadManifests, readManifestFileContents } from "../../admin/manifests/sources.ts"
 import { print } from "../../common/output.ts"
-import type { BgpPrefixWithNodesAndPeers } from "../../admin/planning/announcement-change.ts"
-import { planManifestChanges, type ManifestChangePlan, type PredictedServiceChange } from "../../admin/planning/plan.ts"
+import type { PrefixAdvertisedByNodes } from "../../admin/planning/announcement-change.ts"
+import {
+  planManifestChanges,
+  type PredictedEffectOfApplyingManifests,
+  type ServiceChangeInDryRun,
+} from "../../admin/planning/plan.ts"
 import type { ClusterSelectionOptions } from "../../admin/connect/cluster.ts"
 import type { CliOutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
@@ -19,11 +23,11 @@ import { defaultInstallNamespace, findInstallNamespace } from "../../admin/conne
 import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
 
 /** Options that say where to read objects from: a cluster, or the files given with `--state`. */
-export interface LiveClusterOrStateDumpCliOptions extends ClusterSelectionOptions {
+export interface ClusterStateSourceOptions extends ClusterSelectionOptions {
   readonly state?: readonly string[]
 }
 
-export interface PlanConfigChangeOptions extends LiveClusterOrStateDumpCliOptions {
+export interface PlanConfigChangeOptions extends ClusterStateSourceOptions {
   /** The namespace for Services whose manifest names none. */
   readonly namespace?: string
   readonly troupeNamespace?: string
@@ -90,7 +94,7 @@ const toCurrentObjects = (objects: readonly JsonObject[], installNamespace: stri
 
 /** Reads the current Kubernetes objects from the cluster, or from the files given with --state. */
 export async function readObjectsFromClusterOrFiles(
-  options: LiveClusterOrStateDumpCliOptions,
+  options: ClusterStateSourceOptions,
   installNamespace: string,
   extraCollections: readonly ApiResourceCollection[] = [],
 ): Promise<ObjectsListedFromLiveCluster> {
@@ -119,7 +123,14 @@ export interface ObjectsListedFromLiveCluster {
   readonly warnings: readonly string[]
 }
 
-function describePlan({ valid, objects, errors, services, unchanged, notes }: ManifestChangePlan): string {
+function describePlan({
+  valid,
+  objects,
+  errors,
+  services,
+  unchanged,
+  notes,
+}: PredictedEffectOfApplyingManifests): string {
   const sign = { create: "+", change: "~", none: " ", refused: "!" } as const
   const lines = objects.map(
     ({ object, change }) => `${sign[change]} ${object}${change === "none" ? " (unchanged)" : ""}`,
@@ -136,7 +147,7 @@ function describePlan({ valid, objects, errors, services, unchanged, notes }: Ma
   return [...lines, ...(valid ? [] : ["The planned configuration is invalid. Fix the errors listed above."])].join("\n")
 }
 
-function describeChange({ service, addresses, pool, announcements, notes }: PredictedServiceChange): readonly string[] {
+function describeChange({ service, addresses, pool, announcements, notes }: ServiceChangeInDryRun): readonly string[] {
   const { before, after, reasons } = addresses
   const list = (ips: readonly string[]) => (ips.length === 0 ? "none" : ips.join(", "))
   const hasMoved = before.join() !== after.join()
@@ -160,7 +171,7 @@ function describeChange({ service, addresses, pool, announcements, notes }: Pred
 
 /** Formats a Service's old and new layer 2 announcing node. Returns no line if neither the node nor the addresses change. */
 function describeLayer2Change(
-  { before, after }: PredictedServiceChange["announcements"]["layer2"],
+  { before, after }: ServiceChangeInDryRun["announcements"]["layer2"],
   hasMoved: boolean,
 ): readonly string[] {
   if (before !== after) return [`  layer 2  ${before ?? "none"} -> ${after ?? "none"}`]
@@ -169,5 +180,5 @@ function describeLayer2Change(
 
 const indent = (text: string): string => `           ${text.replaceAll("\n", "\n           ")}`
 
-const formatRoute = ({ prefix, peers, nodes }: BgpPrefixWithNodesAndPeers): string =>
+const formatRoute = ({ prefix, peers, nodes }: PrefixAdvertisedByNodes): string =>
   `${prefix} to ${peers.join(", ")} from ${nodes.join(", ")}`

@@ -20,7 +20,7 @@ import {
   type SpeakerBgpSession,
 } from "../../admin/status/bgp.ts"
 import { describeLayer2Status, describeSpeakerStatus } from "../../admin/status/layer2.ts"
-import { listElectionCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
+import { listLayer2LeaderAndStandbys } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { formatSpeakerTable, describeHealthCheckSummary } from "../../admin/status/speakers.ts"
 import {
   describeBgpSessionStates,
@@ -171,7 +171,7 @@ export const runStatusLayer2Command = (options: StatusCommandOptions): Promise<n
               service: key,
               ips,
               ...layer2,
-              order: listElectionCandidates(verdict),
+              order: listLayer2LeaderAndStandbys(verdict),
             })),
           ),
         )

@@ -1,5 +1,5 @@
 import type { HistoryEntryWithReportingDaemon } from "../../actors/history/merge.ts"
-import type { AnnouncementsAtPointInTime } from "../../actors/history/historical-state.ts"
+import type { PastServiceAnnouncements } from "../../actors/history/historical-state.ts"
 import { describeEventHistoryEntry, formatDaemonNameOfHistoryEntry } from "../../actors/history/describe.ts"
 import { formatTable } from "../../admin/table.ts"
 import { formatLocalTime } from "./time.ts"
@@ -17,7 +17,7 @@ export function formatHistoryEntries(entries: readonly HistoryEntryWithReporting
 }
 
 /** Formats which nodes announced each address, and which BGP sessions had failed, at one time in the past. */
-export function describePastAnnouncements({ addresses, sessions }: AnnouncementsAtPointInTime): string {
+export function describePastAnnouncements({ addresses, sessions }: PastServiceAnnouncements): string {
   const rows = [...addresses].flatMap(([ip, { services, layer2, bgp }]) =>
     services.length === 0 && layer2 === undefined && bgp.length === 0
       ? []

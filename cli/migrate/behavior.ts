@@ -1,20 +1,24 @@
 import type { ParsedClusterObjects } from "../../admin/manifests/parse-objects.ts"
-import { predictServiceAnnouncingNodes, compileSpeakerConfiguration } from "../../admin/planning/announcements.ts"
+import { predictServiceAnnouncingNodes, buildSpeakerConfigurationsByNode } from "../../admin/planning/announcements.ts"
 import type { BGPPeerSpec } from "../../config/objects.ts"
 import { excludeFromLoadBalancersLabel } from "../../decisions/announcement/node-eligibility.ts"
 import type { NodesAnnouncingService } from "../../diagnosis/input.ts"
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { type MigrationImpactCategory, createMigrationFinding, type MigrationFinding } from "./finding.ts"
+import {
+  type MetallbMigrationFindingCategory,
+  createMigrationFinding,
+  type MetallbMigrationFinding,
+} from "./finding.ts"
 import { type LoadBalancerInstallation, isInstallationOlderThan } from "./installed.ts"
 import type { DaemonFlagsAndEnv } from "./settings.ts"
-import type { WorkloadToMigrate } from "./workloads.ts"
+import type { MetallbWorkloadBeforeAndAfterMigration } from "./workloads.ts"
 
 /** The installed MetalLB and the cluster's objects, which `listBehaviorChangesFromMetallb` examines. */
 export interface MetallbClusterToMigrate {
   readonly installed: LoadBalancerInstallation
   readonly objects: readonly JsonObject[]
   readonly parsedObjects: ParsedClusterObjects
-  readonly speaker: WorkloadToMigrate
+  readonly speaker: MetallbWorkloadBeforeAndAfterMigration
   /** True if the speakers will use the built-in BGP after the migration, so that no FRR remains. */
   readonly usesBuiltInBgp: boolean
 }
@@ -22,7 +26,7 @@ export interface MetallbClusterToMigrate {
 /** A behavior that differs between the installed MetalLB version and Troupe, according to MetalLB's release notes. */
 interface BehaviorChange {
   readonly isApplicable: boolean
-  readonly impact: MigrationImpactCategory
+  readonly impact: MetallbMigrationFindingCategory
   readonly kind: string
   /** The names of the objects that behave differently after the migration. */
   readonly names: readonly string[]
@@ -30,7 +34,7 @@ interface BehaviorChange {
 }
 
 /** Lists how migrating from MetalLB changes behavior for this cluster's objects, and which Services stop being announced. */
-export function* listBehaviorChangesFromMetallb(input: MetallbClusterToMigrate): Iterable<MigrationFinding> {
+export function* listBehaviorChangesFromMetallb(input: MetallbClusterToMigrate): Iterable<MetallbMigrationFinding> {
   const { installed, speaker } = input
   if (!isInstallationOlderThan(installed, "0.17.0") || isInstallationOlderThan(installed, "0.13.0"))
     yield createMigrationFinding(
@@ -59,7 +63,7 @@ function predictAnnouncedServices(
   settings: DaemonFlagsAndEnv,
   ignoresLabel: boolean,
 ): ReadonlyMap<string, NodesAnnouncingService> {
-  const configuration = compileSpeakerConfiguration(
+  const configuration = buildSpeakerConfigurationsByNode(
     { ...parsedObjects, ignoresExcludeLabel: ignoresLabel },
     installed.namespace,
   )

@@ -9,7 +9,7 @@ import {
   createKubernetesObjectMap,
 } from "../../admin/manifests/objects.ts"
 import { planManifestChanges } from "../../admin/planning/plan.ts"
-import { migrationImpactCategories, createMigrationFinding, type MigrationFinding } from "./finding.ts"
+import { metallbMigrationFindingCategories, createMigrationFinding, type MetallbMigrationFinding } from "./finding.ts"
 import { type LoadBalancerInstallation, detectLoadBalancerInstallation } from "./installed.ts"
 import { parseClusterObjects } from "../../admin/manifests/parse-objects.ts"
 import { listBehaviorChangesFromMetallb } from "./behavior.ts"
@@ -19,17 +19,17 @@ import {
   checkResourceLimits,
   findPodSettingsLostInMigration,
   readWorkloadsToMigrate,
-  checkDaemonSettingChanges,
+  findFlagsChangedByMigration,
 } from "./workloads.ts"
 import { type HelmRelease, findHelmRelease } from "./release.ts"
-import { checkClusterEnvironment } from "./environment.ts"
-import { checkHelmValues } from "./values.ts"
+import { findClusterMigrationObstacles } from "./environment.ts"
+import { findUnsupportedHelmValues } from "./values.ts"
 
 /** The result of `troupe migrate check`. */
 export interface MigrationCheckResult {
   /** The installation that was found. Absent if neither MetalLB nor Troupe is installed. */
   readonly installed?: LoadBalancerInstallation
-  readonly findings: readonly MigrationFinding[]
+  readonly findings: readonly MetallbMigrationFinding[]
   /** True if it is safe to migrate now: the user has nothing to fix beforehand, and no setting or object would be lost. */
   readonly ready: boolean
   /** The next step of the migration: a command, or instructions. */
@@ -55,14 +55,14 @@ export function checkMigrationFromMetallb(
   const current = objects.filter(({ kind }) => kind !== "AddressPool")
   const found = [
     ...unreadable.map((failure) => createMigrationFinding("unknown", "Cluster", failure)),
-    ...checkClusterEnvironment(objects),
+    ...findClusterMigrationObstacles(objects),
     ...(installed === undefined ? [] : checkInstallation(installed, release, objects)),
     ...(kept === undefined ? checkCustomFrr(objects, installed) : []),
     ...checkConfiguration(current, installNamespace, kept ?? "native"),
     ...checkServices(current, installNamespace, installed?.loadBalancerClass ?? ""),
   ]
   const findings = found.toSorted(
-    (a, b) => migrationImpactCategories.indexOf(a.impact) - migrationImpactCategories.indexOf(b.impact),
+    (a, b) => metallbMigrationFindingCategories.indexOf(a.impact) - metallbMigrationFindingCategories.indexOf(b.impact),
   )
   const isReady = findings.every(({ impact }) => impact !== "first" && impact !== "lost")
   return omitUndefined({
@@ -77,10 +77,11 @@ function* checkInstallation(
   installed: LoadBalancerInstallation,
   release: HelmRelease | undefined,
   objects: readonly JsonObject[],
-): Iterable<MigrationFinding> {
+): Iterable<MetallbMigrationFinding> {
   const { by, namespace } = installed
   const kept = findKeptFrr(release)
-  if (release !== undefined) yield* [...checkHelmUpgradeDeletions(release, objects), ...checkHelmValues(release)]
+  if (release !== undefined)
+    yield* [...checkHelmUpgradeDeletions(release, objects), ...findUnsupportedHelmValues(release)]
   else if (by !== "manifests" && by !== "operator")
     yield createMigrationFinding(
       "unknown",
@@ -96,7 +97,7 @@ function* checkInstallation(
   const parsedObjects = parseClusterObjects(createKubernetesObjectMap(objects, namespace), namespace)
   const serviceCount = objects.filter((object) => getObjectAt(object, "spec")["type"] === "LoadBalancer").length
   for (const workload of readWorkloadsToMigrate(objects, installed, release)) {
-    yield* checkDaemonSettingChanges(workload, release)
+    yield* findFlagsChangedByMigration(workload, release)
     if (release !== undefined || by === "manifests") yield* findPodSettingsLostInMigration(workload, release)
     yield* checkResourceLimits(workload, serviceCount, release)
     yield* checkMetricsScrapingAfterMigration(workload, installed, release)
@@ -119,7 +120,10 @@ function* checkInstallation(
   yield* checkBgpBackend(installed, kept)
 }
 
-function* checkBgpBackend({ bgp }: LoadBalancerInstallation, kept: KeptFrr | undefined): Iterable<MigrationFinding> {
+function* checkBgpBackend(
+  { bgp }: LoadBalancerInstallation,
+  kept: KeptFrr | undefined,
+): Iterable<MetallbMigrationFinding> {
   if (kept === "frr-k8s") yield createMigrationFinding("same", "BGP backend", "Your own frr-k8s stays.")
   else if (kept === "frr")
     yield createMigrationFinding(
@@ -159,7 +163,7 @@ const frrGroup = "frrk8s.metallb.io"
 function* checkCustomFrr(
   objects: readonly JsonObject[],
   installed: LoadBalancerInstallation | undefined,
-): Iterable<MigrationFinding> {
+): Iterable<MetallbMigrationFinding> {
   for (const object of objects) {
     const { kind, namespace, name } = getKubernetesObjectId(object, "")
     const extras = asString(getObjectAt(object, "data")["extras"]).trim()
@@ -202,7 +206,7 @@ function* checkConfiguration(
   objects: readonly JsonObject[],
   installNamespace: string,
   mode: BgpMode,
-): Iterable<MigrationFinding> {
+): Iterable<MetallbMigrationFinding> {
   const manifests = objects.map((object): ObjectWithFileLocation => ({ object, findLine: () => 1 }))
   const { findings, valid } = checkManifests(manifests, [], { mode, installNamespace, isComplete: true })
   for (const { severity, object = "configuration", field, text } of findings)
@@ -229,7 +233,7 @@ function* checkServices(
   objects: readonly JsonObject[],
   installNamespace: string,
   loadBalancerClass: string,
-): Iterable<MigrationFinding> {
+): Iterable<MetallbMigrationFinding> {
   const { services, unchanged } = planManifestChanges(createKubernetesObjectMap(objects, installNamespace), [], {
     installNamespace,
     loadBalancerClass,

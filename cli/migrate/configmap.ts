@@ -11,7 +11,7 @@ import {
   createKubernetesObjectMap,
 } from "../../admin/manifests/objects.ts"
 import { KubernetesObjectNameSanitizer } from "./names.ts"
-import { LegacyConfigConversionError, LegacyMetallbConfigSection } from "./read.ts"
+import { LegacyConfigConversionError, LegacyMetallbYamlReader } from "./read.ts"
 import { convertLegacyConfigToResources } from "./resources.ts"
 
 export interface LegacyConfigMapConversionResult {
@@ -37,7 +37,7 @@ export function convertLegacyConfigMap(
     const names = new KubernetesObjectNameSanitizer()
     // Errors must not quote the source, because it may contain a password.
     const document = parseDocument(config, { prettyErrors: false, merge: true, schema: "failsafe" })
-    const section = new LegacyMetallbConfigSection(readDocument(document, "the configuration"), "")
+    const section = new LegacyMetallbYamlReader(readDocument(document, "the configuration"), "")
     const resources = convertLegacyConfigToResources(section, installNamespace, names)
     const unknown = section.listUnreadKeys()
     if (resources.length === 0) {

@@ -1,7 +1,7 @@
 import { getKubernetesObjectId, formatKubernetesObjectId, isMetalLBResource } from "../../admin/manifests/objects.ts"
 import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
 import { customResourceDefinitions } from "../../kubernetes/resources/definitions.ts"
-import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
+import { createMigrationFinding, type MetallbMigrationFinding } from "./finding.ts"
 import type { HelmRelease } from "./release.ts"
 
 const roles = /(:controller|:speaker|-controller|-pod-lister|-prometheus|-metrics-reader)$/
@@ -36,7 +36,7 @@ const upstreamTemplates =
 export function* checkHelmUpgradeDeletions(
   release: HelmRelease,
   liveObjects: readonly JsonObject[],
-): Iterable<MigrationFinding> {
+): Iterable<MetallbMigrationFinding> {
   const { name, chart, subchartPath, objects, parentObjects } = release
   const kept = new Set(
     [...liveObjects, ...parentObjects, ...objects.map(({ object }) => object)].filter(hasKeepPolicy).map(describe),

@@ -1,10 +1,10 @@
 import { parse } from "yaml"
 import { isObject, type JsonObject, asArray, getObjectAt, asStringMap, asString } from "../../kubernetes/client/json.ts"
 import { formatKubernetesObjectId, getKubernetesObjectId } from "../../admin/manifests/objects.ts"
-import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
+import { createMigrationFinding, type MetallbMigrationFinding } from "./finding.ts"
 
 /** Finds competing load balancers, and environments in which layer 2 mode cannot work. */
-export function* checkClusterEnvironment(objects: readonly JsonObject[]): Iterable<MigrationFinding> {
+export function* findClusterMigrationObstacles(objects: readonly JsonObject[]): Iterable<MetallbMigrationFinding> {
   const listKind = (kind: string) => objects.filter((object) => object["kind"] === kind)
   const formatName = (object: JsonObject) => formatKubernetesObjectId(getKubernetesObjectId(object, ""))
 

@@ -5,13 +5,13 @@ import { wrapText } from "../../common/plain-text.ts"
  * The categories of the results of `troupe migrate check`, in output order. `first` means that the user must act before
  * migrating. `unknown` means that the effect of the migration could not be determined.
  */
-export const migrationImpactCategories = ["first", "lost", "ignored", "different", "unknown", "same"] as const
+export const metallbMigrationFindingCategories = ["first", "lost", "ignored", "different", "unknown", "same"] as const
 /** How the migration from MetalLB affects an object or setting. `troupe migrate check` groups its results by this category. */
-export type MigrationImpactCategory = (typeof migrationImpactCategories)[number]
+export type MetallbMigrationFindingCategory = (typeof metallbMigrationFindingCategories)[number]
 
 /** One result of `troupe migrate check` or `troupe check --pre`. */
-export interface MigrationFinding {
-  readonly impact: MigrationImpactCategory
+export interface MetallbMigrationFinding {
+  readonly impact: MetallbMigrationFindingCategory
   /** The affected object or setting, such as `ConfigMap metallb-system/bgpextras` or `value speaker.frr.enabled`. */
   readonly subject: string
   /** The explanation, in one or two sentences. */
@@ -22,14 +22,17 @@ export interface MigrationFinding {
 
 /** Creates a finding about a migration from MetalLB. `command` is an optional command that fixes the problem. */
 export const createMigrationFinding = (
-  impact: MigrationImpactCategory,
+  impact: MetallbMigrationFindingCategory,
   subject: string,
   text: string,
   command?: string,
-): MigrationFinding => omitUndefined({ impact, subject, text, command })
+): MetallbMigrationFinding => omitUndefined({ impact, subject, text, command })
 
 /** Formats an empty line, the title and the findings, wrapped at 80 columns. Returns no lines if there are no findings. */
-export function formatMigrationFindingSection(title: string, findings: readonly MigrationFinding[]): readonly string[] {
+export function formatMigrationFindingSection(
+  title: string,
+  findings: readonly MetallbMigrationFinding[],
+): readonly string[] {
   const lines = findings.flatMap(({ subject, text, command }) => [
     ...wrapText(`${subject}: ${text}`, 80, "  ", "    "),
     ...(command === undefined ? [] : [`      ${command}`]),

@@ -1,17 +1,17 @@
 import { getKubernetesObjectId, formatKubernetesObjectId } from "../../admin/manifests/objects.ts"
 import { type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
+import { createMigrationFinding, type MetallbMigrationFinding } from "./finding.ts"
 import { type LoadBalancerInstallation, isInstallationOlderThan } from "./installed.ts"
 import type { HelmRelease } from "./release.ts"
 import { getDaemonSettingOrDefault } from "./settings.ts"
-import type { WorkloadToMigrate } from "./workloads.ts"
+import type { MetallbWorkloadBeforeAndAfterMigration } from "./workloads.ts"
 
 /** Reports how the migration to Troupe changes a daemon's metrics endpoint and Prometheus scrape annotations. */
 export function* checkMetricsScrapingAfterMigration(
-  workload: WorkloadToMigrate,
+  workload: MetallbWorkloadBeforeAndAfterMigration,
   installed: LoadBalancerInstallation,
   release: HelmRelease | undefined,
-): Iterable<MigrationFinding> {
+): Iterable<MetallbMigrationFinding> {
   const { component, live, before, after } = workload
   const wasHttp = isInstallationOlderThan(installed, "0.16.0")
   const oldPort = before.get("--port") ?? (wasHttp ? "7472" : "9120")
@@ -73,7 +73,7 @@ export function* findAlertRulesBrokenByMigration(
   objects: readonly JsonObject[],
   release: HelmRelease | undefined,
   keepsFrrK8s: boolean,
-): Iterable<MigrationFinding> {
+): Iterable<MetallbMigrationFinding> {
   const isOfChart = (object: JsonObject) =>
     release?.objects.some(
       (rendered) =>

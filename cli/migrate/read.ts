@@ -8,10 +8,10 @@ export class LegacyConfigConversionError extends Error {}
  * MetalLB, keys are case-insensitive and unknown keys are ignored. The read methods throw `LegacyConfigConversionError` if a
  * value has the wrong type.
  */
-export class LegacyMetallbConfigSection {
+export class LegacyMetallbYamlReader {
   readonly #values: ReadonlyMap<string, unknown>
   readonly #readKeys = new Set<string>()
-  readonly #inside: LegacyMetallbConfigSection[] = []
+  readonly #inside: LegacyMetallbYamlReader[] = []
   readonly path: string
 
   constructor(value: unknown, path: string) {
@@ -59,9 +59,9 @@ export class LegacyMetallbConfigSection {
     })
   }
 
-  readSections(key: string): readonly LegacyMetallbConfigSection[] {
+  readSections(key: string): readonly LegacyMetallbYamlReader[] {
     const sections = this.#list(key).map(
-      (item, index) => new LegacyMetallbConfigSection(item, `${this.#getPath(key)}[${index}]`),
+      (item, index) => new LegacyMetallbYamlReader(item, `${this.#getPath(key)}[${index}]`),
     )
     this.#inside.push(...sections)
     return sections

@@ -2,7 +2,7 @@ import { formatDuration, parseDurationMs } from "../../common/duration.ts"
 import { quoteStringLikeGo } from "../../config/go-text.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import type { KubernetesObjectNameSanitizer } from "./names.ts"
-import { LegacyConfigConversionError, type LegacyMetallbConfigSection } from "./read.ts"
+import { LegacyConfigConversionError, type LegacyMetallbYamlReader } from "./read.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /**
@@ -10,7 +10,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
  * @throws {LegacyConfigConversionError} for an invalid value.
  */
 export function convertLegacyConfigToResources(
-  config: LegacyMetallbConfigSection,
+  config: LegacyMetallbYamlReader,
   namespace: string,
   names: KubernetesObjectNameSanitizer,
 ): readonly JsonObject[] {
@@ -56,7 +56,7 @@ export function convertLegacyConfigToResources(
 
 const omitIfEmpty = <T>(list: readonly T[]): readonly T[] | undefined => (list.length === 0 ? undefined : list)
 
-function convertPeer(peer: LegacyMetallbConfigSection, names: KubernetesObjectNameSanitizer): JsonObject {
+function convertPeer(peer: LegacyMetallbYamlReader, names: KubernetesObjectNameSanitizer): JsonObject {
   const profile = peer.readText("bfd-profile")
   return {
     myASN: peer.readNumber("my-asn") ?? 0,
@@ -96,7 +96,7 @@ function parseWholeSeconds(subject: string, text: string): number {
   return Math.trunc(ms / 1000)
 }
 
-function convertSelector(section: LegacyMetallbConfigSection): JsonObject {
+function convertSelector(section: LegacyMetallbYamlReader): JsonObject {
   const labels = section.readStringMap("match-labels")
   const expressions = section.readSections("match-expressions").map((expression) =>
     omitUndefined<JsonObject>({
@@ -111,13 +111,13 @@ function convertSelector(section: LegacyMetallbConfigSection): JsonObject {
   })
 }
 
-const convertPool = (pool: LegacyMetallbConfigSection): JsonObject => ({
+const convertPool = (pool: LegacyMetallbYamlReader): JsonObject => ({
   addresses: pool.readTexts("addresses"),
   autoAssign: pool.readBoolean("auto-assign"),
   avoidBuggyIPs: pool.readBoolean("avoid-buggy-ips") || undefined,
 })
 
-const convertBgpAdvertisement = (advertisement: LegacyMetallbConfigSection, pool: string): JsonObject => ({
+const convertBgpAdvertisement = (advertisement: LegacyMetallbYamlReader, pool: string): JsonObject => ({
   aggregationLength: advertisement.readNumber("aggregation-length"),
   aggregationLengthV6: advertisement.readNumber("aggregation-length-v6"),
   localPref: advertisement.readNumber("localpref") || undefined,
@@ -125,7 +125,7 @@ const convertBgpAdvertisement = (advertisement: LegacyMetallbConfigSection, pool
   ipAddressPools: [pool],
 })
 
-const convertBfdProfile = (profile: LegacyMetallbConfigSection): JsonObject => ({
+const convertBfdProfile = (profile: LegacyMetallbYamlReader): JsonObject => ({
   receiveInterval: profile.readNumber("receive-interval"),
   transmitInterval: profile.readNumber("transmit-interval"),
   detectMultiplier: profile.readNumber("detect-multiplier"),

@@ -1,7 +1,7 @@
 import { Compile } from "typebox/schema"
 import schema from "../../deploy/chart/values.schema.json" with { type: "json" }
 import { isObject, type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
+import { createMigrationFinding, type MetallbMigrationFinding } from "./finding.ts"
 import { metallbComponents } from "./installed.ts"
 import type { HelmRelease } from "./release.ts"
 
@@ -12,7 +12,7 @@ export function formatHelmSetOption({ subchartPath }: HelmRelease, key: string, 
 }
 
 /** Reports the Helm values that Troupe's chart rejects or ignores. Mirrors the chart's own checks. */
-export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFinding> {
+export function* findUnsupportedHelmValues(release: HelmRelease): Iterable<MetallbMigrationFinding> {
   const { values } = release
   const reportRejected = (key: string, text: string, replacement: string) =>
     createMigrationFinding("first", `value ${key}`, text, formatHelmSetOption(release, key, replacement))

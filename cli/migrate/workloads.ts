@@ -1,6 +1,6 @@
 import { estimateSpeakerMemoryMib } from "../../daemon/memory-limit.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, parseJson, asString } from "../../kubernetes/client/json.ts"
-import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
+import { createMigrationFinding, type MetallbMigrationFinding } from "./finding.ts"
 import {
   type MetallbComponent,
   metallbComponents,
@@ -20,7 +20,7 @@ import {
 import { isHelmValueSet, formatHelmSetOption } from "./values.ts"
 
 /** The Deployment or DaemonSet of a daemon, before and after the migration. */
-export interface WorkloadToMigrate {
+export interface MetallbWorkloadBeforeAndAfterMigration {
   readonly component: MetallbComponent
   readonly live: JsonObject
   /** The workload manifest that Helm or kubectl last applied. If none is recorded, this is the live object. */
@@ -35,7 +35,7 @@ export function readWorkloadsToMigrate(
   objects: readonly JsonObject[],
   { namespace, by }: LoadBalancerInstallation,
   release: HelmRelease | undefined,
-): readonly WorkloadToMigrate[] {
+): readonly MetallbWorkloadBeforeAndAfterMigration[] {
   return metallbComponents.flatMap((component) => {
     const candidates = objects.filter(
       (object) =>
@@ -73,10 +73,10 @@ const harmlessSettings =
   /^(--(port|host|log-level|tls-min-version|tls-cipher-suites|health-probe-port|pprof-bind-address|bgp-debounce-timeout|frrk8s-namespace)|METALLB_(BGP_TYPE|ML_SECRET_KEY)|FRR_\w+|GO[A-Z]+)$/
 
 /** Compares each flag and environment variable of MetalLB's running Pods with its value after the migration to Troupe. */
-export function* checkDaemonSettingChanges(
-  { component, before, after }: WorkloadToMigrate,
+export function* findFlagsChangedByMigration(
+  { component, before, after }: MetallbWorkloadBeforeAndAfterMigration,
   release: HelmRelease | undefined,
-): Iterable<MigrationFinding> {
+): Iterable<MetallbMigrationFinding> {
   const subject = `${component} flags and variables`
   if (after === undefined) {
     const flags = [...before.keys()].join(", ")
@@ -143,9 +143,9 @@ export function* checkDaemonSettingChanges(
 
 /** Reports the user's custom Pod settings, such as affinity and tolerations, that the migration to Troupe would remove. */
 export function* findPodSettingsLostInMigration(
-  { component, live, applied }: WorkloadToMigrate,
+  { component, live, applied }: MetallbWorkloadBeforeAndAfterMigration,
   release: HelmRelease | undefined,
-): Iterable<MigrationFinding> {
+): Iterable<MetallbMigrationFinding> {
   const getPodSpec = (workload: JsonObject) => getObjectAt(workload, "spec", "template", "spec")
   const { affinity, nodeSelector, imagePullSecrets } = getPodSpec(applied)
   const builtIn = /^((metallb-)?(controller|speaker)|frr|reloader|frr-metrics|kube-rbac-proxy.*)$/
@@ -187,10 +187,10 @@ const unitBytes: Readonly<Record<string, number>> = {
 
 /** Compares the limits of a daemon's container with what Troupe needs for this many Services. */
 export function* checkResourceLimits(
-  { component, live }: WorkloadToMigrate,
+  { component, live }: MetallbWorkloadBeforeAndAfterMigration,
   serviceCount: number,
   release: HelmRelease | undefined,
-): Iterable<MigrationFinding> {
+): Iterable<MetallbMigrationFinding> {
   const { memory, cpu } = getObjectAt(findDaemonContainer(live, component), "resources", "limits")
   const [, amount, unit = ""] = /^([\d.]+(?:e\d+)?)(\w*)$/.exec(asString(memory)) ?? []
   const neededMib = component === "speaker" ? estimateSpeakerMemoryMib(serviceCount) : controllerMemoryMib

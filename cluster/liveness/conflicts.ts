@@ -1,7 +1,7 @@
 import type { Ip } from "../../protocols/ip.ts"
 import type { HeartbeatFailureDetector } from "./detector.ts"
 import type { Layer2AddressOwnershipTracker } from "./ownership.ts"
-import { addressDefendIntervalMs, maxSpeakerStallWithoutFailoverMs } from "./settings.ts"
+import { minIntervalBetweenDefensiveArpsMs, maxSpeakerStallWithoutFailoverMs } from "./settings.ts"
 import type { ReceivedArpNdpReplyOrAnnouncement, SpeakerLivenessMonitorContext } from "./state.ts"
 
 /** An address conflict: another host has recently claimed one of this node's addresses in an ARP or NDP packet. */
@@ -37,7 +37,7 @@ const lookupValidMs = 60_000
  * Handles ARP and NDP packets in which another host claims an address of this node. Such packets can divert traffic, because
  * clients use the MAC from the latest one.
  */
-export class AddressConflictHandler {
+export class ArpNdpAddressConflictHandler {
   dueMs = Infinity
   readonly #context: SpeakerLivenessMonitorContext
   readonly #detector: HeartbeatFailureDetector
@@ -153,7 +153,7 @@ export class AddressConflictHandler {
       else if (gratuitous && this.#context.config.liveness) this.#onContest(dispute, claim, name, nowMs)
     }
     dispute.claim = undefined
-    dispute.dueMs = nowMs + (this.#ownership.getState(ip) === "ceased" ? ceaseMs : addressDefendIntervalMs)
+    dispute.dueMs = nowMs + (this.#ownership.getState(ip) === "ceased" ? ceaseMs : minIntervalBetweenDefensiveArpsMs)
   }
 
   /** Handles another speaker's announcement of an address that this node holds. Defends the address by announcing it again. */
@@ -171,7 +171,7 @@ export class AddressConflictHandler {
       dispute.defendedMs = nowMs
       this.#ownership.reclaim(ip)
     }
-    if (nowMs - dispute.reportedMs < addressDefendIntervalMs) return
+    if (nowMs - dispute.reportedMs < minIntervalBetweenDefensiveArpsMs) return
     dispute.reportedMs = nowMs
     host.report({ kind: "contested", ip, by, mac, defended })
     // Two speakers that announce one address are a split brain only if gossip considers the other speaker dead.
@@ -187,7 +187,7 @@ export class AddressConflictHandler {
   #onConflict(dispute: Dispute, { ip, mac }: ReceivedArpNdpReplyOrAnnouncement, nowMs: number): void {
     const { host, counts, config } = this.#context
     counts.conflicts++
-    if (nowMs - dispute.defendedMs >= addressDefendIntervalMs || dispute.defences > 0) {
+    if (nowMs - dispute.defendedMs >= minIntervalBetweenDefensiveArpsMs || dispute.defences > 0) {
       dispute.defendedMs = nowMs
       dispute.defences = 0
       host.announce(ip, "once")

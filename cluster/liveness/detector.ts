@@ -1,19 +1,19 @@
-import type { SpeakerHeartbeatMessage, SuspectedNodeInHeartbeat } from "../../protocols/heartbeat/message.ts"
+import type { SpeakerHeartbeatMessage, UnresponsiveNodeAlert } from "../../protocols/heartbeat/message.ts"
 import {
   computeHeartbeatFailureTimeoutMs,
   type MissedHeartbeatEvidence,
   diagnoseNodeFailureFromHeartbeats,
   computeHeartbeatPingRetryIntervalMs,
 } from "./silence.ts"
-import { TrackerOfLiveNodesWithDeadSpeaker } from "./forwarding.ts"
+import { CrashedSpeakerTracker } from "./forwarding.ts"
 import { HeartbeatSendQueue } from "./outbox.ts"
-import { RemoteSpeakerLivenessState, type EvidenceThatOtherNodeFailed } from "./peer.ts"
+import { RemoteSpeakerLivenessState, type NodeFailureEvidence } from "./peer.ts"
 import {
   layer2HeartbeatIntervalMs,
   processPauseDetectionThresholdMs,
   minMissedHeartbeatsToDeclareNodeDown,
   minHeartbeatAckTimeoutMs,
-  numberOfPeersMonitoringEachNode,
+  numberOfSpeakersMonitoringEachNode,
   maxSpeakerStallWithoutFailoverMs,
 } from "./settings.ts"
 import type { RemoteSpeakerGossipMember, SpeakerLivenessMonitorContext } from "./state.ts"
@@ -62,7 +62,7 @@ const portProbeIntervalMs = 10_000
 /** Finds out which other speakers are down on one segment. README.md describes the protocol. */
 export class HeartbeatFailureDetector {
   readonly peers = new Map<string, RemoteSpeakerLivenessState>()
-  readonly forwarding: TrackerOfLiveNodesWithDeadSpeaker
+  readonly forwarding: CrashedSpeakerTracker
   /** Until this time, this node ignores heartbeat pings, so that other nodes declare it down and take over its addresses. */
   mutedUntilMs = 0
   readonly #context: SpeakerLivenessMonitorContext
@@ -96,7 +96,7 @@ export class HeartbeatFailureDetector {
     this.#context = context
     this.#listener = listener
     this.#options = options
-    this.forwarding = new TrackerOfLiveNodesWithDeadSpeaker(context)
+    this.forwarding = new CrashedSpeakerTracker(context)
     this.#outbox = new HeartbeatSendQueue(context.host)
   }
 
@@ -244,7 +244,7 @@ export class HeartbeatFailureDetector {
     // they know about this node.
     for (const peer of this.#monitors) if (peer.helloMs > peer.pingedMs) this.#defer(peer)
     const queried = [...this.#listener.listQueriedPeers()].flatMap((name) => this.peers.get(name) ?? [])
-    for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, numberOfPeersMonitoringEachNode))
+    for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, numberOfSpeakersMonitoringEachNode))
       if (peer.suspicion === undefined && peer.failure === undefined) this.#defer(peer)
   }
 
@@ -296,7 +296,7 @@ export class HeartbeatFailureDetector {
     peer.unansweredPings++
     counts.probesSent++
     if (isOverdue) counts.probesMissed++
-    const suspects: SuspectedNodeInHeartbeat[] = []
+    const suspects: UnresponsiveNodeAlert[] = []
     for (const other of this.#suspects) {
       const isSuspected = (other.suspicion?.pings ?? 0) > (this.#subjects.includes(other) ? 2 : 1)
       if (other !== peer && isSuspected && this.#isRelevant(other)) suspects.push({ name: other.name })
@@ -319,7 +319,7 @@ export class HeartbeatFailureDetector {
   #acknowledge(ping: SpeakerHeartbeatMessage, sender: RemoteSpeakerLivenessState | undefined): void {
     const nowMs = this.#context.host.nowMs()
     if (nowMs < this.mutedUntilMs) return
-    const suspects: SuspectedNodeInHeartbeat[] = []
+    const suspects: UnresponsiveNodeAlert[] = []
     for (const { name } of ping.suspects) {
       const peer = this.#getPeer(name)
       if (peer === undefined) continue
@@ -373,7 +373,7 @@ export class HeartbeatFailureDetector {
    * Handles a broadcast in which the speaker `monitor` warns that another node has stopped answering. This node checks
    * the suspected node itself. The broadcast could be a replay, so this node may also ask `monitor` to confirm it.
    */
-  #onAlert(monitor: RemoteSpeakerLivenessState, [suspect]: readonly SuspectedNodeInHeartbeat[]): void {
+  #onAlert(monitor: RemoteSpeakerLivenessState, [suspect]: readonly UnresponsiveNodeAlert[]): void {
     const peer = suspect && this.peers.get(suspect.name)
     if (peer === undefined || peer.failure !== undefined || !this.#isRelevant(peer)) return
     this.probe(peer.name)
@@ -383,12 +383,12 @@ export class HeartbeatFailureDetector {
     // Ask for confirmation of the failure only if this node would take over one of the failed node's addresses. If
     // every node asked, the speaker that reported the failure would be flooded with pings.
     else if (this.#listener.isNextAfter(peer.name)) {
-      suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-numberOfPeersMonitoringEachNode)
+      suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-numberOfSpeakersMonitoringEachNode)
       this.#probePort(peer)
     }
   }
 
-  #confirm(by: string, suspects: readonly SuspectedNodeInHeartbeat[], nowMs: number): void {
+  #confirm(by: string, suspects: readonly UnresponsiveNodeAlert[], nowMs: number): void {
     for (const { name, cause, isConfirmed = false } of suspects) {
       const suspicion = this.peers.get(name)?.suspicion
       if (suspicion === undefined || cause === undefined || suspicion.confirmation?.isConfirmed === true) continue
@@ -398,7 +398,7 @@ export class HeartbeatFailureDetector {
   }
 
   /** Pings a suspected speaker again. Declares it down if it stays silent and this node's own link is ruled out as the cause. */
-  #investigate(peer: RemoteSpeakerLivenessState, suspicion: EvidenceThatOtherNodeFailed, nowMs: number): void {
+  #investigate(peer: RemoteSpeakerLivenessState, suspicion: NodeFailureEvidence, nowMs: number): void {
     if (suspicion.hasLinkTestFailed === true && this.#context.host.receivedMs() >= (suspicion.linkTestMs ?? 0)) {
       // This node's own link was down and is back, so restart the timeouts of the suspected speakers. Announce this node's
       // addresses again, because another speaker may have taken them over.
@@ -459,7 +459,7 @@ export class HeartbeatFailureDetector {
    */
   #findConfirmation(
     peer: RemoteSpeakerLivenessState,
-    suspicion: EvidenceThatOtherNodeFailed,
+    suspicion: NodeFailureEvidence,
     { silentMs, timeoutMs }: MissedHeartbeatEvidence,
   ): string | undefined {
     const { host, members } = this.#context
@@ -534,8 +534,8 @@ export class HeartbeatFailureDetector {
   }
 
   #updateSubjects(): void {
-    this.#subjects = this.#ring.slice(0, numberOfPeersMonitoringEachNode)
-    this.#monitors = this.#ring.slice(-numberOfPeersMonitoringEachNode)
+    this.#subjects = this.#ring.slice(0, numberOfSpeakersMonitoringEachNode)
+    this.#monitors = this.#ring.slice(-numberOfSpeakersMonitoringEachNode)
     if (this.#ring.length === 0) this.#nextRoundMs = Infinity
     else if (this.#nextRoundMs === Infinity) this.#nextRoundMs = this.#context.host.nowMs()
     this.#publishNodes()

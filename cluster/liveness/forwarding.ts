@@ -1,12 +1,12 @@
 import type { RemoteSpeakerLivenessState } from "./peer.ts"
-import { layer2HeartbeatIntervalMs, maxGratuitousArpNdpDelayOnTakeoverMs } from "./settings.ts"
+import { layer2HeartbeatIntervalMs, maxGratuitousArpDelayAfterFailoverMs } from "./settings.ts"
 import type { SpeakerLivenessMonitorContext } from "./state.ts"
 
 /**
  * Tracks nodes whose speaker has failed while their kernel still answers TCP probes. Such a node still forwards traffic for the
  * Service addresses that it announced. Redirecting the clients to another node would break their connections.
  */
-export class TrackerOfLiveNodesWithDeadSpeaker {
+export class CrashedSpeakerTracker {
   /** The time of the next round of TCP probes. The caller must call `tick` then. */
   dueMs = Infinity
   /**
@@ -38,7 +38,7 @@ export class TrackerOfLiveNodesWithDeadSpeaker {
   track(peer: RemoteSpeakerLivenessState): void {
     const nowMs = this.#context.host.nowMs()
     if (!this.has(peer) && !this.hasAnswered(peer)) peer.kernelSeenMs = -Infinity
-    this.#peers.set(peer, { endMs: nowMs + maxGratuitousArpNdpDelayOnTakeoverMs, silentMs: 0 })
+    this.#peers.set(peer, { endMs: nowMs + maxGratuitousArpDelayAfterFailoverMs, silentMs: 0 })
     this.dueMs = Math.min(this.dueMs, nowMs + layer2HeartbeatIntervalMs)
   }
 

@@ -1,6 +1,6 @@
 import { countHeartbeatsThatFitInFrame } from "../../protocols/heartbeat/frame.ts"
 import type { SpeakerHeartbeatMessage } from "../../protocols/heartbeat/message.ts"
-import { maxHeartbeatFramesPerBurst, maxHeartbeatFramesPerSecond } from "./settings.ts"
+import { heartbeatRateLimitBurstFrames, maxHeartbeatFramesPerSecond } from "./settings.ts"
 import type { SpeakerLivenessMonitorEnvironment } from "./state.ts"
 
 interface Queued {
@@ -40,7 +40,7 @@ export class HeartbeatSendQueue {
    * that it does not delay the regular heartbeats.
    */
   get spareMs(): number {
-    return this.#emptyMs + (maxHeartbeatFramesPerBurst - 1) * frameIntervalMs
+    return this.#emptyMs + (heartbeatRateLimitBurstFrames - 1) * frameIntervalMs
   }
 
   /** Sends a heartbeat to `mac`, or broadcasts it. Above the rate limit it is queued, or dropped if the queue is full. */
@@ -74,7 +74,7 @@ export class HeartbeatSendQueue {
   #takeToken(): boolean {
     const nowMs = this.#host.nowMs()
     if (nowMs < this.#emptyMs + frameIntervalMs) return false
-    this.#emptyMs = Math.max(this.#emptyMs, nowMs - maxHeartbeatFramesPerBurst * frameIntervalMs) + frameIntervalMs
+    this.#emptyMs = Math.max(this.#emptyMs, nowMs - heartbeatRateLimitBurstFrames * frameIntervalMs) + frameIntervalMs
     return true
   }
 }

@@ -7,18 +7,14 @@ import {
 } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { HeartbeatFailureDetector } from "./detector.ts"
-import type { FailureOfOtherSpeaker, RemoteSpeakerLivenessState } from "./peer.ts"
+import type { DetectedSpeakerFailure, RemoteSpeakerLivenessState } from "./peer.ts"
 import {
-  addressDefendIntervalMs,
-  gossipConvergenceMs,
+  minIntervalBetweenDefensiveArpsMs,
+  expectedGossipConvergenceMs,
   layer2HandOverTimeoutByNodeRoleMs,
   minMissedHeartbeatsToDeclareNodeDown,
 } from "./settings.ts"
-import type {
-  IpsFailedOverToOrFromThisNode,
-  SpeakerLivenessMonitorContext,
-  LocalNodeRankInLayer2Election,
-} from "./state.ts"
+import type { IpFailoverState, SpeakerLivenessMonitorContext, LocalNodeRankInLayer2Election } from "./state.ts"
 
 /** Whether and why this node answers ARP and NDP for one address. An address for which it is only a standby has no entry. */
 type Entry =
@@ -93,7 +89,7 @@ export class Layer2AddressOwnershipTracker {
     this.#detector = detector
   }
 
-  get answering(): IpsFailedOverToOrFromThisNode {
+  get answering(): IpFailoverState {
     const { taken, unannounced, yielded, handingOver } = this.#deviations
     return omitUndefined({
       taken: new Set(taken),
@@ -162,7 +158,7 @@ export class Layer2AddressOwnershipTracker {
     const entry = this.#entries.get(ip)
     if (watched === undefined) return
     if (watched.role === "own") return this.#acquire(watched, entry, "own")
-    let replaced: (FailureOfOtherSpeaker & { from: string }) | undefined
+    let replaced: (DetectedSpeakerFailure & { from: string }) | undefined
     let isForwarded = true
     for (const name of watched.ahead) {
       if (this.#context.members.get(name)?.state !== "alive") continue
@@ -338,7 +334,7 @@ export class Layer2AddressOwnershipTracker {
    * Returns why heartbeats show that the node `name` has failed. Returns undefined if they show no failure, or if they
    * are inconclusive, for example because a switch drops them.
    */
-  #getFailure(name: string, { ip, elsewhere }: LocalNodeRankInLayer2Election): FailureOfOtherSpeaker | undefined {
+  #getFailure(name: string, { ip, elsewhere }: LocalNodeRankInLayer2Election): DetectedSpeakerFailure | undefined {
     const { peers } = this.#detector
     if (peers.size === 0) return undefined
     const peer = peers.get(name)
@@ -356,7 +352,7 @@ export class Layer2AddressOwnershipTracker {
     watched: LocalNodeRankInLayer2Election,
     entry: Entry | undefined,
     state: Active["state"],
-    replaced?: FailureOfOtherSpeaker & { from: string },
+    replaced?: DetectedSpeakerFailure & { from: string },
   ): void {
     const { ip } = watched
     if (entry === undefined) return this.#succeed(watched, replaced?.from, replaced, 0, state)
@@ -377,7 +373,7 @@ export class Layer2AddressOwnershipTracker {
   #succeed(
     { ip, role, ahead }: LocalNodeRankInLayer2Election,
     from: string | undefined,
-    failure: FailureOfOtherSpeaker | undefined,
+    failure: DetectedSpeakerFailure | undefined,
     firstIndex = ahead.indexOf(from ?? "") + 1,
     state: Active["state"] = role === "own" ? "own" : "taken",
   ): void {
@@ -444,11 +440,11 @@ export class Layer2AddressOwnershipTracker {
     if (ownPrecedence === "outranks-peer" || lead > 0 || (lead === 0 && config.self < from)) return false
     const nowMs = host.nowMs()
     if (ownPrecedence === "may-outrank-peer") {
-      if (entry.competitor?.name !== from || nowMs - entry.competitor.sinceMs > addressDefendIntervalMs) {
+      if (entry.competitor?.name !== from || nowMs - entry.competitor.sinceMs > minIntervalBetweenDefensiveArpsMs) {
         entry.competitor = { name: from, sinceMs: nowMs }
         host.report({ kind: "contested", ip, by: from, mac, defended: false })
       }
-      if (nowMs - entry.competitor.sinceMs < gossipConvergenceMs) return true
+      if (nowMs - entry.competitor.sinceMs < expectedGossipConvergenceMs) return true
     }
     this.#set(ip, { state: "yielded", holder: from, sinceMs: nowMs })
     this.#reportYield(ip, from, mac)
@@ -483,7 +479,7 @@ export class Layer2AddressOwnershipTracker {
 
   #reportSplit({ ip, role }: LocalNodeRankInLayer2Election, entry: Entry & { state: "yielded" }, mac: string): void {
     const { host, counts } = this.#context
-    if (entry.isReported === true || host.nowMs() - entry.sinceMs < 1.5 * gossipConvergenceMs) return
+    if (entry.isReported === true || host.nowMs() - entry.sinceMs < 1.5 * expectedGossipConvergenceMs) return
     entry.isReported = true
     if (role !== "own") return
     counts.splits++

@@ -5,7 +5,7 @@ import { minHeartbeatAckTimeoutMs } from "./settings.ts"
  * The evidence that a peer speaker has failed. It is collected from the first unanswered heartbeat ping until the speaker answers
  * or is declared down.
  */
-export interface EvidenceThatOtherNodeFailed {
+export interface NodeFailureEvidence {
   readonly sinceMs: number
   pings: number
   /** The time of the next check of the suspected peer. A check may ping the peer again or declare it down. */
@@ -27,7 +27,7 @@ export interface EvidenceThatOtherNodeFailed {
 }
 
 /** Why another speaker is considered down on a layer 2 network segment. */
-export interface FailureOfOtherSpeaker {
+export interface DetectedSpeakerFailure {
   readonly cause: NodeFailureCause
   readonly reasons: readonly string[]
 }
@@ -54,8 +54,8 @@ export class RemoteSpeakerLivenessState {
   unansweredPings = 0
   /** When another speaker last asked this node whether this peer is down. */
   queriedMs = -Infinity
-  suspicion: EvidenceThatOtherNodeFailed | undefined
-  failure: FailureOfOtherSpeaker | undefined
+  suspicion: NodeFailureEvidence | undefined
+  failure: DetectedSpeakerFailure | undefined
   /**
    * True if the peer speaker still answers ARP or NDP for a Service address although its heartbeats do not arrive. The network
    * probably filters the heartbeats, so only gossip decides whether that speaker is up.

@@ -1,6 +1,6 @@
 import type { SpeakerHeartbeatMessage } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import { AddressConflictHandler } from "./conflicts.ts"
+import { ArpNdpAddressConflictHandler } from "./conflicts.ts"
 import {
   HeartbeatFailureDetector,
   type HeartbeatFailureDetectorListener,
@@ -10,7 +10,7 @@ import { Layer2AddressOwnershipTracker } from "./ownership.ts"
 import { ArpNdpReachabilityChecker, type ArpNdpReachabilityResult } from "./reachability.ts"
 import { layer2HeartbeatIntervalMs } from "./settings.ts"
 import {
-  type IpsFailedOverToOrFromThisNode,
+  type IpFailoverState,
   type ReceivedArpNdpReplyOrAnnouncement,
   type SpeakerLivenessMonitorConfig,
   type Layer2FailoverCounters,
@@ -35,7 +35,7 @@ export class SpeakerLivenessMonitor {
   readonly #context: SpeakerLivenessMonitorContext
   readonly #detector: HeartbeatFailureDetector
   readonly #ownership: Layer2AddressOwnershipTracker
-  readonly #conflicts: AddressConflictHandler
+  readonly #conflicts: ArpNdpAddressConflictHandler
   readonly #reachability: ArpNdpReachabilityChecker
   #members: SpeakerLivenessMonitorConfig["members"] = []
 
@@ -44,7 +44,7 @@ export class SpeakerLivenessMonitor {
     this.#context = { host, config, members: new Map(), counts: { ...initialLayer2FailoverCounters } }
     this.#detector = new HeartbeatFailureDetector(this.#context, this.#createListener(), options)
     this.#ownership = new Layer2AddressOwnershipTracker(this.#context, this.#detector)
-    this.#conflicts = new AddressConflictHandler(this.#context, this.#detector, this.#ownership)
+    this.#conflicts = new ArpNdpAddressConflictHandler(this.#context, this.#detector, this.#ownership)
     this.#reachability = new ArpNdpReachabilityChecker(this.#context, this.#ownership)
   }
 
@@ -56,7 +56,7 @@ export class SpeakerLivenessMonitor {
   /**
    * The addresses that this node answers ARP and NDP for without being elected, or is elected for but does not answer.
    */
-  get answering(): IpsFailedOverToOrFromThisNode {
+  get answering(): IpFailoverState {
     return this.#ownership.answering
   }
 
@@ -83,11 +83,7 @@ export class SpeakerLivenessMonitor {
    * @param removed The addresses to forget. If given, `desired.addresses` lists only the changed addresses.
    * @param inherited The addresses that this node was already answering for when failure detection (re)started.
    */
-  update(
-    desired: SpeakerLivenessMonitorConfig,
-    removed?: readonly Ip[],
-    inherited?: IpsFailedOverToOrFromThisNode,
-  ): void {
+  update(desired: SpeakerLivenessMonitorConfig, removed?: readonly Ip[], inherited?: IpFailoverState): void {
     const { self, mac, liveness, conflictPolicy, members, addresses } = desired
     const { config, members: before } = this.#context
     const ownership = this.#ownership

@@ -1,10 +1,10 @@
 /** How many other speakers on the same layer 2 network send heartbeat pings to each speaker, to detect its failure. */
-export const numberOfPeersMonitoringEachNode = 3
+export const numberOfSpeakersMonitoringEachNode = 3
 /** The heartbeat ping interval. A node pings three speakers and acks the pings of three, so it sends 48 frames a second. */
 export const layer2HeartbeatIntervalMs = 125
-/** The refill rate of the token bucket for heartbeat frames. The size of the bucket is `maxHeartbeatFramesPerBurst`. */
+/** The refill rate of the token bucket for heartbeat frames. The size of the bucket is `heartbeatRateLimitBurstFrames`. */
 export const maxHeartbeatFramesPerSecond = 57
-export const maxHeartbeatFramesPerBurst = 12
+export const heartbeatRateLimitBurstFrames = 12
 /** The minimum timeout for a heartbeat ack. The actual timeout adapts to the measured round-trip time. */
 export const minHeartbeatAckTimeoutMs = 15
 /** The minimum number of unanswered heartbeat pings before another speaker is declared down because of a timeout. */
@@ -29,8 +29,8 @@ export const layer2HandOverTimeoutByNodeRoleMs = { standby: 10_000, "handing-ove
  * If a speaker fails but its node still forwards traffic, the next node postpones its gratuitous ARP and NDP for at
  * most this long. Announcing would move clients to the next node and break their open connections.
  */
-export const maxGratuitousArpNdpDelayOnTakeoverMs = 10_000
+export const maxGratuitousArpDelayAfterFailoverMs = 10_000
 /** Time in which gossip normally resolves a disagreement about the election. */
-export const gossipConvergenceMs = 1000
+export const expectedGossipConvergenceMs = 1000
 /** The minimum time between two defences of an address against a host outside the cluster (DEFEND_INTERVAL, RFC 5227 §1.1). */
-export const addressDefendIntervalMs = 10_000
+export const minIntervalBetweenDefensiveArpsMs = 10_000

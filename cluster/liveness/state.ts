@@ -111,7 +111,7 @@ export interface NodeNamesByHeartbeatState {
  * The addresses for which this node departs from the layer 2 election result, for example after another node has failed. All sets
  * are empty in normal operation.
  */
-export interface IpsFailedOverToOrFromThisNode {
+export interface IpFailoverState {
   /** The addresses that this node has taken over, because all higher-ranked nodes are down on this segment. */
   readonly taken: ReadonlySet<Ip>
   /**

@@ -2,7 +2,7 @@
  * The state of dead node detection. Each speaker probes the next three nodes in name order. If one does not answer, the speaker
  * probes up to 32 nodes, to distinguish a dead node from a network partition. `actors/node-watch/` sends the probes.
  */
-export interface NodeReachabilityProbeSchedule {
+export interface NodeLivenessProbeSchedule {
   /** The other nodes, sorted by name. The list starts with the name that follows this node's, and wraps around. */
   readonly others: readonly string[]
   /**
@@ -76,7 +76,7 @@ const fullRoundIntervalMs = 60_000
 const maxLatenessMs = 100
 
 /** The initial schedule of the probes that check whether other nodes are alive. It lists no nodes yet. */
-export const initialNodeLivenessProbeSchedule: NodeReachabilityProbeSchedule = {
+export const initialNodeLivenessProbeSchedule: NodeLivenessProbeSchedule = {
   others: [],
   answeredMs: new Map(),
   silentSinceMs: new Map(),
@@ -89,11 +89,11 @@ export const initialNodeLivenessProbeSchedule: NodeReachabilityProbeSchedule = {
  * @param existingNodes All nodes in the cluster. The time of each one's last reply is kept, even if it is not probed.
  */
 export function setNodesToProbeForLiveness(
-  schedule: NodeReachabilityProbeSchedule,
+  schedule: NodeLivenessProbeSchedule,
   ownNodeName: string,
   nodes: readonly string[],
   existingNodes: ReadonlySet<string>,
-): NodeReachabilityProbeSchedule {
+): NodeLivenessProbeSchedule {
   const sorted = nodes.filter((name) => name !== ownNodeName).toSorted()
   const after = sorted.findIndex((name) => name > ownNodeName)
   const others = after < 0 ? sorted : [...sorted.slice(after), ...sorted.slice(0, after)]
@@ -114,26 +114,23 @@ export function setNodesToProbeForLiveness(
 
 /** Records which nodes answer layer 2 heartbeats. If a node has just stopped answering, schedules immediate TCP probes. */
 export function scheduleNodeProbesIfHeartbeatsStop(
-  before: NodeReachabilityProbeSchedule,
+  before: NodeLivenessProbeSchedule,
   { responsive, silent }: { readonly responsive: readonly string[]; readonly silent: readonly string[] },
   nowMs: number,
-): { readonly watch: NodeReachabilityProbeSchedule; readonly next: NodeLivenessProbeRound } {
+): { readonly watch: NodeLivenessProbeSchedule; readonly next: NodeLivenessProbeRound } {
   const watch = { ...before, responsive: new Set(responsive) }
   const hasBecomeSilent = silent.some((name) => before.responsive.has(name) && before.answeredMs.has(name))
   return { watch, next: hasBecomeSilent ? planImmediateRound(watch) : planNodeLivenessProbeRound(watch, nowMs) }
 }
 
-const planImmediateRound = ({ others }: NodeReachabilityProbeSchedule): NodeLivenessProbeRound => ({
+const planImmediateRound = ({ others }: NodeLivenessProbeSchedule): NodeLivenessProbeRound => ({
   nodes: others.slice(0, maxProbed),
   isThorough: true,
   inMs: 0,
 })
 
 /** Returns the nodes to probe next, and the delay until those probes are due. */
-export function planNodeLivenessProbeRound(
-  schedule: NodeReachabilityProbeSchedule,
-  nowMs: number,
-): NodeLivenessProbeRound {
+export function planNodeLivenessProbeRound(schedule: NodeLivenessProbeSchedule, nowMs: number): NodeLivenessProbeRound {
   const { others, answeredMs, silentSinceMs, probedAllMs, responsive } = schedule
   const all = others.slice(0, maxProbed)
   if (silentSinceMs.size > 0) {
@@ -157,10 +154,10 @@ export function planNodeLivenessProbeRound(
  * unresponsive nodes. If it is set, the caller must report it to the controller.
  */
 export function applyNodeLivenessProbeResults(
-  before: NodeReachabilityProbeSchedule,
+  before: NodeLivenessProbeSchedule,
   { probeRound, answered, requestedAtMs, nowMs }: NodeLivenessProbeRoundResult,
 ): {
-  readonly watch: NodeReachabilityProbeSchedule
+  readonly watch: NodeLivenessProbeSchedule
   readonly next: NodeLivenessProbeRound
   readonly silence?: NodeLivenessProbeSummary
 } {

@@ -12,7 +12,7 @@ import { sendWithPiggybackedGossip, setGossipProtocolTimer, type GossipStateMach
  * Records that a gossip message has arrived. After a long silence, this node was probably cut off from the network, so
  * it gives the members that it suspects more time to respond.
  */
-export function onGossipTrafficReceived(context: GossipStateMachineContext): void {
+export function recordInboundGossipTraffic(context: GossipStateMachineContext): void {
   const { draft, nowMs } = context
   const silentMs = nowMs - draft.lastReceivedMs
   draft.lastReceivedMs = nowMs

@@ -23,7 +23,7 @@ import {
   type GossipIpAndPort,
   getNodeGossipEndpoint,
   isAliveOrSuspect,
-  gossipMemberAndPendingRequestLimits,
+  gossipTableSizeLimits,
   type GossipMemberRecord,
 } from "./state.ts"
 import {
@@ -272,13 +272,7 @@ function admit(
 ): GossipMemberRecord | undefined {
   const { draft, random } = context
   const place = draft.ring.length
-  if (
-    place >=
-    Math.min(
-      gossipMemberAndPendingRequestLimits.nodes,
-      gossipMemberAndPendingRequestLimits.unknownMembers + 2 * draft.peers.length,
-    )
-  )
+  if (place >= Math.min(gossipTableSizeLimits.nodes, gossipTableSizeLimits.unknownMembers + 2 * draft.peers.length))
     return undefined
   const node = { name, addr, port, meta, vsn, incarnation: 0, state: "dead" as const, changedMs: -Infinity }
   const swap = place === 0 ? 0 : random.u32() % place

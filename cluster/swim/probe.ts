@@ -15,7 +15,7 @@ import {
   type GossipIpAndPort,
   getNodeGossipEndpoint,
   isAliveOrSuspect,
-  gossipMemberAndPendingRequestLimits,
+  gossipTableSizeLimits,
   type GossipMemberRecord,
 } from "./state.ts"
 import {
@@ -26,7 +26,7 @@ import {
   sendWithPiggybackedGossip,
   setGossipProtocolTimer,
   shuffle,
-  getOwnGossipAddressPortAndName,
+  getSourceFieldsForGossipPing,
   type GossipStateMachineContext,
 } from "./step-context.ts"
 
@@ -69,7 +69,7 @@ function probe(context: GossipStateMachineContext, target: GossipMemberRecord): 
   const { name, incarnation } = target
   const counts = { nacksExpected: 0, nacksReceived: 0, hasTcpAck: false }
   draft.probe = { target: name, incarnation, seqNo, deadlineMs: nowMs + durationMs, ...counts }
-  const ping: GossipPing = { kind: "ping", node: name, seqNo, ...getOwnGossipAddressPortAndName(context) }
+  const ping: GossipPing = { kind: "ping", node: name, seqNo, ...getSourceFieldsForGossipPing(context) }
   if (target.state === "suspect") {
     // Send a gossip `suspect` message with the ping, so that the target learns that it is suspected and can refute that.
     const accusation: GossipMemberSuspectMessage = { kind: "suspect", node: name, incarnation, from: draft.name }
@@ -107,17 +107,17 @@ export function onDirectPingTimeout(context: GossipStateMachineContext): void {
       port,
       node: name,
       nack,
-      ...getOwnGossipAddressPortAndName(context),
+      ...getSourceFieldsForGossipPing(context),
     })
   }
   draft.probe = { ...probe, nacksExpected }
   if (!draft.settings.disableTcpPings && getMaxProtocolVersion(target) >= 3) {
-    const ping: GossipPing = { kind: "ping", node: target.name, seqNo, ...getOwnGossipAddressPortAndName(context) }
+    const ping: GossipPing = { kind: "ping", node: target.name, seqNo, ...getSourceFieldsForGossipPing(context) }
     openGossipStream(context, { kind: "ping", seqNo }, getNodeGossipEndpoint(target), ping, deadlineMs - nowMs)
   }
 }
 
-export function onGossipMemberProbeDeadline(context: GossipStateMachineContext): void {
+export function handleGossipProbeTimeout(context: GossipStateMachineContext): void {
   const { draft, nowMs } = context
   const { probe } = draft
   if (!probe) return
@@ -198,7 +198,7 @@ export function onGossipIndirectPingRequest(
       "bad-address",
       `${from.address} sent an indirect gossip ping with an invalid target address`,
     )
-  if (draft.relays.size >= gossipMemberAndPendingRequestLimits.relays)
+  if (draft.relays.size >= gossipTableSizeLimits.relays)
     return rejectGossipMessage(context, "relays-full", from.address)
   const { probeTimeoutMs } = draft.settings
   const seqNo = takeNextPingSequenceNumber(context)
@@ -211,7 +211,7 @@ export function onGossipIndirectPingRequest(
     deadlineMs: nowMs + probeTimeoutMs,
   })
   const to = { address, port: request.port === 0 ? draft.advertise.port : request.port }
-  sendWithPiggybackedGossip(context, to, { kind: "ping", node, seqNo, ...getOwnGossipAddressPortAndName(context) })
+  sendWithPiggybackedGossip(context, to, { kind: "ping", node, seqNo, ...getSourceFieldsForGossipPing(context) })
   // The member that requested this ping may want a negative acknowledgment (nack) if the target does not answer. Set the timer
   // to 80% of the timeout in that case, so that the nack arrives while that member is still waiting.
   setGossipProtocolTimer(context, `relay/${seqNo}`, nack ? 0.8 * probeTimeoutMs : probeTimeoutMs)

@@ -37,7 +37,7 @@ export interface GossipMemberRecord {
   readonly changedMs: number
 }
 
-export interface GossipMemberFailureSuspicion {
+export interface SuspectedGossipMember {
   readonly startedMs: number
   readonly minMs: number
   readonly maxMs: number
@@ -64,7 +64,7 @@ interface PendingSwimProbe {
 }
 
 /** A gossip ping that this node sends on behalf of another member (an indirect ping). */
-export interface RelayedGossipPing {
+export interface IndirectGossipPing {
   readonly requester: GossipIpAndPort
   readonly requesterSeqNo: number
   readonly needsNack: boolean
@@ -110,7 +110,7 @@ export interface GossipProtocolState extends GossipProtocolConfig {
    * number. That happens when the number reaches its maximum.
    */
   readonly leaving: "no" | "in-progress" | "done" | "away"
-  readonly suspicions: ReadonlyMap<string, GossipMemberFailureSuspicion>
+  readonly suspicions: ReadonlyMap<string, SuspectedGossipMember>
   /** When this node last received a gossip message. */
   readonly lastReceivedMs: number
   readonly queue: readonly GossipBroadcast[]
@@ -123,7 +123,7 @@ export interface GossipProtocolState extends GossipProtocolConfig {
   readonly nextProbeMs: number
   /** True if a probe became due while the previous one was running. The next one then starts at once. */
   readonly isProbeDue: boolean
-  readonly relays: ReadonlyMap<number, RelayedGossipPing>
+  readonly relays: ReadonlyMap<number, IndirectGossipPing>
   /**
    * The pending pings that were sent on request (a `verify` event) to check whether a gossip member responds. Maps each ping's
    * sequence number to the request's ID.
@@ -221,7 +221,7 @@ export type GossipProtocolEffect =
   /** The leave message was sent. `isComplete` is false if the timeout expired before its last retransmission. */
   | { readonly kind: "left"; readonly isComplete: boolean }
 
-export const gossipMemberAndPendingRequestLimits = {
+export const gossipTableSizeLimits = {
   nodes: maxGossipMembers,
   /**
    * The allowance for unexpected members. The member list is limited to twice the number of configured peers, plus this number.

@@ -16,9 +16,9 @@ import type {
   GossipStreamPurpose,
   RandomSource,
   GossipRejectionReason,
-  RelayedGossipPing,
+  IndirectGossipPing,
   GossipProtocolState,
-  GossipMemberFailureSuspicion,
+  SuspectedGossipMember,
 } from "./state.ts"
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] }
@@ -28,9 +28,9 @@ type Draft = Omit<
 > & {
   nodes: Map<string, GossipMemberRecord>
   ring: string[]
-  suspicions: Map<string, GossipMemberFailureSuspicion>
+  suspicions: Map<string, SuspectedGossipMember>
   queue: GossipBroadcast[]
-  relays: Map<number, RelayedGossipPing>
+  relays: Map<number, IndirectGossipPing>
   verifications: Map<number, string>
   exchanges: Map<string, GossipStreamPurpose>
 }
@@ -66,7 +66,7 @@ export function getOwnGossipIpBytes(context: GossipStateMachineContext): Uint8Ar
 }
 
 /** Returns this node's address, port and name, as the source fields of a ping. */
-export function getOwnGossipAddressPortAndName(
+export function getSourceFieldsForGossipPing(
   context: GossipStateMachineContext,
 ): Pick<GossipPing, "sourceAddr" | "sourcePort" | "sourceNode"> {
   const { advertise, name } = context.draft

@@ -1,6 +1,6 @@
 import type { GossipUdpMessage } from "../../protocols/memberlist/message.ts"
 import { encodeGossipCompoundMessage } from "../../protocols/memberlist/wrapping.ts"
-import { onGossipTrafficReceived } from "./isolation.ts"
+import { recordInboundGossipTraffic } from "./isolation.ts"
 import {
   onGossipMemberAliveMessage,
   rejoinGossipCluster,
@@ -15,7 +15,7 @@ import {
   onGossipIndirectPingRequest,
   onGossipIndirectPingNack,
   onGossipPing,
-  onGossipMemberProbeDeadline,
+  handleGossipProbeTimeout,
   onGossipMemberProbeTick,
   onDirectPingTimeout,
   onGossipIndirectPingTimer,
@@ -31,7 +31,7 @@ import {
   type GossipProtocolState,
 } from "./state.ts"
 import {
-  requestPushPullWithRevivedMember,
+  requestFullSyncWithRecoveredMember,
   joinMissingGossipPeers,
   onGossipTcpReplyOrFailure,
   onGossipTcpRequest,
@@ -39,7 +39,7 @@ import {
   onGossipPushPullTick,
   startGossipPushPullWith,
 } from "./sync.ts"
-import { onMemberPingTimeout, startOnDemandGossipMemberPing, startGracePeriodForGossipAck } from "./verify.ts"
+import { onMemberPingTimeout, startOnDemandGossipMemberPing, waitForLateGossipAck } from "./verify.ts"
 import {
   createGossipStateMachineContext,
   takeGossipBroadcastsForPacket,
@@ -65,16 +65,16 @@ export function stepGossipStateMachine(
       start(context)
       break
     case "packet":
-      onGossipTrafficReceived(context)
+      recordInboundGossipTraffic(context)
       for (const message of event.messages) onMessage(context, message, event.from)
       syncWithReturnedNodes(state, context)
       break
     case "request":
-      onGossipTrafficReceived(context)
+      recordInboundGossipTraffic(context)
       onGossipTcpRequest(context, event.exchange, event.message)
       break
     case "reply":
-      onGossipTrafficReceived(context)
+      recordInboundGossipTraffic(context)
       onGossipTcpReplyOrFailure(context, event.exchange, event.message)
       // A push/pull reply may list this node as dead, for example after a restart. This node refutes that with a higher
       // incarnation number. Broadcast the refutation at once, because this node is about to announce its addresses.
@@ -114,10 +114,10 @@ function syncWithReturnedNodes(before: GossipProtocolState, context: GossipState
     // A gossip message about a node was rejected because its version (incarnation number) was implausibly high. Ask that node
     // directly, because such a number is trusted only if it comes from the node itself.
     if (effect.kind === "refused" && effect.reason === "incarnation-too-high")
-      requestPushPullWithRevivedMember(context, effect.node ?? "")
+      requestFullSyncWithRecoveredMember(context, effect.node ?? "")
     if (effect.kind !== "member-event" || effect.event !== "join") continue
     if (before.nodes.get(effect.node.name)?.state === "dead")
-      requestPushPullWithRevivedMember(context, effect.node.name)
+      requestFullSyncWithRecoveredMember(context, effect.node.name)
   }
 }
 
@@ -168,12 +168,12 @@ function onMessage(context: GossipStateMachineContext, message: GossipUdpMessage
 const timers: Readonly<Record<string, (context: GossipStateMachineContext, nodeName: string) => void>> = {
   probe: onGossipMemberProbeTick,
   "probe-timeout": onDirectPingTimeout,
-  "probe-deadline": onGossipMemberProbeDeadline,
+  "probe-deadline": handleGossipProbeTimeout,
   gossip: onGossipTick,
   "push-pull": onGossipPushPullTick,
   suspicion: onGossipSuspicionTimeout,
   relay: (context, seqNo) => onGossipIndirectPingTimer(context, Number(seqNo)),
-  verify: (context, seqNo) => startGracePeriodForGossipAck(context, Number(seqNo)),
+  verify: (context, seqNo) => waitForLateGossipAck(context, Number(seqNo)),
   unverified: (context, seqNo) => onMemberPingTimeout(context, Number(seqNo)),
   join: joinMissingGossipPeers,
   return: rejoinGossipCluster,

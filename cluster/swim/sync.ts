@@ -12,7 +12,7 @@ import {
   getNodeGossipEndpoint,
   isAliveOrSuspect,
   type GossipJoinAttemptsInProgress,
-  gossipMemberAndPendingRequestLimits,
+  gossipTableSizeLimits,
   type GossipMemberRecord,
 } from "./state.ts"
 import {
@@ -51,7 +51,7 @@ const catchUpEveryMs = 1000
  * Starts a push/pull (full state exchange) with a node that was considered dead, because both nodes have probably missed
  * updates. These exchanges are rate-limited.
  */
-export function requestPushPullWithRevivedMember(context: GossipStateMachineContext, nodeName: string): void {
+export function requestFullSyncWithRecoveredMember(context: GossipStateMachineContext, nodeName: string): void {
   const { draft, nowMs, random } = context
   if (nowMs < draft.nextCatchUpMs || random.u32() % Math.max(1, draft.nodes.size) >= catchUpMembers) return
   draft.nextCatchUpMs = nowMs + catchUpEveryMs
@@ -167,7 +167,7 @@ function checkGossipVersions(
 export function setExpectedGossipPeers(context: GossipStateMachineContext, peers: readonly GossipIpAndPort[]): void {
   const { draft } = context
   const known = new Set(draft.peers.map(toEndpointKey))
-  draft.peers = peers.slice(0, gossipMemberAndPendingRequestLimits.peers)
+  draft.peers = peers.slice(0, gossipTableSizeLimits.peers)
   draft.failedRounds = 0
   if (!draft.round) return joinMissingGossipPeers(context)
   // This node is already trying to join other gossip peers. Try the new peers too, instead of up to a minute later.
@@ -202,7 +202,7 @@ function advanceRound(context: GossipStateMachineContext, round: GossipJoinAttem
   const { draft, random } = context
   const stillMissing = new Set(listMissingPeers(context).map(toEndpointKey))
   let { waiting, active, joined } = round
-  while (active < gossipMemberAndPendingRequestLimits.concurrentJoins) {
+  while (active < gossipTableSizeLimits.concurrentJoins) {
     const [peer, ...rest] = waiting
     if (!peer) break
     waiting = rest

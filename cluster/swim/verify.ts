@@ -3,7 +3,7 @@ import type { GossipIndirectPing, GossipPing } from "../../protocols/memberlist/
 import {
   type GossipProtocolEvent,
   getNodeGossipEndpoint,
-  gossipMemberAndPendingRequestLimits,
+  gossipTableSizeLimits,
   type GossipMemberRecord,
 } from "./state.ts"
 import {
@@ -11,7 +11,7 @@ import {
   pickRandom,
   sendWithPiggybackedGossip,
   setGossipProtocolTimer,
-  getOwnGossipAddressPortAndName,
+  getSourceFieldsForGossipPing,
   type GossipStateMachineContext,
 } from "./step-context.ts"
 
@@ -30,11 +30,11 @@ export function startOnDemandGossipMemberPing(
 ): void {
   const { draft } = context
   const target: Target | undefined = draft.nodes.get(name) ?? (at && { addr: ipToBytes(at.address), port: at.port })
-  if (!target || name === draft.name || draft.verifications.size >= gossipMemberAndPendingRequestLimits.verifications)
+  if (!target || name === draft.name || draft.verifications.size >= gossipTableSizeLimits.verifications)
     return void context.effects.push({ kind: "verified", id, outcome: "unknown" })
   const seqNo = takeNextPingSequenceNumber(context)
   draft.verifications.set(seqNo, id)
-  const ping: GossipPing = { kind: "ping", node: name, seqNo, ...getOwnGossipAddressPortAndName(context) }
+  const ping: GossipPing = { kind: "ping", node: name, seqNo, ...getSourceFieldsForGossipPing(context) }
   sendWithPiggybackedGossip(context, getNodeGossipEndpoint(target), ping)
   const relays = [...draft.nodes.values()].filter(
     (node) => node.state === "alive" && node.name !== draft.name && node.name !== name,
@@ -47,7 +47,7 @@ export function startOnDemandGossipMemberPing(
     port,
     node: name,
     nack: false,
-    ...getOwnGossipAddressPortAndName(context),
+    ...getSourceFieldsForGossipPing(context),
   }
   for (const relay of pickRandom(relays, draft.settings.indirectChecks, context.random))
     sendWithPiggybackedGossip(context, getNodeGossipEndpoint(relay), indirect)
@@ -67,7 +67,7 @@ export function onMemberPingAck(context: GossipStateMachineContext, seqNo: numbe
 }
 
 /** Waits briefly before a gossip ping counts as unanswered, in case the ack has arrived but has not been read yet. */
-export function startGracePeriodForGossipAck(context: GossipStateMachineContext, seqNo: number): void {
+export function waitForLateGossipAck(context: GossipStateMachineContext, seqNo: number): void {
   if (context.draft.verifications.has(seqNo)) setGossipProtocolTimer(context, `unverified/${seqNo}`, readMs)
 }
 

@@ -1,4 +1,4 @@
-import type { IpOwnersRecordedInRedis, NodeClaimOnServiceIpInRedis } from "./messages.ts"
+import type { AnnouncingNodesRecordedInRedis, AnnouncingNodeRecordInRedis } from "./messages.ts"
 
 /**
  * How long two nodes must both claim to announce the same address before this counts as a split brain. A brief overlap is normal
@@ -13,19 +13,19 @@ const splitAfterMs = 3000
 export function findOtherNodeClaimingSameAddress({
   own,
   others,
-}: IpOwnersRecordedInRedis): NodeClaimOnServiceIpInRedis | undefined {
+}: AnnouncingNodesRecordedInRedis): AnnouncingNodeRecordInRedis | undefined {
   const rivals = own === undefined ? others : others.filter((other) => computeOverlapMs(own, other) >= splitAfterMs)
-  return [...rivals].sort((a, b) => (isNewerAddressOwnershipClaim(a, b) ? -1 : 1))[0]
+  return [...rivals].sort((a, b) => (isNewerAnnouncingNodeRecord(a, b) ? -1 : 1))[0]
 }
 
-const computeOverlapMs = (a: NodeClaimOnServiceIpInRedis, b: NodeClaimOnServiceIpInRedis): number =>
+const computeOverlapMs = (a: AnnouncingNodeRecordInRedis, b: AnnouncingNodeRecordInRedis): number =>
   Math.min(a.renewedMs, b.renewedMs) - Math.max(a.sinceMs, b.sinceMs)
 
 /**
  * Decides which of two nodes keeps an address that both announce, and returns true if `a` does. The node with the
  * higher sequence number (`epoch`) started later, and wins. In a tie, the name that sorts first wins.
  */
-export const isNewerAddressOwnershipClaim = (
-  a: Pick<NodeClaimOnServiceIpInRedis, "epoch" | "node">,
-  b: Pick<NodeClaimOnServiceIpInRedis, "epoch" | "node">,
+export const isNewerAnnouncingNodeRecord = (
+  a: Pick<AnnouncingNodeRecordInRedis, "epoch" | "node">,
+  b: Pick<AnnouncingNodeRecordInRedis, "epoch" | "node">,
 ): boolean => (a.epoch === b.epoch ? a.node < b.node : a.epoch > b.epoch)

@@ -13,8 +13,8 @@ export interface RedisClientForSplitBrainDetection {
    */
   exchange(
     by: NodeIdentityForSplitBrainDetection,
-    requests: readonly RequestToRecordIpOwnerInRedis[],
-  ): Promise<readonly IpOwnersRecordedInRedis[]>
+    requests: readonly RequestToRecordAnnouncingNodeInRedis[],
+  ): Promise<readonly AnnouncingNodesRecordedInRedis[]>
   /** Closes the connection without waiting. */
   close(): void
 }
@@ -29,7 +29,7 @@ export interface NodeIdentityForSplitBrainDetection {
 }
 
 /** A request to read or update the Redis records that say which nodes announce one address. */
-export interface RequestToRecordIpOwnerInRedis {
+export interface RequestToRecordAnnouncingNodeInRedis {
   readonly ip: string
   /**
    * - `claim` records in Redis that this node announces the address. To renew a record, pass its sequence number as `epoch`.
@@ -43,15 +43,15 @@ export interface RequestToRecordIpOwnerInRedis {
 }
 
 /** The nodes that currently announce one address, according to the Redis server that detects split brains. */
-export interface IpOwnersRecordedInRedis {
+export interface AnnouncingNodesRecordedInRedis {
   /** The Redis record that says that this node announces the address. Set only in the response to a `claim` operation. */
-  readonly own?: NodeClaimOnServiceIpInRedis
+  readonly own?: AnnouncingNodeRecordInRedis
   /** The Redis records of the other nodes that announce the address. At most 8 are returned, and none that have expired. */
-  readonly others: readonly NodeClaimOnServiceIpInRedis[]
+  readonly others: readonly AnnouncingNodeRecordInRedis[]
 }
 
 /** A Redis record stating that `node` announces an address. Times are in milliseconds on the Redis server's clock. */
-export interface NodeClaimOnServiceIpInRedis {
+export interface AnnouncingNodeRecordInRedis {
   readonly node: string
   readonly macs: readonly string[]
   readonly epoch: number

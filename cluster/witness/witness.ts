@@ -4,11 +4,11 @@ import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { findOtherNodeClaimingSameAddress } from "./claims.ts"
 import type {
-  IpOwnersRecordedInRedis,
+  AnnouncingNodesRecordedInRedis,
   SplitBrainDetectorCommand,
   SplitBrainAddressConflict,
   SplitBrainDetectorCounters,
-  RequestToRecordIpOwnerInRedis,
+  RequestToRecordAnnouncingNodeInRedis,
   SplitBrainDetectorStatusReport,
   RedisClientForSplitBrainDetection,
 } from "./messages.ts"
@@ -31,7 +31,11 @@ const maxClaims = 4096
 export type SplitBrainDetectorMessage =
   | SplitBrainDetectorCommand
   | { readonly kind: "renew-or-timeout-timer" }
-  | { readonly kind: "redis-replied"; readonly exchange: number; readonly answers: readonly IpOwnersRecordedInRedis[] }
+  | {
+      readonly kind: "redis-replied"
+      readonly exchange: number
+      readonly answers: readonly AnnouncingNodesRecordedInRedis[]
+    }
   | { readonly kind: "redis-request-failed"; readonly exchange: number; readonly reason: string }
 
 type Announced = Omit<Extract<SplitBrainDetectorCommand, { readonly kind: "announced" }>, "kind">
@@ -47,7 +51,7 @@ interface SplitBrainDetectorState {
   /** The addresses that this node no longer announces. Their records must still be deleted from Redis. */
   readonly released: ReadonlySet<string>
   readonly inFlight:
-    | { readonly exchange: number; readonly requests: readonly RequestToRecordIpOwnerInRedis[] }
+    | { readonly exchange: number; readonly requests: readonly RequestToRecordAnnouncingNodeInRedis[] }
     | undefined
   /** True if the list of addresses that this node announces has changed since it was last sent to Redis. */
   readonly isDirty: boolean
@@ -122,18 +126,18 @@ function buildRequests({
   announced,
   epochs,
   released,
-}: SplitBrainDetectorState): readonly RequestToRecordIpOwnerInRedis[] {
-  const claims = announced.claim.slice(0, maxClaims).map((ip): RequestToRecordIpOwnerInRedis => {
+}: SplitBrainDetectorState): readonly RequestToRecordAnnouncingNodeInRedis[] {
+  const claims = announced.claim.slice(0, maxClaims).map((ip): RequestToRecordAnnouncingNodeInRedis => {
     const epoch = epochs.get(ip)
     return { ip, operation: omitUndefined({ kind: "claim", epoch }) }
   })
   const watched = announced.watch
     .slice(0, maxClaims)
-    .map((ip): RequestToRecordIpOwnerInRedis => ({ ip, operation: { kind: "watch" } }))
+    .map((ip): RequestToRecordAnnouncingNodeInRedis => ({ ip, operation: { kind: "watch" } }))
   return [
     ...claims,
     ...watched,
-    ...[...released].map((ip): RequestToRecordIpOwnerInRedis => ({ ip, operation: { kind: "release" } })),
+    ...[...released].map((ip): RequestToRecordAnnouncingNodeInRedis => ({ ip, operation: { kind: "release" } })),
   ]
 }
 
@@ -173,7 +177,7 @@ function onTimer(state: SplitBrainDetectorState, context: Self): SplitBrainDetec
 
 function onResponses(
   state: SplitBrainDetectorState,
-  answers: readonly IpOwnersRecordedInRedis[],
+  answers: readonly AnnouncingNodesRecordedInRedis[],
   context: Self,
 ): SplitBrainDetectorState {
   const { inFlight, config } = state

@@ -52,7 +52,7 @@ export function exportProcessMetrics(): Promise<string> {
 }
 
 /** Exports the `process_*` metrics that Go's client has and prom-client lacks. */
-export function exportNetworkAndMemoryLimitMetrics(exporter: MetricsExporter): void {
+export function exportGoCompatibleProcessMetrics(exporter: MetricsExporter): void {
   const [names = "", values = ""] = read("net/netstat").match(/^IpExt: .*$/gm) ?? []
   const readOctets = (name: string) => Number(values.split(" ")[names.split(" ").indexOf(name)] ?? 0)
   const received = "process_network_receive_bytes_total"

@@ -1,5 +1,5 @@
 import { kernelRouteProtocolId } from "../../actors/session/kernel-plan.ts"
-import { type BgpActorConfig, bgpActor } from "../../actors/session/bgp.ts"
+import { type BgpPeerSupervisorConfig, bgpPeerSupervisorActor } from "../../actors/session/bgp.ts"
 import { enablePermittedCapabilities } from "../../io/capabilities.ts"
 import { createKernelRoutingApi } from "../../io/routing.ts"
 import { sendIcmpv6ToAllNodes } from "../../io/link-messages.ts"
@@ -10,7 +10,7 @@ import { runActorInThisThread } from "../../supervision/thread.ts"
 import { type BaseWorkerThreadConfig, createThreadLogger } from "./thread.ts"
 
 /** The start-up settings of the BGP thread. */
-export type BgpThreadConfig = BgpActorConfig & BaseWorkerThreadConfig
+export type BgpThreadConfig = BgpPeerSupervisorConfig & BaseWorkerThreadConfig
 
 const { prepare, prepareListener, ...capabilities } = syscallBasedTcpSocketFactory
 const network = {
@@ -20,7 +20,7 @@ const network = {
   ...capabilities,
 }
 
-runActorInThisThread(bgpActor, {
+runActorInThisThread(bgpPeerSupervisorActor, {
   environment() {
     enablePermittedCapabilities()
     return createRealActorEnvironment({ network, routing: createKernelRoutingApi(kernelRouteProtocolId) })

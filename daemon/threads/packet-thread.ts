@@ -16,7 +16,7 @@ export interface PacketSocketThreadConfig extends BaseWorkerThreadConfig {
  * Runs an actor as the top-level actor of this worker thread, with an event loop that supports raw packet sockets. `extend`
  * returns additions to the actor's environment.
  */
-export function runActorInPacketSocketThread<Config, State, Message>(
+export function runActorWithRawSocketSupport<Config, State, Message>(
   actor: Actor<Config, State, Message>,
   extend?: (loop: SocketPollEventLoop, config: PacketSocketThreadConfig) => ActorEnvironmentOverrides,
 ): void {

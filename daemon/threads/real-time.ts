@@ -16,7 +16,7 @@ export const readTimesThreadLostRealTimePriority = (counter: SharedArrayBuffer):
   Atomics.load(new Int32Array(counter), 0)
 
 /** Returns a function that turns real-time scheduling of this thread on or off. It has no effect without CAP_SYS_NICE. */
-export function createRealTimePriorityToggle(
+export function createRealTimeSchedulingToggle(
   threadName: string,
   config: RealTimePriorityThreadConfig,
   { timers }: SocketPollEventLoop,

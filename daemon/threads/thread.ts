@@ -10,7 +10,7 @@ export interface BaseWorkerThreadConfig {
 type Thread = "layer2" | "bgp" | "bfd" | "address-probe" | "gossip" | "probe" | "capture"
 
 /** Returns the URL of a thread's module: `.ts` in the sources, and `.mjs` in the image. */
-export const getThreadModuleUrl = (name: Thread): string =>
+export const getWorkerScriptUrl = (name: Thread): string =>
   new URL(`./${name}${path.extname(import.meta.url)}`, import.meta.url).href
 
 /** Creates a thread's logger, which writes to the standard output of the process. */

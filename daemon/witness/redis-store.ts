@@ -1,9 +1,9 @@
 import type { Redis, RedisOptions } from "ioredis"
 import type {
   NodeIdentityForSplitBrainDetection,
-  IpOwnersRecordedInRedis,
-  NodeClaimOnServiceIpInRedis,
-  RequestToRecordIpOwnerInRedis,
+  AnnouncingNodesRecordedInRedis,
+  AnnouncingNodeRecordInRedis,
+  RequestToRecordAnnouncingNodeInRedis,
   RedisClientForSplitBrainDetection,
 } from "../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -56,8 +56,8 @@ export async function openRedisForSplitBrainDetection({
   }
   const runScripts = async (
     claimant: NodeIdentityForSplitBrainDetection,
-    queries: readonly RequestToRecordIpOwnerInRedis[],
-  ): Promise<readonly IpOwnersRecordedInRedis[]> => {
+    queries: readonly RequestToRecordAnnouncingNodeInRedis[],
+  ): Promise<readonly AnnouncingNodesRecordedInRedis[]> => {
     await ensureConnected()
     if (queries.length === 0) await redis.ping()
     // Split the addresses over several short Lua script calls, so that Redis can serve other clients in between. The calls
@@ -83,7 +83,7 @@ export async function openRedisForSplitBrainDetection({
 function buildScriptArguments(
   prefix: string,
   { node, macs, ttlMs }: NodeIdentityForSplitBrainDetection,
-  queries: readonly RequestToRecordIpOwnerInRedis[],
+  queries: readonly RequestToRecordAnnouncingNodeInRedis[],
 ) {
   const keys = queries.flatMap(({ ip }) => [`${prefix}claims:${ip}`, `${prefix}epoch:${ip}`])
   const operations = queries.map(({ operation }) => {
@@ -101,7 +101,7 @@ function redactError(error: unknown, password: string | undefined): string {
 }
 
 /** Parses the reply of `redisAddressClaimLuaScript`. Validates it, because another program may write to the same Redis keys. */
-function parseResponses(reply: unknown, expected: number): readonly IpOwnersRecordedInRedis[] {
+function parseResponses(reply: unknown, expected: number): readonly AnnouncingNodesRecordedInRedis[] {
   if (!Array.isArray(reply) || reply.length !== expected) throw new Error("unexpected reply from Redis")
   return reply.map((entry: unknown) => {
     const [own, others] = Array.isArray(entry) ? (entry as unknown[]) : []
@@ -110,7 +110,7 @@ function parseResponses(reply: unknown, expected: number): readonly IpOwnersReco
   })
 }
 
-function parseClaim(reply: unknown): NodeClaimOnServiceIpInRedis {
+function parseClaim(reply: unknown): AnnouncingNodeRecordInRedis {
   const [node, epoch, sinceMs, renewedMs, macs] = Array.isArray(reply) ? (reply as unknown[]) : []
   if (typeof node !== "string" || typeof macs !== "string" || ![epoch, sinceMs, renewedMs].every(Number.isSafeInteger))
     throw new Error("Redis returned a malformed record of which node announces an address")

@@ -2,7 +2,7 @@ import type { ServiceKey } from "../../config/objects.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /** The Service that an address is retained for, and when it released the address (Unix milliseconds). */
-export interface FormerOwnerServiceOfReleasedIp {
+export interface PreviousIpOwner {
   readonly service: ServiceKey
   readonly releasedAtMs: number
 }
@@ -17,7 +17,7 @@ export type AddressConflictProbeResult = { readonly kind: "free" } | { readonly 
  * - `probe`: the result of an ARP or NDP probe, which may show that another host has the address.
  */
 export interface AddressReservation {
-  readonly retention?: FormerOwnerServiceOfReleasedIp
+  readonly retention?: PreviousIpOwner
   /** A sentence that says what else uses the IP address, such as "10.0.0.1 is also the address of node n1". */
   readonly knownUse?: string
   readonly probe?: AddressConflictProbeResult

@@ -4,7 +4,7 @@ import { type Ip, ipFromNumber, parseIp } from "../../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 
 /** Addresses that are already in use or are unusable, each with a sentence such as "10.0.0.1 is also the address of node n1". */
-export type AddressInUseMessagesByIp = ReadonlyMap<Ip, string>
+export type AddressConflictDescriptionsByIp = ReadonlyMap<Ip, string>
 
 function addUse(uses: Map<Ip, string>, addresses: readonly (string | undefined)[], describe: (ip: Ip) => string): void {
   for (const text of addresses) {
@@ -14,7 +14,7 @@ function addUse(uses: Map<Ip, string>, addresses: readonly (string | undefined)[
 }
 
 /** Finds the addresses of nodes and BGP peers, and the network and broadcast addresses of their subnets. */
-export function findIpsTakenByNodesAndBgpPeers(resources: MetallbConfigResources): AddressInUseMessagesByIp {
+export function findIpsTakenByNodesAndBgpPeers(resources: MetallbConfigResources): AddressConflictDescriptionsByIp {
   const { nodes, peers, pools } = resources
   const uses = new Map<Ip, string>()
   for (const { name, spec } of peers) {
@@ -44,7 +44,7 @@ export function findIpsTakenByNodesAndBgpPeers(resources: MetallbConfigResources
 export function findServiceIpsAssignedByOthers(
   service: ParsedService,
   loadBalancerClass: string,
-): AddressInUseMessagesByIp {
+): AddressConflictDescriptionsByIp {
   const { key, clusterIPs, externalIPs = [], ingress } = service
   const uses = new Map<Ip, string>()
   addUse(uses, clusterIPs, (ip) => `${ip} is also the cluster IP of Service ${key}`)

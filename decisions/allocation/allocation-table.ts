@@ -12,10 +12,10 @@ import {
 } from "./pool-allocator.ts"
 import { groupAddressesByPool } from "./pool-index.ts"
 import type { AddressAllocationError } from "./reasons.ts"
-import { LazyDeletionMap } from "./tombstone-map.ts"
+import { MapOptimizedForFrequentDeletes } from "./tombstone-map.ts"
 
 /** A request to assign addresses to a Service, or to release the Service's addresses. */
-export type AllocationRequest = PoolAllocationRequest | { readonly kind: "release"; readonly key: ServiceKey }
+export type IpAssignOrReleaseRequest = PoolAllocationRequest | { readonly kind: "release"; readonly key: ServiceKey }
 
 /**
  * A request to assign addresses from `pool` to a Service. On success, they replace the Service's previous addresses.
@@ -67,10 +67,10 @@ export function mergeNewAddressesIntoAssignment(
 }
 
 /** Tracks the address assignments of all pools without actors, to simulate allocations outside the controller. */
-export class AllocationTable {
+export class IpAllocationTable {
   #allocators: ReadonlyMap<string, PoolAllocator> = new Map()
   #pools: ReadonlyMap<string, ValidatedAddressPool> = new Map()
-  #assignments = new LazyDeletionMap<ServiceKey, MultiPoolAddressAssignment>()
+  #assignments = new MapOptimizedForFrequentDeletes<ServiceKey, MultiPoolAddressAssignment>()
 
   constructor(pools: ReadonlyMap<string, ValidatedAddressPool>) {
     this.reconfigure(pools)
@@ -80,7 +80,7 @@ export class AllocationTable {
     return this.#pools
   }
 
-  handle(request: AllocationRequest): PoolAllocationResponse {
+  handle(request: IpAssignOrReleaseRequest): PoolAllocationResponse {
     if (request.kind === "release") {
       this.release(request.key)
       return ok([])
@@ -135,7 +135,7 @@ export class AllocationTable {
     const before = [...this.#assignments.values()]
     this.#allocators = new Map([...pools].map(([name, pool]) => [name, new PoolAllocator(pool)]))
     this.#pools = new Map(pools)
-    this.#assignments = new LazyDeletionMap()
+    this.#assignments = new MapOptimizedForFrequentDeletes()
     for (const assignment of before)
       if ((groupAddressesByPool(this.#pools, assignment.addresses)?.size ?? 0) <= assignment.byPool.size)
         this.adopt(assignment)

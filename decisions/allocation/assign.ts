@@ -3,7 +3,7 @@ import type { ParsedService } from "../../config/objects.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import { type IpFamily, type Ip, getIpFamily } from "../../protocols/ip.ts"
 import { type CandidateAddressForAllocation, compareIpsByAllocationPreference } from "./address-candidate.ts"
-import type { AllocationRequest, PoolAllocationResponse } from "./allocation-table.ts"
+import type { IpAssignOrReleaseRequest, PoolAllocationResponse } from "./allocation-table.ts"
 import { checkServiceMayUsePool } from "./compatibility.ts"
 import type { ServiceIpAllocationInputs } from "./outcome.ts"
 import { groupAddressesByPool } from "./pool-index.ts"
@@ -11,7 +11,7 @@ import type { AddressAllocationError } from "./reasons.ts"
 import { mayTakeDualStackIpsFromTwoPools, parseServiceStatusAddresses } from "./request.ts"
 
 /** An allocation decision as a generator. It yields each request for an address pool, and is resumed with the pool's response. */
-export type AddressAllocationCoroutine<Outcome> = Generator<AllocationRequest, Outcome, PoolAllocationResponse>
+export type AddressAllocationCoroutine<Outcome> = Generator<IpAssignOrReleaseRequest, Outcome, PoolAllocationResponse>
 
 /** The addresses granted to a Service. `pool` is their pool's name, or `a,b` if they come from two pools. */
 export interface AddressesGrantedToService {
@@ -82,7 +82,7 @@ export const listReservedIpsUsableAsLastResort = (
  * @param candidates The alternatives to choose from. Each has one address per IP family.
  * @param alreadyAssigned The addresses that the Service keeps in addition.
  */
-export function* assignFallbackIpsOnPoolExhaustion(
+export function* assignReservedIpsIfPoolIsExhausted(
   context: ServiceIpAllocationInputs,
   candidates: readonly (readonly CandidateAddressForAllocation[])[],
   alreadyAssigned: readonly Ip[] = [],
@@ -109,7 +109,7 @@ export function* assignFallbackIpsOnPoolExhaustion(
  * If no address is free, takes one that is reserved for another Service. The last resort is an address with a known
  * conflict, such as a node's address.
  */
-export function* assignFromPool(
+export function* assignAddressesFromPools(
   context: ServiceIpAllocationInputs,
   names: readonly string[],
   families: readonly IpFamily[],
@@ -121,7 +121,7 @@ export function* assignFromPool(
     const response = yield { kind: "take", pool: only, terms, families, keep: alreadyAssigned }
     if (response.ok) return ok({ addresses: response.value, pool: only })
     return (
-      (yield* assignFallbackIpsOnPoolExhaustion(
+      (yield* assignReservedIpsIfPoolIsExhausted(
         context,
         listReservedIpsUsableAsLastResort(response.error),
         alreadyAssigned,
@@ -141,7 +141,7 @@ export function* assignFromPool(
     }
     offer.push(...candidates.sort((a, b) => compareIpsByAllocationPreference(terms.key, a, b)).slice(0, 1))
   }
-  const granted = yield* assignFallbackIpsOnPoolExhaustion(
+  const granted = yield* assignReservedIpsIfPoolIsExhausted(
     context,
     offer.length === families.length ? [offer] : [],
     alreadyAssigned,

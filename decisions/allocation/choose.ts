@@ -6,12 +6,12 @@ import type { CandidateAddressForAllocation } from "./address-candidate.ts"
 import {
   type AddressAllocationCoroutine,
   assignAllGivenAddressesOrNone,
-  assignFallbackIpsOnPoolExhaustion,
+  assignReservedIpsIfPoolIsExhausted,
   listReservedIpsUsableAsLastResort,
   groupAddressesByPermittedPool,
   type AddressesGrantedToService,
   type GrantedAddressesOrError,
-  assignFromPool,
+  assignAddressesFromPools,
 } from "./assign.ts"
 import { checkServiceMayUsePool, canPoolAutoAssignToService, rankPoolsForAutoAssignment } from "./compatibility.ts"
 import { pickFirstAddressPerIpFamily, getOtherIpFamily, getIpFamilyOrDualStack } from "./families.ts"
@@ -117,7 +117,7 @@ function* restoreRetained(
     const from = names.length > 0 ? names : [findPoolContainingAddresses(pools, [address])?.name ?? ""]
     const granted = options.some((families) => families.length === 1)
       ? yield* assignAllGivenAddressesOrNone(context, [address])
-      : yield* assignFromPool(context, from, [getOtherIpFamily(address)], [address])
+      : yield* assignAddressesFromPools(context, from, [getOtherIpFamily(address)], [address])
     if (granted.ok) return granted.value
     reasons.push({ kind: "not-restored", address, cause: granted.error })
   }
@@ -132,7 +132,7 @@ function* chooseFromPools(
   let firstRefusal: AddressAllocationError | undefined
   // Try dual-stack first, then IPv4, then IPv6. Like MetalLB, ignore the primary family if the Service names its pool.
   for (const families of options.toSorted((a, b) => b.length - a.length || (a.includes("ipv4") ? -1 : 1))) {
-    const granted = yield* assignFromPool(context, names, families)
+    const granted = yield* assignAddressesFromPools(context, names, families)
     if (granted.ok) return granted
     firstRefusal ??= granted.error
   }
@@ -179,7 +179,7 @@ function* chooseFromAnyPool(
       }
   const usable = [...offers.values()].filter(({ families }) => acceptable.includes(families))
   const candidates = usable.map(({ addresses }) => addresses)
-  const granted = yield* assignFallbackIpsOnPoolExhaustion(context, candidates)
+  const granted = yield* assignReservedIpsIfPoolIsExhausted(context, candidates)
   if (granted === undefined) return err({ kind: "none-available" })
   const isPinned = granted.ok && pinned.some(({ name }) => name === granted.value.pool)
   return withMethod(isPinned ? "pinned" : "automatic", granted)

@@ -1,7 +1,7 @@
 import type { ParsedService } from "../../config/objects.ts"
 import { quoteStringLikeGo, quoteStringListLikeGo } from "../../config/go-text.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
-import type { AllocationTable } from "./allocation-table.ts"
+import type { IpAllocationTable } from "./allocation-table.ts"
 import { chooseAddresses } from "./choose.ts"
 import { getOtherIpFamily } from "./families.ts"
 import { tryKeepCurrentAddresses } from "./keep.ts"
@@ -10,9 +10,9 @@ import {
   type DesiredServiceAddresses,
   buildAllocationDecisionWithReasons,
   type ServiceIpAllocationInputs,
-  addNormalEvent,
-  addWarningEvent,
-  warnIfAssignedIpsAreUsedElsewhere,
+  addKubernetesNormalEvent,
+  addKubernetesWarningEvent,
+  warnAboutAddressConflicts,
 } from "./outcome.ts"
 import type { AddressAssignment } from "./pool-allocator.ts"
 import { type AllocationReason, describeAddressAllocationError, type AddressAllocationError } from "./reasons.ts"
@@ -20,7 +20,7 @@ import { canAddSecondIpFamily, getRequestedPools, getAddressSharingConstraints }
 import {
   type AddressAllocationCoroutine,
   type AddressesGrantedToService,
-  assignFromPool,
+  assignAddressesFromPools,
   withAddressConflictChecks,
 } from "./assign.ts"
 import type { AddressAllocationHints } from "./reservations.ts"
@@ -28,7 +28,7 @@ import { findPoolContainingAddresses } from "./pool-index.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /** The address pools, with a method that answers allocation requests synchronously. */
-type InMemoryPoolAllocator = Pick<AllocationTable, "pools" | "handle">
+type InMemoryPoolAllocator = Pick<IpAllocationTable, "pools" | "handle">
 
 /**
  * Chooses a Service's addresses synchronously, and records them in `table`, an in-memory model of the address pools.
@@ -60,7 +60,7 @@ export function* reconcileServiceAddressAllocation(
     context.reasons.push(unservable)
     if (unservable.kind === "dual-stack-needs-two-cluster-ips") {
       const text = `Service requires dual stack but not enough clusterips [${unservable.clusterIPs.join(" ")}]`
-      addWarningEvent(context, "not enough clusterips", text)
+      addKubernetesWarningEvent(context, "not enough clusterips", text)
     }
     yield { kind: "release", key: service.key }
     const state = unservable.kind === "not-a-load-balancer" ? "not-wanted" : "waiting"
@@ -98,14 +98,14 @@ function* allocate(context: ServiceIpAllocationInputs): AddressAllocationCorouti
   if (!chosen.ok) {
     reasons.push({ kind: "not-assigned", refusal: chosen.error })
     const text = `Failed to allocate IP for ${quoteStringLikeGo(service.key)}: ${describeAddressAllocationError(chosen.error)}`
-    if (chosen.error.kind !== "probe-pending") addWarningEvent(context, "AllocationFailed", text)
+    if (chosen.error.kind !== "probe-pending") addKubernetesWarningEvent(context, "AllocationFailed", text)
     return { state: "waiting", ingress: [], isWaitingForRelease: isTransient(chosen.error) }
   }
   const { addresses, pool } = chosen.value
   reasons.push({ kind: "assigned", ...chosen.value })
-  if (chosen.value.method === "requested-addresses") warnIfAssignedIpsAreUsedElsewhere(context, addresses)
+  if (chosen.value.method === "requested-addresses") warnAboutAddressConflicts(context, addresses)
   addSkippedProbes(context, addresses)
-  addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteStringListLikeGo(addresses)}`)
+  addKubernetesNormalEvent(context, "IPAllocated", `Assigned IP ${quoteStringListLikeGo(addresses)}`)
   // Add the second IP family in the same reconcile. MetalLB adds it in the next reconcile.
   if (canAddSecondIpFamily(service, addresses)) return yield* addFamily(context, { addresses, pool })
   return { state: "assigned", ingress: addresses, pool, isWaitingForRelease: false }
@@ -120,18 +120,18 @@ function* addFamily(
   const names = [...new Set([pool, ...getRequestedPools(service)])].filter((name) => pools.has(name))
   const grown = yield* withAddressConflictChecks(
     context,
-    assignFromPool(context, names, addresses.map(getOtherIpFamily), addresses),
+    assignAddressesFromPools(context, names, addresses.map(getOtherIpFamily), addresses),
   )
   if (!grown.ok) {
     reasons.push({ kind: "family-not-added", refusal: grown.error })
     const text = `cannot assign additional IP in PreferDualStack: ${describeAddressAllocationError(grown.error)}`
-    if (grown.error.kind !== "probe-pending") addNormalEvent(context, "AdditionalAssignFailed", text)
+    if (grown.error.kind !== "probe-pending") addKubernetesNormalEvent(context, "AdditionalAssignFailed", text)
     return { state: "assigned", ingress: addresses, pool, isWaitingForRelease: true }
   }
   const ingress = grown.value.addresses
   reasons.push({ kind: "assigned", ...grown.value, method: "added-family" })
   addSkippedProbes(context, ingress.slice(1))
-  addNormalEvent(context, "IPAllocated", `Assigned additional IP ${quoteStringLikeGo(ingress.at(-1) ?? "")}`)
+  addKubernetesNormalEvent(context, "IPAllocated", `Assigned additional IP ${quoteStringLikeGo(ingress.at(-1) ?? "")}`)
   return { state: "assigned", ingress, pool: grown.value.pool, isWaitingForRelease: false }
 }
 

@@ -1,4 +1,4 @@
-import { LazyDeletionMap } from "./tombstone-map.ts"
+import { MapOptimizedForFrequentDeletes } from "./tombstone-map.ts"
 
 /**
  * The free addresses of one range, as numbers. Finds the lowest free address in amortized logarithmic time. A cursor moves upward
@@ -7,7 +7,7 @@ import { LazyDeletionMap } from "./tombstone-map.ts"
 export class FreeAddressIndex {
   readonly #last: bigint
   readonly #isUsable: (number: bigint) => boolean
-  readonly #taken = new LazyDeletionMap<bigint, true>()
+  readonly #taken = new MapOptimizedForFrequentDeletes<bigint, true>()
   readonly #holes = new Heap()
   #next: bigint
 
@@ -38,7 +38,7 @@ export class FreeAddressIndex {
 /** A binary heap without duplicates, smallest first. */
 class Heap {
   readonly #items: bigint[] = []
-  readonly #members = new LazyDeletionMap<bigint, true>()
+  readonly #members = new MapOptimizedForFrequentDeletes<bigint, true>()
 
   min(): bigint | undefined {
     return this.#items[0]

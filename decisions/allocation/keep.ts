@@ -5,10 +5,10 @@ import { prefersDualStack, hasSameAddresses, getIpFamilyOrDualStack } from "./fa
 import {
   type DesiredServiceAddresses,
   type ServiceIpAllocationInputs,
-  addNormalEvent,
+  addKubernetesNormalEvent,
   getNormalizedLoadBalancerIps,
-  addWarningEvent,
-  warnIfAssignedIpsAreUsedElsewhere,
+  addKubernetesWarningEvent,
+  warnAboutAddressConflicts,
 } from "./outcome.ts"
 import { describeAddressAllocationError, type IpFamilyError, type IpFamilyOrDualStack } from "./reasons.ts"
 import {
@@ -20,7 +20,7 @@ import {
 } from "./request.ts"
 
 /** The result of checking whether a Service can keep its current addresses. */
-export type KeepOrReallocateIpsDecision =
+export type KeepCurrentIpsDecision =
   /** The Service keeps its address, and may get a second one of the other IP family. */
   | { readonly kind: "holds"; readonly addresses: readonly Ip[]; readonly pool: string }
   /** The Service needs new addresses, because it has none or cannot keep them. */
@@ -31,7 +31,7 @@ export type KeepOrReallocateIpsDecision =
 /** Decides whether the Service keeps the addresses in its status. */
 export function* tryKeepCurrentAddresses(
   context: ServiceIpAllocationInputs,
-): AddressAllocationCoroutine<KeepOrReallocateIpsDecision> {
+): AddressAllocationCoroutine<KeepCurrentIpsDecision> {
   const { service, reasons } = context
   const present = getNormalizedLoadBalancerIps(service)
   if (present.length === 0) return { kind: "needs" }
@@ -55,7 +55,7 @@ export function* tryKeepCurrentAddresses(
   if (!requested.ok) {
     reasons.push({ kind: "request-invalid", error: requested.error })
     const text = `invalid requested loadbalancer IPs: ${describeAddressAllocationError(requested.error)}`
-    addWarningEvent(context, "LoadBalancerFailed", text)
+    addKubernetesWarningEvent(context, "LoadBalancerFailed", text)
     if (isUnchanged) return settle({ state: "waiting", ingress: current, pool, isWaitingForRelease: false })
     yield { kind: "release", key: service.key }
     return settle({ state: "waiting", ingress: [], isWaitingForRelease: false })
@@ -67,11 +67,11 @@ export function* tryKeepCurrentAddresses(
     const kept = yield* assignAllGivenAddressesOrNone(context, requested.value)
     if (!kept.ok) return { kind: "needs" }
     reasons.push({ kind: "assigned", ...kept.value, method: "requested-addresses" })
-    addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteStringListLikeGo(requested.value)}`)
+    addKubernetesNormalEvent(context, "IPAllocated", `Assigned IP ${quoteStringListLikeGo(requested.value)}`)
     return settle({ state: "assigned", ingress: requested.value, pool: kept.value.pool, isWaitingForRelease: false })
   }
   reasons.push({ kind: "kept", addresses: current, pool })
-  warnIfAssignedIpsAreUsedElsewhere(context, current)
+  warnAboutAddressConflicts(context, current)
   if (canAddSecondIpFamily(service, current)) return { kind: "holds", addresses: current, pool }
   return settle({ state: "assigned", ingress: current, pool, isWaitingForRelease: false })
 }
@@ -86,11 +86,11 @@ function* readopt(
   if (kept.ok) return kept.value.pool
   reasons.push({ kind: "not-kept", addresses, refusal: kept.error })
   const text = `current IP for ${quoteStringLikeGo(service.key)} not allowed by config, will attempt for new IP assignment`
-  addNormalEvent(context, "ClearAssignment", `${text}: ${describeAddressAllocationError(kept.error)}`)
+  addKubernetesNormalEvent(context, "ClearAssignment", `${text}: ${describeAddressAllocationError(kept.error)}`)
   return undefined
 }
 
-const settle = (conclusion: DesiredServiceAddresses): KeepOrReallocateIpsDecision => ({ kind: "settled", conclusion })
+const settle = (conclusion: DesiredServiceAddresses): KeepCurrentIpsDecision => ({ kind: "settled", conclusion })
 
 /** Returns the addresses that the Service already has, if they match the IP families that it requests. */
 function matchFamilies(
@@ -103,7 +103,7 @@ function matchFamilies(
   if (!family.ok) {
     reasons.push({ kind: "current-family-unknown", error: family.error })
     const text = `Failed to retrieve LBIPs IPFamily for ${quoteStringListLikeGo(present)}`
-    addWarningEvent(context, "nolbIPsIPFamily", `${text}: ${describeAddressAllocationError(family.error)}`)
+    addKubernetesWarningEvent(context, "nolbIPsIPFamily", `${text}: ${describeAddressAllocationError(family.error)}`)
   }
   if (wanted === undefined) return undefined
   if (family.ok && (family.value === wanted || (wanted === "dual" && prefersDualStack(service))))
@@ -116,5 +116,5 @@ function addUnknownFamily(context: ServiceIpAllocationInputs, error: IpFamilyErr
   context.reasons.push({ kind: "service-family-unknown", error })
   const { clusterIPs } = context.service
   const text = `Failed to retrieve ClusterIPs IPFamily for ${quoteStringListLikeGo(clusterIPs)} ${clusterIPs[0] ?? ""}`
-  addWarningEvent(context, "noclusterIPsIPFamily", `${text}: ${describeAddressAllocationError(error)}`)
+  addKubernetesWarningEvent(context, "noclusterIPsIPFamily", `${text}: ${describeAddressAllocationError(error)}`)
 }

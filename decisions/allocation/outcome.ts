@@ -58,17 +58,17 @@ export interface ServiceIpAllocationInputs {
 }
 
 /** Queues a Kubernetes Event of type Warning. The Event is dropped if the allocation leaves the Service unchanged. */
-export function addWarningEvent(context: ServiceIpAllocationInputs, reason: string, message: string): void {
+export function addKubernetesWarningEvent(context: ServiceIpAllocationInputs, reason: string, message: string): void {
   context.events.push({ type: "Warning", reason, message })
 }
 
 /** Queues a Kubernetes Event of type Normal. The Event is sent only if the address allocation changes the Service. */
-export function addNormalEvent(context: ServiceIpAllocationInputs, reason: string, message: string): void {
+export function addKubernetesNormalEvent(context: ServiceIpAllocationInputs, reason: string, message: string): void {
   context.events.push({ type: "Normal", reason, message })
 }
 
 /** Checks whether something else, such as a node, uses any of `addresses`. Adds the reason `address-in-use` for each match. */
-export function warnIfAssignedIpsAreUsedElsewhere(
+export function warnAboutAddressConflicts(
   { hints, reasons }: ServiceIpAllocationInputs,
   addresses: readonly Ip[],
 ): void {

@@ -10,7 +10,7 @@ import {
 import { countPoolCapacity, isIpv4EndingIn0Or255, type AddressRange, listAssignableIpRangesOfPool } from "./capacity.ts"
 import { FreeAddressIndex } from "./free-space.ts"
 import type { AddressAllocationError } from "./reasons.ts"
-import { LazyDeletionMap } from "./tombstone-map.ts"
+import { MapOptimizedForFrequentDeletes } from "./tombstone-map.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
 
 /** The properties that determine whether Services can share an address. */
@@ -62,12 +62,12 @@ interface Block extends AddressRange {
 export class PoolAllocator {
   readonly pool: ValidatedAddressPool
   readonly #available: Record<IpFamily, bigint>
-  readonly #reservations = new LazyDeletionMap<Ip, CandidateAddressForAllocation>()
+  readonly #reservations = new MapOptimizedForFrequentDeletes<Ip, CandidateAddressForAllocation>()
   readonly #blocks: readonly Block[]
-  readonly #used = new LazyDeletionMap<Ip, AddressUsers>()
-  readonly #assignments = new LazyDeletionMap<ServiceKey, AddressAssignment>()
+  readonly #used = new MapOptimizedForFrequentDeletes<Ip, AddressUsers>()
+  readonly #assignments = new MapOptimizedForFrequentDeletes<ServiceKey, AddressAssignment>()
   /** The assigned addresses that more Services can share, indexed by `allow-shared-ip` value and Pod selector. */
-  readonly #shared = new LazyDeletionMap<string, Set<Ip>>()
+  readonly #shared = new MapOptimizedForFrequentDeletes<string, Set<Ip>>()
   readonly #assigned = { ipv4: 0n, ipv6: 0n }
 
   constructor(pool: ValidatedAddressPool) {
@@ -79,7 +79,7 @@ export class PoolAllocator {
     })
   }
 
-  get assignments(): Pick<LazyDeletionMap<ServiceKey, AddressAssignment>, "get" | "values"> {
+  get assignments(): Pick<MapOptimizedForFrequentDeletes<ServiceKey, AddressAssignment>, "get" | "values"> {
     return this.#assignments
   }
 

@@ -5,7 +5,7 @@ import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { AddressConflictProbeResult, AddressReservation, ReservationsByAddress } from "./address-candidate.ts"
-import type { AddressInUseMessagesByIp } from "./addresses-in-use.ts"
+import type { AddressConflictDescriptionsByIp } from "./addresses-in-use.ts"
 import { findPoolContainingAddresses } from "./pool-index.ts"
 import { parseServiceStatusAddresses, getValidRequestedAddresses } from "./request.ts"
 import { ServiceIpReservationTable } from "./retention-table.ts"
@@ -17,7 +17,7 @@ export interface AddressAllocationHints {
   /** The addresses that were last assigned to a Service with this namespace and name, in order of preference. */
   readonly retained?: readonly Ip[]
   /** The Service's previous, current or requested addresses that are also used by something else, such as a node. */
-  readonly knownUses?: AddressInUseMessagesByIp
+  readonly knownUses?: AddressConflictDescriptionsByIp
   /**
    * Applies to pools that probe new addresses for conflicts by ARP or NDP. Absent in a simulated allocation.
    * - `required`: a new address must be probed before it is assigned.
@@ -33,7 +33,7 @@ export interface AddressAllocationHints {
 export class AddressReservationTracker {
   readonly retention: ServiceIpReservationTable
   readonly #changed = new Set<Ip>()
-  readonly #usesBySource = new Map<string, AddressInUseMessagesByIp>()
+  readonly #usesBySource = new Map<string, AddressConflictDescriptionsByIp>()
   readonly #sourcesByAddress = new Map<Ip, Set<string>>()
   readonly #probes = new Map<Ip, AddressConflictProbeResult>()
 
@@ -47,7 +47,7 @@ export class AddressReservationTracker {
    * @param source A Service's `namespace/name` for addresses such as its cluster IPs, or `configuration` for the
    *   addresses of nodes and BGP peers.
    */
-  setKnownUses(source: string, uses: AddressInUseMessagesByIp | undefined): void {
+  setKnownUses(source: string, uses: AddressConflictDescriptionsByIp | undefined): void {
     const previous = this.#usesBySource.get(source)
     if (isDeepStrictEqual(previous, uses)) return
     for (const address of previous?.keys() ?? []) {

@@ -9,7 +9,7 @@ import {
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { FormerOwnerServiceOfReleasedIp } from "./address-candidate.ts"
+import type { PreviousIpOwner } from "./address-candidate.ts"
 import { pickFirstAddressPerIpFamily } from "./families.ts"
 import { findPoolContainingAddresses } from "./pool-index.ts"
 import { getAddressSharingConstraints } from "./request.ts"
@@ -28,7 +28,7 @@ export class ServiceIpReservationTable {
   /** How many entries were dropped from this table to fit the size limit of the ConfigMap that stores the table. */
   evictions = 0
   readonly #records = new Map<ServiceKey, ServiceIpReservation>()
-  readonly #byAddress = new Map<Ip, readonly FormerOwnerServiceOfReleasedIp[]>()
+  readonly #byAddress = new Map<Ip, readonly PreviousIpOwner[]>()
   readonly #replacements = new Map<ServiceKey, { readonly addresses: readonly Ip[]; readonly sinceMs: number }>()
   readonly #onChange: (address: Ip) => void
 
@@ -46,7 +46,7 @@ export class ServiceIpReservationTable {
   }
 
   /** Maps each released address to the Services for which it is retained. The Service that released it last comes first. */
-  get byAddress(): ReadonlyMap<Ip, readonly FormerOwnerServiceOfReleasedIp[]> {
+  get byAddress(): ReadonlyMap<Ip, readonly PreviousIpOwner[]> {
     return this.#byAddress
   }
 

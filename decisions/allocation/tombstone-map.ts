@@ -3,7 +3,7 @@
  * hash chain, which slows lookups in a large map. This class instead sets a deleted key to undefined, and removes such keys once
  * they make up half of the map.
  */
-export class LazyDeletionMap<K, V extends object | string | true> {
+export class MapOptimizedForFrequentDeletes<K, V extends object | string | true> {
   readonly #slots = new Map<K, V | undefined>()
   #size = 0
 
@@ -38,5 +38,5 @@ export class LazyDeletionMap<K, V extends object | string | true> {
   }
 }
 
-/** `LazyDeletionMap` compacts itself only if it has more than this many slots. A deleted key occupies a slot until then. */
+/** `MapOptimizedForFrequentDeletes` compacts itself only if it has more than this many slots. A deleted key occupies a slot until then. */
 const minSlots = 64

@@ -18,7 +18,7 @@ import {
   type ServiceLayer2ElectionPolicies,
   mergeL2AdvertisementElectionPolicies,
   type NodeSubnetMismatch,
-  findNodeSubnetMismatch,
+  checkServiceIpsAreInNodeSubnets,
 } from "./policies.ts"
 
 /** The reason why a node cannot be elected to announce a Service by layer 2. */
@@ -55,7 +55,7 @@ export interface Layer2LeaderElectionInputs {
 }
 
 /** The inputs of the single layer 2 election that is held for all Services that share an address. */
-export interface ServiceGroupSharingLayer2Ip {
+export interface ServicesSharingOneIp {
   /**
    * All addresses of the Services that share an IP, including any unshared address of the other IP family. The election
    * ranks nodes by a hash of the first address and the node's name.
@@ -69,7 +69,7 @@ export interface ServiceGroupSharingLayer2Ip {
 /** Options of a layer 2 election: the other Services that share the address, and a restriction to certain nodes. */
 export interface Layer2ElectionOptions {
   /** Set if the Service shares an address with other Services, so that one node is elected for all of them. */
-  readonly shared?: ServiceGroupSharingLayer2Ip | undefined
+  readonly shared?: ServicesSharingOneIp | undefined
   /** The only nodes to consider in the election. If undefined, all nodes are considered. */
   readonly shortlist?: { readonly nodes: readonly string[] } | undefined
 }
@@ -81,7 +81,7 @@ export function buildLayer2LeaderElectionInputs(
   advertisements: readonly L2Advertisement[],
   endpoints: ServiceEndpoints | undefined,
   view: ClusterStateSeenBySpeaker,
-  shared?: ServiceGroupSharingLayer2Ip,
+  shared?: ServicesSharingOneIp,
 ): Layer2LeaderElectionInputs {
   const local =
     shared?.local ?? (hasLocalTrafficPolicy(service) ? countLocalEndpoints([{ service, endpoints }]) : undefined)
@@ -146,11 +146,11 @@ export function findReasonNodeCannotBeLayer2Leader(
 ): ReasonNodeCannotBeLayer2Leader | undefined {
   // This node always counts as a member, even before gossip lists it.
   if (speakers !== "off" && !speakers.has(node) && node !== context.view.nodeName) return "not-a-member"
-  return findExclusionReasonIgnoringLiveness(node, context)
+  return findReasonLiveNodeCannotBeLayer2Leader(node, context)
 }
 
 /** Returns why a node is excluded from a layer 2 election, or undefined. Does not check whether its speaker is alive. */
-export function findExclusionReasonIgnoringLiveness(
+export function findReasonLiveNodeCannotBeLayer2Leader(
   node: string,
   context: Layer2LeaderElectionInputs,
 ): ReasonNodeCannotBeLayer2Leader | undefined {
@@ -189,7 +189,7 @@ function findNodeExclusion(
   if (policies === undefined) return ineligibleReason
   const outside = advertisements
     .filter(({ nodes }) => nodes.has(node))
-    .map((advertisement) => findNodeSubnetMismatch(advertisement, node, ips, policies))
+    .map((advertisement) => checkServiceIpsAreInNodeSubnets(advertisement, node, ips, policies))
   return outside.includes(undefined) ? ineligibleReason : outside[0]
 }
 
@@ -236,12 +236,12 @@ export function describeElectionExclusion(reason: ReasonNodeCannotBeLayer2Leader
 }
 
 /** Drops each L2Advertisement with the election policy `subnet-aware`, unless this node's subnets contain the Service's IPs. */
-export function dropAdvertisementsOnSubnetMismatch(
+export function dropAdvertisementsIfIpIsOutsideNodeSubnets(
   advertisements: readonly L2Advertisement[],
   electionInputs: Layer2LeaderElectionInputs,
 ): readonly L2Advertisement[] {
   const { ips, policies, view } = electionInputs
   return advertisements.filter(
-    (advertisement) => findNodeSubnetMismatch(advertisement, view.nodeName, ips, policies) === undefined,
+    (advertisement) => checkServiceIpsAreInNodeSubnets(advertisement, view.nodeName, ips, policies) === undefined,
   )
 }

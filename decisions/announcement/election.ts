@@ -54,7 +54,7 @@ export function toRankedElectionCandidate(
   const ranked: { -readonly [Field in keyof RankedElectionCandidate]: RankedElectionCandidate[Field] } = {
     node,
     score,
-    digest: computeElectionDigest(node, ip),
+    digest: computeLeaderElectionHash(node, ip),
   }
   if (local !== undefined) {
     const { serving = 0, ready = 0 } = local.byNode.get(node) ?? {}
@@ -84,4 +84,4 @@ export const compareElectionCandidates = (a: RankedElectionCandidate, b: RankedE
   (a.digest < b.digest ? -1 : 1)
 
 /** Returns MetalLB's election hash: the SHA-256 of `<node>#<ip>` in hexadecimal. */
-export const computeElectionDigest = (node: string, ip: Ip): string => hash("sha256", `${node}#${ip}`, "hex")
+export const computeLeaderElectionHash = (node: string, ip: Ip): string => hash("sha256", `${node}#${ip}`, "hex")

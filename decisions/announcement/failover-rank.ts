@@ -8,8 +8,8 @@ import {
   type Layer2ElectionOptions,
   buildLayer2LeaderElectionInputs,
   computeNodePreferenceScore,
-  findExclusionReasonIgnoringLiveness,
-  dropAdvertisementsOnSubnetMismatch,
+  findReasonLiveNodeCannotBeLayer2Leader,
+  dropAdvertisementsIfIpIsOutsideNodeSubnets,
 } from "./candidates.ts"
 import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
 import { type NodePreferencesForLayer2Election, rankElectionCandidates } from "./election.ts"
@@ -83,7 +83,9 @@ export function computeOwnPositionInFailoverOrder(
     (node) => node === me || view.speakerNodes?.has(node) !== false,
   )
   const listEligible = (clusterView: ClusterStateSeenBySpeaker): readonly string[] =>
-    nodes.filter((node) => findExclusionReasonIgnoringLiveness(node, { ...context, view: clusterView }) === undefined)
+    nodes.filter(
+      (node) => findReasonLiveNodeCannotBeLayer2Leader(node, { ...context, view: clusterView }) === undefined,
+    )
   const eligible = listEligible(view)
   const precedence = getNodePreferencesForLayer2Election(election.ip, policies)
   const { claims, spread } = precedence
@@ -119,7 +121,7 @@ export function computeOwnPositionInFailoverOrder(
   })
   return omitUndefined({
     ips: scope.shared?.ips ?? ips,
-    interfaces: mergeAdvertisementInterfaces(dropAdvertisementsOnSubnetMismatch(listCovering(me), context)),
+    interfaces: mergeAdvertisementInterfaces(dropAdvertisementsIfIpIsOutsideNodeSubnets(listCovering(me), context)),
     ahead,
     isDistant: elected.indexOf(me) > maxStandbyNodesPerAddress || undefined,
     interfacesOf: limited.length > 0 ? Object.fromEntries(limited) : undefined,

@@ -1,7 +1,7 @@
 import type { Ip } from "../../protocols/ip.ts"
 import { describeElectionExclusion, type ReasonNodeCannotBeLayer2Leader } from "./candidates.ts"
 import type { RankedElectionCandidate } from "./election.ts"
-import { describePolicyEffectOnLayer2Election, type EffectOfPolicyOnLayer2Election } from "./policies.ts"
+import { describeLeaderElectionPolicyReason, type LeaderElectionPolicyReason } from "./policies.ts"
 
 /** One reason why a node does or does not answer ARP and NDP for a Service. */
 export type Layer2AnnouncementReason =
@@ -27,7 +27,7 @@ export type Layer2AnnouncementReason =
   | { readonly rule: "election"; readonly ip: Ip; readonly candidates: readonly RankedElectionCandidate[] }
   | { readonly rule: "interfaces"; readonly interfaces: "all" | readonly string[] }
   | { readonly rule: "interfaces-missing"; readonly interfaces: readonly string[] }
-  | EffectOfPolicyOnLayer2Election
+  | LeaderElectionPolicyReason
 
 /** Describes one reason why a node does or does not answer ARP and NDP for a Service. */
 export function describeLayer2AnnouncementReason(reason: Layer2AnnouncementReason): string {
@@ -63,7 +63,7 @@ export function describeLayer2AnnouncementReason(reason: Layer2AnnouncementReaso
     case "policy-not-shared":
     case "kept":
     case "spread":
-      return describePolicyEffectOnLayer2Election(reason)
+      return describeLeaderElectionPolicyReason(reason)
   }
 }
 

@@ -11,7 +11,7 @@ import {
   computeNodePreferenceScore,
   findAdvertisementIncompatibleWithIpSharing,
   findReasonNodeCannotBeLayer2Leader,
-  dropAdvertisementsOnSubnetMismatch,
+  dropAdvertisementsIfIpIsOutsideNodeSubnets,
 } from "./candidates.ts"
 import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
 import { rankElectionCandidates } from "./election.ts"
@@ -124,7 +124,7 @@ export function decideLayer2Announcement(
   }
   if (leader !== me) return withhold(withdrawal, ...reasons)
 
-  const interfaces = mergeAdvertisementInterfaces(dropAdvertisementsOnSubnetMismatch(covering, context))
+  const interfaces = mergeAdvertisementInterfaces(dropAdvertisementsIfIpIsOutsideNodeSubnets(covering, context))
   reasons.push({ rule: "interfaces", interfaces })
   const interfacesMissing = interfaces !== "all" && areAllWantedInterfacesMissing(interfaces, view.interfaces)
   if (interfacesMissing) reasons.push({ rule: "interfaces-missing", interfaces })
@@ -155,7 +155,7 @@ export function findNodeToHandAddressTo(
  * Returns true if the node was excluded from a layer 2 election because it is drained.
  * The out-of-service taint and a speaker shutdown also count as drains.
  */
-export function isExcludedOnlyByDrain(
+export function isNodeIneligibleOnlyBecauseOfDrain(
   { reasons }: DecisionWithReasons<Layer2AnnouncementDecision, Layer2AnnouncementReason>,
   nodeName: string,
 ): boolean {

@@ -5,7 +5,7 @@ import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
 import type { NodePreferencesForLayer2Election, RankedElectionCandidate } from "./election.ts"
-import type { BalancedIpToNodeAssignment } from "./spread.ts"
+import type { IpToNodeAssignment } from "./spread.ts"
 
 /** The gossip data for the optional layer 2 election rules, such as each node's subnets and claimed addresses. */
 export type GossipDataForLayer2Election =
@@ -17,7 +17,7 @@ export type GossipDataForLayer2Election =
        * Maps the hash of an address to each claiming node's sequence number. A newer claim has a higher number.
        */
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
-      readonly spread: BalancedIpToNodeAssignment
+      readonly spread: IpToNodeAssignment
     }
   /** The optional layer 2 election rules cannot be used, for example because one speaker does not support them. */
   | { readonly kind: "off"; readonly reason: string }
@@ -30,7 +30,7 @@ export interface NodeSubnets {
 }
 
 /** How an election policy, such as `sticky` or `spread`, affected the election, or why it had no effect. */
-export type EffectOfPolicyOnLayer2Election =
+export type LeaderElectionPolicyReason =
   | { readonly rule: "policies-off"; readonly policies: readonly Layer2ElectionPolicy[]; readonly reason: string }
   /**
    * The effect of the optional election rules in `policies` is unknown. Only speakers have the data to evaluate them,
@@ -67,7 +67,7 @@ export function mergeL2AdvertisementElectionPolicies(
   inputs: GossipDataForLayer2Election | undefined,
 ): {
   readonly policies: ServiceLayer2ElectionPolicies | undefined
-  readonly reasons: readonly EffectOfPolicyOnLayer2Election[]
+  readonly reasons: readonly LeaderElectionPolicyReason[]
 } {
   const named = [...new Set(advertisements.flatMap(({ election }) => election ?? []))].sort()
   if (named.length === 0) return { policies: undefined, reasons: [] }
@@ -75,7 +75,7 @@ export function mergeL2AdvertisementElectionPolicies(
   if (inputs.kind === "off") {
     return { policies: undefined, reasons: [{ rule: "policies-off", policies: named, reason: inputs.reason }] }
   }
-  const reasons: EffectOfPolicyOnLayer2Election[] = []
+  const reasons: LeaderElectionPolicyReason[] = []
   const isSetByAll = (policy: Layer2ElectionPolicy): boolean => {
     if (!named.includes(policy)) return false
     const without = advertisements.filter(({ election }) => election?.includes(policy) !== true)
@@ -106,7 +106,7 @@ export function explainPolicyEffectOnLayer2Leader(
   ip: Ip,
   leader: RankedElectionCandidate | undefined,
   policies: ServiceLayer2ElectionPolicies | undefined,
-): readonly EffectOfPolicyOnLayer2Election[] {
+): readonly LeaderElectionPolicyReason[] {
   if (leader === undefined || policies === undefined) return []
   const { node, claim, place } = leader
   if (claim !== undefined) return [{ rule: "kept", ip, node, epoch: claim }]
@@ -116,7 +116,7 @@ export function explainPolicyEffectOnLayer2Leader(
 }
 
 /** Returns why an L2Advertisement's election policy `subnet-aware` excludes the node, or undefined if it does not. */
-export function findNodeSubnetMismatch(
+export function checkServiceIpsAreInNodeSubnets(
   { election, interfaces }: L2Advertisement,
   node: string,
   ips: readonly Ip[],
@@ -137,7 +137,7 @@ export function findNodeSubnetMismatch(
 /** Builds the inputs of the election policies from the metadata that all speakers publish by gossip. */
 export function buildGossipDataForLayer2Election(
   gossipMetadataByNode: ReadonlyMap<string, GossipNodeMeta>,
-  ipPlacement: BalancedIpToNodeAssignment,
+  ipPlacement: IpToNodeAssignment,
 ): GossipDataForLayer2Election {
   const claims = new Map<number, Map<string, number>>()
   const subnets = new Map<string, NodeSubnets>()
@@ -162,14 +162,13 @@ const rules: readonly string[] = [
   "policy-not-shared",
   "kept",
   "spread",
-] satisfies readonly EffectOfPolicyOnLayer2Election["rule"][]
+] satisfies readonly LeaderElectionPolicyReason["rule"][]
 /** Returns true if `reason` describes how an election policy, such as `sticky` or `spread`, affected a layer 2 election. */
-export const isEffectOfPolicyOnLayer2Election = (reason: {
-  readonly rule: string
-}): reason is EffectOfPolicyOnLayer2Election => rules.includes(reason.rule)
+export const isLeaderElectionPolicyReason = (reason: { readonly rule: string }): reason is LeaderElectionPolicyReason =>
+  rules.includes(reason.rule)
 
 /** Describes how an election policy, such as `sticky` or `spread`, affected an election. */
-export function describePolicyEffectOnLayer2Election(reason: EffectOfPolicyOnLayer2Election): string {
+export function describeLeaderElectionPolicyReason(reason: LeaderElectionPolicyReason): string {
   switch (reason.rule) {
     case "policies-off":
       return `the speakers use the default layer 2 election instead of the policy ${reason.policies.join(", ")}, because ${reason.reason}`

@@ -4,7 +4,7 @@ import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
 
 /** The pool of a Service. If the Service has addresses from pools `a` and `b`, this is a merged pool named `a,b`. */
-export interface PoolContainingServiceAddresses extends ValidatedAddressPool {
+export interface AddressPoolOfService extends ValidatedAddressPool {
   /** The address to announce by layer 2, if only one of a dual-stack Service's two pools uses layer 2. */
   readonly layer2Ips?: readonly [Ip]
 }
@@ -18,7 +18,7 @@ export function findPoolForServiceAddresses(
   ips: readonly Ip[],
   { pools }: ValidatedLoadBalancerConfig,
   labels: Readonly<Record<string, string>>,
-): PoolContainingServiceAddresses | undefined {
+): AddressPoolOfService | undefined {
   const parts = ips.flatMap((ip) => {
     const pool = pools.values().find(({ blocks }) => blocks.some((block) => prefixContains(block, ip)))
     return pool === undefined ? [] : { ip, pool }

@@ -29,7 +29,7 @@ export type AnnouncementDecision =
   | { readonly kind: "ignored" }
 
 /** A reason why a Service is or is not announced. These reasons apply to both BGP and layer 2. */
-export type BgpAndLayer2DecisionReason =
+export type ServiceAnnouncementReason =
   | { readonly rule: "deleted" }
   | { readonly rule: "other-class"; readonly serviceClass?: string; readonly ownClass?: string }
   | { readonly rule: "not-load-balancer"; readonly type: string }
@@ -39,7 +39,7 @@ export type BgpAndLayer2DecisionReason =
   | { readonly rule: "pool"; readonly pool: string; readonly ips: readonly Ip[] }
 
 /** Whether and how a node announces a Service, together with the reasons. */
-export type AnnouncementDecisionWithReasons = DecisionWithReasons<AnnouncementDecision, BgpAndLayer2DecisionReason>
+export type AnnouncementDecisionWithReasons = DecisionWithReasons<AnnouncementDecision, ServiceAnnouncementReason>
 
 /** Decides whether this node announces a Service by BGP and by layer 2. `service` is undefined if it was deleted. */
 export function decideServiceAnnouncement(
@@ -53,7 +53,7 @@ export function decideServiceAnnouncement(
     const classes = { serviceClass: service.loadBalancerClass, ownClass: view.loadBalancerClass }
     return {
       decision: { kind: "ignored" },
-      reasons: [omitUndefined<BgpAndLayer2DecisionReason>({ rule: "other-class", ...classes })],
+      reasons: [omitUndefined<ServiceAnnouncementReason>({ rule: "other-class", ...classes })],
     }
   }
   if (service.type !== "LoadBalancer") {
@@ -101,12 +101,12 @@ export function findLayer2AddressesAndPool(
 export const matchesLoadBalancerClass = (service: ParsedService, ownClass: string | undefined): boolean =>
   service.loadBalancerClass === ownClass
 
-function stop(reason: WithdrawalReason, cause: BgpAndLayer2DecisionReason): AnnouncementDecisionWithReasons {
+function stop(reason: WithdrawalReason, cause: ServiceAnnouncementReason): AnnouncementDecisionWithReasons {
   return { decision: { kind: "stopped", reason }, reasons: [cause] }
 }
 
 /** Describes one reason why a Service is or is not announced. Covers the reasons that BGP and layer 2 have in common. */
-export function describeBgpAndLayer2DecisionReason(reason: BgpAndLayer2DecisionReason): string {
+export function describeBgpAndLayer2DecisionReason(reason: ServiceAnnouncementReason): string {
   switch (reason.rule) {
     case "deleted":
       return "the Service does not exist"

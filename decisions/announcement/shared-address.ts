@@ -2,7 +2,7 @@ import type { ServiceEndpoints, ParsedService, ServiceKey } from "../../config/o
 import type { Ip } from "../../protocols/ip.ts"
 import {
   selectL2AdvertisementsForService,
-  type ServiceGroupSharingLayer2Ip,
+  type ServicesSharingOneIp,
   findAdvertisementIncompatibleWithIpSharing,
 } from "./candidates.ts"
 import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
@@ -23,10 +23,10 @@ const maxNamedServices = 5
  *
  * Returns undefined if separate elections would agree anyway, or while any MetalLB speaker is running.
  */
-export function buildServiceGroupSharingLayer2Ip(
+export function groupServicesSharingOneIp(
   servicesSharingIp: readonly ServiceWithEndpoints[],
   cluster: ClusterStateSeenBySpeaker,
-): ServiceGroupSharingLayer2Ip | undefined {
+): ServicesSharingOneIp | undefined {
   if (servicesSharingIp.length < 2 || cluster.mixedRing === true) return undefined
   const electing = servicesSharingIp.flatMap(({ service, endpoints }) => {
     const found = findLayer2AddressesAndPool(service, cluster)

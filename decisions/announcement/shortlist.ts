@@ -5,8 +5,8 @@ import {
   type Layer2LeaderElectionInputs,
   buildLayer2LeaderElectionInputs,
   computeNodePreferenceScore,
-  type ServiceGroupSharingLayer2Ip,
-  findExclusionReasonIgnoringLiveness,
+  type ServicesSharingOneIp,
+  findReasonLiveNodeCannotBeLayer2Leader,
 } from "./candidates.ts"
 import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
 import { compareElectionCandidates, type RankedElectionCandidate, toRankedElectionCandidate } from "./election.ts"
@@ -33,7 +33,7 @@ export interface AnnouncementDecisionInput {
   readonly service: ParsedService | undefined
   readonly endpoints: ServiceEndpoints | undefined
   readonly view: ClusterStateSeenBySpeaker
-  readonly shared?: ServiceGroupSharingLayer2Ip | undefined
+  readonly shared?: ServicesSharingOneIp | undefined
 }
 
 /** Up to this cluster size, a layer 2 election explains its result for every node, not only for the best-ranked ones. */
@@ -58,7 +58,7 @@ export function selectTopLayer2ElectionCandidates(
   for (const node of context.local?.isRequired === true ? context.local.byNode.keys() : considered) {
     const ranked = rankNode(context, node)
     if (!isBefore(ranked, candidates[maxStandbyNodesPerAddress]) || !doesNodeHaveSpeaker(node, input.view)) continue
-    const reason = findExclusionReasonIgnoringLiveness(node, context)
+    const reason = findReasonLiveNodeCannotBeLayer2Leader(node, context)
     if (reason === "drain-command") insert(drained, ranked, maxDeadSpeakersTrackedPerAddress)
     else if (reason !== undefined) continue
     else if (speakers === "off" || speakers.has(node)) insert(candidates, ranked, maxStandbyNodesPerAddress + 1)
@@ -83,7 +83,7 @@ export function isTopLayer2ElectionCandidate(
 ): boolean {
   const context = buildContext(input)
   if (context === undefined || !isBefore(rankNode(context, node), cutoff)) return false
-  const reason = findExclusionReasonIgnoringLiveness(node, context)
+  const reason = findReasonLiveNodeCannotBeLayer2Leader(node, context)
   // A node drained by `troupe drain` still counts, because speakers that missed the drain may rank it first.
   return reason === undefined || reason === "drain-command"
 }

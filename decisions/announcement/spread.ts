@@ -1,5 +1,5 @@
 import type { Ip } from "../../protocols/ip.ts"
-import { computeElectionDigest } from "./election.ts"
+import { computeLeaderElectionHash } from "./election.ts"
 
 /** An address that the `spread` election policy balances across nodes, with the nodes that can announce it. */
 export interface IpAndNodesThatMayAnnounceIt {
@@ -11,7 +11,7 @@ export interface IpAndNodesThatMayAnnounceIt {
 }
 
 /** The assignment of addresses to nodes under the election policy `spread`, which balances the addresses per node. */
-export interface BalancedIpToNodeAssignment {
+export interface IpToNodeAssignment {
   /**
    * The preferred nodes for each address, best first:
    * 1. The node that announces the address when all nodes are available.
@@ -24,7 +24,7 @@ export interface BalancedIpToNodeAssignment {
 }
 
 /** The assignment to use when no address has the election policy `spread`, which balances addresses across nodes. */
-export const emptyIpToNodeAssignment: BalancedIpToNodeAssignment = {
+export const emptyIpToNodeAssignment: IpToNodeAssignment = {
   orders: new Map(),
   shares: new Map(),
 }
@@ -36,7 +36,7 @@ type Loads = Map<string, number>
  * they return when the node recovers.
  * The result does not depend on the order of `entries`, so all speakers agree.
  */
-export function spreadAddressesOverNodes(entries: readonly IpAndNodesThatMayAnnounceIt[]): BalancedIpToNodeAssignment {
+export function spreadAddressesOverNodes(entries: readonly IpAndNodesThatMayAnnounceIt[]): IpToNodeAssignment {
   // First, give each address its usual node, as if all nodes were available.
   const places = new Map<Ip, string>()
   layOut(entries, ({ allowed }) => allowed, new Map(), places)
@@ -147,7 +147,7 @@ function getDistance(node: string, ip: Ip): number {
   const known = distances.get(pair)
   if (known !== undefined) return known
   if (distances.size >= maxDistances) distances.clear()
-  const distance = Number.parseInt(computeElectionDigest(node, ip).slice(0, 12), 16)
+  const distance = Number.parseInt(computeLeaderElectionHash(node, ip).slice(0, 12), 16)
   distances.set(pair, distance)
   return distance
 }

@@ -5,7 +5,7 @@ import type { AnnouncementDecision } from "./service.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
 /** How this node announces one Service. At least one protocol is present. */
-export interface ActiveBgpAndLayer2Announcement {
+export interface ActiveServiceAnnouncement {
   readonly pool: string
   readonly ips: readonly Ip[]
   readonly bgp?: { readonly routes: readonly AdvertisedRoute[] }
@@ -28,7 +28,7 @@ export type AnnouncementProtocol = "bgp" | "layer2"
  * If a dual-stack Service has addresses from two pools, `protocol` might announce only one of the addresses.
  */
 export function listAnnouncedAddresses(
-  announcement: ActiveBgpAndLayer2Announcement | undefined,
+  announcement: ActiveServiceAnnouncement | undefined,
   protocol: AnnouncementProtocol,
 ): readonly Ip[] | undefined {
   const { ips, bgp, layer2 } = announcement ?? {}
@@ -41,20 +41,20 @@ export type ServiceAnnouncedOrWithdrawnEvent =
   | {
       readonly kind: "announced"
       readonly protocol: AnnouncementProtocol
-      readonly announcement: ActiveBgpAndLayer2Announcement
+      readonly announcement: ActiveServiceAnnouncement
     }
   | { readonly kind: "interfaces-missing"; readonly ips: readonly Ip[]; readonly interfaces: readonly string[] }
   /** The Service is no longer announced by either BGP or layer 2. */
   | {
       readonly kind: "withdrawn"
       readonly protocol: AnnouncementProtocol
-      readonly announcement: ActiveBgpAndLayer2Announcement
+      readonly announcement: ActiveServiceAnnouncement
       readonly reason: WithdrawalReason
     }
 
 interface AnnouncementAndChanges {
   /** How this node announces the Service after the change. If nothing has changed, this is the same object as `before`. */
-  readonly after: ActiveBgpAndLayer2Announcement | undefined
+  readonly after: ActiveServiceAnnouncement | undefined
   readonly steps: readonly ServiceAnnouncedOrWithdrawnEvent[]
 }
 
@@ -63,7 +63,7 @@ interface AnnouncementAndChanges {
  * and the changes to report. Unlike in MetalLB, nothing is reported if the announcement is unchanged.
  */
 export function applyAnnouncementDecision(
-  before: ActiveBgpAndLayer2Announcement | undefined,
+  before: ActiveServiceAnnouncement | undefined,
   decision: AnnouncementDecision,
 ): AnnouncementAndChanges {
   switch (decision.kind) {
@@ -77,7 +77,7 @@ export function applyAnnouncementDecision(
 }
 
 const buildWithdrawnStep = (
-  announcement: ActiveBgpAndLayer2Announcement,
+  announcement: ActiveServiceAnnouncement,
   reason: WithdrawalReason,
 ): ServiceAnnouncedOrWithdrawnEvent => ({
   kind: "withdrawn",
@@ -87,7 +87,7 @@ const buildWithdrawnStep = (
 })
 
 function applyProtocolDecisions(
-  before: ActiveBgpAndLayer2Announcement | undefined,
+  before: ActiveServiceAnnouncement | undefined,
   decision: AnnouncementDecision & { kind: "considered" },
 ): AnnouncementAndChanges {
   const { pool, ips, bgp, layer2 } = decision
@@ -99,7 +99,7 @@ function applyProtocolDecisions(
   }
 
   if (bgp.decision.kind === "announce") {
-    const next: ActiveBgpAndLayer2Announcement = omitUndefined({
+    const next: ActiveServiceAnnouncement = omitUndefined({
       pool,
       ips,
       layer2: held?.layer2,
@@ -112,7 +112,7 @@ function applyProtocolDecisions(
   if (layer2.decision.kind === "announce") {
     const { interfaces, interfacesMissing } = layer2.decision
     const announced: Layer2Announcement = omitUndefined({ interfaces, interfacesMissing, ips: decision.layer2Ips })
-    const next: ActiveBgpAndLayer2Announcement = omitUndefined({ pool, ips, bgp: held?.bgp, layer2: announced })
+    const next: ActiveServiceAnnouncement = omitUndefined({ pool, ips, bgp: held?.bgp, layer2: announced })
     if (!isSameJson(held?.layer2, next.layer2)) {
       steps.push({ kind: "announced", protocol: "layer2", announcement: next })
       if (interfacesMissing && interfaces !== "all") steps.push({ kind: "interfaces-missing", ips, interfaces })
@@ -125,10 +125,10 @@ function applyProtocolDecisions(
 
 function dropProtocol(
   protocol: AnnouncementProtocol,
-  held: ActiveBgpAndLayer2Announcement | undefined,
+  held: ActiveServiceAnnouncement | undefined,
   reason: WithdrawalReason,
   steps: ServiceAnnouncedOrWithdrawnEvent[],
-): ActiveBgpAndLayer2Announcement | undefined {
+): ActiveServiceAnnouncement | undefined {
   if (held?.[protocol] === undefined) return held
   const { [protocol]: _, ...rest } = held
   if (held.bgp !== undefined && held.layer2 !== undefined) return rest

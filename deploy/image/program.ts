@@ -2,7 +2,7 @@ import fs from "node:fs"
 import { builtinModules } from "node:module"
 import path from "node:path"
 import { build, type BuildOptions, type Plugin } from "esbuild"
-import { logCallSitesFile } from "../../daemon/log-caller.ts"
+import { logSourceMapFileName } from "../../daemon/log-caller.ts"
 import { buildDashboardAssets } from "../../ui/web/page-files.ts"
 import type { ImageLayerFile } from "./layer.ts"
 import { findLogCallSites } from "./log-call-sites.ts"
@@ -108,7 +108,7 @@ export async function bundleJavaScriptForImage(project: string): Promise<ImageLa
   return [
     ...scripts.map((file) => ({ path: path.relative(project, file.path), content: file.contents })),
     {
-      path: `${bundleDirectory}/${logCallSitesFile}`,
+      path: `${bundleDirectory}/${logSourceMapFileName}`,
       content: Buffer.from(JSON.stringify(Object.fromEntries(callSites))),
     },
     { path: `${bundleDirectory}/page.json`, content: Buffer.from(JSON.stringify(buildDashboardAssets())) },

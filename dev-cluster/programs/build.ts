@@ -1,6 +1,6 @@
 import { readFileSync, symlinkSync } from "node:fs"
 import path from "node:path"
-import { buildGoBinariesIfRunAsScript, getGoFlagsForFastBuild, createGoBinaryBuilder } from "./go-build.ts"
+import { runGoBuildScript, getGoFlagsForFastBuild, createGoBinaryBuilder } from "./go-build.ts"
 
 /** The Kubernetes binaries to build from source. To build ahead of time, run this file with `node bin/with-node.mjs`. */
 
@@ -46,4 +46,4 @@ export const areDevClusterBinariesBuilt = devClusterBinaryBuilder.isBuilt
 export const getDevClusterBinaryPath = async (name: DevClusterBinaryName): Promise<string> =>
   path.join(await devClusterBinaryBuilder.directory(), name)
 
-await buildGoBinariesIfRunAsScript(import.meta.url, "Kubernetes", devClusterBinaryBuilder)
+await runGoBuildScript(import.meta.url, "Kubernetes", devClusterBinaryBuilder)

@@ -51,7 +51,10 @@ export function createGoBinaryBuilder(module: GoModule): GoBinaryBuilder {
   function findMissingPrerequisite(): string | undefined {
     if (existsSync(getCachePath())) return undefined
     const [, major = "1", minor = "0"] = /^go (\d+)\.(\d+)/m.exec(read("go.mod")) ?? []
-    const version = spawnSync(getGoCommand(), ["env", "GOVERSION"], { encoding: "utf8", env: getEnvVarsForGoBuild() })
+    const version = spawnSync(getGoExecutable(), ["env", "GOVERSION"], {
+      encoding: "utf8",
+      env: getEnvVarsForGoBuild(),
+    })
     if (version.status !== 0) return `needs Go ${major}.${minor}`
     const [, haveMajor = "0", haveMinor = "0"] = /^go(\d+)\.(\d+)/.exec(version.stdout) ?? []
     const isRecentEnough = Number(haveMajor) * 1000 + Number(haveMinor) >= Number(major) * 1000 + Number(minor)
@@ -82,7 +85,7 @@ export function createGoBinaryBuilder(module: GoModule): GoBinaryBuilder {
 }
 
 /** Builds the Go binaries and prints their directory, but only if `moduleUrl` is the script that Node.js was started with. */
-export async function buildGoBinariesIfRunAsScript(
+export async function runGoBuildScript(
   moduleUrl: string,
   description: string,
   { findMissingPrerequisite, directory }: GoBinaryBuilder,
@@ -96,7 +99,7 @@ export async function buildGoBinariesIfRunAsScript(
 }
 
 /** Returns the Go command: `$GO`, or `go`. */
-export const getGoCommand = (): string => process.env["GO"] || "go"
+export const getGoExecutable = (): string => process.env["GO"] || "go"
 /** Returns the environment for static builds with the installed toolchain. */
 export const getEnvVarsForGoBuild = () => ({
   ...process.env,
@@ -107,7 +110,7 @@ export const getEnvVarsForGoBuild = () => ({
 
 function runGo(directory: string, args: readonly string[]): Promise<void> {
   return new Promise((resolve, reject) => {
-    const child = spawn(getGoCommand(), args, {
+    const child = spawn(getGoExecutable(), args, {
       cwd: directory,
       env: getEnvVarsForGoBuild(),
       stdio: ["ignore", "ignore", "pipe"],

@@ -7,7 +7,7 @@ import {
 import { getRequestedPool } from "../../decisions/allocation/request.ts"
 import { quoteUntrustedText } from "../../common/plain-text.ts"
 import type { ServiceOutageCauseAndFix, DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
-import { findCompetingStatusWriter } from "../flapping.ts"
+import { findOtherControllerWritingServiceStatus } from "../flapping.ts"
 import { findResourceInWrongNamespace } from "../misplaced.ts"
 import { buildFailedCheck, buildPassedCheck } from "../checks.ts"
 import type { ServiceDiagnosisInput } from "../input.ts"
@@ -16,7 +16,7 @@ import { listServiceAddresses, formatList, deduplicate, selectSingularOrPlural }
 /** Checks that the Service has usable addresses, and explains why the controller assigns none. */
 export function checkAddressAssignment(input: ServiceDiagnosisInput): readonly ServiceDiagnosticCheck[] {
   const { allocation } = input
-  const conflict = findCompetingStatusWriter(input)
+  const conflict = findOtherControllerWritingServiceStatus(input)
   if (conflict !== undefined) return [buildFailedCheck({}, conflict)]
   const addresses = listServiceAddresses(input)
   if (addresses.length > 0 || allocation.kind === "other-class")

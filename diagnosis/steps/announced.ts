@@ -6,7 +6,7 @@ import { buildFailedCheck, buildPassedCheck } from "../checks.ts"
 import { listServiceAddresses, formatList, describeUnreachableAddresses, deduplicate } from "../text.ts"
 import { explainNodeLacksAdvertisedInterface } from "./unannounced/layer2.ts"
 import { explainUnannouncedService } from "./unannounced/explain.ts"
-import { listElectionCandidates } from "./unannounced/reasons.ts"
+import { listLayer2LeaderAndStandbys } from "./unannounced/reasons.ts"
 import { explainBgpSessionDownCondition, explainBgpSessionsDown } from "./sessions.ts"
 
 /** Checks that the Service is announced. If it uses both layer 2 and BGP, both must work: they serve different clients. */
@@ -26,7 +26,7 @@ export function checkServiceAnnounced(
     return missing === undefined ? byBgp : [buildFailedCheck({}, { ...missing, effect }), ...byBgp]
   }
   const { node } = layer2
-  const standby = listElectionCandidates(verdicts.get(node)).filter((other) => other !== node)
+  const standby = listLayer2LeaderAndStandbys(verdicts.get(node)).filter((other) => other !== node)
   return [
     buildPassedCheck(
       { node },

@@ -4,7 +4,7 @@ import type { EndpointConnectionResult } from "../observations.ts"
 import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
-  buildUnknownResultForUnfinishedProbe,
+  buildInconclusiveCheckForUnfinishedProbe,
   buildPassedCheck,
   getDataCollectedByDiagnosticProbe,
   buildInconclusiveCheck,
@@ -29,7 +29,7 @@ export function checkEndpointConnectivity(
     return [{ result: "not-applicable", message: "the Service has no TCP port" }]
   return announcers.flatMap((node) => {
     const observation = getDataCollectedByDiagnosticProbe(input, node, "endpoints")
-    if (observation === undefined) return buildUnknownResultForUnfinishedProbe(input, node, "endpoints", { node })
+    if (observation === undefined) return buildInconclusiveCheckForUnfinishedProbe(input, node, "endpoints", { node })
     const used = observation.endpoints.filter(
       (endpoint) =>
         endpoint.ready &&

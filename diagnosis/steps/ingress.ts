@@ -11,7 +11,7 @@ import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
   isDiagnosticProbeInapplicable,
-  buildUnknownResultForUnfinishedProbe,
+  buildInconclusiveCheckForUnfinishedProbe,
   buildPassedCheck,
   getDataCollectedByDiagnosticProbe,
   buildInconclusiveCheck,
@@ -92,7 +92,7 @@ export function checkServicePortsReachable(
       const probes = getDataCollectedByDiagnosticProbe(input, from, probeName)?.filter(
         (probe) => probe.address === address,
       )
-      if (probes === undefined) return buildUnknownResultForUnfinishedProbe(input, from, probeName, subject)
+      if (probes === undefined) return buildInconclusiveCheckForUnfinishedProbe(input, from, probeName, subject)
       return checkPath({ kind, subject, name: node, probes: probes.map((probe) => ({ ...probe, from })) })
     })
   }

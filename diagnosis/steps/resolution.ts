@@ -6,7 +6,7 @@ import type { ServiceDiagnosisInput } from "../input.ts"
 import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
-  buildUnknownResultForUnfinishedProbe,
+  buildInconclusiveCheckForUnfinishedProbe,
   buildPassedCheck,
   getDataCollectedByDiagnosticProbe,
   buildInconclusiveCheck,
@@ -31,7 +31,7 @@ export function checkArpNdpResolution(
   return listServiceAddresses(input).flatMap((address) => {
     const missing = resolvers
       .filter((node) => getDataCollectedByDiagnosticProbe(input, node, "answerers") === undefined)
-      .map((node) => buildUnknownResultForUnfinishedProbe(input, node, "answerers", { address }))
+      .map((node) => buildInconclusiveCheckForUnfinishedProbe(input, node, "answerers", { address }))
     const resolutions = resolvers.flatMap((node) =>
       (getDataCollectedByDiagnosticProbe(input, node, "answerers") ?? [])
         .filter((attempt) => attempt.address === address)
@@ -54,7 +54,7 @@ function checkLayer2(
   const subject = { address, node }
   const protocol = getNeighborProtocol(address)
   if (getDataCollectedByDiagnosticProbe(input, node, "interfaces") === undefined)
-    return [buildUnknownResultForUnfinishedProbe(input, node, "interfaces", subject)]
+    return [buildInconclusiveCheckForUnfinishedProbe(input, node, "interfaces", subject)]
   const finding = findInterfaceProblem(input, node, address) ?? findAddressConflict(input, node, all)
   if (finding !== undefined) return [buildFailedCheck(subject, finding)]
 
@@ -140,7 +140,7 @@ function checkBgpOnly(
 ): readonly ServiceDiagnosticCheck[] {
   const { address, node } = resolution
   const subnet = findAttachedSubnet(input, node, address)?.text
-  if (subnet === undefined) return [buildUnknownResultForUnfinishedProbe(input, node, "interfaces", { address })]
+  if (subnet === undefined) return [buildInconclusiveCheckForUnfinishedProbe(input, node, "interfaces", { address })]
   if (input.client !== undefined && findSubnet(input.client, [subnet]) === undefined) return []
   const protocol = getNeighborProtocol(address)
   const [reply] = resolution.byBroadcast.replies

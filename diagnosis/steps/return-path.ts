@@ -1,17 +1,13 @@
 import { apiGroup } from "../../common/api-group.ts"
-import { type ClientAddressUnderDiagnosis, selectClientForReturnPathCheck } from "../client.ts"
+import { type ClientAddressUnderDiagnosis, selectClientIpToDiagnose } from "../client.ts"
 import type { DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
 import type { ServiceDiagnosisInput } from "../input.ts"
-import type {
-  InterfaceWithRoutesBackToClients,
-  ObservedRoutesBackToClients,
-  ReplyRouteForClientSubnet,
-} from "../observations.ts"
+import type { InterfaceWithRoutesBackToClients, ReturnPathProbeResult, RouteToClientSubnet } from "../observations.ts"
 import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
   isDiagnosticProbeInapplicable,
-  buildUnknownResultForUnfinishedProbe,
+  buildInconclusiveCheckForUnfinishedProbe,
   buildPassedCheck,
   getDataCollectedByDiagnosticProbe,
   buildInconclusiveCheck,
@@ -27,7 +23,7 @@ export function checkRouteBackToClient(
   input: ServiceDiagnosisInput,
   { announcers, leader }: DiagnosisProbePlan,
 ): readonly ServiceDiagnosticCheck[] {
-  const client = selectClientForReturnPathCheck(input)
+  const client = selectClientIpToDiagnose(input)
   if (
     input.client !== undefined &&
     !listServiceAddresses(input).some((address) => isSameIpFamily(address, input.client ?? ""))
@@ -36,10 +32,10 @@ export function checkRouteBackToClient(
   const checks = announcers.flatMap((node) => {
     if (isDiagnosticProbeInapplicable(input, node, "returnPath") || client?.address.includes(":")) return []
     const observation = getDataCollectedByDiagnosticProbe(input, node, "returnPath")
-    if (observation === undefined) return buildUnknownResultForUnfinishedProbe(input, node, "returnPath", { node })
+    if (observation === undefined) return buildInconclusiveCheckForUnfinishedProbe(input, node, "returnPath", { node })
     const needed = ["interfaces", ...(node === leader ? (["clients"] as const) : ["routers" as const])] as const
     const missing = needed.find((probeName) => getDataCollectedByDiagnosticProbe(input, node, probeName) === undefined)
-    if (missing !== undefined) return buildUnknownResultForUnfinishedProbe(input, node, missing, { node })
+    if (missing !== undefined) return buildInconclusiveCheckForUnfinishedProbe(input, node, missing, { node })
     const links = selectIngressLinks(input, node, observation)
     if (links.length === 0) return []
     return [
@@ -58,7 +54,7 @@ export function checkRouteBackToClient(
 function selectIngressLinks(
   input: ServiceDiagnosisInput,
   node: string,
-  { arriving }: ObservedRoutesBackToClients,
+  { arriving }: ReturnPathProbeResult,
 ): readonly InterfaceWithRoutesBackToClients[] {
   const { layer2, bgp } = input.announced
   const peers = bgp.flatMap((route) => (route.node === node ? route.peers : []))
@@ -75,10 +71,8 @@ function selectIngressLinks(
   return arriving.filter((link) => routed.includes(link.interface) || isAnnouncedOn(link.interface))
 }
 
-const findRoute = (
-  { sources }: InterfaceWithRoutesBackToClients,
-  client: string,
-): ReplyRouteForClientSubnet | undefined => sources.find(({ prefix }) => findSubnet(client, [prefix]) !== undefined)
+const findRoute = ({ sources }: InterfaceWithRoutesBackToClients, client: string): RouteToClientSubnet | undefined =>
+  sources.find(({ prefix }) => findSubnet(client, [prefix]) !== undefined)
 
 /** Returns true if strict reverse path filtering (`rp_filter`) on the node's interface drops packets from `source`. */
 export const isDroppedByRpFilter = (
@@ -137,7 +131,7 @@ function checkRoutedClients(
   input: ServiceDiagnosisInput,
   node: string,
   links: readonly InterfaceWithRoutesBackToClients[],
-  observation: ObservedRoutesBackToClients,
+  observation: ReturnPathProbeResult,
 ): readonly ServiceDiagnosticCheck[] {
   const link = links.find(({ rpFilter }) => rpFilter === 1)
   const route = link?.sources.find(
@@ -161,7 +155,7 @@ function checkRoutedClients(
 function explainReversePathFilter(
   node: string,
   { interface: name }: InterfaceWithRoutesBackToClients,
-  route: ReplyRouteForClientSubnet,
+  route: RouteToClientSubnet,
   source: string,
 ): Omit<DiagnosisFinding, "effect"> {
   // Do not suggest replacing the default route, which other traffic needs.

@@ -1,12 +1,12 @@
 import { icmpErrorTexts } from "../../protocols/tcp/answer.ts"
 import type { DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
 import type { ServiceDiagnosisInput } from "../input.ts"
-import type { ServicePortProbeResultViaBgpPeer } from "../observations.ts"
+import type { PortProbeResultThroughRouter } from "../observations.ts"
 import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
   isDiagnosticProbeInapplicable,
-  buildUnknownResultForUnfinishedProbe,
+  buildInconclusiveCheckForUnfinishedProbe,
   buildPassedCheck,
   getDataCollectedByDiagnosticProbe,
   buildCannotBeTestedResult,
@@ -22,7 +22,7 @@ import {
 export interface ServiceIpProbeResultsViaBgpPeer {
   readonly address: string
   readonly peer: string
-  readonly probes: readonly (ServicePortProbeResultViaBgpPeer & { readonly from: string })[]
+  readonly probes: readonly (PortProbeResultThroughRouter & { readonly from: string })[]
 }
 
 const listRouterProbers = ({ probeNames }: DiagnosisProbePlan): readonly string[] =>
@@ -69,7 +69,7 @@ export function checkRoutesOnRouters(
         getDataCollectedByDiagnosticProbe(input, node, "routers") === undefined &&
         !isDiagnosticProbeInapplicable(input, node, "routers"),
     )
-    .map((node) => buildUnknownResultForUnfinishedProbe(input, node, "routers", {}))
+    .map((node) => buildInconclusiveCheckForUnfinishedProbe(input, node, "routers", {}))
   const checks = groupProbeResultsByIpAndBgpPeer(input, plan).map(({ address, peer, probes }) => {
     if (probes.some(({ outcome }) => outcome === "accepted" || outcome === "looped-back"))
       return buildPassedCheck({ address }, `${peer} forwards packets for ${address}`)
@@ -90,7 +90,7 @@ export function checkRoutesOnRouters(
 
 function explainMissingRoute(
   service: string,
-  { address, peer, router, unreachable }: ServicePortProbeResultViaBgpPeer,
+  { address, peer, router, unreachable }: PortProbeResultThroughRouter,
 ): DiagnosisFinding {
   const isCertain = unreachable?.by === router && unreachable.reason === icmpErrorTexts.noRoute
   return {

@@ -1,6 +1,6 @@
 import { formatElapsedTime } from "../../common/elapsed.ts"
 import { icmpErrorTexts } from "../../protocols/tcp/answer.ts"
-import type { DiagnosisAdvice, DiagnosisFinding } from "../diagnosis.ts"
+import type { TroubleshootingAdvice, DiagnosisFinding } from "../diagnosis.ts"
 import type { ServiceDiagnosisInput, NodeBgpSession } from "../input.ts"
 import { getDataCollectedByDiagnosticProbe } from "../checks.ts"
 import {
@@ -132,7 +132,7 @@ function explainAttempts(session: NodeBgpSession, edit: string): SessionFinding 
     cause: SessionFinding["cause"],
     reason: string,
     evidence: string,
-    ...candidates: readonly DiagnosisAdvice[]
+    ...candidates: readonly TroubleshootingAdvice[]
   ): SessionFinding => ({ cause, certainty: "probable", reason, evidence: [evidence], candidates })
   const firewall = {
     text: `A firewall blocks TCP port ${port}. To confirm, check on the router that no packets arrive`,

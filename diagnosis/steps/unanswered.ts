@@ -1,9 +1,9 @@
-import type { DiagnosisAdvice, DiagnosisFinding } from "../diagnosis.ts"
+import type { TroubleshootingAdvice, DiagnosisFinding } from "../diagnosis.ts"
 import {
   summarizeMissingArpNdpReply,
   getNeighborProtocol,
-  summarizeArpNdpRepliesLostInTransit,
-  summarizeArpNdpRequestsLostInTransit,
+  describeLostArpNdpReplies,
+  describeLostArpNdpRequests,
 } from "../summary-line.ts"
 import type { ServiceDiagnosisInput } from "../input.ts"
 import type { ArpNdpResolutionTestResult } from "../observations.ts"
@@ -130,7 +130,7 @@ export function explainWhyServiceIsUnreachable(
   }
 }
 
-const suggestCapture = (node: string, address: string): DiagnosisAdvice => ({
+const suggestCapture = (node: string, address: string): TroubleshootingAdvice => ({
   text: `To find where packets are lost, compare captures on ${node} and on another node`,
   run: `tcpdump -eni any ${address.includes(":") ? "icmp6" : `arp host ${address}`}`,
 })
@@ -151,14 +151,14 @@ function describeLosses({ service, installNamespace }: ServiceDiagnosisInput, le
     RequestsLost: {
       ...common,
       cause: "arp-requests-lost",
-      ...summarizeArpNdpRequestsLostInTransit(service.key, address, leader),
+      ...describeLostArpNdpRequests(service.key, address, leader),
       certainty: "probable",
       candidates: [antiSpoofing, firewall, speaker],
     },
     RepliesLost: {
       ...common,
       cause: "arp-replies-lost",
-      ...summarizeArpNdpRepliesLostInTransit(service.key, address, leader, true),
+      ...describeLostArpNdpReplies(service.key, address, leader, true),
       candidates: [antiSpoofing, firewall],
     },
     NotAnswering: {

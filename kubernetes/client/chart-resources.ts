@@ -16,7 +16,7 @@ import { getUid, getResourceVersion, getObjectName } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
 import { type ApiClientClock } from "./time.ts"
 
-export interface HelmValuesReconcilerOptions {
+export interface HelmManagedResourceReconcilerOptions {
   readonly cluster: ApiServerClient
   readonly namespace: string
   /** The name of the Secret in which the Helm chart lists the configuration resources to create, under `resources.json`. */
@@ -51,8 +51,8 @@ const leaderPollMs = 1_000
  * Each created resource has an owner reference to that Secret. Resources from other sources are never changed.
  * Problems are logged, and recorded as Events on the Secret.
  */
-export class HelmValuesToResourcesReconciler {
-  readonly #options: HelmValuesReconcilerOptions
+export class HelmManagedResourceReconciler {
+  readonly #options: HelmManagedResourceReconcilerOptions
   readonly #collections: ReturnType<typeof getMetallbConfigApiCollections>
   readonly #secret: Informer<JsonObject>
   readonly #reconciler: Reconciler
@@ -63,7 +63,7 @@ export class HelmValuesToResourcesReconciler {
   readonly #writtenVersions = new Map<string, string>()
   #lastReport = ""
 
-  constructor(options: HelmValuesReconcilerOptions) {
+  constructor(options: HelmManagedResourceReconcilerOptions) {
     const { cluster, namespace, secretName, log, time } = options
     this.#options = options
     this.#collections = getMetallbConfigApiCollections(namespace)

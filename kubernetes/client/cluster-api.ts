@@ -36,7 +36,7 @@ import { type Informer, type InformerOptions, startInformer } from "./informer.t
 import { type JsonObject, getObjectAt, asString } from "./json.ts"
 import type { ApiClientLogger } from "./log.ts"
 import { createPodOwnerReferenceGetter } from "./own-pod.ts"
-import { type ServiceWithPublishNotReadyFlag, createPodReadinessWriter } from "./pod-readiness.ts"
+import { type ServiceSelectorAndReadinessFields, createDeadNodePodReadinessUpdater } from "./pod-readiness.ts"
 import { createPoolStatusWriter } from "./pool-status.ts"
 import type { ReconcilerMetrics } from "./reconciler.ts"
 import { createServiceConditionWriter } from "./service-conditions.ts"
@@ -92,7 +92,7 @@ type WrittenResource =
   | "pods/status"
   | "services/status"
 
-interface CachedService extends ServiceWithPublishNotReadyFlag {
+interface CachedService extends ServiceSelectorAndReadinessFields {
   /** The complete Service object, kept for status updates. If undefined, the Service is fetched before an update. */
   readonly object: JsonObject | undefined
 }
@@ -132,7 +132,7 @@ export function createInstrumentedKubernetesClient(
   const findings = createServiceProblemsReportWriter(context)
   const silentNodes = createUnresponsiveNodesReportWriter(context)
   const conditions = createServiceConditionWriter(writer, log, time)
-  const readiness = createPodReadinessWriter(cluster, getCachedServices, log, time)
+  const readiness = createDeadNodePodReadinessUpdater(cluster, getCachedServices, log, time)
   const reports = [findings, silentNodes]
   const writers = [poolStatuses, states, statuses.layer2, statuses.bgp, sessions, ...reports, conditions, readiness]
 

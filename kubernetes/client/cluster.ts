@@ -3,7 +3,7 @@ import { createGunzip } from "node:zlib"
 import { err, ok, type Result } from "../../common/result.ts"
 import { type ApiRequestCounter, createApiRequestCounters } from "./counters.ts"
 import { stringifyLosslessJson, tryParseLosslessJson } from "../../common/exact-json.ts"
-import { type ApiFailure, toResponseFailure, toTransportFailure, toUnreachableFailure } from "./failure.ts"
+import { type ApiFailure, toResponseFailure, toTransportFailure, toApiServerUnreachableFailure } from "./failure.ts"
 import type { HttpResponse, HttpRequest } from "./exchange.ts"
 import { createConnectionPool } from "./http.ts"
 import { parseJson } from "./json.ts"
@@ -61,7 +61,7 @@ export function createApiServerClient(login: ApiServerAccessConfig, time: ApiCli
     try {
       credentials = await login.loadCredentials()
     } catch (thrown) {
-      return err(toUnreachableFailure(login.describeFailure(thrown)))
+      return err(toApiServerUnreachableFailure(login.describeFailure(thrown)))
     }
     const startMs = time.monotonicMs()
     const count = (code: string) =>
@@ -91,9 +91,9 @@ export function createApiServerClient(login: ApiServerAccessConfig, time: ApiCli
     const result = await run(AbortSignal.any(signals))
     cancel()
     if (result.ok || result.error.kind === "refused") return result
-    if (request.signal?.aborted === true) return err(toUnreachableFailure("stopped"))
+    if (request.signal?.aborted === true) return err(toApiServerUnreachableFailure("stopped"))
     if (!timeout.signal.aborted) return result
-    return err(toUnreachableFailure(`${server} did not answer within ${Math.ceil(timeoutMs / 1000)} s`))
+    return err(toApiServerUnreachableFailure(`${server} did not answer within ${Math.ceil(timeoutMs / 1000)} s`))
   }
 
   return {
@@ -106,7 +106,7 @@ export function createApiServerClient(login: ApiServerAccessConfig, time: ApiCli
         if (!response.ok) return response
         try {
           const body = (request.hasExactIntegers ? tryParseLosslessJson : parseJson)(await readText(response.value))
-          return body === undefined ? err(toUnreachableFailure(`${server} returned invalid JSON`)) : ok(body)
+          return body === undefined ? err(toApiServerUnreachableFailure(`${server} returned invalid JSON`)) : ok(body)
         } catch (thrown) {
           return err(toTransportFailure(server, thrown))
         }

@@ -15,14 +15,14 @@ export type ApiFailure =
     }
 
 /** Returns the `ApiFailure` for a request that got no usable response from the API server. */
-export const toUnreachableFailure = (message: string): ApiFailure => ({ kind: "unreachable", message })
+export const toApiServerUnreachableFailure = (message: string): ApiFailure => ({ kind: "unreachable", message })
 
 /** Returns true if the API server responded with 404. */
 export const isNotFound = (error: ApiFailure): boolean => error.kind === "refused" && error.status === 404
 
 /** Converts a network or TLS exception to an `ApiFailure`. */
 export function toTransportFailure(server: string, thrown: unknown): ApiFailure {
-  return toUnreachableFailure(formatTransportError(server, thrown))
+  return toApiServerUnreachableFailure(formatTransportError(server, thrown))
 }
 
 function formatTransportError(server: string, thrown: unknown): string {

@@ -35,7 +35,7 @@ export interface LeaseHolderOptions {
 }
 
 /** Builds the spec of a held Lease. The duration is rounded up to whole seconds, so that other candidates never take over early. */
-export const buildHeldLeaseSpec = ({
+export const buildLeaseSpecForHolder = ({
   identity,
   durationMs,
   wallMs,

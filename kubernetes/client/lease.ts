@@ -4,7 +4,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { ApiServerClient } from "./cluster.ts"
 import { type ApiFailure, isNotFound } from "./failure.ts"
 import { type JsonObject, getObjectAt } from "./json.ts"
-import { buildHeldLeaseSpec, type LeaseRecord, parseLeaseRecord, buildReleasedLeaseSpec } from "./lease-record.ts"
+import { buildLeaseSpecForHolder, type LeaseRecord, parseLeaseRecord, buildReleasedLeaseSpec } from "./lease-record.ts"
 import type { ApiClientLogger } from "./log.ts"
 import { formatMicroTimestamp, sleep, systemClock, type ApiClientClock } from "./time.ts"
 
@@ -263,7 +263,7 @@ export class LeaseLeaderElector {
     const previous = current ?? this.#observed
     const term = previous === undefined ? 0 : previous.record.term + (isSameTerm ? 0 : 1)
     const acquireTime = isSameTerm ? previous?.record.spec["acquireTime"] : formatMicroTimestamp(wallMs)
-    const spec = buildHeldLeaseSpec({ identity, durationMs: leaseDurationMs, wallMs, term, acquireTime })
+    const spec = buildLeaseSpecForHolder({ identity, durationMs: leaseDurationMs, wallMs, term, acquireTime })
     const body = current
       ? { ...current.lease, spec: { ...current.record.spec, ...spec } }
       : { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata: { name, namespace }, spec }

@@ -20,7 +20,7 @@ const maxParallelWrites = 16
 const headStartMs = 250
 
 /** The fields of a Service that are needed to remove the Pods of a dead node from its endpoints. */
-export interface ServiceWithPublishNotReadyFlag {
+export interface ServiceSelectorAndReadinessFields {
   readonly service: ParsedService
   readonly publishNotReadyAddresses: boolean
 }
@@ -32,9 +32,9 @@ type Change = (pod: JsonObject) => JsonObject | undefined
  * Creates a writer that takes a dead node's Pods out of Service endpoints until the node recovers. The writer sets their `Ready`
  * condition to False, as Kubernetes' node controller does later. No object is deleted, evicted or tainted.
  */
-export function createPodReadinessWriter(
+export function createDeadNodePodReadinessUpdater(
   cluster: ApiServerClient,
-  getCachedServices: () => ReadonlyMap<string, ServiceWithPublishNotReadyFlag>,
+  getCachedServices: () => ReadonlyMap<string, ServiceSelectorAndReadinessFields>,
   log: ApiClientLogger,
   time: ApiClientClock,
 ) {

@@ -1,7 +1,7 @@
 import { type KubeConfig, PortForward } from "@kubernetes/client-node"
 import { Duplex, PassThrough } from "node:stream"
 import { err, ok, type Result } from "../../common/result.ts"
-import { type ApiFailure, toUnreachableFailure } from "./failure.ts"
+import { type ApiFailure, toApiServerUnreachableFailure } from "./failure.ts"
 import { asString, getObjectAt } from "./json.ts"
 import type { PortForwardTarget } from "./login.ts"
 import { type ApiClientClock, waitWithTimeout } from "./time.ts"
@@ -15,7 +15,8 @@ export async function forwardPort(
   podPort: PortForwardTarget,
 ): Promise<Result<Duplex, ApiFailure>> {
   const { namespace, pod, port } = podPort
-  const fail = (reason: string) => err(toUnreachableFailure(`port ${port} of Pod ${namespace}/${pod}: ${reason}`))
+  const fail = (reason: string) =>
+    err(toApiServerUnreachableFailure(`port ${port} of Pod ${namespace}/${pod}: ${reason}`))
   const input = new PassThrough()
   const output = new PassThrough()
   const errors = new PassThrough()
@@ -32,7 +33,7 @@ export async function forwardPort(
     (thrown: unknown) =>
       getMessage(thrown).endsWith(" 403")
         ? err(
-            toUnreachableFailure(
+            toApiServerUnreachableFailure(
               `you may not forward ports to Pods in namespace ${namespace} (missing permission: create pods/portforward)`,
             ),
           )

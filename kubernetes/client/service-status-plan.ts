@@ -1,11 +1,11 @@
-import type { DesiredL2OrBgpStatusObjects } from "../../config/cluster-api.ts"
+import type { DesiredServiceStatusObjects } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import { type JsonObject, asArray, getObjectAt, asStringMap, asString, asStringArray, asObjectArray } from "./json.ts"
 import { replacePodOwnerReference, type OwnerReference, getUid, getResourceVersion } from "./metadata.ts"
 
 /** The kind of a status object: `layer2` for ServiceL2Status, and `bgp` for ServiceBGPStatus. */
 
-export type L2OrBgpStatusKind = DesiredL2OrBgpStatusObjects["kind"]
+export type L2OrBgpStatusKind = DesiredServiceStatusObjects["kind"]
 
 export const announcementStatusLabelKeys = {
   node: "metallb.io/node",
@@ -25,7 +25,7 @@ export interface ServiceAnnouncementStatusObject {
   readonly status: { readonly node: string; readonly service: ServiceKey; readonly list: readonly string[] }
 }
 
-export interface AnnouncementStatusWritePlan {
+export interface StatusObjectsToCreateUpdateAndDelete {
   readonly delete: readonly ServiceAnnouncementStatusObject[]
   /**
    * The existing ServiceL2Status or ServiceBGPStatus in which this node reports that it announces the Service.
@@ -53,7 +53,7 @@ export function planAnnouncementStatusWrites(
   desired: DesiredServiceL2OrBgpStatus,
   objects: readonly ServiceAnnouncementStatusObject[],
   owner: OwnerReference | undefined,
-): AnnouncementStatusWritePlan {
+): StatusObjectsToCreateUpdateAndDelete {
   const { kind, nodeName, list } = desired
   const own = objects.filter(({ node }) => node === nodeName).sort((a, b) => (a.name < b.name ? -1 : 1))
   // Choose the existing ServiceL2Status or ServiceBGPStatus to update, preferring one that is already correct.
@@ -72,7 +72,7 @@ export function planAnnouncementStatusWrites(
   }
 }
 
-export const isAnnouncementStatusUpToDate = (plan: AnnouncementStatusWritePlan): boolean =>
+export const isAnnouncementStatusUpToDate = (plan: StatusObjectsToCreateUpdateAndDelete): boolean =>
   plan.delete.length === 0 && !plan.shouldCreate && plan.ownerReferences === undefined && !plan.shouldWriteStatus
 
 const mayBecome = (

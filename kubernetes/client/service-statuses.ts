@@ -1,4 +1,4 @@
-import type { DesiredL2OrBgpStatusObjects } from "../../config/cluster-api.ts"
+import type { DesiredServiceStatusObjects } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { ok, type Result } from "../../common/result.ts"
@@ -12,7 +12,7 @@ import { toReconcileResult, type ReconcileResult, startReconciler } from "./reco
 import {
   buildAnnouncementStatusLabels,
   isAnnouncementStatusUpToDate,
-  type AnnouncementStatusWritePlan,
+  type StatusObjectsToCreateUpdateAndDelete,
   planAnnouncementStatusWrites,
   areStringListsEqual,
   buildAnnouncementStatusFields,
@@ -90,7 +90,7 @@ export function createAnnouncementStatusWriter(kind: L2OrBgpStatusKind, context:
   }
 
   async function perform(
-    plan: AnnouncementStatusWritePlan,
+    plan: StatusObjectsToCreateUpdateAndDelete,
     wanted: DesiredServiceL2OrBgpStatus,
     owner: OwnerReference | undefined,
     signal: AbortSignal,
@@ -222,7 +222,7 @@ export function createAnnouncementStatusWriter(kind: L2OrBgpStatusKind, context:
 
   return {
     reconciler,
-    desire(next: DesiredL2OrBgpStatusObjects): void {
+    desire(next: DesiredServiceStatusObjects): void {
       const isFirst = desired === undefined
       // Ignore incremental updates until the first complete list of Services has arrived. Otherwise the status objects of all
       // Services that the update does not mention would be deleted.

@@ -1,15 +1,15 @@
-import type { ReceivedUnresponsiveNodesReport, UnresponsiveNodesReport } from "../../config/cluster-api.ts"
+import type { ParsedUnresponsiveNodesReport, UnresponsiveNodesReport } from "../../config/cluster-api.ts"
 import { validateValueAgainstSchema } from "../../config/resources/check.ts"
 import { unresponsiveNodesReportSpecSchema } from "../resources/silent-node-report.ts"
 import { unresponsiveNodesReportCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
-import { createPerNodeReportResourceWriter } from "./speaker-reports.ts"
+import { createSpeakerReportWriter } from "./speaker-reports.ts"
 import { formatMicroTimestamp } from "./time.ts"
 import type { KubernetesObjectWriterDependencies } from "./writer.ts"
 
 /** Creates the writer of this node's SilentNodeReport, which reports to the controller which nodes do not answer probes. */
 export const createUnresponsiveNodesReportWriter = (context: KubernetesObjectWriterDependencies) =>
-  createPerNodeReportResourceWriter(unresponsiveNodesReportCollection(context.namespace), buildSpec, context, {
+  createSpeakerReportWriter(unresponsiveNodesReportCollection(context.namespace), buildSpec, context, {
     isUrgent: true,
   })
 
@@ -24,7 +24,7 @@ function buildSpec({ nodeName, silentForMs, answered, wallMs }: UnresponsiveNode
 }
 
 /** Parses a SilentNodeReport, in which a speaker lists unresponsive nodes. Returns undefined if it violates the schema. */
-export function parseUnresponsiveNodesReport(object: JsonObject): ReceivedUnresponsiveNodesReport | undefined {
+export function parseUnresponsiveNodesReport(object: JsonObject): ParsedUnresponsiveNodesReport | undefined {
   const spec = validateValueAgainstSchema(unresponsiveNodesReportSpecSchema, object["spec"], "spec")
   if (!spec.ok) return undefined
   const { node, renewTime, silent, answered } = spec.value

@@ -10,7 +10,7 @@ import type { KubernetesObjectWriterDependencies } from "./writer.ts"
  * Creates a writer for a custom resource in which a speaker reports its state, such as a ServiceReport. The object is named after
  * the node. If `isUrgent` is true and a write is slow, more copies of the request are sent in parallel.
  */
-export function createPerNodeReportResourceWriter<Report extends { readonly nodeName: string }>(
+export function createSpeakerReportWriter<Report extends { readonly nodeName: string }>(
   collection: ApiResourceCollection,
   buildSpec: (report: Report, wallMs: number) => JsonObject,
   dependencies: KubernetesObjectWriterDependencies,

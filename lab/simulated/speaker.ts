@@ -1,7 +1,7 @@
 import fs from "node:fs"
 import { bfdActor } from "../../actors/bfd/bfd.ts"
-import { layer2Actor } from "../../actors/layer2/layer2.ts"
-import { bgpActor } from "../../actors/session/bgp.ts"
+import { layer2SupervisorActor } from "../../actors/layer2/layer2.ts"
+import { bgpPeerSupervisorActor } from "../../actors/session/bgp.ts"
 import type { SpeakerConfig } from "../../actors/speaker.ts"
 import { gossipActor } from "../../cluster/gossip.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -68,8 +68,8 @@ export function startSimulatedSpeaker(
  */
 const inlineThreads = ({ layer2, bgp, bfd, gossip }: SpeakerConfig["threads"]): SpeakerConfig["threads"] =>
   omitUndefined({
-    layer2: toInlineEntry(layer2, layer2Actor),
-    bgp: toInlineEntry(bgp, bgpActor),
+    layer2: toInlineEntry(layer2, layer2SupervisorActor),
+    bgp: toInlineEntry(bgp, bgpPeerSupervisorActor),
     bfd: bfd && toInlineEntry(bfd, bfdActor),
     gossip: gossip && toInlineEntry(gossip, gossipActor),
   })

@@ -14,7 +14,7 @@ import {
 } from "./pack.ts"
 
 /** Routes to advertise with the same attributes. Prefixes are canonical CIDRs; communities are as in `parseCommunities`. */
-export interface OutgoingRouteGroup extends OutgoingPathAttributes {
+export interface OutgoingRoutesWithSameAttributes extends OutgoingPathAttributes {
   readonly prefixes: readonly string[]
 }
 
@@ -69,7 +69,7 @@ export interface AdjRibOutDiff {
  * Every prefix in it can be advertised and is in exactly one group.
  */
 export interface AdjRibOutSnapshot {
-  readonly groups: readonly OutgoingRouteGroup[]
+  readonly groups: readonly OutgoingRoutesWithSameAttributes[]
   readonly wanted: number
 }
 
@@ -100,7 +100,7 @@ export interface OutgoingBgpUpdate {
  * `baseline` comes from the previous result. It speeds up the comparison, because unchanged routes can usually be skipped.
  */
 export function diffAdjRibOut(
-  groups: readonly OutgoingRouteGroup[],
+  groups: readonly OutgoingRoutesWithSameAttributes[],
   sent: SentPathAttributesByPrefix,
   context: BgpUpdateEncodingParameters,
   baseline?: AdjRibOutSnapshot,
@@ -111,7 +111,7 @@ export function diffAdjRibOut(
 
 function diffFromBaseline(
   { groups: before, wanted }: AdjRibOutSnapshot,
-  groups: readonly OutgoingRouteGroup[],
+  groups: readonly OutgoingRoutesWithSameAttributes[],
   sent: SentPathAttributesByPrefix,
   context: BgpUpdateEncodingParameters,
 ): AdjRibOutDiff | undefined {
@@ -140,7 +140,7 @@ function diffFromBaseline(
 }
 
 function diffAllRoutes(
-  groups: readonly OutgoingRouteGroup[],
+  groups: readonly OutgoingRoutesWithSameAttributes[],
   sent: SentPathAttributesByPrefix,
   context: BgpUpdateEncodingParameters,
 ): AdjRibOutDiff {
@@ -237,7 +237,7 @@ interface Wanted {
   forEach(use: (prefix: string, keyed: KeyedPathAttributes) => void): void
 }
 
-function indexWantedRoutes(groups: readonly OutgoingRouteGroup[]): Wanted {
+function indexWantedRoutes(groups: readonly OutgoingRoutesWithSameAttributes[]): Wanted {
   const [group, ...others] = groups
   if (group !== undefined && others.length === 0 && isAscending(group.prefixes)) return indexSingleGroup(group)
   const byPrefix = indexAttributesByPrefix(groups)
@@ -249,7 +249,7 @@ function indexWantedRoutes(groups: readonly OutgoingRouteGroup[]): Wanted {
 }
 
 /** The fast path of `indexWantedRoutes`, for sorted prefixes that all have the same path attributes. */
-function indexSingleGroup({ prefixes, ...attributes }: OutgoingRouteGroup): Wanted {
+function indexSingleGroup({ prefixes, ...attributes }: OutgoingRoutesWithSameAttributes): Wanted {
   const group = internAttributes(attributes, new Map())
   let all: ReadonlySet<string> | undefined
   return {
@@ -262,7 +262,7 @@ function indexSingleGroup({ prefixes, ...attributes }: OutgoingRouteGroup): Want
 const isAscending = (prefixes: readonly string[]): boolean =>
   prefixes.every((prefix, i) => i === 0 || (prefixes[i - 1] ?? "") < prefix)
 
-const countPrefixes = (groups: readonly OutgoingRouteGroup[]): number =>
+const countPrefixes = (groups: readonly OutgoingRoutesWithSameAttributes[]): number =>
   groups.reduce((sum, { prefixes }) => sum + prefixes.length, 0)
 
 /**
@@ -270,7 +270,7 @@ const countPrefixes = (groups: readonly OutgoingRouteGroup[]): number =>
  * The other attributes come from the first set.
  */
 export function indexAttributesByPrefix(
-  groups: readonly OutgoingRouteGroup[],
+  groups: readonly OutgoingRoutesWithSameAttributes[],
 ): ReadonlyMap<string, KeyedPathAttributes> {
   const byPrefix = new Map<string, KeyedPathAttributes>()
   const byKey = new Map<string, KeyedPathAttributes>()

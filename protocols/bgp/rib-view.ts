@@ -1,7 +1,11 @@
-import { indexAttributesByPrefix, type OutgoingRouteGroup, type SentPathAttributesByPrefix } from "./rib-out.ts"
+import {
+  indexAttributesByPrefix,
+  type OutgoingRoutesWithSameAttributes,
+  type SentPathAttributesByPrefix,
+} from "./rib-out.ts"
 
 /** Routes with the same attributes, split into those sent to a peer and those pending. */
-export interface SentAndPendingRoutes extends Omit<OutgoingRouteGroup, "prefixes"> {
+export interface AdjRibOutRouteGroup extends Omit<OutgoingRoutesWithSameAttributes, "prefixes"> {
   readonly sent: readonly string[]
   readonly waiting: readonly string[]
 }
@@ -11,11 +15,14 @@ export interface SentAndPendingRoutes extends Omit<OutgoingRouteGroup, "prefixes
  * `isSkipped` returns true are left out.
  */
 export function splitRoutesIntoSentAndPending(
-  groups: readonly OutgoingRouteGroup[],
+  groups: readonly OutgoingRoutesWithSameAttributes[],
   sent: SentPathAttributesByPrefix,
   isSkipped: (prefix: string) => boolean,
-): readonly SentAndPendingRoutes[] {
-  const byKey = new Map<string, { sent: string[]; waiting: string[] } & Omit<OutgoingRouteGroup, "prefixes">>()
+): readonly AdjRibOutRouteGroup[] {
+  const byKey = new Map<
+    string,
+    { sent: string[]; waiting: string[] } & Omit<OutgoingRoutesWithSameAttributes, "prefixes">
+  >()
   for (const [prefix, { key, ...attributes }] of indexAttributesByPrefix(groups)) {
     if (isSkipped(prefix)) continue
     let group = byKey.get(key)

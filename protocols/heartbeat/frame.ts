@@ -10,7 +10,7 @@ import {
   type SpeakerHeartbeatMessage,
   heartbeatKinds,
   serviceIpClaimPrecedencesLowToHigh,
-  type SuspectedNodeInHeartbeat,
+  type UnresponsiveNodeAlert,
 } from "./message.ts"
 
 /*
@@ -148,7 +148,7 @@ export function decodeHeartbeats(
 }
 
 type Decoded = { -readonly [Key in keyof SpeakerHeartbeatMessage]: SpeakerHeartbeatMessage[Key] } & {
-  suspects: SuspectedNodeInHeartbeat[]
+  suspects: UnresponsiveNodeAlert[]
   addresses: ServiceIpClaimInHeartbeat[]
 }
 

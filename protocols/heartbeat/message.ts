@@ -43,7 +43,7 @@ export interface SpeakerHeartbeatMessage {
    */
   readonly downCount: number
   /** The nodes that do not answer the sender's heartbeats. A reply (`ack`) lists only nodes that the request (`ping`) listed. */
-  readonly suspects: readonly SuspectedNodeInHeartbeat[]
+  readonly suspects: readonly UnresponsiveNodeAlert[]
   /** Service addresses, and whether the sender announces each one. A heartbeat ack lists the same addresses as its ping. */
   readonly addresses: readonly ServiceIpClaimInHeartbeat[]
   /**
@@ -54,7 +54,7 @@ export interface SpeakerHeartbeatMessage {
 }
 
 /** A node that does not answer the sender's heartbeats. */
-export interface SuspectedNodeInHeartbeat {
+export interface UnresponsiveNodeAlert {
   readonly name: string
   /** The reason why the sender considers the node `name` down. It is set only in an `ack` heartbeat. */
   readonly cause?: NodeFailureCause

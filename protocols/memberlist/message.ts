@@ -207,12 +207,12 @@ export function encodeGossipTcpMessage(message: GossipTcpMessage): Uint8Array {
 }
 
 /** How much of a push/pull message (a full member list) has been decoded. Decoding resumes there when more bytes arrive. */
-export interface GossipPushPullDecodeProgress {
+export interface MemberListDecoderState {
   header?: DecodedMsgpackStruct<typeof pushPullHeaderFields> | undefined
   readonly nodes: GossipPushPullMemberEntry[]
   offset: number
 }
-export const createGossipPushPullDecodeProgress = (): GossipPushPullDecodeProgress => ({ nodes: [], offset: 1 })
+export const createMemberListDecoderState = (): MemberListDecoderState => ({ nodes: [], offset: 1 })
 
 /**
  * Decodes a gossip message received over TCP. After a `truncated` error, call it again with more bytes and the same `progress`.
@@ -221,7 +221,7 @@ export const createGossipPushPullDecodeProgress = (): GossipPushPullDecodeProgre
 export function decodeGossipTcpMessage(
   bytes: Uint8Array,
   limits: GossipStreamLimits = computeGossipStreamLimits(maxGossipMembers),
-  progress: GossipPushPullDecodeProgress = createGossipPushPullDecodeProgress(),
+  progress: MemberListDecoderState = createMemberListDecoderState(),
 ): Result<GossipTcpMessage, GossipMessageDecodeError> {
   const type = bytes[0]
   const reader = new MsgpackReader(bytes, 1)
@@ -249,7 +249,7 @@ export function decodeGossipTcpMessage(
 function readPushPull(
   bytes: Uint8Array,
   limits: GossipStreamLimits,
-  progress: GossipPushPullDecodeProgress,
+  progress: MemberListDecoderState,
 ): Result<GossipTcpMessage, GossipMessageDecodeError> {
   const reader = new MsgpackReader(bytes, progress.offset)
   const header = (progress.header ??= advanceProgress(reader, progress, pushPullHeader.read(reader)))
@@ -266,7 +266,7 @@ function readPushPull(
 }
 
 /** Saves the reader's position, so that decoding can resume there, and returns `value`. Returns undefined if reading failed. */
-function advanceProgress<T>(reader: MsgpackReader, progress: GossipPushPullDecodeProgress, value: T): T | undefined {
+function advanceProgress<T>(reader: MsgpackReader, progress: MemberListDecoderState, value: T): T | undefined {
   if (reader.error) return undefined
   progress.offset = reader.offset
   return value

@@ -10,7 +10,7 @@ import {
   decodeGossipTcpMessage,
   encodeGossipTcpMessage,
   type GossipMessageDecodeError,
-  createGossipPushPullDecodeProgress,
+  createMemberListDecoderState,
   type GossipTcpMessage,
 } from "./message.ts"
 import { MsgpackWriter } from "./msgpack-writer.ts"
@@ -116,7 +116,7 @@ export class GossipStreamDecoder {
   readonly #security: GossipDecryptionOptions
   readonly #direction: GossipStreamDirection
   readonly #limits: GossipStreamLimits
-  readonly #progress = createGossipPushPullDecodeProgress()
+  readonly #progress = createMemberListDecoderState()
   #buffer = new Uint8Array()
   #length = 0
   /** The number of bytes that must be buffered before decoding is tried again. */

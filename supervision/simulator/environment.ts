@@ -1,4 +1,4 @@
-import { type SimulatedDelayAndLoss, SimulatedNetworkTopology, type SimulatedFaultInjector } from "./network.ts"
+import { type SimulatedDelayAndLoss, SimulatedNetworkTopology, type NetworkFaultInjector } from "./network.ts"
 import { SimulatedDatagramSockets } from "./datagrams.ts"
 import { SimulationScheduler } from "./schedule.ts"
 import { type SimulatedInterface, SimulatedEthernetSegments } from "./segment.ts"
@@ -30,7 +30,7 @@ export interface NetworkSimulator {
   readonly seed: number
   /** Boots a host and returns its environment. An existing host of that name is power-cycled. */
   environment(host: string, options?: SimulatedHostOptions): ActorEnvironment
-  readonly network: SimulatedFaultInjector
+  readonly network: NetworkFaultInjector
   /** Advances virtual time until the condition holds. On timeout, rejects with an error that includes the random seed. */
   runUntil(condition: () => boolean | Promise<boolean>, within: { readonly withinMs: number }): Promise<void>
   /** Runs the simulation until the promise settles, and returns its value. */

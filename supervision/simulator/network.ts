@@ -25,7 +25,7 @@ export interface SimulatedHost {
 export type SimulatedTrafficKind = "sockets" | "frames"
 
 /** Injects host and network failures. */
-export interface SimulatedFaultInjector {
+export interface NetworkFaultInjector {
   /** Blocks traffic between `a` and `b`, or between `a` and all hosts. `plane` limits it to one class of traffic. */
   partition(a: string, b?: string, plane?: SimulatedTrafficKind): void
   /** Ends the partition between `a` and `b`, or all partitions of `a`. Without arguments, ends all partitions. */

@@ -4,10 +4,10 @@ import type {
   ClusterWatchHandlers,
   ConfigurationStateReport,
   DesiredServiceConditions,
-  DesiredL2OrBgpStatusObjects,
+  DesiredServiceStatusObjects,
   DesiredBgpSessionStates,
   ReceivedServiceProblemsReport,
-  ReceivedUnresponsiveNodesReport,
+  ParsedUnresponsiveNodesReport,
   KubernetesNodeEvent,
   IpAddressPoolStatusCounters,
   KubernetesServiceEvent,
@@ -44,9 +44,9 @@ export class MemoryClusterApi implements KubernetesWatchAndWriteApi {
   /** The latest desired state of each object. */
   readonly poolStatuses = new Map<string, IpAddressPoolStatusCounters>()
   readonly configurationReports = new Map<string, ConfigurationStateReport>()
-  readonly serviceStatuses = new Map<string, DesiredL2OrBgpStatusObjects>()
+  readonly serviceStatuses = new Map<string, DesiredServiceStatusObjects>()
   /** Every desired set of Service statuses, oldest first. */
-  readonly serviceStatusSets: DesiredL2OrBgpStatusObjects[] = []
+  readonly serviceStatusSets: DesiredServiceStatusObjects[] = []
   /** Every desired set of session states, oldest first. */
   readonly sessionStateSets: DesiredBgpSessionStates[] = []
   /** Every desired set of conditions, oldest first. Each is applied immediately. */
@@ -56,7 +56,7 @@ export class MemoryClusterApi implements KubernetesWatchAndWriteApi {
   readonly #latestServiceReports = new Map<string, ReceivedServiceProblemsReport>()
   /** Every report of silent nodes, oldest first. */
   readonly silentNodeReports: UnresponsiveNodesReport[] = []
-  readonly #latestSilentNodes = new Map<string, ReceivedUnresponsiveNodesReport>()
+  readonly #latestSilentNodes = new Map<string, ParsedUnresponsiveNodesReport>()
   /** The desired Pod readiness, by node. */
   readonly podReadiness = new Map<string, "not-ready" | "restored">()
   /** The time at which each node's kubelet renewed its Lease. */
@@ -172,7 +172,7 @@ export class MemoryClusterApi implements KubernetesWatchAndWriteApi {
   }
 
   /** By `<kind> <node>`. */
-  setDesiredServiceStatuses({ removed, ...update }: DesiredL2OrBgpStatusObjects): void {
+  setDesiredServiceStatuses({ removed, ...update }: DesiredServiceStatusObjects): void {
     const before = removed && this.serviceStatuses.get(`${update.kind} ${update.nodeName}`)?.services
     const desired = { ...update, services: new Map([...(before ?? []), ...update.services]) }
     for (const key of removed ?? []) desired.services.delete(key)

@@ -1,6 +1,6 @@
 import type {
-  AllocationTable,
-  AllocationRequest,
+  IpAllocationTable,
+  IpAssignOrReleaseRequest,
   PoolAllocationResponse,
 } from "../../decisions/allocation/allocation-table.ts"
 import type { AddressSharingConstraints } from "../../decisions/allocation/pool-allocator.ts"
@@ -14,15 +14,15 @@ interface Entry {
   readonly addresses: readonly Ip[]
 }
 
-/** A reference implementation of `AllocationTable`: a list of assignments and a linear search. */
-export class ReferenceTable implements Pick<AllocationTable, "pools" | "handle"> {
+/** A reference implementation of `IpAllocationTable`: a list of assignments and a linear search. */
+export class ReferenceTable implements Pick<IpAllocationTable, "pools" | "handle"> {
   pools: ReadonlyMap<string, ValidatedAddressPool>
   entries: readonly Entry[] = []
   constructor(pools: ReadonlyMap<string, ValidatedAddressPool>) {
     this.pools = pools
   }
 
-  handle(request: AllocationRequest): PoolAllocationResponse {
+  handle(request: IpAssignOrReleaseRequest): PoolAllocationResponse {
     if (request.kind === "release") {
       this.#forget(request.key)
       return { ok: true, value: [] }

@@ -1,6 +1,6 @@
 import { listApiResourcesToReadForDryRun } from "../../admin/manifests/cluster.ts"
 import { toKubernetesObjectKey, type KubernetesObjectMap } from "../../admin/manifests/objects.ts"
-import { listSpeakerStatusCollections } from "../../admin/manifests/reported-status.ts"
+import { listApiResourcesWrittenBySpeakers } from "../../admin/manifests/reported-status.ts"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { metallbCollection, unresponsiveNodesReportCollection } from "../../kubernetes/client/collections.ts"
 import { type Informer, startInformer } from "../../kubernetes/client/informer.ts"
@@ -29,7 +29,7 @@ export function watchClusterObjects(
 
   const { essential, useful } = listApiResourcesToReadForDryRun(installNamespace, "everything")
   const reports = [
-    ...listSpeakerStatusCollections(installNamespace),
+    ...listApiResourcesWrittenBySpeakers(installNamespace),
     unresponsiveNodesReportCollection(installNamespace),
     metallbCollection(installNamespace, "configurationstates", "ConfigurationState"),
   ]

@@ -1,9 +1,9 @@
 import { doesEventMentionAnyName } from "../../actors/history/entry.ts"
 import { mergeHistories, type HistoryEntryWithReportingDaemon } from "../../actors/history/merge.ts"
-import { reconstructStateFromHistory } from "../../actors/history/historical-state.ts"
+import { reconstructPastAnnouncements } from "../../actors/history/historical-state.ts"
 import { toTimelineEvents } from "./events.ts"
 import {
-  listEventHistorySearchTerms,
+  expandServiceNameToItsAddresses,
   tryFetchDaemonEventHistory,
   type EventHistoryFetchedFromDaemon,
   filterHistoryByService,
@@ -126,7 +126,7 @@ export function watchEventHistory(
         errors: [...missing, ...errors.values()],
       }
     },
-    model: (atMs, now) => buildHistoricalClusterViewModel(reconstructStateFromHistory(entries, atMs), atMs, now),
+    model: (atMs, now) => buildHistoricalClusterViewModel(reconstructPastAnnouncements(entries, atMs), atMs, now),
     sessions: () => buildSessionHistories(entries),
     subnets,
     fullInMs: ({ pools, atMs }) =>
@@ -144,7 +144,7 @@ function findEntries(
   name: string,
   entries: readonly HistoryEntryWithReportingDaemon[],
 ): readonly HistoryEntryWithReportingDaemon[] {
-  const names = listEventHistorySearchTerms(name, entries)
+  const names = expandServiceNameToItsAddresses(name, entries)
   return filterHistoryByService(name, entries).filter(
     (entry) => entry.by === name || doesEventMentionAnyName(entry, names),
   )

@@ -1,10 +1,10 @@
-import type { AnnouncementsAtPointInTime } from "../../actors/history/historical-state.ts"
+import type { PastServiceAnnouncements } from "../../actors/history/historical-state.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterDashboardViewModel, ServiceDashboardViewModel } from "./view-model.ts"
 
 /** Builds a view model of the cluster as it was at `atMs`. Nodes and routers have no history, so the current ones are used. */
 export function buildHistoricalClusterViewModel(
-  { addresses, sessions }: AnnouncementsAtPointInTime,
+  { addresses, sessions }: PastServiceAnnouncements,
   atMs: number,
   now: ClusterDashboardViewModel,
 ): ClusterDashboardViewModel {

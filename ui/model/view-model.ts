@@ -12,7 +12,7 @@ export interface ClusterDashboardViewModel {
   readonly sessions: readonly BgpSessionDashboardViewModel[]
   readonly health: ClusterHealth
   /** The faults that the user can inject from the dashboard. Present only in `troupe lab`. */
-  readonly experiments?: readonly InjectableFault[]
+  readonly experiments?: readonly LabFaultInjectionAction[]
 }
 
 /** The overall health that the dashboard and `troupe top` show. It is derived from API objects, without network tests. */
@@ -168,7 +168,7 @@ export interface BgpSessionHistory {
 }
 
 /** A fault that can be injected in a lab. */
-export interface InjectableFault {
+export interface LabFaultInjectionAction {
   readonly target: "speaker" | "link" | "gossip"
   readonly node: string
   readonly isBroken: boolean

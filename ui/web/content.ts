@@ -10,16 +10,16 @@ import { describeBgpSession, listSpeakerBgpSessions } from "../../admin/status/b
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { watchClusterState } from "../model/cluster.ts"
-import type { InjectableFault, ClusterDashboardViewModel } from "../model/view-model.ts"
+import type { LabFaultInjectionAction, ClusterDashboardViewModel } from "../model/view-model.ts"
 import { startDashboardUpdatePublisher } from "./updates.ts"
 import type { DashboardApiHandlers } from "./server.ts"
 import type { ServiceFilterOptions } from "../../admin/connect/select-services.ts"
 
 /** Lists, injects and repairs faults in a lab, such as a killed speaker or a link that is down. */
 export interface FaultInjector {
-  readonly list: () => readonly InjectableFault[]
+  readonly list: () => readonly LabFaultInjectionAction[]
   /** Injects or repairs a fault, and returns a description of the result. */
-  readonly change: (wanted: InjectableFault) => Promise<string>
+  readonly change: (wanted: LabFaultInjectionAction) => Promise<string>
 }
 
 /** Selects the cluster and the Services that the dashboard shows. `experiments` enables fault injection in a test cluster. */

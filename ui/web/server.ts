@@ -9,13 +9,13 @@ import {
 } from "../../daemon/http/serve.ts"
 import type { ManifestFileError } from "../../admin/manifests/parse.ts"
 import type { ServiceIpAndAnnouncementExplanation } from "../../admin/planning/explain.ts"
-import type { ManifestChangePlan } from "../../admin/planning/plan.ts"
+import type { PredictedEffectOfApplyingManifests } from "../../admin/planning/plan.ts"
 import type { ServiceReachabilityDiagnosis } from "../../diagnosis/diagnosis.ts"
 import { getObjectAt, parseJson } from "../../kubernetes/client/json.ts"
 import { rejectUnauthorizedDashboardRequest } from "./guard.ts"
 import { loadDashboardAssets } from "./page-files.ts"
 import type {
-  InjectableFault,
+  LabFaultInjectionAction,
   DashboardEventTimeline,
   ClusterDashboardViewModel,
   BgpSessionHistory,
@@ -40,9 +40,11 @@ export interface DashboardApiHandlers {
   /** Returns the estimated milliseconds until a pool has no free address, for each pool whose usage is growing. */
   readonly fullInMs: () => Readonly<Record<string, number>>
   /** Injects or repairs a fault in the local test cluster (`troupe lab`), and describes the result. */
-  readonly experiment: (wanted: InjectableFault) => Promise<string>
+  readonly experiment: (wanted: LabFaultInjectionAction) => Promise<string>
   /** Computes the effect of applying the manifests. */
-  readonly plan: (manifests: string) => ManifestChangePlan | { readonly errors: readonly ManifestFileError[] }
+  readonly plan: (
+    manifests: string,
+  ) => PredictedEffectOfApplyingManifests | { readonly errors: readonly ManifestFileError[] }
 }
 
 /** A running dashboard server. */
@@ -144,7 +146,7 @@ async function handleApiRequest(
   }
 }
 
-function parseExperiment(body: string): InjectableFault {
+function parseExperiment(body: string): LabFaultInjectionAction {
   const { target, node, isBroken } = getObjectAt(parseJson(body))
   if (
     (target !== "speaker" && target !== "link" && target !== "gossip") ||

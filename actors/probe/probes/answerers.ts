@@ -22,7 +22,7 @@ import {
   findOwnAddressInSameSubnet,
   type SentArpNdpRequest,
 } from "../resolver.ts"
-import { findAnnouncingNodeIpInLocalSubnet, selectDiagnosticProbeInterfaces } from "../segments.ts"
+import { findOnLinkIpOfAnnouncingNode, selectDiagnosticProbeInterfaces } from "../segments.ts"
 
 /** How long to wait for replies to the first ARP or NDP probe. Linux delays proxy ARP replies by up to 800 ms (`proxy_delay`). */
 const proxyDelayMs = 850
@@ -104,7 +104,7 @@ async function probeLink(
   // reply cannot be confused with replies to this node's ordinary requests.
   const second = await request(address)
   if (second.replies.length > 0) return { ...common, byBroadcast: { requestsSent: 2, replies: second.replies } }
-  const nodeAddress = findAnnouncingNodeIpInLocalSubnet(link, getIpFamily(address), leader)
+  const nodeAddress = findOnLinkIpOfAnnouncingNode(link, getIpFamily(address), leader)
   const forNode = nodeAddress && (await request(nodeAddress))
   const mac = forNode?.replies[0]?.mac ?? (leader.macs.length === 1 ? leader.macs[0] : undefined)
   return omitUndefined({

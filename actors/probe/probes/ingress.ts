@@ -1,7 +1,7 @@
 import type { PortProbeResult, DiagnosticProbeResult } from "../../../diagnosis/observations.ts"
 import { formatMac, parseMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, parseIp } from "../../../protocols/ip.ts"
-import { probeServicePortsViaMac } from "../handshakes.ts"
+import { probeServicePortsAtMacAddress } from "../handshakes.ts"
 import {
   toProbeFailure,
   type InterfaceWithArpNdpCapability,
@@ -22,7 +22,7 @@ interface NextHop {
 }
 
 /** Probes each port of the Service through each MAC that answers ARP or NDP, because a client may cache any of them. */
-export async function probeServicePortsAsLayer2Client(
+export async function probeServicePortsFromSameSubnet(
   context: DiagnosticProbeContext,
 ): Promise<DiagnosticProbeResult<readonly PortProbeResult[]>> {
   const answerers = await probeAddressResolution(context)
@@ -41,7 +41,7 @@ export async function probeServicePortsAsLayer2Client(
  * Probes each port of the Service on one node that announces the Service by BGP. The probe bypasses the router, because ECMP
  * could send it to any of the announcing nodes.
  */
-export async function probeServicePortsViaBgpNextHop(
+export async function probeServicePortsOnAdvertisingNode(
   context: DiagnosticProbeContext,
 ): Promise<DiagnosticProbeResult<readonly PortProbeResult[]>> {
   const { sessions, nextHopAddresses, addresses } = context.subject
@@ -75,7 +75,7 @@ async function probeThrough(
   const probes = nextHops.map(
     async ({ address, link, mac }): Promise<DiagnosticProbeResult<readonly PortProbeResult[]>> => {
       const source = selectSourceAddress(link, getIpFamily(address), address)
-      const probed = await probeServicePortsViaMacWithRetry(link, { source, destination: address, mac }, context)
+      const probed = await probeServicePortsAtMacAddressWithRetry(link, { source, destination: address, mac }, context)
       if (!("observation" in probed)) return probed
       return toProbeSuccess(probed.observation.map((attempt) => ({ ...attempt, mac: formatMac(mac) })))
     },
@@ -87,9 +87,13 @@ async function probeThrough(
  * Probes the Service's ports on another node. If a port does not answer, that node may not know this node's MAC. The
  * function then sends a gratuitous ARP and probes again.
  */
-export const probeServicePortsViaMacWithRetry: typeof probeServicePortsViaMac = async (link, target, context) => {
+export const probeServicePortsAtMacAddressWithRetry: typeof probeServicePortsAtMacAddress = async (
+  link,
+  target,
+  context,
+) => {
   const { source } = target
-  const probed = await probeServicePortsViaMac(link, target, context)
+  const probed = await probeServicePortsAtMacAddress(link, target, context)
   if (!("observation" in probed)) return probed
   const isSilent = probed.observation.some(({ outcome }) => outcome === "silent")
   if (!isSilent || source === undefined || getIpFamily(source) !== "ipv4") return probed
@@ -97,7 +101,7 @@ export const probeServicePortsViaMacWithRetry: typeof probeServicePortsViaMac = 
   // their sender IP, and Linux drops them if this node has that address too.
   const opened = openNeighborResolver(link, "ipv4", context)
   if (opened.ok) await opened.value.request(source, undefined, true).finally(() => opened.value.close())
-  const retried = await probeServicePortsViaMac(link, target, context)
+  const retried = await probeServicePortsAtMacAddress(link, target, context)
   if (!("observation" in retried)) return retried
   // Use the retry's result only for ports that gave no response the first time. Keep an ICMP error from the first attempt, as
   // hosts rate-limit these errors and may not send another.

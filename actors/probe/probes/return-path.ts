@@ -2,8 +2,8 @@ import type { HostRoutingTableEntry } from "../../../common/host-network.ts"
 import type {
   InterfaceWithRoutesBackToClients,
   DiagnosticProbeResult,
-  ReplyRouteForClientSubnet,
-  ObservedRoutesBackToClients,
+  RouteToClientSubnet,
+  ReturnPathProbeResult,
 } from "../../../diagnosis/observations.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { parsePrefix } from "../../../protocols/prefix.ts"
@@ -34,7 +34,7 @@ export async function probeReversePathFilter({
   host,
   links,
   subject,
-}: DiagnosticProbeContext): Promise<DiagnosticProbeResult<ObservedRoutesBackToClients>> {
+}: DiagnosticProbeContext): Promise<DiagnosticProbeResult<ReturnPathProbeResult>> {
   if (subject.addresses.every((address) => address.includes(":")))
     return toProbeFailure("not-applicable", "rp_filter applies only to IPv4, and the Service has no IPv4 address")
   const before = host.tcpCounters().get(dropCounter) ?? 0
@@ -77,12 +77,12 @@ function listSourceRoutes(
   names: ReadonlyMap<number, string>,
   own: ReadonlySet<string>,
   checkReversePath: (from: string) => ReturnType<DiagnosticProbeContext["host"]["accepts"]>,
-): readonly ReplyRouteForClientSubnet[] {
+): readonly RouteToClientSubnet[] {
   // The kernel lists the routes to a prefix by ascending metric. Reverse them, so that the Map keeps the preferred one.
   const known = new Map(routes.toReversed().map((route) => [route.prefix, route]))
   const defaultRoute = "0.0.0.0/0"
   const prefixes = [...new Set([...known.keys(), defaultRoute])].flatMap((text) => parsePrefix(text) ?? [])
-  const sources = prefixes.flatMap((prefix): ReplyRouteForClientSubnet[] => {
+  const sources = prefixes.flatMap((prefix): RouteToClientSubnet[] => {
     const example = pickExampleClientIpInPrefix(prefix, prefixes, own)
     const accepted = example === undefined ? undefined : checkReversePath(example)
     // Skip the prefix if it has no address that a client could use, or if the reverse path lookup failed.

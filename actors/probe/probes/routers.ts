@@ -1,8 +1,8 @@
-import type { DiagnosticProbeResult, ServicePortProbeResultViaBgpPeer } from "../../../diagnosis/observations.ts"
+import type { DiagnosticProbeResult, PortProbeResultThroughRouter } from "../../../diagnosis/observations.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, parseIp } from "../../../protocols/ip.ts"
 import type { BgpSessionReport } from "../../session/messages.ts"
-import { probeServicePortsViaMacWithRetry } from "./ingress.ts"
+import { probeServicePortsAtMacAddressWithRetry } from "./ingress.ts"
 import {
   toProbeFailure,
   type DiagnosticProbeContext,
@@ -19,7 +19,7 @@ const maxRouters = 16
  */
 export async function probeServicePortsViaBgpPeers(
   context: DiagnosticProbeContext,
-): Promise<DiagnosticProbeResult<readonly ServicePortProbeResultViaBgpPeer[]>> {
+): Promise<DiagnosticProbeResult<readonly PortProbeResultThroughRouter[]>> {
   const sessions = context.subject.sessions.filter(({ state }) => state === "established")
   if (sessions.length === 0) return toProbeFailure("not-applicable", "this node has no established BGP session")
   return combineDiagnosticProbeResults(sessions.slice(0, maxRouters).map((session) => probeRouter(context, session)))
@@ -28,7 +28,7 @@ export async function probeServicePortsViaBgpPeers(
 async function probeRouter(
   context: DiagnosticProbeContext,
   session: BgpSessionReport,
-): Promise<DiagnosticProbeResult<readonly ServicePortProbeResultViaBgpPeer[]>> {
+): Promise<DiagnosticProbeResult<readonly PortProbeResultThroughRouter[]>> {
   const path = findNextHopToBgpPeer(session, context)
   if (!("observation" in path)) return path
   const found = await resolveNextHopMac(path.observation, context)
@@ -37,10 +37,10 @@ async function probeRouter(
   const mac = found.observation
   const running = context.subject.addresses
     .flatMap((text) => parseIp(text) ?? [])
-    .map(async (address): Promise<DiagnosticProbeResult<readonly ServicePortProbeResultViaBgpPeer[]>> => {
+    .map(async (address): Promise<DiagnosticProbeResult<readonly PortProbeResultThroughRouter[]>> => {
       const router = gateway ?? peer
       const source = selectSourceAddress(link, getIpFamily(address), router)
-      const probed = await probeServicePortsViaMacWithRetry(link, { source, destination: address, mac }, context)
+      const probed = await probeServicePortsAtMacAddressWithRetry(link, { source, destination: address, mac }, context)
       if (!("observation" in probed)) return probed
       return toProbeSuccess(
         probed.observation.map((attempt) => ({ ...attempt, peer: session.name, router, mac: formatMac(mac) })),

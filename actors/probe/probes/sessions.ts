@@ -1,9 +1,9 @@
 import type {
   ConnectionProbeResult,
   DiagnosticProbeResult,
-  BgpConnectionAttempts,
+  BgpPortProbeResults,
   ObservedBgpSession,
-  BgpSessionsObservation,
+  BgpSessionsProbeResult,
 } from "../../../diagnosis/observations.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { getIpFamily } from "../../../protocols/ip.ts"
@@ -27,7 +27,7 @@ const closedPort = 1790
 /** Reports each BGP session, and probes the peers of those that are down. */
 export async function probeBgpSessions(
   context: DiagnosticProbeContext,
-): Promise<DiagnosticProbeResult<BgpSessionsObservation>> {
+): Promise<DiagnosticProbeResult<BgpSessionsProbeResult>> {
   const { sessions } = context.subject
   if (sessions.length === 0) return toProbeFailure("not-applicable", "this node has no BGP peer")
   const observed = await Promise.all(sessions.slice(0, maxSessions).map((session) => probeSession(session, context)))
@@ -56,8 +56,8 @@ async function probePeer(
   path: DiagnosticProbeResult<NextHopToBgpPeer>,
   port: number,
   context: DiagnosticProbeContext,
-): Promise<BgpConnectionAttempts> {
-  const failAll = (reason: DiagnosticProbeResult<never>): BgpConnectionAttempts => ({
+): Promise<BgpPortProbeResults> {
+  const failAll = (reason: DiagnosticProbeResult<never>): BgpPortProbeResults => ({
     unsigned: reason,
     fromOtherAddress: reason,
     toClosedPort: reason,

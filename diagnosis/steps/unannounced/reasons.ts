@@ -19,7 +19,7 @@ export const listBgpAnnouncementReasons = (
 ): readonly BgpAnnouncementReason[] => (verdict?.decision.kind === "considered" ? verdict.decision.bgp.reasons : [])
 
 /** Returns the nodes that can announce the Service by layer 2. The elected node comes first, then the standbys in order. */
-export const listElectionCandidates = (verdict: AnnouncementDecisionWithReasons | undefined): readonly string[] =>
+export const listLayer2LeaderAndStandbys = (verdict: AnnouncementDecisionWithReasons | undefined): readonly string[] =>
   listLayer2AnnouncementReasons(verdict).flatMap((reason) =>
     reason.rule === "election" ? reason.candidates.map(({ node }) => node) : [],
   )

@@ -3,7 +3,7 @@ import fs from "node:fs"
 import path from "node:path"
 import { stringify } from "yaml"
 import type { ServiceIpAndAnnouncementExplanation } from "../../../admin/planning/explain.ts"
-import type { ManifestChangePlan } from "../../../admin/planning/plan.ts"
+import type { PredictedEffectOfApplyingManifests } from "../../../admin/planning/plan.ts"
 import * as actions from "../../../lab/actions.ts"
 import type { KubernetesManifestJson } from "../../../lab/kube.ts"
 import { startTestLab } from "../../../lab/lab.ts"
@@ -65,7 +65,13 @@ test("real speakers and a real router behave as explain and plan predict", async
     })
     const file = path.join(lab.layout.directory, "change.yaml")
     fs.writeFileSync(file, changed.map((object) => stringify(object)).join("---\n"))
-    const planned = await troupe<ManifestChangePlan>("plan", "-f", file, "--kubeconfig", getKubeconfigPath(lab.layout))
+    const planned = await troupe<PredictedEffectOfApplyingManifests>(
+      "plan",
+      "-f",
+      file,
+      "--kubeconfig",
+      getKubeconfigPath(lab.layout),
+    )
     t.true(planned.valid)
     const [forShop, forWeb] = planned.services
     t.deepEqual([forShop?.service, forWeb?.service], ["default/shop", "default/web"])
@@ -79,7 +85,13 @@ test("real speakers and a real router behave as explain and plan predict", async
     await actions.waitForHttpResponse(lab, next)
     t.is(await actions.waitForArpReply(lab, next), forWeb?.announcements.layer2.after ?? "no node")
     await actions.waitForBgpRoute(lab, `${shop}/32`, rest)
-    const after = await troupe<ManifestChangePlan>("plan", "-f", file, "--kubeconfig", getKubeconfigPath(lab.layout))
+    const after = await troupe<PredictedEffectOfApplyingManifests>(
+      "plan",
+      "-f",
+      file,
+      "--kubeconfig",
+      getKubeconfigPath(lab.layout),
+    )
     t.deepEqual([after.services, after.objects.map(({ change }) => change)], [[], ["none", "none"]])
   } finally {
     await lab.stop()

@@ -2,7 +2,7 @@
 import { setTimeout } from "node:timers/promises"
 import type { ExecutionContext } from "ava"
 import type { HistoryEntryWithReportingDaemon } from "../../../actors/history/merge.ts"
-import { reconstructStateFromHistory } from "../../../actors/history/historical-state.ts"
+import { reconstructPastAnnouncements } from "../../../actors/history/historical-state.ts"
 import { debugStatus } from "../../support/lab/speaker-status.ts"
 import { monotonicMs, type Prober, probe } from "../../support/lab/arp-watch.ts"
 import { createTestLabService, applyTestLabMetalLbResources } from "../../../lab/actions.ts"
@@ -74,7 +74,7 @@ function agrees(
   entries: readonly HistoryEntryWithReportingDaemon[],
 ): void {
   const wallMs = Date.now() - monotonicMs()
-  const answers = (atMs: number) => reconstructStateFromHistory(entries, atMs).addresses.get(ip)?.layer2
+  const answers = (atMs: number) => reconstructPastAnnouncements(entries, atMs).addresses.get(ip)?.layer2
   const moves = entries.filter(({ atMs }) => answers(atMs) !== answers(atMs - 1))
   // When a leader returns, both nodes answer until the hand-over ends. Its first reply counts.
   const stableChanges = client.changes.filter(({ atMs }, i) => (client.changes[i + 1]?.atMs ?? Infinity) - atMs > 200)

@@ -1,4 +1,4 @@
-import type { ManifestChangePlan } from "../../../admin/planning/plan.ts"
+import type { PredictedEffectOfApplyingManifests } from "../../../admin/planning/plan.ts"
 import type { ServiceIpAndAnnouncementExplanation } from "../../../admin/planning/explain.ts"
 import { community, pool, service, team } from "./objects.ts"
 import type { Scenario } from "./scenario.ts"
@@ -32,7 +32,7 @@ export const commandScenarios: readonly Scenario[] = [
       const before = await cluster.seeAll()
       const planned = await troupe("plan", "-f", change, "--output", "json")
       t.is(planned.code, 0, planned.error)
-      const { services, valid } = JSON.parse(planned.out) as ManifestChangePlan
+      const { services, valid } = JSON.parse(planned.out) as PredictedEffectOfApplyingManifests
       t.true(valid)
       // A plan writes nothing.
       t.deepEqual(await cluster.seeAll(), before)

@@ -6,8 +6,8 @@ import {
 } from "../../../actors/bfd/messages.ts"
 import type { BfdStatesByBgpPeer } from "../../../actors/session/messages.ts"
 import type { BfdThreadConfig } from "../../../daemon/threads/bfd.ts"
-import { getThreadModuleUrl } from "../../../daemon/threads/thread.ts"
-import { allocateWorkerFdTrackingBuffer } from "../../../io/descriptors.ts"
+import { getWorkerScriptUrl } from "../../../daemon/threads/thread.ts"
+import { createSharedListOfOpenFileDescriptors } from "../../../io/descriptors.ts"
 import type { Actor, Log } from "../../../supervision/actor.ts"
 import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
@@ -35,7 +35,7 @@ export function watch(all: readonly Watched[], onPaths: (paths: BfdStatesByBgpPe
   const silent = (): void => {}
   const log: Log = { debug: silent, info: silent, warn: silent, error: silent }
   const system = startActorSystem({ name: "bfd", environment: createRealActorEnvironment(), log })
-  const config: BfdThreadConfig = { logLevel: "error", descriptors: allocateWorkerFdTrackingBuffer() }
+  const config: BfdThreadConfig = { logLevel: "error", descriptors: createSharedListOfOpenFileDescriptors() }
   // Long intervals tolerate a busy machine. The test checks interoperability, not speed.
   const profile = { transmitInterval: 300, receiveInterval: 300, detectMultiplier: 5 }
   let sessions: BfdStatusReport["sessions"] = []
@@ -43,7 +43,7 @@ export function watch(all: readonly Watched[], onPaths: (paths: BfdStatesByBgpPe
   const actor: Actor<undefined, undefined, Message> = {
     kind: "watching",
     start(_, context) {
-      const entry = { kind: "module", url: getThreadModuleUrl("bfd"), config } as const
+      const entry = { kind: "module", url: getWorkerScriptUrl("bfd"), config } as const
       context.spawnThread<BfdCommand>({ id: "bfd", entry, started: (bfd) => ({ kind: "started", bfd }) })
       return undefined
     },

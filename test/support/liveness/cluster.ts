@@ -4,7 +4,7 @@ import {
   eventHistoryMailboxLimits,
   eventHistoryActorRef,
 } from "../../../actors/history/history.ts"
-import { layer2Actor, type Layer2Config, type Layer2ActorMessage } from "../../../actors/layer2/layer2.ts"
+import { layer2SupervisorActor, type Layer2Config, type Layer2ActorMessage } from "../../../actors/layer2/layer2.ts"
 import type { Layer2Command } from "../../../actors/layer2/messages.ts"
 import type { NodeDrainStatus } from "../../../actors/announcer/drain-messages.ts"
 import type { SpeakerMetrics, SpeakerStatus } from "../../../actors/announcer/messages.ts"
@@ -129,7 +129,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
         ...(liveness ? { nodeMeta: { version: gossipNodeMetaVersion, macs: [] } } : {}),
       }),
     }
-    const actor = layer2Actor as unknown as Actor<unknown, unknown, Layer2ActorMessage>
+    const actor = layer2SupervisorActor as unknown as Actor<unknown, unknown, Layer2ActorMessage>
     const layer2: ThreadEntryPoint<Layer2Command> = {
       kind: "inline",
       actor,

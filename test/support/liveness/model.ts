@@ -2,7 +2,7 @@
 // and heartbeats are not encoded. `cluster.ts` runs whole speakers instead, at many times the cost.
 import { SpeakerLivenessMonitor } from "../../../cluster/liveness/segment.ts"
 import type {
-  IpsFailedOverToOrFromThisNode,
+  IpFailoverState,
   ServiceIpOwnershipEvent,
   RemoteSpeakerGossipMember,
   SpeakerLivenessMonitorEnvironment,
@@ -174,7 +174,7 @@ export class ModelNode implements SpeakerLivenessMonitorEnvironment {
   readonly dead = new Set<number>()
   readonly #model: Model
   #own = new Set<Ip>()
-  #answering: IpsFailedOverToOrFromThisNode = { taken: new Set(), yielded: new Set() }
+  #answering: IpFailoverState = { taken: new Set(), yielded: new Set() }
   /** The running burst of each announced address. */
   readonly #bursts = new Map<Ip, object>()
   #backlog: ((segment: SpeakerLivenessMonitor, node: ModelNode) => void)[] | undefined

@@ -1,4 +1,4 @@
-import { bgpActor, type BgpActorConfig } from "../../../actors/session/bgp.ts"
+import { bgpPeerSupervisorActor, type BgpPeerSupervisorConfig } from "../../../actors/session/bgp.ts"
 import type {
   BgpCommand,
   BgpBackendStatusReport,
@@ -66,7 +66,7 @@ function parentActor(
 }
 
 export interface SpeakerOptions {
-  readonly config?: BgpActorConfig
+  readonly config?: BgpPeerSupervisorConfig
   /** Parts of the environment that a test replaces. */
   readonly parts?: ActorEnvironmentOverrides
   /** Replaces the whole environment. */
@@ -78,7 +78,7 @@ export interface SpeakerOptions {
 }
 
 /** Retries quickly, because BIRD refuses connections for a second or two after an error. */
-const quick: BgpActorConfig = { retry: { firstMs: 50, maxMs: 500 } }
+const quick: BgpPeerSupervisorConfig = { retry: { firstMs: 50, maxMs: 500 } }
 
 export function startSpeaker({
   config = quick,
@@ -100,7 +100,7 @@ export function startSpeaker({
   })
   const own: ThreadEntryPoint<BgpCommand> = thread
     ? { kind: "module", url: new URL("bgp-thread.ts", import.meta.url).href, config }
-    : { kind: "inline", actor: bgpActor as unknown as Actor<unknown, unknown, BgpCommand>, config }
+    : { kind: "inline", actor: bgpPeerSupervisorActor as unknown as Actor<unknown, unknown, BgpCommand>, config }
   const actor = parentActor(backend ?? own, (report) => reports.push(report))
   const parent = system.spawn({ id: "speaker", actor, config: undefined })
   const bgp = createActorRef<BgpCommand>("/speaker/bgp")

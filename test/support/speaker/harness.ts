@@ -2,12 +2,12 @@ import type { Layer2Command, Layer2StatusReport } from "../../../actors/layer2/m
 import type { SpeakerMetrics, SpeakerStatus, SpeakerStatusQuery } from "../../../actors/announcer/messages.ts"
 import type { BfdCommand, BfdStatusReport } from "../../../actors/bfd/messages.ts"
 import type { BgpCommand, BgpBackendStatusReport, BgpSessionReport } from "../../../actors/session/messages.ts"
-import type { DiagnosticProbeThreadRequest } from "../../../actors/probe/messages.ts"
+import type { RunNetworkProbesRequest } from "../../../actors/probe/messages.ts"
 import { type SpeakerConfig, speakerActor } from "../../../actors/speaker.ts"
 import type { GossipCommand, GossipMember, GossipMemberList } from "../../../cluster/messages.ts"
 import type { SpeakerPodNameAndIp } from "../../../config/objects.ts"
 import type { Actor, Log, ThreadEntryPoint } from "../../../supervision/actor.ts"
-import { ReplicatedMapFollower, type ReplicatedMapUpdate } from "../../../supervision/desired-state.ts"
+import { VersionedMapReplica, type VersionedMapUpdate } from "../../../supervision/desired-state.ts"
 import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { startActorSystem } from "../../../supervision/system.ts"
@@ -44,7 +44,7 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
   const bgp = recorder<BgpCommand, BgpBackendStatusReport>()
   const gossip = recorder<GossipCommand, GossipMemberList>()
   const bfd = recorder<BfdCommand, BfdStatusReport>()
-  const observer = recorder<DiagnosticProbeThreadRequest, never>()
+  const observer = recorder<RunNetworkProbesRequest, never>()
   const { gossip: withGossip, seed: _, before, ...config } = over
 
   for (const name of ["alpha", "bravo", "charlie"]) cluster.putNode(node(name))
@@ -230,13 +230,13 @@ interface Subscribe<R> {
 function recorder<M extends { readonly kind: string }, R>(): Recorder<M, R> {
   const received: Received<M> = []
   const state: { subscriber: ActorRef<R> | undefined } = { subscriber: undefined }
-  let replica = new ReplicatedMapFollower()
+  let replica = new VersionedMapReplica()
   let lose: (() => void) | undefined
   const actor: Actor<unknown, unknown, M> = {
     kind: "recorder",
     start() {
       state.subscriber = undefined
-      replica = new ReplicatedMapFollower()
+      replica = new VersionedMapReplica()
       received.push([])
       return undefined
     },
@@ -247,7 +247,7 @@ function recorder<M extends { readonly kind: string }, R>(): Recorder<M, R> {
           return (lose = undefined)
         }
         // Requests the full state after a gap, as the real thread does.
-        replica.apply(message.update as ReplicatedMapUpdate<unknown, unknown, unknown>, context)
+        replica.apply(message.update as VersionedMapUpdate<unknown, unknown, unknown>, context)
       }
       if (!isVersionCheck(message)) received.at(-1)?.push(message)
       if (message.kind === "subscribe") state.subscriber = (message as M & Subscribe<R>).subscriber

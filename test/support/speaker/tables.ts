@@ -1,5 +1,5 @@
 import type {
-  IpInArpNdpResponderTable,
+  ArpNdpResponderEntry,
   Layer2Command,
   SettingsForAllLayer2Interfaces,
   Layer2AddressTableUpdate,
@@ -8,13 +8,13 @@ import type {
 import type { BgpCommand, DesiredBgpPeer } from "../../../actors/session/messages.ts"
 import { DesiredBgpPeerTable } from "../../../actors/session/peer-table.ts"
 import type { Ip } from "../../../protocols/ip.ts"
-import { ReplicatedMapFollower, type ReplicatedMapUpdate } from "../../../supervision/desired-state.ts"
+import { VersionedMapReplica, type VersionedMapUpdate } from "../../../supervision/desired-state.ts"
 import { createActorRef } from "../../../supervision/system.ts"
 
 /** An address of a layer 2 table. The role defaults to `own`. */
-export type Layer2Entry = Omit<IpInArpNdpResponderTable, "role"> & {
+export type Layer2Entry = Omit<ArpNdpResponderEntry, "role"> & {
   readonly ip: string
-  readonly role?: IpInArpNdpResponderTable["role"]
+  readonly role?: ArpNdpResponderEntry["role"]
 }
 
 /** Builds the command that replaces the whole table. */
@@ -36,8 +36,8 @@ const noResync = { send() {} }
 
 /** Returns the table of a layer 2 thread after each update among `messages`, sorted by address. */
 export function tablesAfter(messages: readonly Layer2Command[]) {
-  const replica = new ReplicatedMapFollower<SettingsForAllLayer2Interfaces, Ip, IpInArpNdpResponderTable>()
-  const withRole = (wanted: IpInArpNdpResponderTable["role"]): readonly Layer2Entry[] =>
+  const replica = new VersionedMapReplica<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry>()
+  const withRole = (wanted: ArpNdpResponderEntry["role"]): readonly Layer2Entry[] =>
     [...replica.entries]
       .flatMap(([ip, { role, ...address }]) => (role === wanted ? [{ ip, ...address }] : []))
       .sort((a, b) => (a.ip < b.ip ? -1 : 1))
@@ -72,5 +72,5 @@ export const isVersionCheck = ({
   update,
 }: {
   readonly kind: string
-  readonly update?: ReplicatedMapUpdate<unknown, unknown, unknown>
+  readonly update?: VersionedMapUpdate<unknown, unknown, unknown>
 }): boolean => update !== undefined && update.baseVersion === update.version

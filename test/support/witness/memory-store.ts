@@ -1,13 +1,13 @@
 import type {
-  IpOwnersRecordedInRedis,
-  NodeClaimOnServiceIpInRedis,
+  AnnouncingNodesRecordedInRedis,
+  AnnouncingNodeRecordInRedis,
   RedisClientForSplitBrainDetection,
 } from "../../../cluster/witness/messages.ts"
 
 /** Implements the rules of the Redis script in memory, on the test's clock. `store.test.ts` runs the same tests on both. */
 export class MemoryWitness {
   readonly #nowMs: () => number
-  readonly #claims = new Map<string, Map<string, NodeClaimOnServiceIpInRedis>>()
+  readonly #claims = new Map<string, Map<string, AnnouncingNodeRecordInRedis>>()
   readonly #epochs = new Map<string, number>()
   /** The behavior of an exchange. By default it is answered at once. */
   mode: "answers" | "refuses" | "hangs" = "answers"
@@ -34,9 +34,9 @@ export class MemoryWitness {
         this.exchanges++
         if (this.mode === "refuses") throw new Error("ECONNREFUSED")
         if (this.mode === "hangs") return new Promise(() => undefined)
-        return requests.map(({ ip, operation }): IpOwnersRecordedInRedis => {
+        return requests.map(({ ip, operation }): AnnouncingNodesRecordedInRedis => {
           const nowMs = this.#nowMs()
-          const claims = this.#claims.get(ip) ?? new Map<string, NodeClaimOnServiceIpInRedis>()
+          const claims = this.#claims.get(ip) ?? new Map<string, AnnouncingNodeRecordInRedis>()
           this.#claims.set(ip, claims)
           for (const [name, { renewedMs }] of claims) if (renewedMs + ttlMs < nowMs) claims.delete(name)
           const others = [...claims.values()].filter((claim) => claim.node !== node)

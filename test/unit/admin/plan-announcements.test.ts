@@ -1,6 +1,6 @@
 import test from "ava"
 import { rankElectionCandidates } from "../../../decisions/announcement/election.ts"
-import { planManifestChanges, type PredictedServiceChange } from "../../../admin/planning/plan.ts"
+import { planManifestChanges, type ServiceChangeInDryRun } from "../../../admin/planning/plan.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 import {
@@ -25,8 +25,8 @@ const change = (present: JsonObject[], ...manifests: JsonObject[]) =>
   planManifestChanges(set(...present), manifests.map(manifest), options)
 const only = (
   t: { fail: (text: string) => never },
-  services: readonly PredictedServiceChange[],
-): PredictedServiceChange =>
+  services: readonly ServiceChangeInDryRun[],
+): ServiceChangeInDryRun =>
   services.length === 1 && services[0] !== undefined ? services[0] : t.fail(JSON.stringify(services))
 const leader = (ip: string, among = nodes) =>
   rankElectionCandidates(

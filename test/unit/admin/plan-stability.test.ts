@@ -1,7 +1,7 @@
 import test from "ava"
 import fc from "fast-check"
 import { allocatedFromPoolAnnotation } from "../../../decisions/allocation/request.ts"
-import { AllocationSimulator } from "../../../admin/planning/allocation.ts"
+import { IpAllocationDryRun } from "../../../admin/planning/allocation.ts"
 import { planManifestChanges } from "../../../admin/planning/plan.ts"
 import type { ParsedService } from "../../../config/objects.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
@@ -13,7 +13,7 @@ import { manifest, options, pool, service, set } from "../../support/cli/small-c
 const textOf = (addresses: ParsedService["ingress"]) => addresses.map(({ ip }) => ip).join(" ")
 
 /** Describes the addresses of all Services. */
-const held = (allocation: AllocationSimulator) =>
+const held = (allocation: IpAllocationDryRun) =>
   Object.fromEntries(
     [...allocation.keys()].sort().flatMap((key) => {
       const text = textOf(allocation.service(key)?.ingress ?? [])
@@ -30,7 +30,7 @@ test("a planned state is stable under further reconciles and a controller restar
   const step = fc.oneof({ weight: 4, arbitrary: arbitraryService }, { weight: 1, arbitrary: arbitraryPools })
   const isService = (one: ParsedService | PoolSpecs): one is ParsedService => typeof one["resourceVersion"] === "string"
   const run = (first: PoolSpecs, steps: readonly (ParsedService | PoolSpecs)[], order: readonly string[]) => {
-    const allocation = new AllocationSimulator(simulation)
+    const allocation = new IpAllocationDryRun(simulation)
     let configuration = { ...nothing, pools: poolResourcesOf(first) }
     allocation.start([], configuration)
     for (const one of steps) {
@@ -56,7 +56,7 @@ test("a planned state is stable under further reconciles and a controller restar
         t.is(decision.ingress.join(" "), before[key] ?? "", key)
         t.deepEqual(decision.annotations, {}, key)
       }
-      const restarted = new AllocationSimulator(simulation)
+      const restarted = new IpAllocationDryRun(simulation)
       restarted.start(
         [...allocation.keys()].flatMap((key) => allocation.service(key) ?? []),
         configuration,

@@ -3,8 +3,8 @@ import test from "ava"
 import {
   decideWhetherNodeIsDead,
   type DeadNodeEvidence,
-  type EvidenceWhetherNodeIsDead,
-  describeEvidenceWhetherNodeIsDead,
+  type NodeLivenessEvidence,
+  describeNodeLivenessEvidence,
 } from "../../../decisions/dead-node.ts"
 import type { NodeLivenessProbeSummary } from "../../../cluster/node-watch/watch.ts"
 
@@ -35,7 +35,7 @@ const evidence: DeadNodeEvidence = {
 const with_ = (name: string, is: Partial<typeof fine>) => new Map([...nodes, [name, { ...fine, ...is }]])
 const reports = (...all: readonly (readonly [string, NodeLivenessProbeSummary])[]) => new Map(all)
 
-type Row = readonly [string, Partial<DeadNodeEvidence>, EvidenceWhetherNodeIsDead["rule"] | "dead"]
+type Row = readonly [string, Partial<DeadNodeEvidence>, NodeLivenessEvidence["rule"] | "dead"]
 const rows: readonly Row[] = [
   ["two speakers agree", {}, "dead"],
   ["one speaker alone", { reports: reports(["alpha", report({ delta: 300 }, "bravo")]) }, "single-report"],
@@ -76,6 +76,6 @@ for (const [name, change, expected] of rows) {
   test(name, (t) => {
     const { decision, reasons } = decideWhetherNodeIsDead({ ...evidence, ...change })
     t.is(decision === "dead" ? "dead" : reasons.at(-1)?.rule, expected)
-    for (const reason of reasons) t.notRegex(describeEvidenceWhetherNodeIsDead(reason), /undefined|NaN|Infinity/)
+    for (const reason of reasons) t.notRegex(describeNodeLivenessEvidence(reason), /undefined|NaN|Infinity/)
   })
 }

@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import { combineSuccessiveDiagnoses } from "../../../diagnosis/attempts.ts"
+import { mergeDiagnosisWithItsRetry } from "../../../diagnosis/attempts.ts"
 import { planDiagnosisProbes } from "../../../diagnosis/plan.ts"
 import { buildDiagnosisInputsForAllServices } from "../../../admin/diagnose/diagnosis-index.ts"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
@@ -14,7 +14,7 @@ import type {
   NodeInterfaceStateAndSettings,
   NodeDiagnosticProbeResults,
   ObservedArpNdpReply,
-  BgpConnectionAttempts,
+  BgpPortProbeResults,
 } from "../../../diagnosis/observations.ts"
 import { type JsonObject, getObjectAt } from "../../../kubernetes/client/json.ts"
 import type { Ip } from "../../../protocols/ip.ts"
@@ -484,7 +484,7 @@ const sessionFaults: Readonly<Record<string, readonly [DiagnosisCause, "none" | 
 
 for (const [name, [cause, authentication, [unsigned, other, closed]]] of Object.entries(sessionFaults))
   test(`no BGP session: ${name}`, (t) => {
-    const attempts: BgpConnectionAttempts = {
+    const attempts: BgpPortProbeResults = {
       unsigned: { observation: unsigned },
       fromOtherAddress: { observation: { ...other, from: "192.0.2.111" } },
       toClosedPort: { observation: { ...closed, port: 1790 } },
@@ -565,7 +565,7 @@ test("a node that is cut off is not taken for a broken Pod network", (t) => {
 })
 
 test("a failure is cleared by a probe that passes, and not by silence", (t) => {
-  const again = combineSuccessiveDiagnoses(
+  const again = mergeDiagnosisWithItsRetry(
     verdictOf(layer2, segment({ ingress: silent })),
     verdictOf(layer2, segment()),
   )
@@ -587,7 +587,7 @@ test("a failure is cleared by a probe that passes, and not by silence", (t) => {
     quiet.line,
     /passed all checks that could be run: .* The following cannot be tested from inside the cluster: .*UDP port 80/,
   )
-  t.is(combineSuccessiveDiagnoses(closed, quiet).cause, "udp-port-closed")
+  t.is(mergeDiagnosisWithItsRetry(closed, quiet).cause, "udp-port-closed")
 })
 
 /** Picks the healthy value in most cases, so that single faults are as common as combined ones. */

@@ -1,6 +1,6 @@
 import test from "ava"
 import {
-  type ObservedClusterState,
+  type ClusterObjectsAndDaemonStatuses,
   buildDiagnosisInputsForAllServices,
 } from "../../../admin/diagnose/diagnosis-index.ts"
 import { describeDiagnoses, describeDiagnosis } from "../../../admin/diagnose/text.ts"
@@ -25,7 +25,7 @@ import {
 
 /** Diagnoses from the cluster's objects alone, without speakers. */
 
-const verdictOf = (objects: readonly JsonObject[], more: Partial<ObservedClusterState> = {}) => {
+const verdictOf = (objects: readonly JsonObject[], more: Partial<ClusterObjectsAndDaemonStatuses> = {}) => {
   const index = buildDiagnosisInputsForAllServices({
     objects: set(...objects),
     installNamespace,

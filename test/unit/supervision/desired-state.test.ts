@@ -3,9 +3,9 @@ import test from "ava"
 import fc from "fast-check"
 import { setOrDelete } from "../../../common/collections.ts"
 import {
-  ReplicatedMapSource,
-  ReplicatedMapFollower,
-  type ReplicatedMapUpdate,
+  VersionedMapPublisher,
+  VersionedMapReplica,
+  type VersionedMapUpdate,
 } from "../../../supervision/desired-state.ts"
 
 const small = fc.nat(4)
@@ -30,14 +30,14 @@ test("a replica holds only states that its owner had, and the newest after one v
   const property = fc.property(fc.array(step, { maxLength: 60, size: "max" }), (steps) => {
     let uid = 0
     const newOwner = () =>
-      new ReplicatedMapSource<number, number, number>({ thread: "main", path: "/owner", uid: ++uid }, "topic")
-    let [owner, replica, requests] = [newOwner(), new ReplicatedMapFollower<number, number, number>(), 0]
+      new VersionedMapPublisher<number, number, number>({ thread: "main", path: "/owner", uid: ++uid }, "topic")
+    let [owner, replica, requests] = [newOwner(), new VersionedMapReplica<number, number, number>(), 0]
     /** The state that a recipient derives from the changed keys alone. */
     const derived = new Map<number, number>()
     const textOf = ({ header, entries }: typeof owner | typeof replica) =>
       `${header} ${[...entries].map(String).sort().join(" ")}`
     const history = new Set([textOf(replica)])
-    const channel: ReplicatedMapUpdate<number, number, number>[] = []
+    const channel: VersionedMapUpdate<number, number, number>[] = []
     const send = (update: (typeof channel)[number] | undefined) => update && channel.push(update)
     const deliver = () => {
       const update = channel.shift()
@@ -60,7 +60,7 @@ test("a replica holds only states that its owner had, and the newest after one v
       if (kind === "resync" && requests > 0) send(owner.fullUpdate())
       if (kind === "resync" || kind === "lose-resync") requests = 0
       if (kind === "crash-replica") {
-        replica = new ReplicatedMapFollower()
+        replica = new VersionedMapReplica()
         derived.clear()
       }
     }

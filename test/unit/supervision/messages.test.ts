@@ -1,6 +1,12 @@
 import { spawnSync } from "node:child_process"
 import test from "ava"
-import type { Actor, ActorRequestFailure, ActorContext, ActorExit, MailboxLimits } from "../../../supervision/actor.ts"
+import type {
+  Actor,
+  ActorRequestFailure,
+  ActorContext,
+  ActorExit,
+  ActorMailboxLimits,
+} from "../../../supervision/actor.ts"
 import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { createActorRef, startActorSystem } from "../../../supervision/system.ts"
@@ -27,7 +33,7 @@ function listener(): { readonly received: string[]; readonly actor: Actor<undefi
   }
   return { received, actor }
 }
-function listening(mailbox?: MailboxLimits) {
+function listening(mailbox?: ActorMailboxLimits) {
   const environment = simulated()
   const { received, actor } = listener()
   const ref = environment.system.spawn({

@@ -21,7 +21,7 @@ const maxChanges = 200
 const maxDetails = 50
 
 /** Adds cluster changes to the dashboard's list, newest first. Related changes, such as those of one failover, form one item. */
-export function mergeDetectedClusterChanges(
+export function mergeClusterChangeLists(
   known: readonly DetectedClusterChange[],
   added: readonly DetectedClusterChange[],
 ): readonly DetectedClusterChange[] {

@@ -1,7 +1,11 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
 import type { ServiceIpAndAnnouncementExplanation } from "../../../admin/planning/explain.ts"
-import type { DiagnosisAdvice, ServiceReachabilityDiagnosis, DiagnosisStep } from "../../../diagnosis/diagnosis.ts"
+import type {
+  TroubleshootingAdvice,
+  ServiceReachabilityDiagnosis,
+  ServiceTroubleshootingStep,
+} from "../../../diagnosis/diagnosis.ts"
 import type { DashboardEventTimeline, ServiceDashboardViewModel } from "../../model/view-model.ts"
 
 import { useApiRequest } from "./use-request.ts"
@@ -158,7 +162,7 @@ function DiagnosisPanel({ service }: { readonly service: string }) {
   `
 }
 
-const renderAdvice = (title: string, items: readonly DiagnosisAdvice[]) => html`
+const renderAdvice = (title: string, items: readonly TroubleshootingAdvice[]) => html`
   ${items.length > 0 && html`<h4>${title}</h4>`}
   ${items.map(
     ({ text, run }) =>
@@ -175,7 +179,7 @@ function DiagnosisResult({
     <p class=${`verdict ${state === "works" ? "good" : state === "broken" ? "bad" : ""}`}>${line}</p>
     <ol class="steps">
       ${steps.map(
-        ({ step, result, text }: DiagnosisStep) => html`
+        ({ step, result, text }: ServiceTroubleshootingStep) => html`
           <li>
             <i class=${`mark ${resultClasses[result]}`} role="img" aria-label=${result}></i>
             <b>${step}</b><span>${text}</span>

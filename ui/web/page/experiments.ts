@@ -1,6 +1,6 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
-import type { InjectableFault } from "../../model/view-model.ts"
+import type { LabFaultInjectionAction } from "../../model/view-model.ts"
 import { requestDashboardApi, type DashboardApiError } from "./api.ts"
 
 const names = {
@@ -11,14 +11,14 @@ const names = {
 
 interface ExperimentsProps {
   /** The faults that can be injected on one node. */
-  readonly experiments: readonly InjectableFault[]
+  readonly experiments: readonly LabFaultInjectionAction[]
   readonly report: (text: string) => void
 }
 
 /** Shows the buttons that inject and repair faults in a lab. */
 export function FaultInjectionButtons({ experiments, report }: ExperimentsProps) {
   const [isBusy, setBusy] = useState(false)
-  const change = async (experiment: InjectableFault) => {
+  const change = async (experiment: LabFaultInjectionAction) => {
     setBusy(true)
     const wanted = JSON.stringify({ ...experiment, isBroken: !experiment.isBroken })
     report(

@@ -1,13 +1,13 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
 import type { ManifestFileError } from "../../../admin/manifests/parse.ts"
-import type { ManifestChangePlan, PredictedServiceChange } from "../../../admin/planning/plan.ts"
+import type { PredictedEffectOfApplyingManifests, ServiceChangeInDryRun } from "../../../admin/planning/plan.ts"
 import type { ClusterDashboardViewModel } from "../../model/view-model.ts"
 import { requestDashboardApi, describeDashboardApiError } from "./api.ts"
 import { ClusterMapView } from "./map.ts"
 import { formatCount } from "./format.ts"
 
-type Answer = ManifestChangePlan | { readonly errors: readonly ManifestFileError[] }
+type Answer = PredictedEffectOfApplyingManifests | { readonly errors: readonly ManifestFileError[] }
 
 /** Previews the effect of applying manifests. */
 export function ManifestPreviewView({ model }: { readonly model: ClusterDashboardViewModel }) {
@@ -104,7 +104,7 @@ function Planned({ answer }: { readonly answer: Answer }) {
 /** Returns the view model as it would be after the previewed manifests are applied. */
 function applyPlan(
   model: ClusterDashboardViewModel,
-  { services: changes }: ManifestChangePlan,
+  { services: changes }: PredictedEffectOfApplyingManifests,
 ): ClusterDashboardViewModel {
   const services = new Map(model.services.map((item) => [item.key, item]))
   for (const { service: key, addresses, pool, announcements } of changes) {
@@ -133,7 +133,7 @@ function applyPlan(
 function Changed({
   change: { service, addresses, pool, announcements, notes },
 }: {
-  readonly change: PredictedServiceChange
+  readonly change: ServiceChangeInDryRun
 }) {
   const { before, after, reasons } = addresses
   const { layer2, bgp } = announcements

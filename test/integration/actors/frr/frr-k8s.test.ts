@@ -1,4 +1,4 @@
-import { frrActor } from "../../../../actors/frr/frr.ts"
+import { frrBackendActor } from "../../../../actors/frr/frr.ts"
 import type { BgpCommand } from "../../../../actors/session/messages.ts"
 import { createInstrumentedKubernetesClient } from "../../../../kubernetes/client/cluster-api.ts"
 import { loadApiServerClient } from "../../../../kubernetes/client/load.ts"
@@ -27,7 +27,7 @@ test("real frr-k8s advertises the routes, reports sessions and errors, and is cl
   if (!cluster.ok) return t.fail(cluster.error)
   const api = createInstrumentedKubernetesClient(cluster.value, { namespace, log: memoryLog() })
   const host = api.frrK8s({ namespace, nodeName })
-  const actor = frrActor as unknown as Actor<unknown, unknown, BgpCommand>
+  const actor = frrBackendActor as unknown as Actor<unknown, unknown, BgpCommand>
   const speaker = startSpeaker({ backend: { kind: "inline", actor, config: { host } } })
   t.teardown(async () => {
     await speaker.system.stop()

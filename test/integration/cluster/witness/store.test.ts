@@ -9,8 +9,8 @@ import ava from "ava"
 import { parseRedisUrl } from "../../../../daemon/witness/address.ts"
 import { openRedisForSplitBrainDetection } from "../../../../daemon/witness/redis-store.ts"
 import type {
-  IpOwnersRecordedInRedis,
-  RequestToRecordIpOwnerInRedis,
+  AnnouncingNodesRecordedInRedis,
+  RequestToRecordAnnouncingNodeInRedis,
   RedisClientForSplitBrainDetection,
 } from "../../../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
@@ -54,22 +54,22 @@ async function freePort(): Promise<number> {
   await new Promise((done) => listener.close(done))
   return typeof address === "object" && address !== null ? address.port : 0
 }
-const claim = (epoch?: number, ip = web): RequestToRecordIpOwnerInRedis => ({
+const claim = (epoch?: number, ip = web): RequestToRecordAnnouncingNodeInRedis => ({
   ip,
   operation: omitUndefined({ kind: "claim", epoch }),
 })
-const watch: RequestToRecordIpOwnerInRedis = { ip: web, operation: { kind: "watch" } }
-const release: RequestToRecordIpOwnerInRedis = { ip: web, operation: { kind: "release" } }
+const watch: RequestToRecordAnnouncingNodeInRedis = { ip: web, operation: { kind: "watch" } }
+const release: RequestToRecordAnnouncingNodeInRedis = { ip: web, operation: { kind: "release" } }
 const as = (to: RedisClientForSplitBrainDetection, node: string, ttlMs = 60_000) => ({
-  exchange: async (...requests: readonly RequestToRecordIpOwnerInRedis[]) =>
+  exchange: async (...requests: readonly RequestToRecordAnnouncingNodeInRedis[]) =>
     to.exchange({ node, macs, ttlMs }, requests),
-  async one(request: RequestToRecordIpOwnerInRedis): Promise<IpOwnersRecordedInRedis> {
+  async one(request: RequestToRecordAnnouncingNodeInRedis): Promise<AnnouncingNodesRecordedInRedis> {
     const [answer] = await to.exchange({ node, macs, ttlMs }, [request])
     if (answer === undefined) throw new Error("no answer")
     return answer
   },
 })
-const otherNodes = ({ others }: IpOwnersRecordedInRedis) => others.map(({ node, epoch }) => [node, epoch])
+const otherNodes = ({ others }: AnnouncingNodesRecordedInRedis) => others.map(({ node, epoch }) => [node, epoch])
 
 const kinds = {
   async Redis() {

@@ -3,7 +3,7 @@
 import koffi from "koffi"
 import { buildArpRequestFrame } from "../../../../protocols/arp/claim.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
-import { FileDescriptorTable, allocateWorkerFdTrackingBuffer } from "../../../../io/descriptors.ts"
+import { FileDescriptorTable, createSharedListOfOpenFileDescriptors } from "../../../../io/descriptors.ts"
 import { errno, socketOptionLevels } from "../../../../io/linux.ts"
 import { assembleBpf } from "../../../../io/packet-filters.ts"
 import { openPacketSocket } from "../../../../io/packet-socket.ts"
@@ -33,7 +33,7 @@ if (prctl(noNewPrivileges, 1, null, 0, 0) !== 0 || prctl(seccomp, byFilter, prog
 
 const ready: (() => void)[] = []
 const loop = {
-  descriptors: new FileDescriptorTable(allocateWorkerFdTrackingBuffer()),
+  descriptors: new FileDescriptorTable(createSharedListOfOpenFileDescriptors()),
   add(_: number, run: () => void) {
     ready.push(run)
     return () => undefined

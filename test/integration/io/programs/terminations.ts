@@ -2,11 +2,11 @@
 import { once } from "node:events"
 import { readdirSync } from "node:fs"
 import { Worker } from "node:worker_threads"
-import { allocateWorkerFdTrackingBuffer, closeLeakedFileDescriptors } from "../../../../io/descriptors.ts"
+import { createSharedListOfOpenFileDescriptors, closeLeakedFileDescriptors } from "../../../../io/descriptors.ts"
 
 const [times = "50", interfaceIndex = "1"] = process.argv.slice(2)
 const sockets = () => readdirSync("/proc/self/fd").length
-const descriptors = allocateWorkerFdTrackingBuffer()
+const descriptors = createSharedListOfOpenFileDescriptors()
 
 async function live(end: (worker: Worker) => Promise<unknown>): Promise<boolean> {
   const workerData = { descriptors, interfaceIndex: Number(interfaceIndex) }

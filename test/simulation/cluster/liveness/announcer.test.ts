@@ -1,6 +1,6 @@
 // The announcer's inputs to failure detection, its node meta, and its Events.
 import test from "ava"
-import type { ServiceIpOwnershipEventMessage } from "../../../../actors/layer2/messages.ts"
+import type { IpFailoverOrConflictMessage } from "../../../../actors/layer2/messages.ts"
 import type { GossipMember } from "../../../../cluster/messages.ts"
 import { gossipNodeMetaVersion } from "../../../../cluster/node-meta.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
@@ -131,7 +131,7 @@ test("a node with a drain taint hands over once another speaker supports drains"
 test("a contest triggers one state exchange with the other member", async (t) => {
   const it = await started()
   const to = it.layer2.at(-1)?.findLast((message) => message.kind === "subscribe-events")
-    ?.to as ActorRef<ServiceIpOwnershipEventMessage>
+    ?.to as ActorRef<IpFailoverOrConflictMessage>
   const contested = (address: string, by: "alpha" | "bravo") =>
     it.system.send(to, {
       kind: "layer2-event",
@@ -156,7 +156,7 @@ test("a liveness event becomes an Event of the Service", async (t) => {
   const it = await started()
   await it.pass(1000)
   const to = it.layer2.at(-1)?.findLast((message) => message.kind === "subscribe-events")
-    ?.to as ActorRef<ServiceIpOwnershipEventMessage>
+    ?.to as ActorRef<IpFailoverOrConflictMessage>
   const where = { kind: "layer2-event", atMs: 0, interface: "eth0", mac: macs["charlie"] ?? "" } as const
   const address = ip("192.0.2.12")
   it.system.send(to, {

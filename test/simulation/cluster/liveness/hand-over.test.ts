@@ -2,7 +2,7 @@
 import test from "ava"
 import { SpeakerLivenessMonitor } from "../../../../cluster/liveness/segment.ts"
 import type {
-  IpsFailedOverToOrFromThisNode,
+  IpFailoverState,
   SpeakerLivenessMonitorConfig,
   LocalNodeRankInLayer2Election,
 } from "../../../../cluster/liveness/state.ts"
@@ -28,7 +28,7 @@ function setUp(liveness = true) {
   })
   return {
     publish: (...addresses: readonly LocalNodeRankInLayer2Election[]) => segment.update(desired(...addresses)),
-    adopt: (adopt: IpsFailedOverToOrFromThisNode, ...addresses: readonly LocalNodeRankInLayer2Election[]) =>
+    adopt: (adopt: IpFailoverState, ...addresses: readonly LocalNodeRankInLayer2Election[]) =>
       segment.update(desired(...addresses), undefined, adopt),
     claim: (by: string) => segment.onClaim({ ip: vip, mac: by, gratuitous: true }),
     pass: (ms: number) => host.run(segment, ms),

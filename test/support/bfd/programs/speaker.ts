@@ -3,7 +3,7 @@ import { readdirSync } from "node:fs"
 import { createInterface } from "node:readline"
 import type { BfdCommand, BfdStatusReport, DesiredBfdSession } from "../../../../actors/bfd/messages.ts"
 import type { BfdThreadConfig } from "../../../../daemon/threads/bfd.ts"
-import { allocateWorkerFdTrackingBuffer } from "../../../../io/descriptors.ts"
+import { createSharedListOfOpenFileDescriptors } from "../../../../io/descriptors.ts"
 import type { Actor, ActorContext, Log, ThreadEntryPoint } from "../../../../supervision/actor.ts"
 import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
@@ -65,7 +65,7 @@ function publishSessions({ bfd, sessions }: State, context: ActorContext<Message
   if (sessions !== undefined) context.send(bfd, { kind: "sessions", sessions })
 }
 
-const config: BfdThreadConfig = { descriptors: allocateWorkerFdTrackingBuffer(), logLevel: "info" }
+const config: BfdThreadConfig = { descriptors: createSharedListOfOpenFileDescriptors(), logLevel: "info" }
 const entry: ThreadEntryPoint<BfdCommand> = {
   kind: "module",
   url: new URL("../../../../daemon/threads/bfd.ts", import.meta.url).href,

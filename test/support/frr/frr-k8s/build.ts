@@ -2,9 +2,9 @@ import { spawnSync } from "node:child_process"
 import { chmodSync, cpSync } from "node:fs"
 import path from "node:path"
 import {
-  buildGoBinariesIfRunAsScript,
+  runGoBuildScript,
   getGoFlagsForFastBuild,
-  getGoCommand,
+  getGoExecutable,
   getEnvVarsForGoBuild,
   createGoBinaryBuilder,
 } from "../../../../dev-cluster/programs/go-build.ts"
@@ -18,7 +18,7 @@ export const frrK8sPrograms = createGoBinaryBuilder({
   packages: ["github.com/metallb/frr-k8s/cmd/frr-k8s-controller", "github.com/metallb/frr-k8s/cmd/status"],
   finish(directory) {
     const where = ["list", "-m", "-f", "{{.Dir}}", "github.com/metallb/frr-k8s"]
-    const { stdout } = spawnSync(getGoCommand(), where, {
+    const { stdout } = spawnSync(getGoExecutable(), where, {
       cwd: import.meta.dirname,
       env: getEnvVarsForGoBuild(),
       encoding: "utf8",
@@ -32,4 +32,4 @@ export const frrK8sPrograms = createGoBinaryBuilder({
   },
 })
 
-await buildGoBinariesIfRunAsScript(import.meta.url, "frr-k8s", frrK8sPrograms)
+await runGoBuildScript(import.meta.url, "frr-k8s", frrK8sPrograms)

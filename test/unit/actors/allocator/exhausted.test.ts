@@ -4,13 +4,13 @@ import { createAllocatorState } from "../../../../actors/allocator/allocator-sta
 import {
   rejectIfPoolIsKnownToBeExhausted,
   invalidateExhaustedPoolCache,
-  cacheExhaustedPools,
+  rememberExhaustedPools,
 } from "../../../../actors/allocator/exhausted.ts"
 import type { ServiceReconcileResult } from "../../../../actors/allocator/messages.ts"
 import { type AddressSharingConstraints, PoolAllocator } from "../../../../decisions/allocation/pool-allocator.ts"
 import type { AllocationReason } from "../../../../decisions/allocation/reasons.ts"
 import { requeueServicesWaitingForAddress, onServiceReconciled } from "../../../../actors/allocator/reconcile.ts"
-import { AllocationSimulator } from "../../../../admin/planning/allocation.ts"
+import { IpAllocationDryRun } from "../../../../admin/planning/allocation.ts"
 import type { ParsedService } from "../../../../config/objects.ts"
 import type { IpFamily } from "../../../../protocols/ip.ts"
 import { nothing } from "../../../support/configuration.ts"
@@ -62,7 +62,7 @@ test("requests with a sharing key or a specific address bypass the cache", (t) =
 
 test("a pool is cached as exhausted when all families are full, until it releases an address", (t) => {
   const now = state()
-  cacheExhaustedPools(now, [refusal("a"), refusal("b", ["ipv6"]), refusal("c")], false)
+  rememberExhaustedPools(now, [refusal("a"), refusal("b", ["ipv6"]), refusal("c")], false)
   t.deepEqual([...now.directory.exhausted], ["a", "c"])
   invalidateExhaustedPoolCache(now, "b")
   t.deepEqual([...now.directory.exhausted], ["a", "c"])
@@ -149,7 +149,7 @@ test("the cache of exhausted pools does not change any assignment", async (t) =>
   const property = fc.asyncProperty(fc.array(step, { minLength: 40, maxLength: 60 }), async (steps) => {
     const running = startController(pools)
     const { api, system, addresses } = running
-    const uncached = new AllocationSimulator({ loadBalancerClass: "", namespace: "metallb-system" })
+    const uncached = new IpAllocationDryRun({ loadBalancerClass: "", namespace: "metallb-system" })
     uncached.start([], { ...nothing, pools: poolResourcesOf(pools) })
     const expected = new Map<string, string>()
     for (const { name, ...mode } of steps) {

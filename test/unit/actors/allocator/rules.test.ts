@@ -1,5 +1,5 @@
 import test from "ava"
-import { AllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
+import { IpAllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
 import { sortServicesByAddressCount } from "../../../../actors/allocator/allocator-state.ts"
 import { countPoolCapacity } from "../../../../decisions/allocation/capacity.ts"
 import { needsAllocationReconcile } from "../../../../actors/allocator/allocator.ts"
@@ -72,13 +72,13 @@ for (const [what, first, second, shares] of [
   ["both Local with different selectors", { ...local, selector }, { ...local, selector: { a: "1" }, ...on(81) }, false],
 ] as const satisfies readonly (readonly [string, Partial<ParsedService>, Partial<ParsedService>, boolean])[])
   test(`sharing between Services: ${what}`, (t) => {
-    const table = new AllocationTable(poolsOf({ p: ["10.0.0.0/24"] }))
+    const table = new IpAllocationTable(poolsOf({ p: ["10.0.0.0/24"] }))
     t.deepEqual(decideAllocation(service("ns/first", first), table).decision.ingress, ["10.0.0.1"])
     t.deepEqual(decideAllocation(service("ns/second", second), table).decision.ingress, shares ? ["10.0.0.1"] : [])
   })
 
 test("a Service with a sharing key takes the first usable address, shared or not", (t) => {
-  const table = new AllocationTable(poolsOf({ p: ["10.0.0.0/24"] }))
+  const table = new IpAllocationTable(poolsOf({ p: ["10.0.0.0/24"] }))
   const sharing = { annotations: { "metallb.io/allow-shared-ip": "k" } }
   decideAllocation(service("ns/first", key), table)
   t.deepEqual(decideAllocation(service("ns/second", { ...sharing, ...on(81) }), table).decision.ingress, ["10.0.0.0"])
@@ -143,14 +143,17 @@ for (const [what, serviceAllocation, facts, requested, automatic] of [
     const requests = { annotations: { "metallb.io/address-pool": "p" } }
     const named = decideAllocation(
       service("ns/web", { ...facts, ...requests }),
-      new AllocationTable(poolsWith({ p: spec }, red)),
+      new IpAllocationTable(poolsWith({ p: spec }, red)),
     )
     t.is(named.decision.state, requested ? "assigned" : "waiting")
     // An unrestricted pool that sorts first by name.
     const pools = poolsWith({ a: ["10.0.0.0/24"], p: spec }, red)
-    const chosen = decideAllocation(service("ns/web", facts), new AllocationTable(pools)).decision
+    const chosen = decideAllocation(service("ns/web", facts), new IpAllocationTable(pools)).decision
     t.is(chosen.pool, automatic === "pinned" ? "p" : "a")
-    const alone = decideAllocation(service("ns/web", facts), new AllocationTable(poolsWith({ p: spec }, red))).decision
+    const alone = decideAllocation(
+      service("ns/web", facts),
+      new IpAllocationTable(poolsWith({ p: spec }, red)),
+    ).decision
     t.is(alone.state, automatic === "never" ? "waiting" : "assigned")
   })
 }
@@ -170,7 +173,7 @@ for (const [what, priorities, want] of [
         serviceAllocation: omitUndefined({ namespaces: ["ns"], priority }),
       },
     ])
-    const table = new AllocationTable(poolsOf(Object.fromEntries(specs) as PoolSpecs))
+    const table = new IpAllocationTable(poolsOf(Object.fromEntries(specs) as PoolSpecs))
     t.is(decideAllocation(service("ns/web"), table).decision.pool, want)
   })
 
@@ -179,7 +182,7 @@ test("pinned pools that are full or lack the family fall through to unrestricted
     a: { addresses: ["10.0.1.0/32"], serviceAllocation: { namespaces: ["ns"] } },
     b: ["10.0.2.0/24", "fc00::/120"],
   })
-  const table = new AllocationTable(pools)
+  const table = new IpAllocationTable(pools)
   t.is(decideAllocation(service("ns/one"), table).decision.pool, "a")
   t.is(decideAllocation(service("ns/two"), table).decision.pool, "b")
   t.is(decideAllocation(service("ns/six", { clusterIPs: ["fd00::1"], ipFamilies: ["IPv6"] }), table).decision.pool, "b")
@@ -240,7 +243,7 @@ for (const [what, pools, facts, want] of [
   ],
 ] as const satisfies readonly (readonly [string, PoolSpecs, Partial<ParsedService>, string])[])
   test(`families, automatic: ${what}`, (t) => {
-    const { decision } = decideAllocation(service("ns/web", facts), new AllocationTable(poolsOf(pools)))
+    const { decision } = decideAllocation(service("ns/web", facts), new IpAllocationTable(poolsOf(pools)))
     const failed = 'Failed to allocate IP for "ns/web": '
     const [event] = decision.events
     t.is(
@@ -262,7 +265,7 @@ for (const [what, pool, facts, want] of [
 ] as const satisfies readonly (readonly [string, readonly string[], Partial<ParsedService>, string])[])
   test(`families, of a requested pool: ${what}`, (t) => {
     const requests = { ...facts, annotations: { "metallb.io/address-pool": "p" } }
-    const { decision } = decideAllocation(service("ns/web", requests), new AllocationTable(poolsOf({ p: pool })))
+    const { decision } = decideAllocation(service("ns/web", requests), new IpAllocationTable(poolsOf({ p: pool })))
     const failed = 'Failed to allocate IP for "ns/web": '
     t.is(
       decision.pool === undefined
@@ -349,7 +352,7 @@ for (const [what, facts, want] of [
       others: { addresses: ["10.0.3.0/24"], serviceAllocation: { namespaces: ["other"] } },
       manual: { addresses: ["10.0.4.0/24"], autoAssign: false },
     })
-    const table = new AllocationTable(pools)
+    const table = new IpAllocationTable(pools)
     decideAllocation(service("ns/first", { loadBalancerIP: "10.0.0.3" }), table)
     const { decision } = decideAllocation(service("ns/web", facts), table)
     const failed = 'Failed to allocate IP for "ns/web": '
@@ -409,7 +412,7 @@ for (const [what, before, after, facts, want] of [
   ["all removed", { p: v4 }, {}, holding("10.0.0.1"), gone],
 ] as const satisfies readonly (readonly [string, PoolSpecs, PoolSpecs, Partial<ParsedService>, string])[])
   test(`the pool is ${what}`, (t) => {
-    const table = new AllocationTable(poolsOf(before))
+    const table = new IpAllocationTable(poolsOf(before))
     const has = service("ns/web", { ...facts, annotations: { "metallb.io/ip-allocated-from-pool": "p" } })
     t.deepEqual(
       decideAllocation(has, table).decision.ingress.slice(0, has.ingress.length),
@@ -566,7 +569,7 @@ for (const [what, pools, facts, want] of [
   ],
 ] as const satisfies readonly (readonly [string, PoolSpecs, Partial<ParsedService>, readonly string[]])[])
   test(`log lines: ${what}`, (t) => {
-    const { decision, reasons } = decideAllocation(service("ns/web", facts), new AllocationTable(poolsOf(pools)))
+    const { decision, reasons } = decideAllocation(service("ns/web", facts), new IpAllocationTable(poolsOf(pools)))
     const lines = buildAllocationLogLines(reasons, decision.events).map(({ level, message, fields }) =>
       [level, message, ...Object.entries(fields).map(([name, value]) => `${name}=${String(value)}`)].join(" "),
     )

@@ -1,6 +1,6 @@
 import test from "ava"
 import {
-  storeGossipMemberList,
+  withLatestGossipMembers,
   type GossipMembersForLayer2Election,
   initialGossipMembersForElection,
   stopWaitingForMissingGossipMembers,
@@ -23,43 +23,43 @@ const inForce = ({ speakers }: GossipMembersForLayer2Election) =>
 test("alive and suspect members count, dead and departed ones do not", (t) => {
   t.is(
     inForce(
-      storeGossipMemberList(initialGossipMembersForElection, ring({ a: "alive", b: "suspect", c: "dead" }), pods),
+      withLatestGossipMembers(initialGossipMembersForElection, ring({ a: "alive", b: "suspect", c: "dead" }), pods),
     ),
     "ab",
   )
-  t.is(inForce(storeGossipMemberList(initialGossipMembersForElection, ring({ a: "alive", b: "left" }), [])), "a")
+  t.is(inForce(withLatestGossipMembers(initialGossipMembersForElection, ring({ a: "alive", b: "left" }), [])), "a")
 })
 
 test("an incomplete member list is accepted only after the start-up wait", (t) => {
-  const alone = storeGossipMemberList(initialGossipMembersForElection, ring({ a: "alive" }), pods)
+  const alone = withLatestGossipMembers(initialGossipMembersForElection, ring({ a: "alive" }), pods)
   t.is(inForce(alone), "unknown")
   t.is(inForce(stopWaitingForMissingGossipMembers(alone)), "a")
-  t.is(inForce(storeGossipMemberList(alone, ring({ a: "alive", b: "alive", c: "alive" }), pods)), "abc")
+  t.is(inForce(withLatestGossipMembers(alone, ring({ a: "alive", b: "alive", c: "alive" }), pods)), "abc")
 })
 
 test("no member list is accepted before the Pods are listed", (t) => {
   t.is(
-    inForce(storeGossipMemberList(initialGossipMembersForElection, ring({ a: "alive", b: "alive" }), undefined)),
+    inForce(withLatestGossipMembers(initialGossipMembersForElection, ring({ a: "alive", b: "alive" }), undefined)),
     "unknown",
   )
 })
 
 test("after the start-up wait, every member list is accepted", (t) => {
-  const settled = storeGossipMemberList(
+  const settled = withLatestGossipMembers(
     initialGossipMembersForElection,
     ring({ a: "alive", b: "alive", c: "alive" }),
     pods,
   )
-  t.is(inForce(storeGossipMemberList(settled, ring({ a: "alive" }), pods)), "a")
+  t.is(inForce(withLatestGossipMembers(settled, ring({ a: "alive" }), pods)), "a")
 })
 
 test("restarted gossip must list all previous speakers, alive or dead", (t) => {
   const before = markGossipMemberListIncomplete(
-    storeGossipMemberList(initialGossipMembersForElection, ring({ a: "alive", b: "alive" }), []),
+    withLatestGossipMembers(initialGossipMembersForElection, ring({ a: "alive", b: "alive" }), []),
   )
-  const alone = storeGossipMemberList(before, ring({ a: "alive" }), [])
+  const alone = withLatestGossipMembers(before, ring({ a: "alive" }), [])
   t.is(inForce(alone), "ab")
-  t.is(inForce(storeGossipMemberList(alone, ring({ a: "alive", b: "dead" }), [])), "a")
+  t.is(inForce(withLatestGossipMembers(alone, ring({ a: "alive", b: "dead" }), [])), "a")
 })
 
 test("the start-up wait does not end without a member list", (t) => {

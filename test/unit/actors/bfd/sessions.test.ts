@@ -7,7 +7,7 @@ import {
   type BfdSessionLookupEntry,
 } from "../../../../actors/bfd/demultiplex.ts"
 import { toBfdSessionKey, type DesiredBfdSession } from "../../../../actors/bfd/messages.ts"
-import { selectBfdSingleOrMultihop } from "../../../../actors/bfd/hops.ts"
+import { setBfdMultihopUnlessPeerIsDirectlyConnected } from "../../../../actors/bfd/hops.ts"
 import { BfdReceiver } from "../../../../actors/bfd/receiver.ts"
 import { maxBfdSessions, validateAndConvertBfdSettings, listBfdSourcePorts } from "../../../../actors/bfd/settings.ts"
 import type { BfdPacket } from "../../../../protocols/bfd/packet.ts"
@@ -192,7 +192,7 @@ const hopRows: readonly (readonly [
 ]
 for (const [what, desired, known, multihop] of hopRows)
   test(`single-hop or multihop: ${what}`, (t) =>
-    t.is(selectBfdSingleOrMultihop({ ...one, ...desired }, known).multihop, multihop))
+    t.is(setBfdMultihopUnlessPeerIsDirectlyConnected({ ...one, ...desired }, known).multihop, multihop))
 
 test("a recreated VRF gets a new socket", (t) => {
   const environment = createSimulator(1).environment("a")

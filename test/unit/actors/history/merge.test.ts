@@ -1,7 +1,7 @@
 import test from "ava"
 import type { EventHistoryEntry } from "../../../../actors/history/entry.ts"
-import { type EventHistoryWithFetchTimestamps, mergeHistories } from "../../../../actors/history/merge.ts"
-import { reconstructStateFromHistory } from "../../../../actors/history/historical-state.ts"
+import { type TimestampedEventHistory, mergeHistories } from "../../../../actors/history/merge.ts"
+import { reconstructPastAnnouncements } from "../../../../actors/history/historical-state.ts"
 
 const ips = ["192.0.2.1"]
 const leads = (atMs: number): EventHistoryEntry => ({
@@ -13,11 +13,7 @@ const leads = (atMs: number): EventHistoryEntry => ({
 })
 
 /** A history requested at time 10,000 with a round trip of 20 ms. */
-const fetched = (
-  name: string,
-  entries: readonly EventHistoryEntry[],
-  aheadMs = 0,
-): EventHistoryWithFetchTimestamps => ({
+const fetched = (name: string, entries: readonly EventHistoryEntry[], aheadMs = 0): TimestampedEventHistory => ({
   requestedAtMs: 10_000,
   receivedAtMs: 10_020,
   history: { component: "speaker", name, nowMs: 10_010 + aheadMs, entries },
@@ -61,7 +57,7 @@ test("the announcing node is reconstructed throughout a failover and fail-back",
       { atMs: 5510, type: "handed-back", ips, to: "alpha" },
     ]),
   ])
-  const answers = (atMs: number) => reconstructStateFromHistory(merged, atMs).addresses.get("192.0.2.1")?.layer2
+  const answers = (atMs: number) => reconstructPastAnnouncements(merged, atMs).addresses.get("192.0.2.1")?.layer2
   t.deepEqual([500, 1000, 2500, 4500, 5200, 5505, 6000].map(answers), [
     undefined,
     "alpha",
@@ -83,8 +79,8 @@ test("a speaker's start ends its earlier announcements", (t) => {
   }
   const session: EventHistoryEntry = { atMs: 1100, type: "session-up", peer: "router", address: "192.0.2.254" }
   const merged = mergeHistories([fetched("alpha", [bgp, session, { atMs: 3000, type: "started", version: "1" }])])
-  t.deepEqual(reconstructStateFromHistory(merged, 2000).addresses.get("192.0.2.1")?.bgp, ["alpha"])
-  t.deepEqual(reconstructStateFromHistory(merged, 2000).sessions, [{ node: "alpha", peer: "router", isUp: true }])
-  t.deepEqual(reconstructStateFromHistory(merged, 3000).addresses.get("192.0.2.1")?.bgp, [])
-  t.deepEqual(reconstructStateFromHistory(merged, 3000).sessions, [])
+  t.deepEqual(reconstructPastAnnouncements(merged, 2000).addresses.get("192.0.2.1")?.bgp, ["alpha"])
+  t.deepEqual(reconstructPastAnnouncements(merged, 2000).sessions, [{ node: "alpha", peer: "router", isUp: true }])
+  t.deepEqual(reconstructPastAnnouncements(merged, 3000).addresses.get("192.0.2.1")?.bgp, [])
+  t.deepEqual(reconstructPastAnnouncements(merged, 3000).sessions, [])
 })

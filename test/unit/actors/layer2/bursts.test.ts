@@ -2,9 +2,9 @@ import test from "ava"
 import {
   queueGratuitousAnnouncements,
   type GratuitousAnnouncementSchedule,
-  updateAnnouncementBursts,
+  updateGratuitousArpNdpSchedule,
   getNextAnnouncementDelayMs,
-  takeDueAnnouncements,
+  dequeueDueGratuitousArpNdp,
 } from "../../../../actors/layer2/bursts.ts"
 import {
   ArpNdpFrameCounter,
@@ -32,55 +32,55 @@ function run(
     const waitMs = getNextAnnouncementDelayMs(rest, now)
     if (waitMs === undefined || now + waitMs > untilMs) return [sent, rest]
     now += waitMs
-    const taken = takeDueAnnouncements(rest, now, repeatMs)
+    const taken = dequeueDueGratuitousArpNdp(rest, now, repeatMs)
     rest = taken.bursts
     for (const ip of taken.due) sent.push(`${now} ${ip}`)
   }
 }
 
 test("an extra announcement is sent at once, and neither shifts nor starts a burst", (t) => {
-  const [, running] = run(updateAnnouncementBursts(new Map(), set(), set(a), 1000), 1000, 3300)
+  const [, running] = run(updateGratuitousArpNdpSchedule(new Map(), set(), set(a), 1000), 1000, 3300)
   const [sent, rest] = run(queueGratuitousAnnouncements(running, [a, b]), 3300, 60_000)
   t.deepEqual(sent, [`3300 ${a}`, `3300 ${b}`, `4300 ${a}`, `5400 ${a}`])
   t.is(rest.size, 0)
 })
 
 test("a new address is announced five times, 1.1 seconds apart", (t) => {
-  const [sent, rest] = run(updateAnnouncementBursts(new Map(), set(), set(a), 1000), 1000, 60_000)
+  const [sent, rest] = run(updateGratuitousArpNdpSchedule(new Map(), set(), set(a), 1000), 1000, 60_000)
   t.deepEqual(sent, [`1000 ${a}`, `2100 ${a}`, `3200 ${a}`, `4300 ${a}`, `5400 ${a}`])
   t.is(rest.size, 0)
 })
 
 test("repeating an address does not restart its burst", (t) => {
-  const [, halfway] = run(updateAnnouncementBursts(new Map(), set(), set(a), 0), 0, 2500)
-  const [sent, rest] = run(updateAnnouncementBursts(halfway, set(a), set(a), 2500), 2500, 60_000)
+  const [, halfway] = run(updateGratuitousArpNdpSchedule(new Map(), set(), set(a), 0), 0, 2500)
+  const [sent, rest] = run(updateGratuitousArpNdpSchedule(halfway, set(a), set(a), 2500), 2500, 60_000)
   t.deepEqual(sent, [`3300 ${a}`, `4400 ${a}`])
-  t.is(updateAnnouncementBursts(rest, set(a), set(a), 9000).size, 0)
+  t.is(updateGratuitousArpNdpSchedule(rest, set(a), set(a), 9000).size, 0)
 })
 
 test("a removed address is no longer announced, and starts a new burst when it returns", (t) => {
-  const [, running] = run(updateAnnouncementBursts(new Map(), set(), set(a, b), 0), 0, 1500)
-  const without = updateAnnouncementBursts(running, set(a, b), set(b), 1500)
+  const [, running] = run(updateGratuitousArpNdpSchedule(new Map(), set(), set(a, b), 0), 0, 1500)
+  const without = updateGratuitousArpNdpSchedule(running, set(a, b), set(b), 1500)
   t.deepEqual(run(without, 1500, 2300)[0], [`2200 ${b}`])
-  const back = updateAnnouncementBursts(without, set(b), set(a, b), 2000)
+  const back = updateGratuitousArpNdpSchedule(without, set(b), set(a, b), 2000)
   t.deepEqual(run(back, 2000, 2300)[0], [`2000 ${a}`, `2200 ${b}`])
 })
 
 test("a thousand new addresses are announced in batches, five times each", (t) => {
   const many = new Set(Array.from({ length: 1000 }, (_, i) => ip(`198.51.${i >> 8}.${i & 255}`)))
-  const bursts = updateAnnouncementBursts(new Map(), set(), many, 0)
-  t.is(takeDueAnnouncements(bursts, 0).due.length, 64)
+  const bursts = updateGratuitousArpNdpSchedule(new Map(), set(), many, 0)
+  t.is(dequeueDueGratuitousArpNdp(bursts, 0).due.length, 64)
   t.is(run(bursts, 0, 60_000)[0].length, 5000)
 })
 
 test("periodic announcements repeat until the address is removed", (t) => {
-  const [sent, running] = run(updateAnnouncementBursts(new Map(), set(), set(a), 0), 0, 30_000, 10_000)
+  const [sent, running] = run(updateGratuitousArpNdpSchedule(new Map(), set(), set(a), 0), 0, 30_000, 10_000)
   t.deepEqual(sent.slice(4), [`4400 ${a}`, `14400 ${a}`, `24400 ${a}`])
-  t.is(updateAnnouncementBursts(running, set(a), set(), 30_000).size, 0)
+  t.is(updateGratuitousArpNdpSchedule(running, set(a), set(), 30_000).size, 0)
 })
 
 test("a machine pause causes no flood of announcements afterwards", (t) => {
-  const [, bursts] = run(updateAnnouncementBursts(new Map(), set(), set(a), 0), 0, 0)
+  const [, bursts] = run(updateGratuitousArpNdpSchedule(new Map(), set(), set(a), 0), 0, 0)
   t.deepEqual(run(bursts, 30_000, 31_000)[0], [`30000 ${a}`])
 })
 

@@ -1,7 +1,7 @@
 // Runs the whole layer 2 tree on virtual time. `a` replies, and `b` sends requests and listens on the same segment.
 import test from "ava"
 import type { PacketSocket, PacketSocketApi } from "../../../../common/host-network.ts"
-import { layer2Actor } from "../../../../actors/layer2/layer2.ts"
+import { layer2SupervisorActor } from "../../../../actors/layer2/layer2.ts"
 import type { Layer2Command, Layer2StatusReport, Layer2AddressTableUpdate } from "../../../../actors/layer2/messages.ts"
 import { buildArpFrame, decodeArp, arpOperations } from "../../../../protocols/arp/packet.ts"
 import { broadcastMac, formatMac } from "../../../../protocols/ethernet/mac.ts"
@@ -50,7 +50,7 @@ function setUp(change: (packets: PacketSocketApi) => Partial<PacketSocketApi> = 
     start(_, context) {
       const child = context.spawn<object, unknown, never>({
         id: "layer2",
-        actor: layer2Actor,
+        actor: layer2SupervisorActor,
         config: {},
       })
       const layer2 = child as unknown as Parameters<typeof context.send<Layer2Command>>[0]

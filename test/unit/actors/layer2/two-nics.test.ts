@@ -1,7 +1,7 @@
 // One node has two NICs on one segment, such as cable and Wi-Fi, or the ports of a bond. Each receives the other's frames.
 import test from "ava"
-import { layer2Actor } from "../../../../actors/layer2/layer2.ts"
-import type { IpInArpNdpResponderTable, Layer2Command } from "../../../../actors/layer2/messages.ts"
+import { layer2SupervisorActor } from "../../../../actors/layer2/layer2.ts"
+import type { ArpNdpResponderEntry, Layer2Command } from "../../../../actors/layer2/messages.ts"
 import type { GossipEncryptionKeysSubscription } from "../../../../cluster/messages.ts"
 import { buildGratuitousArpFrames } from "../../../../protocols/arp/gratuitous.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
@@ -29,8 +29,8 @@ function setUp(isBond = false) {
   const links = listed.value.map((link, i) => ({ ...link, hasMaster: i > 0 }))
   const packets = isBond ? { ...host.packets, interfaces: () => ({ ok: true, value: links }) as const } : host.packets
   const system = startActorSystem({ name: "layer2", environment: { ...host, packets }, log })
-  system.spawn({ id: "layer2", actor: layer2Actor, config: {} })
-  const table = (ips: readonly string[], role: IpInArpNdpResponderTable["role"] = "own") =>
+  system.spawn({ id: "layer2", actor: layer2SupervisorActor, config: {} })
+  const table = (ips: readonly string[], role: ArpNdpResponderEntry["role"] = "own") =>
     system.send(
       createActorRef<Layer2Command>("/layer2"),
       fullTable(

@@ -2,7 +2,7 @@
 import test from "ava"
 import { maxServiceProblemsPerReport, serviceProblemsReportTtlMs } from "../../../../config/cluster-api.ts"
 import { serviceSplitBrainCondition } from "../../../../decisions/service-conditions.ts"
-import type { ServiceIpOwnershipEventMessage } from "../../../../actors/layer2/messages.ts"
+import type { IpFailoverOrConflictMessage } from "../../../../actors/layer2/messages.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { member, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
@@ -11,7 +11,7 @@ const wire = { liveness: true, conflictPolicy: "defend" } as const
 
 async function split(speaker: Speaker, ...ips: readonly string[]): Promise<void> {
   const to = speaker.layer2.at(-1)?.findLast((message) => message.kind === "subscribe-events")
-    ?.to as ActorRef<ServiceIpOwnershipEventMessage>
+    ?.to as ActorRef<IpFailoverOrConflictMessage>
   for (const address of ips)
     speaker.system.send(to, {
       kind: "layer2-event",

@@ -2,7 +2,7 @@
 import test from "ava"
 import { findOtherNodeClaimingSameAddress } from "../../../../cluster/witness/claims.ts"
 import type {
-  NodeClaimOnServiceIpInRedis,
+  AnnouncingNodeRecordInRedis,
   SplitBrainDetectorCommand,
   SplitBrainDetectorStatusReport,
 } from "../../../../cluster/witness/messages.ts"
@@ -196,7 +196,7 @@ test("addresses beyond the claim limit are not claimed", async (t) => {
   t.like(node("alpha").last(), { up: true, claims: 4096, unclaimed: 904 })
 })
 
-const claim = (over: Partial<NodeClaimOnServiceIpInRedis>): NodeClaimOnServiceIpInRedis => ({
+const claim = (over: Partial<AnnouncingNodeRecordInRedis>): AnnouncingNodeRecordInRedis => ({
   node: "alpha",
   macs: [],
   epoch: 1,
@@ -206,7 +206,7 @@ const claim = (over: Partial<NodeClaimOnServiceIpInRedis>): NodeClaimOnServiceIp
 })
 test("a conflict needs both claims renewed for three seconds of overlap, and names the highest epoch", (t) => {
   const own = claim({})
-  const rows: readonly (readonly [Partial<NodeClaimOnServiceIpInRedis>, boolean])[] = [
+  const rows: readonly (readonly [Partial<AnnouncingNodeRecordInRedis>, boolean])[] = [
     [{ sinceMs: 7000 }, true],
     [{ sinceMs: 7001 }, false],
     [{ sinceMs: -90_000, renewedMs: 2999 }, false],

@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import { AllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
+import { IpAllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
 import {
   addressAssignedConditionType,
   needsAddressAssignedConditionUpdate,
@@ -120,7 +120,7 @@ const cases: Readonly<Record<string, Case>> = {
 
 for (const [name, { pools = both, before = [], facts, reported }] of Object.entries(cases))
   test(name, (t) => {
-    const table = new AllocationTable(poolsOf(pools))
+    const table = new IpAllocationTable(poolsOf(pools))
     for (const other of before) decideAllocation(other, table)
     const web = service("ns/web", facts)
     const { condition, ingress, pool } = decideAllocation(web, table).decision
@@ -160,7 +160,7 @@ test("the condition names the rule that chose the pool", (t) => {
       ])
       const pools = poolsOf(Object.fromEntries(named) as PoolSpecs)
       const web = service("ns/web", { ...overrides, labels: labelled ? { a: "b" } : {} })
-      const { reasons, decision } = decideAllocation(web, new AllocationTable(pools))
+      const { reasons, decision } = decideAllocation(web, new IpAllocationTable(pools))
       const assigned = reasons.find((reason) => reason.kind === "assigned")
       if (assigned === undefined) return decision.condition?.status === "False"
       const pool = pools.get(assigned.pool)

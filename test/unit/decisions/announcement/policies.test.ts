@@ -11,7 +11,7 @@ import {
   type GossipDataForLayer2Election,
   buildGossipDataForLayer2Election,
 } from "../../../../decisions/announcement/policies.ts"
-import { emptyIpToNodeAssignment, type BalancedIpToNodeAssignment } from "../../../../decisions/announcement/spread.ts"
+import { emptyIpToNodeAssignment, type IpToNodeAssignment } from "../../../../decisions/announcement/spread.ts"
 import type { ClusterStateSeenBySpeaker } from "../../../../decisions/announcement/cluster-view.ts"
 import { hashIpAddress, hashInterfaceName, type GossipNodeMeta } from "../../../../cluster/node-meta.ts"
 import type { Layer2ElectionPolicy } from "../../../../config/election-policy.ts"
@@ -27,7 +27,7 @@ const web6 = ip("2001:db8::5")
 type AdvertisedMeta = Partial<Pick<GossipNodeMeta, "subnets" | "claims">>
 const on = (
   metas: Readonly<Record<string, AdvertisedMeta>>,
-  spread: BalancedIpToNodeAssignment = emptyIpToNodeAssignment,
+  spread: IpToNodeAssignment = emptyIpToNodeAssignment,
 ): GossipDataForLayer2Election =>
   buildGossipDataForLayer2Election(
     new Map(
@@ -43,7 +43,7 @@ const subnets = (...of: readonly (readonly [string, string])[]): AdvertisedMeta 
 const claims = (epoch: number, address = web): AdvertisedMeta => ({
   claims: [{ address: hashIpAddress(address), epoch }],
 })
-const spread = (...order: readonly string[]): BalancedIpToNodeAssignment => ({
+const spread = (...order: readonly string[]): IpToNodeAssignment => ({
   orders: new Map([[web, order]]),
   shares: new Map([[order[0] ?? "", 3]]),
 })

@@ -3,7 +3,7 @@ import type { ClusterStateSeenBySpeaker } from "../../../../decisions/announceme
 import {
   decideServiceAnnouncement,
   describeBgpAndLayer2DecisionReason,
-  type BgpAndLayer2DecisionReason,
+  type ServiceAnnouncementReason,
 } from "../../../../decisions/announcement/service.ts"
 import type { ParsedService } from "../../../../config/objects.ts"
 import { bgp, endpoints, l2, pool, service, snapshot, view } from "../../../support/announcer/objects.ts"
@@ -20,7 +20,7 @@ const table: readonly (readonly [
   Partial<ParsedService> | undefined,
   Partial<ClusterStateSeenBySpeaker>,
   object,
-  BgpAndLayer2DecisionReason["rule"],
+  ServiceAnnouncementReason["rule"],
 ])[] = [
   ["deleted", undefined, {}, stopped("serviceDeleted"), "deleted"],
   ["deleted, and we have a class", undefined, { loadBalancerClass: "ours" }, stopped("serviceDeleted"), "deleted"],

@@ -1,7 +1,7 @@
 import test from "ava"
 import type { AnnouncementDecision } from "../../../../decisions/announcement/service.ts"
 import {
-  type ActiveBgpAndLayer2Announcement,
+  type ActiveServiceAnnouncement,
   applyAnnouncementDecision,
   type ServiceAnnouncedOrWithdrawnEvent,
 } from "../../../../decisions/announcement/transition.ts"
@@ -13,9 +13,9 @@ const routes = [route("192.0.2.10/32")]
 const everywhere = { interfaces: "all", interfacesMissing: false } as const
 const nowhere = { interfaces: ["eth7"], interfacesMissing: true } as const
 const held = (
-  protocols: Pick<ActiveBgpAndLayer2Announcement, "bgp" | "layer2">,
+  protocols: Pick<ActiveServiceAnnouncement, "bgp" | "layer2">,
   ...ips: readonly string[]
-): ActiveBgpAndLayer2Announcement => ({
+): ActiveServiceAnnouncement => ({
   pool: "first",
   ips: (ips.length === 0 ? ["192.0.2.10"] : ips).map(ip),
   ...protocols,
@@ -23,7 +23,7 @@ const held = (
 
 interface Wanted {
   readonly bgp: WithdrawalReason | { readonly routes: typeof routes }
-  readonly layer2: WithdrawalReason | "undecided" | (ActiveBgpAndLayer2Announcement["layer2"] & {})
+  readonly layer2: WithdrawalReason | "undecided" | (ActiveServiceAnnouncement["layer2"] & {})
   readonly ips?: readonly string[]
 }
 
@@ -63,10 +63,10 @@ const summarize = (steps: readonly ServiceAnnouncedOrWithdrawnEvent[]) =>
 const both = held({ bgp: { routes }, layer2: everywhere })
 const table: readonly (readonly [
   string,
-  ActiveBgpAndLayer2Announcement | undefined,
+  ActiveServiceAnnouncement | undefined,
   AnnouncementDecision,
   readonly string[],
-  ActiveBgpAndLayer2Announcement | undefined,
+  ActiveServiceAnnouncement | undefined,
 ])[] = [
   ["nothing to nothing", undefined, considered({ bgp: "notOwner", layer2: "notOwner" }), [], undefined],
   [

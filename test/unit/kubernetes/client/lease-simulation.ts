@@ -1,5 +1,5 @@
 import type { KubernetesApiRequest, ApiServerClient } from "../../../../kubernetes/client/cluster.ts"
-import { type ApiFailure, toUnreachableFailure } from "../../../../kubernetes/client/failure.ts"
+import { type ApiFailure, toApiServerUnreachableFailure } from "../../../../kubernetes/client/failure.ts"
 import { type JsonObject, getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
 import type { ApiClientClock } from "../../../../kubernetes/client/time.ts"
 import { err, ok, type Result } from "../../../../common/result.ts"
@@ -142,11 +142,13 @@ export class Machine implements ApiClientClock {
           cancel()
           resolve(result)
         }
-        const cancel = this.after(request.timeoutMs ?? 30_000, () => answer(err(toUnreachableFailure("no answer"))))
-        if (request.signal?.aborted) return answer(err(toUnreachableFailure("stopped")))
-        request.signal?.addEventListener("abort", () => answer(err(toUnreachableFailure("stopped"))))
+        const cancel = this.after(request.timeoutMs ?? 30_000, () =>
+          answer(err(toApiServerUnreachableFailure("no answer"))),
+        )
+        if (request.signal?.aborted) return answer(err(toApiServerUnreachableFailure("stopped")))
+        request.signal?.addEventListener("abort", () => answer(err(toApiServerUnreachableFailure("stopped"))))
         if (simulation.nowMs < this.cutOffUntilMs || goesWrong())
-          return void this.after(20, () => answer(err(toUnreachableFailure("refused"))))
+          return void this.after(20, () => answer(err(toApiServerUnreachableFailure("refused"))))
         // Some requests take effect after the client's timeout.
         const thereMs = goesWrong() ? 20_000 * simulation.random() : 100 * simulation.random()
         simulation.at(thereMs, () => {

@@ -1,7 +1,7 @@
 import test from "ava"
 import fc from "fast-check"
 import { err } from "../../../../common/result.ts"
-import { toUnreachableFailure } from "../../../../kubernetes/client/failure.ts"
+import { toApiServerUnreachableFailure } from "../../../../kubernetes/client/failure.ts"
 import { getObjectAt } from "../../../../kubernetes/client/json.ts"
 import {
   type LeaseLeaderElector,
@@ -313,7 +313,7 @@ for (const [action, answeredWrites] of [
     let stoppedMs = Number.NaN
     const slowThenDown: Machine["cluster"] = {
       async request(request) {
-        if (writesSentMs.length === answeredWrites) return err(toUnreachableFailure("refused"))
+        if (writesSentMs.length === answeredWrites) return err(toApiServerUnreachableFailure("refused"))
         const response = simulation.serve(request)
         if (request.verb === "get") return response
         writesSentMs.push(machine.monotonicMs())

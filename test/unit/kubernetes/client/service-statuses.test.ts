@@ -1,5 +1,5 @@
 import test from "ava"
-import type { DesiredL2OrBgpStatusObjects } from "../../../../config/cluster-api.ts"
+import type { DesiredServiceStatusObjects } from "../../../../config/cluster-api.ts"
 import type { ServiceKey } from "../../../../config/objects.ts"
 import { asArray, getObjectAt } from "../../../../kubernetes/client/json.ts"
 import type { EmbeddedApiServer, KubeObject } from "../../../../api-server/index.ts"
@@ -7,10 +7,10 @@ import { custom, customPath, embeddedCluster, ours, send } from "../../../suppor
 import { until } from "../../../support/kubernetes/client/fake-api.ts"
 
 const desired = (
-  kind: DesiredL2OrBgpStatusObjects["kind"],
+  kind: DesiredServiceStatusObjects["kind"],
   nodeName: string,
   services: Record<ServiceKey, readonly string[]>,
-): DesiredL2OrBgpStatusObjects => ({ kind, nodeName, services: new Map(Object.entries(services)) })
+): DesiredServiceStatusObjects => ({ kind, nodeName, services: new Map(Object.entries(services)) })
 
 /** Formats each object as `shop/web@node-1 eth0,eth1`, sorted. */
 const summarize = (server: EmbeddedApiServer, kind = "ServiceL2Status") => custom(server, kind).map(describe).sort()

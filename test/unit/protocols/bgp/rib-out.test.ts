@@ -5,7 +5,7 @@ import { extractPrefixesFromBgpUpdate } from "../../../../protocols/bgp/update.t
 import {
   type AdjRibOutDiff,
   diffAdjRibOut,
-  type OutgoingRouteGroup,
+  type OutgoingRoutesWithSameAttributes,
   buildBgpUpdates,
   type BgpUpdateEncodingParameters,
   type AdjRibOutSnapshot,
@@ -23,7 +23,11 @@ const ebgp: BgpUpdateEncodingParameters = {
   },
 }
 const ibgp: BgpUpdateEncodingParameters = { ...ebgp, peerASN: 64512 }
-const route = (prefix: string, localPref = 0, communities: readonly string[] = []): OutgoingRouteGroup => ({
+const route = (
+  prefix: string,
+  localPref = 0,
+  communities: readonly string[] = [],
+): OutgoingRoutesWithSameAttributes => ({
   localPref,
   communities,
   prefixes: [prefix],
@@ -31,7 +35,7 @@ const route = (prefix: string, localPref = 0, communities: readonly string[] = [
 
 /** Returns the UPDATEs for these routes given the peer's routes in `sent`, and updates `sent`. */
 function send(
-  routes: readonly OutgoingRouteGroup[],
+  routes: readonly OutgoingRoutesWithSameAttributes[],
   sent: Map<string, string>,
   context: BgpUpdateEncodingParameters,
 ): string[] {
@@ -55,7 +59,7 @@ function send(
 }
 
 test("MetalLB's routes encode to its golden bytes", (t) => {
-  const bytes = (context: BgpUpdateEncodingParameters, ...routes: OutgoingRouteGroup[]): string[] =>
+  const bytes = (context: BgpUpdateEncodingParameters, ...routes: OutgoingRoutesWithSameAttributes[]): string[] =>
     [...buildBgpUpdates(diffAdjRibOut(routes, new Map(), context), context)].map((update) => toHex(update.bytes))
   const marker = "ff".repeat(16)
   t.deepEqual(bytes(ebgp, route("198.51.100.7/32", 100, ["65535:65281"])), [
@@ -143,10 +147,12 @@ test("an invalid route is rejected with a reason and withdrawn, and other routes
 
 test("comparing whole groups gives the same result as comparing each prefix", (t) => {
   const someGroup = (communities: readonly string[]) =>
-    fc.uniqueArray(fc.integer({ min: 1, max: 30 }), { maxLength: 12 }).map((hosts): OutgoingRouteGroup => {
-      const prefixes = hosts.map((host) => (host % 5 === 0 ? `2001:db8::${host}/128` : `10.0.0.${host}/32`))
-      return { localPref: 0, communities, prefixes: host9(hosts) ? prefixes : prefixes.sort() }
-    })
+    fc
+      .uniqueArray(fc.integer({ min: 1, max: 30 }), { maxLength: 12 })
+      .map((hosts): OutgoingRoutesWithSameAttributes => {
+        const prefixes = hosts.map((host) => (host % 5 === 0 ? `2001:db8::${host}/128` : `10.0.0.${host}/32`))
+        return { localPref: 0, communities, prefixes: host9(hosts) ? prefixes : prefixes.sort() }
+      })
   // Sometimes leave them unsorted.
   const host9 = (hosts: readonly number[]): boolean => hosts[0] === 9
   const someSet = fc.tuple(someGroup(["1:1"]), someGroup(["1:2"]), someGroup([]))
@@ -184,7 +190,7 @@ test("comparing whole groups gives the same result as comparing each prefix", (t
 
 test("the single-group fast path matches the table for unsorted, duplicate and empty prefixes", (t) => {
   const someHosts = fc.array(fc.integer({ min: 1, max: 12 }), { maxLength: 12 })
-  const group = (hosts: readonly number[], sort: boolean): OutgoingRouteGroup => {
+  const group = (hosts: readonly number[], sort: boolean): OutgoingRoutesWithSameAttributes => {
     const prefixes = hosts.map((host) => (host === 7 ? "no prefix" : `10.0.0.${host}/32`))
     return { localPref: 1, communities: ["1:1"], prefixes: sort ? [...new Set(prefixes)].sort() : prefixes }
   }

@@ -1,5 +1,9 @@
 // The layer 2 thread, wired as in the speaker.
-import { type Layer2Config, type Layer2ActorMessage, layer2Actor } from "../../../../../actors/layer2/layer2.ts"
+import {
+  type Layer2Config,
+  type Layer2ActorMessage,
+  layer2SupervisorActor,
+} from "../../../../../actors/layer2/layer2.ts"
 import type { Layer2ThreadState } from "../../../../../actors/layer2/state.ts"
 import { createPacketSocketApi } from "../../../../../io/packet-port.ts"
 import { createSocketPollEventLoop } from "../../../../../io/poll-loop.ts"
@@ -11,7 +15,7 @@ export interface ThreadConfig extends Layer2Config {
   readonly descriptors: SharedArrayBuffer
 }
 
-runActorInThisThread<ThreadConfig, Layer2ThreadState, Layer2ActorMessage>(layer2Actor, {
+runActorInThisThread<ThreadConfig, Layer2ThreadState, Layer2ActorMessage>(layer2SupervisorActor, {
   environment({ descriptors }) {
     const loop = createSocketPollEventLoop(descriptors)
     return createRealActorEnvironment({

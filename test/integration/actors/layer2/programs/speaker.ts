@@ -3,7 +3,7 @@
 import { readdirSync } from "node:fs"
 import { createInterface } from "node:readline"
 import type { Layer2Command, Layer2StatusReport } from "../../../../../actors/layer2/messages.ts"
-import { allocateWorkerFdTrackingBuffer } from "../../../../../io/descriptors.ts"
+import { createSharedListOfOpenFileDescriptors } from "../../../../../io/descriptors.ts"
 import type { Actor, ActorContext, ThreadEntryPoint } from "../../../../../supervision/actor.ts"
 import { createRealActorEnvironment } from "../../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../../supervision/reference.ts"
@@ -64,7 +64,7 @@ const speaker: Actor<ThreadEntryPoint<Layer2Command>, SpeakerState, SpeakerMessa
 const more = JSON.parse(process.argv[2] ?? "{}") as Partial<ThreadConfig>
 const config: ThreadConfig = {
   excludeInterfaces: "^(lo|skip.*)$",
-  descriptors: allocateWorkerFdTrackingBuffer(),
+  descriptors: createSharedListOfOpenFileDescriptors(),
   ...more,
 }
 const entry: ThreadEntryPoint<Layer2Command> = {

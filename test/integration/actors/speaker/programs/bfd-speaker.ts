@@ -7,7 +7,7 @@ import { type SpeakerMessage, speakerActor } from "../../../../../actors/speaker
 import type { BGPPeerSpec, BFDProfileSpec } from "../../../../../config/objects.ts"
 import type { BfdThreadConfig } from "../../../../../daemon/threads/bfd.ts"
 import type { BgpThreadConfig } from "../../../../../daemon/threads/bgp.ts"
-import { allocateWorkerFdTrackingBuffer } from "../../../../../io/descriptors.ts"
+import { createSharedListOfOpenFileDescriptors } from "../../../../../io/descriptors.ts"
 import type { Actor, Log } from "../../../../../supervision/actor.ts"
 import { createRealActorEnvironment } from "../../../../../supervision/real-environment.ts"
 import { startActorSystem } from "../../../../../supervision/system.ts"
@@ -44,7 +44,7 @@ const thread = (file: string, config: unknown) =>
   ({ kind: "module", url: new URL(`../../../../../daemon/threads/${file}`, import.meta.url).href, config }) as const
 
 const bgp: BgpThreadConfig = { logLevel: "error", retry: { firstMs: 100, maxMs: 500 } }
-const bfd: BfdThreadConfig = { logLevel: "error", descriptors: allocateWorkerFdTrackingBuffer() }
+const bfd: BfdThreadConfig = { logLevel: "error", descriptors: createSharedListOfOpenFileDescriptors() }
 const system = startActorSystem({ name: "speaker", environment: createRealActorEnvironment(), log })
 const cluster = new MemoryClusterApi()
 
