@@ -20,7 +20,7 @@ import type {
   SettingsForAllLayer2Interfaces,
   Layer2AddressTableUpdate,
 } from "./layer2/messages.ts"
-import type { AnnouncerCommand, SpeakerMetrics, SpeakerStatus, SpeakerStatusQuery } from "./announcer/messages.ts"
+import type { AnnouncerInputMessage, SpeakerMetrics, SpeakerStatus, SpeakerStatusQuery } from "./announcer/messages.ts"
 import { kubernetesWatchActor } from "./api.ts"
 import type { BfdCommand } from "./bfd/messages.ts"
 import type {
@@ -32,7 +32,7 @@ import type {
 import { bgpPeerManagerActor } from "./peers/peers.ts"
 import {
   unreachableNodeReporterActor,
-  type UnreachableNodeReporterMessage,
+  type Layer2ThreadStartedMessage,
   type TcpPortsForNodeLivenessProbes,
 } from "./node-watch/node-watch.ts"
 import type { RunNetworkProbesRequest, RunDiagnosticProbesCommand } from "./probe/messages.ts"
@@ -102,7 +102,7 @@ type Message =
   | { readonly kind: "unneeded"; readonly thread: BgpOrBfdThreadName }
   | { readonly kind: "announcer-started" | "peers-started" | "api-started" }
   | { readonly kind: "reports-started" }
-  | { readonly kind: "api-exited" }
+  | { readonly kind: "kubernetes-watcher-exited" }
   | { readonly kind: "accepted"; readonly snapshot: ValidatedLoadBalancerConfig }
   | Layer2AddressTableUpdate
   | DesiredBgpPeersUpdate
@@ -116,9 +116,9 @@ interface SpeakerState {
   /** The state of the BGP and BFD threads. */
   readonly bgpThreads: Readonly<Record<BgpOrBfdThreadName, "absent" | "starting" | "running">>
   readonly peers: ActorRef<BgpPeerManagerCommand>
-  readonly announcer: ActorRef<AnnouncerCommand>
+  readonly announcer: ActorRef<AnnouncerInputMessage>
   readonly probe: ActorRef<RunDiagnosticProbesCommand> | undefined
-  readonly nodeWatch: ActorRef<UnreachableNodeReporterMessage> | undefined
+  readonly nodeWatch: ActorRef<Layer2ThreadStartedMessage> | undefined
   readonly api: ActorRef<never> | undefined
   /** The last valid configuration. The speaker's root actor keeps it, so that it survives a restart of a child actor. */
   readonly lastValid: ValidatedLoadBalancerConfig | undefined
@@ -145,7 +145,7 @@ interface SpeakerState {
 export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
   kind: "speaker",
   supervision: {
-    // `rest_for_one` would restart the threads too, so the Kubernetes watches are restarted explicitly instead.
+    // Restart only the child that crashed, so that the ARP and BGP threads keep running when another child fails.
     strategy: "one_for_one",
     // Allow unlimited restarts, so that one failing thread (its port may be in use) does not stop the others. The restart delay
     // resets once a thread has run for five seconds.
@@ -282,9 +282,9 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         if (state.api !== undefined) context.stop(state.api)
         return { ...state, api: spawnApi(state, context) }
       case "api-started":
-        if (state.api !== undefined) context.watch(state.api, () => ({ kind: "api-exited" }))
+        if (state.api !== undefined) context.watch(state.api, () => ({ kind: "kubernetes-watcher-exited" }))
         return state
-      case "api-exited":
+      case "kubernetes-watcher-exited":
         context.send(state.announcer, message)
         return state
       case "accepted":
@@ -462,11 +462,15 @@ async function requestShutdownPlan(
   context: ActorContext<Message>,
 ): Promise<ServicesMovedOnShutdown | undefined> {
   if (config.livenessConfig !== undefined && gossip !== undefined) {
-    const createRequest = (replyTo: ActorRef<ServicesMovedOnShutdown>): AnnouncerCommand => ({
+    const createRequest = (replyTo: ActorRef<ServicesMovedOnShutdown>): AnnouncerInputMessage => ({
       kind: "leave",
       replyTo,
     })
-    const plan = await context.ask<AnnouncerCommand, ServicesMovedOnShutdown>(announcer, createRequest, planTimeoutMs)
+    const plan = await context.ask<AnnouncerInputMessage, ServicesMovedOnShutdown>(
+      announcer,
+      createRequest,
+      planTimeoutMs,
+    )
     if (plan.ok) return plan.value
   }
   // Stop the announcer, so that it cannot send an update that reopens BGP sessions.

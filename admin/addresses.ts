@@ -76,7 +76,7 @@ export async function restoreServiceIpReservationsFromBackup(
 function findConflicts(imported: IpReservationsByService, assigned: ReadonlyMap<ServiceKey, readonly Ip[]>) {
   // Map each address to the Service that currently has it, to detect conflicts with the backup that is being imported.
   const holders = new Map<Ip, ServiceKey>()
-  // An assignment that the backup also contains is no conflict, because Services may share an address.
+  // Skip an address if the imported backup gives it to the Service that already has it.
   for (const [key, addresses] of assigned)
     for (const ip of addresses) if (!imported.get(key)?.addresses.includes(ip)) holders.set(ip, key)
   const conflicts = new Map<ServiceKey, string>()

@@ -44,9 +44,9 @@ export function formatTable(
   return lines.map((line) => shorten(line.trimEnd(), maxWidth)).join("\n")
 }
 
-/** Returns a two-column table row for each text. `label` appears only in the first row. */
-export const toLabeledRows = (label: string, texts: readonly string[]): string[][] =>
-  texts.map((text, i) => [i === 0 ? label : "", text])
+/** Returns a two-column table row for each line of a value. `key` appears only in the first row. */
+export const toKeyValueTableRows = (key: string, valueLines: readonly string[]): string[][] =>
+  valueLines.map((line, i) => [i === 0 ? key : "", line])
 
 /** Shortens names to `width`, with an ellipsis as near to the middle as possible while the names stay distinct. */
 function abbreviate(names: readonly string[], width: number): readonly string[] {

@@ -67,11 +67,11 @@ export const addServiceFilterOptions = (command: CliCommand): CliCommand =>
 
 /**
  * Makes a cluster-wide command accept and ignore -n and -A, as kubectl does for cluster-scoped resources. If -n differs from
- * --troupe-namespace, the command warns or fails, as `onOtherNamespace` specifies.
+ * --troupe-namespace, the command warns or fails, as `onNamespaceMismatch` specifies.
  */
-export const addKubectlCompatNamespaceFlags = (
+export const addIgnoredNamespaceFlags = (
   command: CliCommand,
-  onOtherNamespace: "warn" | "refuse" = "warn",
+  onNamespaceMismatch: "warn" | "refuse" = "warn",
 ): CliCommand =>
   command
     .addOption(new Option("-n, --namespace <name>").hideHelp())
@@ -82,7 +82,7 @@ export const addKubectlCompatNamespaceFlags = (
       if (namespace === undefined || namespace === troupeNamespace) return
       const message =
         "-n does not apply because this command covers all namespaces. Use --troupe-namespace to name Troupe's namespace."
-      if (onOtherNamespace === "refuse") throw new UserError(message)
+      if (onNamespaceMismatch === "refuse") throw new UserError(message)
       printError(`Warning: ${message}`)
     })
 

@@ -36,7 +36,7 @@ import { GossipTcpConnectionManager } from "./streams.ts"
 import { GossipErrorCounter } from "./error-counter.ts"
 
 /** The messages that the gossip actor receives from its own sockets and timers. */
-type Internal =
+type GossipSocketOrTimerEvent =
   | { readonly kind: "datagram"; readonly bytes: Uint8Array; readonly from: GossipIpAndPort; readonly number: number }
   | { readonly kind: "machine"; readonly event: GossipProtocolEvent }
   | { readonly kind: "stream-deadline"; readonly exchange: string }
@@ -44,7 +44,7 @@ type Internal =
   | { readonly kind: "listener-failed"; readonly error: NetworkError }
   | { readonly kind: "publish-members" }
 
-export type GossipActorMessage = GossipCommand | Internal
+export type GossipActorMessage = GossipCommand | GossipSocketOrTimerEvent
 
 interface GossipState {
   readonly config: ResolvedGossipConfig
@@ -333,7 +333,8 @@ function perform(state: GossipState, effect: GossipProtocolEffect, context: Goss
       logJoin(effect, context)
       return state
     case "members-changed":
-      return state // The caller publishes the member list once for all changes.
+      // Nothing to do here. The caller publishes the gossip member list once per batch of membership changes.
+      return state
     default:
       return throwUnhandled(effect)
   }

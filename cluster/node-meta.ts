@@ -41,7 +41,8 @@ function encodeNodeMetaSections(
   if (downLinks !== undefined) {
     const tags = downLinks.interfaces.slice(0, maxDown.interfaces)
     const prefixes = downLinks.subnets.slice(0, maxDown.subnets).flatMap((subnet) => encodeSubnet(subnet) ?? [])
-    // The wire format is the number of down interfaces, a two-byte hash of each name, the byte 1, and the subnets.
+    // Encode the interfaces that are down (a count, then two-byte name hashes), followed by the unreachable subnets.
+    // The constant 1 marks the subnet list as complete.
     add(types.downLinks, [tags.length, ...tags.flatMap((tag) => [tag >> 8, tag & 255]), 1, ...prefixes])
   }
   if (subnets !== undefined) {
@@ -150,7 +151,7 @@ const tagBytes = 3
 const maxGroupSize = 255
 
 /** Encodes the addresses that this node wants to keep even if a higher-ranked node returns. Uses at most `budgetBytes`. */
-function encodeStickyAddressClaims(claims: readonly IpPinnedToNode[], budgetBytes: number): readonly number[] {
+function encodeStickyAddressClaims(claims: readonly IpProtectedFromFailback[], budgetBytes: number): readonly number[] {
   const groups: { readonly epoch: number; readonly tags: number[] }[] = []
   let remainingBytes = budgetBytes
   for (const { address, epoch } of claims) {
@@ -169,8 +170,8 @@ function encodeStickyAddressClaims(claims: readonly IpPinnedToNode[], budgetByte
 }
 
 /** Decodes a node's address claims for the election policy `sticky` from gossip metadata. Returns undefined if truncated. */
-function decodeStickyAddressClaims(bytes: Uint8Array): readonly IpPinnedToNode[] | undefined {
-  const claims: IpPinnedToNode[] = []
+function decodeStickyAddressClaims(bytes: Uint8Array): readonly IpProtectedFromFailback[] | undefined {
+  const claims: IpProtectedFromFailback[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   for (let at = 0; at < bytes.length; ) {
     if (at + claimsHeadBytes > bytes.length) return undefined
@@ -199,7 +200,7 @@ export interface GossipNodeMeta {
    * The Service addresses that the node wants to keep announcing, instead of failing them back to a recovered node. If
    * absent, the list that the node last published still applies.
    */
-  readonly claims?: readonly IpPinnedToNode[]
+  readonly claims?: readonly IpProtectedFromFailback[]
   /** True if the node is drained: it hands over its addresses and takes none over. */
   readonly drained?: true
   /** True if the node does not take part in layer 2 failure detection. */
@@ -232,7 +233,7 @@ interface NodeMetaSubnet {
   readonly prefix: string
 }
 /** A node's request to keep announcing an address even if a higher-ranked node returns (the election policy `sticky`). */
-export interface IpPinnedToNode {
+export interface IpProtectedFromFailback {
   /** The Service address, hashed by `hashIpAddress` to save space in the gossip metadata. */
   readonly address: number
   /**

@@ -7,10 +7,7 @@ import { maxGossipMembers } from "../protocols/memberlist/numbers.ts"
 export class GossipEncryptionKeysByPeer {
   #keys: readonly Uint8Array[]
   readonly #byAddress = new Map<string, Uint8Array>()
-  /**
-   * The encryption key for a peer from which no message has been received yet. A key from an additional Secret is never
-   * adopted for this purpose, because some nodes may not have that Secret yet.
-   */
+  /** The key that encrypts gossip to a peer whose own key is not known yet. */
   #defaultKey: Uint8Array | undefined
 
   constructor(keys: readonly Uint8Array[]) {
@@ -34,6 +31,7 @@ export class GossipEncryptionKeysByPeer {
     if (!this.#keys.includes(key)) return
     // MetalLB v0.16 derives a different encryption key from the gossip Secret than older versions do. Once any peer
     // uses that key (index 1), make it the default for new peers.
+    // Keys from other Secrets never become the default, because some nodes may not have those Secrets yet.
     if (key === this.#keys[1]) this.#defaultKey = key
     if (this.#byAddress.get(address) === key) return
     if (this.#byAddress.size >= maxGossipMembers) this.#byAddress.clear()

@@ -23,7 +23,8 @@ export const annotationDescriptionsByKind: { readonly [Kind in ConfigurationKind
       [`${apiGroup}/listen-port`]: "Sets the TCP port on which the speaker listens for the BGP peer.",
       [`${apiGroup}/tcp-ao-secret`]: "Names the Secret that holds the TCP-AO key (RFC 5925).",
       [`${apiGroup}/tcp-ao-key-id`]: "Sets the TCP-AO KeyID for sent and received segments.",
-      [`${apiGroup}/tcp-ao-receive-key-id`]: "Sets a different TCP-AO KeyID for received segments.",
+      [`${apiGroup}/tcp-ao-receive-key-id`]:
+        "Sets the TCP-AO KeyID for received segments, if it differs from the KeyID for sent segments.",
       [`${apiGroup}/tcp-ao-algorithm`]: "Selects the TCP-AO algorithm: hmac-sha-1-96 or aes-128-cmac-96.",
       [`${apiGroup}/import-prefixes`]:
         "The speaker imports the BGP peer's routes that match these prefixes into a kernel routing table.",
@@ -31,7 +32,7 @@ export const annotationDescriptionsByKind: { readonly [Kind in ConfigurationKind
       [`${apiGroup}/import-maximum-action`]: "Sets the action if the BGP peer sends too many routes: warn or shutdown.",
       [`${apiGroup}/import-table`]: "Selects the kernel routing table for the routes imported from the BGP peer.",
       [`${apiGroup}/import-sources`]:
-        "Packets from these source CIDRs follow the routes imported from the BGP peer, as packets from Service addresses do.",
+        "Lists more source CIDRs, such as the Pod CIDR, whose packets use the routes imported from the BGP peer. By default, only packets from Service addresses use those routes.",
     },
   }
 

@@ -5,14 +5,14 @@ import { quoteStringLikeGo } from "./go-text.ts"
 /** The L2Advertisement annotation that lists election policies, separated by commas. */
 const electionPolicyAnnotation = `${apiGroup}/election-policy`
 
-const electionPolicies = ["spread", "sticky", "subnet-aware"] as const
 /**
  * Modifies MetalLB's hash-based election.
  * - `sticky`: the announcing node keeps an address for as long as the node remains a candidate.
  * - `spread`: addresses are distributed evenly over the nodes.
  * - `subnet-aware`: only nodes with an interface in the address's subnet are candidates.
  */
-export type Layer2ElectionPolicy = (typeof electionPolicies)[number]
+export type Layer2ElectionPolicy = "spread" | "sticky" | "subnet-aware"
+const electionPolicies: readonly Layer2ElectionPolicy[] = ["spread", "sticky", "subnet-aware"]
 
 /** Parses the annotation `election-policy` into a sorted list of distinct policies. Undefined if it is absent or invalid. */
 export function readLayer2ElectionPolicies(

@@ -105,7 +105,7 @@ function readTlsSettings(flags: ParsedCommandLineFlags, log: Log): TlsSettings {
   const names = ["tls-cipher-suites", "tls-curve-preferences", "tls-min-version"] as const
   const settings = parseTlsSettings(flags.text(names[0]), flags.text(names[1]), flags.text(names[2]))
   if (!settings.ok) throw new UserError(`failed to parse TLS configuration: ${settings.error}`)
-  log.info("the metrics and webhook servers use these TLS settings", {
+  log.info("loaded the TLS settings for the metrics and webhook servers", {
     op: "startup",
     ...Object.fromEntries(names.map((name) => [name, flags.text(name)])),
   })

@@ -8,7 +8,7 @@ import { type ControllerCommand, controllerActor } from "../actors/controller.ts
 import { deadNodeDetectorActor } from "../actors/dead-nodes/dead-nodes.ts"
 import type { DeadNodeDetectionStatusRequest, DeadNodeDetectionStatus } from "../actors/dead-nodes/messages.ts"
 import { createTokenAuthorizer } from "../kubernetes/client/access.ts"
-import { HelmManagedResourceReconciler } from "../kubernetes/client/chart-resources.ts"
+import { HelmValuesToCustomResourcesSyncer } from "../kubernetes/client/chart-resources.ts"
 import { systemClock } from "../kubernetes/client/time.ts"
 import { createInstrumentedKubernetesClient } from "../kubernetes/client/cluster-api.ts"
 import { createRealActorEnvironment } from "../supervision/real-environment.ts"
@@ -120,7 +120,7 @@ export async function runController(context: DaemonStartupContext): Promise<numb
   const chartResources =
     secretName === ""
       ? undefined
-      : new HelmManagedResourceReconciler({
+      : new HelmValuesToCustomResourcesSyncer({
           cluster,
           namespace,
           secretName,

@@ -1,5 +1,5 @@
 import os from "node:os"
-import { averageHistoryEntrySizeLimitChars } from "../actors/history/entry-list.ts"
+import { computeMaxEventHistoryCharacters } from "../actors/history/entry-list.ts"
 import {
   type EventHistoryConfig,
   eventHistoryActor,
@@ -72,11 +72,7 @@ export function startEventHistory(
   const files =
     directory === ""
       ? undefined
-      : new EventHistoryFileWriter(
-          `${directory}/${component}.jsonl`,
-          maxEntries * averageHistoryEntrySizeLimitChars,
-          log,
-        )
+      : new EventHistoryFileWriter(`${directory}/${component}.jsonl`, computeMaxEventHistoryCharacters(maxEntries), log)
   const config = omitUndefined<EventHistoryConfig>({ maxEntries, files })
   system.spawn({ id: "history", actor: eventHistoryActor, config, mailbox: eventHistoryMailboxLimits })
   // Record the process start here. If the history actor recorded it, each restart of the actor would add a duplicate.

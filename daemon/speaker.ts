@@ -26,7 +26,7 @@ import type { BgpThreadConfig } from "./threads/bgp.ts"
 import type { GossipThreadConfig } from "./threads/gossip.ts"
 import type { Layer2ThreadConfig } from "./threads/layer2.ts"
 import { createFrrReadinessCheck } from "./frr/readiness.ts"
-import { allocateCounterOfRealTimePriorityLosses, readTimesThreadLostRealTimePriority } from "./threads/real-time.ts"
+import { createThreadPriorityDowngradeCounter, readThreadPriorityDowngradeCount } from "./threads/real-time.ts"
 import { getWorkerScriptUrl } from "./threads/thread.ts"
 import type { LogLevel } from "./logging.ts"
 import type { DaemonStartupContext } from "./context.ts"
@@ -62,7 +62,7 @@ const apiHealthCheckMs = 2_000
 const probedWithinMs = 29_000
 
 /** Counts how often each time-critical thread has lost its real-time priority. */
-const stepDowns = { layer2: allocateCounterOfRealTimePriorityLosses(), bfd: allocateCounterOfRealTimePriorityLosses() }
+const stepDowns = { layer2: createThreadPriorityDowngradeCounter(), bfd: createThreadPriorityDowngradeCounter() }
 
 /**
  * Runs the speaker until it stops, and returns the exit code.
@@ -199,10 +199,7 @@ export async function runSpeaker(context: DaemonStartupContext): Promise<number>
           }
           exportThreadPriorityMetrics(
             to,
-            Object.entries(stepDowns).map(([thread, counter]) => [
-              [thread],
-              readTimesThreadLostRealTimePriority(counter),
-            ]),
+            Object.entries(stepDowns).map(([thread, counter]) => [[thread], readThreadPriorityDowngradeCount(counter)]),
           )
           const writes = api.writeCounts()
           exportWorkQueueMetrics(to, [

@@ -7,8 +7,8 @@ export interface DeadNodeEvidence {
   /** The speakers' current reports of responsive and unresponsive nodes, by the name of the reporting node. */
   readonly reports: ReadonlyMap<string, NodeLivenessProbeSummary>
   /**
-   * The speakers whose report about the node may be stale, because it came over a second after the node fell silent.
-   * Such a report counts only after the speaker repeats it.
+   * The speakers that were slow to report the node as unresponsive.
+   * The node may have recovered since, so their reports count only when repeated.
    */
   readonly late: ReadonlySet<string>
   readonly nodes: ReadonlyMap<string, KubernetesNodeStatus>
@@ -136,7 +136,7 @@ export function describeNodeLivenessEvidence(reason: NodeLivenessEvidence): stri
     case "single-report":
       return "only one speaker reports the node as unresponsive, and two are required to declare it dead"
     case "reported-late":
-      return `the reports from ${reason.by.join(", ")} do not count, because they were delayed. The node is not declared dead until two speakers report it on time`
+      return `${reason.by.join(", ")} reported the node as unresponsive, but the information arrived late and may be outdated. The controller needs current reports from two speakers to declare the node dead`
     case "too-short":
       return `a node counts as dead only after it has been unresponsive for ${reason.afterMs / 1000} s (--dead-node-after)`
     case "others-unresponsive":

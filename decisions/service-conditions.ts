@@ -7,8 +7,8 @@ export interface ServiceConditionDefinition {
   readonly type: string
   readonly reasons: readonly ServiceProblemReason[]
   /**
-   * Reasons that only add detail to a Service condition, such as `RepliesLost` for `NoReply`.
-   * They replace the general reason and its message, but never activate the condition on their own.
+   * More specific reasons that the Service condition shows in place of its general reason.
+   * They are ignored unless speakers also report a general reason.
    */
   readonly detailedReasons?: readonly ServiceProblemReason[]
   /** The Service condition's `status` while speakers report a problem: `True` for SplitBrain, `False` for Reachable. */

@@ -42,8 +42,8 @@ export function toRbacHelmTemplate(yaml: string): string {
  * Generates the Helm template of the RBAC rules and the ValidatingAdmissionPolicy for `--dead-node-endpoints=fence`.
  * The rules are installed only with that flag. The policy is installed on every cluster that supports such policies.
  */
-export function toNodeFencingRbacHelmTemplate(yaml: string): string {
-  const texts = parseAllDocuments(yaml).map((document) => {
+export function toDeadNodeFencingHelmTemplate(manifestsYaml: string): string {
+  const texts = parseAllDocuments(manifestsYaml).map((document) => {
     renameRole(document)
     label(document)
     if (document.hasIn(["spec", "policyName"]))

@@ -13,7 +13,8 @@ import { startTcpProxyIntoNetworkNamespace } from "./proxy.ts"
 import { writeImageArchives } from "./images.ts"
 import { type DevClusterLayout, createDevClusterLayout, type DevClusterNode } from "./layout.ts"
 import { buildClusterNetwork } from "./network.ts"
-import { findInitPidOfDevClusterNode, prepareDevClusterNodeBootCommand, removeNodeCgroups } from "./node.ts"
+import { prepareDevClusterNodeBootCommand, removeNodeCgroups } from "./node.ts"
+import { findFirstChildPid } from "./process.ts"
 import { resetHostNetworkState, redirectHostToApiServerReplica } from "./stacked.ts"
 
 /** A running Kubernetes cluster, with a client host and a router. */
@@ -122,9 +123,9 @@ export async function startDevCluster(options: DevClusterOptions = {}): Promise<
       macs: await readNodeMacs(layout),
       ...admin,
       async inNode(host, command, args) {
-        const first = findInitPidOfDevClusterNode(processes.pid(host))
-        if (first === undefined) return { code: 127, out: "", error: `${host} is not running` }
-        return runProgram("nsenter", ["--target", String(first), "--all", "--", command, ...args], {
+        const initPid = findFirstChildPid(processes.pid(host))
+        if (initPid === undefined) return { code: 127, out: "", error: `${host} is not running` }
+        return runProgram("nsenter", ["--target", String(initPid), "--all", "--", command, ...args], {
           timeoutMs: 60_000,
         })
       },

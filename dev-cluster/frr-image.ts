@@ -46,8 +46,8 @@ export async function writeFrrImage(file: string, platform: SinglePlatformOciIma
     { path: "var/lib/frr", directoryMode: 0o755 },
   ])
   const layers = [
-    { description: "add the FRR routing daemons and their dependencies", tar },
-    { description: "add the scripts that start FRR", tar: start },
+    { description: "This image layer contains the FRR routing daemons and their dependencies.", tar },
+    { description: "This image layer contains the scripts that start FRR.", tar: start },
   ]
   await writeOciArchive(file, frrImage, [
     { platform, layers, entrypoint: ["/sbin/tini", "--"], environment: ["PATH=/usr/bin"] },

@@ -54,16 +54,6 @@ const buildCniConfig = ({ podCidrs }: DevClusterNode) => ({
   ],
 })
 
-/** Returns the PID of the first process in a development cluster node's namespaces, or undefined while the node is down. */
-export function findInitPidOfDevClusterNode(parentPid: number | undefined): number | undefined {
-  try {
-    const children = fs.readFileSync(`/proc/${parentPid}/task/${parentPid}/children`, "utf8").trim()
-    return children === "" ? undefined : Number(children.split(" ")[0])
-  } catch {
-    return undefined
-  }
-}
-
 /** Removes the cgroups of all nodes, also of a cluster that was killed. They must be empty of processes. */
 export function removeNodeCgroups(cluster: DevClusterLayout): void {
   const prefix = getNodeCgroupPath(cluster, "node-")

@@ -39,7 +39,9 @@ const timeoutMs = 2_000
  */
 const retriedErrors = ["ECONNRESET", "EHOSTUNREACH"]
 
-/** The number of source ports of one client. They last 200 s, and conntrack remembers a closed connection for 120 s. */
+/**
+ * How many source ports a client cycles through. A port is reused after 200 s, when conntrack (120 s) has forgotten it.
+ */
 const portsPerClient = 2_000
 let clientCount = 0
 
@@ -80,7 +82,7 @@ export function startHttpPollingClient(
  * Returns true if an HTTP request reuses the TCP source port of an earlier, failed request. The old conntrack entry then sends
  * the new request to the same Pod as the failed one.
  */
-export function isReusingFailedRequestSourcePort(
+export function mayMatchStaleConntrackEntry(
   httpRequest: HttpPollResult,
   failedRequests: readonly HttpPollResult[],
 ): boolean {

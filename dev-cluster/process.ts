@@ -1,4 +1,5 @@
 import { type ChildProcess, fork } from "node:child_process"
+import fs from "node:fs"
 import type { SupervisedProgram } from "../lab/processes.ts"
 
 /** Wraps a command so that the kernel kills it when this process ends. Needs `setpriv` of util-linux. */
@@ -9,6 +10,16 @@ export const wrapCommandToDieWithParent = (
   command: "setpriv",
   args: ["--pdeathsig", "KILL", command, ...args],
 })
+
+/** Returns the PID of the first child of a process. Returns undefined if the process is not running or has no children. */
+export function findFirstChildPid(parentPid: number | undefined): number | undefined {
+  try {
+    const children = fs.readFileSync(`/proc/${parentPid}/task/${parentPid}/children`, "utf8").trim()
+    return children === "" ? undefined : Number(children.split(" ")[0])
+  } catch {
+    return undefined
+  }
+}
 
 /** Forks a module in a network namespace, with an IPC channel. */
 export const forkInNetworkNamespace = (namespace: string, module: string, args: readonly string[] = []): ChildProcess =>

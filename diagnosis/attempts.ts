@@ -24,8 +24,8 @@ export function mergeDiagnosisWithItsRetry(
   const repeated = later.checks.filter((check) =>
     (["step", "address", "protocol", "port", "node"] as const).every((field) => check[field] === failure[field]),
   )
-  // A check that failed and is now inconclusive does not prove recovery. For example, a host that rejected the first
-  // probe may now be rate-limiting its ICMP errors.
+  // An inconclusive retry of a failed check does not prove that the problem is gone.
+  // For example, the host may only be rate-limiting its ICMP errors.
   const isUnconfirmed =
     repeated.some(({ result }) => result === "unknown") && !repeated.some(({ result }) => result === "failed")
   if (isUnconfirmed || later.skippedReason !== undefined) return earlier

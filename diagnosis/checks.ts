@@ -61,14 +61,14 @@ export const buildFailedCheck = (
   finding,
 })
 
-/** Builds the result for something that cannot be tested from inside the cluster. `description` names it, as in "UDP port 53". */
-export const buildCannotBeTestedResult = (
+/** Builds an inconclusive check for a test that cannot run inside the cluster. `summarySentence` ends the summary line. */
+export const buildUntestableCheck = (
   subject: DiagnosticCheckTarget,
-  description: string,
+  summarySentence: string,
   message: string,
 ): ServiceDiagnosticCheck => ({
   ...buildInconclusiveCheck(subject, message),
-  untestable: description,
+  untestable: summarySentence,
 })
 
 /** Builds a check with the result `unknown`, for a probe that `node` did not complete. */
@@ -79,6 +79,10 @@ export function buildInconclusiveCheckForUnfinishedProbe(
   subject: DiagnosticCheckTarget,
 ): ServiceDiagnosticCheck {
   const answer = getProbeResult(input, node, probeName)
-  const reason = "observation" in answer ? "the probe result lacks data that this check needs" : answer.error.message
-  return buildInconclusiveCheck(subject, `the ${probeName} probe on ${node} did not complete (${reason})`)
+  return buildInconclusiveCheck(
+    subject,
+    "observation" in answer
+      ? `the ${probeName} probe on ${node} returned an incomplete result`
+      : `the ${probeName} probe on ${node} did not complete (${answer.error.message})`,
+  )
 }

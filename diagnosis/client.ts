@@ -4,7 +4,7 @@ import type { HostThatSentArpNdpRequest } from "./observations.ts"
 import { getDataCollectedByDiagnosticProbe } from "./checks.ts"
 
 /** The client whose return path is checked. */
-export interface ClientAddressUnderDiagnosis {
+export interface ClientIpWithDescription {
   readonly address: string
   /** The address as shown in messages. Unless the client was given with `--from`, the text also says why it was chosen. */
   readonly description: string
@@ -23,7 +23,7 @@ export const listRecentArpNdpRequestSenders = (input: ServiceDiagnosisInput): re
  * Selects the client whose return path is checked: the address given with `--from`, or else the host that most recently sent an
  * ARP request for the Service and is not a router.
  */
-export function selectClientIpToDiagnose(input: ServiceDiagnosisInput): ClientAddressUnderDiagnosis | undefined {
+export function selectClientIpToDiagnose(input: ServiceDiagnosisInput): ClientIpWithDescription | undefined {
   if (input.client !== undefined) return { address: input.client, description: input.client }
   const arriving =
     getDataCollectedByDiagnosticProbe(input, input.announced.layer2?.node ?? "", "returnPath")?.arriving ?? []

@@ -172,13 +172,15 @@ function formatOutcomeLine(
         check.step === "ingress" && check.result === "passed" && check.protocol === protocol && check.port === port,
     ),
   )
-  const limits = `The following cannot be tested from inside the cluster: ${summary.untestable.join("; ")}.`
   const warningCount = pluralize(warnings, "warning")
-  if (open.length === 0)
-    return warnings === 0
-      ? `${key} passed all checks that could be run: ${announces}. ${limits}`
-      : `${key} passed all checks that could be run, with ${warningCount}: ${announces}. ${limits}`
+  if (open.length === 0) {
+    const verdict =
+      warnings === 0
+        ? `${key} passed all checks that could be run`
+        : `${key} passed all checks that could be run, with ${warningCount}`
+    return [`${verdict}: ${announces}.`, ...summary.untestable].join(" ")
+  }
   const accepts = `${formatPorts(open)} ${selectSingularOrPlural(open, "accepts", "accept")} connections`
   const verdict = warnings === 0 ? `${key} works` : `${key} works now, with ${warningCount}`
-  return `${verdict}: ${announces}, and ${accepts}. ${limits}`
+  return [`${verdict}: ${announces}, and ${accepts}.`, ...summary.untestable].join(" ")
 }

@@ -109,7 +109,7 @@ export const checkAnnouncementFlapping = (input: ServiceDiagnosisInput): readonl
 /** Returns up to three warnings about a Service's recent disruptions, such as lost BGP sessions or withdrawals. */
 export const listServiceDisruptionWarnings = (input: ServiceDiagnosisInput): readonly string[] =>
   groupIntoSeries(input)
-    // Skip a single failover, which is normal. Also skip ongoing flapping of the address, which fails a check instead.
+    // Do not warn about a single failover, which is normal, or about ongoing flapping, which is reported as an error.
     .filter(({ kind, count, isOngoing }) => kind === "session-lost" || (!isOngoing && (kind !== "moved" || count > 1)))
     .slice(0, 3)
     .map(describe)

@@ -78,8 +78,8 @@ export type NodeBgpSession = { readonly node: string; readonly families?: readon
 export interface PastServiceInterruptionEvent {
   readonly kind: "overwritten" | "withdrawn" | "moved" | "session-lost"
   /**
-   * The node that stopped announcing the address or lost its BGP session.
-   * If another program overwrote the Service's status, this is that program's field manager name (empty if unknown).
+   * The source of the interruption: a node's name, or the field manager that overwrote the Service's status.
+   * Empty if unknown.
    */
   readonly by: string
   readonly reason: string

@@ -2,8 +2,8 @@ import type { ServiceOutageCauseAndFix } from "./diagnosis.ts"
 import type { ServiceDiagnosisInput } from "./input.ts"
 
 /**
- * Explains a Service's failure by a resource that Troupe ignores because it is in the wrong namespace.
- * Returns undefined if no such resource has one of the `kinds` and, if given, the `name`.
+ * Looks for a resource that Troupe ignores because it is in the wrong namespace.
+ * Returns that mistake as the cause of an outage, or undefined if no resource matches `kinds` and `name`.
  */
 export function findResourceInWrongNamespace(
   { misplaced, installNamespace }: ServiceDiagnosisInput,

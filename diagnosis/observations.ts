@@ -66,7 +66,7 @@ export type DiagnosticProbeErrorReason =
 /** Maps the name of each diagnostic probe to the type of the data that it collects. */
 export interface ResultTypeOfEachDiagnosticProbe {
   /** The settings and neighbor cache entries of the interfaces that may carry the Service's traffic. */
-  readonly interfaces: NodeInterfacesAndArpNdpCache
+  readonly interfaces: NodeLinkLayerState
   /** The hosts that answer ARP or NDP for the Service's addresses. */
   readonly answerers: readonly ArpNdpResolutionTestResult[]
   /** The ARP and NDP request counters of the announcing node. */
@@ -80,7 +80,7 @@ export interface ResultTypeOfEachDiagnosticProbe {
   /** The results of probing the Service's ports through each BGP peer. */
   readonly routers: readonly PortProbeResultThroughRouter[]
   /** For each client prefix, how this node routes replies and whether `rp_filter` accepts the client's packets. */
-  readonly returnPath: ReturnPathProbeResult
+  readonly returnPath: ReversePathFilterProbeResult
   /** Whether the Service's endpoints accept connections from this node. */
   readonly endpoints: EndpointConnectionTestResults
   /** The state of the node's BGP sessions, with the results of test connections to the peers whose session is down. */
@@ -88,7 +88,7 @@ export interface ResultTypeOfEachDiagnosticProbe {
 }
 
 /** A node's network interfaces and neighbor entries, as reported by the `interfaces` probe. */
-export interface NodeInterfacesAndArpNdpCache {
+export interface NodeLinkLayerState {
   /**
    * The node's interfaces that may carry the Service's traffic. An interface is listed if it can answer ARP or NDP, is
    * in the subnet of a Service address, or is named in the Service's L2Advertisements.
@@ -234,9 +234,9 @@ export interface PortProbeResultThroughRouter extends PortProbeResult {
 }
 
 /** A node's routes back to clients and its `rp_filter` drops, as reported by the `returnPath` probe. */
-export interface ReturnPathProbeResult {
+export interface ReversePathFilterProbeResult {
   /** One entry for each interface on which the Service's traffic can arrive. */
-  readonly arriving: readonly InterfaceWithRoutesBackToClients[]
+  readonly arriving: readonly InterfaceReversePathFilterState[]
   /** Packets that this node dropped because of `rp_filter`, since it started (TcpExtIPReversePathFilter). */
   readonly reversePathDrops: number
   /** The number of packets that `rp_filter` dropped while `troupe diagnose` was checking the return path. */
@@ -244,7 +244,7 @@ export interface ReturnPathProbeResult {
 }
 
 /** An interface on which client traffic can arrive, with the return route for each source prefix. */
-export interface InterfaceWithRoutesBackToClients {
+export interface InterfaceReversePathFilterState {
   readonly interface: string
   readonly rpFilter: number
   /**

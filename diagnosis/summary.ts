@@ -9,7 +9,7 @@ export interface DiagnosticCheckOutcome {
   /** The check's observation, or the reason why it could not run, as one statement without a final period. */
   readonly message: string
   /**
-   * What the check cannot test from inside the cluster, such as "UDP port 53".
+   * A sentence that names the limit of the check, such as "SCTP port 80 cannot be tested."
    * A check with this field does not affect the overall result of the diagnosis.
    */
   readonly untestable?: string
@@ -24,7 +24,7 @@ export interface DiagnosticCheckSummary {
   readonly failed: readonly string[]
   /** The messages of the checks with an unknown result. Omits checks that cannot be run from inside the cluster. */
   readonly unknown: readonly string[]
-  /** Descriptions of the things that cannot be tested from inside the cluster, such as "UDP port 53". */
+  /** One sentence for each thing that cannot be tested from inside the cluster. */
   readonly untestable: readonly string[]
 }
 

@@ -96,7 +96,8 @@ export class ThreadRealTimePriorityManager {
     const isChanged = shouldBeRealTime !== this.#isRealTime && this.#setPolicy(shouldBeRealTime).ok
     if (isChanged) this.#onChange({ isRealTime: shouldBeRealTime, share })
     this.#scheduleCheck()
-    // "settled" tells the timer that no asynchronous work was started. The listener for changes may start some.
+    // Return "settled" to tell the event loop that this callback started no asynchronous work.
+    // A change of thread priority may have started some.
     return isChanged ? undefined : "settled"
   }
 }

@@ -66,9 +66,7 @@ export function explainTcpConnectTimeout(
   const increases = relevant.flatMap(([name, meaning]) => {
     const more = (countersNow.get(name) ?? 0) - (countersBefore.get(name) ?? 0)
     return more > 0
-      ? [
-          `this host dropped ${more} TCP segment${more === 1 ? "" : "s"} that failed a security check. ${meaning} (${name})`,
-        ]
+      ? [`this host dropped ${more} incoming TCP segment${more === 1 ? "" : "s"} (kernel counter ${name}). ${meaning}`]
       : []
   })
   if (increases.length > 0) return increases.join("; ")
@@ -79,5 +77,5 @@ export function explainTcpConnectTimeout(
   ]
   if (hints.length === 0) return undefined
   const names = relevant.map(([name]) => name).join(", ")
-  return `${hints.join("; ")}. The kernel's TCP drop counters did not increase on this host, so check them on the peer (${names})`
+  return `${hints.join("; ")}. This host counted no TCP segments that were dropped for that reason. On the peer, check these kernel counters: ${names}`
 }

@@ -53,15 +53,22 @@ export async function runTestLabDemo(lab: TestLab, report: (line: string) => voi
       throw new UserError(`cannot kill the speaker on ${leader} because it is not running`)
     return "dead"
   })
-  const successor = await step("another node answers ARP requests", () =>
+  const successor = await step(`wait until a surviving node answers ARP for ${web.ipv4}`, () =>
     actions.waitForArpReply(lab, web.ipv4, { not: leader }),
   )
   const elapsedSeconds = ((performance.now() - killed) / 1000).toFixed(2)
   report(`           address ${web.ipv4} moved from ${leader} to ${successor} in ${elapsedSeconds} s`)
-  await step("another node answers NDP requests", () => actions.waitForArpReply(lab, web.ipv6, { not: leader }))
-  await runRequestSteps(lab, step, web, (ip) => `${verb} ${ip} from the client again`)
+  await step(`wait until a surviving node answers NDP for ${web.ipv6}`, () =>
+    actions.waitForArpReply(lab, web.ipv6, { not: leader }),
+  )
+  await runRequestSteps(lab, step, web, (ip) => `check that the test client can ${verb} ${ip} after the failover`)
   if (router !== undefined)
-    await runRequestSteps(lab, step, router.shop, (ip) => `curl ${ip} while the router keeps the BGP routes`)
+    await runRequestSteps(
+      lab,
+      step,
+      router.shop,
+      (ip) => `check that curl reaches ${ip} over BGP while one speaker is down`,
+    )
 
   await step(`restart the speaker on ${leader} and wait until it answers ARP again`, async () => {
     lab.startSpeaker(leader)
@@ -128,7 +135,10 @@ async function runBgpSteps(lab: TestLab, step: DemoStepRunner, victim: string) {
   // up while the speaker is down.
   const restartsPerCrash = lab.bgp === "native" ? 1 : 0
   const crashes = [
-    [`crash the BGP session on ${victim} and check that the router keeps the routes`, "/speaker/bgp/router"],
+    [
+      `crash the speaker's handler of one BGP session on ${victim} and check that the router keeps the routes`,
+      "/speaker/bgp/router",
+    ],
     [`crash the speaker's BGP thread on ${victim} and check that the router keeps the routes`, "/speaker/bgp"],
   ] as const
   for (const [at, [description, path]] of crashes.slice(1 - restartsPerCrash).entries()) {

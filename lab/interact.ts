@@ -68,9 +68,9 @@ async function printChanges(lab: TestLab, stopped: AbortSignal): Promise<void> {
 }
 
 const keyHelp = [
-  "k    Kill the speaker that announces Service web. Press r to restart it.",
-  "a    Crash a random component of a speaker. The speaker restarts the component.",
-  "s    Add a Service. Press d to delete the last added Service.",
+  "Press k to kill the speaker that announces Service web. Press r to restart it.",
+  "Press a to crash a random component of a speaker. The component then restarts.",
+  "Press s to add a Service. Press d to delete the last added Service.",
 ]
 
 function defineKeys(lab: TestLab, added: string[]): Readonly<Record<string, KeyboardShortcut>> {

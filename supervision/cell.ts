@@ -7,7 +7,7 @@ import { formatThrownError } from "./describe.ts"
 import type { ChildActorSupervisor } from "./family.ts"
 import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime } from "./kernel.ts"
-import { type ActorRuntimeNotification, ActorMailbox, cancelledActorMessageMarker } from "./mailbox.ts"
+import { type ActorTimerOrLifecycleEvent, ActorMailbox, cancelledActorMessageMarker } from "./mailbox.ts"
 import type { ActorRef } from "./reference.ts"
 import type { ActorRunQueueEntry } from "./run-queue.ts"
 import { snapshotActor } from "./tree-node.ts"
@@ -92,7 +92,7 @@ export class ActorInstance extends NactActor implements ActorRunQueueEntry {
     this.#schedule()
   }
 
-  post(letter: ActorRuntimeNotification): void {
+  post(letter: ActorTimerOrLifecycleEvent): void {
     if (this.isEnding) return
     this.mailbox.post(letter)
     this.#schedule()

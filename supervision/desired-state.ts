@@ -18,7 +18,7 @@ import type { ActorRef } from "./reference.ts"
  */
 export interface VersionedMapUpdate<Settings, Key, Value> {
   /** The actor that owns the desired state. When it restarts, it gets a new `uid` and its version numbers start over. */
-  readonly owner: ActorRef<FullResyncRequest>
+  readonly owner: ActorRef<VersionedMapResyncRequest>
   /** The name of the map that this update applies to, such as `bgp-routes`. One actor can own several maps. */
   readonly topic: string
   /** The version of the desired state that this incremental update applies to. Absent if the update is a full copy. */
@@ -34,7 +34,7 @@ export interface VersionedMapUpdate<Settings, Key, Value> {
 }
 
 /** Asks the actor that owns a `VersionedMapPublisher` to resend the whole map, because an update was missed. */
-export interface FullResyncRequest {
+export interface VersionedMapResyncRequest {
   readonly kind: "resync"
   readonly topic: string
 }
@@ -46,7 +46,7 @@ export interface VersionedMapSnapshot<Settings, Key, Value> {
 }
 
 /** How often the owner of a replicated map sends its version number, so that actors with a copy notice a lost update. */
-export const replicatedMapSyncCheckIntervalMs = 10_000
+export const versionedMapSyncCheckIntervalMs = 10_000
 
 /**
  * A versioned key-value map that one actor owns and replicates to other actors with incremental updates. The `header` holds
@@ -59,7 +59,7 @@ export class VersionedMapPublisher<Settings, Key, Value> {
   #header: Settings | undefined
   #version = 0
 
-  constructor(owner: ActorRef<FullResyncRequest>, topic: string) {
+  constructor(owner: ActorRef<VersionedMapResyncRequest>, topic: string) {
     this.#origin = { owner, topic }
   }
 
@@ -111,7 +111,7 @@ export class VersionedMapPublisher<Settings, Key, Value> {
     })
   }
 
-  /** Returns an update that carries this whole map, or undefined if the map was never committed or restored. */
+  /** Returns an update that contains the whole desired state, or undefined if that state is not initialized yet. */
   fullUpdate(): VersionedMapUpdate<Settings, Key, Value> | undefined {
     if (this.#header === undefined) return undefined
     return { ...this.#origin, version: this.#version, header: this.#header, entries: new Map(this.#entries) }
@@ -148,8 +148,8 @@ export class VersionedMapReplica<Settings, Key, Value> {
   }
 
   /**
-   * The settings that were received along with this map's entries, such as the BGP peers for a map of routes.
-   * Undefined until the whole map has been received once.
+   * The settings that apply to the whole desired state, such as the BGP peers for a set of routes.
+   * Undefined until the first full update arrives.
    */
   get header(): Settings | undefined {
     return this.#header
@@ -188,8 +188,8 @@ export class VersionedMapReplica<Settings, Key, Value> {
   }
 
   /**
-   * Returns a snapshot of this map, from which its owner can recover after a restart.
-   * Returns undefined until the whole map has been received once.
+   * Returns a backup of the desired state, so that the actor that publishes the state can recover after a restart.
+   * Returns undefined until the first full update arrives.
    */
   save(): VersionedMapSnapshot<Settings, Key, Value> | undefined {
     return this.#header === undefined ? undefined : { header: this.#header, entries: new Map(this.#entries) }

@@ -282,7 +282,10 @@ export class ChildActorSupervisor {
   }
 }
 
-/** Returns the newest instance of an actor that has not exited yet, among `cell` and the instances before it. */
+/**
+ * Follows the chain of predecessors from the given actor, and returns the first actor that has not exited.
+ * The result may be the given actor itself.
+ */
 function findLivePredecessor(cell: ActorInstance | undefined): ActorInstance | undefined {
   while (cell?.phase === "dead") cell = cell.predecessor
   return cell

@@ -8,14 +8,14 @@ export const defaultMailboxLimits: ActorMailboxLimits = { capacity: 10_000, over
  * built on delivery, so a timer that was cancelled in the meantime delivers nothing. Notifications do not count against the
  * mailbox's capacity.
  */
-export interface ActorRuntimeNotification {
+export interface ActorTimerOrLifecycleEvent {
   /** Builds the message to deliver to the actor. Returns undefined if the timer or watch was canceled in the meantime. */
   open(): { readonly message: unknown } | undefined
 }
 
 class Sealed {
-  readonly letter: ActorRuntimeNotification
-  constructor(letter: ActorRuntimeNotification) {
+  readonly letter: ActorTimerOrLifecycleEvent
+  constructor(letter: ActorTimerOrLifecycleEvent) {
     this.letter = letter
   }
 }
@@ -53,7 +53,7 @@ export class ActorMailbox {
     return this.#dropOldestMessage(lane)
   }
 
-  post(letter: ActorRuntimeNotification): void {
+  post(letter: ActorTimerOrLifecycleEvent): void {
     this.#systemMessages++
     this.#ordinary.push(new Sealed(letter))
   }

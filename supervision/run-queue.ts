@@ -62,7 +62,7 @@ export class ActorRunQueue {
     if (this.#environment.shouldInterleave === true || this.#isSliceOver) return false
     if (--this.#untilCheck > 0) return true
     const nowMs = this.#environment.clock.monotonicMs()
-    // If the last messages took long to handle, check the time slice again after the very next message.
+    // Choose how many messages to handle before reading the clock again: only one if the recent messages were slow.
     this.#untilCheck = nowMs - this.#checkedMs > slowMs ? 1 : checkEvery
     this.#checkedMs = nowMs
     this.#isSliceOver = nowMs >= this.#sliceEndsMs

@@ -8,8 +8,8 @@ import type { ActorRef } from "./reference.ts"
 /** The flow control window: the maximum number of unacknowledged messages in one direction. */
 const window = 8_192
 /**
- * The number of slots in the flow control window between two threads that only urgent messages may use.
- * Ordinary messages are dropped when no other slots are free.
+ * The capacity reserved for urgent messages between two threads, as a number of messages.
+ * Ordinary messages are dropped when only this reserve is left.
  */
 const reserve = 256
 

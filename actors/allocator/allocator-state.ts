@@ -104,8 +104,8 @@ export interface AllocatorState {
   retentionSync: IpReservationStore | undefined
   readonly probes: AddressConflictProbeCoordinator | undefined
   /**
-   * The Services that wait for the IPAddressPool of their previous address to be created, for example during a restore
-   * from a backup. Undefined if no pool was created in the last few seconds. Services do not wait in that case.
+   * The Services that wait for a missing IPAddressPool, to get their previous address back. Set only for a few seconds
+   * after any pool is created, because more pools may follow.
    */
   waitingForPool: Set<ServiceKey> | undefined
   /** The Services whose actor crashed during a reconcile, each with the kind of reconcile to retry. */

@@ -22,7 +22,7 @@ import {
   skipConflictProbeForCurrentAddresses,
 } from "./reconcile.ts"
 import { IpReservationStore } from "./retention-sync.ts"
-import { findServiceIpsAssignedByOthers } from "../../decisions/allocation/addresses-in-use.ts"
+import { findServiceIpsNotFromThisController } from "../../decisions/allocation/addresses-in-use.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
 
 type Message = AllocatorMessage | AllocatorInternalMessage
@@ -185,7 +185,7 @@ function onServiceUpdated(
   const entry = state.services.get(key)
   state.reservations.setKnownUses(
     key,
-    service && findServiceIpsAssignedByOthers(service, state.config.loadBalancerClass),
+    service && findServiceIpsNotFromThisController(service, state.config.loadBalancerClass),
   )
   const isManaged = service !== undefined && (service.loadBalancerClass ?? "") === state.config.loadBalancerClass
   if (!isManaged) return entry && onServiceDeleted(state, key, context)

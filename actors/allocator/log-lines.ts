@@ -67,7 +67,7 @@ function toLogLines(reason: AllocationReason): readonly LogLine[] {
     }
     case "assigned": {
       const { addresses, pool } = reason
-      if (reason.method !== "added-family")
+      if (reason.method !== "second-ip-family")
         return [buildAllocatedLine("IP address assigned by controller", { ip: addresses, pool })]
       return [
         additionalIpLine,

@@ -14,7 +14,7 @@ import type { KubernetesWatchMessage } from "../api.ts"
 import type {
   PoolAllocationResponse,
   PoolAllocationRequest,
-  MultiPoolAddressAssignment,
+  AddressAssignmentGroupedByPool,
 } from "../../decisions/allocation/allocation-table.ts"
 import type { PendingServiceStatusWrite, DesiredServiceStatus } from "../../decisions/allocation/pending-write.ts"
 import type { AllocationDecisionWithReasons, AllocationDecision } from "../../decisions/allocation/outcome.ts"
@@ -36,24 +36,28 @@ import type { ActorContext } from "../../supervision/actor.ts"
 /** Messages to a pool actor, the only place where the pool's addresses are assigned. */
 export type PoolAllocatorActorMessage =
   /** Allows the pool to assign free addresses. Sent once the addresses that Services already have are registered. */
-  | { readonly kind: "serve" }
+  | { readonly kind: "start-allocating" }
   /** Updates the addresses that the pool avoids: those reserved for their previous owner, and those in use elsewhere. */
   | { readonly kind: "reserve"; readonly reservations: ReservationsByAddress }
   /** Tells the pool to mark the addresses that a Service already has as in use. */
   | {
-      readonly kind: "adopt"
-      readonly terms: AddressSharingConstraints
+      readonly kind: "mark-in-use"
+      readonly sharingConstraints: AddressSharingConstraints
       readonly addresses: readonly Ip[]
-      readonly replyTo: ActorRef<PoolActorReply>
+      readonly replyTo: ActorRef<PoolAllocatorReply>
     }
-  | { readonly kind: "request"; readonly request: PoolAllocationRequest; readonly replyTo: ActorRef<PoolActorReply> }
+  | {
+      readonly kind: "request"
+      readonly request: PoolAllocationRequest
+      readonly replyTo: ActorRef<PoolAllocatorReply>
+    }
   | { readonly kind: "release"; readonly key: ServiceKey }
 
 /** The reply from an address pool's actor to a request to register or allocate addresses. */
-export type PoolActorReply =
+export type PoolAllocatorReply =
   | { readonly kind: "response"; readonly response: PoolAllocationResponse }
   /** The pool actor has restarted and does not yet know which addresses are free. */
-  | { readonly kind: "not-serving" }
+  | { readonly kind: "not-ready" }
 
 /** A request to a Service's actor to reconcile the Service. Only one reconcile runs at a time. */
 export interface ServiceReconcileRequest {
@@ -80,7 +84,7 @@ export interface ConfiguredAddressPools {
 export interface ServiceReconcileResult {
   /** `retry` means that the Service must be reconciled again, because the actor of an address pool was unavailable. */
   readonly kind: "done" | "retry"
-  readonly assignment: MultiPoolAddressAssignment | undefined
+  readonly assignment: AddressAssignmentGroupedByPool | undefined
   /**
    * True if `assignment` is complete. After a crash or a timeout, the Service may have addresses that are not listed.
    */
@@ -128,6 +132,7 @@ export type AllocatorInternalMessage =
   | {
       readonly kind: "pool-actor-started"
       readonly pool: string
+      /** A reference to the pool actor that is valid only until the actor restarts. */
       readonly incarnation: ActorRef<PoolAllocatorActorMessage>
     }
   | { readonly kind: "pool-counters"; readonly pool: string; readonly counters: PoolAddressCounts }

@@ -18,7 +18,7 @@ interface PoolState {
    * True if the pool may assign free addresses. False until the existing addresses of all Services are marked as in
    * use.
    */
-  readonly isServing: boolean
+  readonly mayAllocate: boolean
   /** The address usage counters that were last sent to the allocator. */
   readonly lastSent: PoolAddressCounts
 }
@@ -28,28 +28,26 @@ export const poolAllocatorActor: Actor<PoolAllocatorActorConfig, PoolState, Pool
   kind: "pool",
   start({ pool, allocator }, context) {
     const addresses = new PoolAllocator(pool)
-    const state: PoolState = { allocator, addresses, isServing: false, lastSent: addresses.getCounters() }
-    // Tell the allocator that this actor has started with no addresses marked as in use. The allocator restores those
-    // marks, and then allows the actor to assign addresses. `incarnation` identifies this run of the actor, so that a
-    // permission that was sent before a restart is not delivered after the restart.
+    const state: PoolState = { allocator, addresses, mayAllocate: false, lastSent: addresses.getCounters() }
+    // Ask the allocator which of this pool's addresses are already in use. A newly started pool actor knows of none.
     context.send(allocator, { kind: "pool-actor-started", pool: pool.name, incarnation: context.self })
     return sendCounters(state, context)
   },
   receive(state, message, context) {
     switch (message.kind) {
-      case "serve":
-        return { ...state, isServing: true }
+      case "start-allocating":
+        return { ...state, mayAllocate: true }
       case "reserve":
         state.addresses.reserve(message.reservations)
         return state
-      case "adopt": {
-        const response = state.addresses.assign(message.terms, message.addresses)
+      case "mark-in-use": {
+        const response = state.addresses.assign(message.sharingConstraints, message.addresses)
         context.send(message.replyTo, { kind: "response", response })
         return sendCountersIfChanged(state, context)
       }
       case "request": {
-        if (!state.isServing) {
-          context.send(message.replyTo, { kind: "not-serving" })
+        if (!state.mayAllocate) {
+          context.send(message.replyTo, { kind: "not-ready" })
           return state
         }
         const response = handlePoolAllocationRequest(state.addresses, message.request)

@@ -75,7 +75,7 @@ export class AddressConflictProbeCoordinator {
       context.send(context.self, { kind: "probe-results", data: stored?.data ?? {} }),
     )
     context.timers.every("probe-expiry", 1_000, { kind: "probe-expiry" })
-    // Force a write of the ConfigMap, which may still contain probe requests from before the controller started.
+    // Rewrite the ConfigMap that asks speakers to check addresses for conflicts. It may still hold outdated requests.
     this.#hasChanges = true
   }
 

@@ -66,14 +66,14 @@ export function reconcileNextService(state: AllocatorState, context: AllocatorCo
   if (state.phase === "adopting") {
     const [key] = state.adopting
     if (key !== undefined) return startReconcile(state, key, "adopt", context)
-    // If a Service's actor crashed before marking its addresses as in use, wait for the retry. Those addresses look
-    // free.
+    // Do not assign new addresses yet if a crash kept a Service's existing addresses from being marked as in use.
     if ([...state.crashed.values()].includes("adopt")) return
     state.phase = "serving"
     state.reservations.markAllChanged()
     // Re-sort the allocation queue, so that recreated Services get their previous addresses before new Services choose.
     for (const key of Array.from(state.converging)) enqueueServiceForAllocation(state, key)
-    for (const { incarnation } of pools.values()) if (incarnation) context.send(incarnation, { kind: "serve" })
+    for (const { incarnation } of pools.values())
+      if (incarnation) context.send(incarnation, { kind: "start-allocating" })
   }
   for (const key of state.converging)
     if (!deferForPool(state, key)) return startReconcile(state, key, "converge", context)
@@ -171,7 +171,7 @@ export function onServiceReconciled(
   const entry = state.services.get(key)
   if (entry === undefined) return
   if (outcome === undefined) {
-    // The Service's actor may have freed an address before it crashed or timed out, so forget which pools are full.
+    // The failed reconcile may have freed an address, so a pool that was full may have room again.
     invalidateExhaustedPoolCache(state)
     if (entry.last !== undefined) entry.last = { ...entry.last, isCertain: false }
     if (!hasTimedOut) state.crashed.set(key, mode)

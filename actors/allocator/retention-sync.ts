@@ -127,9 +127,8 @@ export class IpReservationStore {
     const text = stored?.data["assignments"]
     const { records, invalidLines } = parseIpReservationsByService(text ?? "")
     const isIntact = text !== undefined && invalidLines.length === 0
-    // The ConfigMap's previous content is the base of a three-way merge. If the ConfigMap is now corrupt or missing,
-    // keep only the records that are still readable. The merge would otherwise treat the other records as deliberately
-    // deleted.
+    // A corrupt or missing ConfigMap loses address reservations. Leave the lost ones out of the merge base, so that the
+    // merge does not treat them as deliberately deleted.
     const base = [...parseIpReservationsByService(this.#storedText).records].filter(
       ([key]) => isIntact || records.has(key),
     )

@@ -13,7 +13,7 @@ import {
   type IpAssignOrReleaseRequest,
   type PoolAllocationResponse,
   mergeNewAddressesIntoAssignment,
-  type MultiPoolAddressAssignment,
+  type AddressAssignmentGroupedByPool,
 } from "../../decisions/allocation/allocation-table.ts"
 import { reconcileServiceAddressAllocation, hasReleasedAddressOrPort } from "../../decisions/allocation/decide.ts"
 import { rejectIfPoolIsKnownToBeExhausted } from "./exhausted.ts"
@@ -31,7 +31,7 @@ import type {
   AllocatorInternalMessage,
   ConfiguredAddressPools,
   PoolAllocatorActorMessage,
-  PoolActorReply,
+  PoolAllocatorReply,
   ServiceReconcileRequest,
   ServiceReconcileResult,
   ServiceStatusWriterMessage,
@@ -54,7 +54,7 @@ export interface ServiceIpReconcilerConfig {
 
 interface ServiceState extends ServiceIpReconcilerConfig {
   /** The addresses that the pools have allocated to this Service. */
-  readonly assignment: MultiPoolAddressAssignment | undefined
+  readonly assignment: AddressAssignmentGroupedByPool | undefined
   /**
    * True if this actor knows all the addresses that are allocated to its Service. False after the actor restarts or an
    * allocation request goes unanswered.
@@ -142,8 +142,7 @@ async function adopt(
   const wanted = state.assignment ?? readAddressAssignment(observed.effective)
   const byPool = wanted && groupAddressesByPermittedPool(observed.effective, pools.definitions, wanted.addresses)
   if (wanted === undefined || !byPool?.ok) {
-    // The Service has no valid addresses. If it had addresses before, a pool may still count them as allocated, so
-    // treat the Service's allocation as uncertain.
+    // If the Service had addresses before, it is now unknown whether their pool still counts them as in use.
     const isCertain = state.isCertain && state.assignment === undefined
     const next = { ...state, assignment: undefined, isCertain }
     return [next, toResult("done", next)]
@@ -151,9 +150,9 @@ async function adopt(
   const { terms } = wanted
   const adopted = new Map<string, readonly Ip[]>()
   for (const [{ name }, addresses] of byPool.value) {
-    const reply = await context.ask<PoolAllocatorActorMessage, PoolActorReply>(
+    const reply = await context.ask<PoolAllocatorActorMessage, PoolAllocatorReply>(
       getPoolRef(pools, name),
-      (replyTo) => ({ kind: "adopt", terms, addresses, replyTo }),
+      (replyTo) => ({ kind: "mark-in-use", sharingConstraints: terms, addresses, replyTo }),
       requestTimeoutMs,
     )
     if (!reply.ok || reply.value.kind !== "response" || !reply.value.response.ok) {
@@ -215,10 +214,7 @@ const findCachedResponse = (
     ? rejectIfPoolIsKnownToBeExhausted(exhausted, request)
     : undefined
 
-/**
- * Returns true if a reconcile freed an address or port, or if the Service's addresses before the reconcile are
- * uncertain.
- */
+/** Returns true if reconciling a Service may have freed an address or a port. */
 const mayHaveReleased = (before: ServiceState, current: ServiceState): boolean =>
   !before.isCertain || hasReleasedAddressOrPort(before.assignment, current.assignment)
 
@@ -231,12 +227,12 @@ async function sendRequest(
 ): Promise<{ readonly state: ServiceState; readonly response: PoolAllocationResponse } | undefined> {
   if (request.kind === "release")
     return { state: replaceAssignment(state, undefined, pools, context), response: { ok: true, value: [] } }
-  const reply = await context.ask<PoolAllocatorActorMessage, PoolActorReply>(
+  const reply = await context.ask<PoolAllocatorActorMessage, PoolAllocatorReply>(
     getPoolRef(pools, request.pool),
     (replyTo) => ({ kind: "request", request, replyTo }),
     requestTimeoutMs,
   )
-  if (!reply.ok || reply.value.kind === "not-serving") return undefined
+  if (!reply.ok || reply.value.kind === "not-ready") return undefined
   const { response } = reply.value
   if (!response.ok || request.dryRun) return { state, response }
   const assignment = mergeNewAddressesIntoAssignment(state.assignment, request, response.value)
@@ -246,7 +242,7 @@ async function sendRequest(
 /** Replaces the Service's address assignment. Releases the Service's addresses in every pool that `next` does not use. */
 function replaceAssignment(
   state: ServiceState,
-  next: MultiPoolAddressAssignment | undefined,
+  next: AddressAssignmentGroupedByPool | undefined,
   pools: ConfiguredAddressPools,
   context: Self,
 ): ServiceState {

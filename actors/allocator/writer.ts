@@ -38,9 +38,7 @@ interface Entry extends PendingServiceStatusWrite {
   readonly phase: "ready" | "in-flight" | "delayed" | "written"
   /** The newest desired status that arrived while a write was running. It is written next. */
   readonly next?: { readonly service: ParsedService; readonly desired: DesiredServiceStatus }
-  /**
-   * True if the Service's status is already up to date, so this entry can be deleted when the running API request ends.
-   */
+  /** True if the Service needs no further status write after the one that is in flight. */
   readonly isSettled: boolean
   readonly failures: number
 }
@@ -148,9 +146,10 @@ const createEntry = (service: ParsedService, desired: DesiredServiceStatus): Ent
 /** Returns a copy of a Service's pending status write (`entry`), changed to write the status `desired`. */
 function updateEntry(entry: Entry, service: ParsedService, desired: DesiredServiceStatus): Entry {
   if (!entry.basedOn.includes(service.resourceVersion)) return createEntry(service, desired)
-  // `service` may predate the last status write, so do not use its `resourceVersion` for the next write.
+  // Remember each `resourceVersion` of the Service on which this status write is based.
   const basedOn = [...new Set([...entry.basedOn, entry.resourceVersion])]
   const baseIngresses = listPossibleIngresses(entry)
+  // Keep the entry's `resourceVersion`, because the given Service may predate the last status write.
   return { ...withoutNext(entry), desired, basedOn, baseIngresses, isWritten: false, phase: "ready", isSettled: false }
 }
 

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import type { ServiceEndpoints, ServiceKey, SpeakerPodNameAndIp } from "../../config/objects.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
-import { replicatedMapSyncCheckIntervalMs } from "../../supervision/desired-state.ts"
+import { versionedMapSyncCheckIntervalMs } from "../../supervision/desired-state.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { hasLocalTrafficPolicy } from "../../decisions/announcement/endpoints.ts"
 import { parseIp } from "../../protocols/ip.ts"
@@ -10,11 +10,7 @@ import type { IpFailoverOrConflictMessage, Layer2StatusReport } from "../layer2/
 import { collectServiceDiagnosisDetails } from "./service-details.ts"
 import { logConfigurationReload, tryReloadSpeakerConfiguration, storePendingConfiguration } from "./configuration.ts"
 import { computeNodeDrainStatus } from "./drain-status.ts"
-import {
-  listServicesBlockingNodeDrain,
-  removeServiceFromNodeDrainWaitList,
-  recordEndOfIpMoveToOtherNode,
-} from "./drain.ts"
+import { listServicesBlockingNodeDrain, recordNodeDrainProgress, recordIpHandoverEnded } from "./drain.ts"
 import {
   queueAllAnnouncementDecisions,
   storeAnnouncementDecision,
@@ -43,7 +39,7 @@ import { type AnnouncerActorState, createAnnouncerActorState } from "./state.ts"
 import { collectSpeakerMetrics, buildSpeakerStatus } from "./status.ts"
 import { gossipUpdateDebounceMs } from "./sticky-claims.ts"
 import {
-  refreshIpsPinnedToThisNode,
+  recomputeIpsProtectedFromFailback,
   publishLayer2AddressesAndBgpRoutes,
   scheduleLayer2AndBgpUpdate,
   publishNodeDrainState,
@@ -51,12 +47,14 @@ import {
   subscribeToLayer2ThreadReports,
   sendLayer2StateToStatusReporter,
   publishServicesToStatusReporter,
-  resendDesiredStateToSubscribers,
+  resendAllBgpRoutes,
+  resendAllServicesToStatusReporter,
+  resendFullTableAfterMissedUpdate,
   getClusterStateAffectingAnnouncements,
   resendAllServiceIpsToLayer2Thread,
   sendAnnouncedIpsToSplitBrainDetector,
   initializeStartedWorkerThread,
-  namesOfMapsReplicatedByAnnouncer,
+  sendVersionsToDetectMissedUpdates,
 } from "./publish.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
 import { selectIpsToWithdrawDuringSplitBrain, logIpsWithdrawnDuringSplitBrain } from "./witness.ts"
@@ -85,7 +83,7 @@ export const announcerActor: Actor<AnnouncerConfig, AnnouncerActorState, Announc
     }
     subscribeToLayer2ThreadReports(config, context)
     if (config.witness !== undefined) context.send(config.witness.ref, { kind: "subscribe", subscriber: context.self })
-    context.timers.every("check-versions", replicatedMapSyncCheckIntervalMs, { kind: "check-versions" })
+    context.timers.every("check-versions", versionedMapSyncCheckIntervalMs, { kind: "check-versions" })
     return createAnnouncerActorState(config, context)
   },
   receive(state, message, context) {
@@ -174,14 +172,14 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       return onSpeakerPods(state, message.pods, context)
     case "service-reports":
     case "silent-nodes":
-      // Speakers do not watch the reports that they write for the controller.
+      // Ignore these messages. Only the controller watches the speakers' reports about Services and unresponsive nodes.
       return
     case "synced":
       return onSynced(state, message, context)
     case "connection":
       state.cache = { ...cache, connection: { connected: message.connected, reason: message.reason } }
       return
-    case "api-exited":
+    case "kubernetes-watcher-exited":
       state.cache = { ...cache, listedEndpoints: new Set() }
       return
     case "members": {
@@ -205,20 +203,18 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       state.pending.reportDeadlineMs = undefined
       return publishServicesToStatusReporter(state, context)
     case "claims-due":
-      return refreshIpsPinnedToThisNode(state, context)
+      return recomputeIpsProtectedFromFailback(state, context)
     case "thread-started":
       return initializeStartedWorkerThread(state, message.thread, context)
     case "peers-started":
-      return resendDesiredStateToSubscribers(state, "bgp-routes", "fullUpdate", context)
+      return resendAllBgpRoutes(state, context)
     case "resync":
-      return resendDesiredStateToSubscribers(state, message.topic, "fullUpdate", context)
+      return resendFullTableAfterMissedUpdate(state, message, context)
     case "check-versions":
-      for (const topic of namesOfMapsReplicatedByAnnouncer)
-        resendDesiredStateToSubscribers(state, topic, "versionCheck", context)
-      return
+      return sendVersionsToDetectMissedUpdates(state, context)
     case "reports-started":
       if (state.networkState !== undefined) context.send(config.reports, state.networkState)
-      return resendDesiredStateToSubscribers(state, "service-statuses", "fullUpdate", context)
+      return resendAllServicesToStatusReporter(state, context)
     case "last-valid": {
       const { configuration } = state
       if (configuration.snapshot === undefined) state.configuration = { ...configuration, snapshot: message.snapshot }
@@ -238,7 +234,7 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       return
     case "decided":
       storeAnnouncementDecision(state, message, context)
-      removeServiceFromNodeDrainWaitList(drain, message)
+      recordNodeDrainProgress(drain, message)
       return scheduleLayer2AndBgpUpdate(state, context)
     case "flush":
       publishLayer2AddressesAndBgpRoutes(state, context)
@@ -335,7 +331,7 @@ function joinWhenReady(state: AnnouncerActorState, context: ActorContext<Announc
   if (joined === undefined && !canDecide(state)) return
   state.members = { ...members, joined: speakerAddresses }
   context.send(config.gossip, { kind: "peers", addresses: speakerAddresses })
-  if (membership.received !== undefined && !membership.isSettled) scheduleAcceptMembers(state, context)
+  if (membership.received !== undefined && !membership.hasDiscoveryEnded) scheduleAcceptMembers(state, context)
 }
 
 /** The delay before the speaker logs why it has not joined gossip. A node that is short of CPU needs seconds to start. */
@@ -371,7 +367,7 @@ function onMembership(
 ): void {
   const { members, cache, config } = state
   state.members = updateGossipMemberIndex(members, membership, cache.nodes, config.nodeName)
-  if (membership.isSettled) context.timers.cancel("settle")
+  if (membership.hasDiscoveryEnded) context.timers.cancel("settle")
   else if (members.membership.received === undefined) scheduleAcceptMembers(state, context)
   yieldToWitness(state, context)
 }
@@ -406,7 +402,7 @@ function onLayer2Report(
 ): void {
   const known = state.layer2.report
   state.layer2 = applyLayer2StatusReport(state.layer2, report, context.environment.clock.monotonicMs())
-  if (!isDeepStrictEqual(known?.liveness, report.liveness)) refreshIpsPinnedToThisNode(state, context)
+  if (!isDeepStrictEqual(known?.liveness, report.liveness)) recomputeIpsProtectedFromFailback(state, context)
   sendAnnouncedIpsToSplitBrainDetector(state, context)
 }
 
@@ -419,7 +415,7 @@ function onLayer2Event(
   const nowMs = context.environment.clock.monotonicMs()
   context.send(config.reports, message)
   if (config.history !== undefined) context.send(config.history, message)
-  recordEndOfIpMoveToOtherNode(drain, message)
+  recordIpHandoverEnded(drain, message)
   recordIpFailoverEvent(layer2, message, nowMs)
   const { kind } = message.event
   if (kind === "taken-over" || kind === "yielded") {

@@ -6,11 +6,11 @@ import type { BgpPeeringStatus } from "../peers/messages.ts"
 import { decideBgpAnnouncement } from "../../decisions/announcement/bgp.ts"
 import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import { isNodeIneligibleOnlyBecauseOfDrain, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
+import { isCausedByNodeDrain, findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import {
-  isNodeExclusionIgnoredByMetallb,
-  findNodeIneligibleReason,
-} from "../../decisions/announcement/node-eligibility.ts"
-import { decideServiceAnnouncement, type AnnouncementDecision } from "../../decisions/announcement/service.ts"
+  decideServiceAnnouncement,
+  type BgpAndLayer2AnnouncementDecisions,
+} from "../../decisions/announcement/service.ts"
 import type { NodeDrainProgressForService, NodeDrainStatus } from "./drain-messages.ts"
 import { findDrainedNodes, isIpMovingToOtherNode } from "./drain.ts"
 import type { CacheOfServicesAndNodes, ServiceEntryInSpeakerCache } from "./cache.ts"
@@ -71,17 +71,15 @@ function listDrainedServices(
   ].filter((status) => status !== undefined)
 }
 
-type Considered = Extract<AnnouncementDecision, { kind: "considered" }>
-
 interface CurrentDecision {
   readonly service: ParsedService
   readonly announcement: ActiveServiceAnnouncement | undefined
-  readonly now: Considered
+  readonly now: BgpAndLayer2AnnouncementDecisions
 }
 
 function buildLayer2Status(
   { service, announcement, now }: CurrentDecision,
-  afterDrain: Considered,
+  afterDrain: BgpAndLayer2AnnouncementDecisions,
   view: ClusterStateSeenBySpeaker,
   wasOwn: (ip: Ip) => boolean,
   isHandedOver: (ip: string) => boolean,
@@ -116,7 +114,7 @@ function buildBgpStatus(
 ): NodeDrainProgressForService | undefined {
   const isAnnouncedLocally = announcement?.bgp !== undefined
   const isWithdrawnByDrain = now.bgp.reasons.some(
-    (reason) => reason.rule === "node-ineligible" && isNodeExclusionIgnoredByMetallb(reason.reason),
+    (reason) => reason.rule === "node-ineligible" && isCausedByNodeDrain(reason.reason),
   )
   if (!isAnnouncedLocally && !isWithdrawnByDrain) return undefined
   const pool = findPoolForServiceAddresses(now.ips, view.snapshot, service.labels)

@@ -35,7 +35,7 @@ export interface NodeDrainState {
   /** When this node began to hand each address over to another node. An entry is removed when the hand-over ends or times out. */
   readonly handingOver: Map<string, number>
   /** The number of address hand-overs that the new leader confirmed, and the number that timed out. */
-  readonly handOvers: { confirmed: number; timeout: number }
+  readonly handOverCounts: { confirmed: number; timeout: number }
 }
 
 /** Creates the drain state. Its collections and counters are mutated in place, because a drain may move 10,000 addresses. */
@@ -46,7 +46,7 @@ export const createNodeDrainState = (): NodeDrainState => ({
   waitingFor: undefined,
   replyTo: undefined,
   handingOver: new Map(),
-  handOvers: { confirmed: 0, timeout: 0 },
+  handOverCounts: { confirmed: 0, timeout: 0 },
 })
 
 /**
@@ -60,10 +60,10 @@ export const listServicesBlockingNodeDrain = (
   new Set(canEvaluateServices ? [...records].flatMap(([key, { starts }]) => (starts > 0 ? [key] : [])) : [])
 
 /**
- * Marks a Service as done in this node's drain or shutdown, if `decision` already takes the drain or shutdown into
- * account.
+ * Removes a Service from the list that a node drain or shutdown waits for. Does nothing if the Service's announcement
+ * decision predates the drain or shutdown.
  */
-export function removeServiceFromNodeDrainWaitList(drain: NodeDrainState, decision: AnnouncementDecisionResult): void {
+export function recordNodeDrainProgress(drain: NodeDrainState, decision: AnnouncementDecisionResult): void {
   const { waitingFor, isLeaving, isDrained } = drain
   const { view } = decision.input
   const reflectsDrain =
@@ -93,26 +93,25 @@ export function summarizeServicesMovedOnShutdown(
 const handOverWithinMs = 3000
 
 /** Records when this node stops being the layer 2 leader for an address and starts to transfer it to another node. */
-export function recordStartOfIpMoveToOtherNode(
-  { handingOver }: NodeDrainState,
+export function recordIpHandoverStarted(
+  drain: NodeDrainState,
   ip: string,
   oldRole: ArpNdpResponderEntry | undefined,
   newRole: ArpNdpResponderEntry | undefined,
   nowMs: number,
 ): void {
-  if (newRole === undefined || newRole.role === "own") handingOver.delete(ip)
-  else if (oldRole?.role === "own") handingOver.set(ip, nowMs)
+  if (newRole === undefined || newRole.role === "own") drain.handingOver.delete(ip)
+  else if (oldRole?.role === "own") drain.handingOver.set(ip, nowMs)
 }
 
 /** Records that the transfer of an address to another node has completed or timed out. */
-export function recordEndOfIpMoveToOtherNode(
-  { handingOver, handOvers }: NodeDrainState,
-  { event }: IpFailoverOrConflictMessage,
-): void {
+export function recordIpHandoverEnded(drain: NodeDrainState, message: IpFailoverOrConflictMessage): void {
+  const { handingOver, handOverCounts } = drain
+  const { event } = message
   if (event.kind !== "handed-over") return
   handingOver.delete(event.ip)
-  if (event.mac === undefined) handOvers.timeout++
-  else handOvers.confirmed++
+  if (event.mac === undefined) handOverCounts.timeout++
+  else handOverCounts.confirmed++
 }
 
 /** Returns true while this node still answers ARP or NDP for an address that is moving to another node. */

@@ -29,13 +29,13 @@ import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The last input and result of the election policy `spread`, which distributes addresses evenly over the nodes. */
 export interface CachedIpToNodeAssignment {
-  readonly entries: readonly IpAndNodesThatMayAnnounceIt[]
-  readonly spread: IpToNodeAssignment
+  readonly candidateNodesPerIp: readonly IpAndNodesThatMayAnnounceIt[]
+  readonly assignment: IpToNodeAssignment
 }
 
 export const emptyCachedIpToNodeAssignment: CachedIpToNodeAssignment = {
-  entries: [],
-  spread: emptyIpToNodeAssignment,
+  candidateNodesPerIp: [],
+  assignment: emptyIpToNodeAssignment,
 }
 
 /**
@@ -66,7 +66,7 @@ export function collectGossipDataForLayer2Election(
     }
   }
   const liveness = checkIfAllSpeakersSupportFastFailover(config, members)
-  if (liveness === "on") return buildGossipDataForLayer2Election(metas, ipDistribution.spread)
+  if (liveness === "on") return buildGossipDataForLayer2Election(metas, ipDistribution.assignment)
   if (liveness === undefined) return { kind: "off", reason: "fast failover is not configured" }
   return { kind: "off", reason: `fast failover is off (${liveness.off})` }
 }
@@ -87,9 +87,12 @@ export function rebalanceServiceIpsAcrossNodes(
 ): CachedIpToNodeAssignment {
   if (view.election?.kind !== "on") return before
   const entries = usesPolicy(view.snapshot, (policy) => policy === "spread") ? listSpreadEntries(cache, view) : []
-  if (isDeepStrictEqual(entries, before.entries)) return before
+  if (isDeepStrictEqual(entries, before.candidateNodesPerIp)) return before
   const spread = spreadAddressesOverNodes(entries)
-  return { entries, spread: isDeepStrictEqual(spread, before.spread) ? before.spread : spread }
+  return {
+    candidateNodesPerIp: entries,
+    assignment: isDeepStrictEqual(spread, before.assignment) ? before.assignment : spread,
+  }
 }
 
 /**

@@ -107,8 +107,7 @@ export function rebuildClusterStateSeenBySpeaker(
   state.view = view
   logElection(before?.election, view?.election, context)
   if (before === undefined || view === undefined) return queueAllAnnouncementDecisions(state, context)
-  // Always schedule an evaluation, even if no Service is queued. The change may still affect the layer 2 or BGP
-  // settings, or the even distribution of addresses among nodes.
+  // Schedule an update of this node's announcements, then queue the Services that the cluster change affects.
   if (scheduleEvaluation(state, context)) queueAffected(state, before, view)
 }
 
@@ -120,8 +119,7 @@ function queueAffected(
   const { cache, pending } = state
   const change = findChangesAffectingAnnouncements(before, view)
   if (change === "all") return queueAll(state)
-  // The BGPPeers' node selectors determine how many nodes advertise a Service. This speaker reports that number to the
-  // controller, so check the BGPPeers even if this node's own announcements stay the same.
+  // A change to the BGPPeers or to the nodes that they select can change how many nodes advertise a Service.
   const { peers } = view.snapshot
   const hasSamePeers =
     peers.every(({ nodeSelectors }) => nodeSelectors.length === 0) && isDeepStrictEqual(peers, before.snapshot.peers)
@@ -202,6 +200,7 @@ function scheduleEvaluation(
   context: ActorContext<AnnouncerMessage>,
 ): boolean {
   if (!cache.isSynced || view === undefined) return false
+  // Run even if no Service is queued, because the layer 2 or BGP settings may have changed.
   if (!pending.isEvaluating) context.send(context.self, { kind: "evaluate-due" })
   pending.isEvaluating = true
   return true
@@ -247,8 +246,8 @@ function renewSpread(state: AnnouncerActorState): void {
   const { view, spreadPolicy, cache } = state
   if (view?.election?.kind !== "on") return
   state.spreadPolicy = rebalanceServiceIpsAcrossNodes(spreadPolicy, cache, view)
-  const { spread } = state.spreadPolicy
-  if (spread === spreadPolicy.spread) return
+  const spread = state.spreadPolicy.assignment
+  if (spread === spreadPolicy.assignment) return
   state.view = { ...view, election: { ...view.election, spread } }
   queueAffected(state, view, state.view)
 }

@@ -52,10 +52,7 @@ export const createArpNdpResponderState = (
   yielded: new Map(),
 })
 
-/**
- * The longest expected delay until the layer 2 thread's periodic status report shows that this node took over or gave
- * up an address. The announcer keeps its own record of the change for this long.
- */
+/** The longest expected delay until an address failover shows up in the layer 2 thread's periodic status report. */
 const reportWithinMs = 1500
 
 const isRecent = (atMs: number | undefined, nowMs: number): boolean =>
@@ -109,7 +106,7 @@ export function findRecentIpFailovers(layer2: ArpNdpResponderState, nowMs: numbe
 }
 
 /** The inputs for deciding whether and how this node answers ARP or NDP for an address. */
-export interface ArpNdpResponderEntryOptions {
+interface ArpNdpResponderEntryOptions {
   readonly config: Pick<AnnouncerConfig, "livenessConfig">
   readonly cache: Pick<CacheOfServicesAndNodes, "records" | "byAddress">
   /** The addresses that this node withdrew to end a split brain. */
@@ -155,8 +152,8 @@ export function buildArpNdpResponderEntry(
       interfacesOf: failoverRank.interfacesOf,
     })
   }
-  // This node is no longer supposed to answer ARP or NDP for the address. Return undefined to stop the replies at once,
-  // unless they must continue until another node has taken the address over.
+  // Stop answering ARP and NDP for the address at once if there is nothing to hand over, or if failure detection is
+  // off.
   if (
     previousEntry === undefined ||
     (previousEntry.role === "standby" && !handingOver.has(ip)) ||

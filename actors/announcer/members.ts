@@ -30,15 +30,18 @@ export interface GossipMembersForLayer2Election {
   /** The newest gossip member list, even if elections do not use it yet. Undefined until the gossip thread first reports. */
   readonly received?: readonly GossipMember[]
   /** False while a newly started speaker waits for gossip to discover the other speakers. */
-  readonly isSettled: boolean
+  readonly hasDiscoveryEnded: boolean
 }
 
-export const initialGossipMembersForElection: GossipMembersForLayer2Election = { speakers: "unknown", isSettled: false }
+export const initialGossipMembersForLayer2Election: GossipMembersForLayer2Election = {
+  speakers: "unknown",
+  hasDiscoveryEnded: false,
+}
 
 export const initialKnownGossipMembers: KnownGossipMembers = {
   speakerAddresses: undefined,
   joined: undefined,
-  membership: initialGossipMembersForElection,
+  membership: initialGossipMembersForLayer2Election,
   byName: new Map(),
   lastSyncMs: new Map(),
 }
@@ -48,7 +51,7 @@ export const markGossipMemberListIncomplete = ({
   speakers,
 }: GossipMembersForLayer2Election): GossipMembersForLayer2Election => ({
   speakers,
-  isSettled: false,
+  hasDiscoveryEnded: false,
 })
 
 /**
@@ -61,7 +64,8 @@ export function withLatestGossipMembers(
   expectedSpeakerPodIps: readonly string[] | undefined,
 ): GossipMembersForLayer2Election {
   const next = { ...current, received: latestMembers }
-  if (!current.isSettled && !listsAllSpeakers(latestMembers, current.speakers, expectedSpeakerPodIps)) return next
+  if (!current.hasDiscoveryEnded && !listsAllSpeakers(latestMembers, current.speakers, expectedSpeakerPodIps))
+    return next
   return stopWaitingForMissingGossipMembers(next)
 }
 
@@ -73,8 +77,12 @@ export function stopWaitingForMissingGossipMembers(
   membership: GossipMembersForLayer2Election,
 ): GossipMembersForLayer2Election {
   const { speakers, received } = membership
-  if (received === undefined) return { speakers, isSettled: false }
-  return { speakers: new Set(received.filter(isLiveGossipMember).map(({ name }) => name)), received, isSettled: true }
+  if (received === undefined) return { speakers, hasDiscoveryEnded: false }
+  return {
+    speakers: new Set(received.filter(isLiveGossipMember).map(({ name }) => name)),
+    received,
+    hasDiscoveryEnded: true,
+  }
 }
 
 /**
@@ -160,9 +168,9 @@ export function updateGossipMemberIndex(
   nodes: ReadonlyMap<string, ParsedNode>,
   nodeName: string,
 ): KnownGossipMembers {
-  const { received, isSettled } = membership
+  const { received, hasDiscoveryEnded } = membership
   const { byName, speakerAddresses } = members
-  if (received === undefined || !isSettled) return { ...members, membership }
+  if (received === undefined || !hasDiscoveryEnded) return { ...members, membership }
   const next = new Map<string, GossipMember>()
   const names = new Set(received.map(({ name }) => name))
   for (const [name, member] of byName) {

@@ -24,10 +24,10 @@ import type { AnnouncementProtocol } from "../../decisions/announcement/transiti
 import type { WithdrawalReason } from "../../decisions/announcement/withdrawal.ts"
 
 /** The messages to the announcer, the actor that decides which Services this node announces. */
-export type AnnouncerCommand =
+export type AnnouncerInputMessage =
   | KubernetesWatchMessage
   /** The actor that watches the API server has stopped. After its restart, it sends all objects again. */
-  | { readonly kind: "api-exited" }
+  | { readonly kind: "kubernetes-watcher-exited" }
   | GossipMemberList
   | Layer2StatusReport
   | IpFailoverOrConflictMessage
@@ -38,10 +38,7 @@ export type AnnouncerCommand =
   | { readonly kind: "peers-started" | "reports-started" }
   /** Gives a restarted announcer actor the last valid configuration, to use if the latest configuration is invalid. */
   | { readonly kind: "last-valid"; readonly snapshot: ValidatedLoadBalancerConfig }
-  /**
-   * Gives a restarted announcer actor its previous table of layer 2 addresses, to use until it has computed a new
-   * table.
-   */
+  /** Restores the list of layer 2 addresses that this node announced before the receiving actor restarted. */
   | {
       readonly kind: "restore"
       readonly saved: VersionedMapSnapshot<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry> | undefined
@@ -113,8 +110,8 @@ export interface Layer2ElectionPoliciesStatus {
   /** The reason why the layer 2 election policies are not in effect. */
   readonly reason?: string
   /**
-   * The number of addresses that stay on this node even if a preferred node returns (the `sticky` election policy).
-   * Also counts the addresses that do not fit in the gossip metadata, although those may still move.
+   * The number of addresses that this node asks to keep even if a preferred node returns (the `sticky` election
+   * policy).
    */
   readonly claims: number
 }

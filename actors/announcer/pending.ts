@@ -6,13 +6,11 @@ import type { Ip } from "../../protocols/ip.ts"
 export interface ServiceAnnouncementWorkQueues {
   /** The Services for which the announcer must re-evaluate whether this node announces them. */
   readonly due: Set<ServiceKey>
-  /** True if a run to decide which of the queued Services this node announces is scheduled, but has not started yet. */
+  /** True if processing of the Service queue is scheduled but has not started yet. */
   isEvaluating: boolean
   /** The addresses of changed Services. The layer 2 election must be repeated for all Services that share such an address. */
   readonly sharing: Set<Ip>
-  /**
-   * The addresses for which this node must recompute whether it answers ARP and NDP, now or after another node fails.
-   */
+  /** The addresses whose ARP and NDP settings on this node must be computed again. */
   readonly addresses: Set<Ip>
   /** The prefixes whose BGP routes must be computed again. */
   readonly prefixes: Set<string>

@@ -1,15 +1,16 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
+import type { VersionedMapResyncRequest } from "../../supervision/desired-state.ts"
 import { drainSetToArray } from "../../common/collections.ts"
 import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import type { Layer2AddressTableUpdate } from "../layer2/messages.ts"
 import type { AdvertisedRoutesForPrefix } from "../session/messages.ts"
 import {
-  canKeepAnsweringArpNdpDuringHandOver,
+  isIneligibleNodeStillReachable,
   findNodeIneligibleReason,
 } from "../../decisions/announcement/node-eligibility.ts"
-import { recordStartOfIpMoveToOtherNode, summarizeServicesMovedOnShutdown } from "./drain.ts"
+import { recordIpHandoverStarted, summarizeServicesMovedOnShutdown } from "./drain.ts"
 import type { CacheOfServicesAndNodes } from "./cache.ts"
 import {
   buildArpNdpResponderEntry,
@@ -20,9 +21,9 @@ import { markGossipMemberListIncomplete } from "./members.ts"
 import type { ServiceAnnouncementWorkQueues } from "./pending.ts"
 import { listAnnounceableServices, collectLayer2HealthSnapshot } from "./report.ts"
 import type { AnnouncerActorState } from "./state.ts"
-import { computeIpsPinnedToThisNode, buildLocalNodeGossipMetadata } from "./sticky-claims.ts"
+import { computeIpsProtectedFromFailback, buildLocalNodeGossipMetadata } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
-import { listAnnouncedIpsForSplitBrainDetector } from "./witness.ts"
+import { buildMessageForSplitBrainDetector } from "./witness.ts"
 
 /** Schedules an update of the layer 2 addresses and BGP routes. Messages that are already in the mailbox are handled first. */
 export function scheduleLayer2AndBgpUpdate(
@@ -45,7 +46,7 @@ export function publishLayer2AddressesAndBgpRoutes(
   publishTable(state, view, context)
   publishRoutes(state, view, context)
   pending.isDirty = !state.layer2.table.isPublished || !state.routes.isPublished
-  refreshIpsPinnedToThisNode(state, context)
+  recomputeIpsProtectedFromFailback(state, context)
   sendAnnouncedIpsToSplitBrainDetector(state, context)
   scheduleReports(pending, context)
 }
@@ -102,7 +103,7 @@ function publishTable(
   for (const ip of drainSetToArray(pending.addresses)) {
     const before = table.entries.get(ip)
     const after = buildArpNdpResponderEntry(ip, before, tableInputs)
-    recordStartOfIpMoveToOtherNode(drain, ip, before, after, nowMs)
+    recordIpHandoverStarted(drain, ip, before, after, nowMs)
     table.set(ip, after)
   }
   sendTable(config, table.commit(buildLayer2FailoverSettings(config, members.byName, view)), context)
@@ -132,7 +133,7 @@ function publishRoutes(
     peers: view.snapshot.peers,
     configured: configuration.peerNames,
     labels: view.nodes.get(view.nodeName)?.labels ?? {},
-    isDrained: ineligibleReason !== undefined && canKeepAnsweringArpNdpDuringHandOver(ineligibleReason),
+    isDrained: ineligibleReason !== undefined && isIneligibleNodeStillReachable(ineligibleReason),
   })
   if (update !== undefined) context.send(config.peers, { kind: "advertise", update })
 }
@@ -148,35 +149,53 @@ function collectRoutes(
   return distinct.size === 0 ? undefined : [...distinct.values()]
 }
 
-/** The names of the data sets that the announcer publishes: the layer 2 address table, the BGP routes and the Service list. */
-export const namesOfMapsReplicatedByAnnouncer = ["layer2-addresses", "bgp-routes", "service-statuses"] as const
+/** Sends all of this node's routes to the actor that manages the BGP peers. */
+export function resendAllBgpRoutes(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
+  const update = state.routes.fullUpdate()
+  if (update !== undefined) context.send(state.config.peers, { kind: "advertise", update })
+}
 
-/**
- * Resends the data that `mapName` names, such as the BGP routes, to the actor that keeps a copy of it. A `versionCheck`
- * sends only the version number, so that the recipient can detect a missed update.
- */
-export function resendDesiredStateToSubscribers(
+/** Sends all Services to the actor that writes status objects and Events. */
+export function resendAllServicesToStatusReporter(
   state: AnnouncerActorState,
-  mapName: string,
-  operation: "fullUpdate" | "versionCheck",
   context: ActorContext<AnnouncerMessage>,
 ): void {
-  const { config, layer2, routes, services } = state
-  if (mapName === "layer2-addresses") sendTable(config, layer2.table[operation](), context)
-  else if (mapName === "bgp-routes") {
-    const update = routes[operation]()
-    if (update !== undefined) context.send(config.peers, { kind: "advertise", update })
-  } else {
-    const update = services[operation]()
-    if (update !== undefined) context.send(config.reports, { kind: "services", update })
-  }
+  const update = state.services.fullUpdate()
+  if (update !== undefined) context.send(state.config.reports, { kind: "services", update })
+}
+
+/** Resends all layer 2 addresses, all BGP routes or all Services to the actor that has missed an update of them. */
+export function resendFullTableAfterMissedUpdate(
+  state: AnnouncerActorState,
+  request: VersionedMapResyncRequest,
+  context: ActorContext<AnnouncerMessage>,
+): void {
+  if (request.topic === "layer2-addresses") sendTable(state.config, state.layer2.table.fullUpdate(), context)
+  else if (request.topic === "bgp-routes") resendAllBgpRoutes(state, context)
+  else resendAllServicesToStatusReporter(state, context)
+}
+
+/** Sends the versions of the layer 2 addresses, the BGP routes and the Services to the actors that keep copies. */
+export function sendVersionsToDetectMissedUpdates(
+  state: AnnouncerActorState,
+  context: ActorContext<AnnouncerMessage>,
+): void {
+  const { config } = state
+  sendTable(config, state.layer2.table.versionCheck(), context)
+  const routes = state.routes.versionCheck()
+  if (routes !== undefined) context.send(config.peers, { kind: "advertise", update: routes })
+  const services = state.services.versionCheck()
+  if (services !== undefined) context.send(config.reports, { kind: "services", update: services })
 }
 
 /**
  * Recomputes which addresses stay on this node even if a preferred node returns (the `sticky` election policy). Sets a
  * timer if the result is due to change.
  */
-export function refreshIpsPinnedToThisNode(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
+export function recomputeIpsProtectedFromFailback(
+  state: AnnouncerActorState,
+  context: ActorContext<AnnouncerMessage>,
+): void {
   const { config, cache, members, layer2, splitBrain, sticky, pending } = state
   // After a restart, change nothing until all Services have been evaluated. Before that, this node does not know which addresses
   // it announces.
@@ -184,18 +203,23 @@ export function refreshIpsPinnedToThisNode(state: AnnouncerActorState, context: 
   const nowMs = context.environment.clock.monotonicMs()
   const records: CacheOfServicesAndNodes["records"] = state.view?.election?.kind === "on" ? cache.records : new Map()
   const held = { nodeName: config.nodeName, records, members, layer2, yieldedToWitness: splitBrain.yielded }
-  const claiming = computeIpsPinnedToThisNode(sticky.claiming, held, nowMs)
-  state.sticky = { ...sticky, claiming }
-  if (claiming.dueMs === Number.POSITIVE_INFINITY) context.timers.cancel("claims")
-  else context.timers.set("claims", Math.max(1, claiming.dueMs - nowMs), { kind: "claims-due" })
+  const protectedIps = computeIpsProtectedFromFailback(sticky.protectedIps, held, nowMs)
+  state.sticky = { ...sticky, protectedIps }
+  if (protectedIps.dueMs === Number.POSITIVE_INFINITY) context.timers.cancel("claims")
+  else context.timers.set("claims", Math.max(1, protectedIps.dueMs - nowMs), { kind: "claims-due" })
 }
 
 /** Sends this node's metadata to gossip if it changed. */
 export function publishGossipMetadata(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
   const { config, members, layer2, sticky, drain } = state
   const nodeMeta = buildLocalNodeGossipMetadata(sticky, config, members, layer2.report, drain.isPublished, state.view)
-  if (config.gossip === undefined || nodeMeta === undefined || isDeepStrictEqual(nodeMeta, sticky.nodeMeta)) return
-  state.sticky = { ...sticky, nodeMeta }
+  if (
+    config.gossip === undefined ||
+    nodeMeta === undefined ||
+    isDeepStrictEqual(nodeMeta, sticky.lastSentGossipMetadata)
+  )
+    return
+  state.sticky = { ...sticky, lastSentGossipMetadata: nodeMeta }
   context.send(config.gossip, { kind: "node-meta", nodeMeta })
 }
 
@@ -205,7 +229,7 @@ export function sendAnnouncedIpsToSplitBrainDetector(
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const { config, splitBrain, layer2 } = state
-  const command = config.witness && listAnnouncedIpsForSplitBrainDetector(splitBrain, layer2)
+  const command = config.witness && buildMessageForSplitBrainDetector(splitBrain, layer2)
   if (config.witness === undefined || command === undefined || isDeepStrictEqual(command, splitBrain.lastSent)) return
   state.splitBrain = { ...splitBrain, lastSent: command }
   context.send(config.witness.ref, command)
@@ -236,8 +260,8 @@ export function sendLayer2StateToStatusReporter(
 }
 
 /**
- * Updates this node's layer 2 and BGP announcements after a drain, an undrain or a shutdown request. Also sets the
- * drain flag for the next gossip update. Every Service's announcement decision must already reflect the change.
+ * Applies a node drain, undrain or shutdown to this node's layer 2 and BGP announcements. Call it only after every
+ * Service has been re-evaluated.
  */
 export function publishNodeDrainState(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
   publishLayer2AddressesAndBgpRoutes(state, context)
@@ -263,8 +287,7 @@ export function resendAllServiceIpsToLayer2Thread(
   const { table } = state.layer2
   const update = table.fullUpdate()
   state.layer2 = { ...state.layer2, isWaiting: update === undefined }
-  // Also tell the layer 2 thread which addresses this node took over from failed nodes. Gossip may still list those
-  // nodes as alive, so the table alone would not make the thread answer.
+  // Find the addresses that this node took over from failed nodes, so that it keeps answering ARP and NDP for them.
   const taken = new Set(
     [...listAddressesTakenFromFailedNodes(state.layer2)].filter((ip) => table.entries.get(ip)?.role === "standby"),
   )
@@ -287,7 +310,7 @@ export function initializeStartedWorkerThread(
     case "gossip":
       if (config.gossip === undefined) return
       state.members = { ...members, membership: markGossipMemberListIncomplete(members.membership), joined: undefined }
-      state.sticky = { ...state.sticky, nodeMeta: undefined }
+      state.sticky = { ...state.sticky, lastSentGossipMetadata: undefined }
       context.send(config.gossip, subscribe)
       return
     case "layer2":

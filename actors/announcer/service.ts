@@ -7,8 +7,8 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import { findAnnouncementWarnings } from "./warnings.ts"
 import { findNodeToHandAddressTo, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
 import {
-  describeLeaderElectionPolicyReason,
-  isLeaderElectionPolicyReason,
+  describeLayer2ElectionPolicyEffect,
+  isLayer2ElectionPolicyEffect,
 } from "../../decisions/announcement/policies.ts"
 import {
   decideServiceAnnouncement,
@@ -16,8 +16,8 @@ import {
 } from "../../decisions/announcement/service.ts"
 import {
   type AnnouncementDecisionInput,
-  type TopLayer2ElectionCandidates,
-  selectTopLayer2ElectionCandidates,
+  type Layer2LeaderAndStandbyShortlist,
+  buildLayer2LeaderAndStandbyShortlist,
 } from "../../decisions/announcement/shortlist.ts"
 import {
   type OwnPositionInLayer2FailoverOrder,
@@ -68,7 +68,7 @@ export interface LocalServiceAnnouncementState {
   readonly isStopping: boolean
   /** True if the Service was evaluated before gossip had reported which speakers are alive. */
   readonly isProvisional: boolean
-  readonly shortlist: TopLayer2ElectionCandidates | undefined
+  readonly shortlist: Layer2LeaderAndStandbyShortlist | undefined
 }
 
 interface ServiceConfig {
@@ -92,7 +92,7 @@ export const serviceAnnouncerActor: Actor<ServiceConfig, ServiceState, Announcem
   start: (config) => ({ config }),
   receive({ config, last }, message, context) {
     const { input } = message
-    const shortlist = selectTopLayer2ElectionCandidates(input)
+    const shortlist = buildLayer2LeaderAndStandbyShortlist(input)
     const verdict = decideServiceAnnouncement(input.service, input.endpoints, input.view, {
       shared: input.shared,
       shortlist,
@@ -124,7 +124,7 @@ export const serviceAnnouncerActor: Actor<ServiceConfig, ServiceState, Announcem
 function buildOutcome(
   { decision }: AnnouncementDecisionWithReasons,
   announcement: ActiveServiceAnnouncement | undefined,
-  shortlist: TopLayer2ElectionCandidates | undefined,
+  shortlist: Layer2LeaderAndStandbyShortlist | undefined,
   { service, endpoints, view, shared }: AnnouncementDecisionInput,
 ): LocalServiceAnnouncementState {
   const considered = decision.kind === "considered" ? decision : undefined
@@ -154,7 +154,7 @@ function buildOutcome(
 const describePolicyReasons = ({ decision }: AnnouncementDecisionWithReasons): readonly string[] =>
   decision.kind === "considered"
     ? decision.layer2.reasons.flatMap((reason) =>
-        isLeaderElectionPolicyReason(reason) ? [describeLeaderElectionPolicyReason(reason)] : [],
+        isLayer2ElectionPolicyEffect(reason) ? [describeLayer2ElectionPolicyEffect(reason)] : [],
       )
     : []
 

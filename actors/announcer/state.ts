@@ -16,7 +16,7 @@ import { type CacheOfServicesAndNodes, createSpeakerServiceAndNodeCache } from "
 import { type ArpNdpResponderState, createArpNdpResponderState } from "./layer2-table.ts"
 import { type KnownGossipMembers, initialKnownGossipMembers } from "./members.ts"
 import { createServiceAnnouncementWorkQueues, type ServiceAnnouncementWorkQueues } from "./pending.ts"
-import { initialIpToNodePinningState, type IpToNodePinningState } from "./sticky-claims.ts"
+import { initialFailbackProtectionState, type FailbackProtectionState } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
 import { initialSplitBrainTrackingState, type SplitBrainDetectionState } from "./witness.ts"
 
@@ -30,7 +30,7 @@ export interface AnnouncerActorState {
   configuration: SpeakerConfigurationState
   members: KnownGossipMembers
   layer2: ArpNdpResponderState
-  sticky: IpToNodePinningState
+  sticky: FailbackProtectionState
   splitBrain: SplitBrainDetectionState
   drain: NodeDrainState
   /** The snapshot of nodes, speakers and configuration for evaluating Services. Undefined without a valid configuration. */
@@ -56,7 +56,7 @@ export function createAnnouncerActorState(
     configuration: createSpeakerConfigurationState(getNowMs),
     members: initialKnownGossipMembers,
     layer2: createArpNdpResponderState(new VersionedMapPublisher(self, "layer2-addresses")),
-    sticky: initialIpToNodePinningState,
+    sticky: initialFailbackProtectionState,
     splitBrain: initialSplitBrainTrackingState,
     drain: createNodeDrainState(),
     view: undefined,

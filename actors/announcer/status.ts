@@ -114,7 +114,7 @@ function buildPoliciesStatus({ view, sticky }: AnnouncerActorState): Layer2Elect
   const election = view?.election
   if (election === undefined) return undefined
   const reason = election.kind === "off" ? election.reason : undefined
-  return omitUndefined({ state: election.kind, reason, claims: sticky.claiming?.claims.length ?? 0 })
+  return omitUndefined({ state: election.kind, reason, claims: sticky.protectedIps?.claims.length ?? 0 })
 }
 
 function buildWitnessStatus({ config, splitBrain }: AnnouncerActorState): SplitBrainDetectionStatus | undefined {
@@ -124,11 +124,11 @@ function buildWitnessStatus({ config, splitBrain }: AnnouncerActorState): SplitB
 }
 
 function buildGossipStatus({ config, members }: AnnouncerActorState): SpeakerStatus["gossip"] {
-  const { received, speakers, isSettled } = members.membership
+  const { received, speakers, hasDiscoveryEnded } = members.membership
   if (config.gossip === undefined) return "off"
   if (received === undefined && speakers === "unknown") return "unknown"
   const names = speakers === "unknown" ? [] : [...speakers].sort()
-  const status = { members: received ?? [], speakers: names, settled: isSettled }
+  const status = { members: received ?? [], speakers: names, settled: hasDiscoveryEnded }
   if (status.members.length <= maxListedMembers) return status
   const urgency = ["dead", "suspect", "alive", "left"]
   const listed = status.members.toSorted((a, b) => urgency.indexOf(a.state) - urgency.indexOf(b.state))
@@ -190,7 +190,7 @@ export function collectSpeakerMetrics(state: AnnouncerActorState, bgp: BgpPeerin
     node: config.nodeName,
     announced,
     ineligibleReason: findOwnIneligibleReason(state),
-    handOvers: { ...drain.handOvers },
+    handOvers: { ...drain.handOverCounts },
     layer2: omitUndefined({ requestsReceived, responsesSent, gratuitousSent, dropped, liveness }),
     policies: buildPoliciesStatus(state),
     witness: buildWitnessStatus(state),

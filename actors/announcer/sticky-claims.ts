@@ -1,12 +1,12 @@
 import {
   hashIpAddress,
-  type IpPinnedToNode,
+  type IpProtectedFromFailback,
   gossipNodeMetaVersion,
   type GossipNodeMeta,
 } from "../../cluster/node-meta.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
-import { selectDownLinksAffectingLayer2 } from "../../decisions/announcement/down-links.ts"
+import { selectLinkFailuresToGossip } from "../../decisions/announcement/down-links.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Layer2StatusReport } from "../layer2/messages.ts"
 import type { CachedServicesByKey } from "./cache.ts"
@@ -16,25 +16,28 @@ import type { AnnouncerConfig } from "./wiring.ts"
 
 /**
  * The state of the election policy `sticky`, which keeps an address on the node that answers for it. Each node publishes a
- * claim for such addresses in its gossip metadata, and the newest claim wins. `nodeMeta` is the metadata last sent.
+ * claim for such addresses in its gossip metadata, and the newest claim wins.
  */
-export interface IpToNodePinningState {
+export interface FailbackProtectionState {
   /**
    * The addresses that stay on this node even if a preferred node returns. Undefined until this node has computed which
    * addresses it announces.
    */
-  readonly claiming: IpsPinnedToThisNode | undefined
-  readonly nodeMeta: GossipNodeMeta | undefined
+  readonly protectedIps: IpsProtectedFromFailback | undefined
+  readonly lastSentGossipMetadata: GossipNodeMeta | undefined
 }
 
-export const initialIpToNodePinningState: IpToNodePinningState = {
-  claiming: undefined,
-  nodeMeta: undefined,
+export const initialFailbackProtectionState: FailbackProtectionState = {
+  protectedIps: undefined,
+  lastSentGossipMetadata: undefined,
 }
 
 /** An address that this node announces, and may keep even if a higher-ranked node returns (the election policy `sticky`). */
-export interface IpPinnedToAnnouncingNode {
-  /** True if the address would also be on this node if no node had ever failed, so there is no failback to prevent. */
+export interface IpEligibleForFailbackProtection {
+  /**
+   * True if this node is the layer 2 election's first choice for the address, even without the `sticky` (no failback)
+   * policy.
+   */
   readonly isDefaultLeader: boolean
   /** True if this node has just taken the address over from a failed node. */
   readonly isTakenOver: boolean
@@ -44,17 +47,17 @@ export interface IpPinnedToAnnouncingNode {
  * The addresses that stay on this node even if a preferred node returns. The node publishes a record, called a claim,
  * for each of them through gossip.
  */
-export interface IpsPinnedToThisNode {
+export interface IpsProtectedFromFailback {
   /**
    * One record for each address that this node keeps even if a preferred node returns. The most important records come
    * first, because gossip metadata has limited space.
    */
-  readonly claims: readonly IpPinnedToNode[]
+  readonly claims: readonly IpProtectedFromFailback[]
   /** For each address, the time since which this node has announced it without interruption. */
   readonly sinceMs: ReadonlyMap<Ip, number>
   /**
-   * The time at which this node will have announced another address long enough to protect that address from failback.
-   * Infinity if there is no such address.
+   * When to update the list of addresses that stay on this node, because a newly announced address then qualifies.
+   * Infinity if no update is due.
    */
   readonly dueMs: number
 }
@@ -70,18 +73,18 @@ const maxEpoch = 65_535
  * Computes this node's claims. A claim is a gossip record that keeps an address on its current node, even if a
  * preferred node returns. If several nodes claim an address, as after a network partition, the newest claim wins.
  */
-export function pinIpsToThisNodeToPreventFailback(
-  before: Pick<IpsPinnedToThisNode, "claims" | "sinceMs">,
-  announcedAddresses: ReadonlyMap<Ip, IpPinnedToAnnouncingNode>,
-  getNewestClaimOfOtherNodes: (address: number) => number | undefined,
+export function protectAnnouncedIpsFromFailback(
+  previous: Omit<IpsProtectedFromFailback, "dueMs">,
+  announcedAddresses: ReadonlyMap<Ip, IpEligibleForFailbackProtection>,
+  getHighestSequenceNumberOfOtherNodes: (ipHash: number) => number | undefined,
   nowMs: number,
-): IpsPinnedToThisNode {
-  const claimed = new Map(before.claims.map(({ address, epoch }) => [address, epoch]))
+): IpsProtectedFromFailback {
+  const claimed = new Map(previous.claims.map(({ address, epoch }) => [address, epoch]))
   const sinceMs = new Map<Ip, number>()
   const claims = new Map<number, { readonly epoch: number; readonly isDefaultLeader: boolean }>()
   let dueMs = Number.POSITIVE_INFINITY
   for (const [ip, { isDefaultLeader, isTakenOver }] of announcedAddresses) {
-    const since = before.sinceMs.get(ip) ?? nowMs
+    const since = previous.sinceMs.get(ip) ?? nowMs
     sinceMs.set(ip, since)
     const address = hashIpAddress(ip)
     const epoch = claimed.get(address)
@@ -91,16 +94,16 @@ export function pinIpsToThisNodeToPreventFailback(
     }
     // The claim with the highest sequence number (epoch) wins, so a new claim gets a higher number than all known
     // claims.
-    const next = epoch ?? Math.min(maxEpoch, (getNewestClaimOfOtherNodes(address) ?? 0) + 1)
+    const next = epoch ?? Math.min(maxEpoch, (getHighestSequenceNumberOfOtherNodes(address) ?? 0) + 1)
     claims.set(address, {
       epoch: next,
       isDefaultLeader: isDefaultLeader && (claims.get(address)?.isDefaultLeader ?? true),
     })
   }
-  // Gossip metadata has limited space, so list first the addresses that are at risk of failing back to a preferred
-  // node. Otherwise keep the previous order, with new addresses last.
-  const places = new Map(before.claims.map(({ address }, i) => [address, i]))
-  const getPlace = (address: number) => places.get(address) ?? before.claims.length
+  // Gossip metadata may not have room for every address that this node wants to keep. Sort those that would otherwise
+  // move to another node first, and keep the order stable.
+  const places = new Map(previous.claims.map(({ address }, i) => [address, i]))
+  const getPlace = (address: number) => places.get(address) ?? previous.claims.length
   const inOrder = [...claims].sort(
     ([a, first], [b, second]) =>
       Number(first.isDefaultLeader) - Number(second.isDefaultLeader) || getPlace(a) - getPlace(b) || a - b,
@@ -115,7 +118,7 @@ export function pinIpsToThisNodeToPreventFailback(
 export const gossipUpdateDebounceMs = 10
 
 /** The inputs for computing which addresses stay on this node even if a preferred node returns. */
-export interface IpToNodePinningInput {
+interface FailbackProtectionInput {
   readonly nodeName: string
   readonly records: CachedServicesByKey
   readonly members: Pick<KnownGossipMembers, "byName" | "membership">
@@ -128,11 +131,11 @@ export interface IpToNodePinningInput {
  * Computes which addresses stay on this node even if a preferred node returns. The result takes effect only after it is
  * published through gossip, so that all speakers elect the same node.
  */
-export function computeIpsPinnedToThisNode(
-  before: IpsPinnedToThisNode | undefined,
-  input: IpToNodePinningInput,
+export function computeIpsProtectedFromFailback(
+  before: IpsProtectedFromFailback | undefined,
+  input: FailbackProtectionInput,
   nowMs: number,
-): IpsPinnedToThisNode {
+): IpsProtectedFromFailback {
   const { nodeName, members } = input
   const epochs = new Map<number, number>()
   for (const { name, nodeMeta } of members.byName.values()) {
@@ -143,19 +146,19 @@ export function computeIpsPinnedToThisNode(
   const claims = getOwnClaims(before, nodeName, members) ?? []
   const sinceMs = before?.sinceMs ?? new Map<Ip, number>()
   const held = findHeldAddresses(input, nowMs)
-  return pinIpsToThisNodeToPreventFailback({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
+  return protectAnnouncedIpsFromFailback({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
 }
 
 /**
- * Returns this node's records of the addresses that it protects from failback. After a restart, the records come from
- * this node's old gossip metadata.
+ * Returns the addresses that this node has asked to keep, even if a preferred node returns. After a restart, they are
+ * read back from gossip.
  */
 const getOwnClaims = (
-  claiming: IpsPinnedToThisNode | undefined,
+  protectedIps: IpsProtectedFromFailback | undefined,
   nodeName: string,
-  { byName, membership }: IpToNodePinningInput["members"],
+  { byName, membership }: FailbackProtectionInput["members"],
 ): GossipNodeMeta["claims"] =>
-  claiming?.claims ??
+  protectedIps?.claims ??
   byName.get(nodeName)?.nodeMeta?.claims ??
   membership.received?.find(({ name }) => name === nodeName)?.nodeMeta?.claims
 
@@ -163,20 +166,20 @@ const getOwnClaims = (
  * Returns the addresses that this node answers ARP or NDP for and that use the `sticky` election policy (no failback).
  */
 function findHeldAddresses(
-  { records, layer2, yieldedToWitness }: IpToNodePinningInput,
+  { records, layer2, yieldedToWitness }: FailbackProtectionInput,
   nowMs: number,
-): ReadonlyMap<Ip, IpPinnedToAnnouncingNode> {
-  const held = new Map<Ip, IpPinnedToAnnouncingNode>()
+): ReadonlyMap<Ip, IpEligibleForFailbackProtection> {
+  const held = new Map<Ip, IpEligibleForFailbackProtection>()
   if (layer2.report?.macs?.length === 0) return held
   const { isJustTaken, isYielded } = findRecentIpFailovers(layer2, nowMs)
   for (const { decided } of records.values()) {
     const { failoverRank, announcement } = decided ?? {}
     const [ip] = failoverRank?.ips ?? []
     if (failoverRank?.sticky === undefined || ip === undefined) continue
-    // Protect an address from failback only while this node really answers for it. Otherwise two nodes would keep
-    // taking the address from each other after a network partition.
+    // True if this node has just taken the address over from a failed node.
     const isTakenOver = isJustTaken(ip)
     const isLeader = announcement?.layer2?.interfacesMissing === false && !isYielded(ip) && !yieldedToWitness.has(ip)
+    // Keep only an address that this node is answering for. Otherwise two nodes could keep taking it from each other.
     if (isTakenOver || isLeader) held.set(ip, { isDefaultLeader: failoverRank.sticky.isDefaultLeader, isTakenOver })
   }
   return held
@@ -184,24 +187,24 @@ function findHeldAddresses(
 
 /** Builds this node's gossip metadata. Returns undefined if it publishes none, or if the inputs are not known yet. */
 export function buildLocalNodeGossipMetadata(
-  stickyPolicy: IpToNodePinningState,
+  stickyPolicy: FailbackProtectionState,
   config: Pick<AnnouncerConfig, "nodeName" | "gossip" | "livenessConfig">,
-  members: IpToNodePinningInput["members"],
+  members: FailbackProtectionInput["members"],
   report: Layer2StatusReport | undefined,
   isDrained: boolean,
   view: ClusterStateSeenBySpeaker | undefined,
 ): GossipNodeMeta | undefined {
-  const { claiming } = stickyPolicy
+  const { protectedIps } = stickyPolicy
   if (config.gossip === undefined || config.livenessConfig === undefined || report?.macs === undefined) return undefined
   // After a restart, wait for the other speakers to send back this node's old gossip metadata. That metadata lists the
   // addresses to protect from failback, and publishing now would overwrite the list.
-  if (claiming === undefined && members.membership.received === undefined) return undefined
+  if (protectedIps === undefined && members.membership.received === undefined) return undefined
   return omitUndefined({
     version: gossipNodeMetaVersion,
     macs: report.macs,
     subnets: report.subnets,
-    downLinks: view && report.down && selectDownLinksAffectingLayer2(report.down, view),
-    claims: getOwnClaims(claiming, config.nodeName, members),
+    downLinks: view && report.down && selectLinkFailuresToGossip(report.down, view),
+    claims: getOwnClaims(protectedIps, config.nodeName, members),
     drained: isDrained || undefined,
     isLivenessOff: !config.livenessConfig.liveness || undefined,
   })

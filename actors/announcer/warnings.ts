@@ -6,7 +6,7 @@ import {
 } from "../../decisions/announcement/service.ts"
 import {
   describeNodeIneligibleReason,
-  isNodeExclusionIgnoredByMetallb,
+  isCausedByNodeDrain,
   type ReasonNodeCannotAnnounce,
 } from "../../decisions/announcement/node-eligibility.ts"
 
@@ -41,7 +41,7 @@ export function findAnnouncementWarnings({
   for (const reason of decision.bgp.reasons) {
     if (reason.rule === "conflicting-local-pref") {
       addWarning("error", describeBgpAnnouncementReason(reason), { event: "skipping should announce bgp" })
-    } else if (reason.rule === "node-ineligible" && !isNodeExclusionIgnoredByMetallb(reason.reason)) {
+    } else if (reason.rule === "node-ineligible" && !isCausedByNodeDrain(reason.reason)) {
       // Warn only if the node's network is unavailable or the node has the exclusion label. A drain is intentional.
       const message = `this node may not announce Services because ${describeNodeIneligibleReason(reason.reason)}`
       addWarning("warn", message, {

@@ -2,14 +2,14 @@ import type { GossipCommand } from "../../cluster/messages.ts"
 import type { KubernetesWatchAndWriteApi } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import type { ValidatedLoadBalancerConfig } from "../../config/snapshot.ts"
-import type { FullResyncRequest } from "../../supervision/desired-state.ts"
+import type { VersionedMapResyncRequest } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { EventHistoryActorCommand } from "../history/messages.ts"
 import type { Layer2Command, Layer2AddressTableUpdate } from "../layer2/messages.ts"
 import type { BgpPeerManagerCommand } from "../peers/messages.ts"
 import type { SpeakerStatusReporterCommand } from "../reports/messages.ts"
 import type { SplitBrainHandlingConfig } from "./yield-to-witness.ts"
-import type { AnnouncerCommand } from "./messages.ts"
+import type { AnnouncerInputMessage } from "./messages.ts"
 import type { AnnouncementDecisionResult } from "./service.ts"
 
 /** The announcer actor's settings and its references to other actors. The announcer decides what this node announces. */
@@ -42,9 +42,9 @@ export interface AnnouncerConfig {
 
 /** All messages of the announcer, including those from its children and timers. */
 export type AnnouncerMessage =
-  | AnnouncerCommand
+  | AnnouncerInputMessage
   | AnnouncementDecisionResult
-  | FullResyncRequest
+  | VersionedMapResyncRequest
   | TimerOrChildActorMessage
 type TimerOrChildActorMessage =
   | { readonly kind: "service-started"; readonly key: ServiceKey }

@@ -17,10 +17,7 @@ export interface SplitBrainDetectionState {
   readonly lastSent: SplitBrainDetectorCommand | undefined
   /** The addresses that this node withdrew to end a split brain. */
   readonly yielded: ReadonlySet<string>
-  /**
-   * For each address that another node also announces, the time since which gossip has listed that node as alive during
-   * the conflict. The key is `<address> <node name>`.
-   */
+  /** When each address conflict with a live node began. The key is `<address> <other node's name>`. */
   readonly aliveSinceMs: ReadonlyMap<string, number>
 }
 
@@ -100,20 +97,21 @@ export function logIpsWithdrawnDuringSplitBrain(
  * Builds the message that lists this node's announced addresses for the split-brain detector. Returns undefined until the layer 2
  * thread has been sent its addresses.
  */
-export function listAnnouncedIpsForSplitBrainDetector(
+export function buildMessageForSplitBrainDetector(
   splitBrain: SplitBrainDetectionState,
-  { table, report }: ArpNdpResponderState,
+  responder: ArpNdpResponderState,
 ): SplitBrainDetectorCommand | undefined {
+  const { table, report } = responder
   if (!table.isPublished) return undefined
   const macs = report?.macs ?? []
   const yielded = new Set(report?.liveness?.yielded)
   const answered = [...table.entries].flatMap(([ip, { role }]) => (role === "own" && !yielded.has(ip) ? [ip] : []))
   return {
-    kind: "announced",
+    kind: "track-addresses",
     macs,
     // List the addresses that this node answers ARP or NDP for. There are none if no interface has a usable MAC
     // address.
-    claim: macs.length === 0 ? [] : [...new Set([...answered, ...(report?.liveness?.taken ?? [])])].sort(),
-    watch: [...splitBrain.yielded],
+    announcedIps: macs.length === 0 ? [] : [...new Set([...answered, ...(report?.liveness?.taken ?? [])])].sort(),
+    withdrawnIps: [...splitBrain.yielded],
   }
 }

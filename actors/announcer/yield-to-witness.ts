@@ -9,8 +9,6 @@ import type { ActorRef } from "../../supervision/reference.ts"
  * - `settle`: like `fence`, but only if the two nodes can reach each other through gossip.
  */
 export type ReactionToSplitBrain = "report" | "settle" | "fence"
-/** The values of the option that selects what a speaker does when two nodes announce the same address. */
-export const validReactionsToSplitBrain: readonly ReactionToSplitBrain[] = ["report", "settle", "fence"]
 
 /** The settings for handling a split brain: a reference to the actor that detects it, and this node's reaction. */
 export interface SplitBrainHandlingConfig {
@@ -29,9 +27,8 @@ interface SplitBrainWithdrawalContext {
 }
 
 /**
- * How long two nodes that seem connected through gossip may announce the same address before one of them stops. The
- * wait gives gossip time to detect a network partition, in which both nodes keep announcing. Applies to the reaction
- * `settle`.
+ * How long two live nodes may announce the same address before one stops (with `--witness-split=settle`). The wait
+ * gives gossip time to detect a network partition.
  */
 export const delayBeforeWithdrawingIpInSplitBrainMs = 20_000
 

@@ -40,7 +40,10 @@ export const packetCaptureSupervisorActor: Actor<
 }
 
 /** The configuration of the thread that captures packets. */
-export type CaptureWorkerThreadConfig = Pick<PacketCaptureFilter, "gossip">
+export interface CaptureWorkerThreadConfig {
+  /** The address and port on which this speaker listens for gossip. Undefined if gossip is off. */
+  readonly gossip: PacketCaptureFilter["gossip"]
+}
 
 interface Capture {
   readonly sockets: readonly PacketSocket[]

@@ -37,8 +37,8 @@ interface StoredReport {
   readonly report: ParsedUnresponsiveNodesReport
   readonly atMs: number
   /**
-   * The unresponsive nodes that the speaker reported late. Such a node may have recovered, so the controller waits for
-   * a second report. Each value is the time at which that wait started.
+   * The nodes that need a second report of being unresponsive, because the first may be out of date. Each value is the
+   * time at which the wait began.
    */
   readonly late: ReadonlyMap<string, number>
 }
@@ -69,8 +69,8 @@ interface DeadNodesState {
    */
   readonly leases: Map<string, { readonly readMs: number; readonly first?: string; readonly isRenewed: boolean }>
   /**
-   * The last time that any speaker stopped reporting a node as unresponsive. The controller ignores its own node probes
-   * from before this time, because a network partition may have made them fail.
+   * The last time that a speaker stopped reporting a node as unresponsive. Node probe results from before this time are
+   * treated as outdated.
    */
   lastRecoveryMs: number
   /** The time and result of this controller's last TCP probe of each unresponsive node. */
@@ -197,8 +197,7 @@ function storeReports(state: DeadNodesState, reports: readonly ParsedUnresponsiv
     for (const [node, forMs] of report.silentForMs) {
       const isNewAndLate = !before?.report.silentForMs.has(node) && forMs > maxPromptSilenceMs
       const sinceMs = before?.late.get(node)
-      // True if the speaker sent no list of unresponsive nodes for so long that its last list expired. The new list may
-      // then have been delayed too, so it does not prove that a node is still unresponsive.
+      // True if the speaker's previous report of unresponsive nodes expired before this report arrived.
       const hasGap = before !== undefined && nowMs - before.atMs >= reportTtlMs
       if (isNewAndLate || (sinceMs !== undefined && hasGap)) late.set(node, nowMs)
       else if (sinceMs !== undefined && nowMs - sinceMs < confirmAfterMs) late.set(node, sinceMs)

@@ -78,14 +78,14 @@ export const frrBackendActor: Actor<FrrActorConfig, FrrState, Message> = {
   },
   receive(state, message, context) {
     switch (message.kind) {
-      case "peers":
+      case "replace-all-peers":
       case "peers-update": {
-        const peers = message.kind === "peers" ? message.peers : state.table.apply(message, context)
+        const peers = message.kind === "replace-all-peers" ? message.peers : state.table.apply(message, context)
         return state.hasEnded || peers === undefined ? state : setPeers(state, peers, context)
       }
       case "status":
         return updateSessions({ ...state, status: message.status }, context)
-      case "paths":
+      case "bfd-states":
         // FRR runs BFD itself, so the states of Troupe's BFD sessions are ignored.
         return state
       case "subscribe":

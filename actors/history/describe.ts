@@ -2,11 +2,8 @@ import type { EventHistoryEntry } from "./entry.ts"
 import type { HistoryEntryWithReportingDaemon } from "./merge.ts"
 
 /** Returns the display name of an entry's source: the node name, or `controller`. */
-export const formatDaemonNameOfHistoryEntry = ({
-  component,
-  by,
-}: Pick<HistoryEntryWithReportingDaemon, "component" | "by">): string =>
-  component === "controller" ? "controller" : by
+export const formatDaemonNameOfHistoryEntry = (entry: HistoryEntryWithReportingDaemon): string =>
+  entry.component === "controller" ? "controller" : entry.by
 
 /** Describes a history entry, as in "node-1 shuts down". `daemonName` names the node or controller that recorded it. */
 export function describeEventHistoryEntry(entry: EventHistoryEntry, daemonName: string): string {
@@ -51,8 +48,8 @@ function describeAction(entry: EventHistoryEntry, daemonName: string): string {
       return `${daemonName} yields ${entry.ips.join(", ")} to ${entry.to}`
     case "handed-over":
       return entry.to === undefined
-        ? `${daemonName} stops answering for ${entry.ips.join(", ")}`
-        : `${daemonName} stops answering for ${entry.ips.join(", ")} after ${entry.to} took over`
+        ? `${daemonName} stops answering ARP or NDP for ${entry.ips.join(", ")}`
+        : `${daemonName} stops answering ARP or NDP for ${entry.ips.join(", ")}, because ${entry.to} has taken over`
     case "conflict":
       return `${daemonName} detects an address conflict with ${entry.mac} for ${entry.ips.join(", ")}`
     case "split-brain":

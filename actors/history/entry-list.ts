@@ -2,15 +2,15 @@ import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type EventHistoryEntry, parseEventHistoryEntry, doesEventMentionAnyName } from "./entry.ts"
 import {
-  createHistoryTruncationMarker,
+  createHistoryTruncationMarkerLine,
   type ClusterObjectSnapshot,
   isClusterObjectSnapshot,
   isClusterObjectSnapshotJsonLine,
 } from "./snapshots.ts"
 import type { EventHistoryMetrics, EventHistoryResultPage, EventHistoryPageQuery } from "./messages.ts"
 
-/** The memory budget for one history entry, in characters. */
-export const averageHistoryEntrySizeLimitChars = 400
+/** Returns the size limit of a history of up to `maxEntries` entries. The budget is 400 characters per entry. */
+export const computeMaxEventHistoryCharacters = (maxEntries: number): number => maxEntries * 400
 
 /**
  * A bounded buffer of JSON lines: a daemon's history entries, and the inputs for `troupe history replay`. When it is full, the
@@ -50,8 +50,7 @@ export class EventHistoryBuffer {
     const line = JSON.stringify(entry)
     const position = this.#dropped + this.#lines.length
     const subject = getSubject(entry)
-    // When the daemon restarts, the history treats its announcements and sessions as ended. The pattern spares the
-    // entries for assigned addresses (`address`) and for snapshots of cluster objects (`fact`).
+    // A daemon restart ends its announcements and BGP sessions. Address assignments and object snapshots stay valid.
     if (entry.type === "started") this.#deactivate(/^(?!address |fact )/)
     if (entry.type === "fact" && entry.subject === "everything" && entry.value === undefined) this.#deactivate(/^fact /)
     if (subject !== undefined) {
@@ -72,7 +71,7 @@ export class EventHistoryBuffer {
     else this.#written++
     while (
       this.counts.entries > this.#maxEntries ||
-      this.#characters > this.#maxEntries * averageHistoryEntrySizeLimitChars
+      this.#characters > computeMaxEventHistoryCharacters(this.#maxEntries)
     )
       this.#drop(Math.ceil(this.#lines.length / 10))
     return line
@@ -104,7 +103,7 @@ export class EventHistoryBuffer {
     const lines = this.#lines.slice(first).filter((line, i) => isWanted(line, this.#atMs[first + i] ?? 0))
     const [oldestMs] = this.#atMs
     const between =
-      includesSnapshots && olderActive.length > 0 ? [JSON.stringify(createHistoryTruncationMarker(oldestMs ?? 0))] : []
+      includesSnapshots && olderActive.length > 0 ? [createHistoryTruncationMarkerLine(oldestMs ?? 0)] : []
     return omitUndefined({
       lines: [...olderActive, ...between, ...lines],
       next: `${this.#instanceId}.${total}.${this.#atMs.at(-1) ?? 0}`,

@@ -46,8 +46,7 @@ export function reconstructPastAnnouncements(
         break
       case "announcement-ended":
         if (entry.protocol === "bgp") change(entry.ips, (address) => ({ ...address, bgp: removeName(address.bgp, by) }))
-        // Mark the layer 2 addresses as unannounced only if no node is taking them over. During a handover, this
-        // speaker keeps answering ARP and NDP.
+        // Record that the node stopped answering ARP and NDP, unless it is still handing the addresses over.
         else if (entry.to === undefined) change(entry.ips, (address) => replaceAnnouncer(address, by))
         break
       case "taken-over":

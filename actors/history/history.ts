@@ -9,7 +9,7 @@ import type { BgpSessionReport } from "../session/messages.ts"
 import { buildAllocationHistoryEntry } from "./addresses.ts"
 import { buildAnnouncementHistoryEntries } from "./announcements.ts"
 import type { EventHistoryEntry } from "./entry.ts"
-import { EventHistoryBuffer, averageHistoryEntrySizeLimitChars } from "./entry-list.ts"
+import { EventHistoryBuffer, computeMaxEventHistoryCharacters } from "./entry-list.ts"
 import {
   recordInputsOfIpAllocation,
   recordInputsOfAnnouncementDecision,
@@ -207,7 +207,7 @@ function persist(state: EntriesState, lines: readonly string[]): EntriesState {
  * (`activeCharacters` long), so the size must leave room beyond that copy.
  */
 const computeRotationThreshold = ({ maxEntries }: EventHistoryConfig, activeCharacters: number): number =>
-  Math.max(maxEntries * averageHistoryEntrySizeLimitChars, 2 * activeCharacters)
+  Math.max(computeMaxEventHistoryCharacters(maxEntries), 2 * activeCharacters)
 
 const countCharacters = (lines: readonly string[]): number => lines.reduce((sum, { length }) => sum + length + 1, 0)
 

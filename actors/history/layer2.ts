@@ -14,25 +14,25 @@ export function buildLayer2HistoryEntry({
       const { ip, from, cause, reasons } = event
       const evidence = reasons.join("; ")
       const reason = `${describeNodeFailureCause(cause)}${evidence === "" ? "" : `: ${evidence}`}`
-      return { atMs, type: "taken-over", ips: [ip], from, reason: `on ${name}, ${reason}` }
+      return { atMs, type: "taken-over", ips: [ip], from, reason: `on interface ${name}, ${reason}` }
     }
     case "yielded":
-      return { atMs, type: "handed-back", ips: [event.ip], to: event.to, reason: `on ${name}` }
+      return { atMs, type: "handed-back", ips: [event.ip], to: event.to, reason: `on interface ${name}` }
     case "handed-over": {
       const { ip, to, mac, afterMs } = event
       const elapsedMs = Math.round(afterMs)
       const reason =
         mac === undefined
-          ? `on ${name}, this node saw no other node announce the address within ${elapsedMs} ms`
-          : `on ${name}, ${to ?? "another node"} announced the address from MAC ${mac} after ${elapsedMs} ms`
+          ? `this node waited ${elapsedMs} ms for a successor, but saw no other node announce the address on interface ${name}`
+          : `${to ?? "another node"} announced the address from MAC ${mac} on interface ${name}, ${elapsedMs} ms after the handover began`
       return omitUndefined({ atMs, type: "handed-over", ips: [ip], to, reason })
     }
     case "conflict": {
       const { ip, mac, answer } = event
-      return { atMs, type: "conflict", ips: [ip], mac, reason: `on ${name}, ${conflictActions[answer]}` }
+      return { atMs, type: "conflict", ips: [ip], mac, reason: `on interface ${name}, ${conflictActions[answer]}` }
     }
     case "split-brain":
-      return { atMs, type: "split-brain", ips: [event.ip], node: event.node, reason: `on ${name}` }
+      return { atMs, type: "split-brain", ips: [event.ip], node: event.node, reason: `on interface ${name}` }
     case "contested":
     case "paused":
       return undefined

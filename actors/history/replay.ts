@@ -34,7 +34,7 @@ export interface EventHistoryReplayResult {
    * The number of past allocation and announcement decisions for which `troupe history replay` got the original result.
    */
   readonly same: number
-  readonly differences: readonly PastDecisionThatDiffersOnReplay[]
+  readonly differences: readonly EventHistoryReplayMismatch[]
   /** The number of past allocation and announcement decisions that cannot be replayed because the history lacks their inputs. */
   readonly unknown: number
 }
@@ -43,9 +43,12 @@ export interface EventHistoryReplayResult {
  * A past allocation or announcement decision for which `troupe history replay` got a different result. `was` is the
  * original result, and `now` is the new result.
  */
-export interface PastDecisionThatDiffersOnReplay {
+export interface EventHistoryReplayMismatch {
   readonly was: Decision
-  /** The result of the replay, or the pool request at which the replay stopped because no answer was recorded. */
+  /**
+   * The result that `troupe history replay` gets when it repeats the decision. If it cannot finish, this is the
+   * allocation request whose response was not recorded.
+   */
   readonly now: EventHistoryEntry | Unchanged | IpAssignOrReleaseRequest
 }
 
@@ -67,11 +70,11 @@ const isDecision = (entry: EventHistoryEntry | ClusterObjectSnapshot): entry is 
  * Replays the allocation and announcement decisions in one daemon's history. The history must be sorted oldest first.
  * @throws {TypeError} if a recorded input is malformed.
  */
-export function recomputePastAllocationsAndAnnouncements(
+export function verifyEventHistoryByReplay(
   recorded: readonly (EventHistoryEntry | ClusterObjectSnapshot)[],
 ): EventHistoryReplayResult {
   const snapshots = new SnapshotStore()
-  const differences: PastDecisionThatDiffersOnReplay[] = []
+  const differences: EventHistoryReplayMismatch[] = []
   let [same, unknown] = [0, 0]
   for (const entry of recorded) {
     if (entry.type === "fact") snapshots.add(entry)
@@ -86,7 +89,7 @@ export function recomputePastAllocationsAndAnnouncements(
 }
 
 /** Returns true if a replay gave the recorded result. Ignores the reason, whose wording may differ between versions. */
-const isSame = (was: Decision, now: PastDecisionThatDiffersOnReplay["now"]): boolean =>
+const isSame = (was: Decision, now: EventHistoryReplayMismatch["now"]): boolean =>
   "type" in now &&
   isDeepStrictEqual({ ...was, reason: "", overwrittenBy: "" }, { ...now, reason: "", overwrittenBy: "" })
 
@@ -114,12 +117,11 @@ function replayAnnouncement(
 function replayAllocation(
   entry: Extract<Decision, { readonly type: `address-${string}` }>,
   snapshots: SnapshotStore,
-): PastDecisionThatDiffersOnReplay["now"] | undefined {
+): EventHistoryReplayMismatch["now"] | undefined {
   const { atMs, service: key } = entry
   const inputs = snapshots.getService(key)
   if (inputs === undefined) return undefined
-  // The replay cannot repeat the address allocation of a deleted Service. Return the original result, which counts as a
-  // match.
+  // The Service was deleted, so there is no allocation to repeat. Return the recorded result unchanged.
   if (inputs === "gone") return entry
   const { service, hints = {}, exchanges } = inputs
   if (exchanges === undefined) return undefined
@@ -174,8 +176,7 @@ class SnapshotStore {
   /** Returns the Service's last recorded state, or `gone` if it was deleted. Returns undefined if the history is incomplete. */
   getService(key: ServiceKey): ServiceSnapshotInEventHistory | "gone" | undefined {
     const snapshot = this.#bySubject.get(`service ${key}`) as ServiceSnapshotInEventHistory | "gone" | undefined
-    // Replaying a decision needs the recorded nodes and pools, which an incomplete history may lack. A deleted Service
-    // is the exception.
+    // If the recorded history is incomplete, report only whether the Service was deleted.
     return this.#isComplete || snapshot === "gone" ? snapshot : undefined
   }
 

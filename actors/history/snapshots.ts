@@ -30,13 +30,12 @@ export interface ClusterObjectSnapshot {
   readonly value?: unknown
 }
 
-/** Marks the point before which history entries were dropped. `troupe history replay` recomputes only later decisions. */
-export const createHistoryTruncationMarker = (atMs: number): ClusterObjectSnapshot => ({
-  atMs,
-  type: "fact",
-  subject: "everything",
-  value: "above",
-})
+/**
+ * Returns the JSON line that marks the point before which history entries were dropped. `troupe history replay`
+ * recomputes only later decisions.
+ */
+export const createHistoryTruncationMarkerLine = (atMs: number): string =>
+  JSON.stringify(createSnapshot(atMs, "everything", "above"))
 
 /** Returns true if a JSON line is a `ClusterObjectSnapshot`. A substring search is safe: JSON escapes quotes inside strings. */
 export const isClusterObjectSnapshotJsonLine = (line: string): boolean => line.includes('"type":"fact"')
@@ -77,10 +76,7 @@ export interface ServiceSnapshotInEventHistory {
   readonly hints?: AddressAllocationHints
 }
 
-/**
- * The maximum number of requests to address pools that the history records for one allocation. Above it, none is
- * recorded.
- */
+/** `troupe history` records the steps of an address allocation only if there are at most this many. */
 const maxExchanges = 50
 
 /**
@@ -166,10 +162,7 @@ function* recordChanges<T>(
     if (!now.has(name)) yield createTombstoneForDeletedObject(atMs, `${kind} ${name}`)
 }
 
-/**
- * Returns the layer 2 election's inputs without the preferred nodes of each address. `troupe history` saves those
- * preferences separately, with each Service.
- */
+/** Returns the layer 2 election's inputs without the per-address data, which is recorded with each Service instead. */
 const withoutAddresses = (election: GossipDataForLayer2Election): GossipDataForLayer2Election =>
   election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptyIpToNodeAssignment }
 

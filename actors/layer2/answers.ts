@@ -3,25 +3,26 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { ArpNdpResponderEntry } from "./messages.ts"
 
 /**
- * Where this node announces an address, relative to one interface. `here` means on that interface, and `elsewhere` means only
- * on other interfaces. Undefined means that this node does not announce the address.
+ * Where this node announces an address, relative to one interface. `on-other-interface` means only on other
+ * interfaces. Undefined means that this node does not announce the address.
  */
-export type WhereIpIsAnnounced = "here" | "elsewhere" | undefined
+export type WhereIpIsAnnounced = "on-this-interface" | "on-other-interface" | undefined
 
 /** Returns true if `interfaces` includes the interface `name`. */
 export const includesInterface = (interfaces: ArpNdpResponderEntry["interfaces"], name: string): boolean =>
   interfaces === "all" || interfaces.includes(name)
 
 /**
- * Returns `here` if this node is elected to announce the address on `interfaceName`. Returns `elsewhere` if this node is elected,
- * but uses only other interfaces. Returns undefined if this node is not elected.
+ * Returns `on-this-interface` if this node is elected to announce the address on `interfaceName`.
+ * Returns `on-other-interface` if this node is elected, but uses only other interfaces.
+ * Returns undefined if this node is not elected.
  */
-export function findWhereIpIsAnnounced(
+export function checkIfInterfaceAnnouncesIp(
   interfaceName: string,
-  address: ArpNdpResponderEntry | undefined,
+  responderEntry: ArpNdpResponderEntry | undefined,
 ): WhereIpIsAnnounced {
-  if (address?.role !== "own") return undefined
-  return includesInterface(address.interfaces, interfaceName) ? "here" : "elsewhere"
+  if (responderEntry?.role !== "own") return undefined
+  return includesInterface(responderEntry.interfaces, interfaceName) ? "on-this-interface" : "on-other-interface"
 }
 
 /**
@@ -35,7 +36,7 @@ export function overrideElectionResultWithFailover(
 ): WhereIpIsAnnounced {
   const { taken, yielded, handingOver } = failoverOverrides
   if (yielded.has(ip)) return undefined
-  return taken.has(ip) || handingOver?.has(ip) === true ? "here" : electionResult
+  return taken.has(ip) || handingOver?.has(ip) === true ? "on-this-interface" : electionResult
 }
 
 const none: ReadonlySet<Ip> = new Set()

@@ -37,8 +37,7 @@ export function rescheduleGratuitousArpNdp(
   nowMs: number,
 ): GratuitousAnnouncementSchedule {
   const next = new Map(bursts)
-  // Schedule one packet fewer than for a new address. An address with the full count would be treated as new, and sent
-  // first.
+  // Repeat the gratuitous ARP one time fewer than for a new address, so that new addresses keep their priority.
   for (const ip of ips) next.set(ip, { left: Math.max(burstsPerAddress - 1, bursts.get(ip)?.left ?? 0), dueMs: nowMs })
   return next
 }

@@ -25,7 +25,7 @@ export type ArpNdpCounterName = "requestsReceived" | "responsesSent" | "gratuito
  * Counts the ARP or NDP probes that this node received from one speaker. `troupe diagnose` makes speakers send these probes.
  * Unlike an ordinary request, an ARP probe has no sender IP (RFC 5227 §2.1.1), and an NDP probe has a nonce (RFC 3971 §5.3.2).
  */
-export interface ArpNdpProbeCountsFromOneSpeaker {
+interface ArpNdpProbeCountsFromOneSpeaker {
   readonly ip: Ip
   readonly mac: string
   readonly interface: string
@@ -44,8 +44,8 @@ export class ArpNdpFrameCounter {
   #isEmpty = true
 
   /**
-   * `onFirstCount` tells the caller that there are new ARP or NDP frame counts to collect. Its argument is true if the
-   * counts should be collected soon, because `troupe diagnose` is waiting for them.
+   * `onFirstCount` is called when the first ARP or NDP frame is counted after a reset. `isUrgent` is true if `troupe
+   * diagnose` is waiting for the count.
    */
   constructor(onFirstCount: (isUrgent: boolean) => void) {
     this.#onFirstCount = onFirstCount

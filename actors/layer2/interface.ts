@@ -8,7 +8,7 @@ import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import {
   type WhereIpIsAnnounced,
-  findWhereIpIsAnnounced,
+  checkIfInterfaceAnnouncesIp,
   listIpsWithChangedFailoverState,
   includesInterface,
   overrideElectionResultWithFailover,
@@ -33,7 +33,7 @@ import {
   type NodeFailureDetectorNotification,
   type FailoverCommandForArpNdpResponder,
 } from "./watch.ts"
-import { emptyIpFailoverState } from "./overrides.ts"
+import { noIpsTakenOverOrGivenUp } from "./overrides.ts"
 
 export interface Layer2InterfaceActorConfig {
   readonly settings: InterfaceArpNdpSettings
@@ -65,9 +65,8 @@ interface InterfaceDesiredState {
   /** The Service addresses whose layer 2 election result has changed since the previous message. */
   readonly changed: readonly Ip[]
   /**
-   * The settings for detecting failed nodes on this interface. Undefined turns detection off, and this node stops
-   * answering ARP and NDP in place of failed nodes. `frozen` also turns detection off, but this node keeps answering. A
-   * speaker uses `frozen` while it shuts down.
+   * The settings for detecting failed nodes on this interface, or undefined if detection is off. `frozen` stops
+   * detection during shutdown, but keeps the addresses that were already taken over.
    */
   readonly watch: Layer2FailureDetectionConfig | "frozen" | undefined
   /**
@@ -97,10 +96,7 @@ export interface Layer2InterfaceActorState {
    * on others. Addresses taken over from failed nodes are not included.
    */
   readonly answers: Map<Ip, WhereIpIsAnnounced>
-  /**
-   * The layer 2 election results that this node has received but not applied yet. The short delay lets the failure
-   * detector keep an address on this node until the address's new owner answers ARP or NDP.
-   */
+  /** The layer 2 election results that this node has received but not applied yet, by address. */
   readonly waiting: Map<Ip, WhereIpIsAnnounced> | undefined
   /** The Service addresses that this interface monitors for a failure of their node, or for use by another host. */
   readonly watched: Set<Ip>
@@ -112,10 +108,7 @@ export interface Layer2InterfaceActorState {
   /** The addresses that this interface announces. An address is listed only while its ARP or NDP socket is open. */
   readonly announced: Set<Ip>
   readonly bursts: GratuitousAnnouncementSchedule
-  /**
-   * Set while the parent actor waits for this node's addresses to move to other nodes. The value is the interface name
-   * to put in the reply.
-   */
+  /** The name of this interface, set only while a caller waits for its addresses to move to other nodes. */
   readonly handingOver?: string
 }
 type Self = ActorContext<Layer2InterfaceActorMessage>
@@ -153,7 +146,7 @@ export const arpNdpResponderActor: Actor<
     isWatchStarted: false,
     watch: undefined,
     generation: 0,
-    overrides: emptyIpFailoverState,
+    overrides: noIpsTakenOverOrGivenUp,
     responders: {},
     announced: new Set(),
     bursts: new Map(),
@@ -167,7 +160,7 @@ export const arpNdpResponderActor: Actor<
         return { ...state, isWatchStarted: state.watch !== undefined }
       case "failure-detector-timed-out":
         return commit(state, state.overrides, context)
-      case "overrides":
+      case "failover-state":
         return onOverrides(state, message, context)
       case "announce":
         return reannounce(state, message.ips, message.mode, context)
@@ -203,14 +196,15 @@ function applyDesired(
   const { link, taken } = message
   const livenessConfig = message.watch === "frozen" ? undefined : message.watch
   const readsAll = before.desired === undefined || toSelectionKey(before.desired) !== toSelectionKey(message)
-  // Read every address on the first message, and after a change of settings that affect all addresses.
+  // Recheck all Service addresses if the interface's settings are new or have changed. Otherwise recheck only the
+  // changed addresses.
   const changed = readsAll
     ? [...new Set([...config.table.keys(), ...answers.keys(), ...watched, ...message.changed])]
     : message.changed
   const waiting = before.waiting ?? new Map<Ip, WhereIpIsAnnounced>()
   for (const ip of changed) {
     const address = config.table.get(ip)
-    const answer = findWhereIpIsAnnounced(link.name, address)
+    const answer = checkIfInterfaceAnnouncesIp(link.name, address)
     if (answer === answers.get(ip)) waiting.delete(ip)
     else waiting.set(ip, answer)
     if (
@@ -234,12 +228,11 @@ function applyDesired(
   }
   if (!isWatching) {
     if (state.watch !== undefined) context.stop(state.watch)
-    const overrides = message.watch === "frozen" ? state.overrides : emptyIpFailoverState
+    const overrides = message.watch === "frozen" ? state.overrides : noIpsTakenOverOrGivenUp
     return commit({ ...state, watch: undefined, isWatchStarted: false }, overrides, context)
   }
   const next = { ...state, watch: state.watch ?? spawnWatch(state, context), generation: state.generation + 1 }
-  // Start a timer that applies the new election results even if the failure detector never acknowledges them. Further
-  // results do not restart the timer.
+  // Limit how long new layer 2 election results can wait before they are applied.
   if (before.waiting === undefined)
     context.timers.set("failure-detector-timed-out", failureDetectorTimeoutMs, { kind: "failure-detector-timed-out" })
   if (state.isWatchStarted) updateWatch(next, readsAll ? undefined : changed, context)
@@ -319,11 +312,13 @@ function getInheritedOverrides(
 
 function onOverrides(
   state: Layer2InterfaceActorState,
-  { generation, overrides }: Extract<FailoverCommandForArpNdpResponder, { kind: "overrides" }>,
+  { observedGeneration, state: overrides }: Extract<FailoverCommandForArpNdpResponder, { kind: "failover-state" }>,
   context: Self,
 ): Layer2InterfaceActorState {
   if (state.watch === undefined) return state
-  return generation === state.generation ? commit(state, overrides, context) : reconcile(state, overrides, [], context)
+  return observedGeneration === state.generation
+    ? commit(state, overrides, context)
+    : reconcile(state, overrides, [], context)
 }
 
 function reannounce(
@@ -364,11 +359,11 @@ function reconcile(
   const hasSameSockets = arp === state.responders.arp && ndp === state.responders.ndp
   const all = hasSameSockets
     ? []
-    : [...answers.keys(), ...listIpsWithChangedFailoverState(emptyIpFailoverState, overrides)]
+    : [...answers.keys(), ...listIpsWithChangedFailoverState(noIpsTakenOverOrGivenUp, overrides)]
   const [ended, started] = [new Set<Ip>(), new Set<Ip>()]
   for (const ip of new Set([...changed, ...listIpsWithChangedFailoverState(state.overrides, overrides), ...all])) {
     const protocol = getProtocol(ip)
-    const isAnswered = responders[protocol] !== undefined && effective.get(ip) === "here"
+    const isAnswered = responders[protocol] !== undefined && effective.get(ip) === "on-this-interface"
     if (protocol === "ndp") ndp?.setListening(ip, isAnswered)
     // Send no gratuitous ARP or NDP for an address whose clients should use another node, even if this node still
     // replies to requests for the address.

@@ -77,13 +77,13 @@ export interface ArpNdpResponderEntry {
   /** The nodes that rank higher than this node in the election, highest first. The list includes failed nodes. */
   readonly ahead?: readonly string[]
   /**
-   * The nodes that this node outranks in the layer 2 election, but that a speaker with outdated gossip data may still
-   * prefer. An example is a node that has just been drained.
+   * Additional nodes that would rank above this node in the election on a speaker with outdated gossip data. An example
+   * is a node that was just drained.
    */
   readonly aheadWithStaleGossip?: readonly string[]
   /**
-   * The interfaces on which other nodes would announce the address, by node name. Lists only nodes that rank above this
-   * node in the election and do not use all interfaces. Set only if this node is a standby for the address.
+   * The interfaces on which each higher-ranked node would announce the address, by node name. Nodes that use all
+   * interfaces are left out.
    */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
 }

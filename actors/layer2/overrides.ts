@@ -2,7 +2,7 @@ import type { IpFailoverState, Layer2FailoverCounters } from "../../cluster/live
 import { reasonsToConsiderNodeDown } from "../../protocols/heartbeat/message.ts"
 
 /** The empty failover state: this node has neither taken over nor given up any address. */
-export const emptyIpFailoverState: IpFailoverState = { taken: new Set(), yielded: new Set() }
+export const noIpsTakenOverOrGivenUp: IpFailoverState = { taken: new Set(), yielded: new Set() }
 
 /** Adds two sets of layer 2 failover counters, such as takeovers, address conflicts and heartbeat pings. */
 export function sumLayer2FailoverCounters(

@@ -18,8 +18,8 @@ export function getLocalNodeRankInLayer2Election(
   if (address === undefined || !includesInterface(address.interfaces, link.name)) return undefined
   if (!(getIpFamily(ip) === "ipv4" ? arp : ndp)) return undefined
   const { role, ahead = [], aheadWithStaleGossip, interfacesOf } = address
-  // The elected node monitors its own address only to detect other hosts that use it. Skip that if gossip is off,
-  // because other speakers would be mistaken for such hosts.
+  // Without gossip, skip conflict detection for an address that this node announces. Other speakers would be mistaken
+  // for hosts outside the cluster.
   if (role === "own" && failureDetection.gossip === undefined) return undefined
   const elsewhere = ahead.filter((name) => interfacesOf?.[name]?.includes(link.name) === false)
   return omitUndefined({

@@ -21,10 +21,11 @@ export function listLayer2InterfaceMacs(interfacesByName: ReadonlyMap<string, Ar
   return [...new Set([...addressed, ...links].map(formatLinkMac))]
 }
 
+/** The fields of the layer 2 thread's status report that describe this node's network interfaces. */
+type NetworkInterfacesSummary = Pick<Layer2StatusReport, "interfaces" | "masters" | "macs" | "subnets" | "down">
+
 /** Returns the names, MACs and subnets of this node's network interfaces, for use in layer 2 elections. */
-export const summarizeLayer2Interfaces = (
-  state: Layer2ThreadState,
-): Pick<Layer2StatusReport, "interfaces" | "masters" | "macs" | "subnets" | "down"> =>
+export const summarizeLayer2Interfaces = (state: Layer2ThreadState): NetworkInterfacesSummary =>
   omitUndefined({
     interfaces: state.present,
     masters: state.masters.size > 0 ? state.masters : undefined,

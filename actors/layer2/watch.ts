@@ -10,7 +10,7 @@ import type {
   Layer2FailoverCounters,
   RemoteSpeakerGossipMember,
   NodeNamesByHeartbeatState,
-  SpeakerLivenessMonitorEnvironment,
+  SpeakerLivenessMonitorCallbacks,
 } from "../../cluster/liveness/state.ts"
 import { decodeHeartbeats, encodeHeartbeats } from "../../protocols/heartbeat/frame.ts"
 import type { SpeakerHeartbeatMessage } from "../../protocols/heartbeat/message.ts"
@@ -40,11 +40,8 @@ export type NodeFailureDetectorNotification =
 
 /** Messages from a failure detection actor to its parent, the actor that answers ARP and NDP on the same interface. */
 export type FailoverCommandForArpNdpResponder =
-  /**
-   * Lists the addresses that failover has moved to or from this node. The failure detector sends the list when it
-   * changes, and in reply to new election results. `generation` identifies the latest results that it has received.
-   */
-  | { readonly kind: "overrides"; readonly generation: number; readonly overrides: IpFailoverState }
+  /** Lists the addresses that failover has moved to or from this node. */
+  | { readonly kind: "failover-state"; readonly observedGeneration: number; readonly state: IpFailoverState }
   | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly mode: "burst" | "once" }
 
 /** The counters and the state of failure detection on one interface. */
@@ -71,7 +68,7 @@ export interface NodeHeartbeatStatusOnInterface {
  * A message that configures the failure detection actor of one interface. `generation` is a sequence number, which the actor
  * echoes in its reply as an acknowledgment.
  */
-interface LivenessDesiredState {
+interface FailureDetectorSettingsUpdate {
   readonly kind: "desired"
   readonly generation: number
   readonly link: NetworkInterface
@@ -85,11 +82,11 @@ interface LivenessDesiredState {
 }
 
 export type NodeFailureDetectorMessage =
-  | LivenessDesiredState
+  | FailureDetectorSettingsUpdate
   /** Makes the failure detector report its counters and state. */
-  | { readonly kind: "count" }
-  /** Makes the failure detector send the address changes, announcements and events that it has collected. */
-  | { readonly kind: "flush" }
+  | { readonly kind: "report-counters" }
+  /** Makes the failure detector pass its pending failover results to the ARP and NDP responder, and log its events. */
+  | { readonly kind: "send-queued-notifications" }
   | { readonly kind: "failed"; readonly error: Error }
 
 /** Timeout of a connection to a peer's gossip port. */
@@ -103,11 +100,11 @@ const eventBatchSize = 64
  * Connects a `SpeakerLivenessMonitor` to the sockets and the clock of one interface. Frames and timers are handled directly in
  * callbacks, without the actor's message queue.
  */
-class NodeFailureDetectorState implements SpeakerLivenessMonitorEnvironment {
+class NodeFailureDetectorState implements SpeakerLivenessMonitorCallbacks {
   readonly #config: NodeFailureDetectorConfig
   readonly #context: ActorContext<NodeFailureDetectorMessage>
   readonly #segment: SpeakerLivenessMonitor
-  #current: LivenessDesiredState | undefined
+  #current: FailureDetectorSettingsUpdate | undefined
   #sockets: NodeFailureDetectionSockets | undefined
   #timer: { readonly dueMs: number; readonly cancel: CancelFunction } | undefined
   /** The number of pending TCP probes of other speakers' gossip ports. The Node.js event loop must run while any is pending. */
@@ -131,8 +128,8 @@ class NodeFailureDetectorState implements SpeakerLivenessMonitorEnvironment {
     })
   }
 
-  update(next: LivenessDesiredState): void {
-    const toSocketKey = (state?: LivenessDesiredState) =>
+  update(next: FailureDetectorSettingsUpdate): void {
+    const toSocketKey = (state?: FailureDetectorSettingsUpdate) =>
       [state?.link.index, state?.desired.mac, state?.arp, state?.ndp].join()
     const before = this.#current
     this.#current = next
@@ -217,7 +214,7 @@ class NodeFailureDetectorState implements SpeakerLivenessMonitorEnvironment {
     )
   }
 
-  resolve(ip: Ip, mac: string | undefined): ReturnType<SpeakerLivenessMonitorEnvironment["resolve"]> {
+  resolve(ip: Ip, mac: string | undefined): ReturnType<SpeakerLivenessMonitorCallbacks["resolve"]> {
     if (!this.#config.resources.trySend("request", this.#current?.desired.mac ?? "")) return "limited"
     return this.#sockets?.resolve(ip, mac) === true ? "sent" : "failed"
   }
@@ -272,7 +269,7 @@ class NodeFailureDetectorState implements SpeakerLivenessMonitorEnvironment {
     this.#countWithin(reason === "unauthenticated-heartbeat" ? routineStatusReportDelayMs : urgentStatusReportDelayMs)
   }
 
-  #openSockets(desired: LivenessDesiredState): void {
+  #openSockets(desired: FailureDetectorSettingsUpdate): void {
     const { environment, log } = this.#context
     this.#sockets?.close()
     this.#sockets = new NodeFailureDetectionSockets(desired, environment.packets, log, {
@@ -326,19 +323,23 @@ class NodeFailureDetectorState implements SpeakerLivenessMonitorEnvironment {
   #scheduleFlush(): void {
     if (this.#isFlushQueued) return
     this.#isFlushQueued = true
-    this.#context.send(this.#context.self, { kind: "flush" })
+    this.#context.send(this.#context.self, { kind: "send-queued-notifications" })
   }
 
   #countWithin(delayMs: number): void {
     if (this.#isStopped || this.nowMs() + delayMs >= this.#countDueMs) return
     this.#countDueMs = this.nowMs() + delayMs
-    this.#context.timers.set("count", delayMs, { kind: "count" })
+    this.#context.timers.set("count", delayMs, { kind: "report-counters" })
   }
 
   #publishAnswering(): void {
     this.#hasAnsweringChanged = false
-    const generation = this.#current?.generation ?? 0
-    this.#context.send(this.#config.parent, { kind: "overrides", generation, overrides: this.#segment.answering })
+    const observedGeneration = this.#current?.generation ?? 0
+    this.#context.send(this.#config.parent, {
+      kind: "failover-state",
+      observedGeneration,
+      state: this.#segment.answering,
+    })
   }
 
   #log(event: ServiceIpOwnershipEvent): void {
@@ -362,7 +363,7 @@ export const nodeFailureDetectorActor: Actor<
   receive(watch, message) {
     if (message.kind === "failed") throw message.error
     if (message.kind === "desired") watch.update(message)
-    else if (message.kind === "count") watch.count()
+    else if (message.kind === "report-counters") watch.count()
     else watch.flush()
     return watch
   },

@@ -40,14 +40,14 @@ export interface TcpPortsForNodeLivenessProbes {
   readonly others: readonly number[]
 }
 
-/** The messages of the actor that reports unreachable nodes to the controller. */
-export type UnreachableNodeReporterMessage =
-  /** The layer 2 thread has started or restarted. */
-  { readonly kind: "layer2-started" }
+/** Reports that the layer 2 thread has started or restarted, so that the recipient subscribes to it again. */
+export interface Layer2ThreadStartedMessage {
+  readonly kind: "layer2-started"
+}
 
 type Message =
   | KubernetesWatchMessage
-  | UnreachableNodeReporterMessage
+  | Layer2ThreadStartedMessage
   | NodeHeartbeatReport
   | { readonly kind: "start-round" }
   | { readonly kind: "retry-probes"; readonly round: number }
@@ -164,9 +164,9 @@ function onLinkLiveness(
   nodes: NodeNamesByHeartbeatState,
   context: ActorContext<Message>,
 ): NodeWatchState {
-  const { watch, next } = scheduleNodeProbesIfHeartbeatsStop(state.watch, nodes, getNowMs(context))
-  state.watch = watch
-  scheduleEarlier(state, next, context)
+  const updated = scheduleNodeProbesIfHeartbeatsStop(state.watch, nodes, getNowMs(context))
+  state.watch = updated.schedule
+  scheduleEarlier(state, updated.nextRound, context)
   return state
 }
 
@@ -178,7 +178,8 @@ function schedule(state: NodeWatchState, probeRound: NodeLivenessProbeRound, con
 /** Reschedules the TCP probes of other nodes if `next` would start sooner than the probes that are already planned. */
 function scheduleEarlier(state: NodeWatchState, next: NodeLivenessProbeRound, context: ActorContext<Message>): void {
   const { probeRound, planned } = state
-  // Probes that are already running are interrupted only to try more ports on each node.
+  // True if the new round of node probes should replace the current one. A planned round gives way to an earlier one,
+  // and a running round only to a more thorough one.
   const isEarlier =
     probeRound === undefined
       ? planned !== undefined && getNowMs(context) + next.inMs < planned.atMs
@@ -242,9 +243,9 @@ function endRound(state: NodeWatchState, context: ActorContext<Message>): void {
   // End this round of node probes, so that late replies are ignored.
   state.probeRound = undefined
   const answers: NodeLivenessProbeRoundResult = { probeRound, answered, requestedAtMs, nowMs: getNowMs(context) }
-  const { watch, next, silence } = applyNodeLivenessProbeResults(state.watch, answers)
-  state.watch = watch
+  const { report, ...updated } = applyNodeLivenessProbeResults(state.watch, answers)
+  state.watch = updated.schedule
   const wallMs = context.environment.clock.wallMs()
-  if (silence !== undefined) config.api.reportSilentNodes({ nodeName: config.nodeName, ...silence, wallMs })
-  schedule(state, next, context)
+  if (report !== undefined) config.api.reportSilentNodes({ nodeName: config.nodeName, ...report, wallMs })
+  schedule(state, updated.nextRound, context)
 }

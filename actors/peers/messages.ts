@@ -1,5 +1,9 @@
 import type { ValidatedBgpPeer } from "../../config/snapshot.ts"
-import type { FullResyncRequest, VersionedMapSnapshot, VersionedMapUpdate } from "../../supervision/desired-state.ts"
+import type {
+  VersionedMapResyncRequest,
+  VersionedMapSnapshot,
+  VersionedMapUpdate,
+} from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { BfdStatusReport, BfdSessionReport } from "../bfd/messages.ts"
 import type {
@@ -18,7 +22,7 @@ import type {
 /** The messages accepted by `/speaker/peers`, the actor that decides which BGP and BFD sessions run. */
 export type BgpPeerManagerCommand =
   | AdvertisedRoutesUpdate
-  | FullResyncRequest
+  | VersionedMapResyncRequest
   /** The BGP or BFD thread has started or restarted, so the complete desired state must be sent to it. */
   | { readonly kind: "thread-started"; readonly thread: BgpOrBfdThreadName }
   | { readonly kind: "thread-ended"; readonly thread: BgpOrBfdThreadName }

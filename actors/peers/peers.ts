@@ -5,7 +5,7 @@ import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import {
   VersionedMapPublisher,
   VersionedMapReplica,
-  replicatedMapSyncCheckIntervalMs,
+  versionedMapSyncCheckIntervalMs,
 } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { BfdCommand, BfdStatusReport } from "../bfd/messages.ts"
@@ -82,7 +82,7 @@ interface PeersState {
 export const bgpPeerManagerActor: Actor<BgpPeerManagerConfig, PeersState, Message> = {
   kind: "peers",
   start(config, context) {
-    context.timers.every("check-versions", replicatedMapSyncCheckIntervalMs, { kind: "check-versions" })
+    context.timers.every("check-versions", versionedMapSyncCheckIntervalMs, { kind: "check-versions" })
     return {
       config,
       running: new Set(),
@@ -216,7 +216,7 @@ function publishBfdSessions(state: PeersState, context: ActorContext<Message>): 
 function publishBfdStates(state: PeersState, context: ActorContext<Message>): PeersState {
   const paths = getBfdStatesByBgpPeer(state.bfdSessions ?? new Map(), state.bfd)
   if (isDeepStrictEqual(paths, state.paths)) return state
-  if (state.running.has("bgp")) context.send(state.config.bgp, { kind: "paths", paths })
+  if (state.running.has("bgp")) context.send(state.config.bgp, { kind: "bfd-states", states: paths })
   return { ...state, paths }
 }
 
@@ -231,7 +231,7 @@ function onThreadStarted(state: PeersState, thread: BgpOrBfdThreadName, context:
   }
   context.send(config.bgp, { kind: "subscribe", subscriber: context.self })
   sendFullState(state, config.bgp, context)
-  if (Object.keys(paths).length > 0) context.send(config.bgp, { kind: "paths", paths })
+  if (Object.keys(paths).length > 0) context.send(config.bgp, { kind: "bfd-states", states: paths })
   return state
 }
 

@@ -18,26 +18,28 @@ const anyLinkLocal = "fe80::1" as Ip
  * the password only from the session's source address, so the probe must come from a different address.
  * Tries a second address of this node, then IPv6 link-local addresses. Returns undefined if neither is available.
  */
-export async function findAlternateSourceIpForBgpProbe(
-  { link, peer, gateway }: NextHopToBgpPeer,
-  { source, mac }: { readonly source: Ip; readonly mac: Uint8Array },
+export async function findIpPairExemptFromBgpPassword(
+  nextHop: NextHopToBgpPeer,
+  nextHopMac: Uint8Array,
+  sessionSourceIp: Ip,
   context: DiagnosticProbeContext,
 ): Promise<SourceAndDestinationIps | undefined> {
+  const { link, peer, gateway } = nextHop
   const { host, subject } = context
-  const second = findSecondAddress(link, source, peer, subject.addresses)
+  const second = findSecondAddress(link, sessionSourceIp, peer, subject.addresses)
   if (second !== undefined) return { source: second, destination: peer }
   const own = findOwnAddressInSameSubnet(link, anyLinkLocal)
-  if (own === undefined || own === source || gateway !== undefined) return undefined
+  if (own === undefined || own === sessionSourceIp || gateway !== undefined) return undefined
   const neighbors = host.neighbors(maxNeighborEntriesToRead)
   const known = neighbors.ok
     ? neighbors.value.find(
         (entry) =>
-          entry.interfaceIndex === link.index && areBytesEqual(entry.mac, mac) && isIpv6LinkLocal(entry.address),
+          entry.interfaceIndex === link.index && areBytesEqual(entry.mac, nextHopMac) && isIpv6LinkLocal(entry.address),
       )
     : undefined
-  const destination = parseIp(known?.address ?? "") ?? deriveLinkLocalAddress(mac)
+  const destination = parseIp(known?.address ?? "") ?? deriveLinkLocalAddress(nextHopMac)
   const found = await resolveMac(link, destination, context)
-  return found === formatMac(mac) ? { source: own, destination } : undefined
+  return found === formatMac(nextHopMac) ? { source: own, destination } : undefined
 }
 
 const findSecondAddress = (

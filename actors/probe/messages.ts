@@ -35,10 +35,10 @@ export interface RunNetworkProbesRequest {
   readonly kind: "observe"
   readonly probeNames: readonly ActiveNetworkProbeName[]
   readonly subject: ServiceDiagnosticProbeTargets
-  readonly replyTo: ActorRef<RunNetworkProbesReply>
+  readonly replyTo: ActorRef<NetworkProbeResultsReply>
 }
 
-export interface RunNetworkProbesReply {
+export interface NetworkProbeResultsReply {
   readonly kind: "observations"
   readonly answers: NodeDiagnosticProbeResults["answers"]
 }

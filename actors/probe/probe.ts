@@ -7,7 +7,7 @@ import type { Actor, ActorContext, ThreadEntryPoint } from "../../supervision/ac
 import { formatThrownError } from "../../supervision/describe.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { ServiceStateSeenBySpeaker, ServiceIpsPortsAndEndpoints } from "../announcer/service-details.ts"
-import type { AnnouncerCommand } from "../announcer/messages.ts"
+import type { AnnouncerInputMessage } from "../announcer/messages.ts"
 import type { Layer2Command } from "../layer2/messages.ts"
 import type { BgpPeerManagerCommand, BgpPeeringStatus } from "../peers/messages.ts"
 import { queryArpNdpRequestStatistics } from "./arrivals.ts"
@@ -17,7 +17,7 @@ import type {
   RunNetworkProbesRequest,
   ActiveNetworkProbeName,
   RunDiagnosticProbesCommand,
-  RunNetworkProbesReply,
+  NetworkProbeResultsReply,
 } from "./messages.ts"
 import { addNodeNamesToArpNdpReplies } from "./names.ts"
 import { buildServiceProbeTargets } from "./subject.ts"
@@ -25,7 +25,7 @@ import { buildServiceProbeTargets } from "./subject.ts"
 /** The settings of the actor that runs the probes of `troupe diagnose`, including the other actors that it queries. */
 export interface DiagnosticProbeActorConfig {
   readonly nodeName: string
-  readonly announcer: ActorRef<AnnouncerCommand>
+  readonly announcer: ActorRef<AnnouncerInputMessage>
   readonly peers: ActorRef<BgpPeerManagerCommand>
   readonly layer2: ActorRef<Layer2Command>
   /** The entry point of the thread that sends the probes of `troupe diagnose`. The thread is started on demand. */
@@ -87,12 +87,16 @@ async function handleRequest(
   const { clock } = context.environment
   const { announcer, nodeName } = state.config
   const [atMs, fromMs] = [clock.wallMs(), clock.monotonicMs()]
-  const buildRequest = (to: ActorRef<ServiceStateSeenBySpeaker>): AnnouncerCommand => ({
+  const buildRequest = (to: ActorRef<ServiceStateSeenBySpeaker>): AnnouncerInputMessage => ({
     kind: "get-service-details",
     key: service,
     replyTo: to,
   })
-  const reply = await context.ask<AnnouncerCommand, ServiceStateSeenBySpeaker>(announcer, buildRequest, queryTimeoutMs)
+  const reply = await context.ask<AnnouncerInputMessage, ServiceStateSeenBySpeaker>(
+    announcer,
+    buildRequest,
+    queryTimeoutMs,
+  )
   const known = reply.ok ? reply.value.known : undefined
   if (reply.ok && known === undefined) return context.send(replyTo, { kind: "unknown-service" })
   const answers =
@@ -146,13 +150,13 @@ async function observe(
   if (!peersReply.ok)
     return buildFailedDiagnosticProbeResults(probeNames, "the state of the BGP sessions is not available")
   const subject = buildServiceProbeTargets(details.known, details, peersReply.value.sessions, nodeName, details.targets)
-  const buildRequest = (to: ActorRef<RunNetworkProbesReply>): RunNetworkProbesRequest => ({
+  const buildRequest = (to: ActorRef<NetworkProbeResultsReply>): RunNetworkProbesRequest => ({
     kind: "observe",
     probeNames,
     subject,
     replyTo: to,
   })
-  const reply = await context.ask<RunNetworkProbesRequest, RunNetworkProbesReply>(
+  const reply = await context.ask<RunNetworkProbesRequest, NetworkProbeResultsReply>(
     observer,
     buildRequest,
     probeTimeoutMs,

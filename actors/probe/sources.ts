@@ -31,8 +31,8 @@ export function pickExampleClientIpInPrefix(
 }
 
 /**
- * Shortens a list of routes to client subnets. A subnet is left out if this node treats its packets like those of the
- * next larger subnet in the list. Returns the remaining routes, longest prefix first.
+ * Removes each route to a client subnet that behaves the same as the route to its enclosing subnet. Returns the rest,
+ * longest prefix first.
  */
 export function removeRedundantReturnRoutes(routes: readonly RouteToClientSubnet[]): readonly RouteToClientSubnet[] {
   const parsed = routes.flatMap((source) => {
@@ -53,6 +53,5 @@ export function removeRedundantReturnRoutes(routes: readonly RouteToClientSubnet
  * leave through the same interface.
  */
 const hasSameResult = (a: RouteToClientSubnet, b: RouteToClientSubnet): boolean =>
-  // Compare gateways only if `rp_filter` drops the packets. Each node's Pod subnet has its own gateway, and listing
-  // them all would clutter the result.
+  // If `rp_filter` accepts both subnets, ignore their gateways, because each node's Pod subnet has a different one.
   a.accepted === b.accepted && a.returnInterface === b.returnInterface && (a.accepted || a.gateway === b.gateway)

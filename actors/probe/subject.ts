@@ -11,13 +11,14 @@ const maxPorts = 128
 
 /** Collects the addresses, ports, endpoints and peers that may be probed for one Service. */
 export function buildServiceProbeTargets(
-  known: ServiceIpsPortsAndEndpoints,
-  { members, nodes }: Pick<ServiceStateSeenBySpeaker, "members" | "nodes">,
+  service: ServiceIpsPortsAndEndpoints,
+  cluster: Pick<ServiceStateSeenBySpeaker, "members" | "nodes">,
   sessions: readonly BgpSessionReport[],
   nodeName: string,
-  targets: DiagnosticProbeRequestOptions,
+  requestOptions: DiagnosticProbeRequestOptions,
 ): ServiceDiagnosticProbeTargets {
-  const endpoints = known.endpoints.flatMap(({ addresses, tcpPorts = [], nodeName: node, ready = true }) =>
+  const { members, nodes } = cluster
+  const endpoints = service.endpoints.flatMap(({ addresses, tcpPorts = [], nodeName: node, ready = true }) =>
     addresses.flatMap((address) =>
       tcpPorts.map((port): ServiceEndpointToProbe => omitUndefined({ address, port, ready, node })),
     ),
@@ -26,19 +27,19 @@ export function buildServiceProbeTargets(
   const rankLocal = (endpoint: ServiceEndpointToProbe) => Number(endpoint.node === nodeName)
   endpoints.sort((a, b) => rankLocal(b) - rankLocal(a))
   return omitUndefined({
-    addresses: known.addresses.slice(0, maxAddresses),
-    ports: known.ports.filter(({ protocol }) => protocol === "TCP" || protocol === "UDP").slice(0, maxPorts),
+    addresses: service.addresses.slice(0, maxAddresses),
+    ports: service.ports.filter(({ protocol }) => protocol === "TCP" || protocol === "UDP").slice(0, maxPorts),
     endpoints: endpoints.slice(0, maxEndpoints),
     omittedEndpoints: Math.max(0, endpoints.length - maxEndpoints),
-    leader: findAnnouncingNode(known, targets, members, nodes, nodeName),
-    nextHopAddresses: nodes.get(targets.nextHop ?? "")?.internalIPs ?? [],
+    leader: findAnnouncingNode(service, requestOptions, members, nodes, nodeName),
+    nextHopAddresses: nodes.get(requestOptions.nextHop ?? "")?.internalIPs ?? [],
     sessions,
   })
 }
 
 function findAnnouncingNode(
-  known: ServiceIpsPortsAndEndpoints,
-  { leader: node = known.leader, interfaces }: DiagnosticProbeRequestOptions,
+  service: ServiceIpsPortsAndEndpoints,
+  { leader: node = service.leader, interfaces }: DiagnosticProbeRequestOptions,
   members: ServiceStateSeenBySpeaker["members"],
   nodes: ServiceStateSeenBySpeaker["nodes"],
   nodeName: string,

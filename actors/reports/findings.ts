@@ -32,7 +32,7 @@ export function reportServiceProblemsIfDue(
   const findings = allProblems.slice(0, maxServiceProblemsPerReport)
   const omittedCount = allProblems.length - findings.length
   if (omittedCount > 0 && lastReport.omittedCount === 0)
-    log.warn("this node's ServiceReport is full, so some problems with Services are not reported to the controller", {
+    log.warn("this speaker found too many problems with Services, so it reports only some of them to the controller", {
       event: "serviceReport",
       reported: findings.length,
       omittedCount,

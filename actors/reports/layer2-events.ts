@@ -1,6 +1,6 @@
 import { describeNodeFailureCause } from "../../cluster/liveness/silence.ts"
 import type { IpFailoverOrConflictMessage } from "../layer2/messages.ts"
-import { describeSplitBrainFromGossipPartition } from "./split-texts.ts"
+import { describeSplitBrainDetectedByArpNdp } from "./split-texts.ts"
 
 /** A Kubernetes Event for the Services that have `ip`. */
 export interface KubernetesEventForServiceIp {
@@ -12,19 +12,20 @@ export interface KubernetesEventForServiceIp {
 
 /** Converts a layer 2 event into a Kubernetes Event. Returns undefined for events that are only logged. */
 export function toKubernetesEventForServiceIp(
-  { interface: name, mac: own, event }: IpFailoverOrConflictMessage,
-  node: string,
-  handOverReason?: string,
+  failoverOrConflict: IpFailoverOrConflictMessage,
+  nodeName: string,
+  reasonNodeIsIneligible?: string,
 ): KubernetesEventForServiceIp | undefined {
+  const { interface: name, mac: own, event } = failoverOrConflict
   switch (event.kind) {
     case "taken-over": {
       const { ip, from, cause } = event
-      const message = `node "${node}" took over ${ip} on ${name} from node "${from}" because ${describeNodeFailureCause(cause)}`
+      const message = `node "${nodeName}" took over ${ip} on ${name} from node "${from}" because ${describeNodeFailureCause(cause)}`
       return { ip, type: "Normal", reason: "takenOver", message }
     }
     case "split-brain": {
       const { ip, node: other, mac } = event
-      const message = describeSplitBrainFromGossipPartition(node, {
+      const message = describeSplitBrainDetectedByArpNdp(nodeName, {
         ip,
         node: other,
         mac,
@@ -35,13 +36,13 @@ export function toKubernetesEventForServiceIp(
     }
     case "conflict": {
       const { ip, mac } = event
-      const message = `A host that is not a speaker claims ${ip} on ${name} with MAC ${mac}. Node "${node}" announces it with MAC ${own}.`
+      const message = `A host that is not a speaker claims ${ip} on ${name} with MAC ${mac}. Node "${nodeName}" announces it with MAC ${own}.`
       return { ip, type: "Warning", reason: "addressConflict", message }
     }
     case "handed-over": {
       // Record a Kubernetes Event only if this node became ineligible to announce, for example by a drain. A speaker shutdown is
       // routine and needs no Event. A node failure is reported by the node that takes over.
-      if (handOverReason === undefined) return undefined
+      if (reasonNodeIsIneligible === undefined) return undefined
       const { ip, to, mac } = event
       const outcome =
         mac === undefined
@@ -51,7 +52,7 @@ export function toKubernetesEventForServiceIp(
         ip,
         type: mac === undefined ? "Warning" : "Normal",
         reason: "handedOver",
-        message: `Node "${node}" gave up ${ip} on ${name} because ${handOverReason}. ${outcome}`,
+        message: `Node "${nodeName}" gave up ${ip} on ${name} because ${reasonNodeIsIneligible}. ${outcome}`,
       }
     }
     case "yielded":

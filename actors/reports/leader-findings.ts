@@ -11,7 +11,7 @@ import { serviceReachableCondition } from "../../decisions/service-conditions.ts
 import type { ServiceAnnouncementSummary, SpeakerLayer2HealthSnapshot } from "./messages.ts"
 
 /** This node's ARP and NDP counters for each Service, sampled when the Service was first reported unreachable. */
-export type BaselineArpNdpCountersByService = ReadonlyMap<ServiceKey, CounterSample>
+export type ArpNdpCountersAtStartOfOutage = ReadonlyMap<ServiceKey, CounterSample>
 
 interface CounterSample {
   readonly atMs: number
@@ -19,11 +19,17 @@ interface CounterSample {
   readonly replies: number
 }
 
+interface UnreachableServiceDiagnoses {
+  /** The counters to pass to the next call of `diagnoseUnreachableServices`. */
+  readonly baselines: ArpNdpCountersAtStartOfOutage
+  readonly findings: readonly DetectedServiceProblem[]
+}
+
 /** The minimum time to count ARP and NDP packets for an unreachable Service, to learn whether requests or replies get lost. */
 const minObservationMs = 20_000
 /**
- * How much longer ARP and NDP packets are counted for each unreachable Service, before the cause is diagnosed. More
- * Services need more time, because other nodes test their addresses one at a time.
+ * The time that each unreachable Service adds to the wait before diagnosis. Other nodes test the Services' addresses
+ * one at a time.
  */
 const perServiceMs = 2_000
 
@@ -37,19 +43,23 @@ export const isServiceUnreachableFromOtherNodes = (service: ServiceAnnouncementS
  * whether the requests or the replies are lost.
  */
 export function diagnoseUnreachableServices(
-  previousBaselines: BaselineArpNdpCountersByService,
+  countersAtStart: ArpNdpCountersAtStartOfOutage,
   unreachable: ReadonlyMap<ServiceKey, ServiceAnnouncementSummary>,
-  { counters }: Pick<SpeakerLayer2HealthSnapshot, "counters">,
-  self: string,
+  currentCounters: SpeakerLayer2HealthSnapshot["counters"],
+  ownNodeName: string,
   nowMs: number,
-): { readonly baselines: BaselineArpNdpCountersByService; readonly findings: readonly DetectedServiceProblem[] } {
+): UnreachableServiceDiagnoses {
   const sum = (counts: Readonly<Record<string, number>>, ips: readonly string[]) =>
     ips.reduce((total, ip) => total + (counts[ip] ?? 0), 0)
   const baselines = new Map<ServiceKey, CounterSample>()
   const findings: DetectedServiceProblem[] = []
   for (const [service, { uid, ips, conditions }] of unreachable) {
-    const now = { atMs: nowMs, requests: sum(counters.requests, ips), replies: sum(counters.replies, ips) }
-    const known = previousBaselines.get(service)
+    const now = {
+      atMs: nowMs,
+      requests: sum(currentCounters.requests, ips),
+      replies: sum(currentCounters.replies, ips),
+    }
+    const known = countersAtStart.get(service)
     // If the request counter went down, the layer 2 thread has restarted, so take a new baseline.
     const baseline = known !== undefined && known.requests <= now.requests ? known : now
     baselines.set(service, baseline)
@@ -57,7 +67,7 @@ export function diagnoseUnreachableServices(
     const message = conditions?.[serviceReachableCondition.type]?.message ?? ""
     const address = ips.find((ip) => message.includes(` ${ip}:`)) ?? ips[0] ?? ""
     const [requests, replies] = [now.requests - baseline.requests, now.replies - baseline.replies]
-    const [reason, description] = classifyLoss(service, address, self, requests, replies)
+    const [reason, description] = classifyLoss(service, address, ownNodeName, requests, replies)
     findings.push({ service, uid, reason, message: formatServiceFailureSummary(description) })
   }
   return { baselines, findings }
@@ -66,11 +76,11 @@ export function diagnoseUnreachableServices(
 function classifyLoss(
   service: ServiceKey,
   address: string,
-  self: string,
+  ownNodeName: string,
   requests: number,
   replies: number,
 ): readonly [ServiceProblemReason, ServiceFailureSummary] {
-  if (requests === 0) return ["RequestsLost", describeLostArpNdpRequests(service, address, self)]
-  if (replies === 0) return ["NotAnswering", summarizeMissingArpNdpReply(service, address, self)]
-  return ["RepliesLost", describeLostArpNdpReplies(service, address, self, true)]
+  if (requests === 0) return ["RequestsLost", describeLostArpNdpRequests(service, address, ownNodeName)]
+  if (replies === 0) return ["NotAnswering", summarizeMissingArpNdpReply(service, address, ownNodeName)]
+  return ["RepliesLost", describeLostArpNdpReplies(service, address, ownNodeName, true)]
 }

@@ -11,7 +11,7 @@ import {
   listSplitBrainServiceProblems,
 } from "./split-brains.ts"
 import {
-  type BaselineArpNdpCountersByService,
+  type ArpNdpCountersAtStartOfOutage,
   isServiceUnreachableFromOtherNodes,
   diagnoseUnreachableServices,
 } from "./leader-findings.ts"
@@ -57,7 +57,7 @@ interface ReportsState {
   readonly reported: LastWrittenServiceProblemsReport
   /** The Services that this node announces by layer 2 but that other nodes report as unreachable. */
   readonly unreachable: Map<ServiceKey, ServiceAnnouncementSummary>
-  readonly baselines: BaselineArpNdpCountersByService
+  readonly baselines: ArpNdpCountersAtStartOfOutage
   readonly startedMs: number
   /** The time at which this actor last checked the Services for problems. */
   readonly checkedMs: number
@@ -256,7 +256,13 @@ function checkFindings(before: ReportsState, context: ActorContext<Message>): Re
   // Postpone the check until the announcer actor has sent the state of the Services.
   if (services === undefined) return scheduleCheck(state, context)
   const splits = refreshDetectedSplitBrains(state.splits, networkState, config.nodeName, nowMs)
-  const own = diagnoseUnreachableServices(state.baselines, state.unreachable, networkState, config.nodeName, nowMs)
+  const own = diagnoseUnreachableServices(
+    state.baselines,
+    state.unreachable,
+    networkState.counters,
+    config.nodeName,
+    nowMs,
+  )
   const { baselines } = own
   const findings = [
     ...listSplitBrainServiceProblems(splits, services, networkState),

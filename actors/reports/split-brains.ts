@@ -5,7 +5,7 @@ import { serviceSplitBrainCondition } from "../../decisions/service-conditions.t
 import type { ServiceAnnouncementSummary, SpeakerLayer2HealthSnapshot } from "./messages.ts"
 import {
   describeSplitBrainDetectedInRedis,
-  describeSplitBrainFromGossipPartition,
+  describeSplitBrainDetectedByArpNdp,
   type DetectedSplitBrain,
 } from "./split-texts.ts"
 
@@ -32,7 +32,7 @@ export function recordSplitBrain(
 ): DetectedSplitBrains {
   if (event.kind === "split-brain") {
     const { ip, node, mac } = event
-    const message = describeSplitBrainFromGossipPartition(self, { ip, node, mac, interface: name, ownMac })
+    const message = describeSplitBrainDetectedByArpNdp(self, { ip, node, mac, interface: name, ownMac })
     return addSplits(splitBrains, [{ ip, node, reason: "GossipSplit", message, lastSeenMs: nowMs }])
   }
   if (event.kind !== "contested" && event.kind !== "yielded") return splitBrains
@@ -100,9 +100,8 @@ export function listSplitBrainServiceProblems(
 }
 
 /**
- * Rebuilds the report of an ongoing split brain from the Service's `SplitBrain` condition, so that a speaker restart
- * does not clear the condition. Returns undefined unless this node is leaving one of the Service's addresses to another
- * node.
+ * Recovers an ongoing split brain from the Service's `SplitBrain` condition, for example after a speaker restart.
+ * Returns undefined unless this node has withdrawn one of the Service's addresses.
  */
 function buildFindingFromCondition(
   { conditions, ips }: ServiceAnnouncementSummary,

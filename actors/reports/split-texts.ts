@@ -10,7 +10,7 @@ export interface DetectedSplitBrain extends Pick<DetectedServiceProblem, "reason
   readonly lastSeenMs: number
 }
 
-interface ObservedClaim {
+interface ConflictingArpNdpAnnouncement {
   readonly ip: string
   readonly node: string
   readonly mac: string
@@ -20,20 +20,23 @@ interface ObservedClaim {
 }
 
 /** Builds the Event and condition message for a node that still announces an address although gossip considers it dead. */
-export const describeSplitBrainFromGossipPartition = (
-  self: string,
-  { ip, node, mac, interface: name, ownMac }: ObservedClaim,
-): string =>
-  `split brain: node "${node}" announces ${ip} with MAC ${mac}, although gossip on node "${self}" considers "${node}" dead. Node "${self}" saw the announcement on its interface ${name} (${ownMac})`
+export const describeSplitBrainDetectedByArpNdp = (
+  ownNodeName: string,
+  announcement: ConflictingArpNdpAnnouncement,
+): string => {
+  const { ip, node, mac, interface: name, ownMac } = announcement
+  return `split brain: node "${node}" announces ${ip} with MAC ${mac}. Node "${ownNodeName}" saw the announcement on its interface ${name} (${ownMac}). Both nodes announce the address, because gossip on "${ownNodeName}" considers "${node}" dead`
+}
 
 /** Builds the Event and condition message for a split brain that the witness (an external store) detected. */
 export const describeSplitBrainDetectedInRedis = (
-  self: string,
+  ownNodeName: string,
   ownMacs: readonly string[],
-  { ip, node, macs, epoch, ownEpoch }: SplitBrainAddressConflict,
+  conflict: SplitBrainAddressConflict,
 ): string => {
-  const [own, other] = [`node "${self}" (${ownMacs.join(", ")})`, `node "${node}" (${macs.join(", ")})`]
+  const { ip, node, macs, epoch, ownEpoch } = conflict
+  const [own, other] = [`node "${ownNodeName}" (${ownMacs.join(", ")})`, `node "${node}" (${macs.join(", ")})`]
   const summary = `split brain: Redis (--witness) shows that ${own} and ${other} both announce ${ip}, so traffic may reach either node`
   if (ownEpoch === undefined || epoch === ownEpoch) return summary
-  return `${summary}. Node "${epoch > ownEpoch ? node : self}" started announcing the address more recently`
+  return `${summary}. Node "${epoch > ownEpoch ? node : ownNodeName}" started announcing the address more recently`
 }

@@ -9,7 +9,7 @@ import {
   type BgpUpdateEncodingParameters,
   type AdjRibOutSnapshot,
 } from "../../protocols/bgp/rib-out.ts"
-import { adjRibOutNeedsResendMarker } from "../../protocols/bgp/rib-view.ts"
+import { markSentRoutesForResend } from "../../protocols/bgp/rib-view.ts"
 import { buildEndOfRib } from "../../protocols/bgp/update.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
 import type { BgpConnection } from "./connection.ts"
@@ -92,8 +92,7 @@ export function markRoutesForRefresh(
   connection: BgpConnection,
 ): AdjRibOut {
   const { sent, refreshEndDue } = ribOut
-  for (const prefix of sent.keys())
-    if (prefix.includes(":") === (family === "ipv6")) sent.set(prefix, adjRibOutNeedsResendMarker)
+  markSentRoutesForResend(sent, family)
   const { sentBaseline: _, ...rest } = ribOut
   if (!isEnhanced) return rest
   connection.send({ kind: "route-refresh", ...afiSafiByFamily[family], subtype: routeRefreshSubtype.begin })

@@ -113,15 +113,15 @@ export const bgpPeerSupervisorActor: Actor<BgpPeerSupervisorConfig, BgpState, Me
     }),
   receive(state, message, context) {
     switch (message.kind) {
-      case "peers":
+      case "replace-all-peers":
       case "peers-update": {
-        const peers = message.kind === "peers" ? message.peers : state.table.apply(message, context)
+        const peers = message.kind === "replace-all-peers" ? message.peers : state.table.apply(message, context)
         return state.shutdown === undefined && peers !== undefined ? setPeers(state, peers, context) : state
       }
-      case "paths":
+      case "bfd-states":
         for (const [name, { ref, isAlive }] of state.peers)
-          if (isAlive) sendPathState(message.paths, name, ref, context)
-        return { ...state, paths: message.paths }
+          if (isAlive) sendPathState(message.states, name, ref, context)
+        return { ...state, paths: message.states }
       case "routes": {
         const entry = state.peers.get(message.name)
         if (entry?.isAlive === true) context.send(entry.ref, { kind: "routes", replyTo: message.replyTo })

@@ -16,7 +16,7 @@ import type { BgpConnection } from "./connection.ts"
 export interface CollidingBgpSession {
   readonly session: BgpSession
   /** The ID of this session's TCP connection. It is a key of the map `BgpPeerActorState.open`. */
-  readonly connection: number
+  readonly connectionId: number
 }
 
 type CollidingSessionTimer = "hold" | "keepalive"
@@ -36,10 +36,10 @@ export interface BgpCollisionTimerExpiredMessage {
 export const createCollidingBgpSession = (
   config: BgpSessionConfig,
   wasEstablished: boolean,
-  connection: number,
+  inboundConnectionId: number,
 ): CollidingBgpSession => ({
   session: { ...createBgpSession({ ...config, passive: true }), isStarted: true, wasEstablished, state: "active" },
-  connection,
+  connectionId: inboundConnectionId,
 })
 
 /**
@@ -47,15 +47,15 @@ export const createCollidingBgpSession = (
  * undefined if the event has closed it.
  */
 export function stepCollidingBgpSessionFsm(
-  { session: before, connection: number }: CollidingBgpSession,
+  colliding: CollidingBgpSession,
   event: BgpFsmEvent,
   connection: BgpConnection | undefined,
   context: ActorContext<BgpCollisionTimerExpiredMessage>,
 ): CollidingBgpSession | undefined {
-  const [session, effects] = stepBgpStateMachine(before, event, context.environment.random.u32())
+  const [session, effects] = stepBgpStateMachine(colliding.session, event, context.environment.random.u32())
   let isClosed = false
   for (const effect of effects) isClosed = perform(effect, connection, context) || isClosed
-  return isClosed ? undefined : { session, connection: number }
+  return isClosed ? undefined : { ...colliding, session }
 }
 
 /** Runs an action of the BGP state machine for the second of two colliding connections. Returns true if that connection ended. */

@@ -112,7 +112,7 @@ export function dispatchEventToCollidingBgpSession(
 ): BgpPeerActorState {
   const { second: before, ...rest } = state
   if (before === undefined) return state
-  const second = stepCollidingBgpSessionFsm(before, event, state.open.get(before.connection), context)
+  const second = stepCollidingBgpSessionFsm(before, event, state.open.get(before.connectionId), context)
   if (second === undefined) return rest
   const opens = event.kind === "open" ? { ...state.opens, received: listCapabilities(event.open) } : state.opens
   return settleCollision({ ...rest, second, opens }, context)
@@ -136,7 +136,7 @@ function dropSecond(state: BgpPeerActorState, context: BgpPeerActorContext): Bgp
   const { second, ...rest } = state
   if (second === undefined) return state
   cancelTimersOfCollidingBgpSession(context)
-  closeCollided(state.open.get(second.connection))
+  closeCollided(state.open.get(second.connectionId))
   return rest
 }
 
@@ -164,6 +164,6 @@ function replaceFirst(
     ...buildBgpTimerRestartEffects(session, context.environment.random.u32()),
     { kind: "state-changed", from: before.state, to: session.state },
   ]
-  const next: BgpPeerActorState = { ...rest, session, connection: second.connection, isInbound: true }
+  const next: BgpPeerActorState = { ...rest, session, connection: second.connectionId, isInbound: true }
   return effects.reduce<BgpPeerActorState>((current, effect) => performBgpSessionEffect(current, effect, context), next)
 }

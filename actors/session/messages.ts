@@ -10,9 +10,9 @@ import type { TcpAoMasterKeyTuple } from "../../supervision/environment.ts"
 export type BgpCommand =
   | DesiredBgpPeersUpdate
   /** Replaces the complete list of BGP peers and their routes. Sessions to peers that are not listed are closed. */
-  | { readonly kind: "peers"; readonly peers: readonly DesiredBgpPeer[] }
+  | { readonly kind: "replace-all-peers"; readonly peers: readonly DesiredBgpPeer[] }
   /** Notifies the BGP backend of the current state of each peer's BFD session. */
-  | { readonly kind: "paths"; readonly paths: BfdStatesByBgpPeer }
+  | { readonly kind: "bfd-states"; readonly states: BfdStatesByBgpPeer }
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<BgpBackendStatusReport> }
   /** Requests the routes of one peer. The report is empty for an unknown peer. */
   | { readonly kind: "routes"; readonly name: string; readonly replyTo: ActorRef<AdvertisedRoutesReport> }

@@ -95,7 +95,7 @@ function handle(
         (next, event) =>
           next.connection === message.connection
             ? dispatchBgpSessionEvent(next, event, context)
-            : next.second?.connection === message.connection
+            : next.second?.connectionId === message.connection
               ? dispatchEventToCollidingBgpSession(next, event, context)
               : next,
         state,

@@ -83,7 +83,7 @@ function isLocalSpeaker(
 }
 
 /** Returns true if the options select all daemons of a cluster or lab. Returns false if they select one daemon or node. */
-export const doesCommandTargetAllDaemons = async (options: DaemonSelectionOptions): Promise<boolean> =>
+export const areAllControllersAndSpeakersSelected = async (options: DaemonSelectionOptions): Promise<boolean> =>
   (options.socket ?? options.address ?? options.node) === undefined &&
   !isLocalSpeaker(options, await selectKubeconfigOrRunningTestLab(options))
 

@@ -34,7 +34,7 @@ import { indexSpeakerStatusesByNode } from "../planning/live-state.ts"
 import type { EventHistoryHttpResponse } from "../../actors/history/messages.ts"
 import { listServiceAddresses, deduplicate } from "../../diagnosis/text.ts"
 import { listSuspectOrDeadMembers } from "../status/checks.ts"
-import { findGossipPartitions, correctPredictedLeaderFromSpeakerStatus } from "./speaker-views.ts"
+import { findGossipPartitions, correctAnnouncingNodesFromSpeakerStatus } from "./speaker-views.ts"
 import { findPastServiceInterruptions } from "./disruptions.ts"
 import { getServiceKey } from "../connect/select-services.ts"
 
@@ -134,7 +134,7 @@ export function buildDiagnosisInputsForAllServices(
       })
       const elected = predictServiceAnnouncingNodes(service, endpoints, active, speakerContext)
       const pool = findPool(service)
-      const announcement = correctPredictedLeaderFromSpeakerStatus(elected, service, pool, statuses)
+      const announcement = correctAnnouncingNodesFromSpeakerStatus(elected, service, pool, statuses)
       const known = listSessions(announcement, statuses, sessions)
       const spec = getObjectAt(manifests.get(key), "spec")
       const ownSlices = slices.get(key) ?? []

@@ -24,8 +24,8 @@ export function findGossipPartitions(statuses: readonly SpeakerStatus[]): Servic
  * differ after missed heartbeats have caused a failover, and during a gossip partition. If several nodes answer, selects the node
  * in the larger partition.
  */
-export function correctPredictedLeaderFromSpeakerStatus(
-  predicted: NodesAnnouncingService,
+export function correctAnnouncingNodesFromSpeakerStatus(
+  prediction: NodesAnnouncingService,
   service: ParsedService,
   pool: ValidatedAddressPool | undefined,
   statuses: readonly SpeakerStatus[],
@@ -33,18 +33,18 @@ export function correctPredictedLeaderFromSpeakerStatus(
   const [address] = listServiceAddresses({ service })
   const hasTaken = ({ liveness }: SpeakerStatus) => liveness?.report?.taken.some((ip) => ip === address) === true
   function isElected({ node, liveness }: SpeakerStatus): boolean {
-    const decision = predicted.verdicts.get(node)?.decision
+    const decision = prediction.verdicts.get(node)?.decision
     const hasYielded = liveness?.report?.yielded.some((ip) => ip === address) === true
     return decision?.kind === "considered" && decision.layer2.decision.kind === "announce" && !hasYielded
   }
   const claimants = [...statuses.filter(hasTaken), ...statuses.filter(isElected)]
   const node = claimants.toSorted((a, b) => listAliveMembers(b).length - listAliveMembers(a).length)[0]?.node
-  if (node === undefined || predicted.layer2 === undefined || node === predicted.layer2.node) return predicted
+  if (node === undefined || prediction.layer2 === undefined || node === prediction.layer2.node) return prediction
   const covering = pool?.l2Advertisements.filter(
     ({ nodes, serviceSelectors }) => nodes.has(node) && hasNoSelectorsOrMatchesAny(serviceSelectors, service.labels),
   )
   return {
-    ...predicted,
+    ...prediction,
     layer2: { node, interfaces: covering?.length ? mergeAdvertisementInterfaces(covering) : "all" },
   }
 }

@@ -87,14 +87,19 @@ export function describeDiagnoses(
     ] as const
   ).flatMap(([group, state]) => (group.length === 0 ? [] : `${group.length} ${state}`))
   const { untestable } = summarizeDiagnosticChecks(works.flatMap(({ checks }) => checks))
-  const limits =
-    untestable.length === 0 ? "" : ` The following cannot be tested from inside the cluster: ${formatList(untestable)}.`
+  const omitted = untestable.length - maxUntestable
+  const summary = [
+    `${pluralize(diagnoses.length, "Service")}: ${counts.join(", ")}.`,
+    ...untestable.slice(0, maxUntestable),
+    ...(omitted > 0 ? [`${pluralize(omitted, "more check")} gave no result.`] : []),
+  ]
   const hint = isVerbose
     ? []
     : broken.slice(0, 1).map(({ service }) => `For details, run: troupe diagnose service ${service}`)
-  return [...details, `${pluralize(diagnoses.length, "Service")}: ${counts.join(", ")}.${limits}`, ...hint].join("\n")
+  return [...details, summary.join(" "), ...hint].join("\n")
 }
 
+const maxUntestable = 4
 const maxWarnings = 5
 
 function formatWarnings(all: readonly ServiceReachabilityDiagnosis[]): readonly string[] {

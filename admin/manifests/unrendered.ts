@@ -21,12 +21,12 @@ import {
 
 /** A document that cannot be applied as is, such as a kustomize patch or a template. `text` explains how to render it. */
 export interface ManifestNeedsRenderingError extends ManifestFileError {
-  /** The document's schema violations that would remain after it is rendered. */
+  /** The schema errors that applying the kustomize patch or filling in the template would not fix. */
   readonly errors: readonly ManifestFileError[]
 }
 
 /** Parsed manifests. Documents that are not complete objects yet, such as templates and kustomize patches, are listed apart. */
-export interface ManifestsWithPatchesAndTemplates extends ParsedManifests {
+export interface RenderedAndUnrenderedManifests extends ParsedManifests {
   readonly unrendered: readonly ManifestNeedsRenderingError[]
   /** The namespace of the MetalLB resources. Undefined if no file names one. */
   readonly namespace: string | undefined
@@ -42,10 +42,10 @@ const needsRendering = ({ text }: ManifestFileError): boolean =>
  * Separates complete objects from documents that must be rendered first: patches, templates and objects with variables. The
  * kustomization files near the manifests are used to recognize patches.
  */
-export function separateManifestPatchesAndTemplates(
+export function separateRenderedFromUnrenderedManifests(
   parsed: ParsedManifests,
   kustomizationFiles: readonly ManifestObjectInFile[] = [],
-): ManifestsWithPatchesAndTemplates {
+): RenderedAndUnrenderedManifests {
   const { manifests, errors: parseErrors } = parsed
   const kustomizations = [...manifests, ...kustomizationFiles].filter(isKustomization)
   const patchFiles = new Set(

@@ -15,7 +15,7 @@ import { decideAllocation, hasReleasedAddressOrPort } from "../../decisions/allo
 import { buildDesiredServiceStatus, applyPendingServiceStatusWrite } from "../../decisions/allocation/pending-write.ts"
 import {
   findIpsTakenByNodesAndBgpPeers,
-  findServiceIpsAssignedByOthers,
+  findServiceIpsNotFromThisController,
 } from "../../decisions/allocation/addresses-in-use.ts"
 import type { AllocationDecisionWithReasons } from "../../decisions/allocation/outcome.ts"
 import { ServiceReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
@@ -99,7 +99,7 @@ export class IpAllocationDryRun {
     const { key } = service
     const { loadBalancerClass } = this.#options
     const entry = this.#services.get(key)
-    this.#reservations.setKnownUses(key, findServiceIpsAssignedByOthers(service, loadBalancerClass))
+    this.#reservations.setKnownUses(key, findServiceIpsNotFromThisController(service, loadBalancerClass))
     if (
       (service.loadBalancerClass ?? "") !== loadBalancerClass ||
       (entry === undefined && !needsAllocationReconcile(service))

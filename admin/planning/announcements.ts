@@ -25,7 +25,7 @@ import { listLayer2LeaderAndStandbys } from "../../diagnosis/steps/unannounced/r
 export interface SpeakerConfigurationsByNode extends Pick<ParsedClusterObjects, "ignoresExcludeLabel"> {
   readonly snapshots: ReadonlyMap<string, ValidatedLoadBalancerConfig>
   /** Returns the other Services that share an IP address, and therefore a layer 2 election, with this Service. */
-  readonly listSharers: (service: ParsedService) => readonly ServiceWithEndpoints[]
+  readonly listServicesSharingIp: (service: ParsedService) => readonly ServiceWithEndpoints[]
   /**
    * The configuration for the whole cluster, with the BGPPeers and BGPAdvertisements of all nodes. Absent if no valid
    * configuration can be built.
@@ -62,7 +62,7 @@ export function buildSpeakerConfigurationsByNode(
   return omitUndefined({
     snapshots,
     ignoresExcludeLabel: parsedObjects.ignoresExcludeLabel,
-    listSharers: createSharerLookup(parsedObjects),
+    listServicesSharingIp: createSharerLookup(parsedObjects),
     // If some resources are invalid, use the previous configuration. Without one, use only the valid resources.
     clusterWide: everywhere.ok ? everywhere.value : (before?.clusterWide ?? validSubset?.snapshot),
     errors: everywhere.ok ? [] : everywhere.error,
@@ -70,7 +70,10 @@ export function buildSpeakerConfigurationsByNode(
   })
 }
 
-function createSharerLookup({ services, endpoints }: ParsedClusterObjects): SpeakerConfigurationsByNode["listSharers"] {
+function createSharerLookup({
+  services,
+  endpoints,
+}: ParsedClusterObjects): SpeakerConfigurationsByNode["listServicesSharingIp"] {
   const listAddresses = (service: ParsedService | undefined) =>
     service?.ingress.flatMap(({ ip }) => parseIp(ip) ?? []) ?? []
   const byAddress = new SecondaryIndex<Ip>()
@@ -127,46 +130,46 @@ export const noAnnouncingNodes: NodesAnnouncingService = { bgp: [], verdicts: ne
 
 /**
  * Predicts which nodes announce a Service, by computing each speaker's decision. All speakers elect the same layer 2
- * node, so by default the election is not repeated for each of them. Set `electsOnEveryNode` to repeat it.
+ * node, so by default the election is not repeated for each of them. Set `repeatLeaderElectionPerNode` to repeat it.
  */
 export function predictServiceAnnouncingNodes(
   service: ParsedService,
   endpoints: ServiceEndpoints | undefined,
-  { snapshots, listSharers, ignoresExcludeLabel }: SpeakerConfigurationsByNode,
-  speakerContext: AnnouncingNodePredictionInputs,
-  electsOnEveryNode = false,
+  configurations: SpeakerConfigurationsByNode,
+  clusterState: AnnouncingNodePredictionInputs,
+  repeatLeaderElectionPerNode = false,
 ): NodesAnnouncingService {
+  const { snapshots, listServicesSharingIp, ignoresExcludeLabel } = configurations
   const verdicts = new Map<string, AnnouncementDecisionWithReasons>()
   const bgp: NodesAnnouncingService["bgp"][number][] = []
   let leader: string | undefined
   let layer2: NodesAnnouncingService["layer2"]
-  const speakers = listSpeakerNodes(speakerContext, snapshots)
-  const group = [{ service, endpoints }, ...listSharers(service)]
+  const speakers = listSpeakerNodes(clusterState, snapshots)
+  const group = [{ service, endpoints }, ...listServicesSharingIp(service)]
   const decide = (on: ClusterStateSeenBySpeaker) =>
     decideServiceAnnouncement(service, endpoints, on, {
       shared: on.speakers === "unknown" ? undefined : groupServicesSharingOneIp(group, on),
     })
   const decideOn = (nodeName: string, snapshot: ValidatedLoadBalancerConfig, shouldElect: boolean) =>
-    speakerContext.live?.getVerdict(nodeName, service.key) ??
-    decide(buildClusterView(nodeName, snapshot, speakerContext, shouldElect, ignoresExcludeLabel))
+    clusterState.live?.getVerdict(nodeName, service.key) ??
+    decide(buildClusterView(nodeName, snapshot, clusterState, shouldElect, ignoresExcludeLabel))
   for (const node of speakers) {
     const snapshot = snapshots.get(node)
     if (snapshot === undefined) continue
-    const verdict = decideOn(node, snapshot, electsOnEveryNode || leader === undefined || leader === node)
+    const verdict = decideOn(node, snapshot, repeatLeaderElectionPerNode || leader === undefined || leader === node)
     verdicts.set(node, verdict)
     const { decision } = verdict
     if (decision.kind !== "considered") continue
     leader ??= listLayer2LeaderAndStandbys(verdict)[0]
     if (decision.bgp.decision.kind !== "announce") continue
     for (const { prefix, peers } of decision.bgp.decision.routes) {
-      const active = speakerContext.live?.getPeers(node) ?? listNodePeers(snapshot, speakerContext.nodes.get(node))
+      const active = clusterState.live?.getPeers(node) ?? listNodePeers(snapshot, clusterState.nodes.get(node))
       // An advertisement without a list of peers selects all of them.
       const selected = active.filter((name) => peers.length === 0 || peers.includes(name))
       if (selected.length > 0) bgp.push({ node, prefix, peers: selected })
     }
   }
-  // Compute the decision of the elected layer 2 node, to learn whether and on which interfaces it announces the
-  // address.
+  // Look up the configuration of the node that won the layer 2 election, to predict which interfaces it announces on.
   const own = leader === undefined ? undefined : snapshots.get(leader)
   if (leader !== undefined && own !== undefined) {
     const verdict = decideOn(leader, own, true)
@@ -191,12 +194,12 @@ function listSpeakerNodes(
 function buildClusterView(
   nodeName: string,
   snapshot: ValidatedLoadBalancerConfig,
-  speakerContext: AnnouncingNodePredictionInputs,
+  clusterState: AnnouncingNodePredictionInputs,
   shouldElect: boolean,
   ignoreExcludeLoadBalancer: boolean,
 ): ClusterStateSeenBySpeaker {
-  const { nodes, loadBalancerClass, live } = speakerContext
-  const speakers = live?.speakers ?? speakerContext.speakers
+  const { nodes, loadBalancerClass, live } = clusterState
+  const speakers = live?.speakers ?? clusterState.speakers
   return omitUndefined({
     nodeName,
     snapshot,

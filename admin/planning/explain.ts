@@ -62,7 +62,8 @@ export interface ServiceIpAndAnnouncementExplanation {
     /** Whether each pool could give the Service an address, in the order in which the allocator tries the pools. */
     readonly pools: readonly { readonly pool: string; readonly result: string }[]
     /**
-     * Holds one message if the controller has yet to update the Service's addresses. The message names the right ones.
+     * A message that says which addresses the Service should have. Present only if the controller has yet to update
+     * them.
      */
     readonly due?: readonly string[]
   }
@@ -230,6 +231,7 @@ function explainPools(
   const requested = parseRequestedAddresses(service)
   const requestedName = getRequestedPool(service)
   const assigned = reasons.find((reason) => reason.kind === "assigned")
+  const noNewAddress = "the Service gets no new address from this pool"
   return order.map((pool) => {
     const refusals = reasons.filter((reason) => reason.kind === "pool-skipped" && reason.pool === pool.name)
     const refused = checkServiceMayUsePool(pool, service)
@@ -243,15 +245,14 @@ function explainPools(
       if (requestedName !== "" && !getRequestedPools(service).includes(pool.name))
         return `this pool is skipped because the Service requests pool ${requestedName}`
       const refusal = reasons.findLast((reason) => reason.kind === "not-assigned")
-      if (requestedName !== "")
-        return refusal === undefined ? "this pool is skipped" : describeAllocationReason(refusal)
+      if (requestedName !== "") return refusal === undefined ? noNewAddress : describeAllocationReason(refusal)
       if (!pool.autoAssign)
         return describeAllocationReason({ kind: "pool-skipped", pool: pool.name, cause: "auto-assign-off" })
       if (!tried.includes(pool)) return "this pool is skipped because its serviceAllocation matches no namespace"
-      if (assigned?.method === "retained")
+      if (assigned?.method === "previous-addresses")
         return "this pool is skipped because the Service gets its previous address back"
       if (assigned !== undefined) return `this pool is skipped because the controller prefers pool ${assigned.pool}`
-      return refusal === undefined ? "this pool is skipped" : describeAllocationReason(refusal)
+      return refusal === undefined ? noNewAddress : describeAllocationReason(refusal)
     }
     return { pool: pool.name, result: describeResult() }
   })
@@ -272,8 +273,8 @@ function explainAnnouncements(
     omitUndefined({ nodes, speakers, loadBalancerClass, live }),
     true,
   )
-  // With an invalid configuration, only the running speakers know what they announce. If their status was not fetched,
-  // rely on the ServiceL2Status and ServiceBGPStatus objects that they wrote.
+  // An invalid MetalLB configuration makes the predicted announcements unreliable. Without live data from the speakers,
+  // fall back to the ServiceL2Status and ServiceBGPStatus objects.
   const written = active.omitted === undefined || live !== undefined ? undefined : reported.announced.get(service.key)
   const leader = layer2?.node ?? written?.layer2[0]
   const decided = layer2 && verdicts.get(layer2.node)

@@ -311,7 +311,7 @@ const withDue = (change: ServiceChangeInDryRun, due: ReadonlySet<ServiceKey>): S
         ...change,
         notes: [
           ...change.notes,
-          "the controller will update this Service's address assignment even if you do not apply the planned changes",
+          "this Service's address assignment is already out of date. The controller will update it even if you do not apply your manifests",
         ],
       }
     : change

@@ -8,7 +8,7 @@ import type {
 } from "../../actors/session/messages.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
 import { formatElapsedTime } from "../../common/elapsed.ts"
-import { formatTable, toLabeledRows } from "../table.ts"
+import { formatTable, toKeyValueTableRows } from "../table.ts"
 
 /** One BGP session of one speaker, with its BFD sessions and routes. */
 export interface SpeakerBgpSession {
@@ -75,7 +75,7 @@ export function describeBgpSession({ node, session, bfd, routes }: SpeakerBgpSes
       ? [["BFD", session.bfd]]
       : bfd.length === 0
         ? [["BFD", "disabled"]]
-        : bfd.flatMap((report) => toLabeledRows("BFD", describeBfd(report, nowMs)))),
+        : bfd.flatMap((report) => toKeyValueTableRows("BFD", describeBfd(report, nowMs)))),
   ]
   lines.push(formatTable(items.map(([label = "", text = ""]) => [`  ${label}`, text])), "")
   if (session.messages !== undefined) lines.push(formatMessageCounts(session.messages))
@@ -107,7 +107,7 @@ function describeImport({ imported }: BgpSessionReport): string[][] {
   const left = Object.entries(rejected).filter(([, count]) => count > 0)
   return [
     ["imported", `${accepted} routes (limit ${maximum})`],
-    ...(surplus ? [["", "the peer exceeded the limit, so some routes were dropped"]] : []),
+    ...(surplus ? [["", "the speaker dropped routes that exceeded the import limit"]] : []),
     ...(left.length === 0 ? [] : [["rejected", left.map(([reason, count]) => `${count} ${reason}`).join(", ")]]),
   ]
 }
@@ -136,7 +136,7 @@ function describeNegotiated(negotiated: NegotiatedBgpParametersReport): string[]
         `extended next hop ${formatYesNo(negotiated.extendedNextHop)}`,
       ].join(", "),
     ],
-    ...toLabeledRows("graceful restart", describeGracefulRestart(restart)),
+    ...toKeyValueTableRows("graceful restart", describeGracefulRestart(restart)),
   ]
 }
 
@@ -145,8 +145,8 @@ function describeGracefulRestart(restart: NegotiatedBgpParametersReport["restart
   return [
     `the peer keeps routes for ${restart.seconds} s after the session drops`,
     restart.notifications
-      ? "the peer also keeps routes after a BGP NOTIFICATION"
-      : "the peer does not keep routes after a BGP NOTIFICATION",
+      ? "graceful restart applies even after a BGP NOTIFICATION"
+      : "graceful restart does not apply after a BGP NOTIFICATION",
   ]
 }
 
@@ -156,7 +156,7 @@ const formatFamily = (family: IpFamily): string => (family === "ipv4" ? "IPv4 un
 
 /** Returns one table row for each BGP capability. */
 const describeCapabilities = (label: string, capabilities: BgpSessionReport["offered"] = []): string[][] =>
-  toLabeledRows(
+  toKeyValueTableRows(
     label,
     capabilities.map(({ text }) => text),
   )

@@ -15,7 +15,7 @@ export function describeDrainStatus(status: NodeDrainStatus): string {
     ([peer, count]) => `  peer ${peer} still has ${count} prefixes from this node`,
   )
   const notes = services.some(({ state }) => state === "retained")
-    ? ["  some Services cannot move: their next node's speaker does not support drains"]
+    ? ["  some Services cannot move, because other speakers do not support troupe drain"]
     : []
   return [describeNode(status), ...(rows.length === 0 ? [] : [formatTable(rows)]), ...notes, ...left].join("\n")
 }
@@ -23,7 +23,7 @@ export function describeDrainStatus(status: NodeDrainStatus): string {
 function describeNode({ node, ineligibleReason, done }: NodeDrainStatus): string {
   if (ineligibleReason === undefined) return `${node} is not drained and may announce Services`
   const reason = describeNodeIneligibleReason(ineligibleReason)
-  return done ? `${node} announces nothing: ${reason}` : `${node} is handing over its Services: ${reason}`
+  return done ? `${node} announces nothing: ${reason}` : `${node} is moving its Services to other nodes: ${reason}`
 }
 
 function describe({ state, to, isOnlyCandidate }: NodeDrainProgressForService): string {
@@ -35,7 +35,7 @@ function describe({ state, to, isOnlyCandidate }: NodeDrainProgressForService): 
     case "handing-over":
       return `the Service is moving to ${to ?? "another node"}`
     case "moved":
-      return to === undefined ? "other nodes announce the Service" : `the Service has moved to ${to}`
+      return to === undefined ? "other nodes announce the Service" : `node ${to} announces the Service`
     case "retained":
       return "this node still announces the Service"
     case "unannounced":

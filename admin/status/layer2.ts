@@ -7,7 +7,7 @@ import type {
 import { describeNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import { listLayer2LeaderAndStandbys } from "../../diagnosis/steps/unannounced/reasons.ts"
-import { formatTable, toLabeledRows } from "../table.ts"
+import { formatTable, toKeyValueTableRows } from "../table.ts"
 
 /** Which nodes announce one Service by layer 2, or why none does, merged from the status of all speakers. */
 interface Layer2ServiceState {
@@ -81,10 +81,10 @@ export function describeSpeakerStatus(status: SpeakerStatus): string {
     ["gossip", describeGossip(gossip)],
     ["liveness", liveness === undefined ? "disabled" : [liveness.state, liveness.reason].filter(Boolean).join(": ")],
     ...(liveness?.state === "on"
-      ? toLabeledRows("heartbeats", describeHeartbeats(liveness.report?.heartbeats ?? {}))
+      ? toKeyValueTableRows("heartbeats", describeHeartbeats(liveness.report?.heartbeats ?? {}))
       : []),
-    ...(policies === undefined ? [] : toLabeledRows("elections", describePolicies(policies))),
-    ...(witness === undefined ? [] : toLabeledRows("witness", describeWitness(witness))),
+    ...(policies === undefined ? [] : toKeyValueTableRows("elections", describePolicies(policies))),
+    ...(witness === undefined ? [] : toKeyValueTableRows("witness", describeWitness(witness))),
     ["layer 2", `${counts.layer2} Services announced, interfaces ${status.interfaces.join(", ") || "none"}`],
     ["BGP", `${counts.bgp} Services announced, ${up} of ${sessions.length} sessions established`],
     ["BFD", `${status.bfd.filter(({ state }) => state === "up").length} of ${status.bfd.length} sessions up`],
@@ -94,9 +94,13 @@ export function describeSpeakerStatus(status: SpeakerStatus): string {
 
 function describeHeartbeats(interfaces: Readonly<Record<string, Layer2HeartbeatStatus>>): string[] {
   const lines = Object.entries(interfaces).flatMap(([name, { responsive, unresponsive }]) => {
-    if (responsive.length === 0) return [`no other speaker replies on ${name}, so failover takes seconds`]
+    if (responsive.length === 0)
+      return [
+        `no other speaker answers heartbeats on interface ${name}`,
+        `without heartbeats, a failover on ${name} takes seconds`,
+      ]
     return [
-      `this speaker monitors ${responsive.join(", ")} on ${name}`,
+      `heartbeats on interface ${name} reach ${responsive.join(", ")}`,
       ...(unresponsive.length === 0 ? [] : [`this speaker gets no reply from ${unresponsive.join(", ")} on ${name}`]),
     ]
   })
@@ -104,15 +108,19 @@ function describeHeartbeats(interfaces: Readonly<Record<string, Layer2HeartbeatS
 }
 
 function describePolicies({ state, reason, claims }: Layer2ElectionPoliciesStatus): string[] {
-  if (state === "off") return [`layer 2 election policies are off: ${reason}`]
-  return ["layer 2 election policies are on", `the "sticky" policy (no failback) keeps ${claims} IPs on this node`]
+  if (state === "off") return [`the policies for electing the announcing node are off: ${reason}`]
+  return [
+    "the policies for electing the announcing node are on",
+    `the "sticky" policy (no failback) keeps ${claims} IPs on this node`,
+  ]
 }
 
 function describeWitness({ displayUrl, up, claims, conflicts, yielded }: SplitBrainDetectionStatus): string[] {
   if (up === undefined) return [`Redis has not answered yet at ${displayUrl}`]
   if (!up) return [`Redis does not answer at ${displayUrl}`]
   return [
-    `this node has recorded ${claims} IPs in ${displayUrl}`,
+    `Redis is reachable at ${displayUrl}`,
+    `Redis tracks ${claims} of this node's IPs to detect split brains`,
     ...conflicts.map(({ ip, node }) => `node ${node} also announces ${ip}`),
     ...yielded.map((ip) => `this node withdrew ${ip} to end a split brain`),
   ]

@@ -8,7 +8,7 @@ import { waitForHttpResponseFromEveryNode } from "../../dev-cluster/demo.ts"
 import { wrapCommandToDieWithParent, killAndWait } from "../../dev-cluster/process.ts"
 import {
   type HttpPollResult,
-  isReusingFailedRequestSourcePort,
+  mayMatchStaleConntrackEntry,
   startHttpPollingClient,
 } from "../../dev-cluster/polling-client.ts"
 import { waitForSpeakerRollout } from "../../dev-cluster/troupe.ts"
@@ -115,7 +115,7 @@ function watchPods({ kubeconfig }: DevCluster) {
 function failures(all: readonly HttpPollResult[], fromMs: number, seconds: number): Omit<NodeLossResult, "notReadyMs"> {
   const results = all.filter(({ atMs }) => atMs >= fromMs && atMs < fromMs + seconds * 1000)
   const failed = results.filter(({ error }) => error !== undefined).toSorted((a, b) => a.atMs - b.atMs)
-  const reused = failed.filter((one) => isReusingFailedRequestSourcePort(one, failed))
+  const reused = failed.filter((one) => mayMatchStaleConntrackEntry(one, failed))
   const times = (some: readonly HttpPollResult[]) => some.map(({ atMs }) => atMs - fromMs)
   return { requests: results.length, failedMs: times(failed), reusedPortMs: times(reused) }
 }

@@ -26,7 +26,7 @@ export function explainEveryLoadBalancerService(
   const failures: string[] = []
   if (services.length > limit)
     failures.push(
-      `explain: the archive has \`troupe explain\` output for only the first ${limit} of ${services.length} Services`,
+      `the output of \`troupe explain\` was collected for only the first ${limit} of ${services.length} Services`,
     )
   if (services.length === 0) return { files, failures }
   try {

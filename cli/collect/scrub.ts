@@ -3,11 +3,11 @@ const minLength = 6
 const maxLength = 8 * 1024
 const lineOfKey = 24
 /**
- * The maximum length of a string that is searched for although it only looks like a secret. The limit keeps the search
- * fast, because any cluster user can create such strings.
+ * The maximum length of a suspected secret that `troupe collect` redacts everywhere in its archive. The limit keeps
+ * redaction fast, because any cluster user can create such strings.
  */
 const maxUncertainLength = 512
-/** A string that only looks like a secret is skipped if this many search strings start with the same characters. */
+/** Limits how many suspected secrets with the same prefix `troupe collect` redacts, to keep redaction fast. */
 const maxPerPrefix = 16
 
 /**
@@ -91,8 +91,7 @@ function listBase64Forms(bytes: Buffer): readonly string[] {
       .toString("base64")
       .replace(/={1,2}$/, "")
     const from = Math.ceil((offset * 8) / 6)
-    // The last base64 character may also depend on the unknown data that follows the secret. If so, leave it out of the
-    // search string.
+    // Drop the last base64 character if some of its bits would come from the data that follows the secret.
     const to = ((offset + bytes.length) * 8) % 6 === 0 ? encoded.length : encoded.length - 1
     const inner = encoded.slice(from, to)
     return inner.length < minLength ? [] : [inner, inner.replaceAll("+", "-").replaceAll("/", "_")]

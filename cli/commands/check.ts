@@ -69,7 +69,7 @@ export function runPreInstallCheckCommand(options: PreInstallCheckOptions): Prom
     ]
     const isReady = findings.every(({ impact }) => impact !== "first")
     if (isStructuredOutput(options.output)) printJsonOrYaml(options.output, { ready: isReady, findings })
-    else print(describePreInstallFindings(findings))
+    else print(formatPreInstallCheckReport(findings))
     return isReady ? exitCode.ok : exitCode.failed
   })
 }
@@ -90,7 +90,7 @@ async function isDenied(cluster: ApiServerClient, group: string, resource: strin
 }
 
 /** Formats the result of `troupe check --pre`. */
-export function describePreInstallFindings(findings: readonly MetallbMigrationFinding[]): string {
+export function formatPreInstallCheckReport(findings: readonly MetallbMigrationFinding[]): string {
   const { first = [], others = [] } = Object.groupBy(findings, ({ impact }) => (impact === "first" ? impact : "others"))
   const verdict =
     first.length === 0 ? "Troupe would work in this cluster" : "Troupe would not work in this cluster as it is"

@@ -1,10 +1,10 @@
 import { apiGroup } from "../../common/api-group.ts"
 import type { CliCommand } from "../command.ts"
-import { addKubectlCompatNamespaceFlags, addClusterAndNamespaceOptions } from "../connect-options.ts"
+import { addIgnoredNamespaceFlags, addClusterAndNamespaceOptions } from "../connect-options.ts"
 
 /** Adds `troupe cleanup`. */
 export function addCleanupAfterUninstallCommand(program: CliCommand, exit: (code: number) => void): void {
-  addKubectlCompatNamespaceFlags(addClusterAndNamespaceOptions(program.command("cleanup")), "refuse")
+  addIgnoredNamespaceFlags(addClusterAndNamespaceOptions(program.command("cleanup")), "refuse")
     .description("List or remove what an uninstalled Troupe left behind")
     .option("--yes", "Remove it")
     .notes(`

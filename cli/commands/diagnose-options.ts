@@ -14,7 +14,7 @@ export function addDiagnoseCommand(program: CliCommand, exit: (code: number) => 
     .addOption(createLoadBalancerClassCliFlag())
     .option(
       "--from <ip>",
-      "IP address of a client. Checks that the nodes have a route back to that address (default: the last client that sent an ARP request)",
+      "Check that the nodes have a route back to this client IP address (default: the client that last sent an ARP request for the Service's address)",
     )
     .option("--no-probe", "Check only the cluster's state, and send no test packets")
     .option("--wait", "Repeat the checks until all pass")

@@ -32,9 +32,7 @@ Exit code: 0 every daemon responded; 1 a daemon did not.`)
       ),
     )
   addDaemonSelectionOptions(history.command("replay [files...]"))
-    .description(
-      "Check that the recorded inputs of past address assignments and announcements still give the same results",
-    )
+    .description("Recompute past address assignments and announcements, and show those whose result differs now")
     .addOption(createOutputFormatCliFlag())
     .notes(`
 The daemons record the inputs of each decision. This command recomputes from them which address a Service gets and which node

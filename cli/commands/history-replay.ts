@@ -1,7 +1,7 @@
 import {
-  type PastDecisionThatDiffersOnReplay,
+  type EventHistoryReplayMismatch,
   type EventHistoryReplayResult,
-  recomputePastAllocationsAndAnnouncements,
+  verifyEventHistoryByReplay,
 } from "../../actors/history/replay.ts"
 import { describeEventHistoryEntry } from "../../actors/history/describe.ts"
 import { UserError } from "../../common/user-error.ts"
@@ -37,11 +37,11 @@ export async function runReplayEventHistoryCommand(files: readonly string[], opt
   else {
     if (differences.length > 0) print(formatTable(differences.flatMap(formatDifference)))
     print(
-      `The replay gave the recorded result for ${same} of ${same + differences.length} address assignments and announcements.`,
+      `Troupe recomputed ${same + differences.length} past address assignments and announcements. The result is unchanged for ${same} of them.`,
     )
     if (unknown > 0)
       print(
-        `The replay skipped ${unknown} address assignments or announcements, because the cluster state at their time was not recorded.`,
+        `Troupe could not recompute ${unknown} past address assignments or announcements, because the cluster state at that time was not recorded.`,
       )
   }
   for (const error of silent) printError(`troupe: ${error}`)
@@ -61,7 +61,7 @@ async function fetchRecordings(options: ReplayOptions) {
 
 function replayRecording({ name, entries }: SavedEventHistory): EventHistoryReplayResult {
   try {
-    return recomputePastAllocationsAndAnnouncements(entries)
+    return verifyEventHistoryByReplay(entries)
   } catch (thrown) {
     // Replaying failed, so the history file was either written by an incompatible Troupe version or edited.
     const { version } = entries.findLast((entry) => entry.type === "started") ?? { version: "unknown" }
@@ -71,12 +71,12 @@ function replayRecording({ name, entries }: SavedEventHistory): EventHistoryRepl
   }
 }
 
-const formatDifference = ({ by, was, now }: PastDecisionThatDiffersOnReplay & { readonly by: string }) => [
+const formatDifference = ({ by, was, now }: EventHistoryReplayMismatch & { readonly by: string }) => [
   [formatLocalTime(was.atMs), "then", describeEventHistoryEntry(was, by)],
   ["", "now", describeNow(now, by)],
 ]
 
-function describeNow(now: PastDecisionThatDiffersOnReplay["now"], daemonName: string): string {
+function describeNow(now: EventHistoryReplayMismatch["now"], daemonName: string): string {
   if ("type" in now && now.type === "unchanged")
     return `${daemonName} changes nothing${now.reason ? `: ${now.reason}` : ""}`
   if ("type" in now) return describeEventHistoryEntry(now, daemonName)

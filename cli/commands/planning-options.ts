@@ -6,7 +6,7 @@ import type { CliCommand } from "../command.ts"
 import {
   clusterSelectionFlags,
   addKubeconfigAndContextOptions,
-  addKubectlCompatNamespaceFlags,
+  addIgnoredNamespaceFlags,
   serviceArgumentHelpText,
   addClusterAndNamespaceOptions,
   createLoadBalancerClassCliFlag,
@@ -26,7 +26,7 @@ const createStateOption = () =>
 /** Adds `troupe config check`, `troupe plan`, `troupe explain` and `troupe migrate`. */
 export function addDryRunCommands(program: CliCommand, exit: (code: number) => void): void {
   const config = program.command("config").description("Validate the configuration")
-  addKubectlCompatNamespaceFlags(addKubeconfigAndContextOptions(config.command("check")))
+  addIgnoredNamespaceFlags(addKubeconfigAndContextOptions(config.command("check")))
     .description("Validate manifests or the resources in a cluster")
     .addOption(createFilesOption("Files, directories, or - (default: the cluster's resources)"))
     .addOption(createRecursiveOption())
@@ -95,7 +95,7 @@ Exit code: 0 the Service is announced, or the node is alive; 2 the Service is pe
     })
 
   const migrate = program.command("migrate").description("Prepare a migration from MetalLB")
-  addKubectlCompatNamespaceFlags(addClusterAndNamespaceOptions(migrate.command("check")))
+  addIgnoredNamespaceFlags(addClusterAndNamespaceOptions(migrate.command("check")))
     .description("Show what changes when Troupe replaces the installed MetalLB")
     .addOption(createOutputFormatCliFlag())
     .notes(`

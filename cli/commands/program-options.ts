@@ -1,6 +1,6 @@
 import type { CliCommand } from "../command.ts"
 import {
-  addKubectlCompatNamespaceFlags,
+  addIgnoredNamespaceFlags,
   addDaemonSelectionOptions,
   createOutputFormatCliFlag,
   daemonSelectionHelpText,
@@ -8,7 +8,7 @@ import {
 
 /** Adds `troupe version` and `troupe completion`. */
 export function addVersionAndCompletionCommands(program: CliCommand, exit: (code: number) => void): void {
-  addKubectlCompatNamespaceFlags(addDaemonSelectionOptions(program.command("version")))
+  addIgnoredNamespaceFlags(addDaemonSelectionOptions(program.command("version")))
     .description("Show the versions of this command and the daemons")
     .option("--client", "Show only the client version, without contacting the daemons")
     .addOption(createOutputFormatCliFlag())

@@ -8,7 +8,7 @@ import { printError, print } from "../../common/output.ts"
 import { selectKubeconfigOrRunningTestLab, withClusterClient } from "../../admin/connect/cluster.ts"
 import {
   type DaemonSelectionOptions,
-  doesCommandTargetAllDaemons,
+  areAllControllersAndSpeakersSelected,
   withSelectedDaemons,
 } from "../../admin/connect/daemons.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
@@ -111,7 +111,7 @@ async function waitUntilHealthy(
  * @throws {UserError} if no speaker responds.
  */
 export async function runStatusCommand(options: StatusCommandOptions): Promise<number> {
-  const read = (await doesCommandTargetAllDaemons(options)) ? readClusterReport : readSpeakerReport
+  const read = (await areAllControllersAndSpeakersSelected(options)) ? readClusterReport : readSpeakerReport
   await waitUntilHealthy(options, read)
   const { statuses, checks, healthyMessage } = await read(options)
   const summary = summarizeDiagnosticChecks(checks)

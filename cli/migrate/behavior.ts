@@ -160,7 +160,7 @@ function listBehaviorChanges(
       impact: "different",
       kind: "IPAddressPool",
       names: selectNames(pools, ({ spec }) => spec.serviceAllocation !== undefined && spec.autoAssign !== false),
-      text: "Troupe reserves a released address for the Service that last used it. If all unused addresses of this pool are reserved, a new Service gets an address from another eligible pool. See docs/backup.md.",
+      text: "When a Service releases an address, Troupe reserves the address in case that Service returns. If this pool has only reserved addresses left, a new Service gets an address from another eligible pool. See docs/backup.md.",
     },
     {
       isApplicable: !wasFrr && bgpAdvertisements.some(({ spec }) => !spec.localPref),

@@ -45,7 +45,7 @@ export function* checkMetricsScrapingAfterMigration(
     yield createMigrationFinding(
       "same",
       subject,
-      `The prometheus.io annotations still tell Prometheus to scrape ${to}.`,
+      `The prometheus.io annotations need no change. Prometheus will continue to scrape ${to}.`,
     )
   else
     yield createMigrationFinding(

@@ -112,7 +112,11 @@ export function* findFlagsChangedByMigration(
         `${change} To keep the current setting, copy ${setting} from MetalLB's manifests into Troupe's before you apply them.`,
       )
     else if (!isFlag)
-      yield createMigrationFinding("first", subject, `${change} Set ${setting} again after the upgrade.`)
+      yield createMigrationFinding(
+        "first",
+        subject,
+        `${change} To keep the current value, set the environment variable ${setting} again after the upgrade.`,
+      )
     else {
       const key = getHelmValueKeysByFlag(component)[setting]
       const option =

@@ -2,7 +2,7 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { HeartbeatFailureDetector } from "./detector.ts"
 import type { Layer2AddressOwnershipTracker } from "./ownership.ts"
 import { minIntervalBetweenDefensiveArpsMs, maxSpeakerStallWithoutFailoverMs } from "./settings.ts"
-import type { ReceivedArpNdpReplyOrAnnouncement, SpeakerLivenessMonitorContext } from "./state.ts"
+import type { ReceivedArpNdpReplyOrAnnouncement, SpeakerLivenessMonitorSharedState } from "./state.ts"
 
 /** An address conflict: another host has recently claimed one of this node's addresses in an ARP or NDP packet. */
 interface Dispute {
@@ -39,7 +39,7 @@ const lookupValidMs = 60_000
  */
 export class ArpNdpAddressConflictHandler {
   dueMs = Infinity
-  readonly #context: SpeakerLivenessMonitorContext
+  readonly #context: SpeakerLivenessMonitorSharedState
   readonly #detector: HeartbeatFailureDetector
   readonly #ownership: Layer2AddressOwnershipTracker
   readonly #disputes = new Map<Ip, Dispute>()
@@ -49,7 +49,7 @@ export class ArpNdpAddressConflictHandler {
   #names: Map<string, string> | undefined
 
   constructor(
-    context: SpeakerLivenessMonitorContext,
+    context: SpeakerLivenessMonitorSharedState,
     detector: HeartbeatFailureDetector,
     ownership: Layer2AddressOwnershipTracker,
   ) {
@@ -85,8 +85,8 @@ export class ArpNdpAddressConflictHandler {
     const nowMs = this.#context.host.nowMs()
     const isUnresponsive = name !== undefined && this.#detector.peers.get(name)?.cause !== undefined
     const isUrgent = isUnresponsive && (this.#ownership.getState(ip) === "taken" || !this.#isAhead(name, ip))
-    // React almost at once to a host that will not give up the address, such as an unresponsive speaker. The 10 ms let
-    // both frames of a gratuitous ARP (request and reply) arrive, so that this node reacts only once.
+    // Defend the address quickly against an unknown host or an unresponsive speaker. Wait 10 ms, so that the two frames
+    // of a gratuitous ARP trigger only one response.
     const delayMs = name === undefined || isUrgent ? 10 : graceMs
     dispute.claim = claim
     dispute.dueMs = Math.max(nowMs + delayMs, name === undefined ? 0 : dispute.defendedMs + minDefenceIntervalMs)
@@ -128,7 +128,7 @@ export class ArpNdpAddressConflictHandler {
     if (
       isReplaced &&
       !peer.isFiltered &&
-      // If its heartbeats do arrive, the peer evidently cannot receive pings, so it still counts as down.
+      // True if no heartbeat has arrived from the peer recently.
       this.#context.host.nowMs() - peer.lastSeenMs > maxSpeakerStallWithoutFailoverMs
     ) {
       peer.isFiltered = true
@@ -162,9 +162,10 @@ export class ArpNdpAddressConflictHandler {
     // True if the competing speaker ranks higher in the election, and this node has received no heartbeat from it. The
     // two cannot negotiate an owner without heartbeats, so this node does not defend the address.
     const isOutranked = this.#isAhead(by, ip) && this.#detector.peers.get(by)?.mac === undefined
-    // A speaker that announces an address after it left gossip must have restarted. If it ranks higher in the election,
-    // do not defend the address against it. Clients would otherwise switch back and forth.
+    // True if the competing speaker ranks higher in the election and has restarted. Gossip still lists it as having
+    // left.
     const hasRestarted = this.#isAhead(by, ip) && members.get(by)?.state === "left"
+    // Do not defend the address against its rightful owner, or clients would switch back and forth.
     const defended = !isOutranked && !hasRestarted && dispute.defences++ < maxDefences
     counts.contests++
     if (defended) {
@@ -176,8 +177,8 @@ export class ArpNdpAddressConflictHandler {
     host.report({ kind: "contested", ip, by, mac, defended })
     // Two speakers that announce one address are a split brain only if gossip considers the other speaker dead.
     if ((members.get(by)?.state ?? "dead") !== "dead") return
-    // Do not report a split brain if the competing speaker ranks higher and has sent heartbeats to this node. That
-    // speaker may just have restarted.
+    // A higher-ranked speaker that has sent heartbeats is probably taking its address back after a restart. That is not
+    // a split brain.
     if (this.#isAhead(by, ip) && !isOutranked) return
     counts.splits++
     host.report({ kind: "split-brain", ip, node: by, mac })

@@ -16,7 +16,7 @@ import {
   numberOfSpeakersMonitoringEachNode,
   maxSpeakerStallWithoutFailoverMs,
 } from "./settings.ts"
-import type { RemoteSpeakerGossipMember, SpeakerLivenessMonitorContext } from "./state.ts"
+import type { RemoteSpeakerGossipMember, SpeakerLivenessMonitorSharedState } from "./state.ts"
 
 /**
  * Connects the failure detector to the code that decides which Service addresses this node answers for. The detector reports
@@ -55,7 +55,10 @@ export interface HeartbeatFailureDetectorOptions {
   readonly clockOffsetMs: number
 }
 
-/** How long a heartbeat reply, or another speaker's question about a failed node, stays valid. */
+/**
+ * How long a heartbeat reply stays valid. Also how long this node keeps checking a peer after another speaker asks
+ * about it.
+ */
 const maxAgeMs = 2000
 const portProbeIntervalMs = 10_000
 
@@ -65,7 +68,7 @@ export class HeartbeatFailureDetector {
   readonly forwarding: CrashedSpeakerTracker
   /** Until this time, this node ignores heartbeat pings, so that other nodes declare it down and take over its addresses. */
   mutedUntilMs = 0
-  readonly #context: SpeakerLivenessMonitorContext
+  readonly #context: SpeakerLivenessMonitorSharedState
   readonly #listener: HeartbeatFailureDetectorListener
   readonly #options: HeartbeatFailureDetectorOptions
   readonly #outbox: HeartbeatSendQueue
@@ -80,8 +83,8 @@ export class HeartbeatFailureDetector {
   /** The speakers that monitor this node with heartbeat pings. */
   #monitors: readonly RemoteSpeakerLivenessState[] = []
   /**
-   * True if this process was paused at a time when no monitored speaker answered its heartbeats. Other nodes may have
-   * taken over its addresses meanwhile, so this node announces them again at the next heartbeat reply.
+   * True if this process stalled while out of contact with the other speakers. This node then announces its addresses
+   * again once contact returns.
    */
   #wasIsolatedBeforePause = false
   #nextRoundMs = Infinity
@@ -89,7 +92,7 @@ export class HeartbeatFailureDetector {
   #helloIntervalMs = layer2HeartbeatIntervalMs
 
   constructor(
-    context: SpeakerLivenessMonitorContext,
+    context: SpeakerLivenessMonitorSharedState,
     listener: HeartbeatFailureDetectorListener,
     options: HeartbeatFailureDetectorOptions,
   ) {
@@ -123,8 +126,7 @@ export class HeartbeatFailureDetector {
   covers(name: string): boolean {
     const peer = this.peers.get(name)
     const cannotReceive = peer?.cause !== undefined && this.#context.host.nowMs() - peer.lastSeenMs < maxAgeMs
-    // Heartbeats are unreliable if they get lost on the way to or from that speaker, or if no speaker answers this
-    // node.
+    // Trust heartbeats only if they pass in both directions, and at least one speaker answers this node.
     return peer?.isFiltered !== true && !cannotReceive && this.responsive.length > 0
   }
 
@@ -134,8 +136,7 @@ export class HeartbeatFailureDetector {
     for (const peer of this.peers.values()) {
       const member = members.get(peer.name)
       const hasChanged = member?.state !== before.get(peer.name)?.state
-      // Forget a peer that gossip no longer lists as alive, unless this node keeps track of it with pings. Its state
-      // would otherwise go stale. A peer that is still running is discovered again from its broadcasts.
+      // True if gossip has just stopped listing the peer as alive, and this node has no reason to keep pinging it.
       const isUnwatched =
         member?.state !== "alive" && hasChanged && peer.failure === undefined && !this.#isRelevant(peer)
       if (!config.liveness || isUnwatched || (member === undefined && !peer.isResponsive)) {
@@ -159,7 +160,7 @@ export class HeartbeatFailureDetector {
    * limit has spare capacity.
    */
   probe(name: string, when: "now" | "deferred" = "now"): void {
-    // While this node sees no live speaker on the segment, do not start tracking a new one.
+    // Look up the peer to ping. Create state for an unknown peer only if heartbeats have already found another speaker.
     const peer = this.#ring.length > 0 ? this.#getPeer(name) : this.peers.get(name)
     if (peer === undefined) return
     const pauseMs =
@@ -210,7 +211,7 @@ export class HeartbeatFailureDetector {
     if (isNew) this.#onChange(peer)
     if (peer.cause !== undefined) this.probe(peer.name)
     else if (message.kind === "hello") peer.helloMs = peer.lastSeenMs
-    else if (message.kind === "alert") this.#onAlert(peer, message.suspects)
+    else if (message.kind === "suspect-node-alert") this.#onAlert(peer, message.suspects)
     // None of the monitored speakers answers. Ping the sender of this heartbeat to test whether this node's own link works.
     else if (!this.#subjects.some((subject) => subject.isResponsive)) this.probe(peer.name)
   }
@@ -221,8 +222,8 @@ export class HeartbeatFailureDetector {
     const member = members.get(name)
     if (peer === undefined || member === undefined) return
     const hasCrashed = result === "refused" || peer.failure?.cause === "process-dead"
-    // Record that the peer's machine answered the TCP probe. Unless its speaker has crashed, ignore an answer that came
-    // over another network, because the peer may have lost its link to this segment.
+    // Record that the peer's machine is reachable. Count an answer over another network only if the speaker has
+    // crashed.
     if (hasCrashed || host.isNeighbor(member.address)) peer.kernelSeenMs = host.nowMs()
     if (result === "accepts" && !peer.isPortOpen) {
       peer.isPortOpen = true
@@ -240,8 +241,7 @@ export class HeartbeatFailureDetector {
     this.#nextRoundMs =
       nowMs + layer2HeartbeatIntervalMs - ((nowMs + this.#options.clockOffsetMs) % layer2HeartbeatIntervalMs)
     for (const peer of this.#subjects) this.#ping(peer)
-    // Ping the speakers that should monitor this node if they have sent a discovery broadcast. The ping makes sure that
-    // they know about this node.
+    // Answer discovery broadcasts from the speakers that monitor this node, so that they learn that this node exists.
     for (const peer of this.#monitors) if (peer.helloMs > peer.pingedMs) this.#defer(peer)
     const queried = [...this.#listener.listQueriedPeers()].flatMap((name) => this.peers.get(name) ?? [])
     for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, numberOfSpeakersMonitoringEachNode))
@@ -380,8 +380,8 @@ export class HeartbeatFailureDetector {
     const { suspicion } = peer
     if (suspicion === undefined || suspicion.confirmation !== undefined) return
     if (this.#subjects.includes(peer)) this.#ping(monitor)
-    // Ask for confirmation of the failure only if this node would take over one of the failed node's addresses. If
-    // every node asked, the speaker that reported the failure would be flooded with pings.
+    // Ask the reporting speaker to confirm the failure only if this node would take over an address. This keeps that
+    // speaker from being flooded with pings.
     else if (this.#listener.isNextAfter(peer.name)) {
       suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-numberOfSpeakersMonitoringEachNode)
       this.#probePort(peer)
@@ -416,13 +416,14 @@ export class HeartbeatFailureDetector {
     const verdict = suspicion.cause === undefined ? diagnoseNodeFailureFromHeartbeats(evidence) : undefined
     if (verdict !== undefined) {
       suspicion.cause = verdict
-      if (isSubject) this.#send("alert", undefined, { suspects: [{ name: peer.name }] })
+      if (isSubject) this.#send("suspect-node-alert", undefined, { suspects: [{ name: peer.name }] })
       this.#publishNodes()
     }
     // True if another speaker has declared the peer down. A mere suspicion does not count, because packet loss can
     // cause one.
     const isConfirmed = suspicion.confirmation?.isConfirmed === true
-    // Accept the other speaker's verdict if this node cannot test the peer by TCP, for example because of a firewall.
+    // True if this node can rely on another speaker's report that the peer is down. This is needed when the peer's TCP
+    // port cannot be probed, for example behind a firewall.
     const canAdopt = isConfirmed && !peer.isPortOpen && suspicion.pings > 1 && evidence.silentMs >= evidence.timeoutMs
     const cause = suspicion.cause ?? (canAdopt ? suspicion.confirmation?.cause : undefined)
     const confirmation = cause && this.#findConfirmation(peer, suspicion, evidence)
@@ -501,8 +502,7 @@ export class HeartbeatFailureDetector {
   #getTimeoutMs(peer: RemoteSpeakerLivenessState): number {
     if (peer.ackedMs === -Infinity && peer.mac !== undefined && this.#subjects.includes(peer))
       return layer2HeartbeatIntervalMs
-    // Round-trip times are measured regularly only for monitored speakers. Other peers borrow the timeout of one of
-    // them.
+    // Round-trip times are known only for regularly pinged peers, so other peers use the timeout of such a peer.
     return this.#subjects.includes(peer) ? peer.timeoutMs : (this.#subjects.at(-1) ?? peer).timeoutMs
   }
 

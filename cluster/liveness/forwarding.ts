@@ -1,6 +1,6 @@
 import type { RemoteSpeakerLivenessState } from "./peer.ts"
 import { layer2HeartbeatIntervalMs, maxGratuitousArpDelayAfterFailoverMs } from "./settings.ts"
-import type { SpeakerLivenessMonitorContext } from "./state.ts"
+import type { SpeakerLivenessMonitorSharedState } from "./state.ts"
 
 /**
  * Tracks nodes whose speaker has failed while their kernel still answers TCP probes. Such a node still forwards traffic for the
@@ -14,11 +14,11 @@ export class CrashedSpeakerTracker {
    * link works, so that an unanswered TCP probe can be blamed on the probed node.
    */
   lastAckMs = -Infinity
-  readonly #context: SpeakerLivenessMonitorContext
+  readonly #context: SpeakerLivenessMonitorSharedState
   readonly #peers = new Map<RemoteSpeakerLivenessState, { readonly endMs: number; silentMs: number }>()
   #probedMs = 0
 
-  constructor(context: SpeakerLivenessMonitorContext) {
+  constructor(context: SpeakerLivenessMonitorSharedState) {
     this.#context = context
   }
 

@@ -1,7 +1,7 @@
 import { countHeartbeatsThatFitInFrame } from "../../protocols/heartbeat/frame.ts"
 import type { SpeakerHeartbeatMessage } from "../../protocols/heartbeat/message.ts"
 import { heartbeatRateLimitBurstFrames, maxHeartbeatFramesPerSecond } from "./settings.ts"
-import type { SpeakerLivenessMonitorEnvironment } from "./state.ts"
+import type { SpeakerLivenessMonitorCallbacks } from "./state.ts"
 
 interface Queued {
   readonly message: SpeakerHeartbeatMessage
@@ -16,15 +16,12 @@ const maxQueued = 1024
  * are queued, and later share one frame. That frame is a broadcast if it has several recipients.
  */
 export class HeartbeatSendQueue {
-  readonly #host: Pick<SpeakerLivenessMonitorEnvironment, "nowMs" | "send" | "countDrop">
+  readonly #host: Pick<SpeakerLivenessMonitorCallbacks, "nowMs" | "send" | "countDrop">
   readonly #queues = { high: new Map<string, Queued>(), normal: new Map<string, Queued>() }
-  /**
-   * The state of the rate limit for heartbeat frames, stored as a time. For each frame interval that has passed since
-   * this time, one frame may be sent, up to the maximum burst size.
-   */
+  /** The time at which the token bucket that limits heartbeats was empty. Tokens accumulate from this time on. */
   #emptyMs: number
 
-  constructor(host: Pick<SpeakerLivenessMonitorEnvironment, "nowMs" | "send" | "countDrop">) {
+  constructor(host: Pick<SpeakerLivenessMonitorCallbacks, "nowMs" | "send" | "countDrop">) {
     this.#host = host
     // Start with no tokens, so that repeated restarts cannot exceed the rate limit.
     this.#emptyMs = host.nowMs()
@@ -35,10 +32,7 @@ export class HeartbeatSendQueue {
     return this.#queues.high.size + this.#queues.normal.size === 0 ? Infinity : this.#emptyMs + frameIntervalMs
   }
 
-  /**
-   * The earliest time at which the rate limit has room for a heartbeat ping that is not urgent. Such a ping waits so
-   * that it does not delay the regular heartbeats.
-   */
+  /** The earliest time at which a low-priority ping can be sent without delaying the regular heartbeats. */
   get spareMs(): number {
     return this.#emptyMs + (heartbeatRateLimitBurstFrames - 1) * frameIntervalMs
   }
@@ -50,8 +44,8 @@ export class HeartbeatSendQueue {
     // Queue only the newest heartbeat of each kind for each recipient.
     const key = `${message.kind} ${message.to || message.suspects[0]?.name} ${message.session}`
     const queued = queue.get(key)
-    // A reply carries the send time of its ping, so the reply to a replayed old ping never replaces a newer reply.
     if (queued === undefined && queue.size >= maxQueued) this.#host.countDrop("heartbeat-queue-full")
+    // Never replace a queued heartbeat with one that has an older timestamp, which may come from a replay attack.
     else if (queued === undefined || queued.message.sentMs <= message.sentMs) queue.set(key, { message, mac })
   }
 

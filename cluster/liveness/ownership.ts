@@ -1,9 +1,9 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import {
-  type ServiceIpClaimInHeartbeat,
+  type ServiceIpAnnouncementStatus,
   type SpeakerHeartbeatMessage,
   maxServiceIpsPerHeartbeat,
-  serviceIpClaimPrecedencesLowToHigh,
+  ipConflictPrecedencesLowToHigh,
 } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { HeartbeatFailureDetector } from "./detector.ts"
@@ -11,10 +11,11 @@ import type { DetectedSpeakerFailure, RemoteSpeakerLivenessState } from "./peer.
 import {
   minIntervalBetweenDefensiveArpsMs,
   expectedGossipConvergenceMs,
-  layer2HandOverTimeoutByNodeRoleMs,
+  ipHandOverTimeoutAfterLostElectionMs,
+  ipHandOverTimeoutForIneligibleNodeMs,
   minMissedHeartbeatsToDeclareNodeDown,
 } from "./settings.ts"
-import type { IpFailoverState, SpeakerLivenessMonitorContext, LocalNodeRankInLayer2Election } from "./state.ts"
+import type { IpFailoverState, SpeakerLivenessMonitorSharedState, LocalNodeRankInLayer2Election } from "./state.ts"
 
 /** Whether and why this node answers ARP and NDP for one address. An address for which it is only a standby has no entry. */
 type Entry =
@@ -65,11 +66,11 @@ const isActive = (entry: Entry | undefined): entry is Active => entry?.state ===
  */
 export class Layer2AddressOwnershipTracker {
   readonly table = new Map<Ip, LocalNodeRankInLayer2Election>()
-  /** The addresses that each other speaker may be announcing, by node name. This node asks that speaker to confirm. */
+  /** For each peer node, the addresses to ask about in a heartbeat, to learn whether that peer announces them. */
   readonly queries = new Map<string, Set<Ip>>()
   /** The time of the next scheduled action: ending an address hand-over, or repeating a gratuitous announcement. */
   dueMs = Infinity
-  readonly #context: SpeakerLivenessMonitorContext
+  readonly #context: SpeakerLivenessMonitorSharedState
   readonly #detector: HeartbeatFailureDetector
   readonly #entries = new Map<Ip, Entry>()
   readonly #deviations = {
@@ -84,7 +85,7 @@ export class Layer2AddressOwnershipTracker {
   #dependencies = new Set<string>()
   #previousDependencies = new Set<string>()
 
-  constructor(context: SpeakerLivenessMonitorContext, detector: HeartbeatFailureDetector) {
+  constructor(context: SpeakerLivenessMonitorSharedState, detector: HeartbeatFailureDetector) {
     this.#context = context
     this.#detector = detector
   }
@@ -145,8 +146,7 @@ export class Layer2AddressOwnershipTracker {
   evaluateAll(): void {
     this.#previousDependencies = this.#dependencies
     this.#dependencies = new Set()
-    // If no other speaker is known on this interface, this node cannot take over any address. In that case, check only
-    // the addresses that it already handles.
+    // With no heartbeat peers, this node cannot detect a failure and take over. So re-evaluate only its own addresses.
     for (const ip of (this.#detector.peers.size === 0 ? this.#entries : this.table).keys()) this.evaluate(ip)
     this.#previousDependencies.clear()
     for (const name of this.queries.keys()) if (!this.#isReachable(name)) this.queries.delete(name)
@@ -182,7 +182,7 @@ export class Layer2AddressOwnershipTracker {
   onPeerChange({ name }: RemoteSpeakerLivenessState): void {
     if (this.dependsOn(name) || this.#dependencies.size === 0) this.evaluateAll()
     for (const [ip, entry] of this.#entries)
-      if (isActive(entry) && this.#getPrecedence(ip, name) !== "outranks-peer") this.query(name, ip)
+      if (isActive(entry) && this.#getPrecedence(ip, name) !== "ranks-above-peer") this.query(name, ip)
   }
 
   /** Makes the next heartbeat ping ask the speaker on node `name` whether it answers ARP or NDP for `ip`. */
@@ -194,7 +194,7 @@ export class Layer2AddressOwnershipTracker {
    * Returns the addresses for the next heartbeat ping to the speaker `name`. The ping asks whether that speaker
    * announces them. If they do not all fit, successive pings cycle through them.
    */
-  buildPingPayload(name: string): readonly ServiceIpClaimInHeartbeat[] {
+  buildPingPayload(name: string): readonly ServiceIpAnnouncementStatus[] {
     const ips = this.queries.get(name)
     if (ips === undefined) return []
     const next = ips.values().take(maxServiceIpsPerHeartbeat).toArray()
@@ -206,12 +206,12 @@ export class Layer2AddressOwnershipTracker {
    * Builds the reply to another speaker's heartbeat ping. For each address in the ping, the reply says whether this
    * node answers ARP or NDP for it, and which of the two nodes ranks higher in the election.
    */
-  buildAckPayload({ from, addresses }: SpeakerHeartbeatMessage): readonly ServiceIpClaimInHeartbeat[] {
+  buildAckPayload({ from, addresses }: SpeakerHeartbeatMessage): readonly ServiceIpAnnouncementStatus[] {
     return addresses.map(({ ip, precedence }) => {
-      if (precedence === "released") this.#onReleased(ip)
+      if (precedence === "stopped-announcing") this.#onReleased(ip)
       else if (
-        precedence !== "none" &&
-        this.#getPrecedence(ip, from) !== "outranks-peer" &&
+        precedence !== "not-announcing" &&
+        this.#getPrecedence(ip, from) !== "ranks-above-peer" &&
         isActive(this.#entries.get(ip))
       )
         this.query(from, ip)
@@ -223,7 +223,7 @@ export class Layer2AddressOwnershipTracker {
     for (const { ip, precedence } of addresses) {
       const entry = this.#entries.get(ip)
       const watched = this.table.get(ip)
-      const isAnswered = precedence !== "none" && precedence !== "released"
+      const isAnswered = precedence !== "not-announcing" && precedence !== "stopped-announcing"
       if (entry?.state === "handing-over") {
         if (!isAnswered) continue
         this.onSuccessor(ip, from, mac)
@@ -308,7 +308,7 @@ export class Layer2AddressOwnershipTracker {
         // drained. Stop answering their heartbeats, so that they consider this node failed and take over.
         const isOrphaned = entry.successor === undefined && this.table.get(ip)?.role === "handing-over"
         if (isOrphaned && this.#entries.size === 0)
-          this.#detector.mutedUntilMs = nowMs + layer2HandOverTimeoutByNodeRoleMs.standby
+          this.#detector.mutedUntilMs = nowMs + ipHandOverTimeoutAfterLostElectionMs
         if (entry.returnsTo !== undefined) this.#reportYield(ip, entry.returnsTo, entry.successor?.mac ?? "")
         else host.report({ kind: "handed-over", ip, afterMs: nowMs - entry.sinceMs, ...entry.successor })
       }
@@ -359,7 +359,7 @@ export class Layer2AddressOwnershipTracker {
     if (entry.state === "ceased") return
     if (entry.state === "yielded") {
       const { holder } = entry
-      if (this.#isReachable(holder) && this.#rank(watched, holder) !== "outranks-peer") return this.#set(ip, entry)
+      if (this.#isReachable(holder) && this.#rank(watched, holder) !== "ranks-above-peer") return this.#set(ip, entry)
       return this.#succeed(watched, holder, this.#detector.peers.get(holder)?.failure)
     }
     if (entry.state === state) return
@@ -416,7 +416,8 @@ export class Layer2AddressOwnershipTracker {
       entry.state === "handing-over"
         ? entry
         : { state: "handing-over", sinceMs: this.#context.host.nowMs(), endMs: Infinity, returnsTo }
-    next.endMs = Math.min(next.endMs, next.sinceMs + layer2HandOverTimeoutByNodeRoleMs[role])
+    const timeoutMs = role === "standby" ? ipHandOverTimeoutAfterLostElectionMs : ipHandOverTimeoutForIneligibleNodeMs
+    next.endMs = Math.min(next.endMs, next.sinceMs + timeoutMs)
     this.dueMs = Math.min(this.dueMs, next.endMs)
     this.#set(ip, next)
     if (to !== undefined) this.query(to, ip)
@@ -430,16 +431,15 @@ export class Layer2AddressOwnershipTracker {
     ip: Ip,
     entry: Active,
     { from, mac }: Pick<SpeakerHeartbeatMessage, "from" | "mac">,
-    peerPrecedence: ServiceIpClaimInHeartbeat["precedence"],
+    peerPrecedence: ServiceIpAnnouncementStatus["precedence"],
   ) {
     const { host, config } = this.#context
     const ownPrecedence = this.#getPrecedence(ip, from)
     const lead =
-      serviceIpClaimPrecedencesLowToHigh.indexOf(ownPrecedence) -
-      serviceIpClaimPrecedencesLowToHigh.indexOf(peerPrecedence)
-    if (ownPrecedence === "outranks-peer" || lead > 0 || (lead === 0 && config.self < from)) return false
+      ipConflictPrecedencesLowToHigh.indexOf(ownPrecedence) - ipConflictPrecedencesLowToHigh.indexOf(peerPrecedence)
+    if (ownPrecedence === "ranks-above-peer" || lead > 0 || (lead === 0 && config.self < from)) return false
     const nowMs = host.nowMs()
-    if (ownPrecedence === "may-outrank-peer") {
+    if (ownPrecedence === "may-rank-above-peer") {
       if (entry.competitor?.name !== from || nowMs - entry.competitor.sinceMs > minIntervalBetweenDefensiveArpsMs) {
         entry.competitor = { name: from, sinceMs: nowMs }
         host.report({ kind: "contested", ip, by: from, mac, defended: false })
@@ -451,20 +451,20 @@ export class Layer2AddressOwnershipTracker {
     return true
   }
 
-  #getPrecedence(ip: Ip, peer: string): ServiceIpClaimInHeartbeat["precedence"] {
+  #getPrecedence(ip: Ip, peer: string): ServiceIpAnnouncementStatus["precedence"] {
     const entry = this.#entries.get(ip)
     const watched = this.table.get(ip)
     if (isActive(entry) && watched !== undefined) return this.#rank(watched, peer)
     const isReleased = entry?.state === "handing-over" || (entry?.state === "yielded" && entry.isReported !== true)
-    return isReleased ? "released" : "none"
+    return isReleased ? "stopped-announcing" : "not-announcing"
   }
 
   #rank(
     { role, ahead, aheadWithStaleGossip }: LocalNodeRankInLayer2Election,
     peer: string,
-  ): "outranked-by-peer" | "may-outrank-peer" | "outranks-peer" {
-    if (ahead.includes(peer)) return "outranked-by-peer"
-    return role !== "own" || aheadWithStaleGossip?.includes(peer) === true ? "may-outrank-peer" : "outranks-peer"
+  ): "ranks-below-peer" | "may-rank-above-peer" | "ranks-above-peer" {
+    if (ahead.includes(peer)) return "ranks-below-peer"
+    return role !== "own" || aheadWithStaleGossip?.includes(peer) === true ? "may-rank-above-peer" : "ranks-above-peer"
   }
 
   #isReachable(name: string): boolean {

@@ -1,7 +1,7 @@
 import type { SpeakerHeartbeatMessage } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Layer2AddressOwnershipTracker } from "./ownership.ts"
-import type { SpeakerLivenessMonitorContext } from "./state.ts"
+import type { SpeakerLivenessMonitorSharedState } from "./state.ts"
 
 /** The results of checking, on one segment, whether other speakers answer ARP and NDP for their Service addresses. */
 export interface ArpNdpReachabilityResult {
@@ -21,18 +21,24 @@ const maxUnanswered = 1024
  * an ARP or NDP request for one of its addresses. Failures are reported, but cause no failover.
  */
 export class ArpNdpReachabilityChecker {
-  readonly #context: SpeakerLivenessMonitorContext
+  readonly #context: SpeakerLivenessMonitorSharedState
   readonly #ownership: Layer2AddressOwnershipTracker
   #samples: Iterator<Ip, undefined> | undefined
   #nextSampleMs = 0
-  /**
-   * The speaker to which this node sends test ARP or NDP requests, to detect a switch that drops them.
-   * `sampledMs` is when that speaker last asked for a test. `misses` counts the requests since its last reply.
-   */
-  #subject: { readonly name: string; sampledMs: number; requests: number; misses: number } | undefined
+  /** The peer whose addresses this node tests with ARP or NDP requests, to detect a switch that drops such requests. */
+  #subject:
+    | {
+        readonly name: string
+        /** When the peer last sent one of its addresses for this node to test. */
+        sampledMs: number
+        requests: number
+        /** The number of test ARP or NDP requests sent since the peer last replied. */
+        misses: number
+      }
+    | undefined
   readonly #unanswered = new Map<Ip, { readonly sinceMs: number; readonly misses: number }>()
 
-  constructor(context: SpeakerLivenessMonitorContext, ownership: Layer2AddressOwnershipTracker) {
+  constructor(context: SpeakerLivenessMonitorSharedState, ownership: Layer2AddressOwnershipTracker) {
     this.#context = context
     this.#ownership = ownership
   }
@@ -67,7 +73,7 @@ export class ArpNdpReachabilityChecker {
   onAck({ from, mac, sample, addresses }: SpeakerHeartbeatMessage): void {
     const { host } = this.#context
     for (const { ip, precedence } of from === this.#subject?.name ? addresses : [])
-      if (precedence === "none") this.#unanswered.delete(ip)
+      if (precedence === "not-announcing") this.#unanswered.delete(ip)
     if (sample === undefined) return
     if (this.#subject?.name !== from) {
       this.#subject = { name: from, sampledMs: 0, requests: 0, misses: 0 }
@@ -75,9 +81,9 @@ export class ArpNdpReachabilityChecker {
     }
     const subject = this.#subject
     subject.sampledMs = host.nowMs()
-    // Choose which of the other speaker's addresses to test with ARP or NDP. Alternate between a new address and a
-    // retry of the oldest unanswered one. Skip the retries while the speaker answers no test at all.
+    // Find the peer's address that has waited longest for a reply to a test ARP or NDP request.
     const [oldest = sample] = this.#unanswered.keys()
+    // Use every second ARP or NDP request to retry an unanswered address, unless the peer has stopped replying.
     const ip = subject.requests++ % 2 === 0 && subject.misses < minMisses ? oldest : sample
     const { sinceMs = host.nowMs(), misses = 0 } = this.#unanswered.get(ip) ?? {}
     if (host.resolve(ip, misses === 0 ? mac : undefined) !== "sent") return

@@ -15,8 +15,8 @@ import {
   type SpeakerLivenessMonitorConfig,
   type Layer2FailoverCounters,
   initialLayer2FailoverCounters,
-  type SpeakerLivenessMonitorContext,
-  type SpeakerLivenessMonitorEnvironment,
+  type SpeakerLivenessMonitorSharedState,
+  type SpeakerLivenessMonitorCallbacks,
 } from "./state.ts"
 
 /** The state of heartbeats on one interface, for `troupe status`. */
@@ -32,14 +32,14 @@ export interface Layer2HeartbeatStatus {
  * I/O. After each method call, the caller must schedule `tick` for `dueMs`.
  */
 export class SpeakerLivenessMonitor {
-  readonly #context: SpeakerLivenessMonitorContext
+  readonly #context: SpeakerLivenessMonitorSharedState
   readonly #detector: HeartbeatFailureDetector
   readonly #ownership: Layer2AddressOwnershipTracker
   readonly #conflicts: ArpNdpAddressConflictHandler
   readonly #reachability: ArpNdpReachabilityChecker
   #members: SpeakerLivenessMonitorConfig["members"] = []
 
-  constructor(host: SpeakerLivenessMonitorEnvironment, options: HeartbeatFailureDetectorOptions) {
+  constructor(host: SpeakerLivenessMonitorCallbacks, options: HeartbeatFailureDetectorOptions) {
     const config = { self: "", mac: "", liveness: false, conflictPolicy: "defend" } as const
     this.#context = { host, config, members: new Map(), counts: { ...initialLayer2FailoverCounters } }
     this.#detector = new HeartbeatFailureDetector(this.#context, this.#createListener(), options)
@@ -53,9 +53,7 @@ export class SpeakerLivenessMonitor {
     return Math.min(this.#detector.dueMs, this.#ownership.dueMs, this.#conflicts.dueMs)
   }
 
-  /**
-   * The addresses that this node answers ARP and NDP for without being elected, or is elected for but does not answer.
-   */
+  /** The exceptions to the layer 2 election result on this node, such as addresses taken over from a failed node. */
   get answering(): IpFailoverState {
     return this.#ownership.answering
   }
@@ -103,7 +101,7 @@ export class SpeakerLivenessMonitor {
       // A speaker that was out of contact may have announced this node's addresses. So announce them again when a
       // speaker joins or leaves gossip, as MetalLB does.
       const changed = before.size === 0 ? [] : members.filter(({ name, state }) => state !== before.get(name)?.state)
-      // Skip the gratuitous ARP or NDP if heartbeats already detect the outages of all these speakers.
+      // Announce this node's addresses again only if heartbeats do not reliably track a speaker that joined or left.
       if (changed.some(({ name }) => !this.#detector.covers(name))) this.#reannounce()
     }
     for (const { ip } of addresses) ownership.evaluate(ip)
@@ -162,9 +160,9 @@ export class SpeakerLivenessMonitor {
 }
 
 /** Caches the result of `indexByName` for each member list, so that all interfaces share one map. */
-const indexes = new WeakMap<SpeakerLivenessMonitorConfig["members"], SpeakerLivenessMonitorContext["members"]>()
+const indexes = new WeakMap<SpeakerLivenessMonitorConfig["members"], SpeakerLivenessMonitorSharedState["members"]>()
 
-function indexByName(members: SpeakerLivenessMonitorConfig["members"]): SpeakerLivenessMonitorContext["members"] {
+function indexByName(members: SpeakerLivenessMonitorConfig["members"]): SpeakerLivenessMonitorSharedState["members"] {
   const index = indexes.get(members) ?? new Map(members.map((member) => [member.name, member]))
   indexes.set(members, index)
   return index

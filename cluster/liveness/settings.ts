@@ -19,12 +19,15 @@ export const extraTimeoutForFirstHeartbeatMs = 600
 /** If a timer is late by more than this, the speaker assumes that its own process was paused. */
 export const processPauseDetectionThresholdMs = 100
 /**
- * When an address moves to another node, the old node keeps answering ARP and NDP until the new node answers. These are
- * the limits of that wait.
- * - `standby`: the old node was outranked. This limit is longer, because the new node's speaker may still be starting.
- * - `handing-over`: the old node is no longer eligible, for example because it is being drained.
+ * A node that loses the election for an address keeps answering ARP and NDP until the new node answers, for at most
+ * this long. The limit is generous, because the new node's speaker may still be starting.
  */
-export const layer2HandOverTimeoutByNodeRoleMs = { standby: 10_000, "handing-over": 2000 } as const
+export const ipHandOverTimeoutAfterLostElectionMs = 10_000
+/**
+ * A node that can no longer be elected, for example because it is being drained, keeps answering ARP and NDP until the
+ * new node answers, for at most this long.
+ */
+export const ipHandOverTimeoutForIneligibleNodeMs = 2000
 /**
  * If a speaker fails but its node still forwards traffic, the next node postpones its gratuitous ARP and NDP for at
  * most this long. Announcing would move clients to the next node and break their open connections.

@@ -50,8 +50,8 @@ export interface LocalNodeRankInLayer2Election {
    */
   readonly elsewhere?: readonly string[]
   /**
-   * The nodes that could outrank this node in the election for the address, if their gossip data is out of date. An
-   * example is a drained node whose drain is not yet known to all speakers.
+   * The nodes that may wrongly believe that they outrank this node in the election, because they missed a gossip
+   * update.
    */
   readonly aheadWithStaleGossip?: readonly string[]
 }
@@ -67,7 +67,7 @@ export interface ReceivedArpNdpReplyOrAnnouncement {
  * The clock, network access and callbacks that a `SpeakerLivenessMonitor` uses. The methods must not call the `SpeakerLivenessMonitor`
  * synchronously.
  */
-export interface SpeakerLivenessMonitorEnvironment {
+export interface SpeakerLivenessMonitorCallbacks {
   nowMs(): number
   /** Sends one frame with these messages to `mac`, or broadcasts it. */
   send(messages: readonly SpeakerHeartbeatMessage[], mac: string | undefined): void
@@ -142,8 +142,8 @@ export interface Layer2FailoverCounters {
 }
 
 /** The settings, gossip members, counters and I/O functions that layer 2 failover uses on one network interface. */
-export interface SpeakerLivenessMonitorContext {
-  readonly host: SpeakerLivenessMonitorEnvironment
+export interface SpeakerLivenessMonitorSharedState {
+  readonly host: SpeakerLivenessMonitorCallbacks
   readonly counts: { -readonly [Name in keyof Layer2FailoverCounters]: Layer2FailoverCounters[Name] }
   config: Pick<SpeakerLivenessMonitorConfig, "self" | "mac" | "liveness" | "conflictPolicy">
   members: ReadonlyMap<string, RemoteSpeakerGossipMember>

@@ -1,3 +1,5 @@
+import type { NodeNamesByHeartbeatState } from "../liveness/state.ts"
+
 /**
  * The state of dead node detection. Each speaker probes the next three nodes in name order. If one does not answer, the speaker
  * probes up to 32 nodes, to distinguish a dead node from a network partition. `actors/node-watch/` sends the probes.
@@ -45,6 +47,12 @@ export interface NodeLivenessProbeSummary {
   readonly answered: readonly string[]
 }
 
+/** The schedule of node liveness probes after a change, and the round of probes to run next. */
+export interface UpdatedNodeProbeSchedule {
+  readonly schedule: NodeLivenessProbeSchedule
+  readonly nextRound: NodeLivenessProbeRound
+}
+
 /** The timeout of one round of the probes that check whether other nodes are alive. */
 export const nodeLivenessProbeTimeoutMs = 250
 /**
@@ -54,7 +62,10 @@ export const nodeLivenessProbeTimeoutMs = 250
 const watchedNodes = 3
 /** The maximum number of nodes that a speaker probes for liveness at a time. This is enough to recognize a network partition. */
 const maxProbed = 32
-/** While all nodes are up, a speaker waits at least this long per monitored node before it probes the nodes again. */
+/**
+ * The minimum pause between rounds of liveness probes is this value times the number of monitored nodes.
+ * The pause applies only while all nodes are up.
+ */
 const perNodeMs = 250
 /** The interval between TCP probes of a node that answers layer 2 heartbeats. Such a node needs only occasional probes. */
 const withHeartbeatsEveryMs = 5_000
@@ -114,13 +125,17 @@ export function setNodesToProbeForLiveness(
 
 /** Records which nodes answer layer 2 heartbeats. If a node has just stopped answering, schedules immediate TCP probes. */
 export function scheduleNodeProbesIfHeartbeatsStop(
-  before: NodeLivenessProbeSchedule,
-  { responsive, silent }: { readonly responsive: readonly string[]; readonly silent: readonly string[] },
+  previous: NodeLivenessProbeSchedule,
+  nodes: NodeNamesByHeartbeatState,
   nowMs: number,
-): { readonly watch: NodeLivenessProbeSchedule; readonly next: NodeLivenessProbeRound } {
-  const watch = { ...before, responsive: new Set(responsive) }
-  const hasBecomeSilent = silent.some((name) => before.responsive.has(name) && before.answeredMs.has(name))
-  return { watch, next: hasBecomeSilent ? planImmediateRound(watch) : planNodeLivenessProbeRound(watch, nowMs) }
+): UpdatedNodeProbeSchedule {
+  const { responsive, silent } = nodes
+  const schedule = { ...previous, responsive: new Set(responsive) }
+  const hasBecomeSilent = silent.some((name) => previous.responsive.has(name) && previous.answeredMs.has(name))
+  return {
+    schedule,
+    nextRound: hasBecomeSilent ? planImmediateRound(schedule) : planNodeLivenessProbeRound(schedule, nowMs),
+  }
 }
 
 const planImmediateRound = ({ others }: NodeLivenessProbeSchedule): NodeLivenessProbeRound => ({
@@ -150,34 +165,34 @@ export function planNodeLivenessProbeRound(schedule: NodeLivenessProbeSchedule, 
 }
 
 /**
- * Records which nodes answered a round of liveness probes, and plans the next round. The returned `silence` lists the
+ * Records which nodes answered a round of liveness probes, and plans the next round. The returned `report` lists the
  * unresponsive nodes. If it is set, the caller must report it to the controller.
  */
 export function applyNodeLivenessProbeResults(
-  before: NodeLivenessProbeSchedule,
-  { probeRound, answered, requestedAtMs, nowMs }: NodeLivenessProbeRoundResult,
-): {
-  readonly watch: NodeLivenessProbeSchedule
-  readonly next: NodeLivenessProbeRound
-  readonly silence?: NodeLivenessProbeSummary
-} {
+  previous: NodeLivenessProbeSchedule,
+  roundResult: NodeLivenessProbeRoundResult,
+): UpdatedNodeProbeSchedule & { readonly report?: NodeLivenessProbeSummary } {
+  const { probeRound, answered, requestedAtMs, nowMs } = roundResult
   const { nodes, isThorough } = probeRound
-  const answeredMs = new Map(before.answeredMs)
+  const answeredMs = new Map(previous.answeredMs)
   for (const node of nodes) if (answered.has(node)) answeredMs.set(node, nowMs)
   const isLate = nowMs - requestedAtMs > nodeLivenessProbeTimeoutMs + maxLatenessMs
   const silent = nodes.filter((node) => !answered.has(node) && answeredMs.has(node))
-  const probedAllMs = nodes.length >= Math.min(before.others.length, maxProbed) ? nowMs : before.probedAllMs
-  const watch = { ...before, answeredMs, probedAllMs }
+  const probedAllMs = nodes.length >= Math.min(previous.others.length, maxProbed) ? nowMs : previous.probedAllMs
+  const schedule = { ...previous, answeredMs, probedAllMs }
   if (!isThorough || isLate) {
     // A single unanswered probe does not prove that a node is down, and neither does a timeout while this process was
     // paused. Before reporting such a node to the controller, probe it again with retries.
-    const hasNewSilence = silent.some((node) => !before.silentSinceMs.has(node))
-    return { watch, next: hasNewSilence ? planImmediateRound(watch) : planNodeLivenessProbeRound(watch, nowMs) }
+    const hasNewSilence = silent.some((node) => !previous.silentSinceMs.has(node))
+    return {
+      schedule,
+      nextRound: hasNewSilence ? planImmediateRound(schedule) : planNodeLivenessProbeRound(schedule, nowMs),
+    }
   }
-  const silentSinceMs = new Map(silent.map((node) => [node, before.silentSinceMs.get(node) ?? requestedAtMs]))
-  const after = { ...watch, silentSinceMs }
-  const next = planNodeLivenessProbeRound(after, nowMs)
-  if (silent.length === 0 && before.silentSinceMs.size === 0) return { watch: after, next }
+  const silentSinceMs = new Map(silent.map((node) => [node, previous.silentSinceMs.get(node) ?? requestedAtMs]))
+  const after = { ...schedule, silentSinceMs }
+  const nextRound = planNodeLivenessProbeRound(after, nowMs)
+  if (silent.length === 0 && previous.silentSinceMs.size === 0) return { schedule: after, nextRound }
   const silentForMs = new Map([...silentSinceMs].map(([node, sinceMs]) => [node, nowMs - sinceMs]))
-  return { watch: after, next, silence: { silentForMs, answered: nodes.filter((node) => answered.has(node)) } }
+  return { schedule: after, nextRound, report: { silentForMs, answered: nodes.filter((node) => answered.has(node)) } }
 }

@@ -1,4 +1,4 @@
-import type { SwimIncarnationIncreaseRateLimit, GossipMemberRecord, GossipProtocolState } from "./state.ts"
+import type { GossipIncarnationTokenBucket, GossipMemberRecord } from "./state.ts"
 
 /**
  * A gossip member refutes a suspicion by raising its 32-bit incarnation number. A forged suspicion with the maximum number could
@@ -21,40 +21,43 @@ const burst = 1000
  */
 const reserve = 500
 
-const computeAvailableSteps = ({ incarnationBudget }: GossipMemberRecord, nowMs: number): number =>
-  Math.min(burst, incarnationBudget.steps + ((nowMs - incarnationBudget.atMs) / 1000) * perSecond)
+const computeAvailableTokens = ({ incarnationBudget }: GossipMemberRecord, nowMs: number): number =>
+  Math.min(burst, incarnationBudget.tokens + ((nowMs - incarnationBudget.atMs) / 1000) * perSecond)
 
 /**
- * Updates the rate limit on a node's incarnation number (the version of its gossip state), after the number has risen
- * to `incarnation`. Returns the remaining allowance.
+ * Returns how much further a node's incarnation number (the version of its gossip state) may grow after it reaches
+ * `incarnation`. The growth is rate-limited.
  */
-export function rateLimitSwimIncarnationIncrease(
+export function updateGossipIncarnationTokenBucket(
   node: GossipMemberRecord | undefined,
   incarnation: number,
   nowMs: number,
-): SwimIncarnationIncreaseRateLimit {
-  const full: SwimIncarnationIncreaseRateLimit = { steps: burst, atMs: nowMs }
+): GossipIncarnationTokenBucket {
+  const full: GossipIncarnationTokenBucket = { tokens: burst, atMs: nowMs }
   if (!node || incarnation <= node.incarnation) return node?.incarnationBudget ?? full
-  const steps = computeAvailableSteps(node, nowMs) - (incarnation - node.incarnation)
-  return steps < 0 ? full : { steps, atMs: nowMs }
+  const tokens = computeAvailableTokens(node, nowMs) - (incarnation - node.incarnation)
+  return tokens < 0 ? full : { tokens, atMs: nowMs }
 }
 
 /**
- * Returns the highest incarnation number (the version of a node's gossip state) to accept for the node `name`.
- * @param isVerified True if the number came from a trusted source, over a TCP connection that this node opened. The
+ * Returns the highest incarnation number (the version of a node's gossip state) to accept for the node `memberName`.
+ * @param isFromTrustedSource True if the number came over a TCP connection that this node opened. The
  *   limit is then higher.
  */
 export function computeMaxAcceptedGossipIncarnation(
-  { name: self }: Pick<GossipProtocolState, "name">,
-  name: string,
-  knownNode: GossipMemberRecord | undefined,
-  isVerified: boolean,
+  ownNodeName: string,
+  memberName: string,
+  knownMember: GossipMemberRecord | undefined,
+  isFromTrustedSource: boolean,
   nowMs: number,
 ): number {
-  const isSelf = name === self
-  if (isVerified && !isSelf) return maxGossipIncarnationNumber
-  if (!knownNode) return maxInitialIncarnation
+  const isSelf = memberName === ownNodeName
+  if (isFromTrustedSource && !isSelf) return maxGossipIncarnationNumber
+  if (!knownMember) return maxInitialIncarnation
   const reachable =
-    knownNode.incarnation + Math.max(0, computeAvailableSteps(knownNode, nowMs) - (isSelf ? reserve : 0))
-  return Math.min(maxGossipIncarnationNumber, isVerified ? Math.max(reachable, maxInitialIncarnation) : reachable)
+    knownMember.incarnation + Math.max(0, computeAvailableTokens(knownMember, nowMs) - (isSelf ? reserve : 0))
+  return Math.min(
+    maxGossipIncarnationNumber,
+    isFromTrustedSource ? Math.max(reachable, maxInitialIncarnation) : reachable,
+  )
 }

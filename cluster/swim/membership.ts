@@ -16,7 +16,7 @@ import { adjustOwnGossipHealthScore } from "./health.ts"
 import {
   computeMaxAcceptedGossipIncarnation,
   maxGossipIncarnationNumber,
-  rateLimitSwimIncarnationIncrease,
+  updateGossipIncarnationTokenBucket,
 } from "./incarnations.ts"
 import {
   formatGossipNodeAddress,
@@ -145,7 +145,7 @@ function isPlausible(
     rejectGossipMessage(context, "name-too-long", node)
     return false
   }
-  if (incarnation <= computeMaxAcceptedGossipIncarnation(draft, node, draft.nodes.get(node), isVerified, nowMs))
+  if (incarnation <= computeMaxAcceptedGossipIncarnation(draft.name, node, draft.nodes.get(node), isVerified, nowMs))
     return true
   const detail = `the gossip ${message.kind} message about ${node} has an implausibly high incarnation number (the version of the node's membership record): ${incarnation}`
   context.effects.push({ kind: "refused", reason: "incarnation-too-high", detail, node })
@@ -165,8 +165,8 @@ export function mergeRemoteMemberList(
   const isRemote = ({ address, port }: GossipIpAndPort): boolean => address === remote?.address && port === remote.port
   const isConfiguredPeer = remote !== undefined && peers.some(isRemote)
   for (const { name, addr, port, meta, incarnation, state, vsn } of nodes) {
-    // Trust what a node says about itself in reply to this node's request. For this node's own entry, trust the reply
-    // of any configured peer.
+    // An entry of the received member list is verified if it describes the peer that this node connected to.
+    // The entry that describes this node is verified if the list came from a configured peer.
     const isVerified =
       name === self ? isConfiguredPeer : isRemote(getNodeGossipEndpoint({ addr: addr ?? new Uint8Array(), port }))
     switch (gossipMemberStatesByWireCode[state]) {
@@ -292,7 +292,7 @@ function storeNode(
   const before = context.draft.nodes.get(update.name)
   const node: GossipMemberRecord = {
     ...update,
-    incarnationBudget: rateLimitSwimIncarnationIncrease(before, update.incarnation, context.nowMs),
+    incarnationBudget: updateGossipIncarnationTokenBucket(before, update.incarnation, context.nowMs),
   }
   context.draft.nodes.set(node.name, node)
   const isUnchanged =

@@ -32,7 +32,7 @@ export interface GossipMemberRecord {
   readonly meta: Uint8Array | undefined
   readonly vsn: Uint8Array
   readonly incarnation: number
-  readonly incarnationBudget: SwimIncarnationIncreaseRateLimit
+  readonly incarnationBudget: GossipIncarnationTokenBucket
   readonly state: GossipMember["state"]
   readonly changedMs: number
 }
@@ -292,7 +292,7 @@ export const isAliveOrSuspect = (node: GossipMemberRecord): boolean =>
   node.state === "alive" || node.state === "suspect"
 
 /** A token bucket that limits how fast a node's incarnation number (the version of its membership record) may rise. */
-export interface SwimIncarnationIncreaseRateLimit {
-  readonly steps: number
+export interface GossipIncarnationTokenBucket {
+  readonly tokens: number
   readonly atMs: number
 }

@@ -13,7 +13,7 @@ export interface RedisClientForSplitBrainDetection {
    */
   exchange(
     by: NodeIdentityForSplitBrainDetection,
-    requests: readonly RequestToRecordAnnouncingNodeInRedis[],
+    requests: readonly SplitBrainDetectorRedisRequest[],
   ): Promise<readonly AnnouncingNodesRecordedInRedis[]>
   /** Closes the connection without waiting. */
   close(): void
@@ -29,7 +29,7 @@ export interface NodeIdentityForSplitBrainDetection {
 }
 
 /** A request to read or update the Redis records that say which nodes announce one address. */
-export interface RequestToRecordAnnouncingNodeInRedis {
+export interface SplitBrainDetectorRedisRequest {
   readonly ip: string
   /**
    * - `claim` records in Redis that this node announces the address. To renew a record, pass its sequence number as `epoch`.
@@ -63,14 +63,14 @@ export interface AnnouncingNodeRecordInRedis {
 export type SplitBrainDetectorCommand =
   /**
    * Tells the split-brain detector which addresses to track.
-   * - `claim`: the addresses that this node announces.
-   * - `watch`: the addresses that this node has stopped announcing because another node announces them too.
+   * - `announcedIps`: the addresses that this node announces.
+   * - `withdrawnIps`: the addresses that this node has stopped announcing because another node announces them too.
    */
   | {
-      readonly kind: "announced"
+      readonly kind: "track-addresses"
       readonly macs: readonly string[]
-      readonly claim: readonly string[]
-      readonly watch: readonly string[]
+      readonly announcedIps: readonly string[]
+      readonly withdrawnIps: readonly string[]
     }
   /** Subscribes an actor to status reports about the split-brain witness store. The actor replaces any previous subscriber. */
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<SplitBrainDetectorStatusReport> }

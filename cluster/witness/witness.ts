@@ -8,7 +8,7 @@ import type {
   SplitBrainDetectorCommand,
   SplitBrainAddressConflict,
   SplitBrainDetectorCounters,
-  RequestToRecordAnnouncingNodeInRedis,
+  SplitBrainDetectorRedisRequest,
   SplitBrainDetectorStatusReport,
   RedisClientForSplitBrainDetection,
 } from "./messages.ts"
@@ -38,11 +38,11 @@ export type SplitBrainDetectorMessage =
     }
   | { readonly kind: "redis-request-failed"; readonly exchange: number; readonly reason: string }
 
-type Announced = Omit<Extract<SplitBrainDetectorCommand, { readonly kind: "announced" }>, "kind">
+type TrackedAddresses = Omit<Extract<SplitBrainDetectorCommand, { readonly kind: "track-addresses" }>, "kind">
 
 interface SplitBrainDetectorState {
   readonly config: SplitBrainDetectorConfig
-  readonly announced: Announced
+  readonly tracked: TrackedAddresses
   /**
    * The sequence number (epoch) that Redis assigned when this node started to announce each address. If two nodes
    * announce the same address, the higher number wins.
@@ -51,7 +51,7 @@ interface SplitBrainDetectorState {
   /** The addresses that this node no longer announces. Their records must still be deleted from Redis. */
   readonly released: ReadonlySet<string>
   readonly inFlight:
-    | { readonly exchange: number; readonly requests: readonly RequestToRecordAnnouncingNodeInRedis[] }
+    | { readonly exchange: number; readonly requests: readonly SplitBrainDetectorRedisRequest[] }
     | undefined
   /** True if the list of addresses that this node announces has changed since it was last sent to Redis. */
   readonly isDirty: boolean
@@ -77,7 +77,7 @@ export const splitBrainDetectorActor: Actor<
   kind: "witness",
   start: (config) => ({
     config,
-    announced: { macs: [], claim: [], watch: [] },
+    tracked: { macs: [], announcedIps: [], withdrawnIps: [] },
     epochs: new Map(),
     released: new Set(),
     inFlight: undefined,
@@ -92,9 +92,9 @@ export const splitBrainDetectorActor: Actor<
   }),
   receive(state, message, context) {
     switch (message.kind) {
-      case "announced": {
-        const { kind: _, ...announced } = message
-        return exchange(release({ ...state, announced }), context)
+      case "track-addresses": {
+        const { kind: _, ...tracked } = message
+        return exchange(release({ ...state, tracked }), context)
       }
       case "renew-or-timeout-timer":
         return onTimer(state, context)
@@ -113,8 +113,8 @@ export const splitBrainDetectorActor: Actor<
  * the address is announced again.
  */
 function release(state: SplitBrainDetectorState): SplitBrainDetectorState {
-  const { epochs, announced } = state
-  const claimed = new Set(announced.claim)
+  const { epochs, tracked } = state
+  const claimed = new Set(tracked.announcedIps)
   const released = new Set([...state.released].filter((ip) => !claimed.has(ip)))
   for (const ip of epochs.keys()) if (!claimed.has(ip)) released.add(ip)
   // Limit the backlog of withdrawn addresses to delete from Redis. Redis expires them within seconds anyway.
@@ -123,21 +123,21 @@ function release(state: SplitBrainDetectorState): SplitBrainDetectorState {
 }
 
 function buildRequests({
-  announced,
+  tracked,
   epochs,
   released,
-}: SplitBrainDetectorState): readonly RequestToRecordAnnouncingNodeInRedis[] {
-  const claims = announced.claim.slice(0, maxClaims).map((ip): RequestToRecordAnnouncingNodeInRedis => {
+}: SplitBrainDetectorState): readonly SplitBrainDetectorRedisRequest[] {
+  const claims = tracked.announcedIps.slice(0, maxClaims).map((ip): SplitBrainDetectorRedisRequest => {
     const epoch = epochs.get(ip)
     return { ip, operation: omitUndefined({ kind: "claim", epoch }) }
   })
-  const watched = announced.watch
+  const watched = tracked.withdrawnIps
     .slice(0, maxClaims)
-    .map((ip): RequestToRecordAnnouncingNodeInRedis => ({ ip, operation: { kind: "watch" } }))
+    .map((ip): SplitBrainDetectorRedisRequest => ({ ip, operation: { kind: "watch" } }))
   return [
     ...claims,
     ...watched,
-    ...[...released].map((ip): RequestToRecordAnnouncingNodeInRedis => ({ ip, operation: { kind: "release" } })),
+    ...[...released].map((ip): SplitBrainDetectorRedisRequest => ({ ip, operation: { kind: "release" } })),
   ]
 }
 
@@ -151,11 +151,11 @@ function exchange(state: SplitBrainDetectorState, context: Self): SplitBrainDete
 }
 
 function startExchange(state: SplitBrainDetectorState, context: Self): SplitBrainDetectorState {
-  const { config, announced } = state
+  const { config, tracked } = state
   const number = state.exchanges + 1
   const requests = buildRequests(state)
   context.timers.set("due", exchangeTimeoutMs, { kind: "renew-or-timeout-timer" })
-  const claimant = { node: config.nodeName, macs: announced.macs, ttlMs }
+  const claimant = { node: config.nodeName, macs: tracked.macs, ttlMs }
   const sendToSelf = (message: SplitBrainDetectorMessage) => context.send(context.self, message)
   config.store.exchange(claimant, requests).then(
     (answers) => sendToSelf({ kind: "redis-replied", exchange: number, answers }),
@@ -183,7 +183,7 @@ function onResponses(
   const { inFlight, config } = state
   const epochs = new Map(state.epochs)
   const released = new Set(state.released)
-  const claimed = new Set(state.announced.claim)
+  const claimed = new Set(state.tracked.announcedIps)
   const conflicts: SplitBrainAddressConflict[] = []
   for (const [i, { ip, operation }] of (inFlight?.requests ?? []).entries()) {
     const answer = answers[i]
@@ -215,7 +215,7 @@ function onResponses(
       macs,
       epoch,
       ownEpoch,
-      ownMACs: state.announced.macs,
+      ownMACs: state.tracked.macs,
     })
   }
   context.timers.set("due", renewEveryMs, { kind: "renew-or-timeout-timer" })
@@ -252,13 +252,13 @@ function onFailure(state: SplitBrainDetectorState, reason: string, context: Self
 }
 
 function report(state: SplitBrainDetectorState, context: Self): SplitBrainDetectorState {
-  const { subscriber, announced, config, up, conflicts, epochs, counts, lastSent } = state
+  const { subscriber, tracked, config, up, conflicts, epochs, counts, lastSent } = state
   const current: SplitBrainDetectorStatusReport = {
     kind: "witness-report",
     displayUrl: config.store.displayUrl,
     up,
     claims: epochs.size,
-    unclaimed: Math.max(0, announced.claim.length - maxClaims),
+    unclaimed: Math.max(0, tracked.announcedIps.length - maxClaims),
     conflicts,
     counts,
   }

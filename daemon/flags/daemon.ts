@@ -76,7 +76,7 @@ export const controllerFlags = defineCommandLineFlags([
   { name: "deployment", env: "METALLB_DEPLOYMENT", help: "Name of the Deployment that owns the memberlist Secret." },
   {
     name: "resources-secret",
-    help: "Name of the Secret in which the Helm chart stores the pools, advertisements and peers from its values. The controller creates these resources in the cluster. If empty, no resources are created. MetalLB has no such flag.",
+    help: "Name of a Secret that lists pools, advertisements and peers for the controller to create. The Helm chart uses this Secret to pass on the resources that you define in its values. If empty, no resources are created. MetalLB has no such flag.",
   },
   {
     name: "leader-elect",
@@ -224,7 +224,7 @@ export const speakerFlags = defineCommandLineFlags([
   {
     name: "witness-split",
     default: "settle",
-    help: "Action when two nodes announce the same address (a split brain). Needs --witness. `report`: both nodes report the conflict and keep announcing. `fence`: the node that claimed the address first stops announcing at once. `settle`: like `fence`, but only after the two nodes have been able to reach each other by gossip for 20 s.",
+    help: "Action when the Redis server (--witness) shows that two nodes announce the same address (a split brain). With `report`, both nodes report the conflict and keep announcing. With `fence`, the node that took over the address last keeps it, and the other node stops announcing at once. With `settle`, the other node stops only after the two nodes have been able to reach each other by gossip for 20 s.",
   },
   {
     name: "capture",

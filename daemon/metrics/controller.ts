@@ -19,13 +19,10 @@ export interface ControllerLeaderMetrics {
  * Returns the metrics of the controller's work queues. Each queue is named after the MetalLB controller that does the same work.
  * The queue for status writes exists only in Troupe.
  */
-export const listControllerQueueMetrics = ({
-  allocator: { deciding, configuring },
-  writer,
-}: ControllerLeaderMetrics): readonly WorkQueueMetrics[] => [
-  { name: "service", counts: deciding, workers: 1 },
-  { name: "service-status", counts: writer.writing, workers: writer.workers },
-  { name: "ipaddresspool", counts: configuring, workers: 1, isUnqueued: true },
+export const listControllerQueueMetrics = (metrics: ControllerLeaderMetrics): readonly WorkQueueMetrics[] => [
+  { name: "service", counts: metrics.allocator.deciding, workers: 1 },
+  { name: "service-status", counts: metrics.writer.writing, workers: metrics.writer.workers },
+  { name: "ipaddresspool", counts: metrics.allocator.configuring, workers: 1, isUnqueued: true },
 ]
 
 /** Exports `metallb_k8s_client_*`. All are zero in a standby or webhook-only controller. */

@@ -20,7 +20,7 @@ export function exportSplitBrainDetectorMetrics(
   )
   exportGauge(
     "unclaimed",
-    "Addresses of this node that are not checked for a split brain (two nodes announce one address), because the node announces more addresses than it may record in Redis",
+    "Addresses that this node announces but does not record in Redis, because it has reached the limit per node. Redis cannot detect whether a second node also announces them",
     unclaimed,
   )
   exportGauge(
@@ -30,7 +30,7 @@ export function exportSplitBrainDetectorMetrics(
   )
   exportGauge(
     "left_addresses",
-    "Addresses that this node stopped announcing because another node also announced them. The Redis server that detects such split brains showed that the other node started later",
+    "Addresses that this node stopped announcing because another node also announced them. In such a split brain, the node that announced the address last keeps it. A Redis server records the order",
     yielded.length,
   )
   exportCounter(

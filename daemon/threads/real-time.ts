@@ -4,15 +4,15 @@ import { type BaseWorkerThreadConfig, createThreadLogger } from "./thread.ts"
 
 /** Configuration of a time-critical thread. */
 export interface RealTimePriorityThreadConfig extends BaseWorkerThreadConfig {
-  /** Counts how often the thread has lost its real-time priority. It is created by `allocateCounterOfRealTimePriorityLosses`. */
+  /** Counts how often the thread has lost its real-time priority. It is created by `createThreadPriorityDowngradeCounter`. */
   readonly stepDowns?: SharedArrayBuffer
 }
 
 /** Creates a shared counter of how often a worker thread has lost its real-time priority. The main thread reads it. */
-export const allocateCounterOfRealTimePriorityLosses = (): SharedArrayBuffer =>
+export const createThreadPriorityDowngradeCounter = (): SharedArrayBuffer =>
   new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)
 /** Returns how many times a worker thread has lost its real-time scheduling priority because it used too much CPU. */
-export const readTimesThreadLostRealTimePriority = (counter: SharedArrayBuffer): number =>
+export const readThreadPriorityDowngradeCount = (counter: SharedArrayBuffer): number =>
   Atomics.load(new Int32Array(counter), 0)
 
 /** Returns a function that turns real-time scheduling of this thread on or off. It has no effect without CAP_SYS_NICE. */

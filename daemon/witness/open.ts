@@ -1,13 +1,16 @@
 import { readFileSync } from "node:fs"
-import { type ReactionToSplitBrain, validReactionsToSplitBrain } from "../../actors/announcer/yield-to-witness.ts"
+import type { ReactionToSplitBrain } from "../../actors/announcer/yield-to-witness.ts"
 import type { RedisClientForSplitBrainDetection } from "../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { ParsedCommandLineFlags } from "../flags/parse.ts"
 import { parseRedisUrl } from "./address.ts"
 
+/** The values of `--witness-split`, which selects what a speaker does when two nodes announce the same address. */
+const validReactionsToSplitBrain: readonly ReactionToSplitBrain[] = ["report", "settle", "fence"]
+
 /** The environment variable with the password of the witness, the Redis server that detects split brains. */
-export const redisPasswordEnvVariable = "TROUPE_WITNESS_PASSWORD"
+const redisPasswordEnvVariable = "TROUPE_WITNESS_PASSWORD"
 
 /**
  * Returns a client for the witness, the Redis server that detects split brains, or undefined if none is configured. The

@@ -3,7 +3,7 @@ import type {
   NodeIdentityForSplitBrainDetection,
   AnnouncingNodesRecordedInRedis,
   AnnouncingNodeRecordInRedis,
-  RequestToRecordAnnouncingNodeInRedis,
+  SplitBrainDetectorRedisRequest,
   RedisClientForSplitBrainDetection,
 } from "../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -56,7 +56,7 @@ export async function openRedisForSplitBrainDetection({
   }
   const runScripts = async (
     claimant: NodeIdentityForSplitBrainDetection,
-    queries: readonly RequestToRecordAnnouncingNodeInRedis[],
+    queries: readonly SplitBrainDetectorRedisRequest[],
   ): Promise<readonly AnnouncingNodesRecordedInRedis[]> => {
     await ensureConnected()
     if (queries.length === 0) await redis.ping()
@@ -83,7 +83,7 @@ export async function openRedisForSplitBrainDetection({
 function buildScriptArguments(
   prefix: string,
   { node, macs, ttlMs }: NodeIdentityForSplitBrainDetection,
-  queries: readonly RequestToRecordAnnouncingNodeInRedis[],
+  queries: readonly SplitBrainDetectorRedisRequest[],
 ) {
   const keys = queries.flatMap(({ ip }) => [`${prefix}claims:${ip}`, `${prefix}epoch:${ip}`])
   const operations = queries.map(({ operation }) => {

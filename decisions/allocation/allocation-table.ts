@@ -38,7 +38,7 @@ export type PoolAllocationRequest = AddressAssignmentOptions & {
 export type PoolAllocationResponse = Result<readonly Ip[], AddressAllocationError>
 
 /** A Service's addresses, grouped by pool. A dual-stack Service can have addresses from two pools. */
-export interface MultiPoolAddressAssignment extends AddressAssignment {
+export interface AddressAssignmentGroupedByPool extends AddressAssignment {
   readonly byPool: ReadonlyMap<string, readonly Ip[]>
 }
 
@@ -57,10 +57,10 @@ export function handlePoolAllocationRequest(
  * plus the existing address from the second pool if a dual-stack Service uses two pools.
  */
 export function mergeNewAddressesIntoAssignment(
-  before: MultiPoolAddressAssignment | undefined,
+  before: AddressAssignmentGroupedByPool | undefined,
   request: PoolAllocationRequest,
   newAddresses: readonly Ip[],
-): MultiPoolAddressAssignment {
+): AddressAssignmentGroupedByPool {
   const { pool, terms, otherPool } = request
   const byPool = new Map([...(before?.byPool ?? [])].filter(([name]) => name === otherPool)).set(pool, newAddresses)
   return { terms, byPool, addresses: [...byPool.values()].flat() }
@@ -70,7 +70,7 @@ export function mergeNewAddressesIntoAssignment(
 export class IpAllocationTable {
   #allocators: ReadonlyMap<string, PoolAllocator> = new Map()
   #pools: ReadonlyMap<string, ValidatedAddressPool> = new Map()
-  #assignments = new MapOptimizedForFrequentDeletes<ServiceKey, MultiPoolAddressAssignment>()
+  #assignments = new MapOptimizedForFrequentDeletes<ServiceKey, AddressAssignmentGroupedByPool>()
 
   constructor(pools: ReadonlyMap<string, ValidatedAddressPool>) {
     this.reconfigure(pools)
@@ -116,7 +116,7 @@ export class IpAllocationTable {
     return this.#assignments.delete(key)
   }
 
-  getAssignment(key: ServiceKey): MultiPoolAddressAssignment | undefined {
+  getAssignment(key: ServiceKey): AddressAssignmentGroupedByPool | undefined {
     return this.#assignments.get(key)
   }
 

@@ -39,7 +39,7 @@ export function groupAddressesByPermittedPool(
 }
 
 /** Assigns exactly these addresses: all of them, or none. */
-export function* assignAllGivenAddressesOrNone(
+export function* assignSpecificAddresses(
   context: ServiceIpAllocationInputs,
   addresses: readonly Ip[],
 ): AddressAllocationCoroutine<GrantedAddressesOrError> {
@@ -69,20 +69,20 @@ export function* assignAllGivenAddressesOrNone(
 
 /**
  * Returns the addresses that an exhausted pool could still assign as a last resort, such as an address that is reserved
- * for its former Service. Returns an empty list for any other error.
+ * for its former Service. Returns undefined for any other error.
  */
-export const listReservedIpsUsableAsLastResort = (
+export const getFallbackAddressesOfExhaustedPool = (
   allocationError: AddressAllocationError,
-): readonly (readonly CandidateAddressForAllocation[])[] =>
-  allocationError.kind === "pool-exhausted" && allocationError.fallback !== undefined ? [allocationError.fallback] : []
+): readonly CandidateAddressForAllocation[] | undefined =>
+  allocationError.kind === "pool-exhausted" ? allocationError.fallback : undefined
 
 /**
- * Assigns last-resort addresses when no address is free, such as an address that is reserved for its former Service.
- * Picks the most suitable entry of `candidates`, or returns undefined if there is none.
- * @param candidates The alternatives to choose from. Each has one address per IP family.
- * @param alreadyAssigned The addresses that the Service keeps in addition.
+ * Assigns the best of `candidates` as a last resort, even if the addresses are reserved for another Service.
+ * Returns undefined if there are no candidates.
+ * @param candidates The choices, each with one address per IP family.
+ * @param alreadyAssigned The addresses that the Service already has and keeps.
  */
-export function* assignReservedIpsIfPoolIsExhausted(
+export function* assignBestFallbackAddresses(
   context: ServiceIpAllocationInputs,
   candidates: readonly (readonly CandidateAddressForAllocation[])[],
   alreadyAssigned: readonly Ip[] = [],
@@ -92,10 +92,7 @@ export function* assignReservedIpsIfPoolIsExhausted(
     offer.toSorted((a, b) => compareIpsByAllocationPreference(key, a, b)).at(-1) ?? {}
   const [best] = candidates.toSorted((a, b) => compareIpsByAllocationPreference(key, findWorst(a), findWorst(b)))
   if (best === undefined) return undefined
-  const granted = yield* assignAllGivenAddressesOrNone(context, [
-    ...alreadyAssigned,
-    ...best.map(({ address }) => address),
-  ])
+  const granted = yield* assignSpecificAddresses(context, [...alreadyAssigned, ...best.map(({ address }) => address)])
   for (const { address, retention, knownUse } of granted.ok ? best : []) {
     if (knownUse !== undefined) context.reasons.push({ kind: "address-in-use", address, use: knownUse })
     if (retention !== undefined && retention.service !== key)
@@ -120,13 +117,9 @@ export function* assignAddressesFromPools(
   if (only !== undefined && names.length === 1) {
     const response = yield { kind: "take", pool: only, terms, families, keep: alreadyAssigned }
     if (response.ok) return ok({ addresses: response.value, pool: only })
-    return (
-      (yield* assignReservedIpsIfPoolIsExhausted(
-        context,
-        listReservedIpsUsableAsLastResort(response.error),
-        alreadyAssigned,
-      )) ?? response
-    )
+    const fallback = getFallbackAddressesOfExhaustedPool(response.error)
+    if (fallback === undefined) return response
+    return (yield* assignBestFallbackAddresses(context, [fallback], alreadyAssigned)) ?? response
   }
   const offer: CandidateAddressForAllocation[] = []
   for (const family of families) {
@@ -137,11 +130,11 @@ export function* assignAddressesFromPools(
         candidates.push(...response.value.map((address) => ({ address })))
         break
       }
-      candidates.push(...listReservedIpsUsableAsLastResort(response.error).flat())
+      candidates.push(...(getFallbackAddressesOfExhaustedPool(response.error) ?? []))
     }
     offer.push(...candidates.sort((a, b) => compareIpsByAllocationPreference(terms.key, a, b)).slice(0, 1))
   }
-  const granted = yield* assignReservedIpsIfPoolIsExhausted(
+  const granted = yield* assignBestFallbackAddresses(
     context,
     offer.length === families.length ? [offer] : [],
     alreadyAssigned,
@@ -151,15 +144,16 @@ export function* assignAddressesFromPools(
 }
 
 /**
- * Wraps an address allocation (`steps`) to add two checks of each new address, if its pool enables them. The address
+ * Wraps an address allocation to add two checks of each new address, if its pool enables them. The address
  * must not be excluded from the pool, and an ARP or NDP probe must show that no other host uses it.
  * Returns the error `probe-pending` if an address has yet to be probed.
  */
 export function* withAddressConflictChecks<T>(
-  { service, pools, hints }: ServiceIpAllocationInputs,
-  steps: AddressAllocationCoroutine<Result<T, AddressAllocationError>>,
+  context: ServiceIpAllocationInputs,
+  allocation: AddressAllocationCoroutine<Result<T, AddressAllocationError>>,
 ): AddressAllocationCoroutine<Result<T, AddressAllocationError>> {
-  let step = steps.next()
+  const { service, pools, hints } = context
+  let step = allocation.next()
   while (step.done !== true) {
     let request = step.value
     if (request.kind !== "release") {
@@ -171,7 +165,7 @@ export function* withAddressConflictChecks<T>(
     }
     const response = yield request
     if (!response.ok && response.error.kind === "probe-pending") return response
-    step = steps.next(response)
+    step = allocation.next(response)
   }
   return step.value
 }

@@ -5,9 +5,9 @@ import { type IpFamily, getIpFamily, type Ip } from "../../protocols/ip.ts"
 import type { CandidateAddressForAllocation } from "./address-candidate.ts"
 import {
   type AddressAllocationCoroutine,
-  assignAllGivenAddressesOrNone,
-  assignReservedIpsIfPoolIsExhausted,
-  listReservedIpsUsableAsLastResort,
+  assignSpecificAddresses,
+  assignBestFallbackAddresses,
+  getFallbackAddressesOfExhaustedPool,
   groupAddressesByPermittedPool,
   type AddressesGrantedToService,
   type GrantedAddressesOrError,
@@ -49,7 +49,7 @@ export function* chooseAddresses(context: ServiceIpAllocationInputs): AddressAll
   }
   const options = listFamilyOptions(family.value, service)
   const restored = yield* restoreRetained(context, names, options)
-  if (restored !== undefined) return ok({ ...restored, method: "retained" })
+  if (restored !== undefined) return ok({ ...restored, method: "previous-addresses" })
   if (names.length === 0) return yield* chooseFromAnyPool(context, options)
   return withMethod("requested-pool", yield* chooseFromPools(context, names, options))
 }
@@ -66,7 +66,7 @@ function* assignRequested(
   const names = getRequestedPools(service)
   if (byPool.ok && names.length > 0 && byPool.value.keys().some(({ name }) => !names.includes(name)))
     return err({ kind: "request-pool", addresses, pool: getRequestedPool(service) })
-  return yield* assignAllGivenAddressesOrNone(context, addresses)
+  return yield* assignSpecificAddresses(context, addresses)
 }
 
 /**
@@ -111,12 +111,12 @@ function* restoreRetained(
       return false
     }),
   )
-  const both = usable.length === 2 ? yield* assignAllGivenAddressesOrNone(context, usable) : undefined
+  const both = usable.length === 2 ? yield* assignSpecificAddresses(context, usable) : undefined
   if (both?.ok) return both.value
   for (const address of usable) {
     const from = names.length > 0 ? names : [findPoolContainingAddresses(pools, [address])?.name ?? ""]
     const granted = options.some((families) => families.length === 1)
-      ? yield* assignAllGivenAddressesOrNone(context, [address])
+      ? yield* assignSpecificAddresses(context, [address])
       : yield* assignAddressesFromPools(context, from, [getOtherIpFamily(address)], [address])
     if (granted.ok) return granted.value
     reasons.push({ kind: "not-restored", address, cause: granted.error })
@@ -157,30 +157,30 @@ function* chooseFromAnyPool(
     { addresses: readonly CandidateAddressForAllocation[]; families: readonly IpFamily[] }
   >()
   let acceptable = options
-  // Within each group of pools, getting both IP families matters more than a pool's priority.
+  // Try the pools that select this Service (`pinned`) before the pools that are open to all Services.
+  // In each list, try every pool for both IP families before settling for one family.
   for (const tier of [pinned, open])
     for (const families of options)
       for (const { name: pool } of tier) {
-        // Skip IP family combinations that have been ruled out. Also skip a pool that has already offered last-resort
-        // addresses, such as one reserved for another Service. Those offers are compared after the loop.
+        // Skip these IP families if better ones are available.
+        // Skip a pool that is already known to have no free address, only reserved or conflicting ones.
         if (!acceptable.includes(families) || offers.has(pool)) continue
         const response = yield { kind: "take", pool, terms, families, keep: [] }
         if (response.ok)
-          return ok({ addresses: response.value, pool, method: tier === pinned ? "pinned" : "automatic" })
+          return ok({ addresses: response.value, pool, method: tier === pinned ? "pool-selects-service" : "automatic" })
         reasons.push({ kind: "pool-skipped", pool, cause: response.error })
-        const [addresses] = listReservedIpsUsableAsLastResort(response.error)
+        const addresses = getFallbackAddressesOfExhaustedPool(response.error)
         if (addresses === undefined) continue
         offers.set(pool, { addresses, families })
-        // This pool can supply these IP families by using an address that is reserved for another Service. That is
-        // better than losing a family, so rule out the less preferred families, unless an offered address has a known
-        // conflict.
+        // Prefer taking an address that is reserved for another Service to giving this Service fewer IP families.
+        // This does not apply if the address is known to be in use.
         if (addresses.every(({ knownUse }) => knownUse === undefined))
           acceptable = options.slice(0, options.indexOf(families) + 1)
       }
   const usable = [...offers.values()].filter(({ families }) => acceptable.includes(families))
   const candidates = usable.map(({ addresses }) => addresses)
-  const granted = yield* assignReservedIpsIfPoolIsExhausted(context, candidates)
+  const granted = yield* assignBestFallbackAddresses(context, candidates)
   if (granted === undefined) return err({ kind: "none-available" })
   const isPinned = granted.ok && pinned.some(({ name }) => name === granted.value.pool)
-  return withMethod(isPinned ? "pinned" : "automatic", granted)
+  return withMethod(isPinned ? "pool-selects-service" : "automatic", granted)
 }

@@ -25,7 +25,7 @@ type PoolSelectionReason = "RequestedAddresses" | "RequestedPool" | "PinnedPool"
 const ruleText: Readonly<Record<PoolSelectionReason, string>> = {
   RequestedAddresses: assignmentMethodDescriptions["requested-addresses"],
   RequestedPool: assignmentMethodDescriptions["requested-pool"],
-  PinnedPool: assignmentMethodDescriptions.pinned,
+  PinnedPool: assignmentMethodDescriptions["pool-selects-service"],
   AutomaticPool: assignmentMethodDescriptions.automatic,
   KeptAddress: "the Service keeps its previously assigned address",
 }
@@ -111,7 +111,8 @@ function buildUnassigned(
   ingress: readonly string[],
 ): ServiceCondition {
   const last = reasons.at(-1)
-  const keeps = ingress.length > 0 ? `the Service keeps ${ingress.join(", ")} meanwhile; ` : ""
+  const keeps = ingress.length > 0 ? [`the Service keeps ${ingress.join(", ")} until the problem is fixed`] : []
+  const problem = [...(last === undefined ? [] : [describeAllocationReason(last)]), ...keeps].join("; ")
   if (last?.kind === "not-assigned") {
     const { refusal } = last
     const message =
@@ -119,15 +120,11 @@ function buildUnassigned(
     return { status: "False", reason: refusalReason[refusal.kind], message }
   }
   if (last?.kind === "request-invalid")
-    return { status: "False", reason: refusalReason[last.error.kind], message: keeps + describeAllocationReason(last) }
+    return { status: "False", reason: refusalReason[last.error.kind], message: problem }
   if (last?.kind === "no-pools" || last?.kind === "no-cluster-ips" || last?.kind === "dual-stack-needs-two-cluster-ips")
     return { status: "False", reason: unservable[last.kind], message: describeAllocationReason(last) }
   // The only remaining case: the Service's IP families could not be determined from its cluster IPs.
-  return {
-    status: "Unknown",
-    reason: "UnknownFamily",
-    message: keeps + (last === undefined ? "" : describeAllocationReason(last)),
-  }
+  return { status: "Unknown", reason: "UnknownFamily", message: problem }
 }
 
 const unservable = {

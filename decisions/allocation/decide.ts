@@ -67,8 +67,9 @@ export function* reconcileServiceAddressAllocation(
     return buildAllocationDecisionWithReasons(context, { state, ingress: [], isWaitingForRelease: false })
   }
   const kept = yield* tryKeepCurrentAddresses(context)
-  if (kept.kind === "settled") return buildAllocationDecisionWithReasons(context, kept.conclusion)
-  if (kept.kind === "holds") return buildAllocationDecisionWithReasons(context, yield* addFamily(context, kept))
+  if (kept.kind === "no-allocation-needed") return buildAllocationDecisionWithReasons(context, kept.finalAddresses)
+  if (kept.kind === "keep-and-add-ip-family")
+    return buildAllocationDecisionWithReasons(context, yield* addFamily(context, kept))
   yield { kind: "release", key: service.key }
   return buildAllocationDecisionWithReasons(context, yield* allocate(context))
 }
@@ -129,7 +130,7 @@ function* addFamily(
     return { state: "assigned", ingress: addresses, pool, isWaitingForRelease: true }
   }
   const ingress = grown.value.addresses
-  reasons.push({ kind: "assigned", ...grown.value, method: "added-family" })
+  reasons.push({ kind: "assigned", ...grown.value, method: "second-ip-family" })
   addSkippedProbes(context, ingress.slice(1))
   addKubernetesNormalEvent(context, "IPAllocated", `Assigned additional IP ${quoteStringLikeGo(ingress.at(-1) ?? "")}`)
   return { state: "assigned", ingress, pool: grown.value.pool, isWaitingForRelease: false }

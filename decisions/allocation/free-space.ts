@@ -28,7 +28,8 @@ export class FreeAddressIndex {
   findLowest(): bigint | undefined {
     for (let hole = this.#holes.min(); hole !== undefined; hole = this.#holes.min()) {
       if (!this.#taken.has(hole)) return hole
-      this.#holes.removeMin() // This released address has been assigned again, so it is no longer free.
+      // The lowest address in the heap of free addresses has been assigned in the meantime, so discard it.
+      this.#holes.removeMin()
     }
     while (this.#next <= this.#last && (this.#taken.has(this.#next) || !this.#isUsable(this.#next))) this.#next++
     return this.#next <= this.#last ? this.#next : undefined

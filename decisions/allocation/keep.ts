@@ -1,6 +1,6 @@
 import { quoteStringLikeGo, quoteStringListLikeGo } from "../../config/go-text.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
-import { type AddressAllocationCoroutine, assignAllGivenAddressesOrNone } from "./assign.ts"
+import { type AddressAllocationCoroutine, assignSpecificAddresses } from "./assign.ts"
 import { prefersDualStack, hasSameAddresses, getIpFamilyOrDualStack } from "./families.ts"
 import {
   type DesiredServiceAddresses,
@@ -22,11 +22,11 @@ import {
 /** The result of checking whether a Service can keep its current addresses. */
 export type KeepCurrentIpsDecision =
   /** The Service keeps its address, and may get a second one of the other IP family. */
-  | { readonly kind: "holds"; readonly addresses: readonly Ip[]; readonly pool: string }
+  | { readonly kind: "keep-and-add-ip-family"; readonly addresses: readonly Ip[]; readonly pool: string }
   /** The Service needs new addresses, because it has none or cannot keep them. */
-  | { readonly kind: "needs" }
-  /** No address needs to be allocated. `conclusion` lists the Service's final addresses, which may be none. */
-  | { readonly kind: "settled"; readonly conclusion: DesiredServiceAddresses }
+  | { readonly kind: "allocate-new-ips" }
+  /** No address needs to be allocated. `finalAddresses` lists the Service's final addresses, which may be none. */
+  | { readonly kind: "no-allocation-needed"; readonly finalAddresses: DesiredServiceAddresses }
 
 /** Decides whether the Service keeps the addresses in its status. */
 export function* tryKeepCurrentAddresses(
@@ -34,14 +34,14 @@ export function* tryKeepCurrentAddresses(
 ): AddressAllocationCoroutine<KeepCurrentIpsDecision> {
   const { service, reasons } = context
   const present = getNormalizedLoadBalancerIps(service)
-  if (present.length === 0) return { kind: "needs" }
+  if (present.length === 0) return { kind: "allocate-new-ips" }
   const wanted = getIpFamilyOrDualStack(service.clusterIPs)
   const current = matchFamilies(context, present, wanted.ok ? wanted.value : undefined)
   if (!wanted.ok) {
     addUnknownFamily(context, wanted.error)
     return settle({ state: "waiting", ingress: present, isWaitingForRelease: false })
   }
-  if (current === undefined) return { kind: "needs" }
+  if (current === undefined) return { kind: "allocate-new-ips" }
 
   const pool = yield* readopt(context, current)
   const requested = parseRequestedAddresses(service)
@@ -60,19 +60,19 @@ export function* tryKeepCurrentAddresses(
     yield { kind: "release", key: service.key }
     return settle({ state: "waiting", ingress: [], isWaitingForRelease: false })
   }
-  if (!isUnchanged) return { kind: "needs" }
+  if (!isUnchanged) return { kind: "allocate-new-ips" }
   if (requested.value.length > 0 && !hasSameAddresses(requested.value, current)) {
     reasons.push({ kind: "other-addresses-requested", addresses: requested.value, current })
-    if (!isDroppingOneIpOfDualStackPair(service, requested.value, current)) return { kind: "needs" }
-    const kept = yield* assignAllGivenAddressesOrNone(context, requested.value)
-    if (!kept.ok) return { kind: "needs" }
+    if (!isDroppingOneIpOfDualStackPair(service, requested.value, current)) return { kind: "allocate-new-ips" }
+    const kept = yield* assignSpecificAddresses(context, requested.value)
+    if (!kept.ok) return { kind: "allocate-new-ips" }
     reasons.push({ kind: "assigned", ...kept.value, method: "requested-addresses" })
     addKubernetesNormalEvent(context, "IPAllocated", `Assigned IP ${quoteStringListLikeGo(requested.value)}`)
     return settle({ state: "assigned", ingress: requested.value, pool: kept.value.pool, isWaitingForRelease: false })
   }
   reasons.push({ kind: "kept", addresses: current, pool })
   warnAboutAddressConflicts(context, current)
-  if (canAddSecondIpFamily(service, current)) return { kind: "holds", addresses: current, pool }
+  if (canAddSecondIpFamily(service, current)) return { kind: "keep-and-add-ip-family", addresses: current, pool }
   return settle({ state: "assigned", ingress: current, pool, isWaitingForRelease: false })
 }
 
@@ -82,7 +82,7 @@ function* readopt(
   addresses: readonly Ip[],
 ): AddressAllocationCoroutine<string | undefined> {
   const { service, reasons } = context
-  const kept = yield* assignAllGivenAddressesOrNone(context, addresses)
+  const kept = yield* assignSpecificAddresses(context, addresses)
   if (kept.ok) return kept.value.pool
   reasons.push({ kind: "not-kept", addresses, refusal: kept.error })
   const text = `current IP for ${quoteStringLikeGo(service.key)} not allowed by config, will attempt for new IP assignment`
@@ -90,7 +90,10 @@ function* readopt(
   return undefined
 }
 
-const settle = (conclusion: DesiredServiceAddresses): KeepCurrentIpsDecision => ({ kind: "settled", conclusion })
+const settle = (finalAddresses: DesiredServiceAddresses): KeepCurrentIpsDecision => ({
+  kind: "no-allocation-needed",
+  finalAddresses,
+})
 
 /** Returns the addresses that the Service already has, if they match the IP families that it requests. */
 function matchFamilies(

@@ -16,8 +16,8 @@ export interface PendingServiceStatusWrite {
    */
   readonly basedOn: readonly string[]
   /**
-   * The possible values of the Service's load balancer IPs before this write, used to recognize a stale cached Service.
-   * There can be several, because an earlier write that returned an error may still have been applied.
+   * The Service's load balancer IPs before this write, used to recognize a stale cached Service.
+   * There are several lists if the outcome of an earlier write is unknown.
    */
   readonly baseIngresses: readonly (readonly string[])[]
 }

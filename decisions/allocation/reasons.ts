@@ -104,20 +104,20 @@ export type IpFamilyOrDualStack = IpFamily | "dual"
 /** How a Service's address was chosen, listed in order of precedence. `assignmentMethodDescriptions` explains each value. */
 export type AddressAssignmentMethod =
   | "requested-addresses"
-  | "retained"
+  | "previous-addresses"
   | "requested-pool"
-  | "pinned"
+  | "pool-selects-service"
   | "automatic"
-  | "added-family"
+  | "second-ip-family"
 
 /** Describes each way that a Service can get its addresses. Used in Service conditions, `troupe explain` and `troupe plan`. */
 export const assignmentMethodDescriptions: Readonly<Record<AddressAssignmentMethod, string>> = {
   "requested-addresses": "requested by address",
-  retained: "the Service gets its previous address back",
+  "previous-addresses": "the Service gets its previous address back",
   "requested-pool": "the Service requests this pool",
-  pinned: "the pool's serviceAllocation selects this Service",
+  "pool-selects-service": "the pool's serviceAllocation selects this Service",
   automatic: "assigned automatically",
-  "added-family": "a second IP family is added because the Service prefers dual-stack",
+  "second-ip-family": "a second IP family is added because the Service prefers dual-stack",
 }
 
 /** The spelling of each family in messages, as in MetalLB. */
@@ -257,7 +257,8 @@ function describeRestoreFailure(cause: AddressAllocationError): string {
  */
 export const describeAddressReuseAndConflicts = (reasons: readonly AllocationReason[]): readonly string[] =>
   reasons.flatMap((reason) => {
-    if (reason.kind === "assigned" && reason.method === "retained") return "the Service's previous address was restored"
+    if (reason.kind === "assigned" && reason.method === "previous-addresses")
+      return "the Service's previous address was restored"
     return ["not-restored", "address-in-use", "retention-overridden", "not-probed"].includes(reason.kind)
       ? describeAllocationReason(reason)
       : []

@@ -65,7 +65,7 @@ export class AddressReservationTracker {
   }
 
   /**
-   * Lets pools assign the addresses that deleted Services blocked, such as their cluster IPs.
+   * Forgets the addresses in use by Services that no longer exist, such as their cluster IPs.
    * @param services The Services that still exist.
    */
   pruneKnownUses(services: ReadonlySet<ServiceKey>): void {

@@ -15,8 +15,8 @@ import { findPoolContainingAddresses } from "./pool-index.ts"
 import { getAddressSharingConstraints } from "./request.ts"
 
 /**
- * How long a Service's old address is remembered after its pool was deleted and the Service moved to another pool. This
- * lets Services get their original addresses back if all pools are deleted one by one and then recreated.
+ * How long to remember a Service's old address after the Service moves out of a deleted pool.
+ * If the pool is recreated in time, the Service can get that address back.
  */
 const replacementGraceMs = 60_000
 
@@ -91,7 +91,7 @@ export class ServiceIpReservationTable {
       const [current, record] = [this.#records.get(key), stored.get(key)]
       const isHeld = current !== undefined && current.releasedAtMs === undefined
       if (isHeld || isDeepStrictEqual(base.get(key), record)) continue
-      // Treat an imported address as released, until this controller sees that the Service still has it.
+      // Another controller wrote this record. Mark its addresses as released until the Service is seen to use them.
       this.#set(key, record && { ...record, releasedAtMs: Math.min(record.releasedAtMs ?? nowMs, nowMs) })
     }
   }

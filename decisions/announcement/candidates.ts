@@ -9,7 +9,7 @@ import type { NodePreferencesForLayer2Election } from "./election.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, type LocalEndpointCounts } from "./endpoints.ts"
 import {
   describeNodeIneligibleReason,
-  isNodeExclusionIgnoredByMetallb,
+  isCausedByNodeDrain,
   type ReasonNodeCannotAnnounce,
   findNodeIneligibleReason,
 } from "./node-eligibility.ts"
@@ -196,10 +196,12 @@ function findNodeExclusion(
 /** Returns the reason why MetalLB's rules exclude a node, or undefined. These rules are checked before Troupe's. */
 export function findReasonMetallbWouldNotElectNode(
   node: string,
-  { advertisements, local, view }: Layer2LeaderElectionInputs,
-): "not-covered" | "no-local-endpoint" | ReasonNodeCannotAnnounce | undefined {
+  electionInputs: Layer2LeaderElectionInputs,
+): ReasonNodeCannotBeLayer2Leader | undefined {
+  const { advertisements, local, view } = electionInputs
   const ineligibleReason = findNodeIneligibleReason(view, node)
-  if (ineligibleReason !== undefined && !isNodeExclusionIgnoredByMetallb(ineligibleReason)) return ineligibleReason
+  // MetalLB's election ignores drains.
+  if (ineligibleReason !== undefined && !isCausedByNodeDrain(ineligibleReason)) return ineligibleReason
   if (!advertisements.some(({ nodes }) => nodes.has(node))) return "not-covered"
   return local?.isRequired === true && !local.byNode.has(node) ? "no-local-endpoint" : undefined
 }

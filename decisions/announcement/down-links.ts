@@ -4,17 +4,20 @@ import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
 
 /**
- * Filters this node's `down` links to those that matter for layer 2: interfaces that appear in an L2Advertisement, and subnets
+ * Filters this node's failed links to those that matter for layer 2: interfaces that appear in an L2Advertisement, and subnets
  * that overlap a pool. Returns undefined if nothing remains.
  */
-export function selectDownLinksAffectingLayer2(
-  down: { readonly interfaces: readonly string[]; readonly subnets: DownInterfacesAndUnreachableSubnets["subnets"] },
-  view: ClusterStateSeenBySpeaker,
+export function selectLinkFailuresToGossip(
+  failedLinks: {
+    readonly interfaces: readonly string[]
+    readonly subnets: DownInterfacesAndUnreachableSubnets["subnets"]
+  },
+  clusterState: ClusterStateSeenBySpeaker,
 ): DownInterfacesAndUnreachableSubnets | undefined {
-  const interfaces = down.interfaces.filter((name) => view.interfaces?.has(name)).map(hashInterfaceName)
-  const subnets = down.subnets.filter((subnet) => {
+  const interfaces = failedLinks.interfaces.filter((name) => clusterState.interfaces?.has(name)).map(hashInterfaceName)
+  const subnets = failedLinks.subnets.filter((subnet) => {
     const prefix = parsePrefix(subnet.prefix)
-    const blocks = view.snapshot.pools.values().flatMap((pool) => pool.blocks)
+    const blocks = clusterState.snapshot.pools.values().flatMap((pool) => pool.blocks)
     return (
       prefix && blocks.some((block) => prefixContains(prefix, block.address) || prefixContains(block, prefix.address))
     )

@@ -9,7 +9,7 @@ export interface RankedElectionCandidate {
   readonly unserved?: number
   /** The number of Services with `externalTrafficPolicy: Local` that have only terminating endpoints on the node. Absent means 0. */
   readonly terminating?: number
-  /** The sequence number of the node's claim to keep the address under the `sticky` policy. The highest wins. */
+  /** Set if the node asks to keep an address that it already announces (no failback). The highest number wins. */
   readonly claim?: number
   /** The node's rank under the `spread` election policy, which balances addresses across nodes. 0 is best. */
   readonly place?: number

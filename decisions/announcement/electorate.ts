@@ -1,6 +1,6 @@
 import type { ReasonNodeCannotBeLayer2Leader } from "./candidates.ts"
 import type { Layer2AnnouncementReason } from "./layer2-reasons.ts"
-import { canKeepAnsweringArpNdpDuringHandOver, type ReasonNodeCannotAnnounce } from "./node-eligibility.ts"
+import { isIneligibleNodeStillReachable, type ReasonNodeCannotAnnounce } from "./node-eligibility.ts"
 
 /** A node in a layer 2 election. If the node cannot be elected, this includes the reason. */
 export interface NodeLayer2ElectionEligibility {
@@ -11,8 +11,8 @@ export interface NodeLayer2ElectionEligibility {
 /** Selects the nodes that can win a layer 2 election, and lists why the other nodes cannot. */
 export function selectLayer2LeaderCandidates(
   eligibilities: readonly NodeLayer2ElectionEligibility[],
-  nodesUnawareOfDrains: ReadonlySet<string>,
-  findLeader: (nodes: readonly string[]) => string | undefined,
+  nodesWithoutDrainSupport: ReadonlySet<string>,
+  electLeaderAmong: (nodes: readonly string[]) => string | undefined,
 ): { readonly candidates: readonly string[]; readonly reasons: Layer2AnnouncementReason[] } {
   const eligible = eligibilities.flatMap(({ node, reason }) => (reason === undefined ? [node] : []))
   const listExclusions = (without?: string): Layer2AnnouncementReason[] =>
@@ -22,30 +22,32 @@ export function selectLayer2LeaderCandidates(
   const drained = new Map(
     eligibilities.flatMap(({ node, reason }) => (isIgnoredByMetallb(reason) ? [[node, reason]] : [])),
   )
-  const incompatibleNodes = eligible.filter((node) => nodesUnawareOfDrains.has(node))
-  // MetalLB's speakers cannot see drains. If a drained node ranks first, they wait for it and do not take over.
+  const incompatibleNodes = eligible.filter((node) => nodesWithoutDrainSupport.has(node))
+  // Find the node that MetalLB's speakers would elect. They do not know which nodes are drained, so include those.
   const first =
-    incompatibleNodes.length === 0 || drained.size === 0 ? undefined : findLeader([...eligible, ...drained.keys()])
+    incompatibleNodes.length === 0 || drained.size === 0
+      ? undefined
+      : electLeaderAmong([...eligible, ...drained.keys()])
   const drainReason = first === undefined ? undefined : drained.get(first)
   if (first === undefined || drainReason === undefined) return { candidates: eligible, reasons: listExclusions() }
   // If no speaker would take over, the drained node keeps the address, unless that node is out of service.
-  if (incompatibleNodes.length === eligible.length && canKeepAnsweringArpNdpDuringHandOver(drainReason)) {
+  if (incompatibleNodes.length === eligible.length && isIneligibleNodeStillReachable(drainReason)) {
     return {
       candidates: [first],
       reasons: [...listExclusions(first), { rule: "drain-waits", node: first, for: incompatibleNodes }],
     }
   }
-  // Only speakers that can see the drain may replace the drained node.
+  // Exclude the nodes that run MetalLB's speaker. They still expect the drained node to announce the address.
   const unsupported = incompatibleNodes.map(
     (node): Layer2AnnouncementReason => ({ rule: "candidate-excluded", node, reason: "drain-unsupported" }),
   )
   return {
-    candidates: eligible.filter((node) => !nodesUnawareOfDrains.has(node)),
+    candidates: eligible.filter((node) => !nodesWithoutDrainSupport.has(node)),
     reasons: [...listExclusions(), ...unsupported],
   }
 }
 
 /** Returns true for the reasons to exclude a node from a layer 2 election that MetalLB's speakers do not know about. */
 const isIgnoredByMetallb = (reason: ReasonNodeCannotBeLayer2Leader | undefined): reason is ReasonNodeCannotAnnounce =>
-  // A speaker shutdown is not listed, because MetalLB notices it through gossip.
+  // MetalLB's speakers do not know that a node is drained or out of service.
   reason === "drain-taint" || reason === "drain-command" || reason === "out-of-service"

@@ -15,7 +15,7 @@ import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
 import { type NodePreferencesForLayer2Election, rankElectionCandidates } from "./election.ts"
 import { mergeAdvertisementInterfaces } from "./interfaces.ts"
 import { getNodePreferencesForLayer2Election } from "./policies.ts"
-import type { AnnouncementDecision } from "./service.ts"
+import type { BgpAndLayer2AnnouncementDecisions } from "./service.ts"
 
 /** This node's rank in the layer 2 election for a Service, computed as if all nodes were alive. */
 export interface OwnPositionInLayer2FailoverOrder {
@@ -46,10 +46,10 @@ export interface OwnPositionInLayer2FailoverOrder {
 /** The number of standby nodes per address. Standbys are the live nodes that rank next after the layer 2 leader. */
 export const maxStandbyNodesPerAddress = 4
 /**
- * The maximum number of dead speakers to track per address. Dead speakers that outrank this node matter because they may only be
- * cut off from gossip, and may still announce the address.
+ * The maximum number of dead speakers in an address's failover order. Dead speakers that outrank this node matter
+ * because they may only be cut off from gossip, and may still announce the address.
  */
-export const maxDeadSpeakersTrackedPerAddress = 16
+export const maxDeadSpeakersInFailoverOrder = 16
 
 /**
  * Computes this node's rank in the election as if all speakers were alive. Fast failover uses the rank to choose the node that
@@ -57,12 +57,13 @@ export const maxDeadSpeakersTrackedPerAddress = 16
  */
 export function computeOwnPositionInFailoverOrder(
   service: ParsedService,
-  { ips: all, layer2Ips: ips = all, layer2 }: Extract<AnnouncementDecision, { kind: "considered" }>,
+  decisions: BgpAndLayer2AnnouncementDecisions,
   poolAdvertisements: readonly L2Advertisement[],
   endpoints: ServiceEndpoints | undefined,
   view: ClusterStateSeenBySpeaker,
-  scope: Layer2ElectionOptions = {},
+  electionOptions: Layer2ElectionOptions = {},
 ): OwnPositionInLayer2FailoverOrder | undefined {
+  const { ips: all, layer2Ips: ips = all, layer2 } = decisions
   const me = view.nodeName
   const [first, ...others] = ips
   const election = layer2.reasons.find((reason) => reason.rule === "election")
@@ -76,10 +77,10 @@ export function computeOwnPositionInFailoverOrder(
     advertisements,
     endpoints,
     view,
-    scope.shared,
+    electionOptions.shared,
   )
   const { policies, preferred } = context
-  const nodes = listNodesInLayer2Election(view, speakers, scope).filter(
+  const nodes = listNodesInLayer2Election(view, speakers, electionOptions).filter(
     (node) => node === me || view.speakerNodes?.has(node) !== false,
   )
   const listEligible = (clusterView: ClusterStateSeenBySpeaker): readonly string[] =>
@@ -99,10 +100,10 @@ export function computeOwnPositionInFailoverOrder(
   const canReuseElection = view.withoutDrainSupport === undefined && eligible.length === elected.length
   const order = canReuseElection ? elected : rank(precedence)
   const inElection = listAhead(order, me, speakers)
-  // Rank the nodes again from the viewpoint of a speaker that is cut off from gossip.
-  // That speaker does not know that this node has claimed the address (the `sticky` election policy).
+  // Build the election preferences as seen by a speaker that has lost contact with this node.
+  // That speaker has not received this node's request to keep the address.
   const withoutOwnClaim: NodePreferencesForLayer2Election = omitUndefined({
-    // A cut-off speaker knows only the first choice of the `spread` policy, which balances addresses across nodes.
+    // Keep only the first preferred node. The others depend on which nodes are up, and speakers may disagree on that.
     spread: spread?.slice(0, 1),
     claims: claims && new Map([...claims].filter(([node]) => node !== me)),
   })
@@ -120,7 +121,7 @@ export function computeOwnPositionInFailoverOrder(
     return interfaces === "all" ? [] : [[name, interfaces] as const]
   })
   return omitUndefined({
-    ips: scope.shared?.ips ?? ips,
+    ips: electionOptions.shared?.ips ?? ips,
     interfaces: mergeAdvertisementInterfaces(dropAdvertisementsIfIpIsOutsideNodeSubnets(listCovering(me), context)),
     ahead,
     isDistant: elected.indexOf(me) > maxStandbyNodesPerAddress || undefined,
@@ -134,7 +135,7 @@ function listAhead(order: readonly string[], self: string, liveMembers: Readonly
   let [alive, dead] = [0, 0]
   return order.slice(0, order.indexOf(self)).filter((node) => {
     if (alive > maxStandbyNodesPerAddress) return false
-    if (!liveMembers.has(node)) return dead++ < maxDeadSpeakersTrackedPerAddress
+    if (!liveMembers.has(node)) return dead++ < maxDeadSpeakersInFailoverOrder
     alive++
     return true
   })

@@ -1,7 +1,7 @@
 import type { Ip } from "../../protocols/ip.ts"
 import { describeElectionExclusion, type ReasonNodeCannotBeLayer2Leader } from "./candidates.ts"
 import type { RankedElectionCandidate } from "./election.ts"
-import { describeLeaderElectionPolicyReason, type LeaderElectionPolicyReason } from "./policies.ts"
+import { describeLayer2ElectionPolicyEffect, type Layer2ElectionPolicyEffect } from "./policies.ts"
 
 /** One reason why a node does or does not answer ARP and NDP for a Service. */
 export type Layer2AnnouncementReason =
@@ -27,7 +27,7 @@ export type Layer2AnnouncementReason =
   | { readonly rule: "election"; readonly ip: Ip; readonly candidates: readonly RankedElectionCandidate[] }
   | { readonly rule: "interfaces"; readonly interfaces: "all" | readonly string[] }
   | { readonly rule: "interfaces-missing"; readonly interfaces: readonly string[] }
-  | LeaderElectionPolicyReason
+  | Layer2ElectionPolicyEffect
 
 /** Describes one reason why a node does or does not answer ARP and NDP for a Service. */
 export function describeLayer2AnnouncementReason(reason: Layer2AnnouncementReason): string {
@@ -63,13 +63,16 @@ export function describeLayer2AnnouncementReason(reason: Layer2AnnouncementReaso
     case "policy-not-shared":
     case "kept":
     case "spread":
-      return describeLeaderElectionPolicyReason(reason)
+      return describeLayer2ElectionPolicyEffect(reason)
   }
 }
 
 function describeRanked({ node, unserved, terminating, claim, place, score, digest }: RankedElectionCandidate): string {
   const criteria = [
-    unserved !== undefined && `the node has no endpoint for ${unserved} of the Services with this address`,
+    unserved !== undefined &&
+      (unserved === 1
+        ? "one Service that uses this address has no endpoint on the node"
+        : `${unserved} Services that use this address have no endpoint on the node`),
     terminating !== undefined && "a Service has only terminating endpoints on the node",
     claim !== undefined && `claim ${claim}`,
     place !== undefined && `place ${place + 1}`,

@@ -20,8 +20,8 @@ import { hasLocalTrafficPolicy, listEndpointNodes, listServingEndpoints } from "
 import { mergeAdvertisementInterfaces, areAllWantedInterfacesMissing } from "./interfaces.ts"
 import type { Layer2AnnouncementReason } from "./layer2-reasons.ts"
 import {
-  canKeepAnsweringArpNdpDuringHandOver,
-  isNodeExclusionIgnoredByMetallb,
+  isIneligibleNodeStillReachable,
+  isCausedByNodeDrain,
   type ReasonNodeCannotAnnounce,
   findNodeIneligibleReason,
   withdrawalReasonByIneligibility,
@@ -102,8 +102,7 @@ export function decideLayer2Announcement(
   const services = shared?.services.filter((key) => key !== service.key)
   if (services !== undefined) reasons.push({ rule: "shared-address", services })
   const own = findNodeIneligibleReason(view, me)
-  const withdrawal =
-    own !== undefined && isNodeExclusionIgnoredByMetallb(own) ? withdrawalReasonByIneligibility[own] : "notOwner"
+  const withdrawal = own !== undefined && isCausedByNodeDrain(own) ? withdrawalReasonByIneligibility[own] : "notOwner"
   if (candidates.length === 0) return withhold(withdrawal, ...reasons, { rule: "no-candidates" })
 
   const ranked = rank(candidates)
@@ -148,7 +147,7 @@ export function findNodeToHandAddressTo(
   if (leader === undefined || leader === nodeName) return undefined
   const own = verdict.reasons.find((reason) => reason.rule === "candidate-excluded" && reason.node === nodeName)
   if (own?.rule !== "candidate-excluded") return leader
-  return isIneligibleReason(own.reason) && canKeepAnsweringArpNdpDuringHandOver(own.reason) ? leader : undefined
+  return isIneligibleReason(own.reason) && isIneligibleNodeStillReachable(own.reason) ? leader : undefined
 }
 
 /**
@@ -164,7 +163,7 @@ export function isNodeIneligibleOnlyBecauseOfDrain(
       reason.rule === "candidate-excluded" &&
       reason.node === nodeName &&
       isIneligibleReason(reason.reason) &&
-      isNodeExclusionIgnoredByMetallb(reason.reason),
+      isCausedByNodeDrain(reason.reason),
   )
 }
 

@@ -49,12 +49,15 @@ const isTainted = (node: ParsedNode | undefined, taint: string): boolean =>
 export const hasDrainingTaint = (node: ParsedNode): boolean =>
   isTainted(node, outOfServiceTaint) || isTainted(node, drainTaint)
 
-/** Returns true if `reason` excludes a node only in Troupe, so that MetalLB's speakers would still elect the node. */
-export const isNodeExclusionIgnoredByMetallb = (reason: ReasonNodeCannotAnnounce): boolean =>
+/**
+ * Returns true if the node is drained. The out-of-service taint and a speaker shutdown also count as drains.
+ * MetalLB's election has no rule for drains.
+ */
+export const isCausedByNodeDrain = (reason: ReasonNodeCannotAnnounce): boolean =>
   reason !== "network-unavailable" && reason !== "exclude-label"
 
 /** Returns true if a node that is excluded from announcing for `reason` can still answer ARP and NDP until another takes over. */
-export const canKeepAnsweringArpNdpDuringHandOver = (reason: ReasonNodeCannotAnnounce): boolean =>
+export const isIneligibleNodeStillReachable = (reason: ReasonNodeCannotAnnounce): boolean =>
   reason !== "network-unavailable" && reason !== "out-of-service"
 
 /** Maps each reason why a node may not announce Services to the reason that is logged for the withdrawal. */

@@ -30,14 +30,14 @@ export interface NodeSubnets {
 }
 
 /** How an election policy, such as `sticky` or `spread`, affected the election, or why it had no effect. */
-export type LeaderElectionPolicyReason =
+export type Layer2ElectionPolicyEffect =
   | { readonly rule: "policies-off"; readonly policies: readonly Layer2ElectionPolicy[]; readonly reason: string }
   /**
    * The effect of the optional election rules in `policies` is unknown. Only speakers have the data to evaluate them,
    * and this election is a prediction by `troupe explain` or `troupe plan`.
    */
   | { readonly rule: "policies-unknown"; readonly policies: readonly Layer2ElectionPolicy[] }
-  /** An optional election rule is ignored, because the listed L2Advertisements of the Service do not turn it on. */
+  /** An election policy, such as `sticky`, is ignored because only some of the Service's L2Advertisements enable it. */
   | {
       readonly rule: "policy-not-shared"
       readonly policy: Layer2ElectionPolicy
@@ -67,7 +67,7 @@ export function mergeL2AdvertisementElectionPolicies(
   inputs: GossipDataForLayer2Election | undefined,
 ): {
   readonly policies: ServiceLayer2ElectionPolicies | undefined
-  readonly reasons: readonly LeaderElectionPolicyReason[]
+  readonly reasons: readonly Layer2ElectionPolicyEffect[]
 } {
   const named = [...new Set(advertisements.flatMap(({ election }) => election ?? []))].sort()
   if (named.length === 0) return { policies: undefined, reasons: [] }
@@ -75,7 +75,7 @@ export function mergeL2AdvertisementElectionPolicies(
   if (inputs.kind === "off") {
     return { policies: undefined, reasons: [{ rule: "policies-off", policies: named, reason: inputs.reason }] }
   }
-  const reasons: LeaderElectionPolicyReason[] = []
+  const reasons: Layer2ElectionPolicyEffect[] = []
   const isSetByAll = (policy: Layer2ElectionPolicy): boolean => {
     if (!named.includes(policy)) return false
     const without = advertisements.filter(({ election }) => election?.includes(policy) !== true)
@@ -106,7 +106,7 @@ export function explainPolicyEffectOnLayer2Leader(
   ip: Ip,
   leader: RankedElectionCandidate | undefined,
   policies: ServiceLayer2ElectionPolicies | undefined,
-): readonly LeaderElectionPolicyReason[] {
+): readonly Layer2ElectionPolicyEffect[] {
   if (leader === undefined || policies === undefined) return []
   const { node, claim, place } = leader
   if (claim !== undefined) return [{ rule: "kept", ip, node, epoch: claim }]
@@ -162,24 +162,24 @@ const rules: readonly string[] = [
   "policy-not-shared",
   "kept",
   "spread",
-] satisfies readonly LeaderElectionPolicyReason["rule"][]
+] satisfies readonly Layer2ElectionPolicyEffect["rule"][]
 /** Returns true if `reason` describes how an election policy, such as `sticky` or `spread`, affected a layer 2 election. */
-export const isLeaderElectionPolicyReason = (reason: { readonly rule: string }): reason is LeaderElectionPolicyReason =>
+export const isLayer2ElectionPolicyEffect = (reason: { readonly rule: string }): reason is Layer2ElectionPolicyEffect =>
   rules.includes(reason.rule)
 
 /** Describes how an election policy, such as `sticky` or `spread`, affected an election. */
-export function describeLeaderElectionPolicyReason(reason: LeaderElectionPolicyReason): string {
+export function describeLayer2ElectionPolicyEffect(reason: Layer2ElectionPolicyEffect): string {
   switch (reason.rule) {
     case "policies-off":
       return `the speakers use the default layer 2 election instead of the policy ${reason.policies.join(", ")}, because ${reason.reason}`
     case "policies-unknown":
       return `another node may announce the address, because this prediction ignores the L2Advertisement's election-policy annotation (${reason.policies.join(", ")}). Run \`troupe status layer2\` to see the elected node`
     case "policy-not-shared":
-      return `the annotation election-policy: ${reason.policy} has no effect unless every L2Advertisement of the Service sets it. It is missing from L2Advertisement ${reason.advertisements.join(", ")}`
+      return `the "${reason.policy}" election policy has no effect unless every L2Advertisement of the Service sets it. It is missing from L2Advertisement ${reason.advertisements.join(", ")}`
     case "kept":
-      return `${reason.node} keeps ${reason.ip} because the sticky election policy prefers the node that announced it last. The node's claim to the address has sequence number ${reason.epoch}`
+      return `${reason.node} keeps ${reason.ip} because the sticky election policy prefers the node that announced it last. Speakers use sequence numbers to tell which announcement is the latest, and this one has number ${reason.epoch}`
     case "spread":
-      return `the annotation election-policy: spread distributes layer 2 addresses evenly over the nodes. ${reason.node} gets ${reason.has} of ${reason.of}`
+      return `the "spread" election policy distributes layer 2 addresses evenly over the nodes. Node ${reason.node} gets ${reason.has} of the ${reason.of} addresses`
   }
 }
 

@@ -13,20 +13,23 @@ import { findPoolForServiceAddresses } from "./service-pool.ts"
 
 /** Whether and how one node announces one Service, by BGP and by layer 2. */
 export type AnnouncementDecision =
-  | {
-      readonly kind: "considered"
-      readonly pool: string
-      /** The addresses of the Service, in the order of its status. */
-      readonly ips: readonly Ip[]
-      /** The subset of `ips` to announce by layer 2. Set if the addresses are in two pools and just one pool uses layer 2. */
-      readonly layer2Ips?: readonly Ip[]
-      readonly bgp: DecisionWithReasons<BgpAnnouncementDecision, BgpAnnouncementReason>
-      readonly layer2: DecisionWithReasons<Layer2AnnouncementDecision, Layer2AnnouncementReason>
-    }
+  | BgpAndLayer2AnnouncementDecisions
   /** The Service is not announced by any protocol. */
   | { readonly kind: "stopped"; readonly reason: WithdrawalReason }
   /** The Service belongs to another load balancer. */
   | { readonly kind: "ignored" }
+
+/** A node's separate BGP and layer 2 decisions for a Service whose addresses are in a pool. */
+export interface BgpAndLayer2AnnouncementDecisions {
+  readonly kind: "considered"
+  readonly pool: string
+  /** The addresses of the Service, in the order of its status. */
+  readonly ips: readonly Ip[]
+  /** The subset of `ips` to announce by layer 2. Set if the addresses are in two pools and just one pool uses layer 2. */
+  readonly layer2Ips?: readonly Ip[]
+  readonly bgp: DecisionWithReasons<BgpAnnouncementDecision, BgpAnnouncementReason>
+  readonly layer2: DecisionWithReasons<Layer2AnnouncementDecision, Layer2AnnouncementReason>
+}
 
 /** A reason why a Service is or is not announced. These reasons apply to both BGP and layer 2. */
 export type ServiceAnnouncementReason =

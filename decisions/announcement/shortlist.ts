@@ -12,13 +12,13 @@ import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
 import { compareElectionCandidates, type RankedElectionCandidate, toRankedElectionCandidate } from "./election.ts"
 import { getNodePreferencesForLayer2Election } from "./policies.ts"
 import { findLayer2AddressesAndPool } from "./service.ts"
-import { maxDeadSpeakersTrackedPerAddress, maxStandbyNodesPerAddress } from "./failover-rank.ts"
+import { maxDeadSpeakersInFailoverOrder, maxStandbyNodesPerAddress } from "./failover-rank.ts"
 
 /**
  * The shortlist of a layer 2 election: the few nodes that rank high enough to be the leader or a standby.
  * In a large cluster, the shortlist lets a speaker ignore changes to all other nodes.
  */
-export interface TopLayer2ElectionCandidates {
+export interface Layer2LeaderAndStandbyShortlist {
   /** The sorted names of the nodes that the layer 2 election must consider, including this speaker's own node. */
   readonly nodes: readonly string[]
   /**
@@ -43,11 +43,12 @@ const maxUnabridgedNodes = 8
  * Returns the shortlist of a Service's layer 2 election: the few nodes that can be the leader or a standby.
  * Returns undefined if the election must consider all nodes.
  */
-export function selectTopLayer2ElectionCandidates(
+export function buildLayer2LeaderAndStandbyShortlist(
   input: AnnouncementDecisionInput,
-): TopLayer2ElectionCandidates | undefined {
+): Layer2LeaderAndStandbyShortlist | undefined {
   const { nodes, speakers, speakerNodes, nodeName, withoutDrainSupport } = input.view
-  // A small cluster needs no shortlist. If some speakers cannot see a drain, even a low-ranked node might win.
+  // Consider all nodes in the election if the cluster is small or the running speakers are unknown.
+  // Also do so while a node is drained and some speakers do not support draining.
   if (nodes.size <= maxUnabridgedNodes || withoutDrainSupport !== undefined || speakers === "unknown") return undefined
   const context = buildContext(input)
   if (context === undefined) return { nodes: [] }
@@ -59,14 +60,14 @@ export function selectTopLayer2ElectionCandidates(
     const ranked = rankNode(context, node)
     if (!isBefore(ranked, candidates[maxStandbyNodesPerAddress]) || !doesNodeHaveSpeaker(node, input.view)) continue
     const reason = findReasonLiveNodeCannotBeLayer2Leader(node, context)
-    if (reason === "drain-command") insert(drained, ranked, maxDeadSpeakersTrackedPerAddress)
+    if (reason === "drain-command") insert(drained, ranked, maxDeadSpeakersInFailoverOrder)
     else if (reason !== undefined) continue
     else if (speakers === "off" || speakers.has(node)) insert(candidates, ranked, maxStandbyNodesPerAddress + 1)
-    else insert(dead, ranked, maxDeadSpeakersTrackedPerAddress)
+    else insert(dead, ranked, maxDeadSpeakersInFailoverOrder)
   }
   const cutoff = candidates[maxStandbyNodesPerAddress]
   const listed = [...candidates, ...[...dead, ...drained].filter((ranked) => isBefore(ranked, cutoff))]
-  // Always shortlist the nodes that an election policy prefers, because the ranking above ignores the policies.
+  // Find the nodes that the `sticky` and `spread` election policies prefer. Such a node can win despite a low rank.
   const { claims, spread = [] } = getNodePreferencesForLayer2Election(context.ips[0], context.policies)
   const names = new Set([nodeName, ...listed.map(({ node }) => node), ...(claims?.keys() ?? []), ...spread])
   return omitUndefined({ nodes: [...names].sort(), cutoff })
@@ -74,17 +75,17 @@ export function selectTopLayer2ElectionCandidates(
 
 /**
  * Returns true if `node` belongs on the shortlist of a Service's layer 2 election.
- * The node must be eligible, and must rank above the last standby (`cutoff`).
+ * The node must be eligible, and must rank above the last standby (`shortlist.cutoff`).
  */
-export function isTopLayer2ElectionCandidate(
+export function ranksAsLayer2LeaderOrStandby(
   node: string,
-  { cutoff }: TopLayer2ElectionCandidates,
+  shortlist: Layer2LeaderAndStandbyShortlist,
   input: AnnouncementDecisionInput,
 ): boolean {
   const context = buildContext(input)
-  if (context === undefined || !isBefore(rankNode(context, node), cutoff)) return false
+  if (context === undefined || !isBefore(rankNode(context, node), shortlist.cutoff)) return false
   const reason = findReasonLiveNodeCannotBeLayer2Leader(node, context)
-  // A node drained by `troupe drain` still counts, because speakers that missed the drain may rank it first.
+  // Keep a drained node as an election candidate, because speakers that do not know of the drain yet may elect it.
   return reason === undefined || reason === "drain-command"
 }
 

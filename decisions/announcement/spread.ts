@@ -37,7 +37,7 @@ type Loads = Map<string, number>
  * The result does not depend on the order of `entries`, so all speakers agree.
  */
 export function spreadAddressesOverNodes(entries: readonly IpAndNodesThatMayAnnounceIt[]): IpToNodeAssignment {
-  // First, give each address its usual node, as if all nodes were available.
+  // First, choose a node for each address as if all nodes were available.
   const places = new Map<Ip, string>()
   layOut(entries, ({ allowed }) => allowed, new Map(), places)
 
@@ -80,7 +80,7 @@ function layOut(
   nodeByAddress: Map<Ip, string>,
 ): void {
   const groups = Map.groupBy(entries, (entry) => getNodes(entry).join())
-  // Place the addresses with the most eligible nodes first.
+  // Sort the groups of addresses by their number of eligible nodes, highest first.
   const inOrder = [...groups.entries()]
     .map(([key, group]) => ({ key, group, nodes: group[0] === undefined ? [] : getNodes(group[0]) }))
     .filter(({ nodes }) => nodes.length > 0)
@@ -113,9 +113,9 @@ function placeEvenly(
 }
 
 /**
- * Computes how many addresses each node should have after `more` addresses are added as evenly as possible.
- * `loads` holds each node's current number of addresses.
- * @returns `full`, the number up to which every node is filled, and `extra`, the number of addresses left over.
+ * Computes the number of addresses per node after `more` addresses are added to the least loaded nodes.
+ * @param loads The current number of addresses on each node.
+ * @returns Every node ends up with at least `full` addresses. Of the nodes at that minimum, `extra` get one more.
  */
 function computeEvenLoad(loads: readonly number[], more: number): { readonly full: number; readonly extra: number } {
   const sorted = loads.toSorted((a, b) => a - b)

@@ -1,7 +1,7 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { AdvertisedRoute } from "./route.ts"
-import type { AnnouncementDecision } from "./service.ts"
+import type { AnnouncementDecision, BgpAndLayer2AnnouncementDecisions } from "./service.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
 /** How this node announces one Service. At least one protocol is present. */
@@ -88,7 +88,7 @@ const buildWithdrawnStep = (
 
 function applyProtocolDecisions(
   before: ActiveServiceAnnouncement | undefined,
-  decision: AnnouncementDecision & { kind: "considered" },
+  decision: BgpAndLayer2AnnouncementDecisions,
 ): AnnouncementAndChanges {
   const { pool, ips, bgp, layer2 } = decision
   const steps: ServiceAnnouncedOrWithdrawnEvent[] = []

@@ -8,9 +8,9 @@ import { findNodeIneligibleReason } from "./node-eligibility.ts"
 import type { NodeSubnets } from "./policies.ts"
 import {
   type AnnouncementDecisionInput,
-  isTopLayer2ElectionCandidate,
+  ranksAsLayer2LeaderOrStandby,
   doesNodeHaveSpeaker,
-  type TopLayer2ElectionCandidates,
+  type Layer2LeaderAndStandbyShortlist,
 } from "./shortlist.ts"
 
 /** The changes in the cluster state (`ClusterStateSeenBySpeaker`) that can affect which node announces a Service. */
@@ -29,7 +29,7 @@ export interface ClusterChangesAffectingAnnouncements {
 /** The addresses and the top layer 2 election candidates of a Service, as of one announcement decision. */
 interface ServiceIpsAndTopCandidates {
   readonly ips: readonly Ip[]
-  readonly shortlist: TopLayer2ElectionCandidates | undefined
+  readonly shortlist: Layer2LeaderAndStandbyShortlist | undefined
 }
 
 /** If more nodes than this change at once, all announcement decisions are recomputed, because most are affected anyway. */
@@ -54,8 +54,8 @@ export function findChangesAffectingAnnouncements(
     const [old, now] = [readBefore(node), readAfter(node)]
     const hasSameInputs = old.inputs === now.inputs
     if (hasSameInputs && old.isAlive === now.isAlive && old.ineligibleReason === now.ineligibleReason) continue
-    // Re-evaluate all Services if this speaker's node changed, or if many nodes changed.
-    // Do the same while any node has a link down, because that node's eligibility depends on all other nodes.
+    // Re-evaluate all Services if this speaker's node changed, if many nodes changed, or if any node has a link down.
+    // A node with a link down is eligible only while no other candidate has a working link.
     if (isOwn || after.downLinks !== undefined || nodes.push(node) > maxChangedNodes) return "all"
     if (!hasSameInputs || !old.isAlive || old.ineligibleReason !== undefined) promoted.push(node)
   }
@@ -86,7 +86,7 @@ export function isServiceAffectedByClusterChange(
     endpoints?.endpoints.some(({ nodeName = "" }) => nodes.includes(nodeName))
   )
     return true
-  return promoted.some((node) => isTopLayer2ElectionCandidate(node, shortlist, input))
+  return promoted.some((node) => ranksAsLayer2LeaderOrStandby(node, shortlist, input))
 }
 
 const listNodes = ({ nodes, speakers, speakerNodes = new Set() }: ClusterStateSeenBySpeaker): readonly string[] => [

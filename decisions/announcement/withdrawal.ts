@@ -17,7 +17,7 @@ export type WithdrawalReason =
   | "nodeLabeledExcludeBalancers"
   | "noLocalEndpoints"
   | "noEndpoints"
-  // MetalLB does not have the following reasons.
+  // The following reasons for withdrawing an announcement exist only in Troupe, not in MetalLB.
   | "nodeOutOfService"
   | "nodeDrained"
   | "speakerStopping"

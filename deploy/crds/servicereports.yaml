@@ -95,8 +95,8 @@ spec:
                       nodes:
                         type: integer
                         minimum: 1
-                        description: Minimum number of nodes that must report the same reason for this Service. With fewer reports, the
-                          controller does not show the problem in the Service's conditions. Defaults to 1.
+                        description: Minimum number of nodes that must report the same kind of problem with this Service before the controller
+                          shows it in the Service's conditions. Defaults to 1.
       served: true
       storage: true
       subresources:

@@ -51,8 +51,8 @@ spec:
                 renewTime:
                   type: string
                   format: date-time
-                  description: When the speaker last wrote this SilentNodeReport. The speaker updates this time regularly while it cannot
-                    reach another node.
+                  description: When the speaker last wrote this report of unreachable nodes. The speaker updates this time regularly while
+                    it cannot reach another node.
                 silent:
                   type: array
                   maxItems: 32

@@ -141,9 +141,9 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
         queries: [
           {
             expr: "sum by () (increase(troupe_layer2_conflicts_total[5m]))",
-            legend: "address conflicts with hosts outside the cluster",
+            legend: "number of address conflicts with hosts outside the cluster",
           },
-          { expr: "sum by () (increase(troupe_layer2_split_brains_total[5m]))", legend: "split brains" },
+          { expr: "sum by () (increase(troupe_layer2_split_brains_total[5m]))", legend: "number of split brains" },
         ],
       },
       {
@@ -291,8 +291,9 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
         queries: defineQuery("increase(troupe_actor_restarts_total[1h])", "{{instance}}"),
       },
       {
-        title: "Speaker stalls longer than 100 ms, per 10 minutes",
-        description: "How often a speaker's layer 2 thread ran late, usually because its node was overloaded.",
+        title: "Times that a speaker stalled for over 100 ms, per 10 minutes",
+        description:
+          "During a stall, the speaker cannot answer ARP or NDP requests. The usual cause is an overloaded node.",
         shows: "graph",
         queries: defineQuery("increase(troupe_layer2_pauses_total[10m])", "{{instance}}"),
       },

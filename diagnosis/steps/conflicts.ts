@@ -113,7 +113,7 @@ function explainOtherNode(
     candidates: [
       { text: "The speakers disagree about which node should announce the address", run: "troupe status layer2" },
       {
-        text: `The kernel of ${other} answers for the address, for example because kube-proxy uses IPVS without strictARP. If so, this command prints "local" on ${other}`,
+        text: `The kernel of ${other} may treat the address as its own, for example because kube-proxy uses IPVS without strictARP. To confirm, check whether ${other} has a route of type "local" to the address`,
         run: `ip route get ${address}`,
       },
       {

@@ -15,7 +15,7 @@ import {
   buildPassedCheck,
   getDataCollectedByDiagnosticProbe,
   buildInconclusiveCheck,
-  buildCannotBeTestedResult,
+  buildUntestableCheck,
 } from "../checks.ts"
 import { findInterfacesInSubnet, listNodeInterfaces, isSameIpFamily, findSubnet } from "../subnets.ts"
 import {
@@ -79,14 +79,10 @@ export function checkServicePortsReachable(
   function checkNode(kind: Path["kind"], node: string, address: string, probers: readonly string[]) {
     const subject = { address, node }
     const probeName = kind === "layer2" ? "ingress" : "nextHop"
-    const untestable = "the Service's ports on a node (the test needs a second node on the same layer 2 segment)"
+    const untestable = "A node's ports cannot be tested without a second node on the same layer 2 segment."
     if (probers.length === 0)
       return [
-        buildCannotBeTestedResult(
-          subject,
-          untestable,
-          `${node} cannot be probed because no other node is on its segment`,
-        ),
+        buildUntestableCheck(subject, untestable, `${node} cannot be probed because no other node is on its segment`),
       ]
     return probers.flatMap((from) => {
       const probes = getDataCollectedByDiagnosticProbe(input, from, probeName)?.filter(
@@ -123,11 +119,15 @@ function checkPort(input: ServiceDiagnosisInput, path: Path, { protocol, port }:
   const subject = { ...path.subject, protocol, port }
   const [name, place] = [formatPorts([subject]), describePath(path)]
   if (protocol !== "TCP" && protocol !== "UDP")
-    return buildCannotBeTestedResult(subject, name, `${protocol} is not probed`)
+    return buildUntestableCheck(subject, `${name} cannot be tested.`, `${protocol} is not probed`)
   const all = path.probes.filter((probe) => probe.protocol === protocol && probe.port === port)
   if (all.length === 0) return buildInconclusiveCheck(subject, `${name} was not probed ${place}`)
   const reportUntestable = (reason: string) =>
-    buildCannotBeTestedResult(subject, `${name} (${reason})`, `${name} cannot be probed because ${reason}`)
+    buildUntestableCheck(
+      subject,
+      `${name} cannot be tested, because ${reason}.`,
+      `${name} cannot be probed because ${reason}`,
+    )
   const sent = all.filter(({ source }) => source !== undefined)
   if (sent.length === 0)
     return reportUntestable("the nodes that send the test packets have no usable source address in the same IP family")
@@ -138,12 +138,16 @@ function checkPort(input: ServiceDiagnosisInput, path: Path, { protocol, port }:
   const bad = probes.find(({ outcome }) => outcome !== "accepted" && (protocol === "TCP" || outcome !== "silent"))
   if (bad !== undefined) return buildFailedCheck(subject, explainPortFailure(input, path, bad))
   if (protocol === "UDP")
-    return buildCannotBeTestedResult(subject, name, `${name} returned no ICMP error, so the port is open or filtered`)
+    return buildUntestableCheck(
+      subject,
+      `${name} may be open or filtered.`,
+      `${name} returned no ICMP error, so the port is open or filtered`,
+    )
   if (probes.length > 0) return buildPassedCheck(subject, `${name} accepts connections ${place}`)
-  return buildCannotBeTestedResult(
+  return buildUntestableCheck(
     subject,
-    `connections ${place}`,
-    `connections to ${name} cannot be tested, because router ${path.name} routed every test packet back to the sending node. This is normal if that node announces the address, because the node is then one of the router's next hops`,
+    `Connections through router ${path.name} cannot be tested from the nodes.`,
+    `${name} cannot be tested through router ${path.name}. The router returned every test packet to its sender. That is normal if the sender also advertises the address to the router`,
   )
 }
 
@@ -202,7 +206,7 @@ function explainPortFailure(input: ServiceDiagnosisInput, path: Path, probe: Pro
       candidates: [
         { text: `${path.name} has no route to the nodes, or prefers another route. Check its routing table` },
         {
-          text: `A firewall on router ${path.name} blocks the nodes' test packets. Clients may be unaffected: some firewalls block only packets that return to the network they came from`,
+          text: `A firewall on router ${path.name} blocks the nodes' test packets. Clients in other networks may be unaffected, because some firewalls block only traffic that enters and leaves on the same interface`,
         },
         firewall,
       ],

@@ -10,7 +10,7 @@ import {
   buildPassedCheck,
   getDataCollectedByDiagnosticProbe,
   buildInconclusiveCheck,
-  buildCannotBeTestedResult,
+  buildUntestableCheck,
 } from "../checks.ts"
 import { findInterfacesInSubnet, listNodeInterfaces, findSubnet, findAttachedSubnet } from "../subnets.ts"
 import { listServiceAddresses, formatList, deduplicate, isProtocolApplicableToAddress } from "../text.ts"
@@ -68,9 +68,9 @@ function checkLayer2(
             subject,
             `${protocol} was not tested because no other speaker on the segment responded`,
           )
-        : buildCannotBeTestedResult(
+        : buildUntestableCheck(
             subject,
-            `${protocol} replies for the Service's address (the test needs a second node on the same layer 2 segment)`,
+            `${protocol} cannot be tested without a second node on the same layer 2 segment.`,
             `${protocol} cannot be tested because no other node is on the segment of ${node}`,
           )
     return [check, ...subnetChecks]
@@ -82,8 +82,8 @@ function checkLayer2(
     const answered = segment.filter(isAnswered)
     // Collect the unanswered ARP or NDP probes for the Service's address.
     const lost = segment.filter(
-      // If another probe was answered, ignore a node that cannot even resolve the announcing node's own address. Its
-      // own link is at fault.
+      // If some nodes got a reply, skip the nodes that got none even for the announcing node's IP.
+      // Those nodes have a network problem that is unrelated to the Service.
       (attempt) => !isAnswered(attempt) && (answered.length === 0 || attempt.forNodeAddress?.replies.length),
     )
     if (lost.length === 0)
@@ -121,9 +121,9 @@ function checkForeignSubnet(
   )
   return [
     isIntended
-      ? buildCannotBeTestedResult(
+      ? buildUntestableCheck(
           { address },
-          "client access to the pool (the pool is outside the nodes' subnets)",
+          "The address pool is outside the nodes' subnets, so the nodes cannot test whether clients reach it.",
           message,
         )
       : buildInconclusiveCheck({ address }, message),
@@ -169,7 +169,7 @@ function checkBgpOnly(
             text: `Only clients in ${subnet} are affected. If you have none there, run troupe diagnose with --from and a client's address`,
           },
         ],
-        // If the pool has an L2Advertisement, a node should answer ARP or NDP. Report why none does as the cause.
+        // If the pool does have an L2Advertisement, explain instead why no node announces the address in layer 2 mode.
         ...(input.pool?.l2Advertisements.length
           ? explainNoLayer2Announcement(input, [...input.announced.verdicts.values()])
           : {}),

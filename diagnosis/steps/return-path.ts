@@ -1,8 +1,12 @@
 import { apiGroup } from "../../common/api-group.ts"
-import { type ClientAddressUnderDiagnosis, selectClientIpToDiagnose } from "../client.ts"
+import { type ClientIpWithDescription, selectClientIpToDiagnose } from "../client.ts"
 import type { DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
 import type { ServiceDiagnosisInput } from "../input.ts"
-import type { InterfaceWithRoutesBackToClients, ReturnPathProbeResult, RouteToClientSubnet } from "../observations.ts"
+import type {
+  InterfaceReversePathFilterState,
+  ReversePathFilterProbeResult,
+  RouteToClientSubnet,
+} from "../observations.ts"
 import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
@@ -11,12 +15,12 @@ import {
   buildPassedCheck,
   getDataCollectedByDiagnosticProbe,
   buildInconclusiveCheck,
-  buildCannotBeTestedResult,
+  buildUntestableCheck,
 } from "../checks.ts"
 import { findInterfacesInSubnet, isSameIpFamily, findSubnet } from "../subnets.ts"
 import { listServiceAddresses, formatList, formatSysctlName } from "../text.ts"
 
-const outsidePath = "the network path from external clients to the cluster"
+const outsidePath = "The network path from external clients cannot be tested from inside the cluster."
 
 /** Checks that each announcing node accepts the client's packets and has a route back to the client. Covers IPv4 only. */
 export function checkRouteBackToClient(
@@ -47,15 +51,15 @@ export function checkRouteBackToClient(
     client === undefined
       ? "cannot check the route back to the client without its address. Pass it with --from"
       : "the network path outside the cluster cannot be probed"
-  return [...checks, buildCannotBeTestedResult({}, outsidePath, message)]
+  return [...checks, buildUntestableCheck({}, outsidePath, message)]
 }
 
 /** Selects the interfaces on which `node` receives the Service's traffic, either from BGP peers or from layer 2 clients. */
 function selectIngressLinks(
   input: ServiceDiagnosisInput,
   node: string,
-  { arriving }: ReturnPathProbeResult,
-): readonly InterfaceWithRoutesBackToClients[] {
+  { arriving }: ReversePathFilterProbeResult,
+): readonly InterfaceReversePathFilterState[] {
   const { layer2, bgp } = input.announced
   const peers = bgp.flatMap((route) => (route.node === node ? route.peers : []))
   const routed = (getDataCollectedByDiagnosticProbe(input, node, "routers") ?? []).flatMap((probe) =>
@@ -71,7 +75,7 @@ function selectIngressLinks(
   return arriving.filter((link) => routed.includes(link.interface) || isAnnouncedOn(link.interface))
 }
 
-const findRoute = ({ sources }: InterfaceWithRoutesBackToClients, client: string): RouteToClientSubnet | undefined =>
+const findRoute = ({ sources }: InterfaceReversePathFilterState, client: string): RouteToClientSubnet | undefined =>
   sources.find(({ prefix }) => findSubnet(client, [prefix]) !== undefined)
 
 /** Returns true if strict reverse path filtering (`rp_filter`) on the node's interface drops packets from `source`. */
@@ -88,13 +92,13 @@ export const isDroppedByRpFilter = (
 function checkClient(
   input: ServiceDiagnosisInput,
   node: string,
-  links: readonly InterfaceWithRoutesBackToClients[],
-  { address, description }: ClientAddressUnderDiagnosis,
+  links: readonly InterfaceReversePathFilterState[],
+  { address, description }: ClientIpWithDescription,
 ): ServiceDiagnosticCheck {
   if (links.some(({ omittedSources }) => omittedSources > 0))
-    return buildCannotBeTestedResult(
+    return buildUntestableCheck(
       { node },
-      "the route back to the client on nodes with a very large routing table",
+      "A node's routing table is too large to check the route back to the client.",
       `the routing table of ${node} is too large to check the route back to the client`,
     )
   const routes = links.flatMap((link) => {
@@ -130,8 +134,8 @@ function checkClient(
 function checkRoutedClients(
   input: ServiceDiagnosisInput,
   node: string,
-  links: readonly InterfaceWithRoutesBackToClients[],
-  observation: ReturnPathProbeResult,
+  links: readonly InterfaceReversePathFilterState[],
+  observation: ReversePathFilterProbeResult,
 ): readonly ServiceDiagnosticCheck[] {
   const link = links.find(({ rpFilter }) => rpFilter === 1)
   const route = link?.sources.find(
@@ -154,7 +158,7 @@ function checkRoutedClients(
 
 function explainReversePathFilter(
   node: string,
-  { interface: name }: InterfaceWithRoutesBackToClients,
+  { interface: name }: InterfaceReversePathFilterState,
   route: RouteToClientSubnet,
   source: string,
 ): Omit<DiagnosisFinding, "effect"> {

@@ -9,7 +9,7 @@ import {
   buildInconclusiveCheckForUnfinishedProbe,
   buildPassedCheck,
   getDataCollectedByDiagnosticProbe,
-  buildCannotBeTestedResult,
+  buildUntestableCheck,
 } from "../checks.ts"
 import {
   listServiceAddresses,
@@ -19,7 +19,7 @@ import {
 } from "../text.ts"
 
 /** The results of probing the ports of one Service address through one BGP router. */
-export interface ServiceIpProbeResultsViaBgpPeer {
+interface ServiceIpProbeResultsViaBgpPeer {
   readonly address: string
   readonly peer: string
   readonly probes: readonly (PortProbeResultThroughRouter & { readonly from: string })[]
@@ -79,9 +79,9 @@ export function checkRoutesOnRouters(
     )
     if (rejected !== undefined) return buildFailedCheck({ address }, explainMissingRoute(input.service.key, rejected))
     // The probes neither confirmed nor disproved the router's route. A timeout, for example, can have other causes.
-    return buildCannotBeTestedResult(
+    return buildUntestableCheck(
       { address },
-      `the route on ${peer}`,
+      `The nodes cannot confirm that router ${peer} has a route to the Service.`,
       `probing from the nodes could not confirm that router ${peer} has a route to ${address}`,
     )
   })

@@ -93,7 +93,7 @@ const buildAdvice = (run: string): Record<BgpSessionErrorCause, Pick<SessionFind
         run: "kubectl get nodes -o wide",
       },
       {
-        text: "Another BGP daemon on the node, such as Calico, already has a session with the router. List the node's BGP connections",
+        text: "Another BGP daemon on the node, such as Calico, already has a session with the router. To confirm, check which programs on the node are connected to TCP port 179",
         run: "ss -tnp dport = :179",
       },
       { text: "The router delays new sessions after an error. Check its log" },

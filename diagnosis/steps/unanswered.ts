@@ -82,7 +82,7 @@ export function explainUnansweredArpNdpRequests(
     ...describeLosses(input, leader, address)[
       received === 0 ? "RequestsLost" : replied === 0 ? "NotAnswering" : "RepliesLost"
     ],
-    measured: `${measured}. The announcing node ${leader} received ${received} of these requests and sent ${pluralize(replied, "reply", "replies")}`,
+    measured: `${measured}. The announcing node ${leader} received ${pluralize(received, "test request")} and sent ${pluralize(replied, "reply", "replies")}`,
     evidence,
   }
 }

@@ -13,10 +13,15 @@ import { type Informer, startInformer } from "./informer.ts"
 import { type JsonObject, getObjectAt, parseJson, asString, getListItems } from "./json.ts"
 import type { ApiClientLogger } from "./log.ts"
 import { getUid, getResourceVersion, getObjectName } from "./metadata.ts"
-import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
+import {
+  toReconcileResult,
+  type ReconcileResult,
+  type KubernetesObjectReconciler,
+  startReconciler,
+} from "./reconciler.ts"
 import { type ApiClientClock } from "./time.ts"
 
-export interface HelmManagedResourceReconcilerOptions {
+interface SyncerOptions {
   readonly cluster: ApiServerClient
   readonly namespace: string
   /** The name of the Secret in which the Helm chart lists the configuration resources to create, under `resources.json`. */
@@ -51,11 +56,11 @@ const leaderPollMs = 1_000
  * Each created resource has an owner reference to that Secret. Resources from other sources are never changed.
  * Problems are logged, and recorded as Events on the Secret.
  */
-export class HelmManagedResourceReconciler {
-  readonly #options: HelmManagedResourceReconcilerOptions
+export class HelmValuesToCustomResourcesSyncer {
+  readonly #options: SyncerOptions
   readonly #collections: ReturnType<typeof getMetallbConfigApiCollections>
   readonly #secret: Informer<JsonObject>
-  readonly #reconciler: Reconciler
+  readonly #reconciler: KubernetesObjectReconciler
   /**
    * For each resource, the resourceVersions of the Helm values Secret and of the resource, as of the last write.
    * A resource is written again only if one of the two has changed.
@@ -63,7 +68,7 @@ export class HelmManagedResourceReconciler {
   readonly #writtenVersions = new Map<string, string>()
   #lastReport = ""
 
-  constructor(options: HelmManagedResourceReconcilerOptions) {
+  constructor(options: SyncerOptions) {
     const { cluster, namespace, secretName, log, time } = options
     this.#options = options
     this.#collections = getMetallbConfigApiCollections(namespace)

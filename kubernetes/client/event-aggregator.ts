@@ -75,8 +75,10 @@ export function createEventAggregator(
     group.cancel = undefined
     if (first?.summaryNode === undefined) return
     const { type, reason, component, key, message, summaryNode: node } = first
-    const others = count === 1 ? "1 more Service" : `${count} more Services`
-    const summary = `this Event summarizes the ${reason} Events of ${others}. The first was for ${key}: ${message}`
+    const summary =
+      count === 1
+        ? `rate limiting omitted 1 Event with the reason ${reason}. That Event was for Service ${key}: ${message}`
+        : `rate limiting omitted ${count} Events with the reason ${reason}. The first was for Service ${key}: ${message}`
     record({ node, type, reason, component, message: summary })
   }
 

@@ -144,7 +144,7 @@ export function createEventRecorder(cluster: ApiServerClient, time: ApiClientClo
       waiting--
       counts[(await write(work)) ? "written" : "lost"]++
     }
-    // Mark this queue as idle, with no `await` since it was found empty. An Event added in between would not be sent.
+    // The queue is empty, so mark it as idle. Do not `await` before this line, or a new Event could be left unsent.
     lane.sending = undefined
   }
 

@@ -7,7 +7,7 @@ import type { KubernetesObjectWriterDependencies } from "./writer.ts"
  * `onText`, logs that the ConfigMap has no effect.
  */
 export function watchBgpExtrasConfigMap(
-  context: KubernetesObjectWriterDependencies,
+  context: Pick<KubernetesObjectWriterDependencies, "namespace" | "startInformer" | "log">,
   onText: ((text: string) => void) | undefined,
 ): void {
   const { namespace, log } = context

@@ -15,7 +15,12 @@ import { type ApiFailure, isNotFound } from "./failure.ts"
 import { findConflictingFrrConfigurations } from "./frr-k8s-conflicts.ts"
 import { isObject, type JsonObject, getObjectAt, asString, getListItems } from "./json.ts"
 import { getUid, getResourceVersion } from "./metadata.ts"
-import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
+import {
+  toReconcileResult,
+  type ReconcileResult,
+  type KubernetesObjectReconciler,
+  startReconciler,
+} from "./reconciler.ts"
 import type { KubernetesObjectWriterDependencies } from "./writer.ts"
 
 /**
@@ -35,7 +40,7 @@ const crdRetryMs = 90_000
 export function createFrrK8sBackend(
   nodeName: string,
   context: Omit<KubernetesObjectWriterDependencies, "getOwnPod">,
-): FrrBackendApi & { readonly reconciler: Reconciler } {
+): FrrBackendApi & { readonly reconciler: KubernetesObjectReconciler } {
   const { cluster, namespace, startInformer, log, time } = context
   const name = `metallb-${nodeName}`
   const { path, resource, apiVersion, kind } = frrK8sCollections.configurations(namespace)

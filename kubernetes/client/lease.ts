@@ -194,7 +194,8 @@ export class LeaseLeaderElector {
   async #waitForRenewal(lost: AbortSignal): Promise<void> {
     const drained = new AbortController()
     void this.#draining?.then(() => drained.abort())
-    // Wake up when shutdown begins. If the leader is already stopping its work, wake up when that work has stopped.
+    // Choose the signal that ends the wait for the next Lease renewal early: the start of shutdown or, if this replica
+    // is already giving up leadership, the end of its cleanup.
     const early = this.#draining === undefined ? this.#stopping.signal : drained.signal
     await sleep(this.#time, this.#options.retryPeriodMs, AbortSignal.any([lost, early]))
   }

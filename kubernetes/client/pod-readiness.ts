@@ -59,16 +59,16 @@ export function createDeadNodePodReadinessUpdater(
     if (early.kind !== "done") return early
     const isReady = desired === "restored"
     const earlySlices = await writeEndpoints(urgent, isReady, signal)
-    // Pause before updating the node's other Pods, so that kube-proxy can remove the LoadBalancer endpoints.
-    // Pause even if nothing was written, because another controller replica may have just made the same writes.
+    // Give kube-proxy time to remove the LoadBalancer endpoints before less urgent Pods are marked as not ready.
+    // Wait even if this replica changed nothing, because another replica may have just made the changes.
     if (desired === "not-ready" && urgent.length > 0) await sleep(time, headStartMs, signal)
     if (desiredByNode.get(node) !== desired) return early
     const late = await writeAll(others, change, signal)
     if (late.kind !== "done") return late
     const lateSlices = await writeEndpoints(others, isReady, signal)
-    // Do not retry an EndpointSlice update after a permanent error, such as a missing permission.
-    // Retries back off per node, so they would hold up later updates of this node's Pods.
+    // Check whether either update of the EndpointSlices failed.
     const failure = [earlySlices, lateSlices].find(({ kind }) => kind !== "done")
+    // Only log a permanent error, such as a missing permission. Retrying would delay later updates of this node's Pods.
     if (failure?.kind === "failed" && failure.isPermanent)
       log.warn("cannot update EndpointSlices", { node, reason: failure.reason })
     else if (failure !== undefined) return failure

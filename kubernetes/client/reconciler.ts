@@ -13,7 +13,7 @@ import { computeBackoffMs, type ApiClientClock } from "./time.ts"
  * A deduplicating work queue with workers, as in controller-runtime. A key is retried with exponential back-off if its reconcile
  * fails, or if another client keeps overwriting its object.
  */
-export interface Reconciler {
+export interface KubernetesObjectReconciler {
   /**
    * Queues a key for reconciliation, because its desired state has changed. If the key is waiting to be retried after a failure,
    * it still waits for the full delay.
@@ -27,7 +27,7 @@ export interface Reconciler {
   stop(): Promise<void>
 }
 
-/** The queue sizes and counters of a `Reconciler`. */
+/** The queue sizes and counters of a `KubernetesObjectReconciler`. */
 export interface ReconcilerMetrics {
   /** The number of keys in the work queue that are waiting for a free worker. */
   readonly depth: number
@@ -81,7 +81,13 @@ const maxPermanentBackoffMs = 300_000
 const loggedReasons = 20
 
 /** Starts a reconciler with an empty queue. An exception in `reconcile` is logged and counts as a permanent failure. */
-export function startReconciler({ description, workers, reconcile, log, time }: ReconcilerOptions): Reconciler {
+export function startReconciler({
+  description,
+  workers,
+  reconcile,
+  log,
+  time,
+}: ReconcilerOptions): KubernetesObjectReconciler {
   const ready = new Set<string>()
   const delayed = new Map<string, { readonly atMs: number; readonly cancel: () => void }>()
   const active = new Set<string>()

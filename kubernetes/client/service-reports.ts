@@ -8,7 +8,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { serviceProblemsReportSpecSchema } from "../resources/service-report.ts"
 import { serviceProblemsReportCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
-import { createSpeakerReportWriter } from "./speaker-reports.ts"
+import { createPerNodeCustomResourceWriter } from "./speaker-reports.ts"
 import { formatMicroTimestamp } from "./time.ts"
 import type { KubernetesObjectWriterDependencies } from "./writer.ts"
 
@@ -16,7 +16,7 @@ const maxMessageLength = 1024
 
 /** Writes this node's ServiceReport. */
 export const createServiceProblemsReportWriter = (context: KubernetesObjectWriterDependencies) =>
-  createSpeakerReportWriter(serviceProblemsReportCollection(context.namespace), buildSpec, context)
+  createPerNodeCustomResourceWriter(serviceProblemsReportCollection(context.namespace), buildSpec, context)
 
 function buildSpec({ nodeName, findings }: ServiceProblemsReport, wallMs: number): JsonObject {
   const named = findings.map(({ service, uid, reason, message, nodes }) => {

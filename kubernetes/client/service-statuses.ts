@@ -3,12 +3,17 @@ import type { ServiceKey } from "../../config/objects.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { ok, type Result } from "../../common/result.ts"
 import type { KubernetesApiRequest } from "./cluster.ts"
-import { metallbCollection } from "./collections.ts"
+import { type ApiResourceCollection, metallbCollection } from "./collections.ts"
 import { type ApiFailure, isNotFound } from "./failure.ts"
 import type { Informer } from "./informer.ts"
 import { type JsonObject, getObjectAt, asString } from "./json.ts"
 import { isResourceVersionAtLeast, type OwnerReference, getObjectName } from "./metadata.ts"
-import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
+import {
+  toReconcileResult,
+  type KubernetesObjectReconciler,
+  type ReconcileResult,
+  startReconciler,
+} from "./reconciler.ts"
 import {
   buildAnnouncementStatusLabels,
   isAnnouncementStatusUpToDate,
@@ -32,49 +37,102 @@ const kinds = {
 // How long to wait for the watch to report a write by this speaker. After that, the object is fetched from the API server.
 const watchLagMs = 10_000
 
+/** A status object from a response of the API server. `readMs` is the monotonic time at which the response arrived. */
+type WrittenStatusObject = ServiceAnnouncementStatusObject & { readonly readMs: number }
+
 /**
  * Reconciles the ServiceL2Status or ServiceBGPStatus objects of the Services that this node announces. The informer's cache lags
  * behind writes, so the reconciler remembers each written object until the cache catches up. This prevents duplicate writes.
  */
-export function createAnnouncementStatusWriter(kind: L2OrBgpStatusKind, context: KubernetesObjectWriterDependencies) {
-  const { cluster, namespace, getOwnPod, startInformer, log, time } = context
-  const names = kinds[kind]
-  const collection = metallbCollection(namespace, names.resource, names.kind)
-  const { path, resource, apiVersion } = collection
-  const reconciler = startReconciler({ description: `${names.kind} objects`, workers: 4, reconcile, log, time })
-  let desired: { readonly nodeName: string; readonly services: Map<ServiceKey, readonly string[]> } | undefined
-  let informer: Informer<ServiceAnnouncementStatusObject> | undefined
-  const objectsByService = new Map<ServiceKey, Map<string, ServiceAnnouncementStatusObject>>()
-  const serviceByName = new Map<string, ServiceKey>()
-  const written = new Map<ServiceKey, Map<string, ServiceAnnouncementStatusObject & { readonly readMs: number }>>()
+export class ServiceAnnouncementStatusWriter {
+  readonly reconciler: KubernetesObjectReconciler
+  readonly #kind: L2OrBgpStatusKind
+  readonly #context: KubernetesObjectWriterDependencies
+  readonly #collection: ApiResourceCollection
+  /** The status objects in the informer's cache, by Service and then by object name. */
+  readonly #objectsByService = new Map<ServiceKey, Map<string, ServiceAnnouncementStatusObject>>()
+  readonly #serviceByName = new Map<string, ServiceKey>()
+  /** The status objects that this speaker has written, until the informer's cache shows the write. */
+  readonly #written = new Map<ServiceKey, Map<string, WrittenStatusObject>>()
+  /** The UIDs of status objects that this speaker has deleted, but that are still in the informer's cache. */
+  readonly #deleted = new Set<string>()
+  /** The interfaces (layer 2) or peers (BGP) through which this node announces each Service. */
+  #desired: { readonly nodeName: string; readonly services: Map<ServiceKey, readonly string[]> } | undefined
+  #informer: Informer<ServiceAnnouncementStatusObject> | undefined
 
-  // The UIDs of status objects that this speaker has deleted, but that are still in the informer's cache.
-  const deleted = new Set<string>()
+  constructor(kind: L2OrBgpStatusKind, context: KubernetesObjectWriterDependencies) {
+    this.#kind = kind
+    this.#context = context
+    this.#collection = metallbCollection(context.namespace, kinds[kind].resource, kinds[kind].kind)
+    this.reconciler = startReconciler({
+      description: `${kinds[kind].kind} objects`,
+      workers: 4,
+      reconcile: (service, signal) => this.#reconcile(service, signal),
+      log: context.log,
+      time: context.time,
+    })
+  }
 
-  async function reconcile(service: ServiceKey, signal: AbortSignal): Promise<ReconcileResult> {
-    if (desired === undefined || informer?.isListed !== true) return { kind: "done", hasWritten: false }
-    const list = desired.services.get(service)
-    const { nodeName } = desired
-    const isUnannounced = list === undefined || (kind === "bgp" && list.length === 0)
-    const wanted: DesiredServiceL2OrBgpStatus = { kind, nodeName, service, list: isUnannounced ? undefined : list }
-    const owner = isUnannounced ? ok(undefined) : await getOwnPod(signal)
+  /** Sets the Services that this node announces. The first complete list starts the watch of the status objects. */
+  desire(next: DesiredServiceStatusObjects): void {
+    const isFirst = this.#desired === undefined
+    // Ignore incremental updates until the first complete list of Services has arrived. Otherwise the status objects of all
+    // Services that the update does not mention would be deleted.
+    if (isFirst && next.removed !== undefined) return
+    const services = this.#desired?.services ?? new Map<ServiceKey, readonly string[]>()
+    this.#desired = { nodeName: next.nodeName, services }
+    this.#informer ??= this.#startInformer(next.nodeName)
+    for (const [service, unsorted] of next.services) {
+      const [old, list] = [services.get(service), [...new Set(unsorted)].sort()]
+      services.set(service, list)
+      if (!isFirst && (old === undefined || !areStringListsEqual(old, list))) this.reconciler.enqueue(service)
+    }
+    for (const service of next.removed ?? services.keys().filter((key) => !next.services.has(key))) {
+      if (services.delete(service)) this.reconciler.enqueue(service)
+    }
+    if (isFirst) this.#enqueueAll()
+  }
+
+  /** Discards the desired state and stops writing. Existing status objects stay in the cluster. */
+  forget(): void {
+    this.#desired = undefined
+    this.reconciler.forget()
+  }
+
+  async #reconcile(service: ServiceKey, signal: AbortSignal): Promise<ReconcileResult> {
+    if (this.#desired === undefined || this.#informer?.isListed !== true) return { kind: "done", hasWritten: false }
+    const list = this.#desired.services.get(service)
+    const { nodeName } = this.#desired
+    const isUnannounced = list === undefined || (this.#kind === "bgp" && list.length === 0)
+    const wanted: DesiredServiceL2OrBgpStatus = {
+      kind: this.#kind,
+      nodeName,
+      service,
+      list: isUnannounced ? undefined : list,
+    }
+    const owner = isUnannounced ? ok(undefined) : await this.#context.getOwnPod(signal)
     if (!owner.ok) return toReconcileResult(owner.error)
-    const checked = await refreshWritten(service, signal)
+    const checked = await this.#refreshWritten(service, signal)
     if (!checked.ok) return toReconcileResult(checked.error)
-    const plan = planAnnouncementStatusWrites(wanted, getKnownObjects(service), owner.value)
+    const plan = planAnnouncementStatusWrites(wanted, this.#getKnownObjects(service), owner.value)
     const hasWritten = !isAnnouncementStatusUpToDate(plan)
-    const performed = hasWritten ? await perform(plan, wanted, owner.value, signal) : ok(undefined)
+    const performed = hasWritten ? await this.#perform(plan, wanted, owner.value, signal) : ok(undefined)
     if (!performed.ok) return toReconcileResult(performed.error)
-    return omitUndefined({ kind: "done", hasWritten, requeueAfterMs: written.has(service) ? watchLagMs : undefined })
+    return omitUndefined({
+      kind: "done",
+      hasWritten,
+      requeueAfterMs: this.#written.has(service) ? watchLagMs : undefined,
+    })
   }
 
   /** Reads a Service's status objects from the API server if the watch is slow to deliver this speaker's own writes. */
-  async function refreshWritten(service: ServiceKey, signal: AbortSignal): Promise<Result<void, ApiFailure>> {
-    for (const { name, readMs } of written.get(service)?.values() ?? []) {
-      if (time.monotonicMs() - readMs < watchLagMs) continue
-      const fetched = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, signal })
-      if (fetched.ok) rememberWritten(service, fetched.value)
-      else if (isNotFound(fetched.error)) forgetWritten(service, name)
+  async #refreshWritten(service: ServiceKey, signal: AbortSignal): Promise<Result<void, ApiFailure>> {
+    const { path, resource } = this.#collection
+    for (const { name, readMs } of this.#written.get(service)?.values() ?? []) {
+      if (this.#context.time.monotonicMs() - readMs < watchLagMs) continue
+      const fetched = await this.#context.cluster.request({ verb: "get", path: `${path}/${name}`, resource, signal })
+      if (fetched.ok) this.#rememberWritten(service, fetched.value)
+      else if (isNotFound(fetched.error)) this.#forgetWritten(service, name)
       else return fetched
     }
     return ok(undefined)
@@ -84,38 +142,35 @@ export function createAnnouncementStatusWriter(kind: L2OrBgpStatusKind, context:
    * Returns the ServiceL2Status or ServiceBGPStatus objects of a Service. It uses the informer's cache, plus the writes and
    * deletions by this speaker that the cache does not show yet.
    */
-  function getKnownObjects(service: ServiceKey): readonly ServiceAnnouncementStatusObject[] {
-    const objects = new Map([...(objectsByService.get(service) ?? []), ...(written.get(service) ?? [])])
-    return [...objects.values()].filter(({ uid }) => !deleted.has(uid))
+  #getKnownObjects(service: ServiceKey): readonly ServiceAnnouncementStatusObject[] {
+    const objects = new Map([...(this.#objectsByService.get(service) ?? []), ...(this.#written.get(service) ?? [])])
+    return [...objects.values()].filter(({ uid }) => !this.#deleted.has(uid))
   }
 
-  async function perform(
+  async #perform(
     plan: StatusObjectsToCreateUpdateAndDelete,
     wanted: DesiredServiceL2OrBgpStatus,
     owner: OwnerReference | undefined,
     signal: AbortSignal,
   ): Promise<Result<void, ApiFailure>> {
-    const send = (request: Omit<KubernetesApiRequest, "signal">) => cluster.request({ ...request, signal })
+    const { path, resource, apiVersion, kind } = this.#collection
+    const send = (request: Omit<KubernetesApiRequest, "signal">) =>
+      this.#context.cluster.request({ ...request, signal })
     for (const object of plan.delete) {
-      const removed = await remove(object, send)
+      const removed = await this.#remove(object, send)
       if (!removed.ok) return removed
     }
     let object = plan.keep
     if (plan.shouldCreate) {
       const metadata: JsonObject = omitUndefined({
-        generateName: names.generateName,
-        namespace,
+        generateName: kinds[this.#kind].generateName,
+        namespace: this.#context.namespace,
         labels: buildAnnouncementStatusLabels(wanted),
         ownerReferences: owner && [owner],
       })
-      const created = await send({
-        verb: "create",
-        path,
-        resource,
-        body: { apiVersion, kind: names.kind, metadata, spec: {} },
-      })
+      const created = await send({ verb: "create", path, resource, body: { apiVersion, kind, metadata, spec: {} } })
       if (!created.ok) return created
-      object = rememberWritten(wanted.service, created.value)
+      object = this.#rememberWritten(wanted.service, created.value)
     }
     if (object !== undefined && plan.ownerReferences !== undefined) {
       const { resourceVersion } = object
@@ -123,7 +178,7 @@ export function createAnnouncementStatusWriter(kind: L2OrBgpStatusKind, context:
       const objectPath = `${path}/${object.name}`
       const owned = await send({ verb: "patch", path: objectPath, resource, contentType: mergePatchContentType, body })
       if (!owned.ok) return owned
-      object = rememberWritten(wanted.service, owned.value)
+      object = this.#rememberWritten(wanted.service, owned.value)
     }
     if (object === undefined || !(plan.shouldCreate || plan.shouldWriteStatus)) return ok(undefined)
     // The API server ignores `status` when it creates an object, so the status needs its own request.
@@ -135,114 +190,89 @@ export function createAnnouncementStatusWriter(kind: L2OrBgpStatusKind, context:
       body: { metadata: { resourceVersion: object.resourceVersion }, status: buildAnnouncementStatusFields(wanted) },
     })
     if (!patched.ok) return patched
-    rememberWritten(wanted.service, patched.value)
+    this.#rememberWritten(wanted.service, patched.value)
     return ok(undefined)
   }
 
-  async function remove(
+  async #remove(
     { name, uid, service }: ServiceAnnouncementStatusObject,
     send: (request: Omit<KubernetesApiRequest, "signal">) => Promise<Result<unknown, ApiFailure>>,
   ): Promise<Result<void, ApiFailure>> {
+    const { path, resource } = this.#collection
     const body = { apiVersion: "v1", kind: "DeleteOptions", preconditions: { uid } }
     const response = await send({ verb: "delete", path: `${path}/${name}`, resource, body })
     // The object is already deleted, or another object now has its name.
     const isDeleted = response.ok || (response.error.kind === "refused" && [404, 409].includes(response.error.status))
     if (!isDeleted) return response
-    forgetWritten(service, name)
-    if (objectsByService.get(service)?.get(name)?.uid === uid) deleted.add(uid)
+    this.#forgetWritten(service, name)
+    if (this.#objectsByService.get(service)?.get(name)?.uid === uid) this.#deleted.add(uid)
     return ok(undefined)
   }
 
-  function rememberWritten(service: ServiceKey, response: unknown): ServiceAnnouncementStatusObject | undefined {
-    const object = parseServiceAnnouncementStatus(kind, getObjectAt(response))
+  #rememberWritten(service: ServiceKey, response: unknown): ServiceAnnouncementStatusObject | undefined {
+    const object = parseServiceAnnouncementStatus(this.#kind, getObjectAt(response))
     if (object === undefined) return undefined
-    const current = objectsByService.get(service)?.get(object.name)
+    const current = this.#objectsByService.get(service)?.get(object.name)
     if (current?.uid === object.uid && isResourceVersionAtLeast(current.resourceVersion, object.resourceVersion))
       return object
-    const own = written.get(service) ?? new Map<string, ServiceAnnouncementStatusObject & { readonly readMs: number }>()
-    written.set(service, own.set(object.name, { ...object, readMs: time.monotonicMs() }))
+    const own = this.#written.get(service) ?? new Map<string, WrittenStatusObject>()
+    this.#written.set(service, own.set(object.name, { ...object, readMs: this.#context.time.monotonicMs() }))
     return object
   }
 
-  function forgetWritten(service: ServiceKey, name: string): void {
-    const own = written.get(service)
+  #forgetWritten(service: ServiceKey, name: string): void {
+    const own = this.#written.get(service)
     own?.delete(name)
-    if (own?.size === 0) written.delete(service)
+    if (own?.size === 0) this.#written.delete(service)
   }
 
-  function start(nodeName: string): Informer<ServiceAnnouncementStatusObject> {
+  #startInformer(nodeName: string): Informer<ServiceAnnouncementStatusObject> {
     // Watch the ServiceL2Status objects of all nodes, because the announcing node deletes those that other nodes left behind.
-    const labelSelector = kind === "bgp" ? `${announcementStatusLabelKeys.node}=${nodeName}` : undefined
-    const started = startInformer(omitUndefined({ ...collection, labelSelector }), (object) => {
+    const labelSelector = this.#kind === "bgp" ? `${announcementStatusLabelKeys.node}=${nodeName}` : undefined
+    const started = this.#context.startInformer(omitUndefined({ ...this.#collection, labelSelector }), (object) => {
       if (asString(getObjectAt(object, "metadata")["deletionTimestamp"]) !== "") return undefined
-      const found = parseServiceAnnouncementStatus(kind, object)
+      const found = parseServiceAnnouncementStatus(this.#kind, object)
       if (found === undefined)
-        log.error(
-          `${names.kind} ${getObjectName(object)} is ignored because it lacks a label that identifies its node or Service`,
+        this.#context.log.error(
+          `${this.#collection.kind} ${getObjectName(object)} is ignored because it lacks a label that identifies its node or Service`,
           {
             labels: Object.values(announcementStatusLabelKeys),
           },
         )
       return found
     })
-    started.listen({ changed: onCacheChange, listed: enqueueAll })
+    started.listen({ changed: (key, object) => this.#onCacheChange(key, object), listed: () => this.#enqueueAll() })
     return started
   }
 
-  function onCacheChange(key: string, object: ServiceAnnouncementStatusObject | undefined): void {
+  #onCacheChange(key: string, object: ServiceAnnouncementStatusObject | undefined): void {
     const name = key.slice(key.indexOf("/") + 1)
-    const before = serviceByName.get(name)
+    const before = this.#serviceByName.get(name)
     if (before !== undefined && before !== object?.service) {
-      const rest = objectsByService.get(before)
-      deleted.delete(rest?.get(name)?.uid ?? "")
+      const rest = this.#objectsByService.get(before)
+      this.#deleted.delete(rest?.get(name)?.uid ?? "")
       rest?.delete(name)
-      if (rest?.size === 0) objectsByService.delete(before)
-      serviceByName.delete(name)
-      forgetWritten(before, name)
-      reconciler.add(before)
+      if (rest?.size === 0) this.#objectsByService.delete(before)
+      this.#serviceByName.delete(name)
+      this.#forgetWritten(before, name)
+      this.reconciler.add(before)
     }
     if (object === undefined) return
     const { service } = object
-    serviceByName.set(name, service)
-    objectsByService.set(
+    this.#serviceByName.set(name, service)
+    this.#objectsByService.set(
       service,
-      (objectsByService.get(service) ?? new Map<string, ServiceAnnouncementStatusObject>()).set(name, object),
+      (this.#objectsByService.get(service) ?? new Map<string, ServiceAnnouncementStatusObject>()).set(name, object),
     )
-    const own = written.get(service)?.get(name)
+    const own = this.#written.get(service)?.get(name)
     // This speaker keeps a copy of each status object that it writes. Drop the copy once the watch has caught up with it.
     if (own && (own.uid !== object.uid || isResourceVersionAtLeast(object.resourceVersion, own.resourceVersion)))
-      forgetWritten(service, name)
-    reconciler.add(service)
+      this.#forgetWritten(service, name)
+    this.reconciler.add(service)
   }
 
-  function enqueueAll(): void {
-    for (const service of new Set([...(desired?.services.keys() ?? []), ...objectsByService.keys()]))
-      reconciler.add(service)
-  }
-
-  return {
-    reconciler,
-    desire(next: DesiredServiceStatusObjects): void {
-      const isFirst = desired === undefined
-      // Ignore incremental updates until the first complete list of Services has arrived. Otherwise the status objects of all
-      // Services that the update does not mention would be deleted.
-      if (isFirst && next.removed !== undefined) return
-      const services = desired?.services ?? new Map<ServiceKey, readonly string[]>()
-      desired = { nodeName: next.nodeName, services }
-      informer ??= start(next.nodeName)
-      for (const [service, unsorted] of next.services) {
-        const [old, list] = [services.get(service), [...new Set(unsorted)].sort()]
-        services.set(service, list)
-        if (!isFirst && (old === undefined || !areStringListsEqual(old, list))) reconciler.enqueue(service)
-      }
-      for (const service of next.removed ?? services.keys().filter((key) => !next.services.has(key))) {
-        if (services.delete(service)) reconciler.enqueue(service)
-      }
-      if (isFirst) enqueueAll()
-    },
-    forget(): void {
-      desired = undefined
-      reconciler.forget()
-    },
+  #enqueueAll(): void {
+    for (const service of new Set([...(this.#desired?.services.keys() ?? []), ...this.#objectsByService.keys()]))
+      this.reconciler.add(service)
   }
 }

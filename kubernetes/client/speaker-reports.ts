@@ -1,21 +1,34 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { isNotFound } from "./failure.ts"
-import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
+import {
+  toReconcileResult,
+  type ReconcileResult,
+  type KubernetesObjectReconciler,
+  startReconciler,
+} from "./reconciler.ts"
 import type { ApiResourceCollection } from "./collections.ts"
 import { sendHedgedRequest } from "./hedge.ts"
 import type { JsonObject } from "./json.ts"
 import type { KubernetesObjectWriterDependencies } from "./writer.ts"
 
+interface PerNodeCustomResourceWriter<Report> {
+  readonly reconciler: KubernetesObjectReconciler
+  /** Queues a write of the report. It replaces any report that has not been written yet. */
+  report(next: Report): void
+  /** Discards the report and aborts pending writes. The object stays in the cluster. */
+  forget(): void
+}
+
 /**
  * Creates a writer for a custom resource in which a speaker reports its state, such as a ServiceReport. The object is named after
  * the node. If `isUrgent` is true and a write is slow, more copies of the request are sent in parallel.
  */
-export function createSpeakerReportWriter<Report extends { readonly nodeName: string }>(
+export function createPerNodeCustomResourceWriter<Report extends { readonly nodeName: string }>(
   collection: ApiResourceCollection,
   buildSpec: (report: Report, wallMs: number) => JsonObject,
   dependencies: KubernetesObjectWriterDependencies,
   { isUrgent = false } = {},
-) {
+): PerNodeCustomResourceWriter<Report> {
   const { path, resource, apiVersion, kind } = collection
   const { cluster, namespace, getOwnPod, log, time } = dependencies
   const reconciler = startReconciler({ description: kind, workers: 1, reconcile, log, time })

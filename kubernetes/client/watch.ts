@@ -1,6 +1,6 @@
 import type { ClusterWatchHandlers } from "../../config/cluster-api.ts"
 import type { ApiClientLogger } from "./log.ts"
-import type { PendingWatchNotification, ClusterChangeFeed } from "./topics.ts"
+import type { PendingWatchNotification, ClusterChangeFeed } from "./change-feeds.ts"
 
 /**
  * Subscribes to watched objects. The handlers get the current state, then a call of `synced`, and then every change. No handler

@@ -17,14 +17,14 @@ const silent = objectSchema(
 )
 
 /** The schema of a SilentNodeReport's `spec`, in which a speaker lists unresponsive nodes. */
-export const unresponsiveNodesReportSpecSchema = objectSchema(
+export const silentNodeReportSpecSchema = objectSchema(
   {},
   {
     node: stringSchema("The node whose speaker wrote this report."),
     renewTime: stringSchema({
       format: "date-time",
       description:
-        "When the speaker last wrote this SilentNodeReport. The speaker updates this time regularly while it cannot reach another node.",
+        "When the speaker last wrote this report of unreachable nodes. The speaker updates this time regularly while it cannot reach another node.",
     }),
     silent: arraySchema(silent, {
       maxItems: maxUnresponsiveNodesPerReport,
@@ -38,7 +38,7 @@ export const unresponsiveNodesReportSpecSchema = objectSchema(
   ["node", "renewTime", "silent", "answered"],
 )
 
-export const unresponsiveNodesReportCrd: CrdGeneratorInput = {
+export const silentNodeReportCrd: CrdGeneratorInput = {
   group: apiGroup,
   kind: "SilentNodeReport",
   plural: "silentnodereports",
@@ -48,7 +48,7 @@ export const unresponsiveNodesReportCrd: CrdGeneratorInput = {
       description:
         "Lists the nodes that do not answer one speaker's probes. The controller uses these reports to detect dead nodes.",
       isStorage: true,
-      properties: { spec: unresponsiveNodesReportSpecSchema },
+      properties: { spec: silentNodeReportSpecSchema },
       required: ["spec"],
       columns: [{ name: "Renewed", path: ".spec.renewTime", type: "date" }],
     },

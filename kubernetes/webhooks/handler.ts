@@ -156,7 +156,7 @@ export function createWebhookHandler({ cluster, namespace, mode, log }: WebhookO
         ...fields,
         error: verdict.text,
       })
-    else log.debug("the validating webhook allowed a change to a configuration resource", fields)
+    else log.debug("a change to a configuration resource passed validation by the webhook", fields)
     return buildAdmissionResponse(admission, verdict)
   }
 

@@ -47,8 +47,8 @@ function diffSortedPrefixes(
   let last = ""
   for (const prefix of after) {
     let old = before[at]
-    // This diff needs sorted prefixes. The old list is sorted, so check the new list's order only where they differ.
     if (prefix !== old) {
+      // Give up if the new list of prefixes is not sorted.
       if (prefix <= last) return undefined
       while (old !== undefined && old < prefix) {
         removed.add(old)

@@ -1,3 +1,4 @@
+import type { IpFamily } from "../ip.ts"
 import {
   indexAttributesByPrefix,
   type OutgoingRoutesWithSameAttributes,
@@ -31,10 +32,16 @@ export function splitRoutesIntoSentAndPending(
       byKey.set(key, (group = { ...attributes, communities, sent: [], waiting: [] }))
     }
     const previous = sent.get(prefix)
-    ;(previous === key || previous === adjRibOutNeedsResendMarker ? group.sent : group.waiting).push(prefix)
+    ;(previous === key || previous === needsResendMarker ? group.sent : group.waiting).push(prefix)
   }
   return [...byKey.values()]
 }
 
 /** The placeholder for a route's attributes in the Adj-RIB-Out after a ROUTE-REFRESH. It causes the route to be sent again. */
-export const adjRibOutNeedsResendMarker = "?"
+const needsResendMarker = "?"
+
+/** Marks the sent routes of one IP family, so that the next comparison with the desired routes sends them again. */
+export function markSentRoutesForResend(sentAttributesByPrefix: Map<string, string>, family: IpFamily): void {
+  for (const prefix of sentAttributesByPrefix.keys())
+    if (prefix.includes(":") === (family === "ipv6")) sentAttributesByPrefix.set(prefix, needsResendMarker)
+}

@@ -1,10 +1,10 @@
 import type { Ip } from "../ip.ts"
 
 /**
- * Looks up, for one interface, which Service addresses this node announces. `here` means that this interface answers ARP or NDP
- * requests for the address. `elsewhere` means that only other interfaces of this node do.
+ * Looks up, for one interface, which Service addresses this node announces. `on-this-interface` means that this interface
+ * answers ARP or NDP requests for the address. `on-other-interface` means that only other interfaces of this node do.
  */
-export type AnnouncedServiceIpLookup = Pick<ReadonlyMap<Ip, "here" | "elsewhere">, "get">
+export type AnnouncedServiceIpLookup = Pick<ReadonlyMap<Ip, "on-this-interface" | "on-other-interface">, "get">
 
 /** Returns the reason for ignoring an ARP or NDP request for `target`, or undefined if it is to be answered. */
 export function findReasonToIgnoreArpOrNdp(
@@ -13,5 +13,5 @@ export function findReasonToIgnoreArpOrNdp(
 ): "ip-not-announced" | "announced-on-other-interface" | undefined {
   const answer = announcedAddresses.get(target)
   if (answer === undefined) return "ip-not-announced"
-  return answer === "here" ? undefined : "announced-on-other-interface"
+  return answer === "on-this-interface" ? undefined : "announced-on-other-interface"
 }

@@ -5,31 +5,40 @@ import { etherTypes, ethernetHeaderLength } from "../ethernet/frame.ts"
 import { formatMac } from "../ethernet/mac.ts"
 import { getIpFamily, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import {
-  type ServiceIpClaimInHeartbeat,
+  type ServiceIpAnnouncementStatus,
   reasonsToConsiderNodeDown,
   type SpeakerHeartbeatMessage,
-  heartbeatKinds,
-  serviceIpClaimPrecedencesLowToHigh,
+  heartbeatMessageKinds,
+  ipConflictPrecedencesLowToHigh,
   type UnresponsiveNodeAlert,
 } from "./message.ts"
 
 /*
- * The wire format of the heartbeats that speakers exchange. Numbers are in network byte order.
- * The Ethernet payload has three parts:
+ * The Ethernet payload of a heartbeat frame has a header, a list of fields, and one signature per key.
+ * Numbers are in network byte order.
  *
- * 1. A header: "Trh" (3 bytes), the version (1), the combined length of parts 1 and 2 (2), the number of signatures
- *    (1), and the sender's MAC (6).
- * 2. A list of fields. Each has a type (1 byte), a code (1), a length (1) and a value. Unknown types are skipped.
- * 3. One signature ("tag") per key: the first 16 bytes of the HMAC-SHA-256 of parts 1 and 2.
+ * Header:
+ * - 3 bytes: the text "Trh"
+ * - 1 byte: the version
+ * - 2 bytes: the length of the header and the fields
+ * - 1 byte: the number of signatures
+ * - 6 bytes: the sender's MAC address
  *
- * The first field holds the sender's node name. Each field of type `message` starts a new heartbeat, to which the
- * following fields belong. Its code is the kind of heartbeat. Its value holds how often the sender has declared the
- * recipient down (1 byte), a session ID (4), and a timestamp in milliseconds (8, IEEE 754).
+ * Signature ("tag"): the first 16 bytes of the HMAC-SHA-256 of the header and the fields.
  */
 const magic = 0x54726801
 const fixedBytes = 13
+/**
+ * The type numbers of the fields in a heartbeat frame. A frame starts with `from`, the sender's node name.
+ * Each `message` field starts a new heartbeat, and its code gives the kind of heartbeat. Unknown types are skipped.
+ */
 const fields = { from: 1, to: 2, suspect: 3, address: 4, sample: 5, message: 6, confirmedSuspect: 7 } as const
+/** Each field of a heartbeat frame starts with three bytes: its type, a type-specific code, and its value's length. */
 const fieldHeaderBytes = 3
+/**
+ * The size of the fixed data of one heartbeat: a count of the recipient's failures (1 byte), a session ID (4 bytes),
+ * and a timestamp in milliseconds (8 bytes, IEEE 754).
+ */
 const messageBytes = 13
 const tagBytes = 16
 const maxTags = 5
@@ -104,11 +113,11 @@ export function encodeHeartbeats(
     scratchMessage.writeUInt8(message.downCount, 0)
     scratchMessage.writeUInt32BE(message.session, 1)
     scratchMessage.writeDoubleBE(message.sentMs, 5)
-    add(fields.message, heartbeatKinds.indexOf(message.kind), scratchMessage)
+    add(fields.message, heartbeatMessageKinds.indexOf(message.kind), scratchMessage)
     add(fields.to, 0, message.to)
     if (message.sample !== undefined) add(fields.sample, 0, ipToBytes(message.sample))
     for (const { ip, precedence } of message.addresses)
-      add(fields.address, serviceIpClaimPrecedencesLowToHigh.indexOf(precedence), ipToBytes(ip))
+      add(fields.address, ipConflictPrecedencesLowToHigh.indexOf(precedence), ipToBytes(ip))
     for (const { name, cause, isConfirmed } of message.suspects) {
       const type = isConfirmed === true ? fields.confirmedSuspect : fields.suspect
       add(type, cause === undefined ? noCause : reasonsToConsiderNodeDown.indexOf(cause), name)
@@ -149,7 +158,7 @@ export function decodeHeartbeats(
 
 type Decoded = { -readonly [Key in keyof SpeakerHeartbeatMessage]: SpeakerHeartbeatMessage[Key] } & {
   suspects: UnresponsiveNodeAlert[]
-  addresses: ServiceIpClaimInHeartbeat[]
+  addresses: ServiceIpAnnouncementStatus[]
 }
 
 function decodeBody(body: Buffer): Result<readonly SpeakerHeartbeatMessage[], HeartbeatDecodeError> {
@@ -163,7 +172,10 @@ function decodeBody(body: Buffer): Result<readonly SpeakerHeartbeatMessage[], He
     const message = messages.at(-1)
     if (type === fields.from) from = body.toString("utf8", start, at)
     else if (type === fields.message) {
-      const [kind, sentMs] = [heartbeatKinds[code], at - start < messageBytes ? NaN : body.readDoubleBE(start + 5)]
+      const [kind, sentMs] = [
+        heartbeatMessageKinds[code],
+        at - start < messageBytes ? NaN : body.readDoubleBE(start + 5),
+      ]
       if (kind === undefined || !Number.isFinite(sentMs)) return err("malformed")
       const [downCount, session] = [body.readUInt8(start), body.readUInt32BE(start + 1)]
       messages.push({
@@ -187,7 +199,7 @@ function decodeBody(body: Buffer): Result<readonly SpeakerHeartbeatMessage[], He
         omitUndefined({ name: body.toString("utf8", start, at), cause: reasonsToConsiderNodeDown[code], isConfirmed }),
       )
     } else if (type === fields.address) {
-      const [ip, precedence] = [ipFromBytes(body.subarray(start, at)), serviceIpClaimPrecedencesLowToHigh[code]]
+      const [ip, precedence] = [ipFromBytes(body.subarray(start, at)), ipConflictPrecedencesLowToHigh[code]]
       if (ip === undefined || precedence === undefined) return err("malformed")
       message.addresses.push({ ip, precedence })
     }

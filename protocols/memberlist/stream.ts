@@ -104,8 +104,8 @@ const errorReplies: Partial<Record<GossipStreamDecodeError["kind"], string>> = {
  */
 const maxReparseFactor = 4
 /**
- * A fixed allowance, in bytes, on top of the limit on how much of a gossip TCP stream may be parsed repeatedly.
- * The decoder parses an incomplete entry again whenever more data arrives.
+ * The number of bytes that may be parsed on a gossip TCP stream before the protection against tiny, CPU-wasting chunks
+ * applies.
  */
 const reparseAllowanceBytes = 64 << 10
 /** The room for the label and encryption headers, in bytes. It is added to the size limit of a gossip message over TCP. */

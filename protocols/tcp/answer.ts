@@ -95,8 +95,8 @@ const readIp = (bytes: Uint8Array, at: number, length: 4 | 16): Ip => ipFromByte
 /** The descriptions of those ICMP errors that other modules recognize by their text. */
 export const icmpErrorTexts = {
   noRoute: "no route to the network",
-  portClosed: "the port is closed",
-  prohibited: "forbidden by a firewall",
+  portClosed: "the destination port is closed",
+  prohibited: "a firewall rejected the packet",
 } as const
 
 /** Descriptions of ICMP errors by type, then by code (https://www.iana.org/assignments/icmp-parameters and icmpv6-parameters). */

@@ -300,7 +300,7 @@ function buildServiceModel(
 ): ServiceDashboardViewModel {
   const { key, addresses, pool, ports, createdMs, pendingReason } = fields
   const { answering, down } = context
-  // Find the nodes that recently took over the Service's addresses. They override the slower ServiceL2Status.
+  // Find recent failovers of the Service's addresses, which the ServiceL2Status objects may not show yet.
   const moved = addresses.flatMap((ip) => answering.get(ip) ?? [])
   const layer2 = moved.length === 0 ? written : [...new Set(moved.map(({ node }) => node))]
   const takeoverReason = moved[0]?.reason

@@ -233,10 +233,10 @@ function renderFooter({ keys = [] }: TerminalDashboardData, state: TerminalViewS
 }
 
 const renderHelp = ({ hints = [] }: TerminalDashboardData): readonly string[] => [
-  "/    Filter by Service, address, node or pool. Esc clears the filter.",
-  "p    Show all problems.",
-  '     Failed checks are marked with "!", and incomplete checks with "?".',
-  "↑ ↓  Scroll. Page Up and Page Down scroll faster.",
+  "Press / to filter by Service, address, node or pool. Esc clears the filter.",
+  "Press p to show all problems.",
+  'Failed checks are marked with "!", and incomplete checks with "?".',
+  "Press ↑ or ↓ to scroll. Page Up and Page Down scroll faster.",
   ...(hints.length === 0
     ? ["", "This screen shows reported state only. Run troupe diagnose to test the network."]
     : hints),

@@ -55,7 +55,7 @@ async function probeAll(
   if (leader?.isThisNode === true)
     return toProbeFailure(
       "not-known",
-      "this node does not probe an address that it announces, because any ARP or NDP reply would count as an address conflict",
+      "this node sends no ARP or NDP test request for an address that it announces. A reply from another host would trigger the speaker's handling of address conflicts",
     )
   const probes = addresses
     .flatMap((text) => parseIp(text) ?? [])

@@ -57,7 +57,7 @@ export async function probeServicePortsOnAdvertisingNode(
   if (path === undefined)
     return toProbeFailure(
       "not-applicable",
-      "test packets cannot bypass the router, because this node's BGP interfaces share no subnet with the announcing node",
+      "this node cannot send test packets directly to the announcing node. The two nodes share no subnet on the interfaces that this node uses for BGP",
     )
   const mac = await resolveNextHopMac(path, context)
   if (!("observation" in mac)) return mac
@@ -97,9 +97,10 @@ export const probeServicePortsAtMacAddressWithRetry: typeof probeServicePortsAtM
   if (!("observation" in probed)) return probed
   const isSilent = probed.observation.some(({ outcome }) => outcome === "silent")
   if (!isSilent || source === undefined || getIpFamily(source) !== "ipv4") return probed
-  // The other node may be unable to learn this node's MAC by itself. Its ARP requests may have the Service address as
-  // their sender IP, and Linux drops them if this node has that address too.
+  // Send a gratuitous ARP, so that the probed node learns this node's MAC address.
   const opened = openNeighborResolver(link, "ipv4", context)
+  // The probed node's own ARP requests may go unanswered. Linux drops them if their sender IP is a Service address that
+  // this node also has.
   if (opened.ok) await opened.value.request(source, undefined, true).finally(() => opened.value.close())
   const retried = await probeServicePortsAtMacAddress(link, target, context)
   if (!("observation" in retried)) return retried

@@ -1,6 +1,6 @@
 import type {
   NodeInterfaceStateAndSettings,
-  NodeInterfacesAndArpNdpCache,
+  NodeLinkLayerState,
   DiagnosticProbeResult,
   ObservedNeighborCacheEntry,
 } from "../../../diagnosis/observations.ts"
@@ -24,7 +24,7 @@ const maxNeighbors = 1_000
 /** Reads the sysctls and the ARP and NDP table entries of the interfaces that may carry the Service's traffic. */
 export function probeInterfacesAndNeighbors(
   context: DiagnosticProbeContext,
-): DiagnosticProbeResult<NodeInterfacesAndArpNdpCache> {
+): DiagnosticProbeResult<NodeLinkLayerState> {
   const { host, links, subject } = context
   const own = new Set(subject.addresses)
   const ips = subject.addresses.flatMap((text) => parseIp(text) ?? [])

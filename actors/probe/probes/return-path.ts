@@ -1,9 +1,9 @@
 import type { HostRoutingTableEntry } from "../../../common/host-network.ts"
 import type {
-  InterfaceWithRoutesBackToClients,
+  InterfaceReversePathFilterState,
   DiagnosticProbeResult,
   RouteToClientSubnet,
-  ReturnPathProbeResult,
+  ReversePathFilterProbeResult,
 } from "../../../diagnosis/observations.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { parsePrefix } from "../../../protocols/prefix.ts"
@@ -34,7 +34,7 @@ export async function probeReversePathFilter({
   host,
   links,
   subject,
-}: DiagnosticProbeContext): Promise<DiagnosticProbeResult<ReturnPathProbeResult>> {
+}: DiagnosticProbeContext): Promise<DiagnosticProbeResult<ReversePathFilterProbeResult>> {
   if (subject.addresses.every((address) => address.includes(":")))
     return toProbeFailure("not-applicable", "rp_filter applies only to IPv4, and the Service has no IPv4 address")
   const before = host.tcpCounters().get(dropCounter) ?? 0
@@ -44,7 +44,7 @@ export async function probeReversePathFilter({
   // Collect this node's own addresses, so that none is picked as an example client address. With kube-proxy in IPVS
   // mode, they include every Service address.
   const ownAddresses = new Set(links.flatMap((link) => link.addresses.map(({ address }) => address)))
-  const arriving: InterfaceWithRoutesBackToClients[] = []
+  const arriving: InterfaceReversePathFilterState[] = []
   for (const link of links.filter((link) => isIngressLink(link, subject)).slice(0, maxInterfaces)) {
     const settings = host.settings(link.name)
     const own = link.addresses.find(({ address }) => !address.includes(":"))

@@ -130,8 +130,9 @@ function describeCause(
       return {
         reason: "no node has an interface in the subnet of the address",
         fix: [
+          { text: "Give the Service an address from the nodes' subnet" },
           {
-            text: `Use an address from the nodes' subnet. The "subnet-aware" election policy lets only nodes in the address's subnet announce the address. To disable the policy instead, remove it from the L2Advertisement's annotation ${apiGroup}/election-policy`,
+            text: `Alternatively, let nodes in other subnets announce the address. Remove "subnet-aware" from the L2Advertisement's annotation ${apiGroup}/election-policy`,
             run: `kubectl -n ${installNamespace} edit l2advertisements`,
           },
         ],

@@ -17,7 +17,7 @@ import { findMissingDevClusterRequirements } from "../../../dev-cluster/requirem
 import { startPrometheus } from "./prometheus.ts"
 import {
   type HttpPollingClient,
-  isReusingFailedRequestSourcePort,
+  mayMatchStaleConntrackEntry,
   startHttpPollingClient,
 } from "../../../dev-cluster/polling-client.ts"
 import {
@@ -282,7 +282,7 @@ test(
       await actions.waitForArpReply(cluster, web.ipv4, { not: leader })
       await new Promise((resolve) => setTimeout(resolve, 10_000))
     })
-    const failed = (client?.failed() ?? []).filter((one, _, all) => !isReusingFailedRequestSourcePort(one, all))
+    const failed = (client?.failed() ?? []).filter((one, _, all) => !mayMatchStaleConntrackEntry(one, all))
     const lastFailureMs = Math.max(0, ...failed.map(({ atMs }) => atMs - offMs))
     t.log(`${client?.summary()}, the last one ${lastFailureMs.toFixed(0)} ms after the power went`)
     t.true(lastFailureMs < 5_000, "Kubernetes alone takes 40 s to take the dead node's Pods out of the Service")

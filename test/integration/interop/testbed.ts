@@ -132,7 +132,7 @@ export class Testbed {
     const paths = this.all("bfd").map((session) => pathOf(session))
     const bgp = createActorRef<BgpCommand>("/speaker/bgp")
     this.bfdMonitor = watch(paths, (published) =>
-      this.speakers.main.system.send(bgp, { kind: "paths", paths: published }),
+      this.speakers.main.system.send(bgp, { kind: "bfd-states", states: published }),
     )
   }
 

@@ -57,7 +57,10 @@ for (const address of ["127.0.0.1", "::1"]) {
       t.is(await tryTo(t, to, 5_000), "connected")
       t.true(setKey(address, { md5Password: "first" }).ok)
       t.is(await tryTo(t, { ...to, md5Password: "first" }, 5_000), "connected")
-      t.regex(await tryTo(t, { ...to, md5Password: "second" }, 300), /^silence: .*the passwords differ \(TCPMD5Failure/)
+      t.regex(
+        await tryTo(t, { ...to, md5Password: "second" }, 300),
+        /^silence: .*TCPMD5Failure\)\. .*the passwords differ/,
+      )
       t.regex(await tryTo(t, to, 300), /^silence/)
       t.true(setKey(address, { md5Password: "second" }).ok)
       t.is(await tryTo(t, { ...to, md5Password: "second" }, 5_000), "connected")
@@ -69,7 +72,7 @@ for (const address of ["127.0.0.1", "::1"]) {
   test.serial(`${address}: TTL security accepts packets sent with TTL 255 and drops the rest`, async (t) => {
     const { port } = await listener(t, address)
     const to = { address, port, minimumTtl: 255 }
-    t.regex(await tryTo(t, { ...to, ttl: 255 }, 300), /^silence: .*\(TCPMinTTLDrop\)/)
+    t.regex(await tryTo(t, { ...to, ttl: 255 }, 300), /^silence: .*\(kernel counter TCPMinTTLDrop\)/)
     const secure = await listenTcpWithOptions({ address, port: 0, ttl: 255 })
     if (!secure.ok) throw new Error(secure.error.message)
     t.teardown(() => secure.value.server.close())
@@ -232,37 +235,37 @@ for (const [signedWith, minimumTtl, values, text] of [
     "md5",
     undefined,
     "9 0 2 0 0",
-    "this host dropped 2 TCP segments that failed a security check. The MD5 signature was wrong, so the passwords differ (TCPMD5Failure)",
+    "this host dropped 2 incoming TCP segments (kernel counter TCPMD5Failure). The MD5 signature was wrong, so the passwords differ",
   ],
   [
     "md5",
     undefined,
     "9 1 0 5 5",
-    "this host dropped 1 TCP segment that failed a security check. The peer sent no MD5 signature. Either the peer has no password for this node, or it refused the connection with an unsigned TCP reset (TCPMD5NotFound)",
+    "this host dropped 1 incoming TCP segment (kernel counter TCPMD5NotFound). The peer sent no MD5 signature. Either the peer has no password for this node, or it refused the connection with an unsigned TCP reset",
   ],
   [
     "md5",
     undefined,
     "9 0 0 0 0",
-    "the TCP MD5 password may be wrong or missing on this host or on the peer. The kernel's TCP drop counters did not increase on this host, so check them on the peer (TCPMD5Failure, TCPMD5NotFound, TCPMD5Unexpected)",
+    "the TCP MD5 password may be wrong or missing on this host or on the peer. This host counted no TCP segments that were dropped for that reason. On the peer, check these kernel counters: TCPMD5Failure, TCPMD5NotFound, TCPMD5Unexpected",
   ],
   [
     "ao",
     undefined,
     "0 0 0 0 1",
-    "this host dropped 1 TCP segment that failed a security check. The TCP-AO signature was wrong, so the keys differ (TCPAOBad)",
+    "this host dropped 1 incoming TCP segment (kernel counter TCPAOBad). The TCP-AO signature was wrong, so the keys differ",
   ],
   [
     undefined,
     255,
     "0 0 0 3 0",
-    "this host dropped 3 TCP segments that failed a security check. The TTL was too low, so the peer is too many hops away or does not send with TTL 255 (TCPMinTTLDrop)",
+    "this host dropped 3 incoming TCP segments (kernel counter TCPMinTTLDrop). The TTL was too low, so the peer is too many hops away or does not send with TTL 255",
   ],
   [
     undefined,
     255,
     "0 0 0 0 0",
-    "TTL security may be enabled on only one side of the connection. The kernel's TCP drop counters did not increase on this host, so check them on the peer (TCPMinTTLDrop)",
+    "TTL security may be enabled on only one side of the connection. This host counted no TCP segments that were dropped for that reason. On the peer, check these kernel counters: TCPMinTTLDrop",
   ],
   [undefined, undefined, "9 9 9 9 9", undefined],
 ] as const)

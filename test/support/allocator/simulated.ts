@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import type { ExecutionContext } from "ava"
-import { recomputePastAllocationsAndAnnouncements } from "../../../actors/history/replay.ts"
+import { verifyEventHistoryByReplay } from "../../../actors/history/replay.ts"
 import type { ParsedService } from "../../../config/objects.ts"
 import { createSimulator } from "../../../supervision/simulator/environment.ts"
 import { disk } from "../history/disk.ts"
@@ -35,7 +35,7 @@ export async function startSimulatedController(t: ExecutionContext, pools: PoolS
   t.teardown(async () => {
     await settle(system.stop())
     assert.deepEqual(running.duplicates, [])
-    assert.deepEqual(recomputePastAllocationsAndAnnouncements(history.recorded()).differences, [])
+    assert.deepEqual(verifyEventHistoryByReplay(history.recorded()).differences, [])
   })
   await advance()
   return {

@@ -5,7 +5,7 @@ import type {
   IpFailoverState,
   ServiceIpOwnershipEvent,
   RemoteSpeakerGossipMember,
-  SpeakerLivenessMonitorEnvironment,
+  SpeakerLivenessMonitorCallbacks,
   LocalNodeRankInLayer2Election,
 } from "../../../cluster/liveness/state.ts"
 import type { SpeakerHeartbeatMessage } from "../../../protocols/heartbeat/message.ts"
@@ -156,7 +156,7 @@ export class Model {
 }
 
 /** A machine with its speaker. The public flags are the faults that a test can inject. */
-export class ModelNode implements SpeakerLivenessMonitorEnvironment {
+export class ModelNode implements SpeakerLivenessMonitorCallbacks {
   readonly index: number
   readonly name: string
   readonly mac: string

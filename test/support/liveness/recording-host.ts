@@ -1,9 +1,9 @@
 import type { SpeakerLivenessMonitor } from "../../../cluster/liveness/segment.ts"
-import type { ServiceIpOwnershipEvent, SpeakerLivenessMonitorEnvironment } from "../../../cluster/liveness/state.ts"
+import type { ServiceIpOwnershipEvent, SpeakerLivenessMonitorCallbacks } from "../../../cluster/liveness/state.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 
 /** The host of a single `SpeakerLivenessMonitor` that has no network. It records the effects. */
-export class RecordingHost implements SpeakerLivenessMonitorEnvironment {
+export class RecordingHost implements SpeakerLivenessMonitorCallbacks {
   readonly events: ServiceIpOwnershipEvent[] = []
   readonly announced: Ip[] = []
   readonly resolved: Ip[] = []

@@ -66,7 +66,11 @@ export function switchedNetwork(seed: number, { second, ...options }: NetworkOpt
       const action = device.inspect(host, packet, atMs)
       if (typeof action === "string") return action === "forward"
       const respond = getIpFamily(packet.ip) === "ipv4" ? respondToArp : respondToNdp
-      const reply = respond(frame, parseMac(action.replyMac) ?? link.mac, new Map([[packet.ip, "here" as const]]))
+      const reply = respond(
+        frame,
+        parseMac(action.replyMac) ?? link.mac,
+        new Map([[packet.ip, "on-this-interface" as const]]),
+      )
       if (reply.decision !== "reply") return true
       environment.timers.after(1, () => {
         const receiver = handlers.get(claimFrames[getIpFamily(packet.ip)])

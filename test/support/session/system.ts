@@ -54,11 +54,11 @@ function parentActor(
           reported(message)
           return state
         case "want":
-          context.send(state.bgp, { kind: "peers", peers: message.peers })
+          context.send(state.bgp, { kind: "replace-all-peers", peers: message.peers })
           return { ...state, peers: message.peers }
         case "started":
           context.send(message.bgp, { kind: "subscribe", subscriber: context.self })
-          if (state.peers !== undefined) context.send(message.bgp, { kind: "peers", peers: state.peers })
+          if (state.peers !== undefined) context.send(message.bgp, { kind: "replace-all-peers", peers: state.peers })
           return state
       }
     },

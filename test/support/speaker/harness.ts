@@ -134,7 +134,7 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
         ?.entries.map(({ ip }) => ip),
     peers: () => peersAfter(bgp.received.at(-1) ?? []).at(-1),
     watched: () => lastOf(bfd.received, "sessions")?.sessions,
-    paths: () => lastOf(bgp.received, "paths")?.paths,
+    paths: () => lastOf(bgp.received, "bfd-states")?.states,
     events: () => cluster.events.map(({ reason, message }) => `${reason}: ${message}`),
     logged: (message: string) => lines.filter((line) => line.message === message).map(({ fields }) => fields),
     async status(query: SpeakerStatusQuery = {}): Promise<SpeakerStatus> {

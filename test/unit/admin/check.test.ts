@@ -1,6 +1,6 @@
 import test from "ava"
 import { checkBeforeInstall } from "../../../cli/check/before-install.ts"
-import { describePreInstallFindings } from "../../../cli/commands/check.ts"
+import { formatPreInstallCheckReport } from "../../../cli/commands/check.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { installedMetalLB } from "../../support/cli/installed-metallb.ts"
 
@@ -22,7 +22,7 @@ const findings = (...objects: readonly JsonObject[]) =>
 
 test("a compatible installation has no blocker", (t) => {
   t.deepEqual(findings(machine("n1"), machine("n2", "linux", "arm64")), [])
-  t.is(describePreInstallFindings([]), "Troupe would work in this cluster")
+  t.is(formatPreInstallCheckReport([]), "Troupe would work in this cluster")
 })
 
 test("blockers are listed", (t) => {
@@ -40,7 +40,7 @@ test("blockers are listed", (t) => {
     ["Kubernetes 1.20", "RBAC permissions"],
   )
   t.regex(
-    describePreInstallFindings(old),
+    formatPreInstallCheckReport(old),
     /^Troupe would not work.*\n\nDO THIS FIRST\n {2}Kubernetes 1\.20: Troupe needs 1\.25 or newer\n/,
   )
 })

@@ -31,10 +31,10 @@ export interface Target {
 const ours = Uint8Array.of(2, 0, 0, 0, 0, 1)
 const clientMac = Uint8Array.of(2, 0, 0, 0, 0, 2)
 const [vip, vip6] = [ip("192.0.2.10"), ip("2001:db8::10")]
-const answers = new Map<Ip, "here" | "elsewhere">([
-  [vip, "here"],
-  [vip6, "here"],
-  [ip("192.0.2.11"), "elsewhere"],
+const answers = new Map<Ip, "on-this-interface" | "on-other-interface">([
+  [vip, "on-this-interface"],
+  [vip6, "on-this-interface"],
+  [ip("192.0.2.11"), "on-other-interface"],
 ])
 const request4 = { mac: clientMac, senderIp: ip("192.0.2.1"), target: vip }
 const request6 = { mac: clientMac, senderIp: ip("fe80::2"), target: vip6 }
@@ -46,7 +46,7 @@ function checkReply(
 ): string | undefined {
   if (verdict.decision === "drop") return undefined
   const { target, frame, senderMac } = verdict
-  if (answers.get(target) !== "here") return `a reply for ${target}`
+  if (answers.get(target) !== "on-this-interface") return `a reply for ${target}`
   const [probe, reply] = [decodeEthernetFrame(request), decodeEthernetFrame(frame)]
   if (!probe.ok || !reply.ok) return "a reply to what is no frame"
   if (!areBytesEqual(reply.value.source, ours)) return "a reply in another's name"

@@ -81,13 +81,13 @@ test("the drain status has one line for each Service and protocol", (t) => {
       ineligibleReason: "drain-command",
       routes: { router: 1 },
     }),
-    `alpha is handing over its Services: the node was drained with \`troupe drain\`
-  default/web   layer2  192.0.2.10                 the Service has moved to bravo
+    `alpha is moving its Services to other nodes: the node was drained with \`troupe drain\`
+  default/web   layer2  192.0.2.10                 node bravo announces the Service
   default/mail  layer2  192.0.2.10                 the Service is moving to bravo
-  default/far   bgp     198.51.100.1, 2001:db8::1  the Service has moved to bravo
+  default/far   bgp     198.51.100.1, 2001:db8::1  node bravo announces the Service
   default/lone  layer2  192.0.2.10                 no node announces the Service
   default/old   layer2  192.0.2.10                 this node still announces the Service
-  some Services cannot move: their next node's speaker does not support drains
+  some Services cannot move, because other speakers do not support troupe drain
   peer router still has 1 prefixes from this node`,
   )
 })

@@ -436,7 +436,7 @@ test("healthy", (t) => {
   t.is(layer.state, "works")
   t.is(
     layer.line,
-    `default/web works: ${leader} announces ${address}, and TCP port 80 accepts connections. The following cannot be tested from inside the cluster: the network path from external clients to the cluster.`,
+    `default/web works: ${leader} announces ${address}, and TCP port 80 accepts connections. The network path from external clients cannot be tested from inside the cluster.`,
   )
   t.is(verdictOf(routed, byRouter({ outcome: "accepted", afterMs: 1 })).state, "works")
   // A node with an interface on another segment receives nothing there.
@@ -579,14 +579,15 @@ test("a failure is cleared by a probe that passes, and not by silence", (t) => {
   const closed = verdictOf(
     udp,
     segment({
-      ingress: { ...unreachable, protocol: "UDP", unreachable: { by: address, reason: "the port is closed" } },
+      ingress: {
+        ...unreachable,
+        protocol: "UDP",
+        unreachable: { by: address, reason: "the destination port is closed" },
+      },
     }),
   )
   const quiet = verdictOf(udp, segment({ ingress: { ...silent, protocol: "UDP" } }))
-  t.regex(
-    quiet.line,
-    /passed all checks that could be run: .* The following cannot be tested from inside the cluster: .*UDP port 80/,
-  )
+  t.regex(quiet.line, /passed all checks that could be run: .* UDP port 80 may be open or filtered\./)
   t.is(mergeDiagnosisWithItsRetry(closed, quiet).cause, "udp-port-closed")
 })
 

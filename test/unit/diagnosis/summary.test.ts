@@ -13,9 +13,13 @@ test("exit code 0 needs every applicable check passed, a failure gives 2, and an
 })
 
 test("what cannot be tested is named, and does not change the exit code", (t) => {
-  const udp: DiagnosticCheckOutcome = { result: "unknown", message: "", untestable: "UDP port 53" }
+  const udp: DiagnosticCheckOutcome = {
+    result: "unknown",
+    message: "",
+    untestable: "UDP port 53 may be open or filtered.",
+  }
   t.like(summarizeDiagnosticChecks([{ result: "passed", message: "" }, udp]), {
     exitCode: 0,
-    untestable: ["UDP port 53"],
+    untestable: ["UDP port 53 may be open or filtered."],
   })
 })

@@ -23,7 +23,7 @@ const ack: SpeakerHeartbeatMessage = {
     { name: "delta" },
     { name: "echo", cause: "process-dead", isConfirmed: true },
   ],
-  addresses: [{ ip: ip("192.0.2.1"), precedence: "outranks-peer" }],
+  addresses: [{ ip: ip("192.0.2.1"), precedence: "ranks-above-peer" }],
   sample: ip("2001:db8::1"),
 }
 
@@ -49,7 +49,7 @@ test("the longest names and a full address list fit an MTU of 1,280 bytes", (t) 
   const name = "n".repeat(253)
   const addresses = Array.from({ length: maxServiceIpsPerHeartbeat }, () => ({
     ip: ip("2001:db8::1"),
-    precedence: "none" as const,
+    precedence: "not-announcing" as const,
   }))
   const message = { ...ack, from: name, to: name, addresses, suspects: [{ name }] }
   const frame = encodeHeartbeats([message], undefined, keysOf("a", "b", "c", "old"))

@@ -1,7 +1,7 @@
 import { html } from "htm/preact"
 import { useEffect } from "preact/hooks"
 import type { ClusterDashboardViewModel } from "../../model/view-model.ts"
-import { ServiceDetailsPanel, useServiceIpAndAnnouncerExplanation } from "./details.ts"
+import { ServiceDetailsPanel, useServiceExplanationFromApi } from "./details.ts"
 import { useLiveDashboardState } from "./follow.ts"
 import { RecentEvents } from "./events.ts"
 import { ClusterMapView } from "./map.ts"
@@ -29,7 +29,7 @@ export function DashboardApp() {
   const { service } = place
   const view = views.find(({ id }) => id === place.view)?.id ?? "map"
   const serviceModel = model?.services.find(({ key }) => key === service)
-  const explanation = useServiceIpAndAnnouncerExplanation(serviceModel)
+  const explanation = useServiceExplanationFromApi(serviceModel)
   useKeys(view)
   useEffect(() => {
     document.title = `${model === undefined ? "" : `${model.cluster}: `}${view} · Troupe`

@@ -89,7 +89,7 @@ function* diffService(
       text: `${ips} moved from ${from} to ${to}`,
       ...(reason !== undefined && { reason }),
     }
-  // Add a Service's new or changed problem to the list of changes, if the Service has no layer 2 node (`to` is empty).
+  // Report a Service's new error message, unless a node still announces the Service in layer 2 mode.
   if (problem !== undefined && problem !== old?.problem && to === "")
     yield { severity: "bad", group: `Services: ${problem}`, text: `${key}: ${problem}` }
 }

@@ -18,7 +18,7 @@ type ExplanationWithFailoverOrder = ServiceIpAndAnnouncementExplanation & {
 }
 
 /** Fetches the explanation of why a Service has its addresses and announcing nodes. Fetches it again when the Service changes. */
-export function useServiceIpAndAnnouncerExplanation(
+export function useServiceExplanationFromApi(
   serviceModel: ServiceDashboardViewModel | undefined,
 ): ExplanationWithFailoverOrder | undefined {
   const path = serviceModel && `explanation?service=${encodeURIComponent(serviceModel.key)}`

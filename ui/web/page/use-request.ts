@@ -4,7 +4,7 @@ import { requestDashboardApi, describeDashboardApiError } from "./api.ts"
 interface Options {
   /** The polling interval. If absent, the request is sent only once. */
   readonly everyMs?: number
-  /** Text that represents the state on which the response depends. The request is sent again when this text changes. */
+  /** A refresh key, such as the JSON of the displayed Service. Whenever the key changes, the data is fetched again. */
   readonly state?: string
   /** If true, the hook keeps returning the previous response after the URL path changes, until the new response arrives. */
   readonly isSteady?: boolean

@@ -9,7 +9,7 @@ import { collectPrometheusMetrics } from "../../../../daemon/metrics/metrics.ts"
 import { exportSpeakerMetrics } from "../../../../daemon/metrics/speaker.ts"
 import { speakerFlags } from "../../../../daemon/flags/daemon.ts"
 import { parseFlags } from "../../../../daemon/flags/parse.ts"
-import { configureSplitBrainDetection, redisPasswordEnvVariable } from "../../../../daemon/witness/open.ts"
+import { configureSplitBrainDetection } from "../../../../daemon/witness/open.ts"
 import { requires } from "../../../support/requires.ts"
 import { RedisServer, until } from "../../../support/witness/redis-server.ts"
 
@@ -35,7 +35,7 @@ test("the witness is off by default, is set by flag or environment, and is not n
   const file = path.join(directory, "password")
   fs.writeFileSync(file, "secret\n")
   t.truthy(await opened(["--witness=redis://h", `--witness-password-file=${file}`]))
-  t.truthy(await opened(["--witness=redis://h"], { [redisPasswordEnvVariable]: "secret" }))
+  t.truthy(await opened(["--witness=redis://h"], { TROUPE_WITNESS_PASSWORD: "secret" }))
 })
 
 for (const [args, message] of [

@@ -10,7 +10,7 @@ import { parseRedisUrl } from "../../../../daemon/witness/address.ts"
 import { openRedisForSplitBrainDetection } from "../../../../daemon/witness/redis-store.ts"
 import type {
   AnnouncingNodesRecordedInRedis,
-  RequestToRecordAnnouncingNodeInRedis,
+  SplitBrainDetectorRedisRequest,
   RedisClientForSplitBrainDetection,
 } from "../../../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
@@ -54,16 +54,16 @@ async function freePort(): Promise<number> {
   await new Promise((done) => listener.close(done))
   return typeof address === "object" && address !== null ? address.port : 0
 }
-const claim = (epoch?: number, ip = web): RequestToRecordAnnouncingNodeInRedis => ({
+const claim = (epoch?: number, ip = web): SplitBrainDetectorRedisRequest => ({
   ip,
   operation: omitUndefined({ kind: "claim", epoch }),
 })
-const watch: RequestToRecordAnnouncingNodeInRedis = { ip: web, operation: { kind: "watch" } }
-const release: RequestToRecordAnnouncingNodeInRedis = { ip: web, operation: { kind: "release" } }
+const watch: SplitBrainDetectorRedisRequest = { ip: web, operation: { kind: "watch" } }
+const release: SplitBrainDetectorRedisRequest = { ip: web, operation: { kind: "release" } }
 const as = (to: RedisClientForSplitBrainDetection, node: string, ttlMs = 60_000) => ({
-  exchange: async (...requests: readonly RequestToRecordAnnouncingNodeInRedis[]) =>
+  exchange: async (...requests: readonly SplitBrainDetectorRedisRequest[]) =>
     to.exchange({ node, macs, ttlMs }, requests),
-  async one(request: RequestToRecordAnnouncingNodeInRedis): Promise<AnnouncingNodesRecordedInRedis> {
+  async one(request: SplitBrainDetectorRedisRequest): Promise<AnnouncingNodesRecordedInRedis> {
     const [answer] = await to.exchange({ node, macs, ttlMs }, [request])
     if (answer === undefined) throw new Error("no answer")
     return answer

@@ -1,5 +1,5 @@
 import test from "ava"
-import { recomputePastAllocationsAndAnnouncements } from "../../../../actors/history/replay.ts"
+import { verifyEventHistoryByReplay } from "../../../../actors/history/replay.ts"
 import type { ActorTreeNode } from "../../../../supervision/introspection.ts"
 import { dualStack, service } from "../../../support/service.ts"
 import type { RandomNumberSource } from "../../../../supervision/environment.ts"
@@ -135,7 +135,7 @@ for (let seed = 1; seed <= SEEDS; seed++)
       for (const [key, all] of statuses)
         for (const [i, now] of all.entries()) t.true(now.startsWith(all[i - 1] ?? ""), `${key}: ${all.join(" → ")}`)
       t.true(kills.size > 5)
-      const { same, differences, unknown } = recomputePastAllocationsAndAnnouncements(recorded())
+      const { same, differences, unknown } = verifyEventHistoryByReplay(recorded())
       t.deepEqual([differences, unknown], [[], 0], "decided again, it comes out differently")
       t.true(same > 20, `${same} decisions`)
       await simulator.settle(system.stop(), { withinMs: 60_000 })

@@ -127,7 +127,7 @@ test("in a gossip partition on an intact segment, one node answers, and both nod
     t.is(event?.type, "Warning")
     t.regex(
       event?.message ?? "",
-      /"charlie" announces 192\.0\.2\.10.*02:.* although gossip on node "bravo" considers "charlie" dead\..* \(02:[0-9a-f:]+\)/,
+      /"charlie" announces 192\.0\.2\.10.*02:.* \(02:[0-9a-f:]+\)\..* gossip on "bravo" considers "charlie" dead/,
     )
     t.true(it.logged("splitBrain").length > 0)
 

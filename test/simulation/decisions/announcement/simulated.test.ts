@@ -62,7 +62,7 @@ for (const [what, awayMs] of [
       for (const host of ["alpha", "bravo", "charlie"]) {
         t.true(
           (await reasons(speaker, host)).includes(
-            `bravo keeps ${web} because the sticky election policy prefers the node that announced it last. The node's claim to the address has sequence number 2`,
+            `bravo keeps ${web} because the sticky election policy prefers the node that announced it last. Speakers use sequence numbers to tell which announcement is the latest, and this one has number 2`,
           ),
           `seed ${seed}: ${host}`,
         )
@@ -104,7 +104,7 @@ test("sticky: a gossip partition moves nothing and leaves no claim behind", asyn
     await stays(speaker, "charlie", 3000)
     t.true(
       (await reasons(speaker, "alpha")).includes(
-        `charlie keeps ${web} because the sticky election policy prefers the node that announced it last. The node's claim to the address has sequence number 1`,
+        `charlie keeps ${web} because the sticky election policy prefers the node that announced it last. Speakers use sequence numbers to tell which announcement is the latest, and this one has number 1`,
       ),
     )
   })
@@ -125,7 +125,7 @@ test("sticky: both sides of a full partition answer, and one keeps the address a
     for (const host of speaker.hosts) {
       t.true(
         (await reasons(speaker, host)).includes(
-          `charlie keeps ${web} because the sticky election policy prefers the node that announced it last. The node's claim to the address has sequence number 1`,
+          `charlie keeps ${web} because the sticky election policy prefers the node that announced it last. Speakers use sequence numbers to tell which announcement is the latest, and this one has number 1`,
         ),
         `seed ${seed}`,
       )
@@ -180,7 +180,7 @@ test("sticky: a node that was drained does not get its address back", async (t) 
     await speaker.sim.runFor(1000)
     const taken = speaker.logged("serviceAnnounced").findLast(({ host }) => host === "charlie")
     t.deepEqual(taken?.fields["reasons"], [
-      `charlie keeps ${web} because the sticky election policy prefers the node that announced it last. The node's claim to the address has sequence number 2`,
+      `charlie keeps ${web} because the sticky election policy prefers the node that announced it last. Speakers use sequence numbers to tell which announcement is the latest, and this one has number 2`,
     ])
   })
 })
@@ -242,7 +242,7 @@ test("spread: addresses are balanced, and a node that leaves and returns moves o
     t.deepEqual(await answeredBy(speaker), before, `seed ${seed}`)
     t.true(
       (await reasons(speaker, "alpha")).some((reason) =>
-        /election-policy: spread distributes .* (alpha|bravo|charlie) gets 4 of 12$/.test(reason),
+        /"spread" election policy distributes .* (alpha|bravo|charlie) gets 4 of the 12 addresses$/.test(reason),
       ),
     )
   })

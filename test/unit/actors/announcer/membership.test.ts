@@ -2,7 +2,7 @@ import test from "ava"
 import {
   withLatestGossipMembers,
   type GossipMembersForLayer2Election,
-  initialGossipMembersForElection,
+  initialGossipMembersForLayer2Election,
   stopWaitingForMissingGossipMembers,
   markGossipMemberListIncomplete,
 } from "../../../../actors/announcer/members.ts"
@@ -23,15 +23,22 @@ const inForce = ({ speakers }: GossipMembersForLayer2Election) =>
 test("alive and suspect members count, dead and departed ones do not", (t) => {
   t.is(
     inForce(
-      withLatestGossipMembers(initialGossipMembersForElection, ring({ a: "alive", b: "suspect", c: "dead" }), pods),
+      withLatestGossipMembers(
+        initialGossipMembersForLayer2Election,
+        ring({ a: "alive", b: "suspect", c: "dead" }),
+        pods,
+      ),
     ),
     "ab",
   )
-  t.is(inForce(withLatestGossipMembers(initialGossipMembersForElection, ring({ a: "alive", b: "left" }), [])), "a")
+  t.is(
+    inForce(withLatestGossipMembers(initialGossipMembersForLayer2Election, ring({ a: "alive", b: "left" }), [])),
+    "a",
+  )
 })
 
 test("an incomplete member list is accepted only after the start-up wait", (t) => {
-  const alone = withLatestGossipMembers(initialGossipMembersForElection, ring({ a: "alive" }), pods)
+  const alone = withLatestGossipMembers(initialGossipMembersForLayer2Election, ring({ a: "alive" }), pods)
   t.is(inForce(alone), "unknown")
   t.is(inForce(stopWaitingForMissingGossipMembers(alone)), "a")
   t.is(inForce(withLatestGossipMembers(alone, ring({ a: "alive", b: "alive", c: "alive" }), pods)), "abc")
@@ -39,14 +46,16 @@ test("an incomplete member list is accepted only after the start-up wait", (t) =
 
 test("no member list is accepted before the Pods are listed", (t) => {
   t.is(
-    inForce(withLatestGossipMembers(initialGossipMembersForElection, ring({ a: "alive", b: "alive" }), undefined)),
+    inForce(
+      withLatestGossipMembers(initialGossipMembersForLayer2Election, ring({ a: "alive", b: "alive" }), undefined),
+    ),
     "unknown",
   )
 })
 
 test("after the start-up wait, every member list is accepted", (t) => {
   const settled = withLatestGossipMembers(
-    initialGossipMembersForElection,
+    initialGossipMembersForLayer2Election,
     ring({ a: "alive", b: "alive", c: "alive" }),
     pods,
   )
@@ -55,7 +64,7 @@ test("after the start-up wait, every member list is accepted", (t) => {
 
 test("restarted gossip must list all previous speakers, alive or dead", (t) => {
   const before = markGossipMemberListIncomplete(
-    withLatestGossipMembers(initialGossipMembersForElection, ring({ a: "alive", b: "alive" }), []),
+    withLatestGossipMembers(initialGossipMembersForLayer2Election, ring({ a: "alive", b: "alive" }), []),
   )
   const alone = withLatestGossipMembers(before, ring({ a: "alive" }), [])
   t.is(inForce(alone), "ab")
@@ -63,6 +72,6 @@ test("restarted gossip must list all previous speakers, alive or dead", (t) => {
 })
 
 test("the start-up wait does not end without a member list", (t) => {
-  t.is(inForce(stopWaitingForMissingGossipMembers(initialGossipMembersForElection)), "unknown")
-  t.false(stopWaitingForMissingGossipMembers(initialGossipMembersForElection).isSettled)
+  t.is(inForce(stopWaitingForMissingGossipMembers(initialGossipMembersForLayer2Election)), "unknown")
+  t.false(stopWaitingForMissingGossipMembers(initialGossipMembersForLayer2Election).hasDiscoveryEnded)
 })

@@ -1,21 +1,21 @@
 import test from "ava"
 import {
   describeSplitBrainDetectedInRedis,
-  describeSplitBrainFromGossipPartition,
+  describeSplitBrainDetectedByArpNdp,
 } from "../../../../actors/reports/split-texts.ts"
 
 const [macA, macB] = ["02:00:00:00:00:0a", "02:00:00:00:00:0b"]
 
 test("Event and condition name both nodes, both MACs and the address", (t) => {
   t.is(
-    describeSplitBrainFromGossipPartition("alpha", {
+    describeSplitBrainDetectedByArpNdp("alpha", {
       ip: "192.0.2.10",
       node: "bravo",
       mac: macB,
       interface: "eth0",
       ownMac: macA,
     }),
-    `split brain: node "bravo" announces 192.0.2.10 with MAC ${macB}, although gossip on node "alpha" considers "bravo" dead. Node "alpha" saw the announcement on its interface eth0 (${macA})`,
+    `split brain: node "bravo" announces 192.0.2.10 with MAC ${macB}. Node "alpha" saw the announcement on its interface eth0 (${macA}). Both nodes announce the address, because gossip on "alpha" considers "bravo" dead`,
   )
   t.is(
     describeSplitBrainDetectedInRedis("alpha", [macA], {

@@ -3,7 +3,7 @@ import test from "ava"
 import { EventHistoryBuffer } from "../../../../actors/history/entry-list.ts"
 import type { EventHistoryEntry } from "../../../../actors/history/entry.ts"
 import type { ClusterObjectSnapshot } from "../../../../actors/history/snapshots.ts"
-import { recomputePastAllocationsAndAnnouncements } from "../../../../actors/history/replay.ts"
+import { verifyEventHistoryByReplay } from "../../../../actors/history/replay.ts"
 import { temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
 import { troupe } from "../../../support/lab/support.ts"
 import { runScenario } from "../../../support/simulated/run.ts"
@@ -37,11 +37,11 @@ test("the decisions of simulated speakers replay with the same results", async (
   let same = 0
   for (const seed of seeds) {
     for (const [host, own] of await recorded(seed)) {
-      const again = recomputePastAllocationsAndAnnouncements(own.recorded())
+      const again = verifyEventHistoryByReplay(own.recorded())
       t.deepEqual([again.differences, again.unknown], [[], 0], `seed ${seed}, ${host}`)
       same += again.same
       t.deepEqual(
-        recomputePastAllocationsAndAnnouncements(newest(own)).differences,
+        verifyEventHistoryByReplay(newest(own)).differences,
         [],
         `seed ${seed}, ${host}, without what is long ago`,
       )
@@ -61,7 +61,10 @@ test("`troupe history replay` shows differing decisions with their reasons", asy
   write(lines)
   const same = await run(file)
   t.is(same.code, 0, same.out)
-  t.regex(same.out, /^The replay gave the recorded result for (\d+) of \1 address assignments and announcements\.\n$/)
+  t.regex(
+    same.out,
+    /^Troupe recomputed (\d+) past address assignments and announcements\. The result is unchanged for \1 of them\.\n$/,
+  )
 
   // Adding the exclude label to the facts changes the decision, as a different version might.
   const labels = { "node.kubernetes.io/exclude-from-external-load-balancers": "" }

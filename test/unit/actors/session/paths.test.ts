@@ -12,7 +12,7 @@ const peer = (name: string, { port }: FakePeer, settings: Partial<DesiredBgpPeer
   routes: [{ localPref: 0, communities: [], prefixes: ["10.0.0.1/32"] }],
 })
 const sendPaths = ({ system }: Speaker, paths: Readonly<Record<string, BgpPeerBfdState>>): void =>
-  system.send(createActorRef<BgpCommand>("/speaker/bgp"), { kind: "paths", paths })
+  system.send(createActorRef<BgpCommand>("/speaker/bgp"), { kind: "bfd-states", states: paths })
 const notifications = ({ connections }: FakePeer): string[] =>
   connections.flatMap(({ messages }) =>
     messages.flatMap((message) => (message.kind === "notification" ? [describeNotification(message)] : [])),

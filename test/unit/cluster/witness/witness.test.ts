@@ -53,8 +53,8 @@ async function witnesses(...names: readonly string[]) {
         {
           reports,
           last: () => reports.at(-1),
-          announce: (claim: readonly string[], watch: readonly string[] = []) =>
-            send({ kind: "announced", macs: [`mac-${name}`], claim, watch }),
+          announce: (announcedIps: readonly string[], withdrawnIps: readonly string[] = []) =>
+            send({ kind: "track-addresses", macs: [`mac-${name}`], announcedIps, withdrawnIps }),
         },
       ]
     }),

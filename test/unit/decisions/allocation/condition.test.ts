@@ -113,7 +113,8 @@ const cases: Readonly<Record<string, Case>> = {
   },
   "an unreadable request beside an address": {
     facts: { ...holding("10.0.0.1"), loadBalancerIP: "nonsense" },
-    reported: 'False InvalidRequest: the Service keeps 10.0.0.1 meanwhile; invalid spec.loadBalancerIP "nonsense"',
+    reported:
+      'False InvalidRequest: invalid spec.loadBalancerIP "nonsense"; the Service keeps 10.0.0.1 until the problem is fixed',
   },
   "no LoadBalancer any more": { facts: { ...holding("10.0.0.1"), type: "ClusterIP" }, reported: undefined },
 }
@@ -138,9 +139,9 @@ test("the condition names the rule that chose the pool", (t) => {
   const rules: Partial<Record<AddressAssignmentMethod, string>> = {
     "requested-addresses": "RequestedAddresses",
     "requested-pool": "RequestedPool",
-    pinned: "PinnedPool",
+    "pool-selects-service": "PinnedPool",
     automatic: "AutomaticPool",
-    "added-family": "AutomaticPool",
+    "second-ip-family": "AutomaticPool",
   }
   const allocation = fc.option(
     fc.record({

@@ -80,7 +80,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "sticky: the node with a claim leads",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(1) }) },
     ["alpha", "charlie", "bravo"],
-    "alpha keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last. The node's claim to the address has sequence number 1",
+    "alpha keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last. Speakers use sequence numbers to tell which announcement is the latest, and this one has number 1",
   ],
   [
     "sticky: no node has a claim",
@@ -92,13 +92,13 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "sticky: of two claims the newer",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(2), bravo: claims(3) }) },
     ["bravo", "alpha", "charlie"],
-    "bravo keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last. The node's claim to the address has sequence number 3",
+    "bravo keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last. Speakers use sequence numbers to tell which announcement is the latest, and this one has number 3",
   ],
   [
     "sticky: of two of the same epoch the first by the hash",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(2), bravo: claims(2) }) },
     ["bravo", "alpha", "charlie"],
-    "bravo keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last. The node's claim to the address has sequence number 2",
+    "bravo keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last. Speakers use sequence numbers to tell which announcement is the latest, and this one has number 2",
   ],
   [
     "sticky goes before a preference",
@@ -107,7 +107,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       facts: on({ alpha: claims(1) }),
     },
     ["alpha", "bravo", "charlie"],
-    "alpha keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last. The node's claim to the address has sequence number 1",
+    "alpha keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last. Speakers use sequence numbers to tell which announcement is the latest, and this one has number 1",
   ],
   [
     "sticky: the claim of a node that is not a candidate",
@@ -123,13 +123,13 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "spread: its place",
     { advertisements: [withPolicies("spread")], facts: on({ alpha: claims(1) }, spread("bravo", "alpha")) },
     ["bravo", "alpha", "charlie"],
-    "the annotation election-policy: spread distributes layer 2 addresses evenly over the nodes. bravo gets 3 of 1",
+    'the "spread" election policy distributes layer 2 addresses evenly over the nodes. Node bravo gets 3 of the 1 addresses',
   ],
   [
     "both: a claim goes before the place",
     { advertisements: [withPolicies("spread", "sticky")], facts: on({ charlie: claims(1) }, spread("bravo", "alpha")) },
     ["charlie", "bravo", "alpha"],
-    "charlie keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last. The node's claim to the address has sequence number 1",
+    "charlie keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last. Speakers use sequence numbers to tell which announcement is the latest, and this one has number 1",
   ],
   [
     "subnet-aware: a node in the subnet leads",
@@ -193,7 +193,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "two advertisements, one without sticky: it does not count",
     { advertisements: [withPolicies("sticky"), l2({ name: "other" })], facts: on({ alpha: claims(1) }) },
     ["charlie", "bravo", "alpha"],
-    "the annotation election-policy: sticky has no effect unless every L2Advertisement of the Service sets it. It is missing from L2Advertisement other",
+    'the "sticky" election policy has no effect unless every L2Advertisement of the Service sets it. It is missing from L2Advertisement other',
   ],
   [
     "two advertisements that both request it",
@@ -202,7 +202,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       facts: on({ alpha: claims(1) }),
     },
     ["alpha", "charlie", "bravo"],
-    "alpha keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last. The node's claim to the address has sequence number 1",
+    "alpha keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last. Speakers use sequence numbers to tell which announcement is the latest, and this one has number 1",
   ],
   [
     "off: a foreign speaker",

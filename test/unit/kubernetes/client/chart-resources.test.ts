@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from "ava"
-import { HelmManagedResourceReconciler } from "../../../../kubernetes/client/chart-resources.ts"
+import { HelmValuesToCustomResourcesSyncer } from "../../../../kubernetes/client/chart-resources.ts"
 import { getObjectAt, asString, asStringArray } from "../../../../kubernetes/client/json.ts"
 import { pool } from "../../../support/cli/small-cluster.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
@@ -12,7 +12,7 @@ async function start(t: ExecutionContext) {
   const { server, client } = await embeddedCluster(t)
   const { objects } = server
   const { cluster } = await client()
-  const resources = new HelmManagedResourceReconciler({
+  const resources = new HelmValuesToCustomResourcesSyncer({
     cluster,
     namespace: ours,
     secretName: "values",

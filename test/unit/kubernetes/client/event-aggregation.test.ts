@@ -59,7 +59,7 @@ test("of a thousand Events, a hundred are recorded individually and the rest in 
       type: "Normal",
       reason: "nodeAssigned",
       component: "metallb-speaker",
-      message: `this Event summarizes the nodeAssigned Events of 900 more Services. The first was for shop/web-100: announcing from node "alpha" with protocol "layer2"`,
+      message: `rate limiting omitted 900 Events with the reason nodeAssigned. The first was for Service shop/web-100: announcing from node "alpha" with protocol "layer2"`,
     },
   ])
   // After a second, ten more are allowed.
@@ -67,7 +67,7 @@ test("of a thousand Events, a hundred are recorded individually and the rest in 
   pass(1000)
   t.regex(
     recorded[1]?.message ?? "",
-    /^this Event summarizes the nodeAssigned Events of 1 more Service\. The first was for shop\/web-10:/,
+    /^rate limiting omitted 1 Event with the reason nodeAssigned\. That Event was for Service shop\/web-10:/,
   )
   pass(60_000)
   t.is(recorded.length, 2)

@@ -32,7 +32,7 @@ for (const [name, frame, expected] of rows) {
 }
 
 test("a unicast reply to an announcement is not gratuitous", (t) => {
-  const answer = respondToArp(buildGratuitousArpFrames(a, vip)[0], b, new Map([[vip, "here"]]))
+  const answer = respondToArp(buildGratuitousArpFrames(a, vip)[0], b, new Map([[vip, "on-this-interface"]]))
   const claim = decodeArpIpMacBinding(answer.decision === "reply" ? answer.frame : new Uint8Array())
   t.deepEqual(claim.ok && { ...claim.value, mac: formatMac(claim.value.mac) }, {
     ip: vip,
@@ -47,7 +47,7 @@ test("the owner of an address replies to the sender of the request", (t) => {
       const answer = respondToArp(
         buildArpRequestFrame({ mac: a, senderIp, target: vip, to }),
         b,
-        new Map([[vip, "here"]]),
+        new Map([[vip, "on-this-interface"]]),
       )
       t.is(answer.decision, "reply")
       const claim = decodeArpIpMacBinding(answer.decision === "reply" ? answer.frame : new Uint8Array())

@@ -11,8 +11,8 @@ import { bytes, captured, ip, mac } from "../../../support/arp/frames.ts"
 const clientMac = mac("02:00:00:00:00:0a")
 const ours = mac("02:00:00:00:00:0c")
 const answers: AnnouncedServiceIpLookup = new Map([
-  [ip("10.9.0.2"), "here"],
-  [ip("10.9.0.3"), "elsewhere"],
+  [ip("10.9.0.2"), "on-this-interface"],
+  [ip("10.9.0.3"), "on-other-interface"],
 ])
 
 const request = (targetIp: string, change: { to?: Uint8Array; operation?: number; senderIp?: string } = {}) =>

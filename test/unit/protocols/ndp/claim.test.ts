@@ -47,7 +47,7 @@ test("multicast and unicast solicitations are valid and are answered", (t) => {
     const frame = buildNeighborSolicitationFrame({ mac: a, senderIp: linkLocal, target: vip, to })
     const decoded = decodeNeighborSolicitation(frame.subarray(14))
     t.like(decoded.ok ? decoded.value : decoded.error, { source: linkLocal, target: vip })
-    const answer = respondToNdp(frame, b, new Map([[vip, "here"]]))
+    const answer = respondToNdp(frame, b, new Map([[vip, "on-this-interface"]]))
     t.is(answer.decision, "reply")
     if (answer.decision === "reply") t.is(summarize(answer.frame), "fd00:9::abcd 02:00:00:00:00:0b solicited")
   }

@@ -8,18 +8,18 @@ import { bytes, ip, mac } from "../../../support/arp/frames.ts"
 import { captured } from "./frames.ts"
 
 const ours = mac("02:00:00:00:00:0b")
-const answers = (entries: Record<string, "here" | "elsewhere">): AnnouncedServiceIpLookup =>
+const answers = (entries: Record<string, "on-this-interface" | "on-other-interface">): AnnouncedServiceIpLookup =>
   new Map(Object.entries(entries).map(([text, where]) => [ip(text), where]))
 
 test("a captured solicitation gets the same reply bytes as from a Linux host", (t) => {
-  const verdict = respondToNdp(bytes(captured.resolution), ours, answers({ "fd00:9::2": "here" }))
+  const verdict = respondToNdp(bytes(captured.resolution), ours, answers({ "fd00:9::2": "on-this-interface" }))
   if (verdict.decision !== "reply") return t.fail(verdict.reason)
   t.deepEqual(verdict.frame, bytes(captured.advertisement))
   t.deepEqual([verdict.target, verdict.senderIp], [ip("fd00:9::2"), ip("fd00:9::1")])
 })
 
 test("duplicate address detection is answered to all nodes (RFC 4861 §7.2.4)", (t) => {
-  const verdict = respondToNdp(bytes(captured.duplicateDetection), ours, answers({ "fd00:9::1": "here" }))
+  const verdict = respondToNdp(bytes(captured.duplicateDetection), ours, answers({ "fd00:9::1": "on-this-interface" }))
   if (verdict.decision !== "reply") return t.fail(verdict.reason)
   t.deepEqual(verdict.frame, buildUnsolicitedAdvertisementFrame(ours, ip("fd00:9::1")))
 })
@@ -35,7 +35,7 @@ test("an unsolicited advertisement has the Override flag and no Solicited flag",
 
 test("a unicast solicitation is answered with the interface's MAC", (t) => {
   const host = mac("02:00:00:00:00:0a")
-  const verdict = respondToNdp(bytes(captured.unreachabilityProbe), host, answers({ "fd00:9::1": "here" }))
+  const verdict = respondToNdp(bytes(captured.unreachabilityProbe), host, answers({ "fd00:9::1": "on-this-interface" }))
   if (verdict.decision !== "reply") return t.fail(verdict.reason)
   t.deepEqual(verdict.frame.subarray(0, 6), mac("02:00:00:00:00:0b"))
 })
@@ -54,12 +54,16 @@ function withoutOption(to: string): Uint8Array {
 }
 
 test("a unicast solicitation without the link-layer option is answered at the frame's source MAC", (t) => {
-  const verdict = respondToNdp(withoutOption("02:00:00:00:00:0b"), ours, answers({ "fd00:9::abcd": "here" }))
+  const verdict = respondToNdp(
+    withoutOption("02:00:00:00:00:0b"),
+    ours,
+    answers({ "fd00:9::abcd": "on-this-interface" }),
+  )
   if (verdict.decision !== "reply") return t.fail(verdict.reason)
   t.deepEqual(verdict.frame.subarray(0, 6), mac("02:00:00:00:00:0a"))
 })
 
-const here = answers({ "fd00:9::abcd": "here" })
+const here = answers({ "fd00:9::abcd": "on-this-interface" })
 const solicitation = bytes(captured.solicitation)
 const toAnother = solicitation.slice()
 toAnother.set(mac("02:00:00:00:00:dd"), 0)
@@ -84,7 +88,7 @@ const drops: readonly [
     "an address announced elsewhere",
     solicitation,
     ours,
-    answers({ "fd00:9::abcd": "elsewhere" }),
+    answers({ "fd00:9::abcd": "on-other-interface" }),
     { decision: "drop", reason: "announced-on-other-interface", target: ip("fd00:9::abcd") },
   ],
   ["our own frame", solicitation, mac("02:00:00:00:00:0a"), here, { decision: "drop", reason: "own-frame" }],

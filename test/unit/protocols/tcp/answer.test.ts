@@ -119,6 +119,6 @@ test("responses are matched to their probe, and others are ignored", (t) => {
   const six = syn({ source: "2001:db8::1" as Ip, destination: "2001:db8::2" as Ip })
   t.deepEqual(outcome(icmp("2001:db8::3" as Ip, 1, 1, six), six), {
     outcome: "unreachable",
-    unreachable: { by: "2001:db8::3", reason: "forbidden by a firewall" },
+    unreachable: { by: "2001:db8::3", reason: "a firewall rejected the packet" },
   })
 })

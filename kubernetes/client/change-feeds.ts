@@ -29,18 +29,18 @@ export function createInformerObjectChangeFeed<T>(
   informer: Informer<T>,
   toNotification: (key: string, value: T | undefined) => PendingWatchNotification,
 ): ClusterChangeFeed {
-  const topic: ClusterChangeFeed = {
+  const feed: ClusterChangeFeed = {
     isReady: () => informer.isListed,
     getConnections: () => [informer.connection],
     replay: () => informer.values.entries().map(([key, value]) => toNotification(key, value)),
     listeners: new Set(),
   }
   informer.listen({
-    changed: (key, value) => notifyAll(topic, toNotification(key, value)),
-    listed: () => notifyReady(topic),
-    connection: () => notifyConnectionChange(topic),
+    changed: (key, value) => notifyAll(feed, toNotification(key, value)),
+    listed: () => notifyReady(feed),
+    connection: () => notifyConnectionChange(feed),
   })
-  return topic
+  return feed
 }
 
 /**
@@ -59,7 +59,7 @@ export function createEndpointsChangeFeed(
    * EndpointSlice is deleted.
    */
   const published = new Set<ServiceKey>()
-  const topic: ClusterChangeFeed = {
+  const feed: ClusterChangeFeed = {
     isReady: () => informer.isListed,
     getConnections: () => [informer.connection],
     replay: () => published.values().map(toNotification),
@@ -96,7 +96,7 @@ export function createEndpointsChangeFeed(
   function publish(key: ServiceKey): void {
     if (slicesByService.has(key)) published.add(key)
     else published.delete(key)
-    notifyAll(topic, toNotification(key))
+    notifyAll(feed, toNotification(key))
   }
 
   services?.listen({
@@ -111,11 +111,11 @@ export function createEndpointsChangeFeed(
     },
     listed() {
       flush()
-      notifyReady(topic)
+      notifyReady(feed)
     },
-    connection: () => notifyConnectionChange(topic),
+    connection: () => notifyConnectionChange(feed),
   })
-  return topic
+  return feed
 }
 
 // How long to wait for further changes before notifying subscribers. One `kubectl apply` often changes several kinds of objects
@@ -134,7 +134,7 @@ export function createDebouncedChangeFeed(
   let latest: PendingWatchNotification | undefined
   let cancel: (() => void) | undefined
   const areAllListed = () => informers.every((informer) => informer.isListed)
-  const topic: ClusterChangeFeed = {
+  const feed: ClusterChangeFeed = {
     isReady: () => latest !== undefined,
     getConnections: () => informers.map((informer) => informer.connection),
     replay: () => (latest === undefined ? [] : [latest]),
@@ -145,7 +145,7 @@ export function createDebouncedChangeFeed(
     cancel?.()
     cancel = undefined
     latest = toNotification()
-    notifyAll(topic, latest)
+    notifyAll(feed, latest)
   }
 
   for (const informer of informers)
@@ -156,21 +156,21 @@ export function createDebouncedChangeFeed(
       listed() {
         if (!areAllListed()) return
         flush()
-        notifyReady(topic)
+        notifyReady(feed)
       },
-      connection: () => notifyConnectionChange(topic),
+      connection: () => notifyConnectionChange(feed),
     })
   // The informers are shared and may already have finished their initial lists. In that case, take the current state now.
   if (areAllListed()) latest = toNotification()
-  return topic
+  return feed
 }
 
-function notifyAll(topic: ClusterChangeFeed, notification: PendingWatchNotification): void {
-  for (const listener of topic.listeners) listener.notify(notification)
+function notifyAll(feed: ClusterChangeFeed, notification: PendingWatchNotification): void {
+  for (const listener of feed.listeners) listener.notify(notification)
 }
-function notifyReady(topic: ClusterChangeFeed): void {
-  for (const listener of topic.listeners) listener.onReady()
+function notifyReady(feed: ClusterChangeFeed): void {
+  for (const listener of feed.listeners) listener.onReady()
 }
-function notifyConnectionChange(topic: ClusterChangeFeed): void {
-  for (const listener of topic.listeners) listener.onConnectionChange()
+function notifyConnectionChange(feed: ClusterChangeFeed): void {
+  for (const listener of feed.listeners) listener.onConnectionChange()
 }
