@@ -1,4 +1,4 @@
-import type { AnnouncerConfig } from "./announcer/wiring.ts"
+import type { AnnouncerActorConfig } from "./announcer/wiring.ts"
 import type { GossipCommand, GossipCounters, GossipKeyring } from "../cluster/messages.ts"
 import type { KubernetesWatchAndWriteApi } from "../config/cluster-api.ts"
 import type { ValidatedLoadBalancerConfig } from "../config/snapshot.ts"
@@ -14,8 +14,8 @@ import { announcerActor } from "./announcer/announcer.ts"
 import type { NodeDrainStatus, ServicesMovedOnShutdown } from "./announcer/drain-messages.ts"
 import type { ReactionToSplitBrain } from "./announcer/yield-to-witness.ts"
 import type {
-  IpHandOverCompletedMessage,
-  ArpNdpResponderEntry,
+  IpHandoverCompletedMessage,
+  ArpNdpResponderIpEntry,
   Layer2Command,
   SettingsForAllLayer2Interfaces,
   Layer2AddressTableUpdate,
@@ -50,7 +50,7 @@ import type {
 /** The settings of the speaker's supervision tree. */
 export interface SpeakerConfig
   extends Pick<
-    AnnouncerConfig,
+    AnnouncerActorConfig,
     "nodeName" | "loadBalancerClass" | "ignoreExcludeLoadBalancer" | "livenessConfig" | "history"
   > {
   readonly api: KubernetesWatchAndWriteApi
@@ -122,11 +122,8 @@ interface SpeakerState {
   readonly api: ActorRef<never> | undefined
   /** The last valid configuration. The speaker's root actor keeps it, so that it survives a restart of a child actor. */
   readonly lastValid: ValidatedLoadBalancerConfig | undefined
-  /**
-   * A copy of the addresses for which this node is elected or is a standby. If the actor that runs the layer 2
-   * elections restarts, it continues from this copy.
-   */
-  readonly lastTable: VersionedMapReplica<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry>
+  /** A backup of this node's layer 2 election results. It is restored if the actor that runs the elections restarts. */
+  readonly lastTable: VersionedMapReplica<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderIpEntry>
   /** A copy of the desired BGP peers and routes. It is sent to the `peers` actor after that actor restarts. */
   readonly lastPeers: VersionedMapReplica<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
   /** The gossip encryption keys from the latest key rotation, if any. They are sent again when the gossip thread restarts. */
@@ -135,13 +132,7 @@ interface SpeakerState {
   readonly isDrained: boolean
 }
 
-/**
- * The root actor of a speaker. It starts and supervises the threads for gossip, layer 2, BGP and BFD, and the actors
- * that decide what this node announces. ARCHITECTURE.md shows the full tree.
- *
- * Each child restarts on its own after a crash. There is one exception: when the announcer actor restarts, the
- * Kubernetes watches restart too, so that the announcer receives all objects again.
- */
+/** The root actor of a speaker. It starts and supervises all other actors and threads (see ARCHITECTURE.md). */
 export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
   kind: "speaker",
   supervision: {
@@ -218,7 +209,8 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         ignoreExcludeLoadBalancer,
         livenessConfig: config.livenessConfig,
       }),
-      // The mailbox must hold all initially listed Kubernetes objects. A dropped object would stay missing until it changes.
+      // The message queue must be large enough for all Kubernetes objects at startup. A dropped object is not sent
+      // again until it changes.
       mailbox: { capacity: 1_000_000, overflow: "drop-newest" },
       started: () => ({ kind: "announcer-started" }),
     })
@@ -279,6 +271,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
           context.send(state.announcer, { kind: "last-valid", snapshot: state.lastValid })
         }
         context.send(state.announcer, { kind: "restore", saved: state.lastTable.save() })
+        // Restart the Kubernetes watches, so that the restarted actor receives all objects again.
         if (state.api !== undefined) context.stop(state.api)
         return { ...state, api: spawnApi(state, context) }
       case "api-started":
@@ -325,8 +318,8 @@ const emptyPeersStatus: BgpPeeringStatus = { sessions: [], bfd: [] }
 const peersTimeoutMs = 500
 
 /**
- * Fetches the BGP session states and adds them to a request for this speaker's status. Then forwards the request to the
- * announcer actor, which replies. If the states do not arrive in time, the request is forwarded without them.
+ * Adds the BGP session states to a request for this speaker's status, and forwards the request to the actor that
+ * answers it.
  */
 async function forwardWithPeersStatus(
   { peers, announcer }: SpeakerState,
@@ -338,6 +331,7 @@ async function forwardWithPeersStatus(
     (replyTo) => ({ kind: "status", replyTo }),
     peersTimeoutMs,
   )
+  // If the BGP session states did not arrive in time, forward the request without them.
   context.send(announcer, { ...request, bgp: reply.ok ? reply.value : emptyPeersStatus })
 }
 
@@ -453,10 +447,7 @@ async function shutDown(
   return state
 }
 
-/**
- * Asks the announcer to move this node's addresses to other nodes before a shutdown. Returns undefined if hand-overs are
- * disabled or the announcer does not reply.
- */
+/** Starts moving this node's Service addresses to other nodes before a shutdown, and returns a summary of the move. */
 async function requestShutdownPlan(
   { config, gossip, layer2, announcer }: SpeakerState,
   context: ActorContext<Message>,
@@ -476,6 +467,7 @@ async function requestShutdownPlan(
   // Stop the announcer, so that it cannot send an update that reopens BGP sessions.
   context.stop(announcer)
   if (config.livenessConfig !== undefined) context.send(layer2, { kind: "leaving" })
+  // There is no summary, because hand-overs are disabled or the request timed out.
   return undefined
 }
 
@@ -496,7 +488,7 @@ async function handOver(
   if (handOverCount === 0) return
   const { clock } = context.environment
   const fromMs = clock.monotonicMs()
-  const done = await context.ask<Layer2Command, IpHandOverCompletedMessage>(
+  const done = await context.ask<Layer2Command, IpHandoverCompletedMessage>(
     layer2,
     (replyTo) => ({ kind: "await-hand-over", replyTo }),
     leaveMs,

@@ -37,20 +37,22 @@ export async function backUpServiceIpAssignments(
 }
 
 /**
- * Reserves the IP addresses in `backup` for their Services, from `nowMs` (Unix milliseconds) on. Never modifies a Service. Skips
- * records that conflict with a current address assignment, and returns a message for each of them.
+ * Reserves the IP addresses in `backup` for their Services. Returns a message for each Service skipped because of a
+ * conflict.
  * @throws {UserError} if retention is off, the records are too large, or the cluster cannot be read or written.
  */
 export async function restoreServiceIpReservationsFromBackup(
   cluster: ApiServerClient,
   namespace: string,
   backup: IpReservationsByService,
+  /** The start of the reservations, in Unix milliseconds. */
   nowMs: number,
 ): Promise<readonly string[]> {
   const assigned = await listAssignments(cluster)
   const conflicts = findConflicts(backup, assigned)
   const accepted = [...backup].filter(([key]) => !conflicts.has(key) && !assigned.has(key))
   const claimed = new Set(accepted.flatMap(([, { addresses }]) => addresses))
+  // The import writes only the ConfigMap of reserved addresses. It never modifies a Service.
   const store = openConfigMapStore(cluster, namespace, serviceIpReservationsConfigMapName, noOpApiClientLogger)
   for (let attempt = 1; ; attempt++) {
     const { records, stored } = await readRecords(store)
@@ -64,7 +66,7 @@ export async function restoreServiceIpReservationsFromBackup(
     const assignments = formatIpReservationsByService(records)
     if (assignments.length > maxIpReservationsConfigMapBytes)
       throw new UserError(
-        `Nothing was imported because the list of addresses reserved for Services would exceed its limit of ${maxIpReservationsConfigMapBytes} bytes in ConfigMap ${namespace}/${serviceIpReservationsConfigMapName}.`,
+        `Nothing was imported. The address reservations would not fit into ConfigMap ${namespace}/${serviceIpReservationsConfigMapName} (limit: ${maxIpReservationsConfigMapBytes} bytes).`,
       )
     const written = await store.apply({ ...stored?.data, assignments }, stored?.resourceVersion)
     if (written.ok) return [...conflicts.values()]
@@ -76,7 +78,7 @@ export async function restoreServiceIpReservationsFromBackup(
 function findConflicts(imported: IpReservationsByService, assigned: ReadonlyMap<ServiceKey, readonly Ip[]>) {
   // Map each address to the Service that currently has it, to detect conflicts with the backup that is being imported.
   const holders = new Map<Ip, ServiceKey>()
-  // Skip an address if the imported backup gives it to the Service that already has it.
+  // An address is not a conflict if the backup file and the cluster both assign it to the same Service.
   for (const [key, addresses] of assigned)
     for (const ip of addresses) if (!imported.get(key)?.addresses.includes(ip)) holders.set(ip, key)
   const conflicts = new Map<ServiceKey, string>()

@@ -55,14 +55,12 @@ export async function tryFetchDaemonEventHistory(
   }
 }
 
-/**
- * Returns the terms with which to search the controller's and speakers' history: `name` and, if it names a Service, that
- * Service's IP addresses. Layer 2 history entries can be found only by address, because they do not name the Service.
- */
+/** Returns `name` and the IP addresses of the Service with that name, as search terms for the event history. */
 export function expandServiceNameToItsAddresses(
   name: string,
   entries: readonly HistoryEntryWithReportingDaemon[],
 ): readonly string[] {
+  // Collect the Service's addresses, because layer 2 events mention only the address and not the Service.
   const ips = entries.flatMap((entry) =>
     "service" in entry && isService(entry.service, name) && "ips" in entry ? entry.ips : [],
   )

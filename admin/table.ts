@@ -12,12 +12,10 @@ export interface TableColumnLayout {
 
 const gap = "  "
 
-/**
- * Formats rows as left-aligned columns, two spaces apart. With `fit`, each row is one line of at most `fit.width`
- * characters, and the first row is a header whose titles set the smallest width of each column.
- */
+/** Formats rows as left-aligned columns, two spaces apart. */
 export function formatTable(
   rows: readonly (readonly string[])[],
+  /** Shortens each row to one line of at most `width` characters. The first row must hold the column titles. */
   fit?: { readonly width: number; readonly columns: readonly TableColumnLayout[] },
 ): string {
   const maxWidth = fit?.width ?? Infinity

@@ -18,10 +18,11 @@ export function toServedVersion(kind: ApiResourceDefinition, object: KubeObject)
   return kind.rules.decode?.(object) ?? object
 }
 
-/** Converts an object to the API version in which it is stored. Calls `modify` to prepare and validate the object. */
+/** Converts a Kubernetes object to the API version in which it is stored. */
 export function toStorageVersion(
   kind: ApiResourceDefinition,
   object: KubeObject,
+  /** Validates the Kubernetes object, and may change it in place. */
   modify: (working: KubeObject) => void,
 ): KubeObject {
   const encode = kind.rules.encode ?? ((same: KubeObject) => same)

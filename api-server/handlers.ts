@@ -13,7 +13,7 @@ import {
   type ApiResourceRequestContext,
   type CreatedOrUpdatedKubernetesObject,
 } from "./resources.ts"
-import { buildAllowAllAuthReview } from "./reviews.ts"
+import { approveAnyAuthReview } from "./reviews.ts"
 import {
   badRequestError,
   forbiddenFieldError,
@@ -105,7 +105,7 @@ export class ApiServerRestVerbHandlers {
     const { kind } = call.target
     const body = parseKubernetesRequestBody(call.body, call.mediaType, kind.kind, kind.isCustom)
     if (kind.verbs.length === 1) {
-      const review = buildAllowAllAuthReview(
+      const review = approveAnyAuthReview(
         kind.resource,
         typeof body === "object" && body !== null ? (body as MutableJsonObject) : {},
       )

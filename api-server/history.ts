@@ -16,7 +16,7 @@ export class WatchCache {
   readonly #undelivered: ObjectChangeEvent[] = []
   #isDelivering = false
   #events: ObjectChangeEvent[] = []
-  /** The newest revision whose change event has been discarded. Only the events of later revisions are still available. */
+  /** The watch events up to and including this revision have been discarded. */
   #compacted = 0
 
   constructor(limit: number) {

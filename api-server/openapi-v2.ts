@@ -32,9 +32,9 @@ export function buildOpenApiV2(
  */
 function encodePathItem(kind: ApiResourceDefinition): Buffer[] {
   const name = `/${getApiVersionPath(kind)}${kind.isNamespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}/{name}`
-  // Declare the query parameter `dryRun`. The protobuf messages are nested as ParametersItem > Parameter > NonBodyParameter >
-  // QueryParameterSubSchema. In the innermost message, field 2 is the parameter's location and field 4 is its name.
+  // Declare that the PATCH operation accepts the query parameter `dryRun`.
   const dryRun = encodeField(8, [
+    // ParametersItem { 1: Parameter { 2: NonBodyParameter { 3: QueryParameterSubSchema { 2: location, 4: name } } } }
     encodeField(1, [encodeField(2, [encodeField(3, [encodeField(2, "query"), encodeField(4, "dryRun")])])]),
   ])
   const gvk = JSON.stringify({ group: kind.group, version: kind.version, kind: kind.kind })

@@ -2,9 +2,7 @@ import { badRequestError, unsupportedMediaTypeError } from "./status.ts"
 import { type MutableJsonObject, setOwnProperty } from "./object.ts"
 import { type ProtobufMessageSchema, loadProtobufMessageSchemas } from "./protobuf-messages.ts"
 
-// This file decodes Kubernetes' protobuf encoding, which kubectl sends for commands such as `create namespace`. A body is the
-// prefix `k8s\0` followed by a runtime.Unknown message. In that message, field 1 has the apiVersion and kind, and field 2 has the
-// encoded object.
+// This file decodes Kubernetes' protobuf encoding, which kubectl sends for commands such as `create namespace`.
 
 const MAGIC = Buffer.from("k8s\0")
 
@@ -14,6 +12,7 @@ const MAGIC = Buffer.from("k8s\0")
  */
 export function decodeKubernetesProtobuf(bytes: Buffer): MutableJsonObject {
   if (!bytes.subarray(0, 4).equals(MAGIC)) throw badRequestError("the body is not in Kubernetes' protobuf encoding")
+  // A runtime.Unknown message follows the 4-byte prefix. Field 1 has the apiVersion and kind, and field 2 the object.
   const envelope = readFields(bytes.subarray(4))
   const typeMeta = readFields(envelope.get(1))
   const apiVersion = decodeText(typeMeta.get(1))

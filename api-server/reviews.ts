@@ -1,7 +1,7 @@
 import { getValueAt, isMutableJsonObject, type MutableJsonObject } from "./object.ts"
 
 /** Responds to authentication and authorization reviews. Every action is allowed. Returns undefined for other resources. */
-export function buildAllowAllAuthReview(resource: string, body: MutableJsonObject): MutableJsonObject | undefined {
+export function approveAnyAuthReview(resource: string, body: MutableJsonObject): MutableJsonObject | undefined {
   const metadata = isMutableJsonObject(body["metadata"]) ? body["metadata"] : {}
   const respond = (status: MutableJsonObject) => ({
     ...body,

@@ -69,7 +69,7 @@ export const addServiceFilterOptions = (command: CliCommand): CliCommand =>
  * Makes a cluster-wide command accept and ignore -n and -A, as kubectl does for cluster-scoped resources. If -n differs from
  * --troupe-namespace, the command warns or fails, as `onNamespaceMismatch` specifies.
  */
-export const addIgnoredNamespaceFlags = (
+export const addNamespaceFlagsForKubectlCompatibility = (
   command: CliCommand,
   onNamespaceMismatch: "warn" | "refuse" = "warn",
 ): CliCommand =>

@@ -19,8 +19,8 @@ export interface GossipConfig {
   /** The gossip timing: the name of a memberlist profile, or overrides of the LAN profile. */
   readonly profile: GossipProfileName | Partial<GossipProtocolSettings>
   /**
-   * If true, incoming gossip is ignored until the gossip actor receives the nodes to join. This hides a starting speaker from
-   * the other nodes. They could otherwise elect the speaker to announce an address before the speaker has loaded the Services.
+   * If true, this node ignores incoming gossip until it is told to join.
+   * Other nodes then cannot elect it before it is ready.
    */
   readonly isSilentUntilPeers?: boolean
   /** The initial `GossipNodeMeta` that this node publishes by gossip. If absent, the node publishes none, as in MetalLB. */

@@ -81,11 +81,7 @@ type Gossip = ActorContext<GossipActorMessage>
 /** Maximum number of queued datagrams. Even thousands of members send only a few dozen per second. */
 const maxQueuedDatagrams = 256
 
-/**
- * The actor that runs the gossip membership protocol (SWIM) with sockets and timers. A `peers` message lists the nodes to join.
- * After a restart, the actor learns this node's previous incarnation number (the version of its membership entry) from the first
- * exchange of member lists, and continues with a higher number.
- */
+/** The actor that runs the gossip membership protocol (SWIM) with real sockets and timers. */
 export const gossipActor: Actor<GossipConfig, GossipState, GossipActorMessage> = {
   kind: "gossip",
 
@@ -94,6 +90,7 @@ export const gossipActor: Actor<GossipConfig, GossipState, GossipActorMessage> =
     if (!config.ok) throw new Error(config.error)
     if (config.value.keys.length === 0)
       context.log.warn("no ml-secret-key set, memberlist traffic will not be encrypted")
+    // No state survives a restart. The node relearns its SWIM incarnation number from other members, and increases it.
     return initialize(config.value, context)
   },
 

@@ -3,25 +3,25 @@ import { formatMac, parseMac } from "../protocols/ethernet/mac.ts"
 import { getIpFamily, ipFromBytes, ipToBytes } from "../protocols/ip.ts"
 import { getAddressLengthInBits, parsePrefix, toEnclosingPrefix } from "../protocols/prefix.ts"
 
-/**
- * The type codes of the sections in the metadata that a node publishes through gossip. A section consists of a type
- * byte, a two-byte big-endian length and the content. Unknown types are skipped, so that versions interoperate.
- * - `flags`: whether the node is drained, and whether its heartbeats are turned off.
- * - `subnets`: the subnets of the node's interfaces.
- * - `claims`: the Service addresses that the node wants to keep announcing.
- * - `downLinks`: the node's interfaces that are down, and the subnets that are unreachable as a result.
- */
-const types = { flags: 1, subnets: 3, claims: 4, downLinks: 5 } as const
+/** The type code of each section of a node's gossip metadata. */
+const types = {
+  /** Whether the node is drained, and whether its layer 2 failure detection is turned off. */
+  flags: 1,
+  /** The subnets of the node's interfaces. */
+  subnets: 3,
+  /** The Service addresses that the node wants to keep announcing. */
+  claims: 4,
+  /** The node's interfaces that are down, and the subnets that are unreachable as a result. */
+  downLinks: 5,
+} as const
 const flags = { drained: 1, isLivenessOff: 2 } as const
+/** Each section of the gossip metadata starts with a type byte and a two-byte big-endian length. */
 const headBytes = 3
-/**
- * The maximum number of bytes for subnets in a node's gossip metadata. The limit leaves room for another section: the list of
- * addresses that the node currently holds, which the `sticky` election policy uses.
- */
+/** The size limit of the subnet list in a node's gossip metadata. It leaves room for the node's Service addresses. */
 const maxSubnetBytes = 180
 /**
- * The maximum numbers of down interfaces, and of their subnets, that a node lists in its gossip metadata. Other nodes detect the
- * failure of an unlisted interface through heartbeats.
+ * A node's gossip metadata lists at most this many failed interfaces and unreachable subnets.
+ * Heartbeats detect any further failures.
  */
 const maxDown = { interfaces: 16, subnets: 8 } as const
 const ipv6From = 64
@@ -60,6 +60,7 @@ function encodeNodeMetaSections(
     if (!subnets.complete) content[0] = 0
     add(types.subnets, content)
   }
+  // With the `sticky` election policy (no failback), a node lists the addresses that it wants to keep.
   if (claims !== undefined) add(types.claims, encodeStickyAddressClaims(claims, budgetBytes - bytes.length - headBytes))
   return bytes
 }
@@ -91,6 +92,7 @@ function decodeNodeMetaSections(bytes: Uint8Array): Sections | undefined {
       if (claims === undefined) return undefined
       sections = { ...sections, claims }
     }
+    // Move to the next section. Unknown section types are skipped, so that different Troupe versions interoperate.
     at += headBytes + length
   }
   return sections
@@ -143,18 +145,22 @@ function decodeSubnets(bytes: Uint8Array): GossipNodeMeta["subnets"] {
 }
 
 /**
- * Gossip metadata lists a node's Service addresses in groups. This is the size of each group's header: a two-byte
- * sequence number that applies to the whole group, and a one-byte address count.
+ * The size of the header before each group of Service addresses in gossip metadata: a 2-byte sequence number and a
+ * 1-byte count.
  */
 const claimsHeadBytes = 3
 const tagBytes = 3
 const maxGroupSize = 255
 
-/** Encodes the addresses that this node wants to keep even if a higher-ranked node returns. Uses at most `budgetBytes`. */
+/**
+ * Encodes the Service addresses that this node wants to keep announcing, for its gossip metadata.
+ * Uses at most `budgetBytes`.
+ */
 function encodeStickyAddressClaims(claims: readonly IpProtectedFromFailback[], budgetBytes: number): readonly number[] {
   const groups: { readonly epoch: number; readonly tags: number[] }[] = []
   let remainingBytes = budgetBytes
   for (const { address, epoch } of claims) {
+    // To save space, addresses with the same sequence number share one header.
     const group = groups.find((candidate) => candidate.epoch === epoch && candidate.tags.length < maxGroupSize)
     remainingBytes -= tagBytes + (group === undefined ? claimsHeadBytes : 0)
     if (remainingBytes < 0) break
@@ -169,7 +175,10 @@ function encodeStickyAddressClaims(claims: readonly IpProtectedFromFailback[], b
   ])
 }
 
-/** Decodes a node's address claims for the election policy `sticky` from gossip metadata. Returns undefined if truncated. */
+/**
+ * Decodes the list of Service addresses that a node wants to keep announcing.
+ * Returns undefined if the list is truncated.
+ */
 function decodeStickyAddressClaims(bytes: Uint8Array): readonly IpProtectedFromFailback[] | undefined {
   const claims: IpProtectedFromFailback[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
@@ -186,9 +195,8 @@ function decodeStickyAddressClaims(bytes: Uint8Array): readonly IpProtectedFromF
 }
 
 /**
- * The metadata that a Troupe speaker publishes in memberlist's Meta field, which MetalLB leaves empty. The encoding starts with
- * the letters `Tr` and a version byte. Version 1 continues with the node's MAC addresses. Version 2 continues with the number
- * of MAC addresses, the addresses themselves, and optional sections such as the node's subnets.
+ * The metadata that a Troupe speaker publishes about its node through gossip.
+ * It uses memberlist's Meta field, which MetalLB leaves empty.
  */
 export interface GossipNodeMeta {
   readonly version: number
@@ -197,8 +205,8 @@ export interface GossipNodeMeta {
   /** The subnets of the interfaces that can announce. Absent until they are known. */
   readonly subnets?: NodeInterfaceSubnets
   /**
-   * The Service addresses that the node wants to keep announcing, instead of failing them back to a recovered node. If
-   * absent, the list that the node last published still applies.
+   * The Service addresses that the node wants to keep announcing.
+   * If this field is absent, the node's previous list is still valid.
    */
   readonly claims?: readonly IpProtectedFromFailback[]
   /** True if the node is drained: it hands over its addresses and takes none over. */
@@ -227,12 +235,15 @@ export interface NodeInterfaceSubnets {
   readonly complete: boolean
 }
 interface NodeMetaSubnet {
-  /** The hash of the interface name, from `hashInterfaceName`. */
+  /** The name of the network interface, as a 16-bit hash to save space in the gossip metadata. */
   readonly interface: number
   /** The subnet in CIDR notation, such as `192.0.2.0/24`. */
   readonly prefix: string
 }
-/** A node's request to keep announcing an address even if a higher-ranked node returns (the election policy `sticky`). */
+/**
+ * A Service address that its current node keeps announcing, even after the address's preferred node recovers from a
+ * failure.
+ */
 export interface IpProtectedFromFailback {
   /** The Service address, hashed by `hashIpAddress` to save space in the gossip metadata. */
   readonly address: number
@@ -243,7 +254,10 @@ export interface IpProtectedFromFailback {
   readonly epoch: number
 }
 
-/** A speaker supports election policies if its gossip node metadata has at least this version. */
+/**
+ * The first version of the gossip metadata format whose speakers support the L2Advertisement annotation
+ * `election-policy`.
+ */
 export const minGossipVersionForL2ElectionPolicy = 2
 /** A speaker supports node drains if its gossip metadata has at least this version. */
 export const minGossipVersionSupportingNodeDrain = 2
@@ -256,13 +270,16 @@ const maxBytes = 512
 /** The maximum number of MAC addresses that a node publishes through gossip, by version of the metadata format. */
 const maxMacs = { 1: 84, 2: 16 } as const
 
-/** Encodes a node's gossip metadata. Omits the subnets and address claims (election policy `sticky`) that do not fit. */
+/**
+ * Encodes a node's gossip metadata in at most 512 bytes. Omits any subnets and Service addresses that exceed that size.
+ */
 export function encodeGossipNodeMeta(meta: GossipNodeMeta): Uint8Array {
   const { version } = meta
   const macs = meta.macs.slice(0, version === 1 ? maxMacs[1] : maxMacs[2]).flatMap((mac) => {
     const bytes = parseMac(mac)
     return bytes === undefined ? [] : [bytes]
   })
+  // The header holds the letters `Tr`, a version byte, the MAC count (except in version 1) and the MAC addresses.
   const head = [...prefix, version, ...(version === 1 ? [] : [macs.length]), ...macs.flatMap((mac) => [...mac])]
   return Uint8Array.from(version === 1 ? head : [...head, ...encodeNodeMetaSections(meta, maxBytes - head.length)])
 }

@@ -7,7 +7,9 @@ import { maxGossipMembers } from "../protocols/memberlist/numbers.ts"
 export class GossipEncryptionKeysByPeer {
   #keys: readonly Uint8Array[]
   readonly #byAddress = new Map<string, Uint8Array>()
-  /** The key that encrypts gossip to a peer whose own key is not known yet. */
+  /**
+   * The gossip key for peers whose key is unknown. It never comes from an additional Secret, which some nodes may lack.
+   */
   #defaultKey: Uint8Array | undefined
 
   constructor(keys: readonly Uint8Array[]) {
@@ -15,7 +17,7 @@ export class GossipEncryptionKeysByPeer {
     this.#defaultKey = keys[0]
   }
 
-  /** Replaces the gossip encryption keys. A peer that used a removed key is treated like a new peer. */
+  /** Replaces the gossip encryption keys. If a peer's key is removed, messages to that peer use the default key. */
   replace(keys: readonly Uint8Array[]): void {
     const find = (old: Uint8Array) => keys.find((key) => Buffer.compare(key, old) === 0)
     this.#keys = keys
@@ -29,9 +31,8 @@ export class GossipEncryptionKeysByPeer {
    */
   record(address: string, key: Uint8Array): void {
     if (!this.#keys.includes(key)) return
-    // MetalLB v0.16 derives a different encryption key from the gossip Secret than older versions do. Once any peer
-    // uses that key (index 1), make it the default for new peers.
-    // Keys from other Secrets never become the default, because some nodes may not have those Secrets yet.
+    // Once any peer uses the gossip key of MetalLB v0.16 (index 1), make that key the default.
+    // Older versions derive a different key.
     if (key === this.#keys[1]) this.#defaultKey = key
     if (this.#byAddress.get(address) === key) return
     if (this.#byAddress.size >= maxGossipMembers) this.#byAddress.clear()

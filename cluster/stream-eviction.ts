@@ -20,10 +20,11 @@ export interface GossipStreamResourceUsage {
 }
 
 /**
- * Selects the inbound gossip connection to close at a resource limit: the oldest one from the IP address that uses the most of
- * that resource. Non-members are disconnected before gossip members. `streams` must be in arrival order.
+ * Selects the inbound gossip connection to close when a limit is reached: the oldest one from the IP address with the
+ * highest usage.
  */
 export function selectGossipConnectionToEvict<G extends GossipStreamResourceUsage>(
+  /** The inbound gossip connections, oldest first. */
   streams: readonly G[],
   getUsage: (stream: G) => number,
   isMemberAddress: (address: string) => boolean,
@@ -31,6 +32,7 @@ export function selectGossipConnectionToEvict<G extends GossipStreamResourceUsag
   const weights = new Map<string, number>()
   for (const stream of streams) weights.set(stream.address, (weights.get(stream.address) ?? 0) + getUsage(stream))
   const nonMembers = [...weights].filter(([address]) => !isMemberAddress(address))
+  // Disconnect unknown hosts before gossip members.
   const candidates = nonMembers.some(([, weight]) => weight > 0) ? nonMembers : [...weights]
   const [heaviest] = candidates.reduce((max, entry) => (entry[1] > max[1] ? entry : max), ["", 0])
   return streams.find((stream) => stream.address === heaviest && getUsage(stream) > 0)

@@ -43,10 +43,11 @@ interface GossipStreamHandlers {
   noReply(exchange: string, reason: string): void
   onError(kind: string, detail: string): void
   /**
-   * Starts the timeout of the gossip TCP connection `exchange`. The implementation must call `expire(exchange)` after `afterMs`,
-   * unless `settled(exchange)` is called first.
+   * Starts a timeout for a gossip TCP connection.
+   * When the timer fires, the handler must call `expire` for that connection.
    */
   deadline(exchange: string, afterMs: number): void
+  /** Cancels the timeout of a gossip TCP connection. */
   settled(exchange: string): void
 }
 
@@ -185,7 +186,8 @@ export class GossipTcpConnectionManager {
         opened: () => stream.connection?.send(this.#encode(message, "request", to.address)),
         data: (bytes) => {
           const result = stream.hasReceived || isReplaced ? undefined : decoder.push(bytes)
-          // If the peer's error reply used another gossip key than the request, retry once with the key of the reply.
+          // The peer may have rejected the request because it uses a different encryption key.
+          // If so, retry once with the peer's key.
           if (result?.ok && result.value.kind === "error" && attempt === 1 && peerKeys.getKey(to.address) !== key) {
             isReplaced = true
             stream.connection?.destroy()

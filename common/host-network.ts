@@ -23,11 +23,14 @@ export type NetworkResult<T> = Result<T, NetworkError>
 /** Lists network interfaces and opens packet sockets on them. */
 export interface PacketSocketApi {
   /**
-   * Lists the network interfaces. After `watchInterfaces`, pass `cached` to read only the interfaces that have changed. For
-   * the other interfaces, the same objects as before are returned.
+   * Lists the network interfaces.
+   * With `cached`, an unchanged interface is not read again, and is returned as the same object.
    */
   interfaces(source?: "cached"): NetworkResult<readonly NetworkInterface[]>
-  /** Calls `changed` after any change of links or addresses. The caller should then read `interfaces` again. */
+  /**
+   * Calls `changed` after any change of links or addresses.
+   * The interface list is cached only while such a watch is active.
+   */
   watchInterfaces(changed: () => void): NetworkResult<CancelFunction>
   open(at: PacketSocketFilter, on: PacketSocketHandlers): NetworkResult<PacketSocket>
   /** Opens a socket that captures received and sent frames, for `troupe capture`. Undefined if capturing is unsupported. */
@@ -69,20 +72,17 @@ export interface NetworkInterface {
 /** Selects the frames that a packet socket receives. The kernel drops all others. */
 export interface PacketSocketFilter {
   readonly interfaceIndex: number
-  /**
-   * The kind of frames to receive:
-   * - `arp`: ARP requests.
-   * - `arp-claim`: ARP replies and gratuitous ARP requests.
-   * - `bfd`: single-hop BFD control and echo packets over IPv4.
-   * - `connection`: ICMP errors, and TCP on the ports 61440 to 61503, which diagnostic probes use.
-   */
+  /** The kind of frames that the packet socket receives. `arp` selects only ARP requests. */
   readonly frames:
     | "arp"
+    /** ARP packets in which a host says that it has an address: replies and gratuitous requests. */
     | "arp-claim"
     | "neighbor-solicitation"
     | "neighbor-advertisement"
     | "heartbeat"
+    /** Single-hop BFD control and echo packets over IPv4. */
     | "bfd"
+    /** The traffic of diagnostic TCP probes: TCP on the ports 61440 to 61503, and ICMP errors. */
     | "connection"
     | "connection-ipv6"
   /** The receive mode that the interface is put into while the socket is open. */

@@ -4,9 +4,9 @@ type Fields<T> = T extends unknown
   : never
 
 /**
- * Returns a copy of an object without its undefined fields, as `exactOptionalPropertyTypes` requires. TypeScript infers
- * T from the assignment target. Name T if the target has no type: `omitUndefined<Route>({ prefix, med })`. Avoid the
- * copy in code that runs for each frame or prefix.
+ * Returns a copy of an object without its undefined fields, for `exactOptionalPropertyTypes`.
+ * Avoid it in per-frame or per-prefix code.
+ * @example omitUndefined<Route>({ prefix, med })
  */
 export const omitUndefined = <T extends object>(fields: NoInfer<Fields<T>>): T =>
   Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as T

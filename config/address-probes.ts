@@ -1,18 +1,17 @@
 import { type Ip, parseIp } from "../protocols/ip.ts"
 import type { ConfigMapData } from "./config-map-store.ts"
 
-/**
- * The name of the ConfigMap through which the controller asks speakers whether an address is already in use.
- * - The controller writes a request ID, the address and the names of the probing nodes to the key `request`.
- * - The Nth of these nodes (from 0) writes the request ID and its result to the key `result-N`.
- * - The controller lists the addresses that were found in use in the key `conflicts`, as `ADDRESS=MAC`.
- */
+/** The name of the ConfigMap through which the controller asks speakers whether an address is already in use. */
 export const addressConflictProbeConfigMapName = "troupe-address-probes"
 
 /** Asks the speakers on `nodes` whether a host already uses `address`. */
 export interface AddressConflictProbeRequest {
   readonly id: string
   readonly address: Ip
+  /**
+   * The nodes that probe the address.
+   * Node N (from 0) writes the request ID and its result to the ConfigMap key `result-N`.
+   */
   readonly nodes: readonly string[]
 }
 
@@ -27,14 +26,16 @@ export type NodeAddressConflictProbeResult =
 const isMac = (text: string): boolean => /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/.test(text)
 
 /**
- * Encodes the controller's two ConfigMap entries for address conflict probes. `request` asks speakers to check by ARP or NDP
- * whether an address is in use. `conflicts` maps each address that was already found in use to the MAC that replied.
+ * Encodes the controller's entries in the ConfigMap through which it asks speakers whether an address is already in
+ * use.
  */
 export const encodeAddressConflictsAsConfigMapData = (
   request: AddressConflictProbeRequest | undefined,
   conflicts: ReadonlyMap<Ip, string>,
 ): ConfigMapData => ({
+  // The address that speakers should probe by ARP or NDP, in the form `ID ADDRESS NODE...`.
   request: request === undefined ? "" : [request.id, request.address, ...request.nodes].join(" "),
+  // The addresses that earlier probes found in use, each in the form `ADDRESS=MAC`.
   conflicts: Array.from(conflicts, (pair) => pair.join("=")).join(" "),
 })
 

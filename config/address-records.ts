@@ -13,10 +13,7 @@ export const maxIpReservationsConfigMapBytes = 900_000
 
 /** A record of the addresses that are assigned to a Service, or were last assigned to it. */
 export interface ServiceIpReservation {
-  /**
-   * The Service's addresses, in order of preference. There is normally at most one per IP family. After a pool is deleted, its
-   * addresses briefly stay in the list, ahead of the new addresses.
-   */
+  /** The addresses to give back to the Service, in order of preference. There is normally at most one per IP family. */
   readonly addresses: readonly Ip[]
   /** When the Service released the addresses, in Unix milliseconds. Absent while it holds them. */
   readonly releasedAtMs?: number

@@ -32,7 +32,7 @@ export const annotationDescriptionsByKind: { readonly [Kind in ConfigurationKind
       [`${apiGroup}/import-maximum-action`]: "Sets the action if the BGP peer sends too many routes: warn or shutdown.",
       [`${apiGroup}/import-table`]: "Selects the kernel routing table for the routes imported from the BGP peer.",
       [`${apiGroup}/import-sources`]:
-        "Lists more source CIDRs, such as the Pod CIDR, whose packets use the routes imported from the BGP peer. By default, only packets from Service addresses use those routes.",
+        "Packets from these CIDRs, such as the Pod CIDR, also use the routes imported from the BGP peer. By default, only packets from Service addresses use those routes.",
     },
   }
 

@@ -131,6 +131,7 @@ function checkAgainstPool(
     )
   for (const [attribute, annotation] of annotatedAttributes) {
     const value = advertisement[attribute]
+    // BGPAdvertisements that cover the same route must not set an attribute to different values.
     const conflicting = overlapping.find((earlier) => earlier[attribute] !== undefined && earlier[attribute] !== value)
     if (value === undefined || conflicting === undefined) continue
     const text = `invalid ${annotation} ${value}: advertisement ${conflicting.name} already sets this annotation to ${conflicting[attribute]} for the same routes`
@@ -138,7 +139,7 @@ function checkAgainstPool(
   }
 }
 
-/** The route attributes that are set by annotations. BGPAdvertisements for the same route must set the same values. */
+/** The BGP route attributes that can be set by annotating a BGPAdvertisement, each with the name of its annotation. */
 const annotatedAttributes = [
   ["med", `${apiGroup}/med`],
   ["prepend", `${apiGroup}/as-path-prepend`],

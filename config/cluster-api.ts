@@ -41,8 +41,8 @@ export interface KubernetesWatchAndWriteApi {
   /** Reports to the controller which nodes do not respond to this speaker. */
   reportSilentNodes(report: UnresponsiveNodesReport): void
   /**
-   * Marks a node's Pods as not ready, which removes them from all Services. `restored` undoes that change. Only the controller
-   * calls this method.
+   * Marks a node's Pods as not ready, so that Services stop sending traffic to them, or restores their readiness.
+   * Controller only.
    */
   setDesiredPodReadiness(node: string, desired: "not-ready" | "restored"): void
   /** Returns the renew time of a node's Lease, or undefined if it cannot be read. */
@@ -121,7 +121,10 @@ export interface KubernetesServiceEvent {
   readonly message: string
   /** Source component: `metallb-controller` or `metallb-speaker`. */
   readonly component: string
-  /** The name of the Node that gets one summary Event if more than 100 Services have a similar Event at once. */
+  /**
+   * The speaker's Node.
+   * If over 100 Services get a similar Event at once, one summary Event on this Node replaces the excess.
+   */
   readonly summaryNode?: string
 }
 
@@ -156,7 +159,10 @@ export type ConfigurationCondition =
   /** The configuration was not applied. For `ConfigurationError`, `message` begins with `configuration error: `. */
   | { readonly status: "False"; readonly reason: "ConfigurationError" | "UnknownError"; readonly message: string }
 
-/** The desired ServiceL2Status or ServiceBGPStatus objects of one node. There is one object for each Service. */
+/**
+ * The desired ServiceL2Status or ServiceBGPStatus objects of one node, one per Service.
+ * An incremental update lists only the changed Services.
+ */
 export interface DesiredServiceStatusObjects {
   readonly kind: "layer2" | "bgp"
   readonly nodeName: string
@@ -166,8 +172,8 @@ export interface DesiredServiceStatusObjects {
    */
   readonly services: ReadonlyMap<ServiceKey, readonly string[]>
   /**
-   * The Services that are no longer announced. If this field is set, `services` lists only new and changed Services.
-   * Otherwise `services` lists all of them. The first update must list all.
+   * The Services that are no longer announced. Set this field only in an incremental update. The first update must be a
+   * full one.
    */
   readonly removed?: readonly ServiceKey[]
 }
@@ -194,21 +200,21 @@ export interface DetectedServiceProblem {
   readonly nodes?: number
 }
 
-/**
- * The reason codes of problems that a speaker detects for a Service.
- * - `GossipSplit`: a second node announces the address on the network, because gossip is partitioned.
- * - `BothAnnounce`: a second node announces the address, according to the Redis server that detects split brains.
- * - `NoReply`: the announcing node does not reply to ARP or NDP requests.
- * - `RequestsLost`, `RepliesLost`, `NotAnswering`: the cause of missing replies, as diagnosed by the announcing node.
- * - `NoSession`: the Service relies on BGP, and no session of this node carries its routes.
- */
+/** The reason codes of the problems that a speaker can detect for a Service. */
 export const serviceProblemReasons = [
+  // ARP or NDP traffic shows that two nodes announce the address, because gossip is partitioned.
   "GossipSplit",
+  // The Redis server that detects split brains shows that two nodes announce the address.
   "BothAnnounce",
+  // ARP or NDP requests for the address get no reply.
   "NoReply",
+  // ARP or NDP requests do not reach the node that announces the address.
   "RequestsLost",
+  // The announcing node sends ARP or NDP replies, but the network loses them.
   "RepliesLost",
+  // The announcing node receives ARP or NDP requests, but sends no replies.
   "NotAnswering",
+  // The Service relies on BGP, but no session of this node carries its routes.
   "NoSession",
 ] as const
 /** The reason code of a problem that a speaker has detected for a Service. `serviceProblemReasons` describes the codes. */
@@ -216,7 +222,9 @@ export type ServiceProblemReason = (typeof serviceProblemReasons)[number]
 
 /** One speaker's report of Service problems, as the controller receives it. */
 export interface ReceivedServiceProblemsReport extends ServiceProblemsReport {
-  /** The ServiceReport's `renewTime` timestamp. A changed value shows that the speaker has written the report again. */
+  /**
+   * The time at which the speaker last wrote its report of Service problems (`renewTime`). It changes with every write.
+   */
   readonly renewed: string
 }
 
@@ -227,17 +235,23 @@ export interface UnresponsiveNodesReport {
   readonly silentForMs: ReadonlyMap<string, number>
   /** The nodes that answered the reporting speaker's latest liveness probes. */
   readonly answered: readonly string[]
-  /** The time at which `silentForMs` was measured, in Unix milliseconds. Used to correct for any delay in sending the report. */
+  /**
+   * When the speaker measured how long each node has been silent, in Unix milliseconds.
+   * Any later delay is added to those durations.
+   */
   readonly wallMs: number
 }
 
 /** A speaker's report of unresponsive nodes, as the controller reads it from a SilentNodeReport object. */
 export interface ParsedUnresponsiveNodesReport extends Omit<UnresponsiveNodesReport, "wallMs"> {
-  /** The SilentNodeReport's `renewTime`. It changes with every write, so it shows whether the speaker has renewed the report. */
+  /**
+   * The time at which the speaker last wrote its report of unresponsive nodes (`renewTime`).
+   * It changes with every write.
+   */
   readonly renewed: string
 }
 
-/** Maximum number of nodes in a SilentNodeReport. */
+/** The maximum number of unresponsive nodes that a speaker can list in one report to the controller. */
 export const maxUnresponsiveNodesPerReport = 32
 
 /** Maximum number of findings in a ServiceReport. */

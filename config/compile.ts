@@ -29,11 +29,7 @@ export interface CompileConfigurationOptions {
   readonly mode?: BgpMode
 }
 
-/**
- * Validates the resources, and returns the validated configuration or all errors. Never throws.
- * The errors are ordered so that the first is the one that MetalLB would report: backend restrictions, BFD profiles, peers,
- * communities, pools, L2Advertisements, BGPAdvertisements. Resources of one kind are ordered by name.
- */
+/** Validates the custom resources, and returns the configuration or all errors. Never throws. */
 export function compileConfiguration(
   resources: MetallbConfigResources,
   { nodeName, namespace = "metallb-system", mode = "native" }: CompileConfigurationOptions = {},
@@ -53,6 +49,7 @@ export function compileConfiguration(
     bfdProfiles: filterWellTyped("BFDProfile", resources.bfdProfiles ?? [], errors),
   }
 
+  // Keep the following checks in MetalLB's order, so that the first error is the one that MetalLB would report.
   errors.push(...findSettingsUnsupportedInBgpMode(mode, sorted))
   const profiles = parseBfdProfiles(sorted.bfdProfiles ?? [], errors)
   const peers = readPeersAndReferences(resources, sorted, profiles, namespace, errors)

@@ -6,12 +6,16 @@ import { quoteStringLikeGo } from "./go-text.ts"
 const electionPolicyAnnotation = `${apiGroup}/election-policy`
 
 /**
- * Modifies MetalLB's hash-based election.
- * - `sticky`: the announcing node keeps an address for as long as the node remains a candidate.
- * - `spread`: addresses are distributed evenly over the nodes.
- * - `subnet-aware`: only nodes with an interface in the address's subnet are candidates.
+ * An optional rule that changes which node announces a layer 2 address.
+ * By default, a hash chooses the node, as in MetalLB.
  */
-export type Layer2ElectionPolicy = "spread" | "sticky" | "subnet-aware"
+export type Layer2ElectionPolicy =
+  /** Addresses are distributed evenly over the nodes. */
+  | "spread"
+  /** The announcing node keeps an address for as long as the node remains eligible (no failback). */
+  | "sticky"
+  /** Only nodes with an interface in the address's subnet can announce the address. */
+  | "subnet-aware"
 const electionPolicies: readonly Layer2ElectionPolicy[] = ["spread", "sticky", "subnet-aware"]
 
 /** Parses the annotation `election-policy` into a sorted list of distinct policies. Undefined if it is absent or invalid. */

@@ -4,10 +4,15 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 /** Access to a speaker's FRR, through frr-k8s resources or through files shared with a sidecar. */
 export interface FrrBackendApi {
   /**
-   * Sets FRR's desired configuration, and reverts later changes by others. FRR is left untouched until the first call.
-   * Pass undefined if the node has had no BGPPeer since startup. That removes any configuration from an earlier run.
+   * Sets FRR's desired configuration, and reverts later changes by other programs.
+   * FRR is left untouched until the first call.
    */
-  desire(configuration: FrrConfiguration | undefined): void
+  desire(
+    /**
+     * Undefined removes the FRR configuration of an earlier run. Pass it if the node has had no BGPPeer since startup.
+     */
+    configuration: FrrConfiguration | undefined,
+  ): void
   /** Calls back with the current status and after each change, until stopped. */
   follow(changed: (status: FrrStatus) => void): { stop(): void }
 }

@@ -1,6 +1,9 @@
 import type { LabelSelector } from "./objects.ts"
 
-/** Formatting as by Go's `%q` and `%v`. Users' tools match on error texts, so they must equal MetalLB's. */
+/**
+ * Formats values like Go's `%q` and `%v`.
+ * Troupe's error messages must equal MetalLB's, because scripts may search for them.
+ */
 
 const namedEscapes: Readonly<Record<string, string>> = {
   "\u0007": "\\a",

@@ -107,11 +107,9 @@ function readScores(
   return scores
 }
 
-/**
- * Returns true if two L2Advertisements differ only by name. Returns false if either has preferred nodes, because a node's
- * preference weights are summed over all L2Advertisements, so even a duplicate has an effect.
- */
+/** Returns true if two L2Advertisements differ only by name, so that one of them can be ignored. */
 function isEquivalent(a: L2Advertisement, b: L2Advertisement): boolean {
+  // An L2Advertisement with preferred nodes is never redundant, because the weights of all L2Advertisements add up.
   if (a.scores.size > 0 || b.scores.size > 0 || a.election?.join() !== b.election?.join()) return false
   return (
     a.nodes.symmetricDifference(b.nodes).size === 0 &&

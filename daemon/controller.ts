@@ -40,8 +40,8 @@ import { queryActor } from "./query-actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 
 /**
- * The interval between health checks of the connection to the API server. The interval is short, because a failed node may
- * have hosted that API server, and the controller needs a working connection to learn of the failure.
+ * How often the controller checks its API server connection.
+ * The interval is short, because a broken connection hides node failures.
  */
 const apiHealthCheckMs = 500
 /** How long the controller waits for its actors to stop after it loses leadership. This is enough for pending API writes. */
@@ -112,8 +112,8 @@ export async function runController(context: DaemonStartupContext): Promise<numb
       },
     })
   }
-  // A controller that only serves webhooks has no configuration result to report. It still keeps an empty
-  // ConfigurationState, the custom resource that normally shows whether the configuration is valid.
+  // A webhook-only controller still creates its ConfigurationState status object, but reports no validation result in
+  // it.
   if (!isAllocator) api.keepConfigurationState()
   const webhooks = startWebhooks(mode, cluster, context)
   const secretName = flags.text("resources-secret")

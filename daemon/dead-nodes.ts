@@ -30,13 +30,13 @@ export function exportDeadNodeMetrics(exporter: MetricsExporter, status: DeadNod
   const dead = status.nodes.filter(({ dead }) => dead).length
   exporter.gauge(
     "troupe_dead_nodes",
-    "Nodes currently declared dead, based on reports from other speakers",
+    "Nodes that the controller currently considers dead, based on reports from the speakers",
     [],
     toUnlabeledMetricSample(dead),
   )
   exporter.counter(
     "troupe_node_deaths_total",
-    "Times that a node was declared dead",
+    "Times that the controller declared a node dead",
     [],
     toUnlabeledMetricSample(status.deaths),
   )

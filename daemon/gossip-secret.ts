@@ -13,7 +13,7 @@ const retryMs = 2_000
 const filePollMs = 10_000
 const rotationMessages = {
   installed: "gossip key rotation started; both keys are accepted",
-  primary: "the new gossip key is now the primary key",
+  primary: "gossip is now encrypted with the new key",
   complete: "gossip key rotation complete; the old key is no longer accepted",
 }
 
@@ -70,11 +70,7 @@ export function loadGossipSecret(
     return key.length === 0 ? err(`the Secret ${namespace}/${name} has no value for the data key "secretkey"`) : ok(key)
   }
 
-  /**
-   * Starts a key rotation whenever the gossip key changes. The key has two sources: a mounted file and a watch on the Secret.
-   * The watch is much faster, but the file may be mounted from a different Secret. The file is therefore polled until both
-   * sources agree. After that, only the watch is used.
-   */
+  /** Watches the gossip encryption key, and starts a key rotation whenever the key changes. */
   function follow(initial: Uint8Array, onChange: (keyring: GossipKeyring) => void): void {
     if (initial.length === 0 || stopped.signal.aborted) return
     const rotation = new GossipKeyRotation(initial, time, (keyring, step) => {
@@ -86,7 +82,10 @@ export function loadGossipSecret(
     let isSameSecret = false
     function update(): void {
       const [watched] = informer.values.values()
+      // The mounted key file may come from another Secret than the watched one.
+      // Equal keys show that the Secret is the same.
       isSameSecret ||= watched !== undefined && rotation.isTarget(watched)
+      // Prefer the watched Secret if it is the right one, because the mounted file changes much later.
       const key = isSameSecret ? ok(watched) : readMounted(file)
       if (key.ok && key.value !== undefined) rotation.rotateTo(key.value)
     }

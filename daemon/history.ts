@@ -139,8 +139,7 @@ function listSubnets(): readonly string[] {
 }
 
 /**
- * Parses the URL parameters of a history request, or returns an error. The `subject` parameters filter the history entries.
- * If one of them is this node's name (`self`), no subject filter applies.
+ * Parses the URL parameters of a request for this daemon's event history. Returns an error message if one is invalid.
  */
 function parseQuery(
   query: URLSearchParams,
@@ -155,6 +154,7 @@ function parseQuery(
   if (!(waitSeconds >= 0 && waitSeconds <= maxWaitSeconds)) return `wait must be 0 to ${maxWaitSeconds} seconds`
   const subjects = query.getAll("subject")
   return omitUndefined({
+    // A query about this node (`self`) needs no filter, because the whole event history concerns this node.
     subjects: subjects.includes(self) ? [] : subjects,
     facts: query.get("facts") === "true",
     waitMs: waitSeconds * 1000,

@@ -39,8 +39,7 @@ interface LeadershipHandlers {
 }
 
 /**
- * Sets up leader election with the Lease `troupe-controller`. MetalLB's RBAC role does not allow access to that Lease. If access
- * is denied at startup, the controller runs without leader election until access is granted.
+ * Sets up leader election among the controllers, with the Lease `troupe-controller`.
  * @throws {UserError} if the lease duration is invalid.
  */
 export function createControllerLeadership(
@@ -71,6 +70,7 @@ export function createControllerLeadership(
     }
     const access = await checkLeaseAccess(cluster, namespace, stopping.signal, log)
     if (stopping.signal.aborted) return
+    // MetalLB's RBAC role denies access to the Lease. Run without leader election until access is granted.
     if (!access.isAllowed) {
       isStandalone = true
       log.warn(
@@ -181,12 +181,10 @@ async function checkLeaseAccess(cluster: ApiServerClient, namespace: string, sig
   }
 }
 
-/**
- * Waits until RBAC allows this controller to use the leader election Lease. Returns false if `signal` aborts first. The check is
- * repeated, because a denial can be temporary, for example while the API server starts. Giving up would leave controllers without
- * leader election, and two of them could assign the same address.
- */
+/** Waits until RBAC allows this controller to use the leader election Lease. Returns false if `signal` aborts first. */
 async function waitForLeaseAccess(cluster: ApiServerClient, namespace: string, signal: AbortSignal, log: Log) {
+  // Never give up, because a denial can be temporary.
+  // Without leader election, two controllers could assign the same address.
   for (let waitMs = accessRetryMs; !signal.aborted; waitMs = Math.min(2 * waitMs, maxAccessRetryMs)) {
     await sleep(systemClock, waitMs, signal)
     if (!signal.aborted && (await checkLeaseAccess(cluster, namespace, signal, log)).isAllowed) return !signal.aborted

@@ -31,9 +31,8 @@ const keys: Readonly<
 type Kind = "duration" | "number" | "boolean"
 
 /**
- * Parses MetalLB's memberlist configuration file, whose values override memberlist's LAN defaults. Keys are case-insensitive.
- * All keys are required, because MetalLB would read a missing number as 0, which can disable gossip. An error names the
- * invalid key.
+ * Parses MetalLB's memberlist configuration file, which overrides the default gossip settings.
+ * Keys are case-insensitive.
  */
 export function parseMemberlistSettings(text: string): Result<GossipProtocolSettings, string> {
   let parsed: unknown
@@ -48,6 +47,7 @@ export function parseMemberlistSettings(text: string): Result<GossipProtocolSett
   const settings: Record<string, number | boolean> = { ...resolveGossipProtocolSettings("lan") }
   for (const [key, { field, kind }] of Object.entries(keys)) {
     const value = byName.get(key.toLowerCase())
+    // Every key is required, because MetalLB would read a missing number as 0, which can disable gossip.
     if (value === undefined) return err(`${key} is missing`)
     const read = readers[kind](value)
     if (read === undefined) return err(`${key} is ${JSON.stringify(value)}: ${typeErrors[kind]}`)

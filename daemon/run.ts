@@ -38,8 +38,7 @@ export interface DaemonRunOptions {
   /** HTTP handlers that are served on the debug Unix socket, and to loopback clients on the health port. */
   readonly handlers: readonly HttpHandler[]
   /**
-   * HTTP handlers that authorize requests to the health port, to which every local user can connect. They run before `handlers`.
-   * They are not used on the debug socket, which only its owner can open.
+   * HTTP handlers that authorize debug requests on the health port, because any local user can connect to that port.
    */
   readonly guards?: readonly HttpHandler[]
   /** Handlers that change state. Only the debug socket serves them. */

@@ -253,13 +253,13 @@ export async function runSpeaker(context: DaemonStartupContext): Promise<number>
 const kubeletPort = 10_250
 
 /**
- * Returns the TCP ports to connect to when checking that another node is alive. A closed port works too, because a TCP
- * reset proves that the node is up.
- * - `routine` is the port for regular checks.
- * - `others` are extra ports to try when a node does not answer.
+ * Returns the TCP ports to probe to check that another node is alive.
+ * A closed port works too, because a TCP reset is an answer.
  */
 const getProbePorts = (flags: ParsedCommandLineFlags, gossipPort = 7946) => ({
+  /** The TCP port for regular checks of a node. */
   routine: flags.number("health-probe-port") || 17_472,
+  /** Extra TCP ports to try when a node does not answer. */
   others: [gossipPort, kubeletPort],
 })
 

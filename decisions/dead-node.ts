@@ -35,8 +35,8 @@ export interface DeadNodeDetectionSafetyLimits {
   /** How long a node must stay unresponsive before it is declared dead. The time counts from detection by the speakers. */
   readonly afterMs: number
   /**
-   * The controller declares no further node dead while this many nodes are already declared dead.
-   * A third of all nodes, rounded down, is the limit if that number is lower.
+   * The maximum number of nodes that can be declared dead at the same time.
+   * The controller also never exceeds a third of all nodes.
    */
   readonly atOnce: number
 }
@@ -78,6 +78,8 @@ export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVer
     reasons,
   })
   const known = nodes.get(node)
+  // Once Kubernetes marks a node as not ready, Kubernetes handles the failure, and Troupe no longer tracks the node as
+  // dead.
   if (known === undefined || known.isNotReady) return decideNotDead({ rule: "node-not-ready" })
   if (evidence.isLeaseRenewed) return decideNotDead({ rule: "lease-renewed" })
   if (evidence.answersController === "yes") return decideNotDead({ rule: "responds-to-controller" })
@@ -96,8 +98,8 @@ export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVer
     to: silences.map(({ to }) => to).toSorted(),
     forMs,
   }
-  // A dead node stays dead until it shows a sign of life, or until Kubernetes marks it as not ready.
-  // Missing reports do not revive the node, because reports can expire while speakers restart.
+  // Keep a node dead even if no speaker reports it as unresponsive anymore.
+  // The speakers' reports can expire while they restart.
   if (dead.has(node)) return { decision: "dead", reasons: silences.length > 0 ? [silent] : [] }
   if (silences.length === 0) return decideNotDead({ rule: "no-reports" })
   const late = silences.filter(({ to }) => evidence.late.has(to)).map(({ to }) => to)
@@ -148,7 +150,7 @@ export function describeNodeLivenessEvidence(reason: NodeLivenessEvidence): stri
     case "node-not-ready":
       return "Kubernetes has already marked the node as not ready"
     case "recent-api-outage":
-      return "the API server was recently unreachable, so the speakers' reports may be stale"
+      return "the API server was recently unreachable, so the speakers' reports of unresponsive nodes may be stale"
     case "too-many-dead":
       return `no more nodes may be declared dead (limit: ${reason.max}, currently dead: ${reason.dead.join(", ") || "none"}). The limit is --dead-node-limit or a third of all nodes, whichever is lower`
   }

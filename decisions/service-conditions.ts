@@ -7,19 +7,22 @@ export interface ServiceConditionDefinition {
   readonly type: string
   readonly reasons: readonly ServiceProblemReason[]
   /**
-   * More specific reasons that the Service condition shows in place of its general reason.
-   * They are ignored unless speakers also report a general reason.
+   * Reasons that explain why a problem occurs, such as `RepliesLost` for `NoReply`.
+   * They refine the Service condition, but never trigger it.
    */
   readonly detailedReasons?: readonly ServiceProblemReason[]
-  /** The Service condition's `status` while speakers report a problem: `True` for SplitBrain, `False` for Reachable. */
+  /** The `status` value that means that the Service has a problem, such as `False` for the condition `Reachable`. */
   readonly status: ServiceCondition["status"]
-  /** The Service condition's status, reason and message after the problem has ended. */
+  /**
+   * The status, reason and message that the Service condition gets when speakers stop reporting a problem with the
+   * Service.
+   */
   readonly resolved: ServiceCondition
   /** The `reason` of the Event that the controller emits for this condition. Absent if the speakers emit the Event instead. */
   readonly event?: string
 }
 
-/** The condition that two nodes announce the same address of a Service. */
+/** The Service status condition `SplitBrain`. It is true while two nodes announce the same address of the Service. */
 export const serviceSplitBrainCondition: ServiceConditionDefinition = {
   type: `${apiGroup}/SplitBrain`,
   reasons: ["GossipSplit", "BothAnnounce"],
@@ -48,8 +51,8 @@ export const serviceReachableCondition: ServiceConditionDefinition = {
 /** A problem with a Service, as reported by one speaker. */
 export interface ServiceProblemReportedBySpeaker extends Pick<DetectedServiceProblem, "reason" | "message" | "nodes"> {
   /**
-   * True if the speaker reported the problem after the controller started.
-   * An older report cannot activate a Service condition, because the reporting node may no longer exist.
+   * True if this report was made after the controller started.
+   * Older reports may come from deleted nodes, so they cannot raise a Service condition.
    */
   readonly isFresh: boolean
 }

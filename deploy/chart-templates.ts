@@ -39,15 +39,16 @@ export function toRbacHelmTemplate(yaml: string): string {
 }
 
 /**
- * Generates the Helm template of the RBAC rules and the ValidatingAdmissionPolicy for `--dead-node-endpoints=fence`.
- * The rules are installed only with that flag. The policy is installed on every cluster that supports such policies.
+ * Generates the Helm template for the permissions that the controller needs to remove a dead node's Pods from Services.
  */
-export function toDeadNodeFencingHelmTemplate(manifestsYaml: string): string {
+export function toNodeFencingRbacHelmTemplate(manifestsYaml: string): string {
   const texts = parseAllDocuments(manifestsYaml).map((document) => {
     renameRole(document)
     label(document)
     if (document.hasIn(["spec", "policyName"]))
       document.setIn(["spec", "policyName"], document.getIn(["metadata", "name"]))
+    // Install the admission policy wherever the cluster supports it.
+    // Install the RBAC rules only with `--dead-node-endpoints=fence`.
     const condition = String(document.get("kind")).startsWith("ValidatingAdmissionPolicy")
       ? '.Capabilities.APIVersions.Has "admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy"'
       : 'eq .Values.controller.deadNodes "fence"'
@@ -56,10 +57,7 @@ export function toDeadNodeFencingHelmTemplate(manifestsYaml: string): string {
   return `${header}${wrapInCondition(".Values.rbac.create", texts.join(""))}`
 }
 
-/**
- * Generates the Helm template for the validating webhooks. Helm renders it only if the controller serves the webhooks.
- * Unreachable webhooks would make the API server reject every IPAddressPool.
- */
+/** Generates the Helm template for the validating webhooks. */
 export function toWebhooksHelmTemplate(yaml: string): string {
   const texts = parseAllDocuments(yaml).map((document) => {
     label(document)
@@ -74,6 +72,8 @@ export function toWebhooksHelmTemplate(yaml: string): string {
       document.setIn(["spec", "selector"], document.createNode({ "⟨selector⟩": 0 }))
     return print(document)
   })
+  // Install the webhooks only if the controller serves them.
+  // Otherwise, the API server would reject every IPAddressPool.
   const condition = 'and .Values.controller.enabled (ne .Values.controller.webhookMode "disabled")'
   return `${header}${wrapInCondition(condition, texts.join(""))}`
 }

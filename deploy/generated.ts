@@ -6,7 +6,7 @@ import { formatCrdYaml } from "../kubernetes/resources/yaml.ts"
 import {
   toCrdHelmTemplate,
   templatizeExcludeInterfacesConfigMap,
-  toDeadNodeFencingHelmTemplate,
+  toNodeFencingRbacHelmTemplate,
   toRbacHelmTemplate,
   toWebhooksHelmTemplate,
 } from "./chart-templates.ts"
@@ -35,7 +35,7 @@ export function generateManifestsAndChartFiles(): ReadonlyMap<string, string> {
   files.set("../docs/metrics.md", renderMetricsDocsPage())
   files.set("../docs/values.md", renderHelmValuesDocsPage(readSource("chart/values.yaml")))
   files.set("chart/templates/roles.yaml", toRbacHelmTemplate(readSource("rbac.yaml")))
-  files.set("chart/templates/fence-dead-nodes.yaml", toDeadNodeFencingHelmTemplate(readSource("fence-dead-nodes.yaml")))
+  files.set("chart/templates/fence-dead-nodes.yaml", toNodeFencingRbacHelmTemplate(readSource("fence-dead-nodes.yaml")))
   files.set("chart/templates/webhooks.yaml", toWebhooksHelmTemplate(readSource("webhooks.yaml")))
   files.set(
     "chart/templates/exclude-interfaces.yaml",

@@ -6,15 +6,15 @@ import { specSchemasByKind } from "../config/resources/specs.ts"
 type Schema = Readonly<Record<string, unknown>>
 
 /**
- * Builds the schema of the chart's values from the keys, types and comments of `values.yaml`. As in MetalLB's chart, unknown keys
- * are allowed. The chart's `NOTES.txt` shows the user any unknown keys.
- * @throws {Error} if the file is not a map, or a key has no default.
+ * Builds the JSON schema of the Helm chart's values from the keys, types and comments in `values.yaml`.
+ * @throws {Error} if the file is not a YAML map, or a key has no value.
  */
 export function buildHelmValuesSchema(valuesYaml: string): Schema {
   const root = parseDocument(valuesYaml).contents
   if (!isMap(root)) throw new Error("values.yaml is not a map")
   const { properties } = buildObjectSchema(root, [], { global: anything })
   return {
+    // As in MetalLB's chart, the schema allows unknown keys. The chart's `NOTES.txt` shows them to the user.
     $schema: "http://json-schema.org/draft-07/schema#",
     title: "Configuration values of Troupe's Helm chart",
     type: "object",
@@ -22,7 +22,10 @@ export function buildHelmValuesSchema(valuesYaml: string): Schema {
   }
 }
 
-/** Returns the schema's keys as a tree with `true` leaves, for Helm templates, which cannot read values.schema.json. */
+/**
+ * Lists the valid Helm value keys, as in `{ image: { tag: true } }`.
+ * The chart needs this list because templates cannot read the schema.
+ */
 export function buildHelmValueKeyTree({ properties }: Schema): unknown {
   if (properties === undefined) return true
   return Object.fromEntries(

@@ -10,7 +10,7 @@ const script = fileURLToPath(new URL("./node/node.sh", import.meta.url))
 /** Returns the name of a node's cgroup. */
 export const getNodeCgroupPath = (cluster: DevClusterLayout, node: string): string => `troupe-${cluster.name}-${node}`
 
-/** Writes a dev cluster node's CNI configuration, and returns the program that runs the node. Killing it kills the whole node. */
+/** Writes the CNI configuration of a dev cluster node, and returns the command that boots the node. */
 export function prepareDevClusterNodeBootCommand(
   cluster: DevClusterLayout,
   host: DevClusterNode,
@@ -30,6 +30,7 @@ export function prepareDevClusterNodeBootCommand(
     IMAGES: imageDirectory,
   }
   const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`)
+  // Killing this command's process kills the whole node.
   return { name: host.name, ...wrapCommandToDieWithParent("env", [...variables, script]) }
 }
 

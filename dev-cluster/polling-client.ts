@@ -30,14 +30,14 @@ export interface HttpPollingClient {
 
 const everyMs = 100
 const timeoutMs = 2_000
-/**
- * The errors after which a request is retried once:
- * - `ECONNRESET`: the address moved to another node while the connection was open, and that node does not know the connection.
- *   Browsers retry, too.
- * - `EHOSTUNREACH`: a node got the request while its kube-proxy was changing the rules, and sent it back to the router. This
- *   happens to 1 of 5,000 connections if kube-proxy changes the rules every second.
- */
-const retriedErrors = ["ECONNRESET", "EHOSTUNREACH"]
+/** The errors after which an HTTP request is retried once. */
+const retriedErrors = [
+  // The address moved to another node, which does not know the open connection. Browsers also retry in this case.
+  "ECONNRESET",
+  // A node sent the request back to the router while kube-proxy was changing its rules.
+  // With one rule change per second, this affects 1 in 5,000 connections.
+  "EHOSTUNREACH",
+]
 
 /**
  * How many source ports a client cycles through. A port is reused after 200 s, when conntrack (120 s) has forgotten it.
@@ -48,19 +48,18 @@ let clientCount = 0
 /** Returns the first source port of a new client. All ports are below the kernel's ephemeral range, which starts at 32768. */
 const allocateSourcePorts = (): number => 10_000 + (clientCount++ % 10) * portsPerClient
 
-/**
- * Starts an HTTP client in a network namespace. The client sends ten requests a second, each on a new connection.
- *
- * By default, the client avoids source ports that it used recently. If an address moves during a connection, the new node
- * normally resets the connection. If that node's conntrack still remembers the same port, the connection hangs instead.
- * Pass `ephemeral` to let the kernel choose the ports, as for an ordinary client.
- */
+/** Starts an HTTP client in a network namespace. The client sends ten requests a second, each on a new connection. */
 export function startHttpPollingClient(
   networkNamespace: string,
   serviceIp: string,
+  /**
+   * `sequential` avoids recently used source ports. `ephemeral` lets the kernel choose them, as for an ordinary client.
+   */
   sourcePorts: "sequential" | "ephemeral" = "sequential",
 ): HttpPollingClient {
   const results: HttpPollResult[] = []
+  // When an address moves, the new node should reset open connections.
+  // If its conntrack remembers the source port, the connection hangs instead.
   const args = sourcePorts === "sequential" ? [serviceIp, String(allocateSourcePorts())] : [serviceIp]
   const child = forkInNetworkNamespace(networkNamespace, fileURLToPath(import.meta.url), args)
   child.on("message", ({ ms, ...result }: Omit<HttpPollResult, "atMs"> & { ms: number }) => {
@@ -79,8 +78,8 @@ export function startHttpPollingClient(
 }
 
 /**
- * Returns true if an HTTP request reuses the TCP source port of an earlier, failed request. The old conntrack entry then sends
- * the new request to the same Pod as the failed one.
+ * Returns true if an HTTP request reuses the source port of an earlier failed request.
+ * Conntrack may then send it to the same dead Pod.
  */
 export function mayMatchStaleConntrackEntry(
   httpRequest: HttpPollResult,

@@ -47,7 +47,8 @@ export function buildEtcdArguments(host: TestLabHost, members: readonly TestLabH
   const peerUrl = ({ address }: TestLabHost) => `http://${address}:2380`
   return [
     `--name=${host.name}`,
-    "--pre-vote", // This is the default since etcd 3.5.
+    // Keep an etcd member that rejoins from forcing a leader election. Before etcd 3.5, this is off by default.
+    "--pre-vote",
     "--listen-client-urls=http://0.0.0.0:2379",
     `--advertise-client-urls=http://${host.address}:2379`,
     `--listen-peer-urls=${peerUrl(host)}`,

@@ -12,8 +12,8 @@ export function isDiagnosisConclusive(attempts: readonly ServiceReachabilityDiag
 }
 
 /**
- * Combines two successive diagnoses of one Service into the result to report, which is normally `later`.
- * If only `earlier` found a failure, the result mentions that failure.
+ * Merges a Service's diagnosis with its retry.
+ * If the retry shows that a failure is gone, the failure becomes a warning.
  */
 export function mergeDiagnosisWithItsRetry(
   earlier: ServiceReachabilityDiagnosis,
@@ -24,8 +24,8 @@ export function mergeDiagnosisWithItsRetry(
   const repeated = later.checks.filter((check) =>
     (["step", "address", "protocol", "port", "node"] as const).every((field) => check[field] === failure[field]),
   )
-  // An inconclusive retry of a failed check does not prove that the problem is gone.
-  // For example, the host may only be rate-limiting its ICMP errors.
+  // Keep the first diagnosis if the retry of its failed check was inconclusive.
+  // A host that rate-limits ICMP errors, for example, may just stay silent.
   const isUnconfirmed =
     repeated.some(({ result }) => result === "unknown") && !repeated.some(({ result }) => result === "failed")
   if (isUnconfirmed || later.skippedReason !== undefined) return earlier

@@ -61,9 +61,10 @@ export const buildFailedCheck = (
   finding,
 })
 
-/** Builds an inconclusive check for a test that cannot run inside the cluster. `summarySentence` ends the summary line. */
-export const buildUntestableCheck = (
+/** Builds the result `unknown` for a diagnostic check that cannot run from inside the cluster. */
+export const buildCannotBeTestedResult = (
   subject: DiagnosticCheckTarget,
+  /** A sentence to append to the one-line result of `troupe diagnose`, such as "SCTP port 80 cannot be tested." */
   summarySentence: string,
   message: string,
 ): ServiceDiagnosticCheck => ({

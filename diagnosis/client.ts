@@ -3,10 +3,10 @@ import type { ServiceDiagnosisInput } from "./input.ts"
 import type { HostThatSentArpNdpRequest } from "./observations.ts"
 import { getDataCollectedByDiagnosticProbe } from "./checks.ts"
 
-/** The client whose return path is checked. */
-export interface ClientIpWithDescription {
+/** A client of a Service. `troupe diagnose` checks that the nodes can route replies back to this client. */
+export interface ServiceClientToDiagnose {
   readonly address: string
-  /** The address as shown in messages. Unless the client was given with `--from`, the text also says why it was chosen. */
+  /** The client's IP address for use in messages, such as "192.0.2.7 (this client sent an ARP request 5s ago)". */
   readonly description: string
 }
 
@@ -20,14 +20,15 @@ export const listRecentArpNdpRequestSenders = (input: ServiceDiagnosisInput): re
   )
 
 /**
- * Selects the client whose return path is checked: the address given with `--from`, or else the host that most recently sent an
- * ARP request for the Service and is not a router.
+ * Selects the client for which `troupe diagnose` checks the route back from the nodes.
+ * An address given with `--from` takes precedence.
  */
-export function selectClientIpToDiagnose(input: ServiceDiagnosisInput): ClientIpWithDescription | undefined {
+export function selectClientIpToDiagnose(input: ServiceDiagnosisInput): ServiceClientToDiagnose | undefined {
   if (input.client !== undefined) return { address: input.client, description: input.client }
   const arriving =
     getDataCollectedByDiagnosticProbe(input, input.announced.layer2?.node ?? "", "returnPath")?.arriving ?? []
   const routers = new Set(arriving.flatMap(({ sources }) => sources.map(({ gateway }) => gateway)))
+  // Use the host that most recently sent an ARP request for the Service and is not a router.
   const last = listRecentArpNdpRequestSenders(input).find(({ client }) => !client.includes(":") && !routers.has(client))
   if (last === undefined) return undefined
   const description = `${last.client} (this client sent an ARP request ${formatElapsedTime(last.lastAgoMs)} ago)`

@@ -119,10 +119,7 @@ const hasAllAnswers = (input: ServiceDiagnosisInput, { probeNames }: DiagnosisPr
     ),
   )
 
-/**
- * Builds the part of a diagnosis that explains the first failed check. `isComplete` is false if an earlier check or a network
- * probe did not finish. The cause is then marked as `probable`, because the real cause may have been missed.
- */
+/** Builds the fields of a diagnosis that explain the first failed check: its cause, the evidence and the fix. */
 function toCauseFields(finding: DiagnosisFinding, isComplete: boolean) {
   const { cause, certainty = "certain", evidence = [], candidates = [], fix, commands = [] } = finding
   const caveat = isComplete ? [] : ["Some diagnostic checks did not complete, so the reported cause may be wrong."]
@@ -132,6 +129,7 @@ function toCauseFields(finding: DiagnosisFinding, isComplete: boolean) {
     line: toSingleLine(formatServiceFailureSummary(finding)),
     cause,
     reason: toSingleLine(finding.reason),
+    // If an earlier check or a network probe did not finish, the diagnosis may have missed the real cause.
     certainty: isComplete ? certainty : "probable",
     evidence: [...evidence, ...caveat].map(toSingleLine),
     candidates: candidates.map(sanitize),

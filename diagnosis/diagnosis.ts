@@ -21,7 +21,7 @@ export interface ServiceReachabilityDiagnosis {
   /** Possible explanations that the probes cannot distinguish, each with an optional command that helps to confirm it. */
   readonly candidates: readonly TroubleshootingAdvice[]
   readonly fix: readonly TroubleshootingAdvice[]
-  /** Commands that show the problem. */
+  /** Shell commands that the user can run to investigate the Service's failure, each with an optional description. */
   readonly commands: readonly TroubleshootingAdvice[]
   /** Past problems, and current problems that do not break this Service. */
   readonly warnings: readonly string[]
@@ -84,7 +84,7 @@ export type DiagnosisCause = (typeof diagnosisCauses)[number]
 
 /** The identifiers of all failure causes that `troupe diagnose` can report, grouped by diagnosis step. */
 export const diagnosisCauses = [
-  // Causes of a missing or unusable address (diagnosis step `address`).
+  // Failures in which the Service has no usable address:
   "no-pools",
   "pools-invalid",
   "pool-full",
@@ -104,7 +104,7 @@ export const diagnosisCauses = [
   "no-cluster-ip",
   "controller-does-not-run",
   "controller-does-not-write",
-  // The following causes explain why a Service is not announced, or why its announcement is unstable.
+  // Failures in which no node announces the Service, or the announcement is unstable:
   "no-speaker",
   "configuration-not-in-force",
   "no-endpoint-ready",
@@ -123,7 +123,7 @@ export const diagnosisCauses = [
   "interface-missing",
   "announcement-flaps",
   "no-bgp-peer",
-  // Causes that concern BGP sessions.
+  // Failures in which a BGP session is down:
   "bgp-wrong-as",
   "bgp-wrong-password",
   "bgp-password-missing",
@@ -137,7 +137,7 @@ export const diagnosisCauses = [
   "bgp-not-agreed",
   "bgp-hold-timer",
   "bgp-session-down",
-  // Reasons why clients cannot find the announcing node by ARP, NDP or routing.
+  // Failures in which ARP, NDP or a router does not lead clients to the announcing node:
   "interface-down",
   "interface-is-port",
   "interface-unusable",

@@ -25,7 +25,7 @@ export interface ServiceDiagnosisInput {
   readonly pools: readonly ValidatedAddressPool[]
   /** The Service's `spec.loadBalancerSourceRanges`. */
   readonly sourceRanges: readonly string[]
-  /** The ports of the Service for which an EndpointSlice has endpoints. */
+  /** The Service ports that have at least one endpoint in an EndpointSlice. */
   readonly backedPorts: readonly (ServicePort & { readonly isIpv6: boolean })[]
   /** The names of all BGPPeers. */
   readonly peers: readonly string[]
@@ -78,7 +78,7 @@ export type NodeBgpSession = { readonly node: string; readonly families?: readon
 export interface PastServiceInterruptionEvent {
   readonly kind: "overwritten" | "withdrawn" | "moved" | "session-lost"
   /**
-   * The source of the interruption: a node's name, or the field manager that overwrote the Service's status.
+   * The node that lost the Service's address or BGP session, or the field manager that overwrote the Service's status.
    * Empty if unknown.
    */
   readonly by: string

@@ -1,10 +1,6 @@
-/**
- * This file defines the JSON response of a speaker's `POST /debug/probe?service=NAMESPACE/NAME&probes=PROBE,PROBE`.
- * The requested probes run concurrently. The caller cannot choose arbitrary targets: the speaker probes only the addresses,
- * endpoints, nodes and peers that it already knows.
- */
+/** Defines the JSON response of a speaker's `POST /debug/probe?service=NAMESPACE/NAME&probes=PROBE,PROBE`. */
 
-/** The results of the diagnostic probes that one speaker ran for one request. */
+/** The results of the diagnostic probes that one speaker ran concurrently for one request. */
 export interface NodeDiagnosticProbeResults {
   readonly service: string
   /** The name of the node that ran the probes. */
@@ -18,7 +14,10 @@ export interface NodeDiagnosticProbeResults {
   }
 }
 
-/** Options for the network tests that `troupe diagnose` asks a speaker to run. Nodes are given by name, not by address. */
+/**
+ * Options for the network tests of `troupe diagnose`.
+ * They contain no addresses, so that a caller cannot make a speaker probe arbitrary targets.
+ */
 export interface DiagnosticProbeRequestOptions {
   /** The node that should answer ARP and NDP. If absent, the probing speaker uses the layer 2 leader that it computed itself. */
   readonly leader?: string
@@ -50,17 +49,19 @@ export interface DiagnosticProbeError {
   readonly message: string
 }
 
-/**
- * The kinds of probe errors. `not-applicable`: the probe does not apply to this Service or node. `not-known`: an input
- * is missing. `not-permitted`: the kernel denied access. `failed`: an internal error or timeout. `no-route`,
- * `no-neighbor`: there is no route to the target, or the next hop does not answer ARP or NDP.
- */
+/** The reason why a diagnostic probe produced no result. */
 export type DiagnosticProbeErrorReason =
+  /** The probe does not apply to this Service or node. */
   | "not-applicable"
+  /** An input of the probe is missing. */
   | "not-known"
+  /** The kernel denied access. */
   | "not-permitted"
+  /** The probe timed out or had an internal error. */
   | "failed"
+  /** The node has no route to the probe's target. */
   | "no-route"
+  /** The next hop does not answer ARP or NDP. */
   | "no-neighbor"
 
 /** Maps the name of each diagnostic probe to the type of the data that it collects. */
@@ -73,9 +74,11 @@ export interface ResultTypeOfEachDiagnosticProbe {
   readonly receivedRequests: readonly ArpNdpCountersForAddress[]
   /** The hosts that recently resolved the Service's addresses. Only the announcing node records them. */
   readonly clients: readonly HostThatSentArpNdpRequest[]
-  /** The results of test packets to the Service's ports, sent to each host that answers ARP or NDP for the Service. */
+  /** Whether the Service's ports respond on each host that answers ARP or NDP for the Service. */
   readonly ingress: readonly PortProbeResult[]
-  /** The results of test packets to the Service's ports, sent straight to a BGP next hop (an announcing node). */
+  /**
+   * Whether the Service's ports respond on a node that announces the Service by BGP. This probe bypasses the router.
+   */
   readonly nextHop: readonly PortProbeResult[]
   /** The results of probing the Service's ports through each BGP peer. */
   readonly routers: readonly PortProbeResultThroughRouter[]
@@ -148,8 +151,8 @@ export interface ArpNdpResolutionTestResult {
    */
   readonly byUnicast?: ArpNdpProbeOutcome
   /**
-   * The result of an ARP or NDP request for the announcing node's own IP address. The request is sent only if requests for the
-   * Service address got no reply, and the node's address is in a subnet of the probing interface.
+   * The result of a control test: an ARP or NDP request for the announcing node's own IP.
+   * Sent only if that IP is on-link and the Service address got no reply.
    */
   readonly forNodeAddress?: ArpNdpProbeOutcome & { readonly address: string }
 }
@@ -219,11 +222,13 @@ export interface PortProbeResult extends Omit<ConnectionProbeResult, "outcome">,
   readonly source?: string
   readonly interface: string
   readonly mac: string
-  /**
-   * The result of the probe. `looped-back` means that the packet was routed to the probing node, which cannot answer
-   * itself. `no-source` means that nothing was sent, because the interface has no address of that family.
-   */
-  readonly outcome: ConnectionProbeResult["outcome"] | "looped-back" | "no-source"
+  /** The result of the port probe. */
+  readonly outcome:
+    | ConnectionProbeResult["outcome"]
+    /** The test packet was routed back to the node that sent it, so no reply is possible. */
+    | "looped-back"
+    /** No test packet was sent, because the interface has no source address of the right IP family. */
+    | "no-source"
 }
 
 /** A port probe that was sent through a router that has a BGP session with this node. */
@@ -253,15 +258,18 @@ export interface InterfaceReversePathFilterState {
    */
   readonly sources: readonly RouteToClientSubnet[]
   /**
-   * The number of routing table prefixes that were left out of this result to limit its size.
-   * At least 1 if the routing table was too large to read in full.
+   * The number of routes that were omitted to keep the probe's response small.
+   * Only a lower bound if the routing table is very large.
    */
   readonly omittedSources: number
 }
 
 /** A node's route back to the clients in one prefix, and whether their packets pass the node's reverse path filter. */
 export interface RouteToClientSubnet {
-  /** A prefix from the node's routing table. `0.0.0.0/0` stands for all addresses outside the other prefixes. */
+  /**
+   * A destination prefix from the node's routing table.
+   * `0.0.0.0/0` covers the clients that match no more specific route.
+   */
   readonly prefix: string
   /** True if packets from this prefix pass the reverse path filter of the interface. */
   readonly accepted: boolean

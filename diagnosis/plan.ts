@@ -9,10 +9,7 @@ export interface DiagnosisProbePlan {
   readonly leader: string | undefined
   /** The nodes that probe the Service's addresses with ARP and NDP requests. */
   readonly resolvers: readonly string[]
-  /**
-   * The BGP next hops to probe. Each `node` announces the Service by BGP, and `prober` is the node that sends test packets to it.
-   * Nodes whose BGP sessions are known to be down are omitted.
-   */
+  /** The nodes that announce the Service by BGP, each paired with the node that sends it test packets (`prober`). */
   readonly nextHops: readonly { readonly node: string; readonly prober: string | undefined }[]
   /** All nodes that announce the Service, and therefore receive its client traffic. */
   readonly announcers: readonly string[]
@@ -37,6 +34,7 @@ export function planDiagnosisProbes(input: ServiceDiagnosisInput): DiagnosisProb
 
   const down = sessions.filter(({ state }) => state !== "established")
   const isUp = (node: string, peer: string) => !down.some((session) => session.node === node && session.peer === peer)
+  // Do not probe a node whose BGP sessions are all known to be down.
   const routed = deduplicate(
     announced.bgp.flatMap(({ node, peers }) => (peers.some((peer) => isUp(node, peer)) ? node : [])),
   )

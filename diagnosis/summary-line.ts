@@ -1,6 +1,6 @@
 /** One-line descriptions of why a Service fails. They appear in `troupe diagnose`, Kubernetes Events and Service conditions. */
 
-/** The two parts of a summary line: the effect on clients, and its cause. */
+/** The two parts of a one-line description of a Service's failure: the effect on clients, and the cause. */
 export interface ServiceFailureSummary {
   readonly effect: string
   readonly reason: string

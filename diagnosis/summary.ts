@@ -22,7 +22,7 @@ export interface DiagnosticCheckSummary {
   readonly exitCode: number
   /** Messages of the failed checks. */
   readonly failed: readonly string[]
-  /** The messages of the checks with an unknown result. Omits checks that cannot be run from inside the cluster. */
+  /** One message for each diagnostic check that was attempted but gave no clear result. */
   readonly unknown: readonly string[]
   /** One sentence for each thing that cannot be tested from inside the cluster. */
   readonly untestable: readonly string[]
@@ -30,17 +30,14 @@ export interface DiagnosticCheckSummary {
 
 const exitCodes = { works: exitCode.ok, broken: exitCode.failed, unknown: exitCode.unknown }
 
-/**
- * Combines check results into the overall state that `troupe diagnose`, `troupe status`, `troupe top` and the web UI show.
- * The state is `broken` if any check failed. Otherwise, it is `unknown` if any check is unknown or none passed, and else `works`.
- * Checks that cannot be run from inside the cluster are ignored for the state.
- */
+/** Combines the results of diagnostic checks into one overall state: `works`, `broken` or `unknown`. */
 export function summarizeDiagnosticChecks(checks: readonly DiagnosticCheckOutcome[]): DiagnosticCheckSummary {
   const listMessages = (outcomes: readonly DiagnosticCheckOutcome[]) => [
     ...new Set(outcomes.map(({ message }) => message)),
   ]
   const open = checks.filter(({ result }) => result === "unknown")
   const failed = listMessages(checks.filter(({ result }) => result === "failed"))
+  // A check that cannot run from inside the cluster does not affect the overall state.
   const unknown = listMessages(open.filter(({ untestable }) => untestable === undefined))
   const untestable = [...new Set(open.flatMap((check) => check.untestable ?? []))]
   const hasPassed = checks.some(({ result }) => result === "passed")

@@ -4,10 +4,7 @@ import { getCapabilities, setCapabilities } from "./system-calls.ts"
 /** `_LINUX_CAPABILITY_VERSION_3` of linux/capability.h: two sets of 32 capabilities each. */
 const version = 0x20080522
 
-/**
- * Makes the calling thread's permitted capabilities effective. The image's Node.js binary has file capabilities, but not the
- * effective bit. With that bit, Node.js could not start in a container that lacks one of the capabilities.
- */
+/** Activates the Linux capabilities that the calling thread is permitted to use, such as NET_RAW. */
 export function enablePermittedCapabilities(): SyscallResult<void> {
   const header = Buffer.alloc(8)
   header.writeUInt32LE(version, 0)
@@ -15,6 +12,8 @@ export function enablePermittedCapabilities(): SyscallResult<void> {
   const sets = Buffer.alloc(24)
   const status = getCapabilities(header, sets)
   if (status < 0) return toSyscallFailure("cannot read the Linux capabilities of this thread", status)
+  // Copy the permitted set to the effective set.
+  // The image's Node.js binary starts with an empty effective set, so that it can run with fewer capabilities.
   for (const set of [0, 12]) sets.writeUInt32LE(sets.readUInt32LE(set + 4), set)
   const result = setCapabilities(header, sets)
   return result < 0

@@ -86,10 +86,7 @@ function acceptGossip(
   ]
 }
 
-/**
- * Returns BPF instructions that filter captured packets by port. Gossip packets are accepted. BGP and BFD packets continue at the
- * label `source`, where the caller must add instructions that check their IP addresses.
- */
+/** Returns BPF instructions that select gossip, BGP and BFD packets by port. Gossip packets are accepted at once. */
 const matchPorts = (layout: Layout, gossip: PacketCaptureFilter["gossip"]): readonly LabeledInstruction[] => [
   loadAt("byte", layout.protocol),
   jumpIfEqual(tcp, "ports"),
@@ -99,6 +96,7 @@ const matchPorts = (layout: Layout, gossip: PacketCaptureFilter["gossip"]): read
   loadAt("byte", layout.protocol, "routing"),
   jumpIfEqual(udp, "bfd"),
   layout.source.port,
+  // BGP and BFD packets jump to the label `source`. The caller must define that label and check the IP addresses there.
   jumpIfEqual(bgpPort, "source"),
   layout.destination.port,
   jumpIfEqual(bgpPort, "source", "refuse"),

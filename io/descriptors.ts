@@ -2,21 +2,23 @@ import fs from "node:fs"
 import { closeFileDescriptor } from "./system-calls.ts"
 
 /**
- * Tracks a worker's file descriptors in shared memory. The kernel does not close descriptors when a thread ends, so the
- * next worker closes them with `closeLeakedFileDescriptors`.
- *
- * A slot holds the descriptor plus one, or 0. A worker that is terminated between opening and recording a descriptor
- * leaks it.
+ * Records a worker thread's open file descriptors in shared memory, so that they can be closed after the thread dies.
  */
 export class FileDescriptorTable {
+  /** Each element holds a file descriptor plus one, or 0 if the element is free. */
   readonly #slots: Int32Array
 
   constructor(shared: SharedArrayBuffer) {
     this.#slots = new Int32Array(shared)
   }
 
-  /** Records an open file descriptor for cleanup. Returns false if no slot is free; the caller must then close the descriptor. */
+  /**
+   * Adds an open file descriptor to the table.
+   * Returns false if the table is full. The caller must then close the descriptor.
+   */
   keep(fd: number): boolean {
+    // The descriptor leaks if the thread is terminated before this line.
+    // The kernel does not close a thread's descriptors.
     return this.#replace(0, fd + 1)
   }
 

@@ -57,8 +57,8 @@ const readSysctl = (interfaceName: string, name: string): number =>
   Number(readFileSync(`/proc/sys/net/ipv4/conf/${interfaceName}/${name}`, "utf8"))
 
 /**
- * Returns whether the reverse path filter (`rp_filter`) accepts a packet with the source address `from` on this interface.
- * The destination `to` must be a local address, so that only the filter can make the kernel's route lookup fail.
+ * Returns whether the reverse path filter (`rp_filter`) accepts a packet from `from` on the given interface.
+ * @param to One of this host's addresses. Any other destination could be rejected for unrelated reasons.
  */
 function accepts(from: string, to: string, interfaceIndex: number): SyscallResult<boolean> {
   const operation = `cannot check whether the kernel's reverse path filter accepts packets from ${from}`

@@ -27,15 +27,16 @@ export function findRouterLinkLocalAddress(device: string): SyscallResult<string
 /** A Router Solicitation (RFC 4861 §4.1). The kernel adds the checksum. */
 const routerSolicitation = Uint8Array.of(133, 0, 0, 0, 0, 0, 0, 0)
 /**
- * An ICMPv6 Echo Request (RFC 4443 §4.1) that works around BIRD's Router Advertisements, which omit the router's MAC address.
- * With forwarding enabled, Linux drops them unless the router is already in the neighbor table.
- * The Echo Request makes the router send a Neighbor Solicitation, which adds the router to that table.
+ * An ICMPv6 Echo Request (RFC 4443 §4.1).
+ * It makes a router send a Neighbor Solicitation, which adds the router to the neighbor table.
  */
 const echoRequest = Uint8Array.of(128, 0, 0, 0, 0x42, 0x47, 0, 1)
 
 /** Sends a Router Solicitation without waiting for a reply. A router that replies appears in the neighbor table later. */
 function solicit(device: string, index: number): SyscallResult<void> {
   return withIcmpv6Socket(device, index, (socket) => {
+    // Ping the routers first, to learn their MACs.
+    // With forwarding on, Linux drops Router Advertisements from unknown neighbors that omit the MAC, as BIRD's do.
     socket.send(echoRequest, "ff02::2")
     return socket.send(routerSolicitation, "ff02::2")
   })

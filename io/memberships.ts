@@ -20,7 +20,10 @@ export class MulticastMemberships {
   readonly #packetFd: number
   readonly #interfaceIndex: number
   readonly #loop: Pick<SocketPollEventLoop, "descriptors">
-  /** The joined groups, by multicast MAC. For a solicited-node group, the value is the fd of the UDP socket that joined it. */
+  /**
+   * Maps the MAC of each joined multicast group to the UDP socket that triggers its MLD reports.
+   * Only solicited-node groups have a socket.
+   */
   readonly #joined = new Map<string, number | undefined>()
   /**
    * The UDP sockets that hold the multicast memberships, newest first. net.core.optmem_max limits each to a few hundred groups.

@@ -55,7 +55,7 @@ function decodeNeighbor(body: DataView): KernelNeighbor | undefined {
     address: formatIpAddressBytes(destination),
     interfaceIndex: body.getInt32(4, true),
     mac: mac?.length === 6 ? mac.slice() : new Uint8Array(0),
-    // NUD_NONE: resolution has not started.
+    // A neighbor entry without a state flag (NUD_NONE) has not been resolved yet, so report it as incomplete.
     state: state ?? "incomplete",
     isRouter: (body.getUint8(10) & netlinkNeighborFlag.router) !== 0,
     age: info === undefined || info.length < 4 ? 0 : Buffer.from(info).readUInt32LE(0),

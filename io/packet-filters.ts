@@ -128,13 +128,13 @@ const packetTypeOffset = 0xfffff004
 /** The packet type of a frame that is addressed to another host (PACKET_OTHERHOST in packet(7)). */
 const otherHost = 3
 
-/**
- * Returns BPF instructions that drop frames of other VLANs and hosts. A socket on `eth0` also receives the frames of upper
- * devices such as `eth0.100`. Frames of an unknown VLAN arrive without their tag, with the packet type PACKET_OTHERHOST.
- */
+/** Returns BPF instructions that drop a frame unless it belongs to the given interface and is meant for this host. */
 const buildInterfaceFilter = (interfaceIndex: number): readonly BpfInstruction[] => [
+  // Check the frame's interface, because a socket on `eth0` also receives the frames of VLAN devices such as
+  // `eth0.100`.
   [wordAt, 0, 0, interfaceIndexOffset],
   [jumpIfEqual, 0, 2, interfaceIndex],
+  // Check the packet type. Frames of an unconfigured VLAN arrive without their tag, marked as PACKET_OTHERHOST.
   [wordAt, 0, 0, packetTypeOffset],
   [jumpIfEqual, 0, 1, otherHost],
   refuse,

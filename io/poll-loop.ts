@@ -31,9 +31,8 @@ const maxWaitMs = 1000
 const maxPolled = 24
 
 /**
- * An event loop for sockets that Node cannot poll, for use in a worker thread. It calls `ppoll` on those sockets and on
- * libuv's descriptor, which signals messages and termination. `setTimeout` and `setImmediate` do not run during
- * `ppoll`, so the thread must use this loop's `timers` and `immediate`.
+ * A worker thread's event loop for sockets that Node.js cannot poll.
+ * It blocks in `ppoll`, which delays `setTimeout` and `setImmediate`.
  */
 export class SocketPollEventLoop {
   readonly descriptors: FileDescriptorTable
@@ -43,6 +42,7 @@ export class SocketPollEventLoop {
   readonly #timeout = new Uint8Array(16)
   /** The timeout of `ppoll`, viewed as a struct timespec. */
   readonly #timespec = new Uint32Array(this.#timeout.buffer)
+  /** libuv's file descriptor. It ends the wait in `ppoll` when the thread gets a message or is terminated. */
   readonly #wake = getEventLoopFileDescriptor()
   readonly #timers: Timer[] = []
   #immediates: { run: (() => void) | undefined }[] = []
@@ -54,7 +54,10 @@ export class SocketPollEventLoop {
     this.#layOut()
   }
 
-  /** Timers with sub-millisecond precision. Actors on this thread use them as `ActorEnvironment.timers`. */
+  /**
+   * Timers with sub-millisecond precision.
+   * Code on this thread, including actors, must use them in place of `setTimeout`.
+   */
   readonly timers = {
     after: (delayMs: number, run: () => unknown): CancelFunction => {
       const timer = { atMs: performance.now() + Math.max(0, delayMs), run }
@@ -67,7 +70,10 @@ export class SocketPollEventLoop {
     },
   }
 
-  /** Schedules a callback for the poll loop's next iteration. Actors on this thread use it as `ActorEnvironment.immediate`. */
+  /**
+   * Schedules a callback for the poll loop's next iteration.
+   * Code on this thread must use it in place of `setImmediate`.
+   */
   readonly immediate = (run: () => void): CancelFunction => {
     const entry: { run: (() => void) | undefined } = { run }
     this.#immediates.push(entry)
@@ -113,12 +119,13 @@ export class SocketPollEventLoop {
   }
 
   /**
-   * Polls the sockets repeatedly. Yields to Node's event loop only when that loop has work or after `maxWaitMs`, because yielding
-   * costs more than handling a packet. An exception in a callback ends the thread.
+   * Polls the sockets until Node's event loop needs a turn, then reschedules itself.
+   * An exception in a callback ends the thread.
    */
   readonly #run = (): void => {
     if (!this.#isRunning) return
     const endMs = performance.now() + maxWaitMs
+    // Yield to Node.js as rarely as possible, because yielding costs more than handling a packet.
     while (this.#pollOnce() && performance.now() < endMs);
     setImmediate(this.#run)
   }
@@ -152,7 +159,7 @@ export class SocketPollEventLoop {
     this.#timespec[2] = (waitMs - seconds * 1000) * 1e6
   }
 
-  /** Runs the due timers. Returns true if every callback returned "settled", meaning that it started no asynchronous work. */
+  /** Runs the timers that are due. Returns false if a timer's callback may have started asynchronous work. */
   #runDue(): boolean {
     const first = this.#timers[0]
     if (first === undefined) return true
@@ -160,6 +167,7 @@ export class SocketPollEventLoop {
     let isSettled = true
     for (let next = this.#timers[0]; next !== undefined && next.atMs <= nowMs; next = this.#timers[0]) {
       this.#timers.shift()
+      // A callback returns "settled" to declare that it started no asynchronous work.
       if (next.run() !== "settled") isSettled = false
     }
     return isSettled
@@ -185,13 +193,15 @@ export class SocketPollEventLoop {
   }
 }
 
-/**
- * Creates and starts the poll loop of the current worker thread. `descriptors` is a table of open file descriptors in shared
- * memory. Descriptors that a previous worker left open are closed first. Without the table, a terminated thread leaks sockets.
- */
+/** Creates and starts the socket polling loop of the current worker thread. */
 export function createSocketPollEventLoop(
+  /**
+   * Shared memory that records the thread's open file descriptors.
+   * If it is omitted, a terminated thread leaks its sockets.
+   */
   descriptors: SharedArrayBuffer = createSharedListOfOpenFileDescriptors(),
 ): SocketPollEventLoop {
+  // If this thread replaces a terminated one, close the descriptors that the old thread left open.
   closeLeakedFileDescriptors(descriptors)
   const loop = new SocketPollEventLoop(new FileDescriptorTable(descriptors))
   loop.start()

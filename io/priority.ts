@@ -23,11 +23,8 @@ export interface ThreadPriorityChange {
 }
 
 /**
- * Gives the calling thread the lowest real-time priority, so that it preempts all ordinary threads. A nice value would
- * apply only within the container's cgroup.
- *
- * A busy real-time thread could starve the node. Its CPU use is checked every second, and it is demoted temporarily if
- * that is too high.
+ * Gives the calling thread real-time priority.
+ * The thread loses that priority while it uses too much CPU, so that it cannot starve the node.
  */
 export class ThreadRealTimePriorityManager {
   readonly #timers: SocketPollEventLoop["timers"]
@@ -50,6 +47,8 @@ export class ThreadRealTimePriorityManager {
   /** Requests real-time priority. Without CAP_SYS_NICE, it returns EPERM and the priority is unchanged. */
   preferThisThread(): SyscallResult<void> {
     if (this.#cancelCheck !== undefined) return syscallSuccess
+    // Even the lowest real-time priority preempts all ordinary threads.
+    // A nice value would apply only within the container's cgroup.
     const result = this.#setPolicy(true)
     if (!result.ok) return result
     this.#scheduleCheck()
@@ -75,7 +74,9 @@ export class ThreadRealTimePriorityManager {
     const result = setThreadSchedulingPolicy(0, policy, Uint8Array.of(priority, 0, 0, 0))
     if (result < 0)
       return toSyscallFailure(
-        "cannot turn real-time scheduling on or off for a packet-handling thread, so it keeps its current priority",
+        isRealTime
+          ? "cannot give a packet-handling thread real-time priority"
+          : "cannot return a packet-handling thread to normal priority",
         result,
       )
     this.#isRealTime = isRealTime
@@ -96,8 +97,8 @@ export class ThreadRealTimePriorityManager {
     const isChanged = shouldBeRealTime !== this.#isRealTime && this.#setPolicy(shouldBeRealTime).ok
     if (isChanged) this.#onChange({ isRealTime: shouldBeRealTime, share })
     this.#scheduleCheck()
-    // Return "settled" to tell the event loop that this callback started no asynchronous work.
-    // A change of thread priority may have started some.
+    // "settled" tells the poll loop that no asynchronous work is pending.
+    // After a priority change, the change listener may have started such work.
     return isChanged ? undefined : "settled"
   }
 }
@@ -115,7 +116,7 @@ function readCpuTimeMs(): number {
 export function disableParallelGarbageCollection(): void {
   // Disable the helper threads for garbage collection of the young generation.
   v8.setFlagsFromString("--no-parallel-scavenge")
-  // Disable the helper threads that free Node's unused native objects.
-  // Despite its name, this flag does not affect the rest of garbage collection when it is set at run time.
+  // When set at run time, this flag only makes V8 free Node's native objects without helper threads.
+  // Other garbage collection is unchanged.
   v8.setFlagsFromString("--single-threaded-gc")
 }

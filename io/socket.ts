@@ -4,8 +4,8 @@ import { toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import { closeFileDescriptor, socket } from "./system-calls.ts"
 
 /**
- * Opens a socket that the caller must close with `descriptors.close`.
- * If the worker thread ends before that, the next worker finds the socket in `descriptors` and closes it.
+ * Opens a socket and records it in `descriptors`, so that it does not leak if the thread dies.
+ * Close it with `descriptors.close`.
  */
 export function openSocket(
   descriptors: FileDescriptorTable,

@@ -77,5 +77,5 @@ export function explainTcpConnectTimeout(
   ]
   if (hints.length === 0) return undefined
   const names = relevant.map(([name]) => name).join(", ")
-  return `${hints.join("; ")}. This host counted no TCP segments that were dropped for that reason. On the peer, check these kernel counters: ${names}`
+  return `${hints.join("; ")}. The kernel's counters of rejected TCP segments did not increase on this host. Check the same counters on the peer: ${names}`
 }

@@ -80,8 +80,8 @@ export async function runTestLabCommand(options: TestLabOptions): Promise<number
 }
 
 /**
- * Tries to give this process the permission to create network namespaces. Returns undefined on success. If the lab has to use a
- * simulated network instead, returns advice on how to get a real one.
+ * Gets permission to create network namespaces for the test lab (`troupe lab`).
+ * Returns undefined on success, or else advice for the user.
  */
 async function prepareNetwork({ network, bgp }: TestLabOptions): Promise<string | undefined> {
   const access =
@@ -96,6 +96,7 @@ async function prepareNetwork({ network, bgp }: TestLabOptions): Promise<string 
     throw new UserError(
       `Cannot create the network namespaces that --network real needs. To fix this, ${access.advice}.`,
     )
+  // Without network namespaces, the test lab falls back to a simulated network.
   return access.advice
 }
 
@@ -143,7 +144,7 @@ export async function runScriptedTestLabScenario(
   }
 }
 
-/** Reads the end of each log before the lab's directory is removed. */
+/** Returns the last 15 lines of each log file in the directory. */
 async function readLastLogLines(directory: string): Promise<string[]> {
   const { out } = await runProgram("sh", ["-c", 'cd "$0" && tail -n 15 *.log', directory])
   return out.trim().split("\n")

@@ -136,7 +136,7 @@ async function runBgpSteps(lab: TestLab, step: DemoStepRunner, victim: string) {
   const restartsPerCrash = lab.bgp === "native" ? 1 : 0
   const crashes = [
     [
-      `crash the speaker's handler of one BGP session on ${victim} and check that the router keeps the routes`,
+      `crash one BGP session of the speaker on ${victim} and check that the router keeps the routes`,
       "/speaker/bgp/router",
     ],
     [`crash the speaker's BGP thread on ${victim} and check that the router keeps the routes`, "/speaker/bgp"],
@@ -150,8 +150,7 @@ async function runBgpSteps(lab: TestLab, step: DemoStepRunner, victim: string) {
   return {
     shop,
     /**
-     * Checks that the BIRD router kept its routes through all crashes that the demo caused. Then deletes the Service, to prove
-     * that BIRD does log route changes.
+     * Checks that the BGP router kept its routes while speakers crashed, and removes them when the Service is deleted.
      */
     async end(): Promise<void> {
       await step("BGP routes survived the speaker crashes that this demo caused", () =>
@@ -161,6 +160,7 @@ async function runBgpSteps(lab: TestLab, step: DemoStepRunner, victim: string) {
         await step(`check that the router still routes ${prefix} to the nodes`, () =>
           actions.waitForBgpRoute(lab, prefix, names),
         )
+      // This step also proves that the router logs route changes. The earlier checks rely on that log.
       await step('delete the Service "shop" and check that its BGP routes are withdrawn', async () => {
         await lab.kube.remove(buildTestLabServiceManifest("shop"))
         return pollUntil("waiting for the router to remove the BGP routes of the deleted Service", 30_000, async () => {

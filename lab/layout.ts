@@ -1,17 +1,18 @@
 import { getTestLabDirectory } from "../admin/connect/local-labs.ts"
 
 /**
- * The names, addresses and files of a test lab (`troupe lab`).
- * The client, the router and the nodes share one switch (a Linux bridge). A second link connects the client directly to
- * the router, and carries the traffic to addresses that are announced by BGP.
+ * The names, addresses and files of a test lab (`troupe lab`). Its network looks like this:
  *
- * The lab cannot conflict with the machine's network: all interfaces are in network namespaces, and all addresses are
- * in documentation ranges (RFC 5737, RFC 3849).
+ *     client ──┬── switch (bridge) ──┬── node-1, node-2, node-3
+ *       │      │                     │
+ *       └──────┼───── router ────────┘
+ *        a second link, for the addresses announced by BGP
  */
 export interface TestLabTopology {
   readonly name: string
   /** The directory for sockets, kubeconfig and logs. It is removed when the lab stops. */
   readonly directory: string
+  /** The Linux bridge that connects the test lab's client, router and nodes. */
   readonly switch: TestLabHost
   readonly client: TestLabHost
   readonly router: TestLabHost
@@ -28,6 +29,10 @@ export interface TestLabHost {
   readonly address6: string
 }
 
+/**
+ * The test lab's subnets. They are documentation ranges (RFC 5737, RFC 3849), so they do not conflict with real
+ * networks.
+ */
 const subnets = {
   /** The subnet of the Ethernet segment that the nodes, the client and the router share. */
   lan: { cidr: "192.0.2.0/24", length: 24, length6: 64 },
@@ -37,7 +42,7 @@ const subnets = {
   /** The IPv4 range for the test lab's BGP pools. It is outside the subnet of the lab's nodes. */
   bgp: "198.51.100.0/24",
   bgp6: "2001:db8:2::/64",
-  /** A point-to-point link between the client and the router, in addition to the shared Ethernet segment. */
+  /** A direct link from the test lab's client to its router. It carries the traffic to addresses announced by BGP. */
   wan: { client: "203.0.113.2", router: "203.0.113.1", length: 30, cidr: "203.0.113.0/30" },
   wan6: { client: "2001:db8:3::2", router: "2001:db8:3::1", length: 64, cidr: "2001:db8:3::/64" },
 } as const

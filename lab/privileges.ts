@@ -49,12 +49,12 @@ export async function detectNetworkNamespaceAccess(): Promise<NetworkNamespaceAc
 }
 
 /**
- * Replaces this process by the same command in a new user and mount namespace. It stays in the machine's network namespace, so
- * that a browser can reach the dashboard and kubectl can reach the API server.
- * @throws {UserError} if the process cannot be replaced.
+ * Runs this process's command again in a new Linux user and mount namespace.
+ * @throws {UserError} if this process cannot be replaced.
  */
 export function restartThisProcessInUserNamespace(): never {
   const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)]
+  // Stay in the machine's network namespace, so that a browser can reach the dashboard and kubectl the API server.
   const unshare = ["unshare", ...userNamespaceFlags, "sh", "-ec", `${mountNetnsDirectory}; exec "$@"`, "-", ...command]
   const env = {
     ...process.env,

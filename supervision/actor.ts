@@ -63,13 +63,12 @@ export interface WorkerThreadActorSpec<Message, ParentMessage = never> {
   readonly started?: (child: ActorRef<Message>) => ParentMessage
 }
 
-/**
- * The code that a thread runs.
- * - `module`: runs the module at the file URL `url` in a worker thread. The module must call `runActorInThisThread`.
- *   `config` must support structured clone. If `config` is a promise, the worker starts after the promise resolves.
- * - `inline`: runs the actor in the current thread, for simulations.
- */
+/** The code that a thread runs: a module in a real worker thread or, in simulations, an actor in the current thread. */
 export type ThreadEntryPoint<Message> =
+  /**
+   * Starts a worker thread from the module at the file URL `url`. The module must call `runActorInThisThread`.
+   * `config` must support structured clone, or be a promise of such a value.
+   */
   | { readonly kind: "module"; readonly url: string; readonly config: unknown }
   | { readonly kind: "inline"; readonly actor: Actor<unknown, unknown, Message>; readonly config: unknown }
 

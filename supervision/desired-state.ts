@@ -5,29 +5,26 @@ import type { ActorContext } from "./actor.ts"
 import type { ActorRef } from "./reference.ts"
 
 /*
- * Replicates a map of desired state, such as the BGP routes to advertise, from one actor to others.
- * The owner keeps the map in a `VersionedMapPublisher`. Each other actor keeps a copy in a `VersionedMapReplica`.
+ * Copies a map, such as the BGP routes to advertise, from one actor to other actors.
+ * After the first full copy, only the changes are sent. A recipient that misses an update asks for a full copy:
  *
- * An update carries a version number and only the keys that changed. The full map is sent first, and after a restart. A
- * follower that notices a gap in the version numbers asks for the full map again.
+ *   owner ── full v1 ── v1→v2 ── (v2→v3 is lost) ── v3→v4 ──►  replica
+ *         ◄──────────────────── resync ──────────────────────
+ *         ── full v4 ───────────────────────────────────────►
  */
 
-/**
- * A message with the changes to a map, such as the BGP routes, from the actor that owns the map to actors that keep a
- * copy. It may also hold the whole map, and it can cross threads.
- */
+/** A message that updates another actor's copy of a map, such as the BGP routes. It can be sent between threads. */
 export interface VersionedMapUpdate<Settings, Key, Value> {
-  /** The actor that owns the desired state. When it restarts, it gets a new `uid` and its version numbers start over. */
+  /**
+   * The actor that sent this update. After a restart, the actor has a new `uid` and numbers its updates from 1 again.
+   */
   readonly owner: ActorRef<VersionedMapResyncRequest>
   /** The name of the map that this update applies to, such as `bgp-routes`. One actor can own several maps. */
   readonly topic: string
   /** The version of the desired state that this incremental update applies to. Absent if the update is a full copy. */
   readonly baseVersion?: number
   readonly version: number
-  /**
-   * Settings that are sent along with the map but belong to no single key, such as the BGP peers for a map of routes.
-   * Absent if the update carries only changes and these settings have not changed.
-   */
+  /** The settings that all entries share, such as the BGP peers for a list of routes. May be absent if unchanged. */
   readonly header?: Settings
   /** The map entries that changed, or all entries in a full update. An undefined value deletes the entry. */
   readonly entries: ReadonlyMap<Key, Value | undefined>
@@ -39,7 +36,7 @@ export interface VersionedMapResyncRequest {
   readonly topic: string
 }
 
-/** A copy of an actor's desired state. The actor's supervisor keeps it, so that the state survives a restart of the actor. */
+/** A backup of a map that an actor publishes, such as the BGP routes. Its supervisor keeps it across restarts. */
 export interface VersionedMapSnapshot<Settings, Key, Value> {
   readonly header: Settings
   readonly entries: ReadonlyMap<Key, Value>
@@ -48,10 +45,7 @@ export interface VersionedMapSnapshot<Settings, Key, Value> {
 /** How often the owner of a replicated map sends its version number, so that actors with a copy notice a lost update. */
 export const versionedMapSyncCheckIntervalMs = 10_000
 
-/**
- * A versioned key-value map that one actor owns and replicates to other actors with incremental updates. The `header` holds
- * settings that belong to no single key. Do not mutate the header or a value after setting it.
- */
+/** A map, such as the BGP routes to advertise, that records its changes so that they can be sent to other actors. */
 export class VersionedMapPublisher<Settings, Key, Value> {
   readonly #origin: Pick<VersionedMapUpdate<Settings, Key, Value>, "owner" | "topic">
   #entries = new Map<Key, Value>()
@@ -67,22 +61,19 @@ export class VersionedMapPublisher<Settings, Key, Value> {
     return this.#entries
   }
 
-  /**
-   * The settings that are sent along with this map's entries, such as the BGP peers for a map of routes.
-   * Undefined until the map is first committed or restored.
-   */
+  /** The settings that all entries share, such as the BGP peers for a list of routes. Initially undefined. */
   get header(): Settings | undefined {
     return this.#header
   }
 
-  /** True once this map has produced its first update for the actors that keep a copy. */
+  /** True once `commit` has been called at least once. */
   get isPublished(): boolean {
     return this.#version > 0
   }
 
   /**
-   * Sets a key, or deletes it if `value` is undefined. Does nothing if the value is unchanged. Before the actor handles its next
-   * message, it must call `commit` to turn the changes into an update.
+   * Sets a key, or deletes it if `value` is undefined. Do not mutate the value afterward.
+   * Call `commit` before the current message handler returns.
    */
   set(key: Key, value: Value | undefined): void {
     if (isDeepStrictEqual(this.#entries.get(key), value)) return
@@ -91,8 +82,8 @@ export class VersionedMapPublisher<Settings, Key, Value> {
   }
 
   /**
-   * Creates the next version of the desired state, and returns an update with the changes since the previous version. Returns
-   * undefined if nothing has changed. The first update contains the whole state.
+   * Returns a message with the changes since the last call, or undefined if there are none.
+   * @param header The settings that all entries share. Do not mutate them afterward.
    */
   commit(header: Settings): VersionedMapUpdate<Settings, Key, Value> | undefined {
     const entries = this.#changes
@@ -101,6 +92,7 @@ export class VersionedMapPublisher<Settings, Key, Value> {
     if (hasNewHeader) this.#header = header
     this.#changes = new Map()
     const baseVersion = this.#version++
+    // The first update contains all entries.
     if (baseVersion === 0) return this.fullUpdate()
     return omitUndefined({
       ...this.#origin,
@@ -111,24 +103,21 @@ export class VersionedMapPublisher<Settings, Key, Value> {
     })
   }
 
-  /** Returns an update that contains the whole desired state, or undefined if that state is not initialized yet. */
+  /** Returns a message that contains all entries of this map, or undefined if the map is not initialized yet. */
   fullUpdate(): VersionedMapUpdate<Settings, Key, Value> | undefined {
     if (this.#header === undefined) return undefined
     return { ...this.#origin, version: this.#version, header: this.#header, entries: new Map(this.#entries) }
   }
 
   /**
-   * Returns an update that carries only the map's version number. Its recipients use the number to detect a missed update.
-   * Returns undefined if the map has no version yet.
+   * Returns a message with only the current version number, so that actors that copy this map can detect a lost update.
    */
   versionCheck(): VersionedMapUpdate<Settings, Key, Value> | undefined {
     if (!this.isPublished) return undefined
     return { ...this.#origin, baseVersion: this.#version, version: this.#version, entries: new Map() }
   }
 
-  /**
-   * Refills this map from a saved copy after the actor that owns the map restarts. Call it before any update is sent.
-   */
+  /** Loads the entries from a backup after an actor restart. Call it before the first `commit`. */
   restore({ header, entries }: VersionedMapSnapshot<Settings, Key, Value>): void {
     this.#header = header
     this.#entries = new Map(entries)
@@ -147,17 +136,14 @@ export class VersionedMapReplica<Settings, Key, Value> {
     return this.#entries
   }
 
-  /**
-   * The settings that apply to the whole desired state, such as the BGP peers for a set of routes.
-   * Undefined until the first full update arrives.
-   */
+  /** The settings that all entries share, such as the BGP peers for a list of routes. Initially undefined. */
   get header(): Settings | undefined {
     return this.#header
   }
 
   /**
-   * Applies an update to this copy of another actor's map, and returns the changed keys with their previous values.
-   * Returns undefined if the update carries only a version number, or if an earlier update was missed.
+   * Applies an update message to this copy of a map. Returns the old values of the changed keys, or undefined if
+   * nothing was applied.
    */
   apply(
     update: VersionedMapUpdate<Settings, Key, Value>,
@@ -167,8 +153,7 @@ export class VersionedMapReplica<Settings, Key, Value> {
     const isFull = baseVersion === undefined
     const isVersionCheck = baseVersion === version
     if (!isFull && (owner.uid !== this.#ownerUid || baseVersion !== this.#version)) {
-      // An update was missed, so ask the map's owner for the whole map.
-      // While waiting, ask again only when the owner sends its version number, which it does every 10 seconds.
+      // An update was lost, so ask its sender for a full copy. Repeat the request at each periodic version check.
       if (!this.#isResyncing || isVersionCheck) context.send(owner, { kind: "resync", topic })
       this.#isResyncing = true
       return undefined
@@ -187,10 +172,7 @@ export class VersionedMapReplica<Settings, Key, Value> {
     return previous
   }
 
-  /**
-   * Returns a backup of the desired state, so that the actor that publishes the state can recover after a restart.
-   * Returns undefined until the first full update arrives.
-   */
+  /** Returns a backup of this map's entries and settings, or undefined if no data has arrived yet. */
   save(): VersionedMapSnapshot<Settings, Key, Value> | undefined {
     return this.#header === undefined ? undefined : { header: this.#header, entries: new Map(this.#entries) }
   }

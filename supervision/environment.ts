@@ -44,8 +44,8 @@ interface Clock {
 
 interface Timers {
   /**
-   * Calls `run` after the delay. As an optimization, `run` may return `"settled"` if it started no asynchronous work.
-   * A thread that polls its own sockets can then skip a turn of the Node.js event loop.
+   * Calls `run` after the delay. `run` may return `"settled"` to signal that it started no asynchronous work, which
+   * saves CPU time.
    */
   after(delayMs: number, run: () => unknown): CancelFunction
 }
@@ -67,7 +67,7 @@ export interface SocketApi {
   readonly supportsTcpMd5?: boolean
   /** True if `connectTcp` supports TCP-AO (RFC 5925). */
   readonly supportsTcpAo?: boolean
-  /** True if `connectTcp` supports `device`, `ttl` and `minimumTtl`. */
+  /** True if `connectTcp` supports `device`, `ttl`, `minimumTtl` and `unnumbered`. */
   readonly supportsTcpRouting?: boolean
   /**
    * Sends an ICMPv6 message to ff02::1 from the device's link-local address, with hop limit 255. The kernel adds the
@@ -131,8 +131,7 @@ export interface TcpConnectOptions extends IpAndPort {
   /** The TCP-AO key (RFC 5925). It requires `SocketApi.supportsTcpAo`, and must not appear in logs or errors. */
   readonly authentication?: TcpAoMasterKeyTuple
   /**
-   * True for BGP unnumbered: the socket connects to the router that is discovered on the interface `device`, and `address`
-   * only names the peer. Requires `supportsTcpRouting`.
+   * True for BGP unnumbered: the socket ignores the given address, and connects to the router found on the interface.
    */
   readonly unnumbered?: boolean
   /** Binds the socket to this interface or VRF. It is also the zone of a link-local address. */

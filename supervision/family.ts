@@ -10,8 +10,7 @@ import {
 } from "./policy.ts"
 
 /**
- * How long a supervisor waits for one child actor to start before it starts the next one anyway. This limit applies only to the
- * `one_for_one` strategy, in which children do not depend on each other.
+ * How long a supervisor waits for a child actor to start before it starts the next, if the children are independent.
  */
 const siblingWaitMs = 5_000
 
@@ -283,8 +282,7 @@ export class ChildActorSupervisor {
 }
 
 /**
- * Follows the chain of predecessors from the given actor, and returns the first actor that has not exited.
- * The result may be the given actor itself.
+ * Returns the given actor if it has not exited. Otherwise, returns the latest earlier instance that is still stopping.
  */
 function findLivePredecessor(cell: ActorInstance | undefined): ActorInstance | undefined {
   while (cell?.phase === "dead") cell = cell.predecessor

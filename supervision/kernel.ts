@@ -39,7 +39,7 @@ export interface ActorRuntimeOptions {
   readonly log: Log
   readonly deadLetter?: ((letter: UndeliveredActorMessage) => void) | undefined
   readonly crashed?: ((path: string, error: string) => void) | undefined
-  /** The path in the actor tree under which this thread's actors run, such as `/speaker`. Empty in the main thread. */
+  /** The prefix of all actor paths in this worker thread, such as `/speaker`. The main thread has no prefix. */
   readonly base: string
   /** The first unique actor ID (`uid`) that this thread assigns. Each thread uses a different range of IDs. */
   readonly uidBase: number
@@ -181,14 +181,14 @@ export class ActorRuntime {
   }
 
   /**
-   * Sends a request and awaits the reply, the target's exit or the timeout. While the request is open, the set `pending` holds a
-   * function that cancels it.
+   * Sends a request to an actor and waits for the reply. The request fails if the actor exits or the timeout expires.
    */
   ask<M, R>(
     from: string,
     to: ActorRef<M>,
     createRequest: (replyTo: ActorRef<R>) => M,
     timeoutMs: number,
+    /** The functions that cancel the caller's open requests. This request adds its own until it ends. */
     pending: Set<CancelFunction>,
   ): Promise<ActorRequestResult<R>> {
     return new Promise((resolve) => {

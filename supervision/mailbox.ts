@@ -3,13 +3,9 @@ import { Fifo } from "./fifo.ts"
 
 export const defaultMailboxLimits: ActorMailboxLimits = { capacity: 10_000, overflow: "drop-newest" }
 
-/**
- * A notification from the runtime to an actor that a timer fired, a watched actor exited, or a child started. The message is
- * built on delivery, so a timer that was cancelled in the meantime delivers nothing. Notifications do not count against the
- * mailbox's capacity.
- */
+/** A notification to an actor that a timer fired, a watched actor exited, or a child actor started. */
 export interface ActorTimerOrLifecycleEvent {
-  /** Builds the message to deliver to the actor. Returns undefined if the timer or watch was canceled in the meantime. */
+  /** Returns the message that the actor receives for this event, or undefined if the actor has canceled the event. */
   open(): { readonly message: unknown } | undefined
 }
 
@@ -27,7 +23,7 @@ export class ActorMailbox {
   readonly #shouldDropOldest: boolean
   readonly #ordinary = new Fifo<unknown>()
   #urgent: Fifo<unknown> | undefined
-  /** The number of actor system messages, such as timer events, in the non-urgent queue. They do not count toward `capacity`. */
+  /** The number of queued timer and lifecycle events. They do not count toward the mailbox's size limit. */
   #systemMessages = 0
 
   constructor(limits: ActorMailboxLimits = defaultMailboxLimits) {
@@ -79,7 +75,7 @@ export class ActorMailbox {
     }
   }
 
-  /** Drops the oldest message, but skips runtime notifications such as timer events. Those move to the back of the queue. */
+  /** Drops the oldest message in the queue. Timer and lifecycle events are never dropped. */
   #dropOldestMessage(lane: Fifo<unknown>): { readonly dropped: unknown } | undefined {
     for (let count = lane.length; count > 0; count--) {
       const item = lane.shift()

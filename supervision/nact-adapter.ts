@@ -107,12 +107,10 @@ export class AdapterForNactActorLibrary {
     )
   }
 
-  /**
-   * Creates a proxy for a recipient that the actor library nact cannot reach by itself. Such a recipient is an actor in another
-   * thread, an actor that has exited, or a caller that is waiting for a reply.
-   */
+  /** Wraps a reference to an actor, so that the actor library (nact) can send to it even if it is not a local actor. */
   #createProxy(to: ActorRef<unknown>): Target {
     return {
+      // The recipient is an actor in another thread, an actor that has exited, or a caller that waits for a reply.
       dispatch: (message) => this.#kernel.deliver(to, message, false),
       query: (message, timeoutMs) => this.query(to, message, timeoutMs),
       stop: () => void this.#kernel.kill(to.path, "stopped"),

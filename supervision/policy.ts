@@ -35,8 +35,7 @@ export type ActorSupervisorAction =
   | { readonly kind: "give-up"; readonly error: string }
 
 /**
- * Decides which child actors to stop and restart after child `id` has exited. The caller performs the returned actions. For a
- * `start` action, the caller must also set `child.failures = action.failures`, so that the back-off grows with each restart.
+ * Decides which child actors to stop and restart after child `id` has exited. The caller performs the returned actions.
  */
 export function planRestartsAfterActorExit(
   supervisor: ActorSupervisorState,
@@ -70,6 +69,7 @@ export function planRestartsAfterActorExit(
     kind: "start",
     ids: starting,
     afterMs: computeBackoffMs(policy.backoff, failures, random),
+    // The caller must store this count in the child's `failures`, so that the back-off grows with each restart.
     failures: failures + 1,
   })
   return [{ ...supervisor, recentMs: counted }, effects]

@@ -23,7 +23,9 @@ interface UnconnectedTcpSocket {
 }
 export type TcpSocketFactory = (to: TcpConnectOptions) => Result<UnconnectedTcpSocket, NetworkError>
 
-/** Creates a `connectTcp` that uses sockets from `prepare`, which can set options that Node lacks. */
+/**
+ * Creates a function that opens TCP connections with custom sockets, for options that Node.js lacks, such as TCP MD5.
+ */
 export const createTcpConnectFunction =
   (prepare: TcpSocketFactory): SocketApi["connectTcp"] =>
   (to, callbacks) => {

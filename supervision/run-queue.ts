@@ -54,12 +54,10 @@ export class ActorRunQueue {
     this.#arm()
   }
 
-  /**
-   * Returns true if the current time slice has time left for another message. While messages are handled quickly, the clock is
-   * read only every few messages, because reading it takes longer than handling a typical message.
-   */
+  /** Returns true if this thread's actors may handle another message before they must yield to the event loop. */
   mayContinue(): boolean {
     if (this.#environment.shouldInterleave === true || this.#isSliceOver) return false
+    // Read the clock only every few messages, because reading it takes longer than handling a typical message.
     if (--this.#untilCheck > 0) return true
     const nowMs = this.#environment.clock.monotonicMs()
     // Choose how many messages to handle before reading the clock again: only one if the recent messages were slow.

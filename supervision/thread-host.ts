@@ -248,8 +248,9 @@ class ThreadHost {
     const { link } = this
     if (link === undefined || this.#exit !== undefined) return undefined
     return new Promise((resolve) => {
-      // After the timeout, wait one more event loop iteration. The worker may have replied while this thread was blocked.
       const { environment } = this.#kernel
+      // If the worker thread does not reply in time, give up one event loop turn later. Its reply may already be
+      // queued.
       const cancel = environment.timers.after(snapshotMs, () => void environment.immediate(() => resolve(undefined)))
       void link.snapshot().then((tree) => {
         cancel()

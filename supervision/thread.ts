@@ -14,19 +14,19 @@ export interface WorkerThreadOptions<Config> {
 }
 
 /**
- * Runs an actor as the root of this worker thread. Call it once, in the module that `spawnThread` names. An uncaught
- * exception in the worker is a crash of that actor.
- *
- * This function must not use Node.js timers, because they cannot fire while the thread is blocked in a system call.
+ * Runs an actor as the root of this worker thread. Call it once. An uncaught exception crashes the actor.
  * @throws {Error} if it is called in the main thread.
  */
 export function runActorInThisThread<Config, State, Message>(
   actor: Actor<NoInfer<Config>, State, Message>,
   options: WorkerThreadOptions<Config>,
 ): void {
+  // Do not use Node.js timers in this function. They cannot fire while the thread is blocked in a system call.
   const port = parentPort
   if (isMainThread || port === null)
-    throw new Error("runActorInThisThread must be called in a module that spawnThread starts")
+    throw new Error(
+      "internal error: runActorInThisThread was called in the main thread, but it requires a worker thread",
+    )
   const startData = workerData as WorkerThreadStartupData
   const { thread, path, uid, uidBase, shutdownMs } = startData
   const config = startData.config as Config

@@ -41,10 +41,7 @@ interface AddressProbeState {
 
 const detectTimeoutMs = 2_000
 
-/**
- * At the controller's request, checks by ARP or NDP whether an address is already in use. The probe thread and the ConfigMap
- * watch run only while a pool has the annotation `troupe.dev/probe-before-assign`.
- */
+/** Checks by ARP or NDP whether another host already uses an address, when the controller asks this node to do so. */
 export const addressConflictProbeActor: Actor<AddressConflictProbeConfig, AddressProbeState, Message> = {
   kind: "address-probe",
   supervision: {
@@ -79,6 +76,7 @@ export const addressConflictProbeActor: Actor<AddressConflictProbeConfig, Addres
 
 function setEnabled(state: AddressProbeState, isEnabled: boolean, context: ActorContext<Message>): void {
   const { config, active } = state
+  // Run the probe thread and watch for requests only while a pool has the annotation `troupe.dev/probe-before-assign`.
   if (isEnabled) {
     state.active ??= {
       detector: context.spawnThread({
@@ -98,10 +96,11 @@ function setEnabled(state: AddressProbeState, isEnabled: boolean, context: Actor
   }
 }
 
-/** Runs a new address conflict probe that the controller requested from this node. A ConfigMap carries request and result. */
+/** Checks whether an address is already in use, if the controller has sent this node a new request to do so. */
 async function handleRequest(state: AddressProbeState, context: ActorContext<Message>): Promise<void> {
   const { config, active, data } = state
   const { nodeName, store } = config
+  // The controller writes its request to a ConfigMap. This node writes its result to the same ConfigMap.
   const request = decodeAddressConflictProbeRequest(data)
   if (state.isBusy || !active?.isReady || !request?.nodes.includes(nodeName)) return
   if (request.id === state.lastRequestId || decodeNodeAddressConflictProbeResult(data, request, nodeName) !== undefined)

@@ -18,7 +18,7 @@ import type { PoolAddressCounts } from "../../decisions/allocation/pool-allocato
 import type { ConfigMapStore } from "../../config/config-map-store.ts"
 import { ServiceReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
 import { AddressReservationTracker } from "../../decisions/allocation/reservations.ts"
-import { AddressConflictProbeCoordinator } from "./probe-coordinator.ts"
+import { AddressConflictProbeScheduler } from "./probe-coordinator.ts"
 import type { IpReservationStore } from "./retention-sync.ts"
 
 /** The settings of the address allocator, and references to the actors that it sends messages to. */
@@ -102,13 +102,15 @@ export interface AllocatorState {
    * have synced, or if address retention is off.
    */
   retentionSync: IpReservationStore | undefined
-  readonly probes: AddressConflictProbeCoordinator | undefined
+  readonly probes: AddressConflictProbeScheduler | undefined
   /**
-   * The Services that wait for a missing IPAddressPool, to get their previous address back. Set only for a few seconds
-   * after any pool is created, because more pools may follow.
+   * The Services that wait for the IPAddressPool of their previous address to be recreated. Undefined while no new
+   * pools are expected.
    */
   waitingForPool: Set<ServiceKey> | undefined
-  /** The Services whose actor crashed during a reconcile, each with the kind of reconcile to retry. */
+  /**
+   * The Services to reconcile again because their actor crashed. Each value is the mode of the interrupted reconcile.
+   */
   readonly crashed: Map<ServiceKey, ServiceReconcileRequest["mode"]>
   /** The Services to reconcile again shortly, because the actor that manages an address pool was restarting. */
   readonly stalled: Set<ServiceKey>
@@ -116,7 +118,7 @@ export interface AllocatorState {
   reconciles: number
   /** The work queue metrics of Service reconciles. */
   readonly deciding: WorkQueueMetricsRecorder
-  /** The work queue metrics of pool configuration updates. */
+  /** Records how often the allocator applies a new IPAddressPool configuration, and how long that takes. */
   readonly configuring: WorkQueueMetricsRecorder
   /** The number of Service changes and configuration changes that the allocator has received. */
   updates: number
@@ -133,7 +135,7 @@ export function createAllocatorState(config: AllocatorConfig, context: Allocator
     config,
     reservations,
     retentionSync: undefined,
-    probes: config.probeStore && new AddressConflictProbeCoordinator(config.probeStore, reservations, context),
+    probes: config.probeStore && new AddressConflictProbeScheduler(config.probeStore, reservations, context),
     waitingForPool: undefined,
     pools: new Map(),
     directory: { definitions: new Map(), refs: new Map(), exhausted: new Set() },

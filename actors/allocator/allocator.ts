@@ -127,7 +127,7 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
     case "speaker-pods":
     case "service-reports":
     case "silent-nodes":
-      // The allocator does not watch endpoints, Nodes, speaker Pods or the speakers' reports.
+      // Ignore these messages. The allocator does not subscribe to them.
       return
     default:
       return message satisfies never

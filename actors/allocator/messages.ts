@@ -28,14 +28,22 @@ import type { ConfigMapData } from "../../config/config-map-store.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 
 /*
- * This file defines the messages between the controller's actors that assign addresses. The allocator actor watches
- * Services and tells each Service's actor when to reconcile. The Service's actor requests addresses from the actors
- * that manage the IPAddressPools. It sends the resulting status to the writer actor, which updates the API server.
+ * The messages that the controller's actors exchange to assign addresses to Services:
+ *
+ *   api ──service, configuration──► allocator ──start-allocating, reserve, release──► pools/<name>
+ *                                       │                                              ▲
+ *                                   reconcile                             request, mark-in-use, release
+ *                                       ▼                                              │
+ *                                  services/<ns>/<name> ───────────────────────────────┘
+ *                                       │
+ *                                  desire, settled, event ──► writer ──► Kubernetes API
  */
 
 /** Messages to a pool actor, the only place where the pool's addresses are assigned. */
 export type PoolAllocatorActorMessage =
-  /** Allows the pool to assign free addresses. Sent once the addresses that Services already have are registered. */
+  /**
+   * Tells an address pool that all existing assignments are registered, so the pool may start to assign free addresses.
+   */
   | { readonly kind: "start-allocating" }
   /** Updates the addresses that the pool avoids: those reserved for their previous owner, and those in use elsewhere. */
   | { readonly kind: "reserve"; readonly reservations: ReservationsByAddress }
@@ -72,7 +80,10 @@ export interface ServiceReconcileRequest {
   readonly replyTo: ActorRef<ServiceReconcileResult>
 }
 
-/** A snapshot of the active address pools and their actors. It is replaced when a pool changes or runs out of addresses. */
+/**
+ * An immutable snapshot of the active IPAddressPools: their definitions, the actors that manage them, and which pools
+ * are full.
+ */
 export interface ConfiguredAddressPools {
   readonly definitions: ReadonlyMap<string, ValidatedAddressPool>
   readonly refs: ReadonlyMap<string, ActorRef<PoolAllocatorActorMessage>>
@@ -86,7 +97,8 @@ export interface ServiceReconcileResult {
   readonly kind: "done" | "retry"
   readonly assignment: AddressAssignmentGroupedByPool | undefined
   /**
-   * True if `assignment` is complete. After a crash or a timeout, the Service may have addresses that are not listed.
+   * True if this result lists all of the Service's addresses. False if some may be missing because an actor crashed or
+   * a request timed out.
    */
   readonly isCertain: boolean
   /** True if the Service released an address, a port or a sharing key that other Services may be waiting for. */
@@ -98,7 +110,10 @@ export interface ServiceReconcileResult {
 export type ServiceStatusWriterMessage =
   /** Sets the desired status of a Service, replacing any earlier one. */
   | { readonly kind: "desire"; readonly service: ParsedService; readonly desired: DesiredServiceStatus }
-  /** Forgets a Service's pending status write, because the watch already shows that status or a newer one. */
+  /**
+   * Reports that the watched Service now shows the controller's last status update, or a newer one. The update can be
+   * forgotten.
+   */
   | { readonly kind: "settled"; readonly key: ServiceKey }
   | {
       readonly kind: "pending-write"
@@ -146,7 +161,7 @@ export type AllocatorInternalMessage =
   | { readonly kind: "retry" | "pool-statuses-due" }
   | { readonly kind: "pool-wait-over" | "retention-due" | "probe-timeout" | "probe-expiry" }
   | { readonly kind: "probe-results"; readonly data: ConfigMapData }
-  /** Does nothing itself. After every message, including this one, the allocator starts any pending work. */
+  /** Wakes the allocator so that it starts any pending work, for example after a ConfigMap request has finished. */
   | { readonly kind: "wake" }
 
 export type AllocatorContext = ActorContext<AllocatorMessage | AllocatorInternalMessage>
@@ -185,8 +200,8 @@ export interface AllocatorMetrics {
     readonly errors: readonly ValidationError[]
   }
   /**
-   * True once all existing Services have been reconciled. Also true if the controller has seen only invalid configurations,
-   * because its admission webhook must be reachable to accept the fix.
+   * True once all existing Services have been reconciled. Also true if every configuration so far was invalid, so that
+   * the admission webhook can accept a fix.
    */
   readonly isReady: boolean
 }

@@ -11,8 +11,7 @@ import { findIpsTakenByNodesAndBgpPeers } from "../../decisions/allocation/addre
 import { shouldProbeIpBeforeAssigning } from "../../config/pools.ts"
 
 /**
- * How long after the creation of an IPAddressPool the controller expects more pools, as in a restore from a backup.
- * During this time, a Service whose previous pool is still missing does not get an address from another pool.
+ * How long to wait for more IPAddressPools after one is created. A restore from a backup creates the pools one by one.
  */
 const poolWaitMs = 5_000
 
@@ -49,6 +48,8 @@ export function applyPoolConfiguration(
     return context.log.debug(message, { event: message })
   }
   if (pools.keys().some((name) => state.snapshot?.has(name) === false)) {
+    // More pools may follow. Until the timer fires, a Service waits for the pool of its previous address instead of
+    // using another pool.
     state.waitingForPool ??= new Set()
     context.timers.set("pool-wait", poolWaitMs, { kind: "pool-wait-over" })
   }

@@ -35,7 +35,7 @@ export interface CompletedAddressConflictProbe {
  * Asks speakers to check by ARP or NDP that an address is unused before it is assigned (`troupe.dev/probe-before-assign`). Only
  * one address is probed at a time.
  */
-export class AddressConflictProbeCoordinator {
+export class AddressConflictProbeScheduler {
   readonly counts = { free: 0, conflict: 0, timeout: 0 }
   readonly #store: ConfigMapStore
   readonly #reservations: AddressReservationTracker
@@ -89,15 +89,13 @@ export class AddressConflictProbeCoordinator {
     return this.#timedOut.delete(key)
   }
 
-  /**
-   * Exempts an address from the ARP or NDP conflict probe by recording it as free. Call it before a Service releases the address:
-   * a speaker may still answer for the address, and a probe would mistake that for a conflict.
-   */
+  /** Skips the ARP or NDP conflict probe for an address. Call this method before a Service releases the address. */
   exempt(address: Ip): void {
+    // A speaker may still answer for a released address, and a probe would mistake that answer for a conflict.
     this.#setResult(address, { kind: "free" })
   }
 
-  /** Starts the next address conflict probe if none is running. Updates the ConfigMap that passes probe requests to speakers. */
+  /** Asks the speakers to check whether the next queued address is already in use, unless such a check is running. */
   advance(): void {
     const context = this.#context
     const [address] = this.#waiting.values()
@@ -106,6 +104,7 @@ export class AddressConflictProbeCoordinator {
       this.#hasChanges = true
       context.timers.set("probe", timeoutMs, { kind: "probe-timeout" })
     }
+    // Write the probe request and the known address conflicts to the ConfigMap that the speakers watch.
     if (!this.#hasChanges || this.#writing !== undefined) return
     this.#hasChanges = false
     const conflicts = new Map<Ip, string>()
@@ -124,8 +123,8 @@ export class AddressConflictProbeCoordinator {
   }
 
   /**
-   * Checks whether the speakers have finished probing an address for conflicts by ARP or NDP, and returns the result if
-   * so. `data` is the ConfigMap in which the speakers report. Pass "timeout" to stop waiting for more reports.
+   * Returns the result of the running address conflict probe once it has finished. Pass the speakers' latest replies,
+   * or "timeout" to stop waiting.
    */
   evaluate(data: ConfigMapData | "timeout"): CompletedAddressConflictProbe | undefined {
     if (data !== "timeout") this.#data = data
@@ -144,8 +143,8 @@ export class AddressConflictProbeCoordinator {
 
   /** Removes expired results of address conflict probes. Returns true if a removed result was a conflict. */
   expire(): boolean {
-    // Keep all results while probes are pending, so that a long search for a free address never probes an address
-    // twice.
+    // No probe result expires while address conflict probes are pending. Otherwise a long search for a free address
+    // could probe the same address twice.
     if (this.#request !== undefined || this.#waiting.size > 0) return false
     const nowMs = this.#context.environment.clock.monotonicMs()
     const expired = [...this.#results].filter(([, { untilMs }]) => untilMs <= nowMs)
@@ -157,18 +156,18 @@ export class AddressConflictProbeCoordinator {
     await Promise.all([this.#watch?.stop(), this.#writing])
   }
 
-  /**
-   * Ends an address conflict probe. `status` is undefined if no speaker could run the probe. In that case, all waiting Services
-   * get their addresses without a probe, instead of timing out one after another.
-   */
+  /** Ends the check whether an address is already in use, and returns the Services that can stop waiting. */
   #finish(
     { address }: AddressConflictProbeRequest,
+    /** The result of the address conflict probe. Undefined if no speaker could run the probe. */
     status: AddressConflictProbeResult | undefined,
   ): CompletedAddressConflictProbe {
     this.#request = undefined
     this.#context.timers.cancel("probe")
     this.counts[status?.kind ?? "timeout"]++
     this.#setResult(address, status)
+    // If no speaker could probe the address, let all queued Services skip their probes instead of timing out one by
+    // one.
     const services = [...this.#waiting].flatMap(([key, ip]) => (status === undefined || ip === address ? key : []))
     for (const key of services) {
       this.#waiting.delete(key)
@@ -213,10 +212,11 @@ export class AddressConflictProbeCoordinator {
 }
 
 /**
- * Measures how far `address` is from the node's nearest internal IP, as the number of bits after their common prefix. A small
- * number suggests that the node is in the same subnet.
+ * Returns the distance in bits from `address` to the node's closest internal IP. A small distance suggests that both
+ * are in the same subnet.
  */
 function countDistanceBits({ internalIPs }: ParsedNode, address: Ip): number {
   const own = internalIPs.filter((ip) => getIpFamily(ip) === getIpFamily(address))
+  // The distance between two IP addresses is the address length minus the length of their common prefix.
   return Math.min(128, ...own.map((ip) => (ipToNumber(ip) ^ ipToNumber(address)).toString(2).length))
 }

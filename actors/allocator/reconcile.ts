@@ -18,18 +18,12 @@ import type { AddressAllocationHints } from "../../decisions/allocation/reservat
 import { findAddressAwaitingConflictProbe } from "../../decisions/allocation/reasons.ts"
 import { parseIp } from "../../protocols/ip.ts"
 
-/*
- * Services are reconciled one at a time, which makes allocation deterministic. Whenever the record of an
- * IPAddressPool's usage is rebuilt, existing addresses are marked as in use before any new address is assigned.
- */
+/* The controller reconciles one Service at a time, so that address allocation is deterministic. */
 
 const reconcileTimeoutMs = 60_000
 const retryMs = 100
 
-/**
- * Requeues the Services that a change to the IPAddressPools in `changedPools` may affect. The addresses that these Services
- * already have are first marked as allocated in the pools. Then the Services are reconciled.
- */
+/** Queues a reconcile of each Service that a change to the given IPAddressPools may affect. */
 export function startAllocatorResync(state: AllocatorState, changedPools: ReadonlySet<string> | "everything"): void {
   const affected = state.services.entries().filter(([key, { last }]) => {
     if (changedPools === "everything" || state.adopting.has(key) || state.running?.key === key) return true
@@ -37,6 +31,8 @@ export function startAllocatorResync(state: AllocatorState, changedPools: Readon
   })
   const keys = sortServicesByAddressCount(affected)
   invalidateExhaustedPoolCache(state)
+  // A new or restarted pool actor knows no assignments. Mark the Services' existing addresses as in use before
+  // assigning any.
   state.phase = "adopting"
   state.adopting = new Set(keys)
   const queued = [...state.converging]
@@ -66,11 +62,13 @@ export function reconcileNextService(state: AllocatorState, context: AllocatorCo
   if (state.phase === "adopting") {
     const [key] = state.adopting
     if (key !== undefined) return startReconcile(state, key, "adopt", context)
-    // Do not assign new addresses yet if a crash kept a Service's existing addresses from being marked as in use.
+    // Wait until every Service's existing addresses are marked as in use. A Service whose actor crashed must repeat
+    // that step.
     if ([...state.crashed.values()].includes("adopt")) return
     state.phase = "serving"
     state.reservations.markAllChanged()
-    // Re-sort the allocation queue, so that recreated Services get their previous addresses before new Services choose.
+    // Queue each Service again to update its priority. Recreated Services must get their previous addresses before new
+    // Services can take them.
     for (const key of Array.from(state.converging)) enqueueServiceForAllocation(state, key)
     for (const { incarnation } of pools.values())
       if (incarnation) context.send(incarnation, { kind: "start-allocating" })
@@ -83,7 +81,10 @@ export function reconcileNextService(state: AllocatorState, context: AllocatorCo
   context.log.info("initial sync complete", { services: state.services.size })
 }
 
-/** Defers a Service's allocation if the pool of its previous address is missing but may appear soon. Returns true if deferred. */
+/**
+ * Postpones a Service's allocation to wait for the IPAddressPool of its previous address to be recreated. Returns true
+ * if postponed.
+ */
 function deferForPool(state: AllocatorState, key: ServiceKey): boolean {
   const { waitingForPool, reservations, directory } = state
   const service = state.services.get(key)?.service
@@ -101,8 +102,8 @@ function sendReservations({ reservations: all, directory }: AllocatorState, cont
 }
 
 /**
- * Exempts a Service's current addresses from the ARP or NDP check that an address is unused. The cluster's own speakers
- * may answer for those addresses, which would look like a conflict.
+ * Skips the ARP or NDP conflict probe for a Service's current addresses. A speaker's own reply would look like a
+ * conflict.
  */
 export function skipConflictProbeForCurrentAddresses(state: AllocatorState, service: ServiceAllocationState): void {
   const { probes, directory } = state
@@ -110,10 +111,7 @@ export function skipConflictProbeForCurrentAddresses(state: AllocatorState, serv
     if (directory.definitions.get(pool)?.probeBeforeAssign) for (const address of addresses) probes?.exempt(address)
 }
 
-/**
- * Prepares a Service's address allocation, and returns extra inputs for it, such as the Service's previous addresses.
- * Also updates each pool's list of addresses that are reserved or in use by other hosts.
- */
+/** Returns the hints for choosing a Service's address, such as the addresses that the Service had before. */
 function prepareDecision(
   state: AllocatorState,
   entry: ServiceAllocationState,
@@ -123,6 +121,7 @@ function prepareDecision(
   const { service } = entry
   state.deciding.begin(service.key)
   skipConflictProbeForCurrentAddresses(state, entry)
+  // Tell the IPAddressPools which addresses to avoid: those that are reserved, and those that other hosts use.
   sendReservations(state, context)
   const hints = reservations.getHints(service)
   return probes ? { ...hints, probing: probes.takeTimeout(service.key) ? "timed-out" : "required" } : hints
@@ -171,7 +170,7 @@ export function onServiceReconciled(
   const entry = state.services.get(key)
   if (entry === undefined) return
   if (outcome === undefined) {
-    // The failed reconcile may have freed an address, so a pool that was full may have room again.
+    // The reconcile may have released an address before it failed, so forget which pools were full.
     invalidateExhaustedPoolCache(state)
     if (entry.last !== undefined) entry.last = { ...entry.last, isCertain: false }
     if (!hasTimedOut) state.crashed.set(key, mode)

@@ -21,9 +21,8 @@ const maxInitialReads = 3
 const fields = { op: "addressRetention", configMap: serviceIpReservationsConfigMapName }
 
 /**
- * Saves retained addresses (those reserved for their former Services) in a ConfigMap, and loads them from it. Writes are
- * batched and conditional on the resource version. Changes by other writers are merged. Allocation continues if a request
- * fails.
+ * Stores the previous addresses of Services in a ConfigMap, and loads them after a restart. Address allocation
+ * continues if a request fails.
  */
 export class IpReservationStore {
   /** True once the ConfigMap with each Service's last addresses has been read, or reading it has failed repeatedly. */
@@ -39,8 +38,8 @@ export class IpReservationStore {
   #isStale = true
   #canWrite = false
   /**
-   * The `resourceVersion` from the latest unhandled watch event for the ConfigMap that stores the previous addresses of
-   * Services. It is "" if the ConfigMap was deleted.
+   * The ConfigMap's `resourceVersion` as the watch last reported it, or "" after a deletion. Undefined once the change
+   * is handled.
    */
   #watchedVersion: string | undefined
   #savedRevision = -1
@@ -48,10 +47,7 @@ export class IpReservationStore {
   #dueMs = Number.POSITIVE_INFINITY
   #running: Promise<void> | undefined
 
-  /**
-   * Starts to read the ConfigMap of retained addresses. `isExpected` is true if Troupe has run in this cluster before. In that
-   * case, a missing ConfigMap means that data was lost.
-   */
+  /** Starts to load the ConfigMap that stores the previous addresses of Services. */
   constructor(table: ServiceIpReservationTable, store: ConfigMapStore, isExpected: boolean, context: AllocatorContext) {
     this.#table = table
     this.#store = store
@@ -65,10 +61,11 @@ export class IpReservationStore {
   }
 
   /**
-   * Schedules the next read or write of the ConfigMap that stores the previous addresses of Services. Call this method
-   * after each message to the allocator actor. Pass false until all existing Services have been reconciled.
+   * Schedules the next read or write of the ConfigMap that stores Services' previous addresses. Call it after each
+   * message to the allocator.
    */
   schedule(canWrite: boolean): void {
+    // The ConfigMap must not be written until all existing Services have been reconciled.
     this.#canWrite = canWrite
     if (this.#running !== undefined) return
     this.#isStale ||=
@@ -81,10 +78,7 @@ export class IpReservationStore {
     this.#context.timers.set("retention", delayMs, { kind: "retention-due" })
   }
 
-  /**
-   * Starts a background read of the ConfigMap that stores the previous addresses of Services, if the cached copy is
-   * stale. Otherwise starts a write of any unsaved changes.
-   */
+  /** Starts to synchronize the previous addresses of Services with their ConfigMap, in the background. */
   sync(): void {
     this.#dueMs = Number.POSITIVE_INFINITY
     this.#running ??= (this.#isStale ? this.#read() : this.#write()).finally(() => {
@@ -127,12 +121,14 @@ export class IpReservationStore {
     const text = stored?.data["assignments"]
     const { records, invalidLines } = parseIpReservationsByService(text ?? "")
     const isIntact = text !== undefined && invalidLines.length === 0
-    // A corrupt or missing ConfigMap loses address reservations. Leave the lost ones out of the merge base, so that the
-    // merge does not treat them as deliberately deleted.
+    // Find the address reservations that the ConfigMap held before this read. If it is now damaged or missing, skip the
+    // lost ones so that they do not count as deleted.
     const base = [...parseIpReservationsByService(this.#storedText).records].filter(
       ([key]) => isIntact || records.has(key),
     )
     this.#table.merge(new Map(base), records, nowMs)
+    // A missing ConfigMap means data loss only if one is expected, for example because Troupe has run in this cluster
+    // before.
     if (!isIntact && this.#table.retentionMs > 0 && (stored !== undefined || this.#isExpected)) {
       this.errors++
       const problem = stored === undefined ? "missing" : "damaged"
@@ -154,6 +150,7 @@ export class IpReservationStore {
     const data = { retention: formatDuration(retentionMs), assignments: formatIpReservationsByService(table.records) }
     const { retention, assignments } = this.#stored?.data ?? { retention: "0s", assignments: "" }
     if (retention !== data.retention || assignments !== data.assignments) {
+      // The write fails if another writer has changed the ConfigMap. The next read then merges that writer's changes.
       const result = await this.#store.apply(data, this.#stored?.resourceVersion)
       this.#isStale = !result.ok && result.error === "conflict"
       if (this.#isStale) return

@@ -60,7 +60,9 @@ interface ServiceState extends ServiceIpReconcilerConfig {
    * allocation request goes unanswered.
    */
   readonly isCertain: boolean
-  /** True if the status writer may have a pending write for this Service. */
+  /**
+   * False if this Service is known to have no pending status update. If true, the next reconcile must check for one.
+   */
   readonly hasPendingWrite: boolean
 }
 
@@ -88,7 +90,10 @@ export const serviceIpReconcilerActor: Actor<ServiceIpReconcilerConfig, ServiceS
   },
 }
 
-/** Fetches the Service's pending status write from the writer actor. A write is pending until the Kubernetes watch shows it. */
+/**
+ * Returns the status update that the controller has issued for a Service, if the watched Service does not show that
+ * update yet.
+ */
 async function fetchPendingWrite(
   state: ServiceState,
   service: ParsedService,
@@ -132,17 +137,19 @@ const toResult = (
   verdict,
 })
 
-/** Registers a Service's existing addresses with their pools. After a restart, they are read from the Service's status. */
+/** Tells the IPAddressPools to mark a Service's existing addresses as in use. */
 async function adopt(
   state: ServiceState,
   observed: ObservedService,
   { pools }: ServiceReconcileRequest,
   context: Self,
 ): Promise<Reconciled> {
+  // After a restart, this actor knows no addresses, so read them from the Service's status.
   const wanted = state.assignment ?? readAddressAssignment(observed.effective)
   const byPool = wanted && groupAddressesByPermittedPool(observed.effective, pools.definitions, wanted.addresses)
   if (wanted === undefined || !byPool?.ok) {
-    // If the Service had addresses before, it is now unknown whether their pool still counts them as in use.
+    // This actor is about to forget any addresses of the Service without releasing them, so a pool may keep addresses
+    // that the actor does not know.
     const isCertain = state.isCertain && state.assignment === undefined
     const next = { ...state, assignment: undefined, isCertain }
     return [next, toResult("done", next)]
@@ -202,14 +209,16 @@ async function decideAndApply(
 }
 
 /**
- * Returns a "pool exhausted" response if the requested pool is known to be full. Returns undefined if the Service may
- * already have an address in that pool, because the Service can keep that address.
+ * Rejects an allocation request in advance if its IPAddressPool is known to be full. Returns undefined if the pool must
+ * be asked.
  */
 const findCachedResponse = (
   { isCertain, assignment }: ServiceState,
   request: IpAssignOrReleaseRequest,
   { exhausted }: ConfiguredAddressPools,
 ) =>
+  // A Service can keep its address in a full pool, so reject the request only if the Service certainly has no address
+  // there.
   request.kind !== "release" && isCertain && !assignment?.byPool.has(request.pool)
     ? rejectIfPoolIsKnownToBeExhausted(exhausted, request)
     : undefined
@@ -255,11 +264,12 @@ function replaceAssignment(
 }
 
 /**
- * Detects whether another program overwrote the addresses in the Service's status, and returns that program's field manager
- * name. Returns "" if the addresses were removed, and undefined if they are intact.
+ * Returns the field manager of another program that overwrote the addresses in a Service's status, or undefined if none
+ * did.
  */
 function findOverwriter({ assignment }: ServiceState, { service, pendingWrite }: ObservedService): string | undefined {
   if (assignment === undefined || pendingWrite !== undefined || service.type !== "LoadBalancer") return undefined
+  // An empty name means that an unknown program removed the addresses.
   if (service.ingress.length === 0) return ""
   return getIngressIps(service).join() === assignment.addresses.join() ? undefined : service.foreignStatusWriter
 }

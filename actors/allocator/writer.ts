@@ -14,8 +14,8 @@ import type { ServiceStatusWriterMessage } from "./messages.ts"
 const maxInFlight = 16
 const backoffMs = { min: 200, max: 30_000 }
 /**
- * The maximum number of guesses to keep for a Service's current `status.loadBalancer.ingress`. Each failed status write
- * adds a guess, because the API server may have applied the write despite the error.
+ * How many possible values of a Service's `status.loadBalancer.ingress` to remember. After a failed write, the actual
+ * value is unknown.
  */
 const maxBaseIngresses = 4
 
@@ -143,13 +143,13 @@ const createEntry = (service: ParsedService, desired: DesiredServiceStatus): Ent
   failures: 0,
 })
 
-/** Returns a copy of a Service's pending status write (`entry`), changed to write the status `desired`. */
+/** Returns a copy of a Service's pending status update, with `desired` as the new status to write. */
 function updateEntry(entry: Entry, service: ParsedService, desired: DesiredServiceStatus): Entry {
   if (!entry.basedOn.includes(service.resourceVersion)) return createEntry(service, desired)
-  // Remember each `resourceVersion` of the Service on which this status write is based.
+  // Collect the Service's `resourceVersion` values from before this write. A cached Service with any of them is stale.
   const basedOn = [...new Set([...entry.basedOn, entry.resourceVersion])]
   const baseIngresses = listPossibleIngresses(entry)
-  // Keep the entry's `resourceVersion`, because the given Service may predate the last status write.
+  // Do not copy the `resourceVersion` from the cached Service, which may be older than the controller's last write.
   return { ...withoutNext(entry), desired, basedOn, baseIngresses, isWritten: false, phase: "ready", isSettled: false }
 }
 
@@ -163,8 +163,8 @@ function getLatestPendingWrite(entry: Entry | undefined): PendingServiceStatusWr
 }
 
 /**
- * Returns the values that the Service's `status.loadBalancer.ingress` may have now. They include the value of the last
- * attempted write, because a write that returned an error may still have been applied.
+ * Lists the possible current values of a Service's `status.loadBalancer.ingress`. Even a write that returned an error
+ * may have been applied.
  */
 const listPossibleIngresses = ({ baseIngresses, desired }: Entry) =>
   [...baseIngresses, desired.ingress].slice(-maxBaseIngresses)

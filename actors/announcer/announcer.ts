@@ -49,30 +49,33 @@ import {
   publishServicesToStatusReporter,
   resendAllBgpRoutes,
   resendAllServicesToStatusReporter,
-  resendFullTableAfterMissedUpdate,
+  resendAnnouncementsAfterMissedUpdate,
   getClusterStateAffectingAnnouncements,
   resendAllServiceIpsToLayer2Thread,
   sendAnnouncedIpsToSplitBrainDetector,
   initializeStartedWorkerThread,
   sendVersionsToDetectMissedUpdates,
 } from "./publish.ts"
-import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
+import type { AnnouncerActorConfig, AnnouncerMessage } from "./wiring.ts"
 import { selectIpsToWithdrawDuringSplitBrain, logIpsWithdrawnDuringSplitBrain } from "./witness.ts"
 import { delayNewEndpointsForKubeProxySync } from "./stabilizing-endpoints.ts"
 
 /**
- * Decides which Services this node announces, and publishes their addresses and BGP routes.
+ * Decides which Services this node announces. Passes their addresses to the ARP and NDP responder, and their routes to
+ * BGP.
  *
- * The inputs are Kubernetes objects, the gossip member list and reports from the speaker's threads. One child actor per
- * Service makes the decision. This actor then sends the changed addresses to the layer 2 thread, the changed routes to
- * the BGP peer manager, and the changed Services to the status reporter. Changes that arrive together are handled in
- * one batch.
+ *     API actor ─ objects ─►┌───────────┐── evaluate ──►┌─────────┐ one per Service,
+ *     gossip ── members ───►│ announcer │◄── decided ───│ service │ below this actor
+ *     threads ── reports ──►└───────────┘               └─────────┘
+ *                            │  addresses ────────► layer 2 thread
+ *                            │  prefixes ─────────► ../peers
+ *                            └─ Services ─────────► ../reports
  */
-export const announcerActor: Actor<AnnouncerConfig, AnnouncerActorState, AnnouncerMessage> = {
+export const announcerActor: Actor<AnnouncerActorConfig, AnnouncerActorState, AnnouncerMessage> = {
   kind: "announcer",
   supervision: {
     strategy: "one_for_one",
-    // A Service actor in a crash loop must not affect the announcements of other Services.
+    // Allow unlimited restarts. Otherwise one Service's crashing actor would stop the announcements of all Services.
     intensity: { restarts: Number.POSITIVE_INFINITY, withinMs: 5_000 },
     backoff: { minMs: 10, maxMs: 5_000, jitter: 0.2 },
   },
@@ -106,7 +109,8 @@ function propagateChanges(
     joinWhenReady(state, context)
     if (!isSame(getClusterStateAffectingAnnouncements(before), getClusterStateAffectingAnnouncements(state))) {
       state.pending.isDirty = true
-      // Schedule the update here only if the cluster snapshot is unchanged. A new snapshot schedules its own update.
+      // Schedule an update of the layer 2 addresses and BGP routes. If `view` has changed, that update is already
+      // scheduled.
       if (state.view === before.view) scheduleLayer2AndBgpUpdate(state, context)
     }
   }
@@ -119,10 +123,7 @@ function propagateChanges(
 const isSame = <Parts extends object>(a: Parts, b: Parts): boolean =>
   (Object.keys(a) as (keyof Parts)[]).every((part) => a[part] === b[part])
 
-/**
- * Stores the endpoints of a Service. With fast failover and `externalTrafficPolicy: Local`, a node that gains its first endpoint
- * may have to wait before it can be elected, so that kube-proxy has time to install its rules (`stabilizing-endpoints.ts`).
- */
+/** Stores the endpoints of a Service, and queues a new decision whether this node announces the Service. */
 function onEndpoints(
   state: AnnouncerActorState,
   key: ServiceKey,
@@ -131,6 +132,8 @@ function onEndpoints(
 ): void {
   const { cache, view } = state
   const { service } = cache.records.get(key) ?? {}
+  // With `externalTrafficPolicy: Local` and heartbeat-based failover, a node with a new endpoint may announce the
+  // Service only after kube-proxy has had time to sync.
   const mayWait =
     cache.isSynced && view?.hasFailoverRanks === true && service !== undefined && hasLocalTrafficPolicy(service)
   const before = { counted: cache.endpoints.get(key), stabilizing: cache.stabilizing.get(key) }
@@ -209,7 +212,7 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
     case "peers-started":
       return resendAllBgpRoutes(state, context)
     case "resync":
-      return resendFullTableAfterMissedUpdate(state, message, context)
+      return resendAnnouncementsAfterMissedUpdate(state, message, context)
     case "check-versions":
       return sendVersionsToDetectMissedUpdates(state, context)
     case "reports-started":
@@ -228,8 +231,8 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       if (detectServiceActorCrashLoop(state, message.key, context)) scheduleLayer2AndBgpUpdate(state, context)
       return
     case "evaluate-due":
-      // Evaluate the queued Services. Each result triggers a layer 2 and BGP update. If no Service needs to be
-      // evaluated, schedule that update directly.
+      // Decide whether to announce each queued Service. Each decision updates layer 2 and BGP, so schedule an update
+      // here only if there is none to make.
       if (!reconcileQueuedServices(state, context)) scheduleLayer2AndBgpUpdate(state, context)
       return
     case "decided":
@@ -373,8 +376,8 @@ function onMembership(
 }
 
 /**
- * Recomputes which addresses this node must stop announcing because another node announces them too (a split brain).
- * The witness is the Redis server that reveals such conflicts.
+ * Recomputes which addresses this node must give up because the Redis server (`--witness`) shows that another node also
+ * announces them.
  */
 function yieldToWitness(
   state: AnnouncerActorState,

@@ -18,11 +18,14 @@ export interface CacheOfServicesAndNodes {
   readonly records: CachedServicesByKey
   /** Finds Services by IP address. A Service is indexed by the addresses in its status and in its last announcement decision. */
   readonly byAddress: SecondaryIndex<Ip>
-  /** Finds the Services in `records` by a BGP prefix that they advertise. */
+  /** An index from each BGP prefix to the Services that advertise it. */
   readonly byPrefix: SecondaryIndex<string>
   /** The endpoints of each Service that announcement decisions are currently based on. Mutated in place. */
   readonly endpoints: Map<ServiceKey, ServiceEndpoints>
-  /** The Services with new endpoints that layer 2 elections ignore until kube-proxy has had time to sync. Mutated in place. */
+  /**
+   * The new endpoints of each Service. Layer 2 elections ignore these endpoints until kube-proxy has had time to sync.
+   * Mutated in place.
+   */
   readonly stabilizing: Map<ServiceKey, NewEndpointsAwaitingKubeProxySync>
   /**
    * The Services whose endpoints have been received since the watch last started. The set is used to find cached
@@ -48,7 +51,10 @@ export interface ServiceEntryInSpeakerCache {
   starts: number
   /** The latest result of evaluating whether this node announces the Service. It survives a restart of the Service's actor. */
   decided: LocalServiceAnnouncementState | undefined
-  /** The input of the pending request to the Service's actor. Undefined once the actor has replied with its decision. */
+  /**
+   * The data from which this node is currently deciding whether to announce the Service. Undefined if no decision is in
+   * progress.
+   */
   requested: AnnouncementDecisionInput | undefined
   /** The valid addresses in the Service's status. */
   ips: readonly Ip[]

@@ -141,7 +141,7 @@ function listErrorTexts(verdict: ConfigurationReloadResult): readonly string[] {
   return verdict.kind === "refused" ? [`${verdict.service}: ${refusalMessage}`] : []
 }
 
-/** Logs whether a configuration was accepted. Repeated refusals because of the same Service are logged only once. */
+/** Logs whether the speaker accepted a new configuration. */
 export function logConfigurationReload(
   verdict: ConfigurationReloadResult,
   { refusedFor }: SpeakerConfigurationState,
@@ -159,6 +159,8 @@ export function logConfigurationReload(
       return log.error("failed to parse the configuration", { error: errors[0], errors })
     }
     case "refused":
+      // The configuration has no IPAddressPool for the address of an announced Service. Log that only once for the
+      // Service.
       if (refusedFor === verdict.service) return
       return log.error("new configuration rejected", {
         op: "setConfig",

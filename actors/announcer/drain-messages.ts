@@ -29,15 +29,13 @@ export interface NodeDrainProgressForService {
   readonly service: ServiceKey
   readonly protocol: "layer2" | "bgp"
   readonly ips: readonly string[]
-  /**
-   * The state of the Service's announcement on this node:
-   * - `announced`: this node announces the Service and is not drained.
-   * - `handing-over`: this node answers ARP and NDP until the node `to` takes over.
-   * - `moved`: other nodes announce the Service.
-   * - `retained`: this node is drained but still announces, because the speakers that would take over do not support drains.
-   * - `unannounced`: no other node can announce the Service.
-   */
-  readonly state: "announced" | "handing-over" | "moved" | "retained" | "unannounced"
+  /** How far the drain of this node has moved the Service to other nodes. */
+  readonly state:
+    | "announced" // This node still announces the Service.
+    | "handing-over" // This node answers ARP and NDP until another node takes over.
+    | "moved" // Other nodes announce the Service.
+    | "retained" // This drained node keeps announcing, because the other speakers do not support `troupe drain`.
+    | "unannounced" // This drained node has stopped announcing, and no other node can take over.
   /** The node that answers ARP and NDP for the Service once this node is drained. Absent for BGP, or if no node does. */
   readonly to?: string
   /** True if no other node can announce the Service. */

@@ -25,7 +25,7 @@ export function computeNodeDrainStatus(
 ): NodeDrainStatus {
   const { config, drain, view, cache } = state
   const node = config.nodeName
-  // To predict where the Services would move, compute the cluster's drain state as if this node were already drained.
+  // Count this node as drained even if it is not, to predict where its Services would move.
   const drains = findDrainedNodes({ ...drain, isDrained: true }, state.members, node)
   const services =
     view === undefined

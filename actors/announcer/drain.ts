@@ -2,7 +2,7 @@ import { minGossipVersionSupportingNodeDrain } from "../../cluster/node-meta.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { ArpNdpResponderEntry, IpFailoverOrConflictMessage } from "../layer2/messages.ts"
+import type { ArpNdpResponderIpEntry, IpFailoverOrConflictMessage } from "../layer2/messages.ts"
 import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
 import type { ServicesMovedOnShutdown } from "./drain-messages.ts"
 import type { CachedServicesByKey } from "./cache.ts"
@@ -11,12 +11,8 @@ import { type KnownGossipMembers, isLiveGossipMember } from "./members.ts"
 import type { AnnouncementDecisionResult } from "./service.ts"
 
 /**
- * The state of moving this node's addresses to other nodes, for `troupe drain` or a shutdown. The steps are:
- * 1. The announcer repeats the election for all Services.
- * 2. The layer 2 thread keeps answering for each address until its new leader announces it, for at most two seconds.
- * 3. The other speakers learn of the drain through gossip, and take the addresses over.
- * Meanwhile BGP routes get GRACEFUL_SHUTDOWN (RFC 8326), and are withdrawn 0.3 s later. A drain by Node taint works
- * the same way, but the other speakers learn of it from the API server.
+ * The progress of moving this node's addresses to other nodes, for `troupe drain` or a shutdown. See `docs/drain.md`
+ * for the steps.
  */
 export interface NodeDrainState {
   /** True if `troupe drain` drained this node. */
@@ -34,7 +30,10 @@ export interface NodeDrainState {
   readonly replyTo: ActorRef<ServicesMovedOnShutdown> | undefined
   /** When this node began to hand each address over to another node. An entry is removed when the hand-over ends or times out. */
   readonly handingOver: Map<string, number>
-  /** The number of address hand-overs that the new leader confirmed, and the number that timed out. */
+  /**
+   * Counts the addresses that this node handed over to other nodes, by whether the other node confirmed or the wait
+   * timed out.
+   */
   readonly handOverCounts: { confirmed: number; timeout: number }
 }
 
@@ -50,8 +49,7 @@ export const createNodeDrainState = (): NodeDrainState => ({
 })
 
 /**
- * Returns the Services that a drain of this node must wait for. Each of them needs a new announcement decision that
- * takes the drain into account.
+ * Returns the Services whose announcements this node must recompute before `troupe drain` or a shutdown can proceed.
  */
 export const listServicesBlockingNodeDrain = (
   records: CachedServicesByKey,
@@ -87,8 +85,8 @@ export function summarizeServicesMovedOnShutdown(
 }
 
 /**
- * The time after which an address hand-over counts as ended, even if the layer 2 thread has not reported its end. The thread
- * ends a hand-over after two seconds, but may crash before reporting it.
+ * The longest wait for a report that an address has moved to another node. The layer 2 thread reports within two
+ * seconds, unless it crashes.
  */
 const handOverWithinMs = 3000
 
@@ -96,8 +94,8 @@ const handOverWithinMs = 3000
 export function recordIpHandoverStarted(
   drain: NodeDrainState,
   ip: string,
-  oldRole: ArpNdpResponderEntry | undefined,
-  newRole: ArpNdpResponderEntry | undefined,
+  oldRole: ArpNdpResponderIpEntry | undefined,
+  newRole: ArpNdpResponderIpEntry | undefined,
   nowMs: number,
 ): void {
   if (newRole === undefined || newRole.role === "own") drain.handingOver.delete(ip)

@@ -25,7 +25,7 @@ import {
 } from "../../decisions/announcement/spread.ts"
 import type { CacheOfServicesAndNodes } from "./cache.ts"
 import { type KnownGossipMembers, checkIfAllSpeakersSupportFastFailover, isLiveGossipMember } from "./members.ts"
-import type { AnnouncerConfig } from "./wiring.ts"
+import type { AnnouncerActorConfig } from "./wiring.ts"
 
 /** The last input and result of the election policy `spread`, which distributes addresses evenly over the nodes. */
 export interface CachedIpToNodeAssignment {
@@ -39,17 +39,17 @@ export const emptyCachedIpToNodeAssignment: CachedIpToNodeAssignment = {
 }
 
 /**
- * Collects the inputs of the layer 2 election policies, such as `sticky` and `spread`. Returns undefined if no L2Advertisement
- * sets a policy. Policies apply only if all live speakers support them, because speakers would otherwise elect different
- * leaders.
+ * Collects the gossip data for the optional rules that choose which node announces an address. Returns undefined if no
+ * L2Advertisement sets such a rule.
  */
 export function collectGossipDataForLayer2Election(
-  config: AnnouncerConfig,
+  config: AnnouncerActorConfig,
   snapshot: ValidatedLoadBalancerConfig,
   members: KnownGossipMembers,
   ipDistribution: CachedIpToNodeAssignment,
 ): GossipDataForLayer2Election | undefined {
   if (!usesPolicy(snapshot, () => true)) return undefined
+  // Election policies apply only if all live speakers support them. Otherwise the speakers would elect different nodes.
   const metas = new Map<string, GossipNodeMeta>()
   for (const member of members.byName.values()) {
     const { name, nodeMeta } = member
@@ -62,7 +62,7 @@ export function collectGossipDataForLayer2Election(
     if (nodeMeta === undefined) return { kind: "off", reason: `node ${name} does not run a Troupe speaker` }
     return {
       kind: "off",
-      reason: `the speaker on node ${name} is too old to support policies for choosing the announcing node`,
+      reason: `the speaker on node ${name} is too old to support the election-policy annotation`,
     }
   }
   const liveness = checkIfAllSpeakersSupportFastFailover(config, members)
@@ -76,10 +76,7 @@ const usesPolicy = ({ pools }: ValidatedLoadBalancerConfig, matches: (policy: st
     .values()
     .some(({ l2Advertisements }) => l2Advertisements.some(({ election }) => election?.some(matches) === true))
 
-/**
- * Reassigns addresses to nodes under the election policy `spread`, if the addresses or their candidate nodes have changed. If the
- * new assignment equals the previous one, the previous object is reused.
- */
+/** Distributes Service addresses evenly over the nodes that may announce them, if an L2Advertisement asks for that. */
 export function rebalanceServiceIpsAcrossNodes(
   before: CachedIpToNodeAssignment,
   cache: CacheOfServicesAndNodes,
@@ -91,19 +88,21 @@ export function rebalanceServiceIpsAcrossNodes(
   const spread = spreadAddressesOverNodes(entries)
   return {
     candidateNodesPerIp: entries,
+    // Reuse an unchanged address-to-node assignment, because the caller detects changes by reference.
     assignment: isDeepStrictEqual(spread, before.assignment) ? before.assignment : spread,
   }
 }
 
 /**
- * Lists, in sorted order, the addresses that the election policy `spread` distributes, each with its candidate nodes. If Services
- * share an address, the candidates come from the Service whose `namespace/name` sorts first.
+ * Lists the addresses to distribute evenly over the nodes, in sorted order. Each entry names the nodes that may
+ * announce the address.
  */
 function listSpreadEntries(
   { records, endpoints }: CacheOfServicesAndNodes,
   view: ClusterStateSeenBySpeaker,
 ): readonly IpAndNodesThatMayAnnounceIt[] {
   const byIp = new Map<string, IpAndNodesThatMayAnnounceIt>()
+  // If Services share an address, use the nodes of the Service whose `namespace/name` sorts first.
   for (const [key, { service, shared }] of [...records].sort(([a], [b]) => (a < b ? -1 : 1))) {
     const entry = service && buildSpreadEntry(service, endpoints.get(key), view, shared)
     if (entry !== undefined && !byIp.has(entry.ip)) byIp.set(entry.ip, entry)
@@ -112,8 +111,8 @@ function listSpreadEntries(
 }
 
 /**
- * Returns a Service's address and the nodes that may announce it, as input for distributing addresses evenly among
- * nodes. Returns undefined if the Service does not use that distribution (the `spread` election policy).
+ * Returns a Service's address and the nodes that may announce it. Returns undefined unless the address is to be spread
+ * evenly over nodes.
  */
 function buildSpreadEntry(
   service: ParsedService,

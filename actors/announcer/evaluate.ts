@@ -36,7 +36,8 @@ function buildView(state: AnnouncerActorState): ClusterStateSeenBySpeaker | unde
   const { snapshot } = configuration
   if (snapshot === undefined) return undefined
   const { drained, withoutDrainSupport } = findDrainedNodes(drain, members, config.nodeName)
-  // Some speakers, such as MetalLB's, do not support node drains. That affects elections only while a node is drained.
+  // Check whether any node is drained. Only then do layer 2 elections need to know which speakers ignore `troupe
+  // drain`, as MetalLB's do.
   const isRelevant = drained !== undefined || cache.nodes.values().some(hasDrainingTaint)
   const isMetallbSpeaker = (member: GossipMember) =>
     member.name !== config.nodeName && member.nodeMeta === undefined && isLiveGossipMember(member)
@@ -192,8 +193,8 @@ function queue({ pending }: AnnouncerActorState, key: ServiceKey): void {
 }
 
 /**
- * Schedules the evaluation of the queued Services, to run after the messages already in the mailbox. Returns false if the
- * speaker is not ready, because its watches have not synced or it has no valid configuration.
+ * Schedules the decision whether to announce each queued Service. Returns false if the watches have not synced or no
+ * configuration is valid.
  */
 function scheduleEvaluation(
   { cache, view, pending }: AnnouncerActorState,
@@ -207,8 +208,8 @@ function scheduleEvaluation(
 }
 
 /**
- * Asks the actor of each Service that needs re-evaluation whether this node should announce the Service. Returns true
- * if at least one request was sent.
+ * Starts to decide, for each queued Service, whether this node announces it. Returns true if at least one decision was
+ * started.
  */
 export function reconcileQueuedServices(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): boolean {
   const { pending } = state
@@ -241,7 +242,10 @@ function renewSharing(state: AnnouncerActorState): void {
   }
 }
 
-/** Recomputes how the election policy `spread` distributes addresses over nodes, and queues the affected Services. */
+/**
+ * Redistributes addresses evenly over the nodes, if configured. Queues the affected Services for a new layer 2
+ * election.
+ */
 function renewSpread(state: AnnouncerActorState): void {
   const { view, spreadPolicy, cache } = state
   if (view?.election?.kind !== "on") return
@@ -299,14 +303,14 @@ export function storeServiceAndQueueReconcile(
 }
 
 /**
- * A starting speaker announces nothing until it has evaluated every Service. If the actor that evaluates a Service has
- * crashed this many times, the speaker proceeds without that Service.
+ * How many times a Service's actor may crash before a starting speaker stops waiting for it and announces the other
+ * Services.
  */
 const maxBlockingStarts = 3
 
 /**
- * Handles the start or restart of a Service's actor, which decides whether to announce that Service. Returns true if the actor
- * has now crashed too often. The announcer then proceeds without this Service.
+ * Counts a start of a Service's actor. Returns true if the actor has crashed so often that the speaker stops waiting
+ * for it.
  */
 export function detectServiceActorCrashLoop(
   state: AnnouncerActorState,
@@ -316,7 +320,8 @@ export function detectServiceActorCrashLoop(
   const record = state.cache.records.get(key)
   if (record === undefined) return false
   record.starts++
-  // Queue the Service instead of evaluating it now. The election policy `spread` must first choose a node for its address.
+  // Queue the Service instead of electing its node now. If addresses are spread evenly over nodes, that distribution
+  // must be updated first.
   queueServiceForAnnouncementReconcile(state, key, context)
   return record.starts > maxBlockingStarts && state.pending.undecided.delete(key)
 }

@@ -1,11 +1,11 @@
 import type { SpeakerConfigurationState } from "./configuration.ts"
 import type { CacheOfServicesAndNodes } from "./cache.ts"
 import type { KnownGossipMembers } from "./members.ts"
-import type { AnnouncerConfig } from "./wiring.ts"
+import type { AnnouncerActorConfig } from "./wiring.ts"
 
 /** The state that determines whether this node has joined the gossip ring. */
 interface JoinState {
-  readonly config: Pick<AnnouncerConfig, "gossip">
+  readonly config: Pick<AnnouncerActorConfig, "gossip">
   readonly cache: Pick<CacheOfServicesAndNodes, "isSynced" | "connection">
   readonly configuration: Pick<SpeakerConfigurationState, "snapshot">
   readonly members: Pick<KnownGossipMembers, "speakerAddresses" | "membership">

@@ -7,7 +7,7 @@ import { mergeAdvertisementInterfaces } from "../../decisions/announcement/inter
 import type { VersionedMapPublisher } from "../../supervision/desired-state.ts"
 import { mergeLayer2StatusReports } from "../layer2/counts.ts"
 import type {
-  ArpNdpResponderEntry,
+  ArpNdpResponderIpEntry,
   IpFailoverOrConflictMessage,
   SettingsForAllLayer2Interfaces,
   Layer2StatusReport,
@@ -18,15 +18,15 @@ import {
   checkIfAllSpeakersSupportFastFailover,
   classifyMemberAsAliveLeftOrDead,
 } from "./members.ts"
-import type { AnnouncerConfig } from "./wiring.ts"
+import type { AnnouncerActorConfig } from "./wiring.ts"
 
 /** The table of addresses that the layer 2 thread should answer for, and the thread's latest report. */
 export interface ArpNdpResponderState {
   /**
-   * The addresses for which the layer 2 thread should answer ARP and NDP. The table survives a restart of the announcer
-   * actor.
+   * Holds the addresses that this node should answer ARP and NDP for, and publishes their changes. The table is
+   * restored after a crash.
    */
-  readonly table: VersionedMapPublisher<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry>
+  readonly table: VersionedMapPublisher<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderIpEntry>
   /** True if the layer 2 thread has started, but has not yet been told which addresses to answer ARP and NDP for. */
   readonly isWaiting: boolean
   readonly report: Layer2StatusReport | undefined
@@ -58,14 +58,13 @@ const reportWithinMs = 1500
 const isRecent = (atMs: number | undefined, nowMs: number): boolean =>
   nowMs - (atMs ?? Number.NEGATIVE_INFINITY) < reportWithinMs
 
-/**
- * Stores the layer 2 thread's periodic status report, and discards expired records of addresses taken over or given up.
- */
+/** Stores the periodic status report of this node's ARP and NDP responder. */
 export function applyLayer2StatusReport(
   layer2: ArpNdpResponderState,
   report: Layer2StatusReport,
   nowMs: number,
 ): ArpNdpResponderState {
+  // Forget the address failovers that are old enough to appear in the ARP and NDP responder's report.
   const keepRecent = (times: ReadonlyMap<Ip, number>) => new Map([...times].filter(([, atMs]) => isRecent(atMs, nowMs)))
   return {
     ...layer2,
@@ -76,8 +75,8 @@ export function applyLayer2StatusReport(
 }
 
 /**
- * Updates the announcer's state as soon as this node takes an address over or gives it up. The layer 2 thread's periodic status
- * report can take up to one second to show the same change.
+ * Records at once that this node took an address over or gave it up. The periodic layer 2 status report can lag by up
+ * to a second.
  */
 export function recordIpFailoverEvent(
   { taken, yielded }: ArpNdpResponderState,
@@ -92,40 +91,39 @@ export function recordIpFailoverEvent(
   to.set(ip, nowMs)
 }
 
-/**
- * Returns two predicates. `isJustTaken` is true for an address that this node has just taken over from a failed node. `isYielded`
- * is true for one that it stopped announcing because another device answers for it.
- */
+/** Returns functions that tell whether an address has recently moved to or from this node. */
 export function findRecentIpFailovers(layer2: ArpNdpResponderState, nowMs: number) {
   const { report, taken, yielded } = layer2
   const reported = new Set<string>(report?.liveness?.yielded)
   return {
+    /** Returns true if this node has just taken the address over from a failed node. */
     isJustTaken: (ip: Ip): boolean => isRecent(taken.get(ip), nowMs),
+    /** Returns true if this node stopped announcing the address because another device answers for it. */
     isYielded: (ip: Ip): boolean => reported.has(ip) || isRecent(yielded.get(ip), nowMs),
   }
 }
 
 /** The inputs for deciding whether and how this node answers ARP or NDP for an address. */
 interface ArpNdpResponderEntryOptions {
-  readonly config: Pick<AnnouncerConfig, "livenessConfig">
+  readonly config: Pick<AnnouncerActorConfig, "livenessConfig">
   readonly cache: Pick<CacheOfServicesAndNodes, "records" | "byAddress">
   /** The addresses that this node withdrew to end a split brain. */
   readonly yieldedToWitness: ReadonlySet<string>
   /** The addresses that this node took over from failed nodes. */
   readonly taken: ReadonlySet<Ip>
-  /** The addresses that this node is still handing over to their new leader. */
+  /** The addresses that this node keeps answering ARP and NDP for until another node takes them over. */
   readonly handingOver: ReadonlyMap<string, unknown>
 }
 
 /**
- * Returns this node's ARP and NDP role for an address (leader, backup, or handing over to another node), or undefined if it has
- * none. The result also lists the interfaces to answer on. If Services share the address, the leader merges their interfaces.
+ * Decides whether, and on which interfaces, this node answers ARP and NDP for an address. Returns undefined if the node
+ * is not even a standby.
  */
-export function buildArpNdpResponderEntry(
+export function buildArpNdpResponderIpEntry(
   ip: Ip,
-  previousEntry: ArpNdpResponderEntry | undefined,
+  previousEntry: ArpNdpResponderIpEntry | undefined,
   inputs: ArpNdpResponderEntryOptions,
-): ArpNdpResponderEntry | undefined {
+): ArpNdpResponderIpEntry | undefined {
   const { config, cache, yieldedToWitness, taken, handingOver } = inputs
   const outcomes = cache.byAddress
     .get(ip)
@@ -139,6 +137,7 @@ export function buildArpNdpResponderEntry(
   if (announced.length > 0 && !yieldedToWitness.has(ip)) {
     return omitUndefined({
       role: "own",
+      // If several Services share the address, answer on the interfaces of all of them.
       interfaces: mergeAdvertisementInterfaces(announced),
       ahead,
       aheadWithStaleGossip: failoverRank?.aheadWithStaleGossip,
@@ -167,7 +166,7 @@ export function buildArpNdpResponderEntry(
 
 /** Builds the failover and address conflict settings that are sent to the layer 2 thread with its address table. */
 export function buildLayer2FailoverSettings(
-  config: AnnouncerConfig,
+  config: AnnouncerActorConfig,
   membersByName: KnownGossipMembers["byName"],
   { snapshot }: ClusterStateSeenBySpeaker,
 ): SettingsForAllLayer2Interfaces {

@@ -5,7 +5,7 @@ import type { GossipMember } from "../../cluster/messages.ts"
 import type { DownInterfacesAndUnreachableSubnets, GossipNodeMeta } from "../../cluster/node-meta.ts"
 import type { ParsedNode } from "../../config/objects.ts"
 import type { IpFailoverOrConflictMessage } from "../layer2/messages.ts"
-import type { AnnouncerConfig } from "./wiring.ts"
+import type { AnnouncerActorConfig } from "./wiring.ts"
 
 /** The speakers of the cluster: their Pods, their state in gossip, and their node metadata. */
 export interface KnownGossipMembers {
@@ -46,7 +46,10 @@ export const initialKnownGossipMembers: KnownGossipMembers = {
   lastSyncMs: new Map(),
 }
 
-/** Makes elections wait for a complete member list again, after a restart of the gossip thread. */
+/**
+ * Marks the gossip member list as incomplete after gossip restarts. Layer 2 elections keep the old list until the new
+ * one is complete.
+ */
 export const markGossipMemberListIncomplete = ({
   speakers,
 }: GossipMembersForLayer2Election): GossipMembersForLayer2Election => ({
@@ -55,12 +58,13 @@ export const markGossipMemberListIncomplete = ({
 })
 
 /**
- * Stores a gossip member list. Layer 2 elections use the list once it includes all speakers, or once the wait for missing
- * speakers has timed out. `expectedSpeakerPodIps` is undefined until the speaker Pods have been listed.
+ * Stores the latest gossip member list. Layer 2 elections use the list once it includes all speakers, or after a
+ * timeout.
  */
 export function withLatestGossipMembers(
   current: GossipMembersForLayer2Election,
   latestMembers: readonly GossipMember[],
+  /** The IPs of all speaker Pods. Undefined until the Pods have been listed. */
   expectedSpeakerPodIps: readonly string[] | undefined,
 ): GossipMembersForLayer2Election {
   const next = { ...current, received: latestMembers }
@@ -120,8 +124,8 @@ export function planGossipSyncOnAddressConflict(
   if (event.kind !== "contested") return { next: members, syncWith: undefined }
   const { by } = event
   const lastSyncMs = new Map([...members.lastSyncMs].filter(([, atMs]) => nowMs - atMs < syncIntervalMs))
-  // Rate-limit the gossip state exchanges with each peer. One exchange covers all the addresses that both nodes
-  // announce.
+  // Rate-limit the gossip state exchanges with each peer. A single exchange is enough, even if many addresses are in
+  // conflict.
   if (lastSyncMs.has(by)) return { next: members, syncWith: undefined }
   return { next: { ...members, lastSyncMs: lastSyncMs.set(by, nowMs) }, syncWith: by }
 }
@@ -142,11 +146,11 @@ export function collectDownLinksByNode({
 }
 
 /**
- * Returns the state of fast failover, or undefined if it is not configured. Fast failover is on only if all live speakers support
- * it. A speaker without support would keep answering for an address after another node took it over.
+ * Returns whether the speakers can use heartbeats to detect a failed node quickly, or undefined if that is not
+ * configured.
  */
 export function checkIfAllSpeakersSupportFastFailover(
-  config: Pick<AnnouncerConfig, "livenessConfig" | "gossip">,
+  config: Pick<AnnouncerActorConfig, "livenessConfig" | "gossip">,
   { byName }: Pick<KnownGossipMembers, "byName">,
 ): "on" | { readonly off: string } | undefined {
   if (config.livenessConfig === undefined) return undefined
@@ -154,6 +158,8 @@ export function checkIfAllSpeakersSupportFastFailover(
   if (!config.livenessConfig.liveness) return { off: "this speaker runs with --layer2-liveness=false" }
   if (byName.size === 0) return { off: "gossip is starting" }
   const sendsHeartbeats = ({ nodeMeta }: GossipMember) => nodeMeta !== undefined && nodeMeta.isLivenessOff !== true
+  // Every live speaker must use heartbeats. One that does not would keep answering for an address after another node
+  // took it over.
   const other = byName.values().find((member) => isLiveGossipMember(member) && !sendsHeartbeats(member))
   return other === undefined ? "on" : { off: `node ${other.name} does not run a speaker with --layer2-liveness` }
 }
@@ -181,6 +187,8 @@ export function updateGossipMemberIndex(
     next.set(member.name, nodeMeta === undefined ? member : { ...member, nodeMeta })
   }
   const port = received.find(({ name }) => name === nodeName)?.port
+  // Add the speakers that never joined gossip, so that their ARP and NDP replies are not attributed to an unknown
+  // device.
   for (const member of buildMembersFromPods(nodes, speakerAddresses, port)) {
     if (!next.has(member.name)) next.set(member.name, member)
   }
@@ -188,10 +196,7 @@ export function updateGossipMemberIndex(
   return { ...members, membership, byName: isDeepStrictEqual(byName, inOrder) ? byName : inOrder }
 }
 
-/**
- * Builds a placeholder gossip member for each node that has a speaker Pod. The placeholders are marked dead. They let
- * this node recognize the ARP and NDP replies of a speaker that never joined gossip.
- */
+/** Builds a placeholder gossip member, marked as dead, for each node that has a speaker Pod. */
 function buildMembersFromPods(
   nodes: ReadonlyMap<string, ParsedNode>,
   speakerAddresses: readonly string[] | undefined,
@@ -205,7 +210,10 @@ function buildMembersFromPods(
   })
 }
 
-/** Returns a member's gossip metadata. A missing `subnets` or `claims` field keeps its value from `before`. */
+/**
+ * Returns a gossip member's metadata. If the member omitted its subnets or the addresses that it keeps, the values from
+ * `before` apply.
+ */
 function mergeNodeMeta(member: GossipMember, before: GossipNodeMeta | undefined): GossipNodeMeta | undefined {
   const { nodeMeta } = member
   if (nodeMeta === undefined) return isLiveGossipMember(member) ? undefined : before

@@ -11,7 +11,7 @@ import type { BgpPeeringStatus } from "../peers/messages.ts"
 import type { ServiceStateSeenBySpeaker } from "./service-details.ts"
 import type { NodeDrainStatus, ServicesMovedOnShutdown } from "./drain-messages.ts"
 import type {
-  ArpNdpResponderEntry,
+  ArpNdpResponderIpEntry,
   IpFailoverOrConflictMessage,
   SettingsForAllLayer2Interfaces,
   Layer2StatusReport,
@@ -34,14 +34,16 @@ export type AnnouncerInputMessage =
   | SplitBrainDetectorStatusReport
   /** The named thread has started or restarted, and needs its full state. */
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "split-brain-detector" }
-  /** The BGP peer manager or the status reporter has started or restarted. Resend all routes or all statuses to it. */
+  /**
+   * The actor that manages BGP peers, or the one that writes statuses, has (re)started and needs all of its data again.
+   */
   | { readonly kind: "peers-started" | "reports-started" }
   /** Gives a restarted announcer actor the last valid configuration, to use if the latest configuration is invalid. */
   | { readonly kind: "last-valid"; readonly snapshot: ValidatedLoadBalancerConfig }
-  /** Restores the list of layer 2 addresses that this node announced before the receiving actor restarted. */
+  /** Gives a restarted announcer actor the layer 2 addresses that this node announced before the restart. */
   | {
       readonly kind: "restore"
-      readonly saved: VersionedMapSnapshot<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry> | undefined
+      readonly saved: VersionedMapSnapshot<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderIpEntry> | undefined
     }
   /** Drains or undrains this node for `troupe drain`. The message is resent if the announcer restarts during a drain. */
   | { readonly kind: "drain"; readonly isDrained: boolean }
@@ -65,8 +67,7 @@ export type AnnouncerInputMessage =
 /** A query that selects the Services in a speaker's status. The default is the first page of all Services. */
 export interface SpeakerStatusQuery {
   /**
-   * Limits the response to one Service, and includes the layer 2 election result of every node. Without this field, the response
-   * for a large cluster includes only the best-ranked nodes.
+   * Selects a single Service. The response then explains the layer 2 election for every node, even in a large cluster.
    */
   readonly service?: ServiceKey
   /** The Services to list. `announced` selects those that this node announces. */
@@ -94,7 +95,9 @@ export interface SpeakerStatus extends BgpPeeringStatus {
   readonly liveness?: FastFailoverStatus
   /** The state of the layer 2 election policies, such as `sticky` and `spread`. Absent if no L2Advertisement sets one. */
   readonly policies?: Layer2ElectionPoliciesStatus
-  /** The state of split-brain detection through an external store (the witness). Absent if none is configured. */
+  /**
+   * The state of the Redis-based check for two nodes that announce the same address. Absent unless `--witness` is set.
+   */
   readonly witness?: SplitBrainDetectionStatus
   /** How many Services this speaker knows, and how many it announces by each protocol. */
   readonly counts: Readonly<Record<"services" | AnnouncementProtocol, number>>
@@ -107,7 +110,7 @@ export interface SpeakerStatus extends BgpPeeringStatus {
 /** Whether the layer 2 election policies, such as `sticky` and `spread`, are in effect. */
 export interface Layer2ElectionPoliciesStatus {
   readonly state: "on" | "off"
-  /** The reason why the layer 2 election policies are not in effect. */
+  /** Why the optional rules for choosing the announcing node are off, such as "fast failover is not configured". */
   readonly reason?: string
   /**
    * The number of addresses that this node asks to keep even if a preferred node returns (the `sticky` election

@@ -2,7 +2,10 @@ import type { ServiceKey } from "../../config/objects.ts"
 import { type WorkQueueMetricsRecorder, createWorkQueueMetricsRecorder } from "../../common/work-meter.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
-/** The announcer's pending work: Services to re-evaluate, and addresses and prefixes to publish. Mutated in place. */
+/**
+ * The speaker's pending work: Services to check for changed announcements, and addresses and BGP prefixes to update.
+ * Mutated in place.
+ */
 export interface ServiceAnnouncementWorkQueues {
   /** The Services for which the announcer must re-evaluate whether this node announces them. */
   readonly due: Set<ServiceKey>
@@ -14,11 +17,11 @@ export interface ServiceAnnouncementWorkQueues {
   readonly addresses: Set<Ip>
   /** The prefixes whose BGP routes must be computed again. */
   readonly prefixes: Set<string>
-  /** The Services whose announcement status must be sent to the status reporter actor again. */
+  /** The Services whose announcement may have changed since this node last reported their status. */
   readonly reports: Set<ServiceKey>
   /**
-   * The Services that have not been evaluated yet. No addresses or routes are published until this set is empty. Otherwise a
-   * restarted announcer would withdraw the addresses of these Services.
+   * The Services for which this node has not yet decided whether to announce them. Announcement updates wait until this
+   * set is empty, so that a restart withdraws no address.
    */
   readonly undecided: Set<ServiceKey>
   /** True if the layer 2 address table or the BGP routes may have changed since they were last published. */

@@ -7,13 +7,13 @@ import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/clu
 import type { Layer2AddressTableUpdate } from "../layer2/messages.ts"
 import type { AdvertisedRoutesForPrefix } from "../session/messages.ts"
 import {
-  isIneligibleNodeStillReachable,
+  canKeepAnsweringArpNdpDuringHandover,
   findNodeIneligibleReason,
 } from "../../decisions/announcement/node-eligibility.ts"
 import { recordIpHandoverStarted, summarizeServicesMovedOnShutdown } from "./drain.ts"
 import type { CacheOfServicesAndNodes } from "./cache.ts"
 import {
-  buildArpNdpResponderEntry,
+  buildArpNdpResponderIpEntry,
   buildLayer2FailoverSettings,
   listAddressesTakenFromFailedNodes,
 } from "./layer2-table.ts"
@@ -22,7 +22,7 @@ import type { ServiceAnnouncementWorkQueues } from "./pending.ts"
 import { listAnnounceableServices, collectLayer2HealthSnapshot } from "./report.ts"
 import type { AnnouncerActorState } from "./state.ts"
 import { computeIpsProtectedFromFailback, buildLocalNodeGossipMetadata } from "./sticky-claims.ts"
-import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
+import type { AnnouncerActorConfig, AnnouncerMessage } from "./wiring.ts"
 import { buildMessageForSplitBrainDetector } from "./witness.ts"
 
 /** Schedules an update of the layer 2 addresses and BGP routes. Messages that are already in the mailbox are handled first. */
@@ -68,8 +68,8 @@ const reportWithinMs = 200
 const reportAtLatestMs = 2_000
 
 /**
- * Returns the cluster-wide state that determines this node's layer 2 addresses and BGP routes. When any part of it changes, the
- * addresses and routes are published to the other actors again.
+ * Returns the cluster state that this node's layer 2 addresses and BGP routes depend on. A change to any field triggers
+ * their update.
  */
 export const getClusterStateAffectingAnnouncements = (state: AnnouncerActorState) => ({
   view: state.view,
@@ -86,8 +86,8 @@ function publishTable(
   const { config, cache, layer2, pending, drain, splitBrain, members } = state
   const { table } = layer2
   if (!table.isPublished) {
-    // Send the layer 2 thread no addresses until gossip has listed its members and every Service has been evaluated with that
-    // list. Earlier election results may be wrong, and would move addresses between nodes after a restart.
+    // Hold back the first layer 2 address table until every election has used the gossip member list. Earlier results
+    // could move addresses needlessly.
     if (view.speakers === "unknown" || cache.records.values().some(({ decided }) => decided?.isProvisional === true))
       return
     for (const ip of table.entries.keys()) pending.addresses.add(ip)
@@ -102,7 +102,7 @@ function publishTable(
   }
   for (const ip of drainSetToArray(pending.addresses)) {
     const before = table.entries.get(ip)
-    const after = buildArpNdpResponderEntry(ip, before, tableInputs)
+    const after = buildArpNdpResponderIpEntry(ip, before, tableInputs)
     recordIpHandoverStarted(drain, ip, before, after, nowMs)
     table.set(ip, after)
   }
@@ -110,7 +110,7 @@ function publishTable(
 }
 
 function sendTable(
-  { layer2, stateHolder }: AnnouncerConfig,
+  { layer2, stateHolder }: AnnouncerActorConfig,
   update: Layer2AddressTableUpdate["update"] | undefined,
   context: ActorContext<AnnouncerMessage>,
 ): void {
@@ -133,7 +133,7 @@ function publishRoutes(
     peers: view.snapshot.peers,
     configured: configuration.peerNames,
     labels: view.nodes.get(view.nodeName)?.labels ?? {},
-    isDrained: ineligibleReason !== undefined && isIneligibleNodeStillReachable(ineligibleReason),
+    isDrained: ineligibleReason !== undefined && canKeepAnsweringArpNdpDuringHandover(ineligibleReason),
   })
   if (update !== undefined) context.send(config.peers, { kind: "advertise", update })
 }
@@ -165,7 +165,7 @@ export function resendAllServicesToStatusReporter(
 }
 
 /** Resends all layer 2 addresses, all BGP routes or all Services to the actor that has missed an update of them. */
-export function resendFullTableAfterMissedUpdate(
+export function resendAnnouncementsAfterMissedUpdate(
   state: AnnouncerActorState,
   request: VersionedMapResyncRequest,
   context: ActorContext<AnnouncerMessage>,
@@ -175,7 +175,10 @@ export function resendFullTableAfterMissedUpdate(
   else resendAllServicesToStatusReporter(state, context)
 }
 
-/** Sends the versions of the layer 2 addresses, the BGP routes and the Services to the actors that keep copies. */
+/**
+ * Sends the version number of each replicated table (layer 2 addresses, BGP routes, Services), so that recipients can
+ * detect a missed update.
+ */
 export function sendVersionsToDetectMissedUpdates(
   state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
@@ -188,10 +191,7 @@ export function sendVersionsToDetectMissedUpdates(
   if (services !== undefined) context.send(config.reports, { kind: "services", update: services })
 }
 
-/**
- * Recomputes which addresses stay on this node even if a preferred node returns (the `sticky` election policy). Sets a
- * timer if the result is due to change.
- */
+/** Recomputes which addresses this node keeps when a failed node recovers, instead of handing them back. */
 export function recomputeIpsProtectedFromFailback(
   state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
@@ -235,12 +235,13 @@ export function sendAnnouncedIpsToSplitBrainDetector(
   context.send(config.witness.ref, command)
 }
 
-/** Sends changed Services to the status reporter actor. Does nothing until the announcer has first published its BGP routes. */
+/** Sends the changed Services to the actor that writes status objects and Events. */
 export function publishServicesToStatusReporter(
   state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const { config, cache, view, pending, routes, services, layer2 } = state
+  // Report no status until this node has computed its announcements for the first time.
   if (!routes.isPublished || view === undefined) return
   for (const [key, service] of listAnnounceableServices(drainSetToArray(pending.reports), cache, view))
     services.set(key, service)
@@ -266,13 +267,14 @@ export function sendLayer2StateToStatusReporter(
 export function publishNodeDrainState(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
   publishLayer2AddressesAndBgpRoutes(state, context)
   const { drain, cache, layer2 } = state
+  // The other speakers learn of the drain through gossip only now, after this node has updated its own announcements.
   state.drain = { ...drain, waitingFor: undefined, isPublished: drain.isDrained, replyTo: undefined }
   if (drain.replyTo !== undefined) context.send(drain.replyTo, summarizeServicesMovedOnShutdown(cache.records, layer2))
 }
 
 /** Subscribes to the reports and events of the layer 2 thread. */
 export function subscribeToLayer2ThreadReports(
-  { layer2, livenessConfig }: AnnouncerConfig,
+  { layer2, livenessConfig }: AnnouncerActorConfig,
   context: ActorContext<AnnouncerMessage>,
 ): void {
   context.send(layer2, { kind: "subscribe", subscriber: context.self })
@@ -298,7 +300,10 @@ export function resendAllServiceIpsToLayer2Thread(
     )
 }
 
-/** Subscribes the announcer actor to the reports of a worker thread that has just (re)started. Resends that thread's inputs. */
+/**
+ * Connects to the gossip thread, the layer 2 thread or the split-brain detector after it (re)starts, and resends the
+ * state that it needs.
+ */
 export function initializeStartedWorkerThread(
   state: AnnouncerActorState,
   component: "gossip" | "layer2" | "split-brain-detector",

@@ -13,8 +13,8 @@ import type { KnownGossipMembers } from "./members.ts"
 import type { SplitBrainDetectionState } from "./witness.ts"
 
 /**
- * Yields each Service key with the data for that Service's status report. The data is undefined if the Service was deleted or has
- * not been evaluated yet.
+ * Yields each Service's key and a summary of how this node announces it. The summary is undefined for a deleted or
+ * unprocessed Service.
  */
 export function* listAnnounceableServices(
   keys: readonly ServiceKey[],

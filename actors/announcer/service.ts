@@ -56,8 +56,8 @@ export interface LocalServiceAnnouncementState {
   /** How this node announces the Service, if it does. The same object is reused until the announcement changes. */
   readonly announcement: ActiveServiceAnnouncement | undefined
   /**
-   * This node's position in the order in which nodes take over the Service's address after a failure. Undefined if this
-   * node is not a candidate, or if heartbeat-based failover is off.
+   * This node's place in line to take over the Service's address. Undefined if the node is not a candidate, or if
+   * heartbeats are off.
    */
   readonly failoverRank: OwnPositionInLayer2FailoverOrder | undefined
   /** The node that answers ARP and NDP for the Service. */
@@ -66,7 +66,7 @@ export interface LocalServiceAnnouncementState {
   readonly canHandOver: boolean
   /** True if this node does not announce the Service in layer 2 because its speaker is stopping. */
   readonly isStopping: boolean
-  /** True if the Service was evaluated before gossip had reported which speakers are alive. */
+  /** True if this announcement decision was made before gossip reported which speakers are alive. */
   readonly isProvisional: boolean
   readonly shortlist: Layer2LeaderAndStandbyShortlist | undefined
 }
@@ -79,7 +79,10 @@ interface ServiceConfig {
 
 interface ServiceState {
   readonly config: ServiceConfig
-  /** How this node last announced the Service, and the warnings found at that time. Absent before the first evaluation. */
+  /**
+   * The result of this node's last decision whether to announce the Service, with its warnings. Absent before the first
+   * decision.
+   */
   readonly last?: {
     readonly announcement: ActiveServiceAnnouncement | undefined
     readonly warnings: readonly string[]
@@ -150,7 +153,10 @@ function buildOutcome(
   }
 }
 
-/** Returns log texts that explain how election policies, such as `sticky`, affected the choice of the announcing node. */
+/**
+ * Returns log messages that explain how an L2Advertisement's optional rules, such as "no failback", affected which node
+ * announces a Service.
+ */
 const describePolicyReasons = ({ decision }: AnnouncementDecisionWithReasons): readonly string[] =>
   decision.kind === "considered"
     ? decision.layer2.reasons.flatMap((reason) =>

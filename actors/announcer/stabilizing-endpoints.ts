@@ -2,33 +2,32 @@ import type { ServiceEndpoints } from "../../config/objects.ts"
 import { isEndpointReady, listEndpointNodes, listServingEndpoints } from "../../decisions/announcement/endpoints.ts"
 
 /**
- * How long a node must have an endpoint of a Service before it may take the Service's address from another node. With
- * `externalTrafficPolicy: Local`, the node drops requests until kube-proxy has installed its rules, which can take a
- * second or more. All speakers apply the same delay, so they elect the same node.
+ * How long a node with a new endpoint waits before it may take over the Service's address. kube-proxy can need a second
+ * or more to sync.
  */
 const delayMs = 3_000
 /**
- * How long a node with a new endpoint waits for kube-proxy's rules before it may announce the Service, if the Service's
- * older endpoints are all terminating. The wait is short because those endpoints may stop serving soon.
+ * The reduced wait for kube-proxy to sync a new endpoint. It applies if all older endpoints are terminating and may
+ * soon stop serving.
  */
 const shortDelayMs = 1_000
 
-/** Tracks a Service's new endpoints, which layer 2 elections ignore until a hold-down time has passed. */
+/**
+ * Tracks a Service's new endpoints. Layer 2 elections ignore these endpoints until kube-proxy has had time to install
+ * its rules.
+ */
 export interface NewEndpointsAwaitingKubeProxySync {
   readonly all: ServiceEndpoints
   /**
-   * The nodes whose endpoints are too new for kube-proxy to have installed its rules. Each value is the monotonic time
-   * at which the node got its first endpoint of the Service.
+   * The nodes that still wait for kube-proxy to sync, each with the monotonic time at which it got its first endpoint
+   * of the Service.
    */
   readonly sinceMs: ReadonlyMap<string, number>
-  /** The monotonic time at which the next node with a new endpoint becomes eligible to announce the Service. */
+  /** The earliest monotonic time at which a node's wait for kube-proxy to sync a new endpoint ends. */
   readonly dueMs: number
 }
 
-/**
- * Keeps a Service's new endpoints out of layer 2 elections for a hold-down time. Returns the endpoints that elections may use
- * (`counted`) and, if any endpoint is still held down, the hold-down state (`stabilizing`).
- */
+/** Hides a Service's new endpoints from layer 2 elections until kube-proxy has had time to install its rules. */
 export function delayNewEndpointsForKubeProxySync(
   allEndpoints: ServiceEndpoints,
   previousResult: {
@@ -36,10 +35,17 @@ export function delayNewEndpointsForKubeProxySync(
     readonly stabilizing: NewEndpointsAwaitingKubeProxySync | undefined
   },
   nowMs: number,
-): { readonly counted: ServiceEndpoints; readonly stabilizing?: NewEndpointsAwaitingKubeProxySync } {
+): {
+  /** The endpoints that layer 2 elections may use. */
+  readonly counted: ServiceEndpoints
+  /** The state of the wait for kube-proxy to sync. Absent if no endpoint is waiting. */
+  readonly stabilizing?: NewEndpointsAwaitingKubeProxySync
+} {
   const known = listEndpointNodes(listServingEndpoints(previousResult.counted))
   const established = listServingEndpoints(allEndpoints).filter(({ nodeName = "" }) => known.has(nodeName))
   if (established.length === 0) return { counted: allEndpoints }
+  // With `externalTrafficPolicy: Local`, a node drops requests until kube-proxy has synced. All speakers apply the same
+  // delay, so they elect the same node.
   const waitMs = established.some(isEndpointReady) ? delayMs : shortDelayMs
   const sinceMs = new Map(
     [...listEndpointNodes(listServingEndpoints(allEndpoints)).difference(known)]

@@ -17,15 +17,15 @@ import { type ArpNdpResponderState, createArpNdpResponderState } from "./layer2-
 import { type KnownGossipMembers, initialKnownGossipMembers } from "./members.ts"
 import { createServiceAnnouncementWorkQueues, type ServiceAnnouncementWorkQueues } from "./pending.ts"
 import { initialFailbackProtectionState, type FailbackProtectionState } from "./sticky-claims.ts"
-import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
-import { initialSplitBrainTrackingState, type SplitBrainDetectionState } from "./witness.ts"
+import type { AnnouncerActorConfig, AnnouncerMessage } from "./wiring.ts"
+import { initialSplitBrainDetectionState, type SplitBrainDetectionState } from "./witness.ts"
 
 /**
  * The state of the actor that decides what this node announces. Changes are detected by reference, so replace a field's value
  * instead of mutating it, unless the field's comment says "mutated in place".
  */
 export interface AnnouncerActorState {
-  readonly config: AnnouncerConfig
+  readonly config: AnnouncerActorConfig
   cache: CacheOfServicesAndNodes
   configuration: SpeakerConfigurationState
   members: KnownGossipMembers
@@ -33,7 +33,10 @@ export interface AnnouncerActorState {
   sticky: FailbackProtectionState
   splitBrain: SplitBrainDetectionState
   drain: NodeDrainState
-  /** The snapshot of nodes, speakers and configuration for evaluating Services. Undefined without a valid configuration. */
+  /**
+   * The nodes, speakers and configuration from which this node decides what to announce. Undefined without a valid
+   * configuration.
+   */
   view: ClusterStateSeenBySpeaker | undefined
   spreadPolicy: CachedIpToNodeAssignment
   readonly pending: ServiceAnnouncementWorkQueues
@@ -46,7 +49,7 @@ export interface AnnouncerActorState {
 }
 
 export function createAnnouncerActorState(
-  config: AnnouncerConfig,
+  config: AnnouncerActorConfig,
   { self, environment: { clock } }: ActorContext<AnnouncerMessage>,
 ): AnnouncerActorState {
   const getNowMs = () => clock.monotonicMs()
@@ -57,7 +60,7 @@ export function createAnnouncerActorState(
     members: initialKnownGossipMembers,
     layer2: createArpNdpResponderState(new VersionedMapPublisher(self, "layer2-addresses")),
     sticky: initialFailbackProtectionState,
-    splitBrain: initialSplitBrainTrackingState,
+    splitBrain: initialSplitBrainDetectionState,
     drain: createNodeDrainState(),
     view: undefined,
     spreadPolicy: emptyCachedIpToNodeAssignment,

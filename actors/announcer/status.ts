@@ -88,8 +88,8 @@ function buildServicePage(
     const { service, decided, shared, requested } = cache.records.get(key) ?? {}
     if (decided === undefined || (query.services === "announced" && decided.announcement === undefined)) continue
     if (bytes >= pageBytes) return { services, continue: key }
-    // To save time, explain the layer 2 election only for the best-ranked nodes. If no node won, use all nodes, so that
-    // the speaker's status shows why each node was excluded.
+    // For speed, list only the best-ranked nodes of the layer 2 election. If no node won, list all nodes to show why
+    // each was excluded.
     const shortlist =
       only === undefined && requested === undefined && decided.leader !== undefined ? decided.shortlist : undefined
     const verdict = decideServiceAnnouncement(service, cache.endpoints.get(key), view, { shared, shortlist })

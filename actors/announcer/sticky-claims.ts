@@ -12,7 +12,7 @@ import type { Layer2StatusReport } from "../layer2/messages.ts"
 import type { CachedServicesByKey } from "./cache.ts"
 import { findRecentIpFailovers, type ArpNdpResponderState } from "./layer2-table.ts"
 import type { KnownGossipMembers } from "./members.ts"
-import type { AnnouncerConfig } from "./wiring.ts"
+import type { AnnouncerActorConfig } from "./wiring.ts"
 
 /**
  * The state of the election policy `sticky`, which keeps an address on the node that answers for it. Each node publishes a
@@ -20,8 +20,8 @@ import type { AnnouncerConfig } from "./wiring.ts"
  */
 export interface FailbackProtectionState {
   /**
-   * The addresses that stay on this node even if a preferred node returns. Undefined until this node has computed which
-   * addresses it announces.
+   * The addresses that this node keeps when a failed node recovers. Undefined until this node knows which addresses it
+   * announces.
    */
   readonly protectedIps: IpsProtectedFromFailback | undefined
   readonly lastSentGossipMetadata: GossipNodeMeta | undefined
@@ -32,7 +32,7 @@ export const initialFailbackProtectionState: FailbackProtectionState = {
   lastSentGossipMetadata: undefined,
 }
 
-/** An address that this node announces, and may keep even if a higher-ranked node returns (the election policy `sticky`). */
+/** An address that this node announces, and may keep instead of handing it back when a failed node recovers. */
 export interface IpEligibleForFailbackProtection {
   /**
    * True if this node is the layer 2 election's first choice for the address, even without the `sticky` (no failback)
@@ -43,36 +43,27 @@ export interface IpEligibleForFailbackProtection {
   readonly isTakenOver: boolean
 }
 
-/**
- * The addresses that stay on this node even if a preferred node returns. The node publishes a record, called a claim,
- * for each of them through gossip.
- */
+/** The addresses that this node keeps when a failed node recovers. The node lists them in its gossip metadata. */
 export interface IpsProtectedFromFailback {
   /**
-   * One record for each address that this node keeps even if a preferred node returns. The most important records come
-   * first, because gossip metadata has limited space.
+   * One gossip record for each address that this node will not hand back to a recovered node. If space runs out, the
+   * last records are dropped.
    */
   readonly claims: readonly IpProtectedFromFailback[]
   /** For each address, the time since which this node has announced it without interruption. */
   readonly sinceMs: ReadonlyMap<Ip, number>
   /**
-   * When to update the list of addresses that stay on this node, because a newly announced address then qualifies.
-   * Infinity if no update is due.
+   * The next time at which this node will have announced an address long enough to protect it from failback. Infinity
+   * if there is none.
    */
   readonly dueMs: number
 }
 
-/**
- * How long a node must announce an address before the address is protected from failback to a preferred node. The delay
- * is longer than the 1.5 seconds for which a gossip partition can make a second node announce the address by mistake.
- */
+/** How long a node must announce an address before it may keep the address when a failed node recovers. */
 const claimAfterMs = 2000
 const maxEpoch = 65_535
 
-/**
- * Computes this node's claims. A claim is a gossip record that keeps an address on its current node, even if a
- * preferred node returns. If several nodes claim an address, as after a network partition, the newest claim wins.
- */
+/** Builds the gossip records that tell other speakers which addresses this node keeps when a failed node recovers. */
 export function protectAnnouncedIpsFromFailback(
   previous: Omit<IpsProtectedFromFailback, "dueMs">,
   announcedAddresses: ReadonlyMap<Ip, IpEligibleForFailbackProtection>,
@@ -88,20 +79,22 @@ export function protectAnnouncedIpsFromFailback(
     sinceMs.set(ip, since)
     const address = hashIpAddress(ip)
     const epoch = claimed.get(address)
+    // A gossip partition can make this node announce an address by mistake for 1.5 seconds. Wait longer than that
+    // before keeping the address.
     if (epoch === undefined && !isTakenOver && nowMs < since + claimAfterMs) {
       dueMs = Math.min(dueMs, since + claimAfterMs)
       continue
     }
-    // The claim with the highest sequence number (epoch) wins, so a new claim gets a higher number than all known
-    // claims.
+    // If several nodes ask to keep one address, the highest sequence number wins. Give a new request a higher number
+    // than any other node's.
     const next = epoch ?? Math.min(maxEpoch, (getHighestSequenceNumberOfOtherNodes(address) ?? 0) + 1)
     claims.set(address, {
       epoch: next,
       isDefaultLeader: isDefaultLeader && (claims.get(address)?.isDefaultLeader ?? true),
     })
   }
-  // Gossip metadata may not have room for every address that this node wants to keep. Sort those that would otherwise
-  // move to another node first, and keep the order stable.
+  // Gossip metadata may not have room for all addresses. Give priority to those that another node would otherwise take,
+  // and keep the order stable.
   const places = new Map(previous.claims.map(({ address }, i) => [address, i]))
   const getPlace = (address: number) => places.get(address) ?? previous.claims.length
   const inOrder = [...claims].sort(
@@ -112,12 +105,14 @@ export function protectAnnouncedIpsFromFailback(
 }
 
 /**
- * The delay between taking over an address and telling the other speakers that this node will keep it. The delay batches many
- * addresses into one gossip update.
+ * How long this node waits after it takes over an address before it updates its gossip metadata. One update then covers
+ * many addresses.
  */
 export const gossipUpdateDebounceMs = 10
 
-/** The inputs for computing which addresses stay on this node even if a preferred node returns. */
+/**
+ * The inputs for deciding which addresses this node keeps, instead of handing them back, when a failed node recovers.
+ */
 interface FailbackProtectionInput {
   readonly nodeName: string
   readonly records: CachedServicesByKey
@@ -128,8 +123,8 @@ interface FailbackProtectionInput {
 }
 
 /**
- * Computes which addresses stay on this node even if a preferred node returns. The result takes effect only after it is
- * published through gossip, so that all speakers elect the same node.
+ * Computes which addresses this node keeps when a failed node recovers. Elections use the result only once it is
+ * gossiped, so all speakers agree.
  */
 export function computeIpsProtectedFromFailback(
   before: IpsProtectedFromFailback | undefined,
@@ -179,7 +174,8 @@ function findHeldAddresses(
     // True if this node has just taken the address over from a failed node.
     const isTakenOver = isJustTaken(ip)
     const isLeader = announcement?.layer2?.interfacesMissing === false && !isYielded(ip) && !yieldedToWitness.has(ip)
-    // Keep only an address that this node is answering for. Otherwise two nodes could keep taking it from each other.
+    // Protect an address from failback only while this node answers ARP or NDP for it. Otherwise the address could flap
+    // between two nodes.
     if (isTakenOver || isLeader) held.set(ip, { isDefaultLeader: failoverRank.sticky.isDefaultLeader, isTakenOver })
   }
   return held
@@ -188,7 +184,7 @@ function findHeldAddresses(
 /** Builds this node's gossip metadata. Returns undefined if it publishes none, or if the inputs are not known yet. */
 export function buildLocalNodeGossipMetadata(
   stickyPolicy: FailbackProtectionState,
-  config: Pick<AnnouncerConfig, "nodeName" | "gossip" | "livenessConfig">,
+  config: Pick<AnnouncerActorConfig, "nodeName" | "gossip" | "livenessConfig">,
   members: FailbackProtectionInput["members"],
   report: Layer2StatusReport | undefined,
   isDrained: boolean,
@@ -196,8 +192,8 @@ export function buildLocalNodeGossipMetadata(
 ): GossipNodeMeta | undefined {
   const { protectedIps } = stickyPolicy
   if (config.gossip === undefined || config.livenessConfig === undefined || report?.macs === undefined) return undefined
-  // After a restart, wait for the other speakers to send back this node's old gossip metadata. That metadata lists the
-  // addresses to protect from failback, and publishing now would overwrite the list.
+  // After a restart, publish no gossip metadata until the member list arrives. Publishing earlier would erase the
+  // cluster's record of which addresses this node keeps.
   if (protectedIps === undefined && members.membership.received === undefined) return undefined
   return omitUndefined({
     version: gossipNodeMetaVersion,

@@ -42,7 +42,8 @@ export function findAnnouncementWarnings({
     if (reason.rule === "conflicting-local-pref") {
       addWarning("error", describeBgpAnnouncementReason(reason), { event: "skipping should announce bgp" })
     } else if (reason.rule === "node-ineligible" && !isCausedByNodeDrain(reason.reason)) {
-      // Warn only if the node's network is unavailable or the node has the exclusion label. A drain is intentional.
+      // Warn that this node cannot announce Services. A drained node gets no warning, because an operator drained it on
+      // purpose.
       const message = `this node may not announce Services because ${describeNodeIneligibleReason(reason.reason)}`
       addWarning("warn", message, {
         event: "skipping should announce bgp",

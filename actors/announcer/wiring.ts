@@ -13,7 +13,7 @@ import type { AnnouncerInputMessage } from "./messages.ts"
 import type { AnnouncementDecisionResult } from "./service.ts"
 
 /** The announcer actor's settings and its references to other actors. The announcer decides what this node announces. */
-export interface AnnouncerConfig {
+export interface AnnouncerActorConfig {
   readonly nodeName: string
   readonly api: Pick<KubernetesWatchAndWriteApi, "recordEvent" | "reportConfiguration">
   /** The gossip actor. Absent if gossip is off. Every node of the cluster then takes part in layer 2 elections. */
@@ -23,7 +23,10 @@ export interface AnnouncerConfig {
   readonly reports: ActorRef<SpeakerStatusReporterCommand>
   /** The actor that records decisions for `troupe history`. Absent if the history is off. */
   readonly history?: ActorRef<EventHistoryActorCommand>
-  /** The actor that keeps the accepted configuration and the layer 2 election results while the announcer actor restarts. */
+  /**
+   * The actor that keeps a backup of the accepted configuration and the layer 2 address table, for recovery after a
+   * crash.
+   */
   readonly stateHolder: ActorRef<
     { readonly kind: "accepted"; readonly snapshot: ValidatedLoadBalancerConfig } | Layer2AddressTableUpdate
   >
@@ -31,11 +34,13 @@ export interface AnnouncerConfig {
   readonly mode?: "frr" | "frr-k8s"
   readonly loadBalancerClass?: string
   readonly ignoreExcludeLoadBalancer?: boolean
-  /** The connection to the witness, an external store that detects split brains. Absent if none is configured. */
+  /**
+   * The settings for using Redis to detect that two nodes announce the same address. Absent unless `--witness` is set.
+   */
   readonly witness?: SplitBrainHandlingConfig
   /**
-   * Whether fast failover is on, and how to react to address conflicts. Absent if fast failover and conflict detection are both
-   * off.
+   * Whether heartbeats detect failed nodes, and how this node reacts to an address conflict. If absent, both features
+   * are off.
    */
   readonly livenessConfig?: { readonly liveness: boolean; readonly conflictPolicy: "defend" | "cease" }
 }

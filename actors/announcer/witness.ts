@@ -8,12 +8,11 @@ import {
 } from "./yield-to-witness.ts"
 import type { ArpNdpResponderState } from "./layer2-table.ts"
 
-/**
- * The last messages exchanged with the witness, the external store that detects split brains. Also holds the addresses that this
- * node stopped announcing to end a split brain.
- */
+/** This node's state for detecting and ending a split brain, in which two nodes announce the same address. */
 export interface SplitBrainDetectionState {
+  /** The latest report from the actor that detects split brains through Redis. */
   readonly report: SplitBrainDetectorStatusReport | undefined
+  /** The list of this node's addresses that was last sent to the split-brain detector. */
   readonly lastSent: SplitBrainDetectorCommand | undefined
   /** The addresses that this node withdrew to end a split brain. */
   readonly yielded: ReadonlySet<string>
@@ -21,7 +20,7 @@ export interface SplitBrainDetectionState {
   readonly aliveSinceMs: ReadonlyMap<string, number>
 }
 
-export const initialSplitBrainTrackingState: SplitBrainDetectionState = {
+export const initialSplitBrainDetectionState: SplitBrainDetectionState = {
   report: undefined,
   lastSent: undefined,
   yielded: new Set(),
@@ -44,8 +43,8 @@ export function selectIpsToWithdrawDuringSplitBrain(
   const conflicts = splitBrain.report?.conflicts ?? []
   const since = new Map<string, number>()
   for (const { ip, node } of conflicts) {
-    // Measure a conflict's duration only while gossip lists the other node as alive. Any other state may mean a network
-    // partition.
+    // Skip a node that gossip does not list as alive. The network may be partitioned, and each side may then need to
+    // announce the address.
     if (inputs.members.get(node)?.state !== "alive") continue
     const pair = `${ip} ${node}`
     since.set(pair, splitBrain.aliveSinceMs.get(pair) ?? nowMs)
@@ -94,8 +93,8 @@ export function logIpsWithdrawnDuringSplitBrain(
 }
 
 /**
- * Builds the message that lists this node's announced addresses for the split-brain detector. Returns undefined until the layer 2
- * thread has been sent its addresses.
+ * Builds the message that tells the split-brain detector which addresses this node announces. Returns undefined until
+ * they are known.
  */
 export function buildMessageForSplitBrainDetector(
   splitBrain: SplitBrainDetectionState,
@@ -109,8 +108,8 @@ export function buildMessageForSplitBrainDetector(
   return {
     kind: "track-addresses",
     macs,
-    // List the addresses that this node answers ARP or NDP for. There are none if no interface has a usable MAC
-    // address.
+    // A node without a usable MAC address announces nothing. Otherwise, include the addresses that it took over from
+    // failed nodes.
     announcedIps: macs.length === 0 ? [] : [...new Set([...answered, ...(report?.liveness?.taken ?? [])])].sort(),
     withdrawnIps: [...splitBrain.yielded],
   }

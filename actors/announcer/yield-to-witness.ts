@@ -2,13 +2,14 @@ import { isNewerAnnouncingNodeRecord } from "../../cluster/witness/claims.ts"
 import type { SplitBrainDetectorCommand, SplitBrainAddressConflict } from "../../cluster/witness/messages.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 
-/**
- * What a speaker does when the shared Redis server (`--witness`) shows that two nodes announce the same address.
- * - `report`: both nodes report the conflict and keep announcing.
- * - `fence`: the node that took the address last keeps it, and the other node stops announcing.
- * - `settle`: like `fence`, but only if the two nodes can reach each other through gossip.
- */
-export type ReactionToSplitBrain = "report" | "settle" | "fence"
+/** How a speaker reacts when the shared Redis server (`--witness`) shows that two nodes announce the same address. */
+export type ReactionToSplitBrain =
+  /** Both nodes report the address conflict and keep announcing. */
+  | "report"
+  /** The node that took the address first gives it up after a delay, unless gossip suggests a network partition. */
+  | "settle"
+  /** The node that took the address first gives it up at once. */
+  | "fence"
 
 /** The settings for handling a split brain: a reference to the actor that detects it, and this node's reaction. */
 export interface SplitBrainHandlingConfig {
@@ -20,8 +21,8 @@ interface SplitBrainWithdrawalContext {
   readonly self: string
   readonly onSplit: ReactionToSplitBrain
   /**
-   * Returns how long both nodes have announced the address while in contact through gossip. Returns undefined if gossip
-   * does not list the other node as alive.
+   * Returns how long this node and another live node have announced the same address. Returns undefined unless gossip
+   * lists that node as alive.
    */
   readonly getAliveMs: (conflict: SplitBrainAddressConflict) => number | undefined
 }

@@ -131,12 +131,12 @@ export const bfdActor: Actor<unknown, BfdActorState, BfdActorMessage> = {
 }
 
 /**
- * Lists this node's network interfaces, or returns undefined on failure. Also gives `receiver` a map from interface index to
- * name, because a session is configured with a name, but a received packet has only an index.
+ * Lists this node's network interfaces and passes their names to the BFD packet receiver. Returns undefined on failure.
  */
 function readLinks(receiver: BfdReceiver, { environment, log }: Self): readonly NetworkInterface[] | undefined {
   const links = environment.packets.interfaces()
   if (links.ok) {
+    // A BFD session names its interface, but a received packet has only an interface index.
     receiver.interfaces = new Map(links.value.map(({ index, name }) => [index, name]))
     return links.value
   }

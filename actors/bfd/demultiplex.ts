@@ -36,26 +36,25 @@ export interface ReceivedBfdPacketMetadata extends Omit<DatagramMetadata, "inter
   readonly multihop: boolean
 }
 
-/**
- * Finds the session of a Control packet, or the reason to drop it. Matches by Your Discriminator, or by addresses and
- * interface if that is 0 (RFC 5880 §6.3, RFC 5881 §3, RFC 5883 §4). Requires TTL 255 for single-hop (RFC 5881 §5), and
- * the profile's minimum for multihop (RFC 5883 §5).
- */
+/** Returns the BFD session that a received Control packet belongs to, or the reason to drop the packet. */
 export function findSessionForBfdPacket<SessionRef>(
   lookupTable: BfdSessionLookupTable<SessionRef>,
   packet: BfdPacket,
   packetInfo: ReceivedBfdPacketMetadata,
 ): BfdSessionLookupEntry<SessionRef> | BfdDropReason {
+  // A single-hop BFD packet must have TTL 255 (RFC 5881 §5).
   if (!packetInfo.multihop && packetInfo.ttl !== 255) return "ttl"
-  // RFC 5880 §6.8.6 discards packets with an unknown discriminator. But after our AdminDown, FRR keeps sending Down packets
-  // with our old discriminator, so a restarted passive session would never come up. Such packets are therefore matched by
-  // address, like packets with discriminator 0.
+  // Accept a Down packet with an unknown discriminator, contrary to RFC 5880 §6.8.6. FRR keeps using our old one after
+  // AdminDown, so a restarted passive session would stay down.
   const isInitial = packet.yourDiscriminator === 0 || packet.state === "down"
+  // Look up the BFD session by Your Discriminator, or else by addresses and interface (RFC 5880 §6.3, RFC 5881 §3,
+  // RFC 5883 §4).
   const target =
     lookupTable.byDiscriminator.get(packet.yourDiscriminator) ??
     (isInitial ? findByAddress(lookupTable, packetInfo) : undefined)
   if (target === undefined || target.multihop !== packetInfo.multihop || !matchesInterface(target, packetInfo))
     return "no-session"
+  // A multihop BFD packet must have at least the BFDProfile's minimum TTL (RFC 5883 §5).
   return packetInfo.multihop && packetInfo.ttl < target.minimumTtl ? "ttl" : target
 }
 

@@ -6,9 +6,8 @@ import type { DesiredBfdSession } from "./messages.ts"
 type Link = Pick<NetworkInterface, "name" | "index" | "masterIndex" | "addresses">
 
 /**
- * Selects single-hop BFD (RFC 5881) for a peer in a directly connected subnet of its VRF, and multihop BFD (RFC 5883) otherwise.
- * FRR uses the same rule for iBGP peers.
- * The selection applies only if `multihopOffLink` is set and the node's interfaces (`links`) are known.
+ * Selects single-hop BFD (RFC 5881) for a directly connected peer, and multihop BFD (RFC 5883) for any other. FRR does
+ * the same for iBGP.
  */
 export function setBfdMultihopUnlessPeerIsDirectlyConnected(
   desired: DesiredBfdSession,
@@ -16,6 +15,7 @@ export function setBfdMultihopUnlessPeerIsDirectlyConnected(
 ): DesiredBfdSession {
   if (desired.multihopOffLink !== true || links === undefined) return desired
   const names = new Map<number | undefined, string>(links.map(({ index, name }) => [index, name]))
+  // A BFD peer counts as directly connected only through an interface in the session's VRF.
   const inVrf = links.filter(({ masterIndex }) => names.get(masterIndex) === desired.vrf)
   const multihop = desired.interface === undefined && !isOnLink(inVrf, desired.peer)
   return multihop === desired.multihop ? desired : { ...desired, multihop }

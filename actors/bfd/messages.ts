@@ -20,10 +20,7 @@ export interface BfdSessionId {
   /** The name of the VRF's device, to which the session's sockets are bound. Absent for the default VRF. */
   readonly vrf?: string
   readonly multihop: boolean
-  /**
-   * Selects the BFD mode automatically: single-hop for a peer in a connected subnet, and multihop for any other peer. The
-   * session's report shows the selected mode in `multihop`.
-   */
+  /** If true, the session uses multihop BFD exactly when the peer is outside this node's directly connected subnets. */
   readonly multihopOffLink?: true
 }
 
@@ -118,11 +115,14 @@ export interface BfdCounters {
   /** The number of transitions out of Up, for any reason. */
   readonly sessionDownEvents: number
   /**
-   * How often the session went down because of a detection timeout, lost Echo packets, or Down from the peer. AdminDown and actor
-   * restarts do not count. This lets subscribers notice a failure that began and ended between two reports.
+   * Counts the BFD session's failures: detection timeouts, lost Echo packets, and Down from the peer. AdminDown and
+   * local restarts do not count.
    */
-  readonly pathLosses: number
-  /** The number of changes to the session's state, settings or error that were reported to the parent actor. */
+  readonly pathLosses: number // Reveals a failure that began and ended between two BFD status reports.
+  /**
+   * Counts the changes to the BFD session's state, settings or error. Exported as the `zebra_notifications` metric, as
+   * in FRR.
+   */
   readonly notifications: number
   readonly sendErrors: number
 }

@@ -128,8 +128,8 @@ export class BfdReceiver {
     const { to, ttl, interfaceIndex } = arrival
     const envelope = { from: from.address, to, ttl, multihop, vrf, interface: this.interfaces.get(interfaceIndex) }
     if (spec.isEcho) {
-      // Check the peer's Echo packet and send it back. The kernel normally does that by forwarding (RFC 5881 §4), but
-      // FRR addresses its IPv6 Echo packets to this node, so they arrive here.
+      // Send the peer's BFD Echo packet back. The kernel normally does that (RFC 5881 §4), but not for FRR's IPv6 Echo
+      // packets.
       const reason = findBfdEchoDropReason(this.#directory, envelope)
       if (reason !== undefined) return this.#drop(reason)
       return void this.#sockets.get(toSocketKey(spec))?.socket.send(bytes, from, interfaceIndex)

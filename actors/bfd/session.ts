@@ -217,10 +217,7 @@ function onControlPacket(
   return advance({ ...linked, counters }, { kind: "received", packet }, context)
 }
 
-/**
- * Opens a `BfdEchoSender` on the interface that receives the peer's BFD Control packets. This function is called again if the
- * Control packets start to arrive on another interface.
- */
+/** Opens the socket for sending BFD Echo packets, or reopens it if the peer is now on another interface. */
 function openEchoLink(
   state: BfdSessionActorState,
   to: string,

@@ -37,8 +37,8 @@ interface StoredReport {
   readonly report: ParsedUnresponsiveNodesReport
   readonly atMs: number
   /**
-   * The nodes that need a second report of being unresponsive, because the first may be out of date. Each value is the
-   * time at which the wait began.
+   * The nodes that the speaker reported as unresponsive after a delay. Each value is the time at which the controller
+   * began to wait for confirmation.
    */
   readonly late: ReadonlyMap<string, number>
 }
@@ -63,11 +63,18 @@ interface DeadNodesState {
   readonly nodesWithEvent: Set<string>
   /** Nodes whose Pods this controller has marked not ready. */
   readonly fenced: Set<string>
-  /**
-   * Tracks whether the kubelet of each unresponsive node still renews its Lease. `readMs` is when this controller last requested
-   * the Lease. `first` is the first `renewTime` that it saw, and `isRenewed` is true if `renewTime` has changed since.
-   */
-  readonly leases: Map<string, { readonly readMs: number; readonly first?: string; readonly isRenewed: boolean }>
+  /** Tracks whether the kubelet of each unresponsive node still renews its Lease. */
+  readonly leases: Map<
+    string,
+    {
+      /** When this controller last requested the node's Lease. */
+      readonly readMs: number
+      /** The first `renewTime` that this controller saw in the node's Lease. */
+      readonly first?: string
+      /** True if the kubelet has renewed its Lease since this controller first read it. */
+      readonly isRenewed: boolean
+    }
+  >
   /**
    * The last time that a speaker stopped reporting a node as unresponsive. Node probe results from before this time are
    * treated as outdated.
@@ -81,13 +88,13 @@ interface DeadNodesState {
 }
 
 /**
- * The time within which a speaker is expected to report that a node has become unresponsive. A later report may be out
- * of date, so it counts only after the speaker repeats it.
+ * If a node has been unresponsive for longer than this when a speaker first reports it, the report may be stale and
+ * must be repeated.
  */
 const maxPromptSilenceMs = 1_000
 /**
- * The minimum time between a speaker's late report of an unresponsive node and the second report that confirms it. The
- * interval lets the speaker probe the node again.
+ * The minimum wait before a speaker can confirm a possibly stale report that a node is unresponsive. The speaker needs
+ * time to probe again.
  */
 const confirmAfterMs = 400
 /** How long a speaker's report of unresponsive nodes stays valid unless the speaker renews it. */
@@ -102,8 +109,8 @@ const probePorts = [10_250, 17_472]
 const component = "metallb-controller"
 
 /**
- * Decides from the speakers' reports which nodes are dead and, if configured, marks their Pods not ready. It also runs in
- * standby controllers, because the leader may be on the dead node. All controllers write the same values.
+ * Decides from the speakers' reports which nodes are dead and, if configured, marks their Pods not ready.
+ * Runs in every controller replica, because the leader may be on the dead node.
  */
 export const deadNodeDetectorActor: Actor<DeadNodeDetectorConfig, DeadNodesState, Message> = {
   kind: "dead-nodes",
@@ -166,7 +173,7 @@ export const deadNodeDetectorActor: Actor<DeadNodeDetectorConfig, DeadNodesState
       case "configuration":
       case "speaker-pods":
       case "service-reports":
-        // Dead node detection does not watch Services, endpoints, the configuration, speaker Pods or Service reports.
+        // Ignore these messages. The dead node detector does not subscribe to them.
         return state
     }
     evaluate(state, nowMs, context)
@@ -373,7 +380,8 @@ function markAlive(
   dead.delete(node)
   const hasEvent = nodesWithEvent.delete(node)
   const reason = describeVerdict(verdict)
-  // If Kubernetes has marked the dead node NotReady, leave the failure to Kubernetes. The node's Pods stay not ready.
+  // The node has not recovered: Kubernetes has marked it NotReady and now handles the failure. Do not mark the node's
+  // Pods ready again.
   if (verdict.reasons.some(({ rule }) => rule === "node-not-ready")) {
     context.log.info(
       "a node that this controller declared dead is now also NotReady in Kubernetes, which handles the failure from now on",

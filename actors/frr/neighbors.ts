@@ -46,14 +46,12 @@ export function buildFrrConfiguration(peers: readonly DesiredBgpPeer[]): FrrConf
   return { configuration: { routers: [...routers.values()], bfdProfiles: [...profiles.values()] }, skippedPeers }
 }
 
-/**
- * Returns the `router bgp` blocks that are in `before` but not in `next`, with their neighbors removed. Applying these
- * empty blocks makes FRR send each peer a NOTIFICATION. Deleting a whole block sends none, so peers with graceful
- * restart would keep the routes.
- */
+/** Returns an empty `router bgp` block (one without neighbors) for each block that `before` has and `next` lacks. */
 export const findRemovedFrrRouters = (before: FrrConfiguration, next: FrrConfiguration): readonly FrrRouter[] =>
   before.routers
     .filter(({ vrf }) => next.routers.every((router) => router.vrf !== vrf))
+    // Removing a neighbor makes FRR send a NOTIFICATION. Deleting the whole block does not, so peers with graceful
+    // restart would keep the routes.
     .map((router) => ({ ...router, neighbors: [] }))
 
 function buildNeighbor({ session, frr, routes }: DesiredBgpPeer): FrrNeighborConfig {

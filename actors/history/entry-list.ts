@@ -12,10 +12,7 @@ import type { EventHistoryMetrics, EventHistoryResultPage, EventHistoryPageQuery
 /** Returns the size limit of a history of up to `maxEntries` entries. The budget is 400 characters per entry. */
 export const computeMaxEventHistoryCharacters = (maxEntries: number): number => maxEntries * 400
 
-/**
- * A bounded buffer of JSON lines: a daemon's history entries, and the inputs for `troupe history replay`. When it is full, the
- * oldest lines are dropped, except those that describe current state, such as an ongoing announcement.
- */
+/** Stores a daemon's event history in memory as JSON lines. When the buffer is full, the oldest lines are dropped. */
 export class EventHistoryBuffer {
   readonly #maxEntries: number
   /** Identifies this buffer. Pagination cursors include the ID, so that a cursor from before a restart can be recognized. */
@@ -25,13 +22,15 @@ export class EventHistoryBuffer {
   /** The number of lines that have been dropped from the buffer because it was full. */
   #dropped = 0
   #characters = 0
-  /** How many lines in the buffer are input data for `troupe history replay` rather than events. */
+  /**
+   * The number of lines in the event history that are snapshots of cluster objects, such as Nodes, rather than events.
+   */
   #snapshotCount = 0
   /** The total number of events added to the history. Input data for `troupe history replay` is not counted. */
   #written = 0
   /**
-   * The history entries that describe current state, such as the start of a BGP announcement that has not ended. A key looks like
-   * `bgp default/web`. These entries are kept even when the buffer is full and drops its oldest lines.
+   * The events that are still in effect, such as the start of an ongoing BGP announcement. They are exempt from the
+   * size limit.
    */
   readonly #active = new Map<string, { readonly line: string; readonly atMs: number; readonly position: number }>()
 
@@ -49,8 +48,9 @@ export class EventHistoryBuffer {
   add(entry: EventHistoryEntry | ClusterObjectSnapshot): string | undefined {
     const line = JSON.stringify(entry)
     const position = this.#dropped + this.#lines.length
+    // The key that identifies what the event is about, such as `bgp default/web`.
     const subject = getSubject(entry)
-    // A daemon restart ends its announcements and BGP sessions. Address assignments and object snapshots stay valid.
+    // After a daemon restart, only address assignments and snapshots of cluster objects (`fact`) are still valid.
     if (entry.type === "started") this.#deactivate(/^(?!address |fact )/)
     if (entry.type === "fact" && entry.subject === "everything" && entry.value === undefined) this.#deactivate(/^fact /)
     if (subject !== undefined) {
@@ -86,8 +86,9 @@ export class EventHistoryBuffer {
   }: EventHistoryPageQuery): EventHistoryResultPage {
     const total = this.#dropped + this.#lines.length
     const [instanceId, position, atMs] = (after ?? "").split(".")
-    // A pagination cursor's line number is valid only in the process that issued it. After a restart, use the cursor's time.
+    // Resume at the position where the previous page of events ended, unless the daemon has restarted since then.
     const from = instanceId === this.#instanceId ? Number(position) : 0
+    // Positions change when the daemon restarts, so resume from the timestamp of the previous page instead.
     const laterThanMs =
       instanceId === this.#instanceId || after === undefined ? sinceMs : Math.max(sinceMs, Number(atMs))
     const isWanted = (line: string, at: number): boolean =>
@@ -112,8 +113,7 @@ export class EventHistoryBuffer {
   }
 
   /**
-   * Returns the history entries that are still in effect, such as the start of an ongoing announcement. The entries are
-   * JSON lines, oldest first. Snapshots of cluster objects are omitted.
+   * Returns the JSON lines of the events that began something still ongoing, such as a BGP announcement. Oldest first.
    */
   listActiveLines(): readonly string[] {
     const lines = [...this.#active.values()].toSorted((a, b) => a.position - b.position).map(({ line }) => line)
@@ -138,11 +138,9 @@ export class EventHistoryBuffer {
     this.#dropIdleServices()
   }
 
-  /**
-   * Forgets the snapshots of Services that have no address and are not announced. No history entry marks the deletion
-   * of such a Service, so its snapshot would otherwise stay in memory forever.
-   */
+  /** Frees the saved copies of Services that have no address and are not announced. */
   #dropIdleServices(): void {
+    // No event marks the deletion of such a Service, so its copy would otherwise stay in memory forever.
     const listSubjects = (service: string) => ["address", "bgp", "layer2"].map((kind) => `${kind} ${service}`)
     for (const subject of this.#active.keys()) {
       const [, service] = /^fact service (.+)/.exec(subject) ?? []
@@ -219,11 +217,9 @@ const endings: ReadonlySet<string> = new Set<EventHistoryEntry["type"]>([
 const isActive = (entry: EventHistoryEntry | ClusterObjectSnapshot): boolean =>
   entry.type === "fact" ? entry.value !== undefined : !endings.has(entry.type)
 
-/**
- * Returns true if two history entries differ only in their timestamp, as when a restarted actor reports its state again. An entry
- * that records another program overwriting a Service's status never counts as a duplicate.
- */
+/** Returns true if two events differ only in their timestamp, as when a restarted actor reports its state again. */
 const isDuplicate = (
   a: EventHistoryEntry | ClusterObjectSnapshot,
+  /** The newer event. If it reports that a Service's status was overwritten, it is never a duplicate. */
   b: EventHistoryEntry | ClusterObjectSnapshot,
 ): boolean => !("overwrittenBy" in b) && isDeepStrictEqual({ ...a, atMs: 0 }, { ...b, atMs: 0 })

@@ -15,7 +15,7 @@ export type EventHistoryEntry = {
   | ConfigurationEntry
   /** An actor crashed and will be restarted. */
   | { readonly type: "actor-crashed"; readonly actor: string }
-  /** The process started. This ends all announcements of the previous process. */
+  /** The controller or speaker started. Any announcement that it recorded before this event counts as ended. */
   | { readonly type: "started"; readonly version: string }
   /** The process shut down gracefully. */
   | { readonly type: "stopped" }

@@ -1,7 +1,7 @@
 import type { ServiceKey } from "../../config/objects.ts"
 import type { HistoryEntryWithReportingDaemon } from "./merge.ts"
 
-/** The announcements and BGP sessions at one point in time. */
+/** Describes a moment in the past: which nodes announced each Service address, and which BGP sessions were up. */
 export interface PastServiceAnnouncements {
   /** The nodes that announce each address. Addresses are in order of first appearance. */
   readonly addresses: ReadonlyMap<string, AnnouncedAddress>

@@ -11,8 +11,8 @@ import { buildAnnouncementHistoryEntries } from "./announcements.ts"
 import type { EventHistoryEntry } from "./entry.ts"
 import { EventHistoryBuffer, computeMaxEventHistoryCharacters } from "./entry-list.ts"
 import {
-  recordInputsOfIpAllocation,
-  recordInputsOfAnnouncementDecision,
+  snapshotInputsOfIpAllocation,
+  snapshotInputsOfAnnouncementDecision,
   type ClusterObjectSnapshot,
   createTombstoneForDeletedObject,
 } from "./snapshots.ts"
@@ -27,7 +27,7 @@ export interface EventHistoryConfig {
   readonly files?: EventHistoryFileStore
 }
 
-/** Persistent storage for the history. Writes never block; lines that cannot be written are counted in `lost`. */
+/** Stores a daemon's event history in files, with one JSON line per event. Writes never block. */
 export interface EventHistoryFileStore {
   /** Returns the lines stored in the history files, and the length of the current file. */
   read(): Promise<{ readonly lines: readonly string[]; readonly characters: number }>
@@ -36,6 +36,7 @@ export interface EventHistoryFileStore {
   rotate(lines: readonly string[]): void
   /** Resolves when all earlier writes have completed. */
   flush(): Promise<void>
+  /** The number of events and other lines that could not be written to the history files. */
   readonly lost: number
 }
 
@@ -46,8 +47,7 @@ export const eventHistoryMailboxLimits = { capacity: 20_000, overflow: "drop-old
 export const eventHistoryActorRef: ActorRef<EventHistoryActorCommand> = createActorRef("/history")
 
 /**
- * Supervises the child actor that stores the history, and forwards messages to it. The child is restarted without limit, so that
- * a failure in the history never stops the process.
+ * The actor that records a daemon's event history. It forwards all messages to a child actor, which stores the events.
  */
 export const eventHistoryActor: Actor<
   EventHistoryConfig,
@@ -57,6 +57,7 @@ export const eventHistoryActor: Actor<
   kind: "history",
   supervision: {
     strategy: "one_for_one",
+    // Allow unlimited restarts, so that a crash while recording events never stops the daemon.
     intensity: { restarts: Number.POSITIVE_INFINITY, withinMs: 5_000 },
     backoff: { minMs: 100, maxMs: 10_000, jitter: 0.2 },
   },
@@ -108,7 +109,7 @@ const entriesActor: Actor<EventHistoryConfig, EntriesState, Message> = {
         return write(state, [message.entry], context)
       case "addresses-decided": {
         const { atMs, service, inputs } = message
-        const snapshots = recordInputsOfIpAllocation(atMs, service, inputs, state.pools)
+        const snapshots = snapshotInputsOfIpAllocation(atMs, service, inputs, state.pools)
         return write({ ...state, pools: inputs.pools }, [...snapshots, buildAllocationHistoryEntry(message)], context)
       }
       case "service-deleted": {
@@ -124,7 +125,7 @@ const entriesActor: Actor<EventHistoryConfig, EntriesState, Message> = {
       }
       case "announcement-changed": {
         const { atMs, service, inputs } = message
-        const snapshots = recordInputsOfAnnouncementDecision(atMs, service, inputs, state.view)
+        const snapshots = snapshotInputsOfAnnouncementDecision(atMs, service, inputs, state.view)
         return write(
           { ...state, view: inputs.view },
           [...snapshots, ...buildAnnouncementHistoryEntries(message)],
@@ -193,7 +194,8 @@ function persist(state: EntriesState, lines: readonly string[]): EntriesState {
   else files.append(written)
   const characters = countCharacters(written)
   if (!isFull) return { ...state, fileCharacters: state.fileCharacters + characters }
-  // The history file was rotated. Forget which cluster state and pools were recorded, so that the new file gets a full copy.
+  // Forget which nodes and address pools were written to the old history file, so that they are written to the new one
+  // too.
   const { view: _, pools: __, ...others } = state
   return {
     ...others,
@@ -202,11 +204,9 @@ function persist(state: EntriesState, lines: readonly string[]): EntriesState {
   }
 }
 
-/**
- * Returns the size, in characters, at which the history file is rotated. Each new file starts with a copy of the current state
- * (`activeCharacters` long), so the size must leave room beyond that copy.
- */
+/** Returns the size, in characters, at which the event history file is rotated. */
 const computeRotationThreshold = ({ maxEntries }: EventHistoryConfig, activeCharacters: number): number =>
+  // A new file starts with a copy of the events that are still in effect. Leave at least as much room for new events.
   Math.max(computeMaxEventHistoryCharacters(maxEntries), 2 * activeCharacters)
 
 const countCharacters = (lines: readonly string[]): number => lines.reduce((sum, { length }) => sum + length + 1, 0)
@@ -219,7 +219,8 @@ function read(state: EntriesState, request: EventHistoryPageRequest, context: Ac
   }
   const id = state.lastQueryId + 1
   context.timers.set(`waited ${id}`, request.waitMs, { kind: "wait-expired", id })
-  // The query now waits for new history entries. Advance its cursor, so that the existing entries are not searched again.
+  // Long polling: no event matches the query yet. Move its cursor to the end, so that only new events are searched
+  // later.
   const waiting: EventHistoryPageRequest = { ...request, query: { ...request.query, after: page.next } }
   return { ...state, lastQueryId: id, waiting: new Map([...state.waiting, [id, waiting]]) }
 }

@@ -3,7 +3,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 /** Converts Maps and Sets to tagged JSON objects, recursively. `decodeMapsAndSetsFromJson` reverses this. */
 export function encodeMapsAndSetsForJson(value: unknown): unknown {
   if (value instanceof Map) return { $map: [...value].map(([key, item]) => [key, encodeMapsAndSetsForJson(item)]) }
-  // The history's Sets contain only strings, and their order does not matter. Converting and sorting therefore loses nothing.
+  // Store a Set as a sorted array of strings. This loses nothing, because callers pass only unordered Sets of strings.
   if (value instanceof Set) return { $set: [...value].map(String).sort() }
   if (Array.isArray(value)) return value.map(encodeMapsAndSetsForJson)
   if (typeof value !== "object" || value === null) return value

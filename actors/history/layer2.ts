@@ -23,7 +23,7 @@ export function buildLayer2HistoryEntry({
       const elapsedMs = Math.round(afterMs)
       const reason =
         mac === undefined
-          ? `this node waited ${elapsedMs} ms for a successor, but saw no other node announce the address on interface ${name}`
+          ? `this node waited ${elapsedMs} ms for another node to take over, but saw no announcement of the address on interface ${name}`
           : `${to ?? "another node"} announced the address from MAC ${mac} on interface ${name}, ${elapsedMs} ms after the handover began`
       return omitUndefined({ atMs, type: "handed-over", ips: [ip], to, reason })
     }

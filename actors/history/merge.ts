@@ -43,8 +43,7 @@ function estimateClockOffsetMs(
 const maxSkewMs = 100
 
 /**
- * Reorders history entries so that a cause comes before its effect, despite clock skew. The cause is that a node starts
- * to announce an address. The effect is that the previous node stops answering for that address.
+ * Corrects the order of events for clock skew: an address's new node must start announcing before its old node stops.
  */
 function sortCausesFirst(
   entries: readonly HistoryEntryWithReportingDaemon[],

@@ -92,7 +92,7 @@ export interface EventHistoryPageRequest {
 export interface EventHistoryPageQuery {
   /** Selects the history entries that mention any of these addresses, Services, nodes or peers. An empty list selects all. */
   readonly subjects: readonly string[]
-  /** If true, also returns the recorded inputs from which `troupe history replay` recomputes allocations and announcements. */
+  /** If true, the result includes snapshots of Nodes, pools and Services ("facts") in addition to the events. */
   readonly facts?: boolean
   /** Selects entries after this time, in Unix milliseconds. */
   readonly sinceMs?: number

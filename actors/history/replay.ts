@@ -27,7 +27,7 @@ import type { RecordedIpAllocationAttempt } from "./messages.ts"
 /** The result of recomputing a daemon's recorded allocation or announcement decisions with this version of Troupe. */
 export interface EventHistoryReplayResult {
   /**
-   * The node whose speaker recorded the history. Absent if a controller recorded it, or if it does not name the node.
+   * The name of the node whose speaker recorded the replayed events. Absent for a controller's events, or if unknown.
    */
   readonly nodeName?: string
   /**
@@ -45,16 +45,15 @@ export interface EventHistoryReplayResult {
  */
 export interface EventHistoryReplayMismatch {
   readonly was: Decision
-  /**
-   * The result that `troupe history replay` gets when it repeats the decision. If it cannot finish, this is the
-   * allocation request whose response was not recorded.
-   */
-  readonly now: EventHistoryEntry | Unchanged | IpAssignOrReleaseRequest
+  /** The new result of recomputing a past address allocation or announcement. */
+  readonly now:
+    | EventHistoryEntry
+    | Unchanged
+    /** The address allocation could not be recomputed, because the response to this request was not recorded. */
+    | IpAssignOrReleaseRequest
 }
 
-/**
- * The result when `troupe history replay` repeats a past decision and finds that nothing should change for the Service.
- */
+/** Indicates that a recomputed decision leaves the Service's addresses and announcements as they were. */
 interface Unchanged {
   readonly type: "unchanged"
   readonly reason?: string
@@ -88,9 +87,10 @@ export function verifyEventHistoryByReplay(
   return omitUndefined({ nodeName: snapshots.nodeName, same, differences, unknown })
 }
 
-/** Returns true if a replay gave the recorded result. Ignores the reason, whose wording may differ between versions. */
+/** Returns true if recomputing a past allocation or announcement gave the original result. */
 const isSame = (was: Decision, now: EventHistoryReplayMismatch["now"]): boolean =>
   "type" in now &&
+  // Ignore the `reason` text, because its wording may differ between versions of Troupe.
   isDeepStrictEqual({ ...was, reason: "", overwrittenBy: "" }, { ...now, reason: "", overwrittenBy: "" })
 
 function replayAnnouncement(
@@ -121,7 +121,7 @@ function replayAllocation(
   const { atMs, service: key } = entry
   const inputs = snapshots.getService(key)
   if (inputs === undefined) return undefined
-  // The Service was deleted, so there is no allocation to repeat. Return the recorded result unchanged.
+  // The allocation of a deleted Service cannot be recomputed, so accept the original result.
   if (inputs === "gone") return entry
   const { service, hints = {}, exchanges } = inputs
   if (exchanges === undefined) return undefined
@@ -137,10 +137,7 @@ function replayAllocation(
   )
 }
 
-/**
- * Repeats a past address allocation for `troupe history replay`, and returns the decision. Requests to address pools
- * are answered from the recorded `exchanges`. If a request has no recorded answer, that request is returned instead.
- */
+/** Recomputes a past address allocation. It uses the recorded responses of the address pools instead of real pools. */
 function runWithRecordedResponses(
   steps: ReturnType<typeof reconcileServiceAddressAllocation>,
   exchanges: readonly RecordedIpAllocationAttempt[],
@@ -154,6 +151,7 @@ function runWithRecordedResponses(
       break
     step = steps.next(response)
   }
+  // The value is the final decision, or else the first request to a pool that has no recorded response.
   return step.value
 }
 
@@ -176,7 +174,7 @@ class SnapshotStore {
   /** Returns the Service's last recorded state, or `gone` if it was deleted. Returns undefined if the history is incomplete. */
   getService(key: ServiceKey): ServiceSnapshotInEventHistory | "gone" | undefined {
     const snapshot = this.#bySubject.get(`service ${key}`) as ServiceSnapshotInEventHistory | "gone" | undefined
-    // If the recorded history is incomplete, report only whether the Service was deleted.
+    // The saved Service is usable only if the nodes and pools were saved too. A deleted Service (`gone`) needs neither.
     return this.#isComplete || snapshot === "gone" ? snapshot : undefined
   }
 

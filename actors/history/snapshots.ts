@@ -15,18 +15,19 @@ import type { RecordedIpAllocationInputs, RecordedIpAllocationAttempt } from "./
 import type { AddressAllocationHints } from "../../decisions/allocation/reservations.ts"
 
 /**
- * A snapshot of one input of a decision, such as a node or a pool, which `troupe history replay` uses to repeat the decision. It
- * is valid until the next snapshot of the same subject. It contains only the fields that decisions read, and no secrets.
+ * A saved copy of a Node, address pool or Service. `troupe history replay` uses these copies to recompute past
+ * decisions.
  */
 export interface ClusterObjectSnapshot {
+  /** The time at which the object was copied. The copy is valid until the next copy of the same object. */
   readonly atMs: number
   readonly type: "fact"
   /**
-   * The object that this snapshot describes, such as `speaker`, `node alpha`, `pool default` or `service default/web`.
-   * The special name `everything` stands for all objects.
+   * The kind and name of the saved object, such as `pool default` or `service default/web`. `everything` means all
+   * objects.
    */
   readonly subject: string
-  /** The state of the object that `subject` names, such as a node, a pool or a Service. Absent if the object was deleted. */
+  /** The saved fields of the Node, address pool or Service, never including secrets. Absent if it was deleted. */
   readonly value?: unknown
 }
 
@@ -37,8 +38,10 @@ export interface ClusterObjectSnapshot {
 export const createHistoryTruncationMarkerLine = (atMs: number): string =>
   JSON.stringify(createSnapshot(atMs, "everything", "above"))
 
-/** Returns true if a JSON line is a `ClusterObjectSnapshot`. A substring search is safe: JSON escapes quotes inside strings. */
-export const isClusterObjectSnapshotJsonLine = (line: string): boolean => line.includes('"type":"fact"')
+/** Returns true if a line of the event history is a snapshot of a cluster object. Snapshots have the type `fact`. */
+export const isClusterObjectSnapshotJsonLine = (line: string): boolean =>
+  // A substring search is safe, because JSON escapes the quotes inside strings.
+  line.includes('"type":"fact"')
 
 /** Returns true if parsed JSON from a file or another daemon has the form of a `ClusterObjectSnapshot`. */
 export const isClusterObjectSnapshot = (value: unknown): value is ClusterObjectSnapshot =>
@@ -51,7 +54,9 @@ export const isClusterObjectSnapshot = (value: unknown): value is ClusterObjectS
   "atMs" in value &&
   Number.isFinite(value.atMs)
 
-/** A speaker's view of the cluster, as the event history stores it. Nodes and pools have their own history records. */
+/**
+ * The cluster state that a speaker saves in its event history, without the Nodes and address pools (saved separately).
+ */
 export type RecordedClusterState = Omit<ClusterStateSeenBySpeaker, "nodes" | "snapshot" | "hasFailoverRanks">
 
 /** The data that `troupe history replay` needs to recompute one Service's address allocation or announcement. */
@@ -60,17 +65,18 @@ export interface ServiceSnapshotInEventHistory {
   readonly endpoints?: ServiceEndpoints
   readonly shared?: ServicesSharingOneIp
   /**
-   * The nodes that have recently announced the Service's first address, each with a sequence number. To prevent
-   * failback, the layer 2 election prefers the node with the highest number.
+   * The nodes that recently announced the Service's address, each with a sequence number. The highest is the most
+   * recent.
    */
   readonly claims?: ReadonlyMap<string, number>
   /**
-   * The preferred nodes for the Service's first address, best first, if addresses are distributed evenly among nodes.
+   * The preferred nodes for the Service's address, best first. Set only by the `spread` policy, which balances
+   * addresses over nodes.
    */
   readonly order?: readonly string[]
   /**
-   * The calls to the address allocator during this allocation (such as assign or release), each with its response. Only the
-   * controller records them. Absent if there were more than `maxExchanges` calls.
+   * The requests that the controller made to allocate the Service's addresses, with their responses. Absent if there
+   * were too many.
    */
   readonly exchanges?: readonly RecordedIpAllocationAttempt[]
   readonly hints?: AddressAllocationHints
@@ -79,14 +85,12 @@ export interface ServiceSnapshotInEventHistory {
 /** `troupe history` records the steps of an address allocation only if there are at most this many. */
 const maxExchanges = 50
 
-/**
- * Yields snapshots of a Service and the cluster, so that `troupe history replay` can later repeat the decision whether
- * to announce the Service. Skips the nodes and pools that have not changed since `lastRecordedView`.
- */
-export function* recordInputsOfAnnouncementDecision(
+/** Yields snapshots of the data that a speaker used to decide whether to announce a Service. */
+export function* snapshotInputsOfAnnouncementDecision(
   atMs: number,
   key: ServiceKey,
   electionInput: AnnouncementDecisionInput,
+  /** The cluster state at the previous call. Nodes and address pools that have not changed since then are skipped. */
   lastRecordedView: ClusterStateSeenBySpeaker | undefined,
 ): Iterable<ClusterObjectSnapshot> {
   const { service, endpoints, view, shared } = electionInput
@@ -102,6 +106,7 @@ export function* recordInputsOfAnnouncementDecision(
     yield* recordChanges(atMs, "pool", snapshot.pools, lastRecordedView?.snapshot.pools, (pool) => pool)
   }
   if (service === undefined) return yield createTombstoneForDeletedObject(atMs, `service ${key}`)
+  // The layer 2 election uses only the Service's first address, so save the election data of that address.
   const ip = shared?.ips[0] ?? parseIp(service.ingress[0]?.ip ?? "")
   const { claims, spread } = view.election?.kind === "on" ? view.election : {}
   const known = omitUndefined<ServiceSnapshotInEventHistory>({
@@ -114,8 +119,11 @@ export function* recordInputsOfAnnouncementDecision(
   yield createSnapshot(atMs, `service ${key}`, known)
 }
 
-/** Yields snapshots of the Service and the pools for `troupe history replay`. Skips the pools that have not changed. */
-export function* recordInputsOfIpAllocation(
+/**
+ * Yields snapshots of the data that the controller used to allocate a Service's addresses: the Service and any changed
+ * pools.
+ */
+export function* snapshotInputsOfIpAllocation(
   atMs: number,
   key: ServiceKey,
   allocationInputs: RecordedIpAllocationInputs,
@@ -133,10 +141,7 @@ export function* recordInputsOfIpAllocation(
   yield createSnapshot(atMs, `service ${key}`, state)
 }
 
-/**
- * Creates a history record that marks an object, such as `node alpha`, as deleted. Pass "everything" as `kindAndName`
- * to mark all objects as deleted.
- */
+/** Creates a record for the event history that marks a Node, address pool or Service as deleted. */
 export const createTombstoneForDeletedObject = (atMs: number, kindAndName: string): ClusterObjectSnapshot => ({
   atMs,
   type: "fact",

@@ -1,6 +1,6 @@
 import type { IpFailoverState } from "../../cluster/liveness/state.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { ArpNdpResponderEntry } from "./messages.ts"
+import type { ArpNdpResponderIpEntry } from "./messages.ts"
 
 /**
  * Where this node announces an address, relative to one interface. `on-other-interface` means only on other
@@ -9,7 +9,7 @@ import type { ArpNdpResponderEntry } from "./messages.ts"
 export type WhereIpIsAnnounced = "on-this-interface" | "on-other-interface" | undefined
 
 /** Returns true if `interfaces` includes the interface `name`. */
-export const includesInterface = (interfaces: ArpNdpResponderEntry["interfaces"], name: string): boolean =>
+export const includesInterface = (interfaces: ArpNdpResponderIpEntry["interfaces"], name: string): boolean =>
   interfaces === "all" || interfaces.includes(name)
 
 /**
@@ -19,15 +19,15 @@ export const includesInterface = (interfaces: ArpNdpResponderEntry["interfaces"]
  */
 export function checkIfInterfaceAnnouncesIp(
   interfaceName: string,
-  responderEntry: ArpNdpResponderEntry | undefined,
+  responderEntry: ArpNdpResponderIpEntry | undefined,
 ): WhereIpIsAnnounced {
   if (responderEntry?.role !== "own") return undefined
   return includesInterface(responderEntry.interfaces, interfaceName) ? "on-this-interface" : "on-other-interface"
 }
 
 /**
- * Applies failover to the layer 2 election result for an address. For example, a node that lost the election still announces an
- * address that it has taken over from a failed node.
+ * Returns where this node announces an address. A failover, such as a takeover from a failed node, overrides the
+ * election result.
  */
 export function overrideElectionResultWithFailover(
   electionResult: WhereIpIsAnnounced,

@@ -8,7 +8,9 @@ export type GratuitousAnnouncementSchedule = ReadonlyMap<Ip, Burst>
 interface Burst {
   readonly left: number
   readonly dueMs: number
-  /** True if one extra gratuitous announcement is due immediately. The address's scheduled announcements are not affected. */
+  /**
+   * True if a single gratuitous ARP or NDP packet must be sent for the address now, in addition to the scheduled ones.
+   */
   readonly hasExtra?: true
 }
 
@@ -37,7 +39,8 @@ export function rescheduleGratuitousArpNdp(
   nowMs: number,
 ): GratuitousAnnouncementSchedule {
   const next = new Map(bursts)
-  // Repeat the gratuitous ARP one time fewer than for a new address, so that new addresses keep their priority.
+  // `left` counts the gratuitous packets still to send. The full count is reserved: it marks new addresses, which are
+  // sent first.
   for (const ip of ips) next.set(ip, { left: Math.max(burstsPerAddress - 1, bursts.get(ip)?.left ?? 0), dueMs: nowMs })
   return next
 }
@@ -56,7 +59,7 @@ export function queueGratuitousAnnouncements(
  * Returns the addresses that are due for a gratuitous ARP or NDP packet, new addresses first, and the updated schedule.
  * Stops early if `trySend` returns false.
  */
-export function dequeueDueGratuitousArpNdp(
+export function dequeueDueGratuitousAnnouncements(
   bursts: GratuitousAnnouncementSchedule,
   nowMs: number,
   repeatMs?: number,

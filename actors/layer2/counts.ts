@@ -15,7 +15,7 @@ export interface ArpNdpFrameCounts {
   readonly responsesSent: ReadonlyMap<Ip, number>
   readonly gratuitousSent: ReadonlyMap<Ip, number>
   readonly dropped: ReadonlyMap<string, number>
-  /** The probes that other speakers sent for `troupe diagnose`, by address and sender, newest last. */
+  /** Counts the ARP and NDP probes received from other speakers, per address and sender. The newest entry is last. */
   readonly inquiries: ReadonlyMap<string, ArpNdpProbeCountsFromOneSpeaker>
   readonly requesters: ArpNdpRequestersByAddress
 }
@@ -43,11 +43,9 @@ export class ArpNdpFrameCounter {
   #counts = createCounts()
   #isEmpty = true
 
-  /**
-   * `onFirstCount` is called when the first ARP or NDP frame is counted after a reset. `isUrgent` is true if `troupe
-   * diagnose` is waiting for the count.
-   */
+  /** Creates a counter of ARP and NDP frames. The callback signals that there are new counts to collect. */
   constructor(onFirstCount: (isUrgent: boolean) => void) {
+    // The callback runs for the first frame after each collection. `isUrgent` means that `troupe diagnose` is waiting.
     this.#onFirstCount = onFirstCount
   }
 
@@ -98,7 +96,7 @@ export class ArpNdpFrameCounter {
 
 export const emptyArpNdpFrameCounts: ArpNdpFrameCounts = createCounts()
 
-/** The maximum number of addresses that keep their ARP and NDP counters after they leave this node's layer 2 address table. */
+/** The maximum number of former Service addresses for which this node keeps ARP and NDP counters. */
 const maxDeparted = 4096
 
 const counters: readonly ArpNdpCounterName[] = ["requestsReceived", "responsesSent", "gratuitousSent"]
@@ -131,11 +129,9 @@ export class NodeWideArpNdpFrameCounter {
     }
   }
 
-  /**
-   * Deletes the oldest ARP and NDP counters if too many belong to addresses that this node no longer handles. Pass in
-   * `ips` the addresses that this node may have started or stopped handling.
-   */
+  /** Limits memory use by deleting the oldest ARP and NDP counters of addresses that this node no longer handles. */
   prune(ips: Iterable<Ip>): void {
+    // Check whether this node still handles each of the given addresses.
     for (const ip of ips) {
       if (this.#table.has(ip)) this.#departed.delete(ip)
       else if (counters.some((counter) => this.#counts[counter].has(ip))) this.#departed.add(ip)
@@ -148,13 +144,11 @@ export class NodeWideArpNdpFrameCounter {
     }
   }
 
-  /**
-   * Returns the ARP and NDP counters of each address. With the scope `changes`, unchanged counters are omitted to keep the
-   * report small. If there are only a few addresses, all counters are always returned.
-   */
+  /** Returns the ARP and NDP counters of each address. The scope `changes` allows unchanged counters to be omitted. */
   report(scope: "all" | "changes"): Pick<Layer2StatusReport, ArpNdpCounterName | "dropped" | "isPartial"> {
     const totals = this.#counts
     const changed = scope === "changes" ? drainSetToArray(this.#changed) : []
+    // Omit unchanged counters only if there are many addresses. A short list is always sent in full.
     const isPartial = scope === "changes" && counters.some((counter) => totals[counter].size > maxFullReport)
     const toRecord = (counts: ReadonlyMap<Ip, number>): Record<string, number> =>
       Object.fromEntries(isPartial ? changed.map((ip) => [ip, counts.get(ip) ?? 0] as const) : counts)
@@ -199,10 +193,7 @@ function createCounts() {
   }
 }
 
-/**
- * Adds one sender's ARP and NDP probe counts to `counts`. Evicts the least recently updated entry if the map is full.
- * The size limit is needed because a host can use any number of source MACs.
- */
+/** Adds the ARP or NDP probes that this node received from one speaker to the totals in `counts`. */
 function countProbes(
   counts: Map<string, ArpNdpProbeCountsFromOneSpeaker>,
   added: ArpNdpProbeCountsFromOneSpeaker,
@@ -216,6 +207,7 @@ function countProbes(
     unicastToThisNode: unicastToThisNode + added.unicastToThisNode,
     answered: answered + added.answered,
   })
+  // Evict the least recently updated entry if there are too many. A host can use any number of source MACs.
   const [oldest] = counts.keys()
   if (counts.size > maxProbeSenders && oldest !== undefined) counts.delete(oldest)
 }

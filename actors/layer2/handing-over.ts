@@ -1,46 +1,43 @@
 import type { ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { IpHandOverCompletedMessage } from "./messages.ts"
+import type { IpHandoverCompletedMessage } from "./messages.ts"
 
-/**
- * Tracks an ongoing hand-over of this node's addresses to other nodes. `waitingFor` names the interfaces that are still handing
- * over addresses. `waiters` are the actors to notify at the end.
- */
-export interface IpHandOverProgress {
-  readonly waiters: readonly ActorRef<IpHandOverCompletedMessage>[]
+/** Tracks the progress of moving this node's Service addresses to other nodes. */
+export interface IpHandoverProgress {
+  /** The actors to notify when all Service addresses have moved to other nodes. */
+  readonly waiters: readonly ActorRef<IpHandoverCompletedMessage>[]
+  /** The names of the interfaces that still answer ARP or NDP for an address that is moving to another node. */
   readonly waitingFor: ReadonlySet<string>
 }
 
 const maxWaiters = 16
 
 /** Registers `replyTo` for a notification when every given interface has finished moving its addresses to other nodes. */
-export const subscribeToIpHandOverCompletion = (
-  handOver: IpHandOverProgress | undefined,
-  replyTo: ActorRef<IpHandOverCompletedMessage>,
+export const subscribeToIpHandoverCompletion = (
+  handOver: IpHandoverProgress | undefined,
+  replyTo: ActorRef<IpHandoverCompletedMessage>,
   pendingInterfaceNames: Iterable<string>,
-): IpHandOverProgress => ({
+): IpHandoverProgress => ({
   waiters: [...(handOver?.waiters ?? []), replyTo].slice(-maxWaiters),
   waitingFor: new Set(pendingInterfaceNames),
 })
 
-/**
- * Records that the hand-over of this node's addresses to other nodes is complete on one interface. It also counts as complete if
- * the interface was removed or its actor restarted.
- */
-export const markAddressHandOverDoneOnInterface = (
-  handOver: IpHandOverProgress | undefined,
+/** Records that one interface no longer answers ARP or NDP for the addresses that are moving to other nodes. */
+export const markIpHandoverDoneOnInterface = (
+  handOver: IpHandoverProgress | undefined,
+  /** The interface that has finished, or that was removed or had its actor restarted. */
   interfaceName: string,
-): IpHandOverProgress | undefined =>
+): IpHandoverProgress | undefined =>
   handOver && { ...handOver, waitingFor: new Set([...handOver.waitingFor].filter((other) => other !== interfaceName)) }
 
 /**
- * Notifies the waiting actors once other nodes have taken over this node's Service addresses on every interface.
- * Returns undefined in that case. Otherwise, returns `handOver` unchanged.
+ * Notifies the subscribers if this node has finished moving its addresses to other nodes. Returns the progress, or
+ * undefined when done.
  */
-export function notifySubscribersIfIpHandOverDone(
-  handOver: IpHandOverProgress | undefined,
+export function notifySubscribersIfIpHandoverDone(
+  handOver: IpHandoverProgress | undefined,
   context: ActorContext<never>,
-): IpHandOverProgress | undefined {
+): IpHandoverProgress | undefined {
   if (handOver === undefined || handOver.waitingFor.size > 0) return handOver
   for (const waiter of handOver.waiters) context.send(waiter, { kind: "handed-over" })
   return undefined

@@ -19,10 +19,10 @@ import {
   type GratuitousAnnouncementSchedule,
   updateGratuitousArpNdpSchedule,
   getNextAnnouncementDelayMs,
-  dequeueDueGratuitousArpNdp,
+  dequeueDueGratuitousAnnouncements,
 } from "./bursts.ts"
 import { type ArpNdpFrameCounts, ArpNdpFrameCounter } from "./counts.ts"
-import type { ArpNdpResponderEntry, Layer2FailureDetectionConfig } from "./messages.ts"
+import type { ArpNdpResponderIpEntry, Layer2FailureDetectionConfig } from "./messages.ts"
 import { InboundArpNdpActivityTracker } from "./link-activity.ts"
 import type { StateSharedByLayer2Interfaces } from "./node-resources.ts"
 import { type ArpOrNdp, ArpNdpResponder } from "./responder.ts"
@@ -40,7 +40,7 @@ export interface Layer2InterfaceActorConfig {
   readonly resources: StateSharedByLayer2Interfaces
   readonly parent: ActorRef<MessageFromLayer2InterfaceActor | NodeFailureDetectorNotification>
   /** This node's role in the layer 2 election for each Service address. The parent actor updates this map in place. */
-  readonly table: ReadonlyMap<Ip, ArpNdpResponderEntry>
+  readonly table: ReadonlyMap<Ip, ArpNdpResponderIpEntry>
   readonly isOwnMac: (mac: string) => boolean
 }
 
@@ -92,13 +92,13 @@ export interface Layer2InterfaceActorState {
   readonly activity: InboundArpNdpActivityTracker
   readonly desired: InterfaceDesiredState | undefined
   /**
-   * The addresses whose layer 2 election this node has won. The value says whether they are announced on this interface or only
-   * on others. Addresses taken over from failed nodes are not included.
+   * Maps each address for which this node won the layer 2 election to where it is announced: on this interface or on
+   * another.
    */
   readonly answers: Map<Ip, WhereIpIsAnnounced>
   /** The layer 2 election results that this node has received but not applied yet, by address. */
   readonly waiting: Map<Ip, WhereIpIsAnnounced> | undefined
-  /** The Service addresses that this interface monitors for a failure of their node, or for use by another host. */
+  /** The Service addresses that are monitored for failover and for address conflicts on this interface. */
   readonly watched: Set<Ip>
   readonly isWatchStarted: boolean
   readonly watch: ActorRef<NodeFailureDetectorMessage> | undefined
@@ -117,7 +117,10 @@ type Self = ActorContext<Layer2InterfaceActorMessage>
 const flushMs = 2000
 const urgentFlushMs = 200
 const limitRetryMs = 100
-/** How long to wait for the failure detector's reply before new layer 2 election results are applied without it. */
+/**
+ * The longest time that new layer 2 election results are held back while the failure detector checks them for
+ * hand-overs.
+ */
 const failureDetectorTimeoutMs = 50
 
 /** Answers ARP and NDP on one interface, and announces new addresses. */
@@ -170,7 +173,7 @@ export const arpNdpResponderActor: Actor<
         flush(state, context)
         return state
       case "await-hand-over":
-        return reportHandOverEnd({ ...state, handingOver: message.name }, context)
+        return reportHandoverEnd({ ...state, handingOver: message.name }, context)
       case "failed":
         throw message.error
       default:
@@ -183,10 +186,7 @@ export const arpNdpResponderActor: Actor<
   },
 }
 
-/**
- * Handles new interface settings and layer 2 election results. If failure detection is on, the results are first sent
- * to the failure detector, which may keep an address on this node until the new owner answers ARP or NDP.
- */
+/** Applies new settings and layer 2 election results to a network interface. */
 function applyDesired(
   before: Layer2InterfaceActorState,
   message: InterfaceDesiredState,
@@ -235,13 +235,14 @@ function applyDesired(
   // Limit how long new layer 2 election results can wait before they are applied.
   if (before.waiting === undefined)
     context.timers.set("failure-detector-timed-out", failureDetectorTimeoutMs, { kind: "failure-detector-timed-out" })
+  // The failure detector sees election results first, so that it can keep an address here until the new node answers.
   if (state.isWatchStarted) updateWatch(next, readsAll ? undefined : changed, context)
   return state.watch === undefined && taken !== undefined
     ? reconcile(next, { ...state.overrides, taken: taken.intersection(watched) }, [], context)
     : next
 }
 
-/** Joins the settings that affect every address on an interface into one string, so that a change is easy to detect. */
+/** Returns a string that changes when ARP, NDP, failure detection or gossip is turned on or off for an interface. */
 const toSelectionKey = ({ arp, ndp, watch }: InterfaceDesiredState): string =>
   [arp, ndp, typeof watch === "object" ? watch.gossip !== undefined : watch].join()
 
@@ -268,12 +269,13 @@ function spawnWatch(
   })
 }
 
-/** Sends the election results for the `changed` addresses (by default, all) to the actor that detects failed nodes. */
+/** Tells the failure detector which addresses to monitor, and this node's rank in the layer 2 election for each. */
 function updateWatch(state: Layer2InterfaceActorState, changed: readonly Ip[] | undefined, context: Self): void {
   const { desired, watch, watched, generation, config } = state
   if (watch === undefined || typeof desired?.watch !== "object") return
   const { link, arp, ndp, watch: livenessConfig } = desired
   const { self, members, liveness, conflictPolicy } = livenessConfig
+  // Send only the changed addresses if they are given. Otherwise send all monitored addresses.
   const addresses = [...(changed ?? watched)].flatMap(
     (ip) => getLocalNodeRankInLayer2Election(desired, livenessConfig, ip, config.table.get(ip)) ?? [],
   )
@@ -293,10 +295,7 @@ function updateWatch(state: Layer2InterfaceActorState, changed: readonly Ip[] | 
   )
 }
 
-/**
- * Returns the failover state that a newly started failure detector continues from, such as the addresses that this node
- * has taken over from failed nodes.
- */
+/** Returns the ongoing takeovers and hand-overs of addresses, so that a restarted failure detector can resume them. */
 function getInheritedOverrides(
   { overrides, announced }: Layer2InterfaceActorState,
   addresses: readonly LocalNodeRankInLayer2Election[],
@@ -340,11 +339,12 @@ const tryAnnounce = ({ responders }: Layer2InterfaceActorState, ip: Ip): boolean
   responders[getProtocol(ip)]?.announce(ip) !== false
 
 /**
- * Updates the sockets, multicast groups and announcements for the `changed` addresses. `overrides` takes precedence
- * over the election results. For example, it lists the addresses taken over from failed nodes.
+ * Starts or stops answering ARP and NDP for the `changed` addresses. Updates sockets, multicast groups and
+ * announcements.
  */
 function reconcile(
   state: Layer2InterfaceActorState,
+  /** Exceptions to the layer 2 election results, such as addresses that this node took over from failed nodes. */
   overrides: IpFailoverState,
   changed: Iterable<Ip>,
   context: Self,
@@ -365,8 +365,8 @@ function reconcile(
     const protocol = getProtocol(ip)
     const isAnswered = responders[protocol] !== undefined && effective.get(ip) === "on-this-interface"
     if (protocol === "ndp") ndp?.setListening(ip, isAnswered)
-    // Send no gratuitous ARP or NDP for an address whose clients should use another node, even if this node still
-    // replies to requests for the address.
+    // Send no gratuitous ARP or NDP if the address is moving to another node, or if existing clients should stay on its
+    // old node.
     if (!isAnswered || overrides.handingOver?.has(ip) === true || overrides.unannounced?.has(ip) === true) {
       if (announced.delete(ip)) ended.add(ip)
     } else if (!announced.has(ip) || responders[protocol] !== state.responders[protocol]) {
@@ -375,12 +375,12 @@ function reconcile(
     }
   }
   const next = { ...state, overrides, responders }
-  if (ended.size + started.size === 0) return reportHandOverEnd(next, context)
+  if (ended.size + started.size === 0) return reportHandoverEnd(next, context)
   const bursts = updateGratuitousArpNdpSchedule(state.bursts, ended, started, context.environment.clock.monotonicMs())
-  return reportHandOverEnd(announce({ ...next, bursts }, context), context)
+  return reportHandoverEnd(announce({ ...next, bursts }, context), context)
 }
 
-function reportHandOverEnd(state: Layer2InterfaceActorState, context: Self): Layer2InterfaceActorState {
+function reportHandoverEnd(state: Layer2InterfaceActorState, context: Self): Layer2InterfaceActorState {
   const { handingOver: name, waiting, overrides, ...rest } = state
   if (name === undefined || waiting !== undefined || overrides.handingOver !== undefined) return state
   context.send(state.config.parent, { kind: "address-hand-over-done", name })
@@ -424,8 +424,11 @@ function ensureResponder(
 
 function announce(state: Layer2InterfaceActorState, context: Self): Layer2InterfaceActorState {
   const nowMs = context.environment.clock.monotonicMs()
-  const { bursts, isLimited } = dequeueDueGratuitousArpNdp(state.bursts, nowMs, state.config.settings.repeatMs, (ip) =>
-    tryAnnounce(state, ip),
+  const { bursts, isLimited } = dequeueDueGratuitousAnnouncements(
+    state.bursts,
+    nowMs,
+    state.config.settings.repeatMs,
+    (ip) => tryAnnounce(state, ip),
   )
   const waitMs = isLimited ? limitRetryMs : getNextAnnouncementDelayMs(bursts, context.environment.clock.monotonicMs())
   if (waitMs === undefined) context.timers.cancel("burst")

@@ -12,9 +12,9 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import { listArpNdpRequesters } from "./requesters.ts"
 import { emptyArpNdpFrameCounts, NodeWideArpNdpFrameCounter } from "./counts.ts"
 import {
-  notifySubscribersIfIpHandOverDone,
-  subscribeToIpHandOverCompletion,
-  markAddressHandOverDoneOnInterface,
+  notifySubscribersIfIpHandoverDone,
+  subscribeToIpHandoverCompletion,
+  markIpHandoverDoneOnInterface,
 } from "./handing-over.ts"
 import {
   arpNdpResponderActor,
@@ -76,8 +76,7 @@ type Self = ActorContext<Layer2ActorMessage>
 /** The interval between scans of the interfaces, as in MetalLB. Scans catch missed link events and retry failed sockets. */
 const scanEveryMs = 10_000
 /**
- * The interval between interface scans is this value times the number of interfaces, but at least `scanEveryMs`. This keeps idle
- * CPU use constant on nodes with many interfaces.
+ * The time between scans for network interface changes grows by this much per interface, to keep idle CPU use constant.
  */
 const scanMsPerInterface = 250
 /** The minimum time between two scans of the interfaces. When many Pods start together, one scan covers many link events. */
@@ -147,8 +146,8 @@ export const layer2SupervisorActor: Actor<Layer2Config, Layer2ThreadState, Layer
       case "await-hand-over": {
         const { answering } = state
         for (const [name, { child }] of answering) context.send(child, { kind: "await-hand-over", name })
-        const handingOver = subscribeToIpHandOverCompletion(state.handingOver, message.replyTo, answering.keys())
-        return { ...state, handingOver: notifySubscribersIfIpHandOverDone(handingOver, context) }
+        const handingOver = subscribeToIpHandoverCompletion(state.handingOver, message.replyTo, answering.keys())
+        return { ...state, handingOver: notifySubscribersIfIpHandoverDone(handingOver, context) }
       }
       case "get-request-counts": {
         const { addresses, replyTo } = message
@@ -169,8 +168,8 @@ export const layer2SupervisorActor: Actor<Layer2Config, Layer2ThreadState, Layer
         return state
       case "liveness-counted": {
         const watchReports = new Map(state.watchReports)
-        // Ignore the report if failure detection is off on the interface. A stopping failure detector sends one last
-        // report.
+        // If failure detection is off on the interface, discard the detector's status. A detector sends one last status
+        // as it stops.
         if (!state.watching.has(message.name)) watchReports.delete(message.name)
         else watchReports.set(message.name, message)
         state.totals.add({ ...emptyArpNdpFrameCounts, dropped: message.dropped })
@@ -238,7 +237,7 @@ function publishNodes(state: Layer2ThreadState, context: Self): Layer2ThreadStat
 
 const onHandedOver = (state: Layer2ThreadState, name: string, context: Self): Layer2ThreadState => ({
   ...state,
-  handingOver: notifySubscribersIfIpHandOverDone(markAddressHandOverDoneOnInterface(state.handingOver, name), context),
+  handingOver: notifySubscribersIfIpHandoverDone(markIpHandoverDoneOnInterface(state.handingOver, name), context),
 })
 
 function watchLinks(context: Self): CancelFunction | undefined {
@@ -275,7 +274,7 @@ function updateInterface(state: Layer2ThreadState, name: string, changed: readon
   const answering = state.answering.get(name)
   if (answering === undefined) return
   const { child, link, arp, ndp } = answering
-  // Send a restarted interface actor the addresses that it had taken over from failed nodes.
+  // Look up the addresses that this node took over from failed nodes, so that the takeovers survive an actor restart.
   const taken = state.watchReports.get(name)?.overrides.taken ?? state.takenBefore
   context.send(child, {
     kind: "desired",
@@ -327,7 +326,7 @@ function scan(state: Layer2ThreadState, mode: "changes-only" | "resync", context
     .map(({ link }) => link)
   const interfaceNames = [...state.answering.keys()]
     .filter((name) => !names.has(name))
-    .reduce(markAddressHandOverDoneOnInterface, state.handingOver)
+    .reduce(markIpHandoverDoneOnInterface, state.handingOver)
   const macs = listLayer2InterfaceMacs(answering)
   const next = {
     ...state,
@@ -338,7 +337,7 @@ function scan(state: Layer2ThreadState, mode: "changes-only" | "resync", context
     answering,
     macs,
     watchReports,
-    handingOver: notifySubscribersIfIpHandOverDone(interfaceNames, context),
+    handingOver: notifySubscribersIfIpHandoverDone(interfaceNames, context),
   }
   state.ownMacs.clear()
   // Include the MACs of bond members, because a bond in balance-alb mode puts them into ARP replies.
@@ -348,7 +347,8 @@ function scan(state: Layer2ThreadState, mode: "changes-only" | "resync", context
     if (mode === "resync" || !isSameUse(state.answering.get(name), now)) updateInterface(next, name, [], context)
   }
   const same = isDeepStrictEqual(summarizeLayer2Interfaces(next), summarizeLayer2Interfaces(state))
-  // Elections depend on the state of the interfaces, so a change is reported at once.
+  // If a network interface has changed, send a status report at once, because the layer 2 election depends on the
+  // interfaces.
   return same ? next : report(next, context)
 }
 

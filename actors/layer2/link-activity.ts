@@ -6,16 +6,12 @@ const senderRange = { arp: [28, 32], ndp: [22, 38] } as const
 const sampleIntervalMs = 100
 
 /**
- * Tracks whether an interface still receives ARP or NDP packets. If a peer goes silent, these packets show that this node's own
- * link still works. This evidence is needed when no other speaker can confirm the peer's failure.
+ * Tracks the ARP and NDP packets that an interface receives. Incoming packets prove that this node's own link works.
  */
 export class InboundArpNdpActivityTracker {
-  /** When the last ARP or NDP packet arrived. */
+  /** When the last ARP or NDP packet arrived. Used when no other speaker can confirm that a node has failed. */
   receivedMs = -Infinity
-  /**
-   * The last two hosts that sent an ARP or NDP request. When a peer speaker goes silent, this node tests its own link by sending
-   * requests to these hosts. Two are kept, because one of them may be the silent peer.
-   */
+  /** The last two hosts that sent an ARP or NDP request. This node probes them to check that its own link works. */
   neighbors: readonly Ip[] = []
   #sampledMs = -Infinity
 
@@ -26,6 +22,7 @@ export class InboundArpNdpActivityTracker {
     const ip = ipFromBytes(frame.subarray(senderRange[protocol][0], senderRange[protocol][1]))
     const isAnnouncement = protocol === "arp" && ip === ipFromBytes(frame.subarray(38, 42))
     if (ip === undefined || isAnnouncement || ip === "0.0.0.0" || ip === "::" || ip === this.neighbors[0]) return
+    // Keep two hosts, because one of them may be the node that is suspected to have failed.
     this.neighbors = [ip, ...this.neighbors.slice(0, 1)]
   }
 }

@@ -35,7 +35,7 @@ export function logServiceIpOwnershipEvent(
     case "split-brain": {
       const { ip, node, mac } = event
       return log.error(
-        "split brain: a node that gossip considers dead announces the same Service address as this node",
+        "split brain: another node announces the same Service address as this node, although gossip reports the other node as dead",
         {
           event: "splitBrain",
           ip,
@@ -63,7 +63,7 @@ export function logServiceIpOwnershipEvent(
       const fields = { event: "handOver", ip, to, mac, afterMs: Math.round(afterMs), ...logFields }
       if (mac === undefined)
         return log.warn(
-          "this node timed out waiting for another node to announce a Service address, and has stopped answering ARP or NDP for the address",
+          "the handover of a Service address timed out: no other node announced the address. This node has stopped answering ARP or NDP for it",
           fields,
         )
       return log.info("another node has taken over an address from this node", fields)

@@ -26,8 +26,10 @@ export type Layer2Command =
    * its addresses.
    */
   | { readonly kind: "leaving" }
-  /** Requests a `handed-over` reply. The reply means that this node no longer answers for addresses that moved to other nodes. */
-  | { readonly kind: "await-hand-over"; readonly replyTo: ActorRef<IpHandOverCompletedMessage> }
+  /**
+   * Asks for a reply once this node has stopped answering ARP and NDP for the addresses that are moving to other nodes.
+   */
+  | { readonly kind: "await-hand-over"; readonly replyTo: ActorRef<IpHandoverCompletedMessage> }
   /** Asks how many ARP and NDP requests this node has received for these addresses. `troupe diagnose` uses the counts. */
   | {
       readonly kind: "get-request-counts"
@@ -36,12 +38,11 @@ export type Layer2Command =
     }
 
 /**
- * An update of the layer 2 address table. The table lists each address for which this node is the elected node or a standby. The
- * layer 2 thread announces an address when this node becomes its elected node.
+ * Tells the layer 2 thread which addresses this node must announce, and which it must take over if another node fails.
  */
 export interface Layer2AddressTableUpdate {
   readonly kind: "table"
-  readonly update: VersionedMapUpdate<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry>
+  readonly update: VersionedMapUpdate<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderIpEntry>
   /** Set only after a restart of the layer 2 thread: the addresses that this node had taken over from failed nodes. */
   readonly taken?: ReadonlySet<Ip>
 }
@@ -60,25 +61,25 @@ export interface ArpNdpStatisticsReply {
 }
 
 /** Confirms that this node has stopped answering ARP and NDP for the addresses that are moving to other nodes. */
-export interface IpHandOverCompletedMessage {
+export interface IpHandoverCompletedMessage {
   readonly kind: "handed-over"
 }
 
-/** This node's role in the layer 2 election for one address, and the interfaces on which it answers. */
-export interface ArpNdpResponderEntry {
-  /**
-   * This node's role in the election for the address:
-   * - `own`: this node is elected and answers ARP or NDP.
-   * - `standby`: this node takes over if all higher-ranked nodes (`ahead`) fail.
-   * - `handing-over`: this node is no longer a candidate, but answers until the newly elected node announces the address.
-   */
-  readonly role: "own" | "standby" | "handing-over"
+/** Says whether this node announces an address, is a standby for it or is giving it up, and on which interfaces. */
+export interface ArpNdpResponderIpEntry {
+  /** This node's role for the address. `own` means that this node is elected and answers ARP or NDP. */
+  readonly role:
+    | "own"
+    /** This node takes over the address if all nodes that rank higher in the election fail. */
+    | "standby"
+    /** This node is giving up the address, but answers ARP or NDP until the newly elected node announces it. */
+    | "handing-over"
   readonly interfaces: "all" | readonly string[]
   /** The nodes that rank higher than this node in the election, highest first. The list includes failed nodes. */
   readonly ahead?: readonly string[]
   /**
-   * Additional nodes that would rank above this node in the election on a speaker with outdated gossip data. An example
-   * is a node that was just drained.
+   * The nodes that may wrongly believe that they outrank this node in the election, because they missed a gossip
+   * update.
    */
   readonly aheadWithStaleGossip?: readonly string[]
   /**
@@ -88,7 +89,7 @@ export interface ArpNdpResponderEntry {
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
 }
 
-/** The settings of heartbeats and address conflict detection. A speaker without these settings does neither. */
+/** The settings of heartbeats and address conflict detection. Both features need these settings and gossip. */
 export interface Layer2FailureDetectionConfig {
   /** This node's name. */
   readonly self: string
@@ -104,10 +105,7 @@ export interface Layer2FailureDetectionConfig {
    * The interfaces on which this node exchanges heartbeats with other speakers, even if it announces no Service address there.
    */
   readonly watchesNodesOn?: "all" | readonly string[]
-  /**
-   * The gossip actor, which provides the keys that authenticate heartbeats. If gossip is disabled, it is absent, and neither
-   * failures nor address conflicts are detected.
-   */
+  /** The gossip actor, which provides the keys that authenticate heartbeats. Absent if gossip is disabled. */
   readonly gossip?: ActorRef<GossipEncryptionKeysSubscription>
 }
 

@@ -16,11 +16,8 @@ const checkIntervalMs = 1000
  */
 const unsolicitedShare = 2 / 3
 
-/**
- * The lowest allowed rate limit for ARP and NDP, in packets per second. Announcements may use only two thirds of the limit, so a
- * lower limit would not allow the two packets of one ARP announcement: a gratuitous request and a gratuitous reply.
- */
-export const minArpNdpRateLimitPerSecond = 3
+/** The lowest ARP and NDP rate limit, in packets per second, that still lets this node announce an address. */
+export const minArpNdpRateLimitPerSecond = 3 // An announcement is 2 packets, and may use 2/3 of the limit.
 
 /** The keys that authenticate heartbeats, and the ARP and NDP rate limits. All interfaces share this one mutable object. */
 export class StateSharedByLayer2Interfaces {
@@ -52,7 +49,7 @@ export class StateSharedByLayer2Interfaces {
     for (const mac of this.#ports.keys()) if (!macs.has(mac)) this.#ports.delete(mac)
   }
 
-  /** Returns true if the address is in a subnet of this interface. Also returns true if no local subnet contains the address. */
+  /** Returns false if the address is in a subnet of another interface, but not of this one. Otherwise returns true. */
   isOnLink(ip: Ip, interfaceName: string): boolean {
     const matches = this.#subnets.filter(({ prefix }) => prefixContains(prefix, ip))
     return matches.length === 0 || matches.some(({ name }) => name === interfaceName)
@@ -82,8 +79,8 @@ export class StateSharedByLayer2Interfaces {
   }
 
   /**
-   * Returns the monotonic time at which the caller may next ask another speaker to test one of this node's addresses by
-   * ARP or NDP. Each call returns a later time, so that all interfaces share one rate limit.
+   * Reserves a time slot for the next ARP or NDP reachability check, and returns its monotonic time. All interfaces
+   * share the slots.
    */
   reserveCheckMs(): number {
     this.#nextCheckMs = Math.max(this.#clock.monotonicMs(), this.#nextCheckMs) + checkIntervalMs

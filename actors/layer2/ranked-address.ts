@@ -3,23 +3,23 @@ import type { LocalNodeRankInLayer2Election } from "../../cluster/liveness/state
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { includesInterface } from "./answers.ts"
-import type { ArpNdpResponderEntry, Layer2FailureDetectionConfig } from "./messages.ts"
+import type { ArpNdpResponderIpEntry, Layer2FailureDetectionConfig } from "./messages.ts"
 
 /**
- * Returns this node's position in the layer 2 election for an address: its role, and the nodes that rank above it.
- * Returns undefined if the failure detector of the interface `link` should ignore the address.
+ * Returns this node's rank in the layer 2 election for an address. Returns undefined if the address is not monitored on
+ * `link`.
  */
 export function getLocalNodeRankInLayer2Election(
   { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
   failureDetection: Layer2FailureDetectionConfig,
   ip: Ip,
-  address: ArpNdpResponderEntry | undefined,
+  address: ArpNdpResponderIpEntry | undefined,
 ): LocalNodeRankInLayer2Election | undefined {
   if (address === undefined || !includesInterface(address.interfaces, link.name)) return undefined
   if (!(getIpFamily(ip) === "ipv4" ? arp : ndp)) return undefined
   const { role, ahead = [], aheadWithStaleGossip, interfacesOf } = address
-  // Without gossip, skip conflict detection for an address that this node announces. Other speakers would be mistaken
-  // for hosts outside the cluster.
+  // Detect no conflicts for this node's addresses if gossip is off. Only gossip can tell a speaker from an unrelated
+  // host.
   if (role === "own" && failureDetection.gossip === undefined) return undefined
   const elsewhere = ahead.filter((name) => interfacesOf?.[name]?.includes(link.name) === false)
   return omitUndefined({

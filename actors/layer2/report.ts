@@ -11,13 +11,11 @@ import type { NodeHeartbeatStatusOnInterface } from "./watch.ts"
 /** Returns the formatted MAC of an interface. The result is cached, because every scan of the node's interfaces needs it. */
 export const formatLinkMac = memoize(({ mac }: NetworkInterface) => formatMac(mac))
 
-/**
- * Returns the MACs of the interfaces that answer ARP or NDP. Gossip publishes only the first 16, so interfaces with a configured
- * IP subnet come first. Ties are ordered by interface index.
- */
+/** Returns the MACs of the interfaces that answer ARP or NDP. Interfaces that have an IP subnet come first. */
 export function listLayer2InterfaceMacs(interfacesByName: ReadonlyMap<string, ArpNdpInterface>): readonly string[] {
   const links = Array.from(interfacesByName.values(), ({ link }) => link).sort((a, b) => a.index - b.index)
   const addressed = links.filter((link) => getLinkSubnets(link).length > 0)
+  // The order matters, because gossip publishes only the first 16 MACs.
   return [...new Set([...addressed, ...links].map(formatLinkMac))]
 }
 
@@ -44,15 +42,13 @@ function describeDownLinks({ down, answering }: Layer2ThreadState): NonNullable<
   }
 }
 
-/**
- * Returns a copy of `nodesByInterface` with one interface's heartbeat results replaced. Removes an interface that monitors no
- * nodes, so that short-lived Pod interfaces do not pile up in the map.
- */
+/** Returns a copy of `nodesByInterface` that has the latest heartbeat results from one network interface. */
 export function updateHeartbeatResultsByInterface(
   nodesByInterface: Layer2ThreadState["monitoredNodes"],
   { name, nodes }: NodeHeartbeatStatusOnInterface,
 ): Layer2ThreadState["monitoredNodes"] {
   const next = new Map(nodesByInterface)
+  // Delete empty results, so that short-lived Pod interfaces do not pile up in the map.
   if (nodes.responsive.length === 0 && nodes.silent.length === 0) next.delete(name)
   else next.set(name, nodes)
   return next
@@ -102,14 +98,15 @@ const collectHeartbeats = (watchReports: Layer2ThreadState["watchReports"]) =>
   )
 
 /**
- * Returns the addresses for which this node's ARP or NDP requests get no reply, each with the node that announces it.
- * Omits an address if its node replies to requests on another interface.
+ * Returns the Service addresses that do not answer this node's ARP or NDP probes, each with the node that should
+ * answer.
  */
 function findUnreachableAddresses(watchReports: Layer2ThreadState["watchReports"]): Readonly<Record<string, string>> {
   const missing = [...watchReports].flatMap(([name, { reachability }]) => {
     const others = [...watchReports].flatMap(([other, report]) =>
       other === name ? [] : [report.reachability.responsive],
     )
+    // Omit an address if the node that announces it is reachable through another interface of this node.
     return [...reachability.addresses].filter(([, node]) => !others.some((responsive) => responsive.has(node)))
   })
   return Object.fromEntries(missing)

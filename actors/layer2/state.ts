@@ -4,10 +4,10 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { VersionedMapReplica } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { NodeWideArpNdpFrameCounter } from "./counts.ts"
-import type { IpHandOverProgress } from "./handing-over.ts"
+import type { IpHandoverProgress } from "./handing-over.ts"
 import type { Layer2InterfaceActorMessage, InterfaceArpNdpSettings } from "./interface.ts"
 import type {
-  ArpNdpResponderEntry,
+  ArpNdpResponderIpEntry,
   IpFailoverOrConflictMessage,
   SettingsForAllLayer2Interfaces,
   NodeHeartbeatReport,
@@ -32,10 +32,10 @@ export interface Layer2ThreadState {
   readonly resources: StateSharedByLayer2Interfaces
   readonly settingsOf: (name: string) => InterfaceArpNdpSettings
   readonly stopWatching: CancelFunction | undefined
-  readonly table: VersionedMapReplica<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry>
+  readonly table: VersionedMapReplica<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderIpEntry>
   /**
-   * The addresses that this node took over from failed nodes before the layer 2 thread restarted. The restarted thread resumes
-   * answering for them. The next update of the address table replaces this set.
+   * The addresses that this node had taken over from failed nodes before this thread restarted. The takeovers are
+   * resumed.
    */
   readonly takenBefore: ReadonlySet<Ip> | undefined
   /** The names of the interfaces that run a failure detection actor. */
@@ -69,5 +69,5 @@ export interface Layer2ThreadState {
   readonly monitoredNodes: ReadonlyMap<string, NodeNamesByHeartbeatState>
   /** The actor that receives reports on which nodes answer this node's heartbeats. */
   readonly nodeWatch: ActorRef<NodeHeartbeatReport> | undefined
-  readonly handingOver: IpHandOverProgress | undefined
+  readonly handingOver: IpHandoverProgress | undefined
 }

@@ -42,7 +42,8 @@ export class NodeFailureDetectionSockets {
       if (opened.ok) return void this.#sockets.set(frames, opened.value)
       this.isOpen = false
       const fields = { op: "openClaimSocket", error: opened.error.message, frames, interface: link.name }
-      log.error("failed to open a socket for heartbeats or address conflict detection", fields)
+      if (frames === "heartbeat") log.error("failed to open the socket for heartbeats between speakers", fields)
+      else log.error("failed to open a socket for detecting address conflicts", fields)
     }
     const onClaim = (claim: ReturnType<typeof decodeArpIpMacBinding | typeof decodeNdpIpMacBinding>) => {
       if (!claim.ok) {

@@ -64,12 +64,12 @@ export interface NodeHeartbeatStatusOnInterface {
   readonly nodes: NodeNamesByHeartbeatState
 }
 
-/**
- * A message that configures the failure detection actor of one interface. `generation` is a sequence number, which the actor
- * echoes in its reply as an acknowledgment.
- */
+/** A message that carries the desired settings for detecting failed nodes on one network interface. */
 interface FailureDetectorSettingsUpdate {
   readonly kind: "desired"
+  /**
+   * The sequence number of this message. The receiver acknowledges the message by repeating the number in its reply.
+   */
   readonly generation: number
   readonly link: NetworkInterface
   readonly arp: boolean
@@ -77,15 +77,18 @@ interface FailureDetectorSettingsUpdate {
   readonly desired: SpeakerLivenessMonitorConfig
   /** The addresses to remove. Present only in an incremental update, where `desired.addresses` lists only changed addresses. */
   readonly removed?: readonly Ip[]
-  /** The failover state that a newly started failure detection actor inherits, such as addresses taken over from failed nodes. */
+  /** The address takeovers and hand-overs that are already in progress. A restarted failure detector resumes them. */
   readonly adopt: IpFailoverState
 }
 
 export type NodeFailureDetectorMessage =
   | FailureDetectorSettingsUpdate
-  /** Makes the failure detector report its counters and state. */
+  /** Makes the failure detector send its counters and status to the root actor of the layer 2 thread. */
   | { readonly kind: "report-counters" }
-  /** Makes the failure detector pass its pending failover results to the ARP and NDP responder, and log its events. */
+  /**
+   * Makes the failure detector tell the ARP and NDP responder which addresses to take over or give up, and log its
+   * events.
+   */
   | { readonly kind: "send-queued-notifications" }
   | { readonly kind: "failed"; readonly error: Error }
 
@@ -96,10 +99,7 @@ const routineStatusReportDelayMs = 10_000
 /** The maximum number of address ownership events to log in one batch, so that logging does not delay announcements. */
 const eventBatchSize = 64
 
-/**
- * Connects a `SpeakerLivenessMonitor` to the sockets and the clock of one interface. Frames and timers are handled directly in
- * callbacks, without the actor's message queue.
- */
+/** Detects failed nodes on one network interface. It gives the detection logic access to the sockets and the clock. */
 class NodeFailureDetectorState implements SpeakerLivenessMonitorCallbacks {
   readonly #config: NodeFailureDetectorConfig
   readonly #context: ActorContext<NodeFailureDetectorMessage>
@@ -264,8 +264,7 @@ class NodeFailureDetectorState implements SpeakerLivenessMonitorCallbacks {
 
   countDrop(reason: string): void {
     this.#dropped.set(reason, (this.#dropped.get(reason) ?? 0) + 1)
-    // Report a dropped frame soon, unless it is an unauthenticated heartbeat. Another cluster on the same network may
-    // send such heartbeats constantly.
+    // Publish the drop counters soon, except for unauthenticated heartbeats. Another cluster may send those constantly.
     this.#countWithin(reason === "unauthenticated-heartbeat" ? routineStatusReportDelayMs : urgentStatusReportDelayMs)
   }
 
@@ -273,6 +272,7 @@ class NodeFailureDetectorState implements SpeakerLivenessMonitorCallbacks {
     const { environment, log } = this.#context
     this.#sockets?.close()
     this.#sockets = new NodeFailureDetectionSockets(desired, environment.packets, log, {
+      // Frames, like timers, are handled directly in callbacks. They bypass the actor's message queue.
       onClaim: (claim) => this.#runSupervised(() => this.#onClaim(claim)),
       onHeartbeat: (frame) => this.#runSupervised(() => this.#onHeartbeat(frame)),
       onBatchEnd: () => this.#schedule(),

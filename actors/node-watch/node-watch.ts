@@ -31,10 +31,7 @@ export interface UnreachableNodeReporterConfig {
 
 /** The TCP ports on which other nodes are probed. A refused connection counts as a reply. */
 export interface TcpPortsForNodeLivenessProbes {
-  /**
-   * The TCP port to which this node connects periodically to check that another node is up. The port need not be open,
-   * because a refused connection also proves that the node is up.
-   */
+  /** The TCP port for the routine, periodic check that another node is up. The port need not be open. */
   readonly routine: number
   /** Additional TCP ports to try when a node seems unresponsive: the gossip port and the kubelet port. */
   readonly others: readonly number[]
@@ -178,12 +175,12 @@ function schedule(state: NodeWatchState, probeRound: NodeLivenessProbeRound, con
 /** Reschedules the TCP probes of other nodes if `next` would start sooner than the probes that are already planned. */
 function scheduleEarlier(state: NodeWatchState, next: NodeLivenessProbeRound, context: ActorContext<Message>): void {
   const { probeRound, planned } = state
-  // True if the new round of node probes should replace the current one. A planned round gives way to an earlier one,
-  // and a running round only to a more thorough one.
+  // True if `next` would probe the other nodes sooner than the probes that are already scheduled.
   const isEarlier =
     probeRound === undefined
       ? planned !== undefined && getNowMs(context) + next.inMs < planned.atMs
-      : next.isThorough && !probeRound.isThorough
+      : // Interrupt running probes only to replace a routine check with a thorough one, which tries more ports.
+        next.isThorough && !probeRound.isThorough
   if (!isEarlier) return
   state.probeRound = undefined
   schedule(state, next, context)

@@ -40,8 +40,8 @@ export function selectBfdSessions(
 }
 
 /**
- * Adds the newly discovered link-local addresses of unnumbered peers to `known`. An address is kept when its BGP session goes
- * down, so that BFD can detect when the router is back.
+ * Returns the link-local addresses of unnumbered BGP peers: those already `known`, plus those that `sessions`
+ * discovered.
  */
 export function addUnnumberedPeerAddresses(
   known: LinkLocalAddressesByPeerName,
@@ -52,6 +52,7 @@ export function addUnnumberedPeerAddresses(
       ? [[name, remote.address] as const]
       : [],
   )
+  // Keep an address when its BGP session goes down, so that BFD can detect when the router is back.
   return discovered.length === 0 ? known : new Map([...known, ...discovered])
 }
 

@@ -13,11 +13,13 @@ export type BgpPeerChange =
 
 /**
  * Returns the added and removed BGP sessions. As in MetalLB, a session with changed settings is both removed and added.
- * `configured` holds the names of all BGPPeers in the cluster.
  */
 export function diffDesiredBgpPeers(
   before: DesiredBgpPeersWithoutRoutes,
   after: DesiredBgpPeersWithoutRoutes,
+  /**
+   * The names of all BGPPeers in the cluster. They show whether a peer was deleted or only stopped selecting this node.
+   */
   configured: ReadonlySet<string>,
 ): readonly BgpPeerChange[] {
   const wanted = new Map(after.map((peer) => [peer.name, peer]))

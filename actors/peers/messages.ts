@@ -14,9 +14,12 @@ import type {
 } from "../session/messages.ts"
 
 /*
- * The `peers` actor receives the routes that this node should advertise. It sends the desired sessions and routes to
- * the BGP and BFD threads, which report their session states back. It also tells the speaker's root actor when to start
- * or stop these threads, and keeps the actor that writes status objects up to date.
+ * The `peers` actor tells the BGP and BFD threads which sessions to run and which routes to advertise:
+ *
+ *   announcer ── advertise ──►┌───────┐── peers-update, bfd-states ──► BGP thread ── bgp-report ──► peers
+ *                             │ peers │── sessions ──────────────────► BFD thread ── bfd-report ──► peers
+ *                             └───────┘── bgp-needed ────────────────► /speaker, which starts and stops these threads
+ *                                 └── sessions ──► reports
  */
 
 /** The messages accepted by `/speaker/peers`, the actor that decides which BGP and BFD sessions run. */
@@ -57,7 +60,9 @@ export interface BgpPeerSelectionInputs {
   readonly isDrained: boolean
 }
 
-/** Notifies the speaker's root actor whether the BGP and BFD threads have to run. */
+/**
+ * Asks the speaker to start or stop its BGP and BFD threads, depending on whether this node has peers that need them.
+ */
 export interface StartOrStopBgpAndBfdThreadsMessage {
   readonly kind: "bgp-needed"
   readonly hasPeers: boolean

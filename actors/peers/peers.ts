@@ -47,7 +47,10 @@ export interface BgpPeerManagerConfig {
   readonly reports: ActorRef<SpeakerStatusReporterCommand>
   /** The actor that records the speaker's decisions for the `troupe history` command. Absent if recording is disabled. */
   readonly history?: ActorRef<EventHistoryActorCommand>
-  /** The actor that starts and stops the BGP and BFD threads. It also keeps a backup of the desired peers and routes. */
+  /**
+   * The speaker's root actor. It starts the BGP and BFD threads, and saves the desired peers and routes for crash
+   * recovery.
+   */
   readonly stateHolder: ActorRef<StartOrStopBgpAndBfdThreadsMessage | DesiredBgpPeersUpdate>
   readonly secrets?: ComponentThatReadsBgpPasswords
 }

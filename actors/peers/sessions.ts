@@ -5,13 +5,13 @@ import type { DesiredBgpPeersWithoutRoutes, BgpPeerSettings } from "../session/m
 import type { BgpPeerSelectionInputs } from "./messages.ts"
 import { deriveRouterId } from "./router-id.ts"
 
-/**
- * The component that reads the Secrets with BGP passwords.
- * - `speaker`: This speaker reads them.
- * - `speaker-and-frr-k8s`: The speaker validates each Secret, and passes only a reference to frr-k8s, which reads the password.
- * - `frr-k8s-only`: The speaker passes the reference to frr-k8s without reading the Secret (`--frrk8s-secret-passthrough`).
- */
-export type ComponentThatReadsBgpPasswords = "speaker" | "speaker-and-frr-k8s" | "frr-k8s-only"
+/** The component that reads the Secrets with BGP passwords: the speaker, frr-k8s or both. */
+export type ComponentThatReadsBgpPasswords =
+  | "speaker"
+  /** The speaker validates the Secret and passes its name to frr-k8s, which reads the BGP password. */
+  | "speaker-and-frr-k8s"
+  /** The speaker passes the Secret's name to frr-k8s without reading the Secret (`--frrk8s-secret-passthrough`). */
+  | "frr-k8s-only"
 
 /** Returns the peers that select this node, with their session settings. */
 export function selectDesiredBgpPeers(

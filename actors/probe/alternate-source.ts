@@ -14,11 +14,10 @@ export interface SourceAndDestinationIps {
 const anyLinkLocal = "fe80::1" as Ip
 
 /**
- * Finds source and destination IPs for probing a router's BGP port without the session's TCP MD5 password. The router requires
- * the password only from the session's source address, so the probe must come from a different address.
- * Tries a second address of this node, then IPv6 link-local addresses. Returns undefined if neither is available.
+ * Finds a source and destination IP to which the router's TCP MD5 password does not apply. Returns undefined if there
+ * are none.
  */
-export async function findIpPairExemptFromBgpPassword(
+export async function findAlternateIpsForProbingBgpPort(
   nextHop: NextHopToBgpPeer,
   nextHopMac: Uint8Array,
   sessionSourceIp: Ip,
@@ -26,8 +25,11 @@ export async function findIpPairExemptFromBgpPassword(
 ): Promise<SourceAndDestinationIps | undefined> {
   const { link, peer, gateway } = nextHop
   const { host, subject } = context
+  // The router requires the password only from the session's source address. A probe from another address therefore
+  // shows whether the password is the problem.
   const second = findSecondAddress(link, sessionSourceIp, peer, subject.addresses)
   if (second !== undefined) return { source: second, destination: peer }
+  // This node has no second address, so try IPv6 link-local addresses.
   const own = findOwnAddressInSameSubnet(link, anyLinkLocal)
   if (own === undefined || own === sessionSourceIp || gateway !== undefined) return undefined
   const neighbors = host.neighbors(maxNeighborEntriesToRead)

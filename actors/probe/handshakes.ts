@@ -47,8 +47,8 @@ interface Waiting {
 }
 
 /**
- * Sends half-open TCP probes as raw frames on one interface. An ordinary socket cannot be used, because the rules of kube-proxy
- * on this node would intercept packets to a Service address.
+ * Probes TCP and UDP ports with raw frames. With an ordinary socket, kube-proxy would intercept packets to a Service
+ * address.
  */
 export class TcpUdpPortProber {
   readonly #link: InterfaceWithArpNdpCapability
@@ -93,8 +93,8 @@ export class TcpUdpPortProber {
     const result = await new Promise<TcpUdpPortProbeOutcome>((resolve) => {
       const end = (outcome: Omit<TcpUdpPortProbeOutcome, "afterMs">) => {
         const afterMs = roundToTenthOfMs(clock.monotonicMs() - sentMs)
-        // Resolve the promise in a separate callback. If a packet handler resolved it directly, the awaiting code would
-        // not resume promptly, because this thread runs no microtasks after a packet handler.
+        // Resolve the promise from the event loop. If a packet handler resolved it, the awaiting code would resume
+        // late.
         this.#environment.immediate(() => resolve({ ...outcome, afterMs }))
       }
       const waiting = { segment, isUdp, end }

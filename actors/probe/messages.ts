@@ -7,10 +7,7 @@ import type {
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { BgpSessionReport } from "../session/messages.ts"
 
-/**
- * A request from /debug/probe to run probes for one Service. The probe actor first asks other actors for the Service's
- * announcement and the BGP sessions. It then runs the probes in a separate thread.
- */
+/** A request from the /debug/probe endpoint to run diagnostic network probes for one Service. */
 export interface RunDiagnosticProbesCommand {
   readonly kind: "run-probes"
   /** The Service, as `namespace/name`. */

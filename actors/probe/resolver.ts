@@ -46,8 +46,7 @@ export class NeighborResolver {
   }
 
   /**
-   * Sends one request as soon as the rate limit allows, by broadcast or to the MAC `to`. Unless `hasSender` is true, an ARP
-   * request uses the sender IP 0.0.0.0, which changes no host's ARP cache (RFC 5227 §2.1.1).
+   * Sends one ARP or NDP request as soon as the rate limit allows. It is broadcast unless `to` gives a destination MAC.
    * @throws {Error} if the request cannot be sent.
    */
   async request(target: Ip, to?: string, hasSender = false): Promise<SentArpNdpRequest> {
@@ -57,6 +56,7 @@ export class NeighborResolver {
       to === undefined ? undefined : parseMac(to),
     ]
     const isIpv6 = getIpFamily(target) === "ipv6"
+    // By default, an ARP request has the sender IP 0.0.0.0, which changes no host's ARP cache (RFC 5227 §2.1.1).
     const sender = isIpv6
       ? (own ?? findOwnAddressInSameSubnet(this.#link, linkLocal))
       : ((hasSender ? own : undefined) ?? unspecified)

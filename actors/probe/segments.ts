@@ -6,12 +6,7 @@ import { findOwnAddressInSameSubnet } from "./resolver.ts"
 
 const maxLinks = 4
 
-/**
- * Selects this node's interfaces on which to send ARP or NDP probes for the address. The first rule that matches applies:
- * 1. Use the first interface whose subnet contains the address.
- * 2. Use the interfaces that the L2Advertisement names. They are assumed to have the same names on all nodes.
- * 3. Use the interfaces that share a subnet with the announcing node, plus unnumbered ones, such as a VLAN for Service traffic.
- */
+/** Selects the interfaces on which this node sends ARP or NDP probes for the address. */
 export function selectDiagnosticProbeInterfaces(
   address: Ip,
   links: readonly InterfaceWithArpNdpCapability[],
@@ -21,12 +16,16 @@ export function selectDiagnosticProbeInterfaces(
   const eligible = links.filter(
     (link) => link.canAnnounce && (family === "ipv4" || link.addresses.some((own) => own.address.includes(":"))),
   )
+  // Use the interfaces that the L2Advertisement names, if any. They are assumed to have the same names on all nodes.
   const named = eligible.filter(({ name }) => leader?.interfaces?.includes(name) ?? true)
+  // Prefer the first interface whose subnet contains the address.
   const inSubnet = [...named, ...eligible].find((link) => findOwnAddressInSameSubnet(link, address) !== undefined)
   if (inSubnet !== undefined) return [inSubnet]
   if (leader === undefined) return []
+  // Find the interfaces that share a subnet with the node that announces the address.
   const shared = named.filter((link) => findOnLinkIpOfAnnouncingNode(link, family, leader) !== undefined)
   if (leader.interfaces !== undefined || shared.length === 0) return named.slice(0, maxLinks)
+  // Also probe on interfaces that have no routable IP address, such as a VLAN that carries only Service traffic.
   const unnumbered = named.filter(({ addresses }) => addresses.every((own) => isIpv6LinkLocal(own.address)))
   return [...shared, ...unnumbered].slice(0, maxLinks)
 }

@@ -53,5 +53,5 @@ export function removeRedundantReturnRoutes(routes: readonly RouteToClientSubnet
  * leave through the same interface.
  */
 const hasSameResult = (a: RouteToClientSubnet, b: RouteToClientSubnet): boolean =>
-  // If `rp_filter` accepts both subnets, ignore their gateways, because each node's Pod subnet has a different one.
+  // Compare the gateways only for rejected subnets. Otherwise, the Pod subnets of all nodes would be listed separately.
   a.accepted === b.accepted && a.returnInterface === b.returnInterface && (a.accepted || a.gateway === b.gateway)

@@ -20,7 +20,10 @@ export const emptyServiceProblemsReport: LastWrittenServiceProblemsReport = {
   omittedCount: 0,
 }
 
-/** The interval at which a ServiceReport is renewed. The controller ignores a report that is not renewed. */
+/**
+ * The interval at which a speaker repeats its list of Service problems. The controller ignores a list that is not
+ * repeated.
+ */
 const repeatReportMs = 15_000
 
 /** Reports detected Service problems to the controller in a ServiceReport object: on change, and every 15 s while any remain. */

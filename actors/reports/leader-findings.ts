@@ -25,11 +25,13 @@ interface UnreachableServiceDiagnoses {
   readonly findings: readonly DetectedServiceProblem[]
 }
 
-/** The minimum time to count ARP and NDP packets for an unreachable Service, to learn whether requests or replies get lost. */
+/**
+ * How long this node observes the ARP and NDP traffic of an unreachable Service, at least, before it reports a cause.
+ */
 const minObservationMs = 20_000
 /**
- * The time that each unreachable Service adds to the wait before diagnosis. Other nodes test the Services' addresses
- * one at a time.
+ * The extra time to observe ARP and NDP traffic per unreachable Service, because other nodes probe one address at a
+ * time.
  */
 const perServiceMs = 2_000
 

@@ -22,10 +22,7 @@ export interface ServiceAnnouncementsUpdate {
 
 /** Tells whether this node's ARP and NDP responder has been given the addresses to answer for. */
 export interface Layer2ResponderStartupStatus {
-  /**
-   * True once the layer 2 election results have been sent to the ARP and NDP responder. Until then, the responder may
-   * still use older results, so ServiceL2Status objects are left unchanged.
-   */
+  /** True once this speaker has computed its layer 2 addresses and sent them to the ARP and NDP responder. */
   readonly hasLayer2Table: boolean
 }
 
@@ -45,7 +42,7 @@ export interface ServiceAnnouncementSummary extends Pick<ParsedService, "uid" | 
   }
 }
 
-/** This node's view of the other speakers, ARP and NDP traffic, and address conflicts. It is used to detect Service problems. */
+/** The layer 2 state that a speaker uses to detect split brains and unreachable Services. */
 export interface SpeakerLayer2HealthSnapshot {
   readonly kind: "network-state"
   /** The members that are not dead in gossip. */
@@ -53,8 +50,8 @@ export interface SpeakerLayer2HealthSnapshot {
   /** The addresses that this node does not announce although it is their leader, because another device answers for them. */
   readonly yielded: readonly string[]
   /**
-   * The Service addresses for which this node's ARP or NDP test requests get no reply. Each value is the name of the
-   * node that should reply.
+   * Maps each Service address that does not answer this node's ARP or NDP probes to the node that should answer (its
+   * leader).
    */
   readonly silentLeaders: ReadonlyMap<string, string>
   /**

@@ -25,7 +25,7 @@ import type {
   SpeakerLayer2HealthSnapshot,
   SpeakerStatusReporterCommand,
 } from "./messages.ts"
-import { AnnouncementStatusTracker } from "./service-statuses.ts"
+import { ServiceL2AndBgpStatusTracker } from "./service-statuses.ts"
 import {
   initialBgpOutageTrackingState,
   type BgpSessionOutages,
@@ -45,12 +45,14 @@ type Message = SpeakerStatusReporterCommand | { readonly kind: "write-statuses" 
 
 interface ReportsState {
   readonly config: SpeakerStatusReporterConfig
-  readonly statuses: AnnouncementStatusTracker
+  readonly statuses: ServiceL2AndBgpStatusTracker
   /** The deadline for writing the ServiceL2Status and ServiceBGPStatus objects. Undefined if nothing has changed. */
   readonly writeByMs: number | undefined
   readonly networkState: SpeakerLayer2HealthSnapshot
   readonly sessions: BgpSessionOutages
-  /** A problem report for each Service that had no established BGP session at the last check (`sessionsCheckedMs`). */
+  /**
+   * The Services that this node cannot advertise because all their BGP sessions are down, each with an error message.
+   */
   readonly withoutSession: readonly DetectedServiceProblem[]
   readonly sessionsCheckedMs: number
   readonly splits: DetectedSplitBrains
@@ -81,24 +83,24 @@ const initialNetworkState: SpeakerLayer2HealthSnapshot = {
  */
 const writeWithinMs = 50
 const writeAtLatestMs = 1_000
-/** The delay before the Services are checked for problems, so that problems that arise together go into one ServiceReport. */
+/** The delay before a speaker checks its Services for problems, so that simultaneous problems are reported together. */
 const checkDelayMs = 50
 const checkIntervalMs = 5_000
 /**
- * The delay between the speaker's start and its first check for Service problems. It gives a restarted speaker time to detect
- * again the problems that it reported before the restart.
+ * The delay before a speaker first reports unreachable Services and other problems. A restarted speaker needs time to
+ * rediscover them.
  */
 const firstCheckMs = 12_000
 
 /**
- * Writes ServiceL2Status, ServiceBGPStatus, layer 2 Events and the ServiceReport. It is separate from the actor that makes the
- * announcement decisions, so that a crash here does not delay a failover.
+ * The actor that writes a speaker's status objects and layer 2 Events to Kubernetes. A crash here does not delay a
+ * failover.
  */
 export const speakerStatusReporterActor: Actor<SpeakerStatusReporterConfig, ReportsState, Message> = {
   kind: "reports",
   start: (config, { environment }) => ({
     config,
-    statuses: new AnnouncementStatusTracker(),
+    statuses: new ServiceL2AndBgpStatusTracker(),
     writeByMs: undefined,
     networkState: initialNetworkState,
     sessions: initialBgpOutageTrackingState,

@@ -19,7 +19,7 @@ type Kind = DesiredServiceStatusObjects["kind"]
 type Sender = Pick<ActorContext<never>, "send">
 
 /** Keeps a copy of this node's Services and BGP routes, and derives the ServiceL2Status and ServiceBGPStatus objects from it. */
-export class AnnouncementStatusTracker {
+export class ServiceL2AndBgpStatusTracker {
   readonly #services = new VersionedMapReplica<Layer2ResponderStartupStatus, ServiceKey, ServiceAnnouncementSummary>()
   readonly #routes = new VersionedMapReplica<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>()
   readonly #byAddress = new SecondaryIndex<string>()
@@ -31,7 +31,9 @@ export class AnnouncementStatusTracker {
    */
   readonly #written: { [K in Kind]?: Map<ServiceKey, readonly string[]> } = {}
 
-  /** The Services that this node may announce. Undefined until the announcer has evaluated every Service. */
+  /**
+   * The Services that this node may announce. Undefined until the speaker has processed every Service after its start.
+   */
   get services(): ReadonlyMap<ServiceKey, ServiceAnnouncementSummary> | undefined {
     return this.#services.header && this.#services.entries
   }
@@ -56,8 +58,7 @@ export class AnnouncementStatusTracker {
   }
 
   /**
-   * Applies an update to this actor's copy of the BGP routes. Returns false if nothing was applied: the message is only a
-   * periodic version check, or an earlier update was missed.
+   * Applies an update to this actor's copy of the BGP routes. Returns false if the update is empty or out of sequence.
    */
   applyRoutes({ update }: DesiredBgpPeersUpdate, context: Sender): boolean {
     const previous = this.#routes.apply(update, context)
@@ -75,26 +76,21 @@ export class AnnouncementStatusTracker {
     return this.#byAddress.get(ip)
   }
 
-  /**
-   * Returns the BGP peers to which the Service's prefixes are advertised, whether or not their sessions are up. As in MetalLB,
-   * this includes peers that get one of those prefixes only because another Service shares it.
-   */
+  /** Returns the BGP peers to which the Service's prefixes are advertised, whether or not their sessions are up. */
   listPeers(service: ServiceAnnouncementSummary | undefined): DesiredBgpPeersWithoutRoutes {
+    // As in MetalLB, include the routes of other Services that share one of these prefixes.
     const routes = listPrefixes(service).flatMap((prefix) => this.#routes.entries.get(prefix) ?? [])
     return (this.peers ?? []).filter(({ name }) =>
       routes.some(({ peers }) => peers.length === 0 || peers.includes(name)),
     )
   }
 
-  /**
-   * Returns the ServiceL2Status and ServiceBGPStatus changes to write. The first write of each kind lists all Services, so that
-   * stale objects from an earlier speaker process get deleted.
-   */
+  /** Returns the pending changes to the ServiceL2Status and ServiceBGPStatus objects. */
   takeChanges(): readonly Omit<DesiredServiceStatusObjects, "nodeName">[] {
     const { header, entries } = this.#services
     if (header === undefined) return []
-    // Keep the list of changed Services until the layer 2 election results are known. Their ServiceL2Status objects
-    // cannot be written before then.
+    // Clear the set of changed Services only once the layer 2 addresses are known. ServiceL2Status cannot be written
+    // earlier.
     const dirty = header.hasLayer2Table ? drainSetToArray(this.#dirty) : [...this.#dirty]
     const isKnown = { layer2: header.hasLayer2Table, bgp: this.peers !== undefined }
     return (["layer2", "bgp"] as const).flatMap((kind) => {
@@ -110,6 +106,7 @@ export class AnnouncementStatusTracker {
         if (status === undefined) removed.push(key)
         else services.set(key, status)
       }
+      // The first write is a complete list, so that stale objects from an earlier speaker process get deleted.
       if (isFirst) return [{ kind, services }]
       return services.size + removed.length === 0 ? [] : [{ kind, services, removed }]
     })

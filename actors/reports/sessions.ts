@@ -62,10 +62,11 @@ export function findServicesWithoutBgpSession(
     if (bgp?.bgpOnlyNodeCount === undefined) return []
     const carrying = listPeers(known)
     const present = conditions?.[serviceReachableCondition.type]
-    // Report the outage without delay if the Service's `Reachable` condition already shows it (reason `NoSession`).
+    // True if the Service's status already says that its BGP sessions are down.
     const hasCondition = present?.status === serviceReachableCondition.status && present.reason === "NoSession"
     const isLost = (peer: DesiredBgpPeersWithoutRoutes[number]) => {
       const sinceMs = missingSinceMs.get(peer.name)
+      // Wait before reporting a lost BGP session, unless the Service's status already shows the outage.
       return sinceMs !== undefined && (hasCondition || nowMs - sinceMs >= reportDelayMs(peer))
     }
     const [first] = carrying

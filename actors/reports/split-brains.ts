@@ -52,7 +52,7 @@ function addSplits(known: DetectedSplitBrains, more: readonly DetectedSplitBrain
   return splits
 }
 
-/** Marks the split brains that `evidence` confirms as seen now. Removes those that have not been seen for `expiryMs`. */
+/** Updates the list of split brains: renews those that `evidence` still shows, and removes those that have expired. */
 export function refreshDetectedSplitBrains(
   before: DetectedSplitBrains,
   evidence: SpeakerLayer2HealthSnapshot,
@@ -99,15 +99,13 @@ export function listSplitBrainServiceProblems(
   })
 }
 
-/**
- * Recovers an ongoing split brain from the Service's `SplitBrain` condition, for example after a speaker restart.
- * Returns undefined unless this node has withdrawn one of the Service's addresses.
- */
+/** Reads an ongoing split brain from the Service's status, so that a restarted speaker continues to report it. */
 function buildFindingFromCondition(
   { conditions, ips }: ServiceAnnouncementSummary,
   yielded: ReadonlySet<string>,
 ): Pick<DetectedServiceProblem, "reason" | "message"> | undefined {
   const present = conditions?.[serviceSplitBrainCondition.type]
+  // The split brain counts as ongoing only while this node has withdrawn one of the Service's addresses.
   if (present?.status !== serviceSplitBrainCondition.status || !ips.some((ip) => yielded.has(ip))) return undefined
   return { reason: "GossipSplit", message: present.message }
 }

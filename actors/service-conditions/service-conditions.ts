@@ -36,7 +36,10 @@ interface KnownService {
 
 interface ServiceConditionsState {
   readonly api: KubernetesWatchAndWriteApi
-  /** The Services whose status has a `SplitBrain` or `Reachable` condition. */
+  /**
+   * The Services that currently have a status condition from Troupe, which reports a split brain or an unreachable
+   * address.
+   */
   readonly services: Map<ServiceKey, KnownService>
   /**
    * The latest ServiceReport (a speaker's list of Service problems) from each node. A report counts until it expires, even if
@@ -50,17 +53,15 @@ interface ServiceConditionsState {
   readonly lastSent: Map<string, DesiredServiceConditions["services"]>
 }
 
+// Only the controller writes these Service conditions. With access to Service status, a speaker could redirect traffic.
 const kinds = [serviceSplitBrainCondition, serviceReachableCondition]
 const expiryCheckMs = 5_000
 
-/**
- * Turns the speakers' reports into Service conditions. Speakers cannot write these themselves, because the permission to
- * update a Service's status would let them redirect its traffic. This actor does not share the allocator's Service watch, so a
- * crash here does not affect the allocator.
- */
+/** Writes the problems that speakers report to each Service's status conditions. */
 export const serviceConditionsActor: Actor<ServiceConditionsActorConfig, ServiceConditionsState, Message> = {
   kind: "service-conditions",
   start({ api }, context) {
+    // Use a separate watch from the address allocator's, so that a crash here does not affect the allocator.
     const watched = { services: true, serviceReports: true }
     context.spawn({ id: "api", actor: kubernetesWatchActor, config: { api, watched, subscriber: context.self } })
     return {

@@ -39,7 +39,7 @@ export interface AdjRibOut {
   readonly refused: readonly UnadvertisableRoute[]
   /** The number of prefixes in the desired routes for the peer, including those that this session cannot advertise. */
   readonly wanted: number
-  /** A snapshot of the routes that the peer will have received from this node once all `pending` UPDATEs are sent. */
+  /** A snapshot of the routes advertised to the peer, including those in UPDATEs that are still queued. */
   readonly baseline?: AdjRibOutSnapshot
   /** A snapshot of the routes sent to the peer, saved whenever no UPDATE is pending. New UPDATEs are computed against it. */
   readonly sentBaseline?: AdjRibOutSnapshot

@@ -54,14 +54,21 @@ function advertise(state: AdvertiserState, context: ActorContext<SendRouterAdver
   if (!outcome.ok) {
     const error = describeNetworkError(outcome.error)
     if (error !== state.error) {
-      context.log.warn("cannot send Router Advertisements to BGP peers", { op: "advertiseRouter", device, error })
+      context.log.warn("cannot send Router Advertisements to unnumbered BGP peers", {
+        op: "advertiseRouter",
+        device,
+        error,
+      })
     }
     scheduleNext(retryMs)
     // Reset the count. The next Router Advertisements then use the short initial interval, so routers find this node quickly.
     return { device, sent: 0, error }
   }
   if (state.sent === 0) {
-    context.log.info("sending Router Advertisements to BGP peers", { op: "advertiseRouter", device })
+    context.log.info("sending Router Advertisements so that unnumbered BGP peers can discover this node", {
+      op: "advertiseRouter",
+      device,
+    })
   }
   const sent = Math.min(state.sent + 1, initialAdvertisements)
   const spreadMs = (random.u32() / 2 ** 32) * (maxIntervalMs - minIntervalMs)

@@ -187,7 +187,8 @@ function setPeers(state: BgpState, desired: readonly DesiredBgpPeer[], context: 
 /** Starts the actor that installs the routes imported from BGP peers in the kernel. */
 const spawnKernel = (context: BgpContext): ActorRef<KernelRoutesActorMessage> =>
   context.spawn({
-    // Sibling actors are named after BGPPeers. The colon prevents a clash, because no BGPPeer name contains one.
+    // The colon keeps this actor ID unique. The actors of BGP peers use BGPPeer names as IDs, and those contain no
+    // colon.
     id: "kernel:routes",
     actor: kernelRoutesActor,
     config: { parent: context.self },
@@ -206,14 +207,12 @@ function onImports(
   return syncKernelRoutes({ ...state, peers }, context)
 }
 
-/**
- * Sends the routes imported from BGP peers to the actor that installs them in the kernel. Also sends the prefixes advertised to
- * those peers, so that policy routing rules can match packets with a source address in these prefixes.
- */
+/** Sends the routes imported from BGP peers to the actor that installs them in the kernel. */
 function syncKernelRoutes(state: BgpState, context: BgpContext): BgpState {
   if (state.kernel === undefined) return state
   const wanted = [...state.peers.values()].filter(({ isClosing }) => !isClosing)
   const imports = wanted.flatMap((entry) => (entry.imports === undefined ? [] : [entry.imports]))
+  // Packets from an advertised Service address should use the imported routes, so collect the advertised prefixes too.
   const announced = wanted.flatMap(({ desired: { session, routes } }) => {
     if (session.import === undefined) return []
     const { table, sources = [] } = session.import
@@ -318,13 +317,11 @@ function shutDown(state: BgpState, replyTo: ActorRef<{ readonly kind: "shut-down
   return replyIfShutDown(next, context)
 }
 
-/**
- * Returns true if the peer should keep this node's routes after a shutdown (graceful restart). This can apply while the session
- * is down, because the peer may still have the routes of an earlier session.
- */
+/** Returns true if the BGP peer should keep this node's routes after the speaker shuts down (graceful restart). */
 const shouldRetainRoutes = ({ desired, report }: PeerEntry): boolean =>
   desired.session.gracefulRestart !== undefined &&
   desired.isDrained !== true &&
+  // A session that is down also qualifies, because the peer may still have the routes of an earlier session.
   report?.negotiated?.gracefulRestart !== false
 
 function replyIfShutDown(state: BgpState, context: BgpContext): BgpState {

@@ -58,7 +58,10 @@ export function stepCollidingBgpSessionFsm(
   return isClosed ? undefined : { ...colliding, session }
 }
 
-/** Runs an action of the BGP state machine for the second of two colliding connections. Returns true if that connection ended. */
+/**
+ * Sends a message, sets a timer or closes the socket for the extra connection in a BGP collision. Returns true if it
+ * was closed.
+ */
 function perform(
   effect: BgpFsmEffect,
   connection: BgpConnection | undefined,

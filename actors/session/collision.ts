@@ -51,6 +51,7 @@ export function onInboundConnection(
     return state
   }
   if (session.state !== "established") return adopt(state, session, incoming, context)
+  // Accept the connection of a restarted peer. Otherwise, the peer would lack routes until the hold timer expires.
   if (hasRestarted(state, session, context)) {
     const ended = dispatchBgpSessionEvent(
       state,
@@ -64,16 +65,13 @@ export function onInboundConnection(
   return state
 }
 
-/**
- * Returns true if a new inbound connection means that the peer has restarted (graceful restart, RFC 4724 §5). Refusing that
- * connection would leave the peer without routes until the hold timer expires. During a session's first seconds, a new connection
- * counts as a collision instead.
- */
+/** Returns true if a new inbound connection means that the peer has restarted (graceful restart, RFC 4724 §5). */
 const hasRestarted = (
   { sinceMs }: BgpPeerActorState,
   { negotiated }: BgpSession,
   { environment }: BgpPeerActorContext,
 ): boolean =>
+  // During a session's first seconds, a new connection counts as a connection collision instead.
   negotiated?.gracefulRestart !== undefined && environment.clock.wallMs() - sinceMs >= bgpUptimeToResetBackoffMs
 
 function adopt(

@@ -28,13 +28,14 @@ export interface BgpRouteImportState {
 }
 
 /**
- * Creates the import state of a session, or returns undefined if route import is not configured. The counters in
- * `rejected` persist across sessions.
+ * Creates the state that tracks the routes received from a BGP peer. Returns undefined if route import is not
+ * configured.
  */
 export function createBgpRouteImportState(
   { import: settings, myASN }: BgpPeerSettings,
   local: Ip,
   negotiated: NegotiatedBgpParameters,
+  /** The numbers of routes from this peer that were rejected so far. These counters persist across BGP sessions. */
   rejected: RejectedRouteCounts,
 ): BgpRouteImportState | undefined {
   if (settings === undefined) return undefined

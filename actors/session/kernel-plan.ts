@@ -12,8 +12,8 @@ export const kernelRouteProtocolId = 179
 /** The priority of Troupe's policy routing rules: after those of most CNIs, before the main table (32766). */
 const routingRulePriority = 17_900
 /**
- * The priority of the policy routing rules that make Pod traffic try the main routing table first. The kernel evaluates
- * these rules just before the rules that select routes imported from BGP peers.
+ * The priority of the `ip rule` entries that make Pod traffic try the main routing table before the routes imported
+ * from BGP.
  */
 const mainFirstPriority = 17_899
 const mainTable = 254
@@ -43,8 +43,8 @@ export interface SourceBasedRoutingPolicy {
   readonly table: number
   readonly prefixes: readonly string[]
   /**
-   * Source prefixes, typically Pod CIDRs, whose packets use the routes imported from the BGP peer as a fallback. The
-   * fallback applies if the main routing table has no matching route other than its default route.
+   * Source prefixes, typically Pod CIDRs. For their packets, the routes imported from the BGP peer override only the
+   * default route.
    */
   readonly sources?: readonly string[]
 }

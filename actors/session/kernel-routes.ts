@@ -28,10 +28,7 @@ export interface KernelRouteSyncStatusMessage {
 }
 
 export type KernelRoutesActorMessage =
-  /**
-   * Tells the actor what to install in the kernel: the routes imported from BGP peers, and the rules that select those
-   * routes by a packet's source address. Replaces the previous desired state.
-   */
+  /** Sets the complete list of imported BGP routes and policy routing rules that the kernel should have. */
   | {
       readonly kind: "desired"
       readonly imports: readonly RoutesImportedFromBgpPeer[]
@@ -158,7 +155,7 @@ function reconcile(state: KernelRoutesState, context: KernelContext): void {
   state.pending = [...diffKernelRoutesAndRules(installed, plan)].reverse()
   if (plan.unreachableError !== undefined) recordError(state, plan.unreachableError, context.log)
   if (plan.omittedRules > 0) {
-    const error = `${plan.omittedRules} policy routing rules were skipped because the limit is ${maxRoutingRules}. Advertise aggregated prefixes to need fewer rules.`
+    const error = `${plan.omittedRules} policy routing rules for imported BGP routes were skipped because the limit is ${maxRoutingRules}. Advertise aggregated prefixes to need fewer rules.`
     recordError(state, error, context.log)
   }
   applyBatch(state, context)

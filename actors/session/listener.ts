@@ -9,9 +9,12 @@ import { describeNetworkError } from "./network-error.ts"
 import type { BgpPeerActorMessage } from "./peer-state.ts"
 
 /*
- * The listener actor accepts inbound BGP connections on one TCP socket. Its parent tells it which peers may connect.
- * The listener passes each connection to that peer's actor, and reports the socket's status to the parent and the
- * peers' actors.
+ * This file accepts inbound BGP connections on one TCP socket, and passes each to the actor of the matching peer.
+ *
+ *          admit                      incoming, listening
+ *   bgp ──────────► listener ────────────────────────────► peer
+ *       ◄──────────    ▲
+ *        listener      └── TCP: inbound connections
  */
 
 /** One listening socket for all peers of one family, port and VRF that may connect to this node. */

@@ -69,7 +69,7 @@ export function reconcileBgpListeners<M>(
     const ref =
       known?.ref ??
       context.spawn({ id, actor: bgpListenerActor, config: { id, at, parent }, started: () => started(id) })
-    // Send a running listener actor the BGP peers that may connect. A new one gets them after it has started.
+    // If the listener is already running, tell it which BGP peers may connect. A new listener is told after it starts.
     if (known !== undefined) context.send(ref, { kind: "admit", admissions })
     next.set(id, { ...known, ref, admissions })
   }

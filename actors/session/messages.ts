@@ -19,12 +19,10 @@ export type BgpCommand =
   /** Closes all sessions, then replies. Sends Cease/Administrative Shutdown unless graceful restart keeps the routes. */
   | { readonly kind: "shutdown"; readonly replyTo: ActorRef<{ readonly kind: "shut-down" }> }
 
-/**
- * An incremental update of the desired BGP peers and routes. `update.header` lists all peers, and sessions to other peers are
- * closed. `update.entries` holds the routes of each changed prefix.
- */
+/** An update of the desired BGP peers and routes. Sessions to peers that are no longer listed are closed. */
 export interface DesiredBgpPeersUpdate {
   readonly kind: "peers-update"
+  /** The complete list of BGP peers (`header`), and the routes of each prefix that has changed (`entries`). */
   readonly update: VersionedMapUpdate<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
 }
 

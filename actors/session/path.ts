@@ -15,9 +15,15 @@ export function convertBfdChangeToBgpEvents(
   if (before === undefined || session === undefined) return []
   if (after.losses > before.losses) return [buildBfdDownEvent(session)]
   if (!after.isUp || before.isUp) return []
-  // An attempt to connect that began while BFD was down may be slow to time out, so start a new one.
+  // BFD has just come up. Restart any pending TCP connection attempt, because it may take long to time out.
   if (session.state === "connect")
-    return [{ kind: "tcp-closed", error: "the connection attempt was restarted because BFD came up" }, retryEvent]
+    return [
+      {
+        kind: "tcp-closed",
+        error: "BFD reports that the peer is reachable, so the pending TCP connection attempt was restarted",
+      },
+      retryEvent,
+    ]
   return session.state === "idle" || session.state === "active" ? [retryEvent] : []
 }
 

@@ -142,15 +142,13 @@ function onStateChanged(
   return withdrawImportedRoutes(rest, context)
 }
 
-/**
- * Records why the BGP session went down. Many routers refuse connections for a while after a NOTIFICATION, and those TCP errors
- * would hide the real cause. The text of a TCP error therefore also includes the last non-TCP failure.
- */
+/** Records why the BGP session went down. */
 function withLastError(state: BgpPeerActorState, reason: BgpSessionDownReason | undefined): BgpPeerActorState {
   if (reason === undefined) return state
   const text = describeBgpSessionDownReason(reason)
   if (reason.kind !== "connect-failed" && reason.kind !== "connection-lost")
     return { ...state, lastError: text, cause: text }
+  // Add the original cause to a TCP error, because many routers refuse connections for a while after a NOTIFICATION.
   return { ...state, lastError: state.cause === undefined ? text : `${text}; before that: ${state.cause}` }
 }
 

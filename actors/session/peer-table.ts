@@ -20,15 +20,13 @@ export class DesiredBgpPeerTable {
   readonly #replica = new VersionedMapReplica<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>()
   #peers: readonly DesiredBgpPeer[] = []
 
-  /**
-   * Applies a route update, and returns all desired BGP peers with their routes. Returns undefined if the update has no
-   * data, or cannot be applied because an earlier update was missed.
-   */
+  /** Applies an update to the desired BGP peers and routes, and returns the new list of peers. */
   apply(
     { update }: DesiredBgpPeersUpdate,
     context: Pick<ActorContext<never>, "send">,
   ): readonly DesiredBgpPeer[] | undefined {
     const previous = this.#replica.apply(update, context)
+    // Return undefined if the update is empty, or if an earlier update was missed.
     if (previous === undefined) return undefined
     const { header = [], entries } = this.#replica
     const known = new Map(

@@ -21,6 +21,11 @@ import { dispatchBgpSessionEvent, dispatchEventToCollidingBgpSession, onInboundC
 /*
  * A peer actor runs the BGP session with one peer. Its parent sends it the desired settings and routes, and tells it
  * when to close. The actor exchanges BGP messages over a TCP connection, and reports the session's state to the parent.
+ *
+ *           desired, close                       events of the session
+ *   parent ───────────────► peer ◄──────────────────────────────────── connection ◄──► TCP
+ *          ◄───────────────      ───────────────────────────────────►
+ *           session, closed                      messages
  */
 
 export const bgpPeerActor: Actor<BgpPeerActorConfig, BgpPeerActorState, BgpPeerActorMessage> = {
@@ -205,7 +210,7 @@ function notifyIfClosed(state: BgpPeerActorState, context: BgpPeerActorContext):
   return state
 }
 
-/** Sends the session's report to the parent if something in it has changed. */
+/** Sends the status of this BGP session to the root actor of the BGP thread, if the status has changed. */
 function report(state: BgpPeerActorState, context: BgpPeerActorContext): BgpPeerActorState {
   const { desired, reported, config } = state
   if (desired === undefined) return state

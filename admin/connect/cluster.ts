@@ -28,9 +28,8 @@ export interface SelectedKubernetesCluster {
 }
 
 /**
- * Selects the local test cluster that `--lab` names, or else the cluster that kubectl would use. Without a kubeconfig, selects
- * the only running test cluster.
- * @throws {UserError} if the flags conflict, or the test cluster is missing or ambiguous.
+ * Selects the cluster to connect to: a local test lab (`troupe lab`), or the cluster that kubectl would use.
+ * @throws {UserError} if the flags conflict, or the test lab is missing or ambiguous.
  */
 export async function selectKubeconfigOrRunningTestLab({
   kubeconfig,
@@ -51,6 +50,7 @@ export async function selectKubeconfigOrRunningTestLab({
     throw new UserError(`--lab ${lab}: lab not found. ${others}`)
   }
   const defaultFiles = kubeconfig === undefined ? findKubeconfigOrInClusterConfig() : [kubeconfig]
+  // Without a kubeconfig, use the test lab that is running on this machine.
   if (defaultFiles === undefined && context === undefined) {
     const running = listRunningTestLabs()
     if (running.length > 1)
@@ -77,13 +77,11 @@ function readCurrentContext(file: string): string | undefined {
   }
 }
 
-/**
- * Returns the kubeconfig path of the local test cluster `name`. If `troupe lab` started that cluster, also returns
- * `name` in the field `lab`.
- */
+/** Returns the connection settings for the local test cluster `name`. */
 function selectLab(name: string) {
   const directory = getTestLabDirectory(name)
   const kubeconfig = `${directory}/kubeconfig`
+  // Only `troupe lab` creates an API server socket. Treat any other local cluster as an ordinary Kubernetes cluster.
   return existsSync(getTestLabApiSocketPath({ directory })) ? { lab: name, kubeconfig } : { kubeconfig }
 }
 

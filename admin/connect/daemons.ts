@@ -19,7 +19,7 @@ import { defaultInstallNamespace } from "./troupe-namespace.ts"
 
 /** A controller or speaker process, and the endpoint at which it serves debug requests. */
 export interface ControllerOrSpeakerProcess {
-  /** The node name of a speaker, or the Pod name of a controller. Empty for `--socket`, `--address` or the local speaker. */
+  /** The speaker's node name or the controller's Pod name. Empty if the process was not looked up in a cluster. */
   readonly name: string
   readonly component?: "controller" | "speaker"
   readonly at: DaemonDebugEndpoint
@@ -43,11 +43,8 @@ export interface DaemonsTargetedByCliCommand {
 }
 
 /**
- * Calls `use` with the controllers and speakers that the flags select. Without flags, uses the first of these that applies:
- * 1. The cluster of the current kubeconfig. In a Pod, only $KUBECONFIG counts.
- * 2. A running local test cluster (`troupe lab`), unless the command runs in a Pod.
- * 3. The speaker on this machine.
- * @throws {UserError} if no daemon is found.
+ * Finds the controllers and speakers that the command-line flags select, and passes them to the callback `use`.
+ * @throws {UserError} if no controller or speaker is found.
  */
 export async function withSelectedDaemons<T>(
   options: DaemonSelectionOptions,
@@ -63,6 +60,7 @@ export async function withSelectedDaemons<T>(
     const daemons = filterByNode(node, listLabDaemons(selection.lab), formatTestLabDisplayName(selection.lab))
     return use({ daemons, missing: [], lab: selection.lab })
   }
+  // Without a kubeconfig or a test lab, use the speaker on this machine. A Pod's service account is not a kubeconfig.
   if (isLocalSpeaker(options, selection)) {
     if (node !== undefined)
       throw new UserError(`--node ${node} needs a cluster. Select one with --kubeconfig, --context or --lab.`)
@@ -132,7 +130,7 @@ async function listClusterDaemons(
   const { running = [], stopped = [] } = Object.groupBy(wanted, ({ pod }) => (pod.isRunning ? "running" : "stopped"))
   return {
     daemons: running.map(({ pod }) => toDaemon(pod)).toSorted(compareByName),
-    missing: stopped.map(({ name, component }) => `${name}: its ${component} is not running`),
+    missing: stopped.map(({ name, component }) => `${name}: the ${component} Pod is not running`),
   }
 }
 

@@ -28,7 +28,7 @@ export const isTestLabRootOwnedByCurrentUser = (): boolean =>
   getTestLabRootDirectory() === "/run" ||
   fs.lstatSync(getTestLabRootDirectory(), { throwIfNoEntry: false })?.uid === (process.getuid?.() ?? 0)
 
-/** Returns the directory with a lab's kubeconfig, sockets and logs. */
+/** Returns the directory that holds the kubeconfig, sockets and logs of a local test cluster (`troupe lab`). */
 export const getTestLabDirectory = (name: string): string => `${getTestLabRootDirectory()}/troupe-${name}`
 
 /** Returns the name of the lab that owns this kubeconfig, if any. */

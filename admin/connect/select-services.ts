@@ -47,15 +47,15 @@ export function createServiceFilter({
 }
 
 /**
- * Selects Services by NAME, NAMESPACE/NAME or IP address. Without `name`, selects all LoadBalancer Services that match -n, -A and
- * -l. An address can match several Services, and so can a NAME with -A. Without -n or -A, a NAME is looked up in
- * `defaultNamespace`.
+ * Returns the Services that match a command-line argument and the flags -n, -A and -l.
  * @throws {UserError} if `name` matches no Service.
  */
 export function selectServices(
   objects: Iterable<JsonObject>,
+  /** A Service name, `namespace/name` or an IP address. Undefined selects all LoadBalancer Services. */
   name: string | undefined,
   scope: ServiceFilterOptions,
+  /** The namespace in which to look up a Service name if neither -n nor -A is given. */
   defaultNamespace: string,
 ): readonly JsonObject[] {
   const inScope = [...objects].filter(({ kind }) => kind === "Service").filter(createServiceFilter(scope))

@@ -1,8 +1,8 @@
 import { UsageError } from "../../common/user-error.ts"
 
 /**
- * Parses `NAME` or `NAMESPACE/NAME`. `toNamespacedName` takes the default namespace and returns `namespace/name`.
- * @throws {UsageError} if the name is malformed or contradicts -n.
+ * Parses a Service argument of the form `NAME` or `NAMESPACE/NAME`.
+ * @throws {UsageError} if the argument is malformed, or its namespace differs from the -n flag.
  */
 export function parseServiceName(
   text: string,

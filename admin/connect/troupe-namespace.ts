@@ -12,9 +12,7 @@ export const defaultInstallNamespace = "metallb-system"
 const timeoutMs = 10_000
 
 /**
- * Returns `options.troupeNamespace` if it is set, and otherwise the namespace in which the speakers run. Returns `fallback` if no
- * speaker is found or the cluster is unreachable. Reporting an unreachable cluster is left to the caller.
- *
+ * Returns the namespace in which Troupe is installed, or `fallback` if no speaker is found.
  * @throws {UserError} if there are several installations and the kubeconfig's context selects none of them.
  */
 export async function findInstallNamespace(
@@ -23,6 +21,7 @@ export async function findInstallNamespace(
 ): Promise<string> {
   if (options.troupeNamespace !== undefined) return options.troupeNamespace
   const found = await withClusterClient(options, listSpeakerNamespaces).catch((error: unknown) => {
+    // Ignore an unreachable cluster here. The caller reports that error.
     if (error instanceof UserError) return []
     throw error
   })

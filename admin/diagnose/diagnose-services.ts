@@ -34,8 +34,7 @@ export interface ServiceDiagnosisRequest extends ClusterSelectionOptions {
 }
 
 /**
- * Diagnoses the named Service, or all LoadBalancer Services in key order. A Service that does not pass is tested again with
- * fresh state, so that a lost packet, a roll-out or a failover in progress is not reported as a failure.
+ * Checks whether clients can reach the named Service, or each LoadBalancer Service if no name is given.
  * @throws {UserError} if the cluster cannot be read, or the Service or namespace does not exist.
  */
 export async function diagnoseServices(
@@ -55,6 +54,7 @@ export async function diagnoseServices(
       (only?.has(key) ?? true) && (namespace === undefined || key.startsWith(`${namespace}/`))
     const attempts = new Map<ServiceKey, readonly ServiceReachabilityDiagnosis[]>()
     let pending: Set<ServiceKey> | undefined
+    // Test failing Services again, so that a lost packet, a rollout or a failover is not reported as a lasting failure.
     do {
       const gathered = await gatherClusterState(cluster, selection, { installNamespace, lbClass, client, service })
       const index = buildDiagnosisInputsForAllServices(gathered)

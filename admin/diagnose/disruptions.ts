@@ -3,8 +3,8 @@ import type { EventHistoryHttpResponse } from "../../actors/history/messages.ts"
 import type { PastServiceInterruptionEvent } from "../../diagnosis/input.ts"
 
 /**
- * Finds past disruptions in the daemons' histories. The result is keyed by `namespace/name` for a Service, by IP address, or by
- * `NODE PEER` for a BGP session.
+ * Finds past traffic interruptions in the event histories of the controllers and speakers.
+ * @returns The interruptions, grouped by Service (`namespace/name`), IP address or BGP session.
  */
 export function findPastServiceInterruptions(
   histories: readonly Pick<EventHistoryHttpResponse, "name" | "nowMs" | "entries">[],
@@ -26,6 +26,7 @@ function classify(
   const reason = entry.reason ?? ""
   if ("overwrittenBy" in entry)
     return [[entry.service, { kind: "overwritten", by: entry.overwrittenBy ?? "", reason: "" }]]
+  // The key of a BGP session is the node name and the BGP peer, separated by a space.
   if (entry.type === "session-down")
     return [[`${node} ${entry.peer}`, { kind: "session-lost", by: node, reason: `peer ${entry.peer}` }]]
   if (entry.type === "taken-over")

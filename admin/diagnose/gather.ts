@@ -16,10 +16,7 @@ import { listApiResourcesWrittenBySpeakers } from "../manifests/reported-status.
 import { readSpeakerStatuses } from "../status/read.ts"
 import type { ClusterObjectsAndDaemonStatuses } from "./diagnosis-index.ts"
 
-/**
- * The maximum number of speakers that are asked for their full list of Services. For the other speakers, the
- * announcements are computed from the cluster's objects.
- */
+/** `troupe diagnose` asks at most this many speakers for the status of every Service. */
 const maxFullStatuses = 8
 
 /** Options that tell `gatherClusterState` which Troupe installation and which Services to read. */
@@ -60,6 +57,7 @@ export async function gatherClusterState(
   const speakers = found.daemons.filter(({ component }) => component === "speaker")
   const [{ answers, silent }, { responses }] = await Promise.all([
     readSpeakerStatuses(speakers, (daemon) =>
+      // For a speaker that is not asked about Services, the announcements are computed from the Kubernetes objects.
       service === undefined ? { services: speakers.indexOf(daemon) < maxFullStatuses ? "all" : "none" } : { service },
     ),
     fetchDaemonHistories(found.daemons, { subjects: [], sinceMs: Date.now() - serviceFlapDetectionWindowMs }),
@@ -96,11 +94,9 @@ export async function gatherClusterState(
   })
 }
 
-/**
- * Returns true if a failure to list a resource affects the diagnosis. ServiceCIDRs are never needed. BGPSessionStates are needed
- * only if no speaker has reported its status.
- */
+/** Returns true if `troupe diagnose` should warn that it could not list this Kubernetes resource. */
 const isRelevant = (resource: string, hasStatuses: boolean): boolean =>
+  // ServiceCIDRs are optional. BGPSessionState objects are needed only if no speaker has reported its status.
   resource !== "servicecidrs" && !(hasStatuses && resource === "bgpsessionstates")
 
 function toMissingDaemons(thrown: unknown): DaemonsTargetedByCliCommand {

@@ -12,10 +12,7 @@ import { listServiceAddresses } from "../../diagnosis/text.ts"
 import type { ControllerOrSpeakerProcess } from "../connect/daemons.ts"
 import { RateLimitError, requestServiceDiagnosticProbes } from "../connect/debug-client.ts"
 
-/**
- * The time that `troupe diagnose` allows a speaker per ARP or NDP test packet, before it sends that speaker more work.
- * The pause keeps the command below the speaker's limit of 10 requests per second.
- */
+/** The pause per ARP or NDP probe that keeps `troupe diagnose` below a speaker's limit of 10 requests per second. */
 const packetIntervalMs = 150
 /**
  * The maximum number of Services that one speaker probes at a time. More would only wait for the speaker's rate limit.
@@ -39,8 +36,8 @@ export class ServiceReachabilityProber {
   }
 
   /**
-   * Runs the network probes for one Service. First waits until the per-node rate and concurrency limits allow it. If
-   * `shouldCountRequests` is true, also counts the ARP and NDP probes that reached the announcing node.
+   * Runs the network probes for one Service, as soon as the speakers' rate and concurrency limits allow.
+   * @param shouldCountRequests If true, also asks the announcing node how many ARP and NDP requests it received.
    */
   async probe(input: ServiceDiagnosisInput, shouldCountRequests: boolean): Promise<NetworkProbeResults> {
     const finished = Promise.withResolvers<void>()
@@ -122,8 +119,7 @@ export class ServiceReachabilityProber {
 }
 
 /**
- * Returns how many ARP and NDP probes the announcing node received between two readings of its counters. The result has one
- * item, or none if a reading is missing.
+ * Subtracts two readings of a node's ARP and NDP probe counters. Returns an empty list if either reading is missing.
  */
 function subtractCounters(
   before: NodeDiagnosticProbeResults,
@@ -137,7 +133,7 @@ function subtractCounters(
       const earlier = old.observation
         .find(({ address }) => address === counts.address)
         ?.probes.find((probe) => probe.mac === count.mac && probe.interface === count.interface)
-      // A count that has decreased means that the speaker reset its counters. Use the new reading as it is.
+      // Subtract nothing if the probe counter is new, or if the speaker reset it between the two readings.
       if (earlier === undefined || earlier.byBroadcast > count.byBroadcast) return count
       return {
         ...count,

@@ -20,9 +20,8 @@ export function findGossipPartitions(statuses: readonly SpeakerStatus[]): Servic
 }
 
 /**
- * Replaces the computed winner of the layer 2 election with the node that actually answers ARP and NDP for the address. The two
- * differ after missed heartbeats have caused a failover, and during a gossip partition. If several nodes answer, selects the node
- * in the larger partition.
+ * Corrects the prediction of which node announces a Service by layer 2.
+ * After a failover, the speakers may report a different node.
  */
 export function correctAnnouncingNodesFromSpeakerStatus(
   prediction: NodesAnnouncingService,
@@ -38,6 +37,7 @@ export function correctAnnouncingNodesFromSpeakerStatus(
     return decision?.kind === "considered" && decision.layer2.decision.kind === "announce" && !hasYielded
   }
   const claimants = [...statuses.filter(hasTaken), ...statuses.filter(isElected)]
+  // If several nodes announce the address, gossip may be partitioned. Choose the node that sees the most live members.
   const node = claimants.toSorted((a, b) => listAliveMembers(b).length - listAliveMembers(a).length)[0]?.node
   if (node === undefined || prediction.layer2 === undefined || node === prediction.layer2.node) return prediction
   const covering = pool?.l2Advertisements.filter(

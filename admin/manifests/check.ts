@@ -153,10 +153,7 @@ function toConfigurationFinding(
   return createFinding(severity, first, installNamespace, field ?? "", both, object, toFieldPath(field))
 }
 
-/**
- * Compiles the configuration and returns its errors. Two advertisements can conflict only if they select the same node.
- * If the input has no Nodes, a second pass with a placeholder node looks for these conflicts.
- */
+/** Compiles the MetalLB resources and returns their validation errors, without duplicates. */
 function compileErrors(
   resources: MetallbConfigResources,
   mode: BgpMode,
@@ -164,6 +161,7 @@ function compileErrors(
 ): readonly ValidationError[] {
   const nodes: readonly ParsedNode[] = [{ name: "any", labels: {}, networkUnavailable: false, internalIPs: [] }]
   const first = compileConfiguration(resources, { mode, namespace })
+  // Advertisements conflict only on a node that both select. If the input has no Nodes, check them on a dummy node.
   const second = resources.nodes.length > 0 ? first : compileConfiguration({ ...resources, nodes }, { mode, namespace })
   const found = [...(first.ok ? [] : first.error), ...(second.ok ? [] : second.error)]
   const seen = new Set<string>()

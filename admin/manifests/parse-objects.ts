@@ -32,7 +32,9 @@ export interface ParsedClusterObjects {
   readonly endpoints: ReadonlyMap<ServiceKey, ServiceEndpoints>
   readonly nodes: ReadonlyMap<string, ParsedNode>
   readonly configuration: MetallbConfigResources
-  /** The nodes that have a speaker Pod with an IP address. "off" if no such Pod is known: every node is assumed to run one. */
+  /**
+   * The nodes that have a speaker Pod with an IP address. If no such Pod is known, "off" disables filtering by speaker.
+   */
   readonly speakers: ReadonlySet<string> | "off"
   /** True if the speakers run with `--ignore-exclude-lb`. */
   readonly ignoresExcludeLabel: boolean

@@ -89,7 +89,7 @@ function parseSource(
   const counter = new LineCounter()
   // Omit source excerpts from errors, because they may contain a password.
   const documents = parseAllDocuments(text, { lineCounter: counter, prettyErrors: false, merge: true, customTags })
-  // `[${RANGE}]` is invalid YAML. Parse it as `[$(RANGE)]`, which is valid and is still recognized as a variable.
+  // A template variable such as `${NAME}` can be a YAML syntax error. Prepare a copy that uses `$(NAME)` instead.
   const withoutBraces = text.replaceAll(/\$\{(\w[^{}\n]{0,200})\}/g, (_, inner: string) => `$(${inner})`)
   if (withoutBraces !== text && documents.some(({ errors }) => errors.length > 0))
     return parseSource({ name: file, text: withoutBraces }, manifests, errors)

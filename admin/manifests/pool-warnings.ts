@@ -26,7 +26,7 @@ export function* findAddressPoolWarnings(resources: MetallbConfigResources) {
       const lines = inUse.slice(0, maxListed).map(([, use]) => `${use}.`)
       if (inUse.length > maxListed) lines.push(`There are ${inUse.length - maxListed} more.`)
       lines.push(
-        "Troupe does not assign the address of a node or BGP peer, unless a Service requests it or no other address is free.",
+        "Troupe assigns an address that a node or BGP peer uses only if a Service requests it or no other address is free.",
       )
       lines.push(`To keep an address from being assigned, list it in the annotation ${apiGroup}/exclude.`)
       yield { object, field: "addresses", text: lines.join("\n") }

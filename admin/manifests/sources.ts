@@ -3,7 +3,7 @@ import path from "node:path"
 import { UserError } from "../../common/user-error.ts"
 import { describeSystemError } from "../../common/output.ts"
 import { parseManifests, type ManifestFileContent } from "./parse.ts"
-import { type RenderedAndUnrenderedManifests, separateRenderedFromUnrenderedManifests } from "./unrendered.ts"
+import { type ManifestsWithPatchesAndTemplates, separatePatchesAndTemplatesFromManifests } from "./unrendered.ts"
 
 const maxBytes = 64 * 1024 * 1024
 const maxFiles = 10_000
@@ -36,7 +36,7 @@ export async function readManifestFileContents(
 export async function loadManifests(
   paths: readonly string[],
   isRecursive: boolean,
-): Promise<RenderedAndUnrenderedManifests> {
+): Promise<ManifestsWithPatchesAndTemplates> {
   const sources = await readManifestFileContents(paths, isRecursive)
   const candidates = sources.flatMap(({ name }) =>
     ["kustomization.yaml", "kustomization.yml", "../kustomization.yaml"].map((file) =>
@@ -47,7 +47,7 @@ export async function loadManifests(
     [...new Set(candidates)].filter((file) => fs.existsSync(file)),
     false,
   )
-  return separateRenderedFromUnrenderedManifests(parseManifests(sources), parseManifests(nearby).manifests)
+  return separatePatchesAndTemplatesFromManifests(parseManifests(sources), parseManifests(nearby).manifests)
 }
 
 /**

@@ -21,12 +21,12 @@ import {
 
 /** A document that cannot be applied as is, such as a kustomize patch or a template. `text` explains how to render it. */
 export interface ManifestNeedsRenderingError extends ManifestFileError {
-  /** The schema errors that applying the kustomize patch or filling in the template would not fix. */
+  /** The schema errors in this document that would remain even after a tool such as kustomize has rendered it. */
   readonly errors: readonly ManifestFileError[]
 }
 
 /** Parsed manifests. Documents that are not complete objects yet, such as templates and kustomize patches, are listed apart. */
-export interface RenderedAndUnrenderedManifests extends ParsedManifests {
+export interface ManifestsWithPatchesAndTemplates extends ParsedManifests {
   readonly unrendered: readonly ManifestNeedsRenderingError[]
   /** The namespace of the MetalLB resources. Undefined if no file names one. */
   readonly namespace: string | undefined
@@ -38,14 +38,12 @@ const variablePattern = /\$(?:[{(]|(?=[A-Z]))(\w+)/
 const needsRendering = ({ text }: ManifestFileError): boolean =>
   text === unrenderedPatchMessage || text === unrenderedTemplateMessage
 
-/**
- * Separates complete objects from documents that must be rendered first: patches, templates and objects with variables. The
- * kustomization files near the manifests are used to recognize patches.
- */
-export function separateRenderedFromUnrenderedManifests(
+/** Separates complete Kubernetes objects from incomplete documents, such as kustomize patches and templates. */
+export function separatePatchesAndTemplatesFromManifests(
   parsed: ParsedManifests,
+  /** The kustomization files near the manifests. They list which manifest files are patches. */
   kustomizationFiles: readonly ManifestObjectInFile[] = [],
-): RenderedAndUnrenderedManifests {
+): ManifestsWithPatchesAndTemplates {
   const { manifests, errors: parseErrors } = parsed
   const kustomizations = [...manifests, ...kustomizationFiles].filter(isKustomization)
   const patchFiles = new Set(

@@ -45,7 +45,7 @@ interface SimulationOptions {
 
 /** The maximum number of reconciles per Service in a simulated allocation, so that Services cannot requeue each other forever. */
 const maxReconcilesPerService = 50
-/** The simulated time. It is far in the future, so an address freed in the simulation counts as the most recently freed. */
+/** The clock of the allocation dry run. It is far in the future, so simulated events sort after all real events. */
 const nowMs = Number.MAX_SAFE_INTEGER
 
 /**
@@ -64,8 +64,8 @@ export class IpAllocationDryRun {
     const { namespace, objects } = options
     const readConfigMap = (name: string) =>
       asStringMap(objects?.get(toKubernetesObjectKey({ kind: "ConfigMap", namespace, name }))?.["data"])
-    // Read the ConfigMap in which the controller reserves addresses for their former Services. If it has reservations
-    // but no retention period, as after `troupe addresses import`, assume the default of 7 days.
+    // Read the controller's address reservations.
+    // `troupe addresses import` stores no retention period, so default to 7 days.
     const { assignments = "", retention = assignments === "" ? "0" : "168h" } = readConfigMap(
       serviceIpReservationsConfigMapName,
     )
@@ -114,8 +114,8 @@ export class IpAllocationDryRun {
   }
 
   /**
-   * Runs address allocation for the queued Services, and returns the decisions. Set `expectsPools` if more pools will
-   * be added later, so that a Service can wait for the pool of its former address.
+   * Allocates addresses to the queued Services, and returns the decisions.
+   * @param options.expectsPools True if the caller may add more IPAddressPools later.
    */
   settle({ expectsPools = false } = {}): readonly SimulatedAllocationDecision[] {
     const results: SimulatedAllocationDecision[] = []
@@ -128,7 +128,8 @@ export class IpAllocationDryRun {
       this.#queue.delete(key)
       const entry = this.#services.get(key)
       if (entry === undefined) continue
-      // Postpone a Service whose former address is in no current pool. A pool that is added later may contain it.
+      // The address reserved for this Service is in no pool yet.
+      // Postpone the allocation, because that pool may be added next.
       if (expectsPools && this.#reservations.isRetainedPoolMissing(entry.service, pools)) {
         deferred.push(entry.service)
         continue

@@ -37,19 +37,18 @@ export interface SpeakerConfigurationsByNode extends Pick<ParsedClusterObjects, 
   readonly omitted?: readonly string[]
 }
 
-/**
- * Compiles the MetalLB resources into one configuration per node. A node whose new configuration is invalid keeps its previous
- * one, passed in `before`. If `before` is omitted, the invalid resources are left out instead.
- */
+/** Compiles the MetalLB resources into one speaker configuration per node. */
 export function buildSpeakerConfigurationsByNode(
   parsedObjects: ParsedClusterObjects,
   namespace: string,
+  /** The previous configurations. A node keeps its previous configuration if the new one is invalid. */
   before?: SpeakerConfigurationsByNode,
 ): SpeakerConfigurationsByNode {
   const snapshots = new Map<string, ValidatedLoadBalancerConfig>()
   const { peers, bgpAdvertisements } = parsedObjects.configuration
   const variesByNode = [...peers, ...bgpAdvertisements].some(({ spec }) => (spec.nodeSelectors ?? []).length > 0)
   const everywhere = compileConfiguration(parsedObjects.configuration, { namespace })
+  // If some resources are invalid and there is no previous configuration, compile only the valid resources.
   const validSubset =
     everywhere.ok || before !== undefined ? undefined : compileValidSubset(parsedObjects.configuration, namespace)
   for (const nodeName of parsedObjects.nodes.keys()) {

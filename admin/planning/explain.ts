@@ -61,10 +61,7 @@ export interface ServiceIpAndAnnouncementExplanation {
     readonly rule?: string
     /** Whether each pool could give the Service an address, in the order in which the allocator tries the pools. */
     readonly pools: readonly { readonly pool: string; readonly result: string }[]
-    /**
-     * A message that says which addresses the Service should have. Present only if the controller has yet to update
-     * them.
-     */
+    /** Lines of text that state which addresses the Service should have. Absent if its addresses are up to date. */
     readonly due?: readonly string[]
   }
   readonly sharesWith: readonly ServiceKey[]
@@ -160,7 +157,7 @@ function explainOne(
       ...(active.omitted === undefined || options.live !== undefined
         ? []
         : [
-            `the speakers keep their last valid configuration, so they may announce this Service differently. This output uses the current configuration, without these invalid objects: ${active.omitted.join(", ")}`,
+            `this output ignores these invalid objects: ${active.omitted.join(", ")}. The speakers keep their last valid configuration instead, so the actual announcements may differ`,
           ]),
       ...(parsedObjects.speakers === "off" ? ["no speaker Pod was found, so every node is assumed to run one"] : []),
     ],
@@ -180,7 +177,7 @@ function describeRequest(service: ParsedService): readonly string[] {
     ...(pool === "" ? [] : [`pool ${pool}`]),
     ...(sharing === ""
       ? []
-      : [`may share its address with Services that have the sharing key ${sharing} and use different ports`]),
+      : [`sharing key ${sharing} (Services with the same key and different ports may share an address)`]),
     `ports ${ports.join(", ") || "none"}, externalTrafficPolicy ${externalTrafficPolicy || "Cluster"}`,
   ]
 }
@@ -273,8 +270,8 @@ function explainAnnouncements(
     omitUndefined({ nodes, speakers, loadBalancerClass, live }),
     true,
   )
-  // An invalid MetalLB configuration makes the predicted announcements unreliable. Without live data from the speakers,
-  // fall back to the ServiceL2Status and ServiceBGPStatus objects.
+  // If the announcing nodes can be neither predicted (invalid configuration) nor queried, read them from the status
+  // objects.
   const written = active.omitted === undefined || live !== undefined ? undefined : reported.announced.get(service.key)
   const leader = layer2?.node ?? written?.layer2[0]
   const decided = layer2 && verdicts.get(layer2.node)

@@ -156,7 +156,10 @@ interface AppliedManifests {
   readonly changes: readonly PlannedObjectChange[]
   readonly errors: readonly ManifestPlanError[]
   readonly notes: readonly string[]
-  /** Returns the MetalLB configuration just after the object with this key is applied. Manifests are applied in order. */
+  /**
+   * Returns the MetalLB configuration that results from applying the manifests up to and including `key` (`Kind
+   * namespace/name`).
+   */
   readonly getConfigurationAfter: (key: string) => ParsedClusterObjects["configuration"]
 }
 
@@ -191,7 +194,7 @@ function applyAll(
     steps.push({ key, object: next })
     if (!isCertain && getObjectAt(next, "spec")["ipFamilyPolicy"] === "PreferDualStack")
       notes.push(
-        `${formatKubernetesObjectId(id)} prefers dual-stack, but the cluster is assumed to be single-stack because no Service has a cluster IP of a second IP family`,
+        `${formatKubernetesObjectId(id)} prefers dual-stack, but this plan assumes a single-stack cluster. No existing Service has a cluster IP of a second IP family`,
       )
   }
   const isConfiguration = (object: JsonObject) =>
@@ -311,14 +314,14 @@ const withDue = (change: ServiceChangeInDryRun, due: ReadonlySet<ServiceKey>): S
         ...change,
         notes: [
           ...change.notes,
-          "this Service's address assignment is already out of date. The controller will update it even if you do not apply your manifests",
+          "the controller will update this Service's address assignment even without your changes",
         ],
       }
     : change
 
 /**
- * Returns a note for each Service that could get a different address, depending on whether the controller sees the applied
- * manifests one at a time or all at once.
+ * Returns a warning for each Service whose address depends on whether the controller sees changes one by one or all at
+ * once.
  */
 function findOrderDependence(
   objects: KubernetesObjectMap,

@@ -101,16 +101,18 @@ function describeHeartbeats(interfaces: Readonly<Record<string, Layer2HeartbeatS
       ]
     return [
       `heartbeats on interface ${name} reach ${responsive.join(", ")}`,
-      ...(unresponsive.length === 0 ? [] : [`this speaker gets no reply from ${unresponsive.join(", ")} on ${name}`]),
+      ...(unresponsive.length === 0
+        ? []
+        : [`heartbeats on interface ${name} get no reply from ${unresponsive.join(", ")}`]),
     ]
   })
   return lines.length > 0 ? lines : ["this speaker sends no heartbeats to detect failed speakers"]
 }
 
 function describePolicies({ state, reason, claims }: Layer2ElectionPoliciesStatus): string[] {
-  if (state === "off") return [`the policies for electing the announcing node are off: ${reason}`]
+  if (state === "off") return [`election policies (sticky, spread, subnet-aware) are off: ${reason}`]
   return [
-    "the policies for electing the announcing node are on",
+    "election policies (sticky, spread, subnet-aware) are on",
     `the "sticky" policy (no failback) keeps ${claims} IPs on this node`,
   ]
 }
@@ -120,7 +122,7 @@ function describeWitness({ displayUrl, up, claims, conflicts, yielded }: SplitBr
   if (!up) return [`Redis does not answer at ${displayUrl}`]
   return [
     `Redis is reachable at ${displayUrl}`,
-    `Redis tracks ${claims} of this node's IPs to detect split brains`,
+    `this node records ${claims} IPs in Redis to detect split brains`,
     ...conflicts.map(({ ip, node }) => `node ${node} also announces ${ip}`),
     ...yielded.map((ip) => `this node withdrew ${ip} to end a split brain`),
   ]

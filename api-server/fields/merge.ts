@@ -31,14 +31,13 @@ export function mergeAppliedFields(schema: OpenApiSchema | undefined, live: unkn
   return [...kept, ...[...own.values()].map(cloneJson)]
 }
 
-/**
- * Deletes the fields that a field manager has left out of its new server-side apply configuration. `removed` lists
- * those fields. `kept` lists the fields that still have a manager. These fields and their parents are not deleted.
- */
+/** Deletes the fields that a field manager has left out of its new server-side apply configuration. */
 export function pruneFieldsOmittedFromApply(
   schema: OpenApiSchema | undefined,
   value: unknown,
+  /** The fields that the field manager applied earlier, but no longer applies. */
   removed: FieldPathSet,
+  /** The fields that still have a field manager. Neither they nor their parent fields are deleted. */
   kept: FieldPathSet | undefined,
 ): unknown {
   const shape = getFieldMergeStrategy(schema, value)

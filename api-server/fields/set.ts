@@ -1,12 +1,13 @@
 import { type MutableJsonObject, isMutableJsonObject, setOwnProperty } from "../object.ts"
 
-/**
- * A set of field paths, as in `metadata.managedFields[].fieldsV1`. It is stored as a tree of path elements: `f:name` is a field,
- * `k:{"port":80}` is a list item with that key, and `v:"text"` is a list item with that value. The set can contain both a path
- * and paths below it.
- */
+/** A set of field paths, stored as a tree like `metadata.managedFields[].fieldsV1`. */
 export class FieldPathSet {
+  /** True if the path to this tree node is in the set. Longer paths can be in the set as well. */
   isMember = false
+  /**
+   * The subtrees by path element: `f:name` for a field, and `k:{"port":80}` (key) or `v:"text"` (value) for a list
+   * item.
+   */
   readonly children = new Map<string, FieldPathSet>()
 
   get isEmpty(): boolean {

@@ -46,7 +46,8 @@ function getListRule(schema: OpenApiSchema | undefined, field: string, parent: O
     if (key !== undefined) return { key, shouldMerge: true }
     return { shouldMerge: schema["x-kubernetes-patch-strategy"] === "merge" }
   }
-  // If the schema of the enclosing object does not declare this list, the patch replaces the list instead of merging it.
+  // The parent schema declares all of its fields, and this list is not among them.
+  // A patch replaces such a list as a whole.
   if (parent?.properties !== undefined && parent["x-kubernetes-preserve-unknown-fields"] !== true)
     return { shouldMerge: false }
   const key = Object.hasOwn(keysByField, field) ? keysByField[field] : field === "ports" ? "containerPort" : undefined

@@ -35,7 +35,11 @@ export function* checkBeforeInstall({
   const listKind = (kind: string) => objects.filter((object) => object["kind"] === kind)
   const { major, minor } = version
   if (major === 1 && minor < oldestMinor)
-    yield createMigrationFinding("first", `Kubernetes ${major}.${minor}`, `Troupe needs 1.${oldestMinor} or newer`)
+    yield createMigrationFinding(
+      "first",
+      `Kubernetes ${major}.${minor}`,
+      `Troupe needs version 1.${oldestMinor} or newer`,
+    )
   if (forbidden.length > 0)
     yield createMigrationFinding(
       "first",

@@ -7,7 +7,10 @@ const lineOfKey = 24
  * redaction fast, because any cluster user can create such strings.
  */
 const maxUncertainLength = 512
-/** Limits how many suspected secrets with the same prefix `troupe collect` redacts, to keep redaction fast. */
+/**
+ * Limits the suspected secrets that start with the same characters, to keep redaction fast.
+ * Any further ones stay unredacted.
+ */
 const maxPerPrefix = 16
 
 /**
@@ -21,7 +24,7 @@ export class SecretScrubber {
   readonly #prefixHashes = new Uint8Array(1 << 16)
   #skipped = 0
 
-  /** The number of suspected secrets that `clean` will not redact, because they are too long or too numerous. */
+  /** The number of suspected secrets that stay unredacted, because searching for them would be too slow. */
   get skipped(): number {
     return this.#skipped
   }

@@ -1,6 +1,6 @@
 import type { CliCommand } from "../command.ts"
 import {
-  addIgnoredNamespaceFlags,
+  addNamespaceFlagsForKubectlCompatibility,
   addDaemonSelectionOptions,
   createOutputFormatCliFlag,
   daemonSelectionHelpText,
@@ -8,7 +8,7 @@ import {
 
 /** Adds `troupe actors`. */
 export function addShowActorTreeCommand(program: CliCommand, exit: (code: number) => void): void {
-  const actors = addIgnoredNamespaceFlags(addDaemonSelectionOptions(program.command("actors")))
+  const actors = addNamespaceFlagsForKubectlCompatibility(addDaemonSelectionOptions(program.command("actors")))
     .description("Show the actor tree of each daemon")
     .addOption(createOutputFormatCliFlag())
     .notes(`${daemonSelectionHelpText}

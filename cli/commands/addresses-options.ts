@@ -1,10 +1,10 @@
 import type { CliCommand } from "../command.ts"
-import { addIgnoredNamespaceFlags, addClusterAndNamespaceOptions } from "../connect-options.ts"
+import { addNamespaceFlagsForKubectlCompatibility, addClusterAndNamespaceOptions } from "../connect-options.ts"
 
 /** Adds `troupe addresses export` and `troupe addresses import`. */
 export function addServiceIpExportImportCommands(program: CliCommand, exit: (code: number) => void): void {
   const addresses = program.command("addresses").description("Back up and restore the addresses of Services")
-  addIgnoredNamespaceFlags(
+  addNamespaceFlagsForKubectlCompatibility(
     addClusterAndNamespaceOptions(
       addresses.command("export").description("Print the addresses of existing and recently deleted Services"),
     ),
@@ -15,9 +15,9 @@ Also works in a cluster that runs MetalLB.
 
 Exit code: 0 exported; 1 the cluster could not be read.`)
     .action(async (options) => exit(await (await import("./addresses.ts")).runExportServiceIpsCommand(options)))
-  addIgnoredNamespaceFlags(
+  addNamespaceFlagsForKubectlCompatibility(
     addClusterAndNamespaceOptions(
-      addresses.command("import").description("Reserve each Service's previous addresses from a backup file"),
+      addresses.command("import").description("Read a backup file and reserve its addresses for their Services"),
     ),
     "refuse",
   )

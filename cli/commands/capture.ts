@@ -144,7 +144,8 @@ async function resolveTargetAddress(
   const services = await withClusterClient(options, (cluster) => fetchServices(cluster, name, options))
   const [first, ...others] = services.flatMap(getLoadBalancerIngressIps)
   if (first === undefined) throw new UserError(`Service ${name} has no address.`)
-  if (others.length > 0) printError(`Capturing ${first}. To capture ${others.join(" or ")}, name that address.`)
+  if (others.length > 0)
+    printError(`Capturing ${first}. To capture ${others.join(" or ")}, pass that address as the argument.`)
   return first
 }
 

@@ -1,16 +1,19 @@
 import { apiGroup } from "../../common/api-group.ts"
 import type { CliCommand } from "../command.ts"
-import { addIgnoredNamespaceFlags, addClusterAndNamespaceOptions } from "../connect-options.ts"
+import { addNamespaceFlagsForKubectlCompatibility, addClusterAndNamespaceOptions } from "../connect-options.ts"
 
 /** Adds `troupe cleanup`. */
 export function addCleanupAfterUninstallCommand(program: CliCommand, exit: (code: number) => void): void {
-  addIgnoredNamespaceFlags(addClusterAndNamespaceOptions(program.command("cleanup")), "refuse")
+  addNamespaceFlagsForKubectlCompatibility(addClusterAndNamespaceOptions(program.command("cleanup")), "refuse")
     .description("List or remove what an uninstalled Troupe left behind")
     .option("--yes", "Remove it")
     .notes(`
-Use this after going back to MetalLB. Removes Service conditions and node taints with the prefix ${apiGroup}/, the controllers'
-Lease and ConfigMaps, and the CRDs of the group ${apiGroup} with their objects. Keeps addresses, MetalLB's resources, Secrets, roles and your
-annotations.
+Use this command after going back to MetalLB. With --yes, it removes:
+  - Service conditions and node taints with the prefix ${apiGroup}/
+  - the controllers' Lease and ConfigMaps
+  - the CRDs of the group ${apiGroup}, with their objects
+
+Addresses, MetalLB's resources, Secrets, roles and your annotations are kept.
 
 Exit code: 0 nothing is left; 2 something is left; 1 the cluster could not be read, or Troupe is still running.`)
     .action(async (options) => exit(await (await import("./cleanup.ts")).runCleanupAfterUninstallCommand(options)))

@@ -1,9 +1,9 @@
 import type { CliCommand } from "../command.ts"
-import { addIgnoredNamespaceFlags, addClusterAndNamespaceOptions } from "../connect-options.ts"
+import { addNamespaceFlagsForKubectlCompatibility, addClusterAndNamespaceOptions } from "../connect-options.ts"
 
 /** Adds `troupe collect`. */
 export function addCollectSupportArchiveCommand(program: CliCommand, exit: (code: number) => void): void {
-  addIgnoredNamespaceFlags(addClusterAndNamespaceOptions(program.command("collect")))
+  addNamespaceFlagsForKubectlCompatibility(addClusterAndNamespaceOptions(program.command("collect")))
     .description("Create a support archive, without secrets")
     .option("--out <file>", "Output file, or - for standard output (default: troupe-collect-<time>.tar.gz)")
     .option("--since <duration>", "Collect only logs newer than this duration, such as 90m (default: all)")

@@ -111,7 +111,7 @@ async function collectAll(
   const { namespace } = context
   const version = await connection?.request({ verb: "get", path: "/version", resource: "version" })
   if (version && !version.ok) context.errors.push(`the cluster: ${version.error.message}`)
-  // Read the objects even if the API server refused the version request. Skip them only if the server is unreachable.
+  // Keep using the API server even if it refused `GET /version`. Give up on the server only if it is unreachable.
   const cluster = version?.ok || version?.error.kind === "refused" ? connection : undefined
   const lists = cluster ? await readObjects(cluster, context) : []
   // Redact all objects before writing any, since a secret of a later object may appear in an earlier one.
@@ -259,9 +259,7 @@ const createSecretRecorder =
 function listLabDaemons({ errors }: CollectContext, directory: string): readonly WaysToReachDaemonDebugEndpoint[] {
   const sockets = listFiles(directory, ".debug.sock")
   if (sockets.length === 0)
-    errors.push(
-      `no speaker or controller of the test lab was queried because ${directory} contains no *.debug.sock socket`,
-    )
+    errors.push(`cannot reach the speakers and the controller of the test lab: ${directory} contains no debug sockets`)
   return sockets.map((file) => ({
     name: getSocketName(file),
     transports: [createUnixSocketDebugClient(`${directory}/${file}`)],
@@ -281,16 +279,14 @@ function listFiles(directory: string, ending: string): readonly string[] {
   }
 }
 
-/**
- * Returns a function that creates the transports to a daemon's Pod: port forwarding and, for a controller, the API server's Pod
- * proxy. The proxy cannot reach a speaker, whose health port listens on the node's loopback address.
- */
+/** Returns a function that lists the ways to connect to the debug endpoint of a controller or speaker Pod. */
 const createPodConnector =
   (cluster: ApiServerClient, namespace: string) =>
   ({ name, component, healthPort }: ControllerOrSpeakerPod): WaysToReachDaemonDebugEndpoint => ({
     name,
     transports: [
       createPortForwardDebugClient(cluster, namespace, name, healthPort),
+      // The API server's Pod proxy cannot reach a speaker, because a speaker's health port listens only on loopback.
       ...(component === "controller" ? [createPodProxyDebugClient(cluster, namespace, name, healthPort)] : []),
     ],
   })

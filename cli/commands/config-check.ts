@@ -96,7 +96,7 @@ function describeReport({ valid, mode, resources, unrendered, findings }: Config
   const lines = [...findings.map(describeFinding), `${summary}${counts}`]
   if (valid && unrendered > 0)
     lines.push(
-      `For a full check, ${pluralize(unrendered, "YAML document")} with patches, templates or variables must be rendered, for example with kustomize or Helm.`,
+      `Found patches, templates or variables in ${pluralize(unrendered, "YAML document")}. For a full check, render the files first, for example with kustomize or Helm.`,
     )
   return lines.join("\n")
 }

@@ -24,7 +24,8 @@ export async function runDiagnoseCommand(name: string | undefined, options: Diag
   async function attempt() {
     const earlier = new Map(found.map((diagnosis) => [diagnosis.service, diagnosis]))
     const later = await diagnoseServices(name, { ...options, signal, onProgress: showProgress }).finally(clearProgress)
-    // If the timeout interrupted the diagnosis of a Service, keep that Service's result from the previous attempt.
+    // `--wait` repeats the diagnosis.
+    // If `--timeout` interrupts a repetition, keep each unfinished Service's earlier result.
     found = later.map((diagnosis) =>
       signal.aborted && diagnosis.state === "unknown" ? (earlier.get(diagnosis.service) ?? diagnosis) : diagnosis,
     )

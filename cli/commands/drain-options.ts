@@ -1,7 +1,11 @@
 import { parseResourceArgument } from "../../admin/connect/target.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import type { CliCommand } from "../command.ts"
-import { addIgnoredNamespaceFlags, addDaemonSelectionOptions, createOutputFormatCliFlag } from "../connect-options.ts"
+import {
+  addNamespaceFlagsForKubectlCompatibility,
+  addDaemonSelectionOptions,
+  createOutputFormatCliFlag,
+} from "../connect-options.ts"
 
 const codes = `Exit code: 0 the drain or undrain has started (with --wait: is complete); 2 --wait timed out; 1 the request was
 refused, or the speaker did not respond.`
@@ -13,7 +17,7 @@ const parseNodeName = (words: readonly string[]): string | undefined =>
 /** Adds `troupe drain` and `troupe undrain`. */
 export function addDrainCommands(program: CliCommand, exit: (code: number) => void): void {
   const addCommonOptions = (command: CliCommand): CliCommand =>
-    addIgnoredNamespaceFlags(addDaemonSelectionOptions(command))
+    addNamespaceFlagsForKubectlCompatibility(addDaemonSelectionOptions(command))
       .option("--wait", "Wait until the drain or undrain is complete")
       .option("--timeout <duration>", "Time limit for --wait", "30s")
       .addOption(createOutputFormatCliFlag())

@@ -84,10 +84,7 @@ function selectOnlySpeaker(daemons: readonly ControllerOrSpeakerProcess[]): Cont
   return only
 }
 
-/**
- * Drains or undrains a speaker, or reads its drain status. If the speaker is reached by its debug socket, the change is sent
- * there. If it is reached through the Kubernetes API, the Node's drain taint is added or removed.
- */
+/** Drains or undrains a speaker, or only reads its drain status. Returns the resulting status. */
 async function applyAction(
   { name, at }: ControllerOrSpeakerProcess,
   action: "status" | "drain" | "undo",
@@ -106,6 +103,7 @@ async function applyAction(
     const more = stranded.length > names.length ? ` and ${stranded.length - names.length} more` : ""
     throw new UserError(`No other node can announce ${names.join(", ")}${more}. Use --force to drain anyway.`)
   }
+  // Without access to the speaker's debug socket, drain or undrain the speaker by changing a taint on its Node.
   await withClusterClient(options, (cluster) => setDrainTaint(cluster, name, action === "drain"))
   return sendNodeDrainOperation(at, "status", false)
 }

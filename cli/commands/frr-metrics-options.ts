@@ -26,6 +26,6 @@ export function addServeFrrMetricsCommand(program: CliCommand, exit: (code: numb
     )
     .notes(`The API server authorizes requests for /metrics. /livez needs no authorization and reports whether all FRR daemons respond.
 
-The speaker exports the same metrics on its own port. Scrape only one of the two.`)
+The speaker exports the same metrics on its own port. To avoid duplicates, scrape either the speaker or this server.`)
     .action(async (options) => exit(await (await import("./frr-metrics.ts")).runFrrMetricsCommand(options)))
 }

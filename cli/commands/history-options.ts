@@ -12,7 +12,10 @@ export function addEventHistoryCommand(program: CliCommand, exit: (code: number)
   const history = addServiceFilterOptions(addDaemonSelectionOptions(program.command("history [target...]")))
     .description("Show past address assignments, failovers and BGP session changes")
     .option("--since <duration>", "Only entries newer than a duration (90s, 15m, 7d) or a time (see --at)", "24h")
-    .option("--at <time>", 'Show the announcements at this time: "2026-12-17 03:12", local or with an offset')
+    .option(
+      "--at <time>",
+      'Show the announcements at a past time, such as "2026-12-17 03:12" (local time unless you add a UTC offset)',
+    )
     .option("--follow", "Keep printing new entries")
     .addOption(createOutputFormatCliFlag())
     .notes(`

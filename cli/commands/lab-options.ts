@@ -9,7 +9,7 @@ export function addTestLabCommand(program: CliCommand, exit: (code: number) => v
     .option("--name <name>", "Name of this test lab. Test labs with different names can run at the same time", "lab")
     .option("--nodes <n>", "Number of nodes, 1 to 9", Number, 3)
     .addOption(
-      new Option("--network <kind>", "Network between the nodes")
+      new Option("--network <kind>", "Whether the nodes use network namespaces (real) or a simulated network")
         .choices(["auto", "real", "simulated"])
         .default("auto"),
     )

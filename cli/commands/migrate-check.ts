@@ -92,7 +92,7 @@ export function describeMigrationCheck({ installed, findings, ready, next }: Mig
 }
 
 const installMethods = {
-  chart: "MetalLB was installed from its Helm chart, but not as a Helm release.",
+  chart: "MetalLB's Helm chart was applied without a Helm release, for example by Argo CD.",
   operator: "MetalLB was installed by the MetalLB Operator.",
   manifests: "MetalLB was installed from plain YAML manifests.",
 } as const

@@ -49,7 +49,7 @@ export async function runPlanConfigChangeCommand(options: PlanConfigChangeOption
   throwFirst([...files.errors, ...files.unrendered])
   if (manifests.length === 0) throw new UserError(`No Kubernetes objects found in ${options.filename.join(", ")}.`)
   const state = options.state && (await readState(options.state))
-  // Troupe reads resources only in its own namespace. If that namespace cannot be detected, assume the one in the input files.
+  // Find the namespace in which Troupe is installed. Fall back to the namespace of the manifests passed with -f.
   const installNamespace =
     options.troupeNamespace ??
     (state ? (inferInstallNamespace(state) ?? fileNamespace) : await findInstallNamespace(options, fileNamespace))

@@ -6,7 +6,7 @@ import type { CliCommand } from "../command.ts"
 import {
   clusterSelectionFlags,
   addKubeconfigAndContextOptions,
-  addIgnoredNamespaceFlags,
+  addNamespaceFlagsForKubectlCompatibility,
   serviceArgumentHelpText,
   addClusterAndNamespaceOptions,
   createLoadBalancerClassCliFlag,
@@ -26,7 +26,7 @@ const createStateOption = () =>
 /** Adds `troupe config check`, `troupe plan`, `troupe explain` and `troupe migrate`. */
 export function addDryRunCommands(program: CliCommand, exit: (code: number) => void): void {
   const config = program.command("config").description("Validate the configuration")
-  addIgnoredNamespaceFlags(addKubeconfigAndContextOptions(config.command("check")))
+  addNamespaceFlagsForKubectlCompatibility(addKubeconfigAndContextOptions(config.command("check")))
     .description("Validate manifests or the resources in a cluster")
     .addOption(createFilesOption("Files, directories, or - (default: the cluster's resources)"))
     .addOption(createRecursiveOption())
@@ -95,7 +95,7 @@ Exit code: 0 the Service is announced, or the node is alive; 2 the Service is pe
     })
 
   const migrate = program.command("migrate").description("Prepare a migration from MetalLB")
-  addIgnoredNamespaceFlags(addClusterAndNamespaceOptions(migrate.command("check")))
+  addNamespaceFlagsForKubectlCompatibility(addClusterAndNamespaceOptions(migrate.command("check")))
     .description("Show what changes when Troupe replaces the installed MetalLB")
     .addOption(createOutputFormatCliFlag())
     .notes(`
@@ -108,7 +108,12 @@ Exit code: 0 ready; 2 action is needed first, or a setting would be lost; 1 the 
   migrate
     .command("configmap")
     .description("Convert the ConfigMap of MetalLB before 0.13 to resources")
-    .addOption(new Option("-f, --filename <path>", "File with the ConfigMap, or -").makeOptionMandatory())
+    .addOption(
+      new Option(
+        "-f, --filename <path>",
+        "File with MetalLB's ConfigMap, or - for standard input",
+      ).makeOptionMandatory(),
+    )
     .option(
       "--only-data",
       "Read --filename as the bare MetalLB configuration (the ConfigMap's data.config), not as a whole ConfigMap",

@@ -1,6 +1,6 @@
 import type { CliCommand } from "../command.ts"
 import {
-  addIgnoredNamespaceFlags,
+  addNamespaceFlagsForKubectlCompatibility,
   addDaemonSelectionOptions,
   createOutputFormatCliFlag,
   daemonSelectionHelpText,
@@ -8,7 +8,7 @@ import {
 
 /** Adds `troupe version` and `troupe completion`. */
 export function addVersionAndCompletionCommands(program: CliCommand, exit: (code: number) => void): void {
-  addIgnoredNamespaceFlags(addDaemonSelectionOptions(program.command("version")))
+  addNamespaceFlagsForKubectlCompatibility(addDaemonSelectionOptions(program.command("version")))
     .description("Show the versions of this command and the daemons")
     .option("--client", "Show only the client version, without contacting the daemons")
     .addOption(createOutputFormatCliFlag())

@@ -1,7 +1,7 @@
 import { Option } from "commander"
 import type { CliCommand } from "../command.ts"
 import {
-  addIgnoredNamespaceFlags,
+  addNamespaceFlagsForKubectlCompatibility,
   addDaemonSelectionOptions,
   createOutputFormatCliFlag,
   addWaitAndTimeoutCliFlags,
@@ -16,7 +16,7 @@ export function addStatusCommands(program: CliCommand, exit: (code: number) => v
   const addCommonOptions = (command: CliCommand): CliCommand =>
     addWaitAndTimeoutCliFlags(addDaemonSelectionOptions(command)).addOption(createOutputFormatCliFlag())
 
-  const status = addIgnoredNamespaceFlags(addCommonOptions(program.command("status")))
+  const status = addNamespaceFlagsForKubectlCompatibility(addCommonOptions(program.command("status")))
     .description("Show the health of the installation")
     .notes(`${daemonSelectionHelpText}
 ${codes}`)

@@ -32,8 +32,8 @@ export function readSavedEventHistory(file: string): SavedEventHistory {
 }
 
 /**
- * Parses the JSON values of a history file. Keeps the history entries and the `ClusterObjectSnapshot`s, which are needed to
- * replay decisions. Drops all other values.
+ * Returns the valid records of a saved event history: the events, and the copies of cluster objects that were saved
+ * with them.
  */
 export const parseRecordedHistoryEntries = (values: readonly unknown[]): SavedEventHistory["entries"] =>
   values.flatMap((value) => (isClusterObjectSnapshot(value) ? value : (parseEventHistoryEntry(value) ?? [])))

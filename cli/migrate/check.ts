@@ -148,8 +148,7 @@ function* checkBgpBackend(
 type KeptFrr = "frr" | "frr-k8s"
 
 /**
- * Returns the FRR backend that stays in use after the migration from MetalLB to Troupe. Returns undefined unless the
- * Helm values explicitly enable one.
+ * Returns the FRR mode that the Helm values explicitly enable, if any. Troupe keeps that mode when it replaces MetalLB.
  */
 function findKeptFrr(release: HelmRelease | undefined): KeptFrr | undefined {
   const values = release?.values

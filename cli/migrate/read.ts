@@ -4,11 +4,11 @@ import { isObject } from "../../kubernetes/client/json.ts"
 export class LegacyConfigConversionError extends Error {}
 
 /**
- * A YAML mapping in a legacy MetalLB ConfigMap (before 0.13). Scalars stay strings, so a password `0123` is preserved. As in
- * MetalLB, keys are case-insensitive and unknown keys are ignored. The read methods throw `LegacyConfigConversionError` if a
- * value has the wrong type.
+ * Reads a YAML mapping in a legacy MetalLB ConfigMap (before 0.13).
+ * @throws {LegacyConfigConversionError} from any read method, if a value has the wrong type.
  */
 export class LegacyMetallbYamlReader {
+  /** The YAML values by lowercase key. As in MetalLB, keys are case-insensitive and unknown keys are ignored. */
   readonly #values: ReadonlyMap<string, unknown>
   readonly #readKeys = new Set<string>()
   readonly #inside: LegacyMetallbYamlReader[] = []
@@ -28,6 +28,10 @@ export class LegacyMetallbYamlReader {
     return [...own, ...this.#inside.flatMap((section) => section.listUnreadKeys())]
   }
 
+  /**
+   * Returns a YAML scalar as text, so a password such as `0123` keeps its leading zero.
+   * Returns "" if the key is absent.
+   */
   readText(key: string): string {
     const value = this.#get(key)
     if (isAbsent(value)) return ""

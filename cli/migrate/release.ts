@@ -17,10 +17,7 @@ export interface HelmRelease {
   readonly chart: string
   /** The path from the top-level chart to MetalLB's chart, as subchart names or aliases. Empty if they are the same chart. */
   readonly subchartPath: readonly string[]
-  /**
-   * The Helm values that a migration would pass to Troupe's chart. If MetalLB's chart is a subchart, they may include MetalLB's
-   * defaults, because Helm does not record which subchart values the user set.
-   */
+  /** The Helm values that Troupe's chart would receive when it replaces MetalLB's chart. */
   readonly values: JsonObject
   /** The objects that MetalLB's chart rendered. `template` is the path of the template file within that chart. */
   readonly objects: readonly { readonly template: string; readonly object: JsonObject }[]
@@ -51,6 +48,7 @@ export function findHelmRelease(secrets: readonly JsonObject[], name: string): H
   const { own = [], parent = [] } = Object.groupBy(rendered, ({ file }) =>
     file.startsWith(`${directory}/`) ? "own" : "parent",
   )
+  // Helm stores a subchart's values mixed with its defaults, so these values may include MetalLB's defaults.
   const inherited =
     subchartPath.length === 0 ? {} : withoutChangedDefaults(getObjectAt(record, "chart", "values", ...subchartPath))
   return {
@@ -74,11 +72,11 @@ function decodeRecord(data: string): JsonObject {
 }
 
 /**
- * Resets FRR mode and metrics port 7472 in the Helm values of a MetalLB subchart. Both are defaults in MetalLB but not
- * in Troupe. Helm does not record whether the user chose them, so assume that the user did not.
+ * Replaces two of MetalLB's default Helm values with Troupe's defaults: turns FRR off, and unsets metrics port 7472.
  */
 function withoutChangedDefaults(values: JsonObject): JsonObject {
   const { metricsPort } = getObjectAt(values, "prometheus")
+  // Helm does not record whether the user chose these subchart values. Assume that they are only MetalLB's defaults.
   return mergeValues(values, {
     speaker: { frr: { enabled: false } },
     prometheus: metricsPort === 7472 ? { metricsPort: null } : {},

@@ -80,11 +80,12 @@ export interface HelmChartRenderInput {
 }
 
 /**
- * Predicts a daemon's flags and environment variables after the migration. A test compares the result with Helm's output.
- * @param chart The input for Troupe's chart, with the user's existing Helm values. Omit it for Troupe's plain YAML manifests.
+ * Predicts a daemon's flags and environment variables after Troupe replaces MetalLB.
+ * A test checks the result against Helm.
  */
 export function predictDaemonSettingsAfterMigration(
   component: MetallbComponent,
+  /** The user's Helm release name and values. Omit this argument for an installation from plain YAML manifests. */
   chart?: HelmChartRenderInput,
 ): DaemonFlagsAndEnv {
   const readValue = (key: string): string => {

@@ -54,8 +54,8 @@ export function readWorkloadsToMigrate(
     const workload = { component, live, applied, before }
     if (by === "operator") return { ...workload, after: before }
     if (by !== "manifests" && release === undefined) return { ...workload, after: undefined }
-    // Find the environment variables that were added to MetalLB's container by hand. The upgrade to Troupe keeps them,
-    // because Kubernetes merges `env` lists. It replaces `args` as a whole.
+    // Find the environment variables that were added by hand.
+    // They survive the upgrade, because Kubernetes merges `env` lists.
     const readVariables = (object: JsonObject) =>
       readDaemonSettings(component, { env: findDaemonContainer(object, component)?.["env"] })
     const addedManually = [...readVariables(live)].filter(([name]) => !readVariables(applied).has(name))
@@ -68,8 +68,11 @@ export function readWorkloadsToMigrate(
   })
 }
 
-/** Matches the flags and environment variables that affect neither addresses nor announcements, or are checked elsewhere. */
+/**
+ * Matches the flags and environment variables that may change in the migration to Troupe without action by the user.
+ */
 const harmlessSettings =
+  // These settings do not affect addresses or announcements, or they have a migration check of their own.
   /^(--(port|host|log-level|tls-min-version|tls-cipher-suites|health-probe-port|pprof-bind-address|bgp-debounce-timeout|frrk8s-namespace)|METALLB_(BGP_TYPE|ML_SECRET_KEY)|FRR_\w+|GO[A-Z]+)$/
 
 /** Compares each flag and environment variable of MetalLB's running Pods with its value after the migration to Troupe. */
@@ -83,7 +86,7 @@ export function* findFlagsChangedByMigration(
     return yield createMigrationFinding(
       "unknown",
       subject,
-      `The running Pods set ${flags}. Check that the output of helm template still contains these settings.`,
+      `The running Pods set ${flags}. Render Troupe's chart with helm template, and check that the output contains these settings.`,
     )
   }
   let unchanged = 0

@@ -7,8 +7,8 @@ import type { ReceivedArpNdpReplyOrAnnouncement, SpeakerLivenessMonitorSharedSta
 /** An address conflict: another host has recently claimed one of this node's addresses in an ARP or NDP packet. */
 interface Dispute {
   /**
-   * The other host's ARP or NDP packet, kept until this node reacts to it after a short delay. Undefined once this node
-   * has reacted.
+   * The ARP or NDP packet in which another host claimed this node's address.
+   * Undefined once the packet has been handled.
    */
   claim: ReceivedArpNdpReplyOrAnnouncement | undefined
   dueMs: number
@@ -19,12 +19,15 @@ interface Dispute {
 }
 
 /**
- * How long to wait before defending an address against another speaker. That speaker may be the rightful new owner, for example
- * after a node drain that this node is about to learn of.
+ * How long to wait before reacting when another speaker announces this node's address.
+ * The address may have just moved there.
  */
 const graceMs = 150
-/** The minimum time between two announcements that defend an address against another speaker. At most `maxDefences` are sent. */
+/**
+ * The minimum time between this node's attempts to win an address back from another speaker by gratuitous ARP or NDP.
+ */
 const minDefenceIntervalMs = 500
+/** The maximum number of times that this node announces an address again during one conflict with another speaker. */
 const maxDefences = 16
 /**
  * After this node has given up an address because of a conflict, it resumes once no other host has claimed the address
@@ -111,7 +114,9 @@ export class ArpNdpAddressConflictHandler {
     }
   }
 
-  /** Handles an ARP or NDP reply from a node that seemed to have failed. This node then stops answering in that node's place. */
+  /**
+   * Handles an ARP or NDP reply from a node that was declared down. The reply can cancel the takeover of its addresses.
+   */
   #onReply(ip: Ip, name: string): void {
     const { peers, forwarding } = this.#detector
     const peer = peers.get(name)
@@ -123,8 +128,8 @@ export class ArpNdpAddressConflictHandler {
   #onAnnouncement(ip: Ip, name: string): void {
     const peer = this.#detector.peers.get(name)
     const isReplaced = peer?.failure !== undefined && this.#isAhead(name, ip) && this.#ownership.isTakenOver(ip)
-    // A peer that was declared down has just sent gratuitous ARP or NDP, so it is running. If none of its heartbeats
-    // arrive, conclude that the network drops them.
+    // Detect a network that drops heartbeats: the peer still sends gratuitous ARP or NDP, but its heartbeats do not
+    // arrive.
     if (
       isReplaced &&
       !peer.isFiltered &&
@@ -132,7 +137,7 @@ export class ArpNdpAddressConflictHandler {
       this.#context.host.nowMs() - peer.lastSeenMs > maxSpeakerStallWithoutFailoverMs
     ) {
       peer.isFiltered = true
-      // The network drops this peer's heartbeats, so use TCP probes to check whether the peer is still up.
+      // Start tracking the peer with TCP probes, because its heartbeats do not reach this node.
       this.#detector.forwarding.track(peer)
       this.#ownership.evaluateAll()
     }
@@ -159,11 +164,10 @@ export class ArpNdpAddressConflictHandler {
   /** Handles another speaker's announcement of an address that this node holds. Defends the address by announcing it again. */
   #onContest(dispute: Dispute, { ip, mac }: ReceivedArpNdpReplyOrAnnouncement, by: string, nowMs: number): void {
     const { host, counts, members } = this.#context
-    // True if the competing speaker ranks higher in the election, and this node has received no heartbeat from it. The
-    // two cannot negotiate an owner without heartbeats, so this node does not defend the address.
+    // True if the other speaker ranks higher in the election, and this node has received no heartbeat from it.
     const isOutranked = this.#isAhead(by, ip) && this.#detector.peers.get(by)?.mac === undefined
-    // True if the competing speaker ranks higher in the election and has restarted. Gossip still lists it as having
-    // left.
+    // True if the other speaker ranks higher in the election and left gossip.
+    // Its announcement shows that it has restarted.
     const hasRestarted = this.#isAhead(by, ip) && members.get(by)?.state === "left"
     // Do not defend the address against its rightful owner, or clients would switch back and forth.
     const defended = !isOutranked && !hasRestarted && dispute.defences++ < maxDefences
@@ -175,10 +179,9 @@ export class ArpNdpAddressConflictHandler {
     if (nowMs - dispute.reportedMs < minIntervalBetweenDefensiveArpsMs) return
     dispute.reportedMs = nowMs
     host.report({ kind: "contested", ip, by, mac, defended })
-    // Two speakers that announce one address are a split brain only if gossip considers the other speaker dead.
+    // Report a split brain only if gossip lists the other speaker as dead. Otherwise, the cluster is not partitioned.
     if ((members.get(by)?.state ?? "dead") !== "dead") return
-    // A higher-ranked speaker that has sent heartbeats is probably taking its address back after a restart. That is not
-    // a split brain.
+    // Do not report a split brain if heartbeats have found the higher-ranked speaker. It has probably just restarted.
     if (this.#isAhead(by, ip) && !isOutranked) return
     counts.splits++
     host.report({ kind: "split-brain", ip, node: by, mac })

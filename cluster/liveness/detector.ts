@@ -19,17 +19,15 @@ import {
 import type { RemoteSpeakerGossipMember, SpeakerLivenessMonitorSharedState } from "./state.ts"
 
 /**
- * Connects the failure detector to the code that decides which Service addresses this node answers for. The detector reports
- * failures and recoveries of other speakers, and fetches the address lists to send in heartbeats.
+ * The callbacks through which the heartbeat failure detector reports failed speakers and asks about Service addresses.
  */
 export interface HeartbeatFailureDetectorListener {
-  /** Returns true if the addresses that this node answers for depend on whether the named speaker is up. */
+  /** Returns true if a failure or recovery of the named speaker could move a Service address to or from this node. */
   dependsOn(name: string): boolean
   /** Returns true if this node would take over at least one address if the peer failed. */
   isNextAfter(name: string): boolean
   /**
-   * Returns the speakers that this node needs to ask whether they answer ARP or NDP for certain Service addresses. The
-   * answers reveal whether two nodes answer for the same address.
+   * Returns the speakers that must be pinged to find out whether they announce the same Service addresses as this node.
    */
   listQueriedPeers(): Iterable<string>
   buildPingPayload(name: string): SpeakerHeartbeatMessage["addresses"]
@@ -49,20 +47,18 @@ export interface HeartbeatFailureDetectorOptions {
    */
   readonly session: number
   /**
-   * The offset between the wall clock and the monotonic clock. Heartbeat pings are aligned to the wall clock, so that all nodes
-   * ping at the same moment and wake up only once per interval.
+   * The wall clock minus the monotonic clock. All nodes use it to ping at the same instant, which reduces CPU wake-ups.
    */
   readonly clockOffsetMs: number
 }
 
-/**
- * How long a heartbeat reply stays valid. Also how long this node keeps checking a peer after another speaker asks
- * about it.
- */
+/** The age at which a heartbeat, or another speaker's question about a suspected failure, is too old to count. */
 const maxAgeMs = 2000
 const portProbeIntervalMs = 10_000
 
-/** Finds out which other speakers are down on one segment. README.md describes the protocol. */
+/**
+ * Uses heartbeats to detect failed speakers on one layer 2 network. See cluster/liveness/README.md for the protocol.
+ */
 export class HeartbeatFailureDetector {
   readonly peers = new Map<string, RemoteSpeakerLivenessState>()
   readonly forwarding: CrashedSpeakerTracker
@@ -76,15 +72,18 @@ export class HeartbeatFailureDetector {
   readonly #deferred = new Set<RemoteSpeakerLivenessState>()
   /** Peers with an unanswered ping that are not down yet. */
   readonly #suspects = new Set<RemoteSpeakerLivenessState>()
-  /** The live peers on this segment, in a ring sorted by name that starts after this node. This node monitors the first few. */
+  /**
+   * The other live speakers on this layer 2 network, in name order.
+   * The list starts after this node's name and wraps around.
+   */
   #ring: RemoteSpeakerLivenessState[] = []
   /** The speakers that this node monitors with heartbeat pings. */
   #subjects: readonly RemoteSpeakerLivenessState[] = []
   /** The speakers that monitor this node with heartbeat pings. */
   #monitors: readonly RemoteSpeakerLivenessState[] = []
   /**
-   * True if this process stalled while out of contact with the other speakers. This node then announces its addresses
-   * again once contact returns.
+   * True if this node was cut off from the other speakers when its process stalled.
+   * Cleared by the next heartbeat reply.
    */
   #wasIsolatedBeforePause = false
   #nextRoundMs = Infinity
@@ -112,7 +111,7 @@ export class HeartbeatFailureDetector {
     return dueMs
   }
 
-  /** The name of a speaker that monitors this node: the previous live speaker in name order, wrapping around. */
+  /** The name of the first speaker that checks this node with heartbeat pings. Undefined if no other speaker is up. */
   get firstMonitor(): string | undefined {
     return this.#ring.at(-1)?.name
   }
@@ -126,7 +125,7 @@ export class HeartbeatFailureDetector {
   covers(name: string): boolean {
     const peer = this.peers.get(name)
     const cannotReceive = peer?.cause !== undefined && this.#context.host.nowMs() - peer.lastSeenMs < maxAgeMs
-    // Trust heartbeats only if they pass in both directions, and at least one speaker answers this node.
+    // Heartbeats are unreliable if the network drops them in either direction, or if no speaker answers this node.
     return peer?.isFiltered !== true && !cannotReceive && this.responsive.length > 0
   }
 
@@ -136,7 +135,8 @@ export class HeartbeatFailureDetector {
     for (const peer of this.peers.values()) {
       const member = members.get(peer.name)
       const hasChanged = member?.state !== before.get(peer.name)?.state
-      // True if gossip has just stopped listing the peer as alive, and this node has no reason to keep pinging it.
+      // True if gossip has just reported the peer as gone, and this node neither monitors it nor competes with it for
+      // an address.
       const isUnwatched =
         member?.state !== "alive" && hasChanged && peer.failure === undefined && !this.#isRelevant(peer)
       if (!config.liveness || isUnwatched || (member === undefined && !peer.isResponsive)) {
@@ -144,8 +144,8 @@ export class HeartbeatFailureDetector {
         this.#suspects.delete(peer)
         this.#deferred.delete(peer)
       } else if (hasChanged) {
-        // Gossip reports a new state for the peer, possibly because a firewall now blocks its gossip port. Test the
-        // port again, so that the firewall is not mistaken for a crashed speaker.
+        // Test the peer's gossip port again.
+        // If a new firewall rule blocks the port, failed connections must not count as a crash.
         this.#retestPort(peer)
         if (peer.suspicion?.cause !== undefined) peer.suspicion.dueMs = this.#context.host.nowMs()
       }
@@ -160,7 +160,8 @@ export class HeartbeatFailureDetector {
    * limit has spare capacity.
    */
   probe(name: string, when: "now" | "deferred" = "now"): void {
-    // Look up the peer to ping. Create state for an unknown peer only if heartbeats have already found another speaker.
+    // Ping a new peer only if this interface already has a live peer.
+    // This avoids useless pings on interfaces without speakers.
     const peer = this.#ring.length > 0 ? this.#getPeer(name) : this.peers.get(name)
     if (peer === undefined) return
     const pauseMs =
@@ -212,7 +213,8 @@ export class HeartbeatFailureDetector {
     if (peer.cause !== undefined) this.probe(peer.name)
     else if (message.kind === "hello") peer.helloMs = peer.lastSeenMs
     else if (message.kind === "suspect-node-alert") this.#onAlert(peer, message.suspects)
-    // None of the monitored speakers answers. Ping the sender of this heartbeat to test whether this node's own link works.
+    // This node gets no replies to its regular pings, but it received this heartbeat.
+    // Ping the sender to test the local link.
     else if (!this.#subjects.some((subject) => subject.isResponsive)) this.probe(peer.name)
   }
 
@@ -221,9 +223,10 @@ export class HeartbeatFailureDetector {
     const { host, members } = this.#context
     const member = members.get(name)
     if (peer === undefined || member === undefined) return
+    // A crash explains why the peer's heartbeats are missing.
+    // Otherwise, the peer may have lost its link to this network.
     const hasCrashed = result === "refused" || peer.failure?.cause === "process-dead"
-    // Record that the peer's machine is reachable. Count an answer over another network only if the speaker has
-    // crashed.
+    // Record that the peer's node is up. Unless its speaker has crashed, the TCP probe must have used this interface.
     if (hasCrashed || host.isNeighbor(member.address)) peer.kernelSeenMs = host.nowMs()
     if (result === "accepts" && !peer.isPortOpen) {
       peer.isPortOpen = true
@@ -249,12 +252,13 @@ export class HeartbeatFailureDetector {
   }
 
   /**
-   * Broadcasts a hello message, by which peers discover this node. The interval doubles after each hello, up to a limit that
-   * grows with the number of peers, so that the whole segment settles at no more than about ten hellos per second.
+   * Broadcasts a hello heartbeat, so that other speakers discover this node.
+   * Schedules the next hello with exponential backoff.
    */
   #sendHello(nowMs: number): void {
     this.#send("hello", undefined, {})
     const hasFailures = this.#ring.length < this.peers.size
+    // With more speakers, send hellos less often, so that the whole network carries at most about ten per second.
     const maxMs = this.peers.size === 0 ? 60_000 : Math.max(hasFailures ? 400 : 2000, 100 * this.peers.size)
     this.#helloIntervalMs = Math.min(maxMs, 2 * this.#helloIntervalMs)
     this.#nextHelloMs = nowMs + this.#helloIntervalMs
@@ -270,13 +274,11 @@ export class HeartbeatFailureDetector {
     this.#pingDeferred()
   }
 
-  /**
-   * Sends deferred heartbeat pings as far as the rate limit allows. Speakers that are suspected of having failed are pinged
-   * first, so that the many discovery pings at startup do not delay failure detection.
-   */
+  /** Sends the queued low-priority heartbeat pings, as far as the rate limit allows. */
   #pingDeferred(): void {
     while (this.#deferred.size > 0 && this.#context.host.nowMs() >= this.#outbox.spareMs) {
       const [oldest] = this.#deferred
+      // Ping possibly failed speakers first, so that the many pings at startup do not delay failure detection.
       const peer = this.#suspects.values().find((suspect) => this.#deferred.has(suspect)) ?? oldest
       if (peer !== undefined) this.#ping(peer)
     }
@@ -323,8 +325,8 @@ export class HeartbeatFailureDetector {
     for (const { name } of ping.suspects) {
       const peer = this.#getPeer(name)
       if (peer === undefined) continue
-      // Another speaker suspects that this peer is down. Check the peer only if the suspicion is repeated, because a
-      // single late heartbeat reply can cause one.
+      // True if this peer was reported as unresponsive twice in a short time.
+      // A single report may be due to one late reply.
       const isRepeated = nowMs - peer.queriedMs < 2 * layer2HeartbeatIntervalMs
       peer.queriedMs = nowMs
       if (peer.failure !== undefined) suspects.push({ name, cause: peer.failure.cause, isConfirmed: true })
@@ -354,13 +356,14 @@ export class HeartbeatFailureDetector {
     this.#deferred.delete(peer)
     if (cause === undefined) this.#confirm(peer.name, ack.suspects, nowMs)
     else {
-      // An unresponsive peer answers again. The outage may have been on this node's side, such as its link or switch. The other
-      // suspected peers would then be healthy too, so restart their timeouts.
+      // The peer answers again, so the fault may have been this node's own link.
+      // Give the other silent peers a new timeout.
       this.#resetSuspicions()
       this.#retestPort(peer)
       this.#scheduleHello()
     }
     if (!wasResponsive) this.#onChange(peer)
+    // Another speaker may have taken over this node's addresses while this node was cut off or declared down.
     if (wasIsolated || (ack.downCount !== peer.remoteDownCount && ack.downCount !== 0)) this.#listener.onRejoin()
     peer.remoteDownCount = ack.downCount
     this.#listener.onAck(ack)
@@ -370,8 +373,8 @@ export class HeartbeatFailureDetector {
   }
 
   /**
-   * Handles a broadcast in which the speaker `monitor` warns that another node has stopped answering. This node checks
-   * the suspected node itself. The broadcast could be a replay, so this node may also ask `monitor` to confirm it.
+   * Handles an alert in which the speaker `monitor` reports an unresponsive node.
+   * This node verifies the alert with its own pings.
    */
   #onAlert(monitor: RemoteSpeakerLivenessState, [suspect]: readonly UnresponsiveNodeAlert[]): void {
     const peer = suspect && this.peers.get(suspect.name)
@@ -379,9 +382,10 @@ export class HeartbeatFailureDetector {
     this.probe(peer.name)
     const { suspicion } = peer
     if (suspicion === undefined || suspicion.confirmation !== undefined) return
+    // Ask the sender to confirm its alert, because an attacker could have replayed the broadcast.
     if (this.#subjects.includes(peer)) this.#ping(monitor)
-    // Ask the reporting speaker to confirm the failure only if this node would take over an address. This keeps that
-    // speaker from being flooded with pings.
+    // Only nodes that would take over an address ask the alert's sender for confirmation, so that the sender is not
+    // flooded.
     else if (this.#listener.isNextAfter(peer.name)) {
       suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-numberOfSpeakersMonitoringEachNode)
       this.#probePort(peer)
@@ -400,9 +404,10 @@ export class HeartbeatFailureDetector {
   /** Pings a suspected speaker again. Declares it down if it stays silent and this node's own link is ruled out as the cause. */
   #investigate(peer: RemoteSpeakerLivenessState, suspicion: NodeFailureEvidence, nowMs: number): void {
     if (suspicion.hasLinkTestFailed === true && this.#context.host.receivedMs() >= (suspicion.linkTestMs ?? 0)) {
-      // This node's own link was down and is back, so restart the timeouts of the suspected speakers. Announce this node's
-      // addresses again, because another speaker may have taken them over.
+      // This node's own link has recovered.
+      // The outage explains the missed heartbeats, so restart the heartbeat timeouts.
       this.#resetSuspicions()
+      // Announce this node's addresses again, because another speaker may have taken them over during the outage.
       return this.#listener.onRejoin()
     }
     const isSubject = this.#subjects.includes(peer)
@@ -447,8 +452,8 @@ export class HeartbeatFailureDetector {
     if (isRetry && (isSubject || monitor !== undefined)) this.#ping(peer)
     else if (isRetry || (!isSubject && nowMs - peer.pingedMs >= evidence.silentMs / 4)) this.#defer(peer)
     if (isRetry && monitor !== undefined && !isConfirmed) this.#ping(monitor)
-    // Repeat the TCP probe while the silent peer's gossip port accepts connections. A speaker that was just killed can
-    // still accept them briefly, so only a later probe reveals the crash.
+    // Probe the peer's gossip port again only if it accepted the last connection.
+    // A speaker that was just killed may refuse the next one.
     if (suspicion.port !== "accepts" || cause !== undefined || nowMs < peer.nextPortProbeMs) return
     peer.nextPortProbeMs = nowMs + 2 * computeHeartbeatPingRetryIntervalMs(evidence.timeoutMs)
     this.#probePort(peer)
@@ -467,10 +472,11 @@ export class HeartbeatFailureDetector {
     const { cause, confirmation, linkTestMs } = suspicion
     if (confirmation !== undefined) return `${confirmation.by} cannot reach ${peer.name} either`
     const member = members.get(peer.name)
-    if (member?.state !== "alive") return `memberlist gossip also considers ${peer.name} down`
+    if (member?.state !== "alive") return `gossip does not list ${peer.name} as alive`
     const isOnlyPeer = this.#ring.length === 1 && this.#ring[0] === peer && peer.ackedMs > -Infinity
     if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= maxSpeakerStallWithoutFailoverMs)) return undefined
-    // Test this node's own link before declaring another speaker down. A node that receives no packets must not take over.
+    // A packet has arrived since the link test began, so this node's own link is not the cause of the missed
+    // heartbeats.
     if (linkTestMs !== undefined && host.receivedMs() >= linkTestMs)
       return "this node still receives ARP or NDP packets, so its own network link works"
     if (
@@ -502,7 +508,8 @@ export class HeartbeatFailureDetector {
   #getTimeoutMs(peer: RemoteSpeakerLivenessState): number {
     if (peer.ackedMs === -Infinity && peer.mac !== undefined && this.#subjects.includes(peer))
       return layer2HeartbeatIntervalMs
-    // Round-trip times are known only for regularly pinged peers, so other peers use the timeout of such a peer.
+    // Round-trip times are measured only for the peers that this node monitors.
+    // For any other peer, borrow a measured timeout.
     return this.#subjects.includes(peer) ? peer.timeoutMs : (this.#subjects.at(-1) ?? peer).timeoutMs
   }
 

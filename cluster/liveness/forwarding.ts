@@ -3,16 +3,13 @@ import { layer2HeartbeatIntervalMs, maxGratuitousArpDelayAfterFailoverMs } from 
 import type { SpeakerLivenessMonitorSharedState } from "./state.ts"
 
 /**
- * Tracks nodes whose speaker has failed while their kernel still answers TCP probes. Such a node still forwards traffic for the
- * Service addresses that it announced. Redirecting the clients to another node would break their connections.
+ * Tracks nodes that still forward traffic after their speaker has failed.
+ * Clients stay on such a node and keep their connections.
  */
 export class CrashedSpeakerTracker {
   /** The time of the next round of TCP probes. The caller must call `tick` then. */
   dueMs = Infinity
-  /**
-   * The time at which any speaker last answered a heartbeat from this node. A recent answer shows that this node's own
-   * link works, so that an unanswered TCP probe can be blamed on the probed node.
-   */
+  /** When this node last received a heartbeat reply. A recent reply shows that this node's own link works. */
   lastAckMs = -Infinity
   readonly #context: SpeakerLivenessMonitorSharedState
   readonly #peers = new Map<RemoteSpeakerLivenessState, { readonly endMs: number; silentMs: number }>()
@@ -31,10 +28,7 @@ export class CrashedSpeakerTracker {
     return this.#context.host.nowMs() - peer.kernelSeenMs <= getMaxSilenceMs(peer)
   }
 
-  /**
-   * Starts TCP probes that check whether a node is still up after its speaker has stopped answering heartbeats. The probes end
-   * when the node stops answering them, when gossip also considers the speaker down, or after a time limit.
-   */
+  /** Starts periodic TCP probes that check whether the peer's node is still up although its heartbeats have stopped. */
   track(peer: RemoteSpeakerLivenessState): void {
     const nowMs = this.#context.host.nowMs()
     if (!this.has(peer) && !this.hasAnswered(peer)) peer.kernelSeenMs = -Infinity
@@ -49,7 +43,9 @@ export class CrashedSpeakerTracker {
     peer.isFiltered = false
   }
 
-  /** Sends the TCP probes that are due. Returns the peers for which probing has just ended. */
+  /**
+   * Sends a TCP probe to each tracked node whose speaker has failed. Returns the nodes that this call stopped tracking.
+   */
   tick(): readonly RemoteSpeakerLivenessState[] {
     const { host, members } = this.#context
     const nowMs = host.nowMs()
@@ -60,6 +56,7 @@ export class CrashedSpeakerTracker {
       else if (this.lastAckMs > this.#probedMs && peer.kernelSeenMs > -Infinity)
         watch.silentMs += layer2HeartbeatIntervalMs
       const member = members.get(peer.name)
+      // Stop tracking the node if it no longer answers, if gossip also considers it down, or after a time limit.
       if (watch.silentMs >= getMaxSilenceMs(peer)) this.forget(peer)
       else if (member?.state === "alive" && nowMs < watch.endMs) host.probePort(member)
       else this.#peers.delete(peer)

@@ -12,8 +12,7 @@ const frameIntervalMs = 1000 / maxHeartbeatFramesPerSecond
 const maxQueued = 1024
 
 /**
- * A token bucket that limits how many Ethernet frames with heartbeats this node sends on one segment. Heartbeats over the limit
- * are queued, and later share one frame. That frame is a broadcast if it has several recipients.
+ * Limits the rate of heartbeat frames on one interface with a token bucket. Heartbeats over the limit wait in a queue.
  */
 export class HeartbeatSendQueue {
   readonly #host: Pick<SpeakerLivenessMonitorCallbacks, "nowMs" | "send" | "countDrop">
@@ -23,7 +22,7 @@ export class HeartbeatSendQueue {
 
   constructor(host: Pick<SpeakerLivenessMonitorCallbacks, "nowMs" | "send" | "countDrop">) {
     this.#host = host
-    // Start with no tokens, so that repeated restarts cannot exceed the rate limit.
+    // Start with an empty token bucket, so that repeated restarts cannot exceed the heartbeat rate limit.
     this.#emptyMs = host.nowMs()
   }
 
@@ -55,6 +54,8 @@ export class HeartbeatSendQueue {
       const waiting = Object.values(this.#queues).flatMap((queue) =>
         Array.from(queue, ([key, queued]) => ({ queue, key, ...queued })),
       )
+      // Pack as many queued heartbeats as possible into one frame.
+      // Broadcast the frame if they have different recipients.
       const batch = waiting.slice(0, countHeartbeatsThatFitInFrame(waiting.map(({ message }) => message)))
       for (const { queue, key } of batch) queue.delete(key)
       const [mac, ...others] = new Set(batch.map((each) => each.mac))

@@ -11,16 +11,16 @@ import type { DetectedSpeakerFailure, RemoteSpeakerLivenessState } from "./peer.
 import {
   minIntervalBetweenDefensiveArpsMs,
   expectedGossipConvergenceMs,
-  ipHandOverTimeoutAfterLostElectionMs,
-  ipHandOverTimeoutForIneligibleNodeMs,
+  ipHandoverTimeoutAfterLostElectionMs,
+  ipHandoverTimeoutForIneligibleNodeMs,
   minMissedHeartbeatsToDeclareNodeDown,
 } from "./settings.ts"
 import type { IpFailoverState, SpeakerLivenessMonitorSharedState, LocalNodeRankInLayer2Election } from "./state.ts"
 
-/** Whether and why this node answers ARP and NDP for one address. An address for which it is only a standby has no entry. */
+/** Whether and why this node answers ARP and NDP for one address. */
 type Entry =
   | Active
-  /** This node stays silent while heartbeats confirm that the node `holder` answers ARP and NDP for the address. */
+  /** This node does not answer ARP or NDP for the address, because the node `holder` does. */
   | { readonly state: "yielded"; readonly holder: string; readonly sinceMs: number; isReported?: true }
   /** This node has given up the address because of an address conflict. */
   | { readonly state: "ceased" }
@@ -28,11 +28,10 @@ type Entry =
 
 interface Active {
   /**
-   * The reason why this node answers ARP and NDP for the address:
-   * - `own`: this node is elected.
-   * - `taken`: this node has taken the address over from a failed node.
-   * - `covering`: another node's speaker has failed, but that node still forwards traffic. This node sends no
-   *   gratuitous ARP or NDP, so that existing connections stay on that node.
+   * Why this node answers ARP and NDP for the address.
+   * - `own`: it won the election.
+   * - `taken`: it replaces a failed node.
+   * - `covering`: it replaces a failed speaker, but sends no gratuitous ARP or NDP yet, to preserve open connections.
    */
   readonly state: "own" | "taken" | "covering"
   announcedMs: number
@@ -72,6 +71,9 @@ export class Layer2AddressOwnershipTracker {
   dueMs = Infinity
   readonly #context: SpeakerLivenessMonitorSharedState
   readonly #detector: HeartbeatFailureDetector
+  /**
+   * This node's ARP and NDP state for each address. Addresses that this node only waits to take over are not listed.
+   */
   readonly #entries = new Map<Ip, Entry>()
   readonly #deviations = {
     taken: new Set<Ip>(),
@@ -81,7 +83,7 @@ export class Layer2AddressOwnershipTracker {
   }
   /** For each address, when to repeat the gratuitous ARP or NDP announcement that corrects clients' neighbor caches. */
   readonly #repeats = new Map<Ip, number>()
-  /** The other speakers whose failure or recovery changes which addresses this node answers ARP or NDP for. */
+  /** The speakers whose failure or recovery could move a Service address to or from this node. */
   #dependencies = new Set<string>()
   #previousDependencies = new Set<string>()
 
@@ -130,8 +132,8 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Stores this node's rank in the election that decides which node answers ARP and NDP for an address.
-   * @param wasAnswered True if this node was already answering for the address, and should continue to answer.
+   * Adds or updates this node's rank among the nodes that can announce an address.
+   * @param wasAnswered True if this node already answers ARP or NDP for the address, and should continue.
    */
   upsert(watched: LocalNodeRankInLayer2Election, wasAnswered: boolean): void {
     if (wasAnswered && !this.table.has(watched.ip)) this.#set(watched.ip, { state: "own", announcedMs: -Infinity })
@@ -146,7 +148,8 @@ export class Layer2AddressOwnershipTracker {
   evaluateAll(): void {
     this.#previousDependencies = this.#dependencies
     this.#dependencies = new Set()
-    // With no heartbeat peers, this node cannot detect a failure and take over. So re-evaluate only its own addresses.
+    // If no other speaker is known, no takeover is possible.
+    // In that case, check only the addresses that this node already handles.
     for (const ip of (this.#detector.peers.size === 0 ? this.#entries : this.table).keys()) this.evaluate(ip)
     this.#previousDependencies.clear()
     for (const name of this.queries.keys()) if (!this.#isReachable(name)) this.queries.delete(name)
@@ -167,20 +170,18 @@ export class Layer2AddressOwnershipTracker {
       replaced ??= { ...failure, from: name }
       isForwarded &&= this.#detector.forwarding.has(this.#detector.peers.get(name))
     }
-    // After taking an address over from a failed node, keep the address until the election is rerun without that node.
-    // Releasing the address in the meantime would interrupt traffic.
+    // True if this node took the address over from a failed node, and must keep it until the next election to avoid an
+    // outage.
     const isKept = watched.role === "standby" && isTakenOver(entry) && this.#context.config.liveness
     if (replaced !== undefined)
       this.#acquire(watched, entry, isForwarded && !isAnnouncing(entry) ? "covering" : "taken", replaced)
     else if (!isKept) this.#release(ip, watched.role, entry, undefined)
   }
 
-  /**
-   * Handles a peer that has appeared, failed or recovered. Re-evaluates which addresses this node answers ARP or NDP for, and
-   * asks the peer whether it answers for the same addresses.
-   */
+  /** Decides again which addresses this node announces, after another speaker has appeared, failed or recovered. */
   onPeerChange({ name }: RemoteSpeakerLivenessState): void {
     if (this.dependsOn(name) || this.#dependencies.size === 0) this.evaluateAll()
+    // If the other speaker may outrank this node, ask whether it also announces the address.
     for (const [ip, entry] of this.#entries)
       if (isActive(entry) && this.#getPrecedence(ip, name) !== "ranks-above-peer") this.query(name, ip)
   }
@@ -191,13 +192,14 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Returns the addresses for the next heartbeat ping to the speaker `name`. The ping asks whether that speaker
-   * announces them. If they do not all fit, successive pings cycle through them.
+   * Returns the Service addresses to list in the next heartbeat ping.
+   * The ping asks the speaker `name` whether it announces them.
    */
   buildPingPayload(name: string): readonly ServiceIpAnnouncementStatus[] {
     const ips = this.queries.get(name)
     if (ips === undefined) return []
     const next = ips.values().take(maxServiceIpsPerHeartbeat).toArray()
+    // Move these addresses to the end of the queue, so that the next ping lists the addresses that did not fit.
     for (const ip of next) if (ips.delete(ip)) ips.add(ip)
     return next.map((ip) => ({ ip, precedence: this.#getPrecedence(ip, name) }))
   }
@@ -240,8 +242,8 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Called when another host answers ARP or NDP for an address. If this node was waiting for another node to take the
-   * address over, it stops answering shortly afterward.
+   * Records that another host now announces the address.
+   * If this node is handing the address over, the handover ends shortly.
    */
   onSuccessor(ip: Ip, to: string | undefined, mac: string): void {
     const entry = this.#entries.get(ip)
@@ -304,11 +306,11 @@ export class Layer2AddressOwnershipTracker {
       if (nowMs < entry.endMs) this.dueMs = Math.min(this.dueMs, entry.endMs)
       else {
         this.#set(ip, undefined)
-        // If no node has taken this address over, the other speakers have probably missed that this node is being
-        // drained. Stop answering their heartbeats, so that they consider this node failed and take over.
+        // True if this node must give the address up, as in a drain, but no other node has noticed and taken it over.
         const isOrphaned = entry.successor === undefined && this.table.get(ip)?.role === "handing-over"
         if (isOrphaned && this.#entries.size === 0)
-          this.#detector.mutedUntilMs = nowMs + ipHandOverTimeoutAfterLostElectionMs
+          // Force a failover: stop answering heartbeats, so that the other speakers declare this node down.
+          this.#detector.mutedUntilMs = nowMs + ipHandoverTimeoutAfterLostElectionMs
         if (entry.returnsTo !== undefined) this.#reportYield(ip, entry.returnsTo, entry.successor?.mac ?? "")
         else host.report({ kind: "handed-over", ip, afterMs: nowMs - entry.sinceMs, ...entry.successor })
       }
@@ -331,8 +333,8 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Returns why heartbeats show that the node `name` has failed. Returns undefined if they show no failure, or if they
-   * are inconclusive, for example because a switch drops them.
+   * Returns the failure that heartbeats have detected for the node `name`.
+   * Undefined if the node is up or its state is unknown.
    */
   #getFailure(name: string, { ip, elsewhere }: LocalNodeRankInLayer2Election): DetectedSpeakerFailure | undefined {
     const { peers } = this.#detector
@@ -364,12 +366,15 @@ export class Layer2AddressOwnershipTracker {
     }
     if (entry.state === state) return
     this.#set(ip, { state, announcedMs: this.#context.host.nowMs() })
-    // This node took the address over from a failed node, and has now also won the election for the address. Announce the address
-    // again, as MetalLB would at this point, in case the earlier announcements were lost.
+    // The election has confirmed this node's takeover.
+    // Repeat the gratuitous ARP or NDP, as MetalLB would, in case it was lost.
     if (entry.state === "taken") this.#context.host.announce(ip, "burst")
   }
 
-  /** Makes this node start answering ARP and NDP for an address, unless a higher-ranked node may still be answering. */
+  /**
+   * Makes this node the address's new owner, which answers ARP and NDP.
+   * Yields instead if a preferred node is still reachable.
+   */
   #succeed(
     { ip, role, ahead }: LocalNodeRankInLayer2Election,
     from: string | undefined,
@@ -381,7 +386,7 @@ export class Layer2AddressOwnershipTracker {
     const isPresent = (name: string) =>
       this.#isReachable(name) &&
       (this.#detector.peers.get(name)?.unansweredPings ?? 0) < minMissedHeartbeatsToDeclareNodeDown
-    // A node that gossip lists as dead may still announce the address if it still answers heartbeats.
+    // Look for a higher-ranked node that gossip wrongly lists as dead. That node may still announce the address.
     const holder = ahead.find((name, i) => i >= firstIndex && members.get(name)?.state === "dead" && isPresent(name))
     if (holder !== undefined) {
       this.#set(ip, { state: "yielded", holder, sinceMs: host.nowMs() })
@@ -391,8 +396,7 @@ export class Layer2AddressOwnershipTracker {
     this.#set(ip, { state, announcedMs: host.nowMs() })
     if (from === undefined || failure === undefined) return
     const { cause, reasons } = failure
-    // Missing heartbeats do not prove that a speaker has failed, because a switch may be dropping them. Send the
-    // speaker an ARP or NDP request for `ip`: a reply shows that it still works.
+    // The old owner may be healthy, with only its heartbeats lost. Test it with an ARP or NDP request for the address.
     if (state === "covering" && cause !== "process-dead") host.resolve(ip, this.#detector.peers.get(from)?.mac)
     counts.takeovers = { ...counts.takeovers, [cause]: (counts.takeovers[cause] ?? 0) + 1 }
     host.report({ kind: "taken-over", ip, from, cause, reasons })
@@ -416,7 +420,7 @@ export class Layer2AddressOwnershipTracker {
       entry.state === "handing-over"
         ? entry
         : { state: "handing-over", sinceMs: this.#context.host.nowMs(), endMs: Infinity, returnsTo }
-    const timeoutMs = role === "standby" ? ipHandOverTimeoutAfterLostElectionMs : ipHandOverTimeoutForIneligibleNodeMs
+    const timeoutMs = role === "standby" ? ipHandoverTimeoutAfterLostElectionMs : ipHandoverTimeoutForIneligibleNodeMs
     next.endMs = Math.min(next.endMs, next.sinceMs + timeoutMs)
     this.dueMs = Math.min(this.dueMs, next.endMs)
     this.#set(ip, next)
@@ -424,8 +428,9 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Resolves a conflict in which both this node and the speaker `from` answer ARP or NDP for an address. The node that
-   * ranks lower in the election stops answering. Returns true if this node has lost, or may still lose.
+   * Decides whether this node or the speaker `from` keeps an address that both announce. The lower-ranked node gives it
+   * up.
+   * @returns False if this node keeps the address. True if it gives the address up, or the decision is postponed.
    */
   #contest(
     ip: Ip,

@@ -8,16 +8,19 @@ import { minHeartbeatAckTimeoutMs } from "./settings.ts"
 export interface NodeFailureEvidence {
   readonly sinceMs: number
   pings: number
-  /** The time of the next check of the suspected peer. A check may ping the peer again or declare it down. */
+  /** When to next ping the unresponsive speaker or declare it down. */
   dueMs: number
   port?: "accepts" | "refused"
-  /** Why the suspected speaker has failed, according to this node's own evidence. Absent until that evidence is sufficient. */
+  /** The type of failure that this node's pings and TCP probes indicate. Absent while it is too early to tell. */
   cause?: NodeFailureCause
   /** When this node last checked that its own network link works, by sending ARP or NDP requests to its neighbors. */
   linkTestMs?: number
   /** True if this node has tested its own link with ARP or NDP requests and got no reply. */
   hasLinkTestFailed?: boolean
-  /** The nodes that have broadcast that this peer is down. This node pings them to ask for confirmation. */
+  /**
+   * The speakers that monitor the unresponsive speaker and have reported its failure.
+   * This node asks them to confirm it.
+   */
   monitors?: readonly RemoteSpeakerLivenessState[]
   /**
    * A report from another node (`by`) that also cannot reach the suspected speaker. `isConfirmed` is true if the reporting node
@@ -40,8 +43,7 @@ export class RemoteSpeakerLivenessState {
   /** The peer's MAC. Undefined until one of its heartbeats has been seen. */
   mac: string | undefined
   /**
-   * The arrival time of the peer's last heartbeat of any kind. A recent time shows that the network lets heartbeats through.
-   * A heartbeat does not prove that the peer is alive, because the frame may have been replayed.
+   * When the last heartbeat from this speaker arrived. It may have been a replayed frame, so it is no proof of life.
    */
   lastSeenMs = -Infinity
   /** When the peer's last hello (its discovery broadcast) arrived. */
@@ -52,18 +54,15 @@ export class RemoteSpeakerLivenessState {
   ackedMs = -Infinity
   /** The number of heartbeat pings since the peer's last reply. A pause or link outage of this node does not reset the count. */
   unansweredPings = 0
-  /** When another speaker last asked this node whether this peer is down. */
+  /** When this peer was last reported as unresponsive in a heartbeat ping. */
   queriedMs = -Infinity
   suspicion: NodeFailureEvidence | undefined
   failure: DetectedSpeakerFailure | undefined
-  /**
-   * True if the peer speaker still answers ARP or NDP for a Service address although its heartbeats do not arrive. The network
-   * probably filters the heartbeats, so only gossip decides whether that speaker is up.
-   */
+  /** True if the network seems to drop this speaker's heartbeats. Missing heartbeats then cause no failover. */
   isFiltered = false
   /**
-   * True if a TCP connection to the peer's gossip port has succeeded. Until then, a failed connection does not show
-   * that the peer is down, because a firewall may block the port.
+   * True once the speaker's gossip port has accepted a TCP connection.
+   * This rules out a firewall as the cause of later failures.
    */
   isPortOpen = false
   nextPortProbeMs = 0

@@ -7,7 +7,7 @@ import type { SpeakerLivenessMonitorSharedState } from "./state.ts"
 export interface ArpNdpReachabilityResult {
   /** The Service addresses that get no ARP or NDP reply although their node is up. Each value is the node's name. */
   readonly addresses: ReadonlyMap<Ip, string>
-  /** The nodes on this segment that answered when this node sent a test ARP or NDP request for an address that they announce. */
+  /** The nodes that reply to this node's test ARP or NDP requests. */
   readonly responsive: ReadonlySet<string>
 }
 
@@ -17,19 +17,21 @@ const reportAfterMs = 20_000
 const maxUnanswered = 1024
 
 /**
- * Detects switches that drop ARP or NDP for Service addresses. Once a second, each speaker asks another speaker to send
- * an ARP or NDP request for one of its addresses. Failures are reported, but cause no failover.
+ * Detects switches that drop ARP or NDP for Service addresses, by sending test requests to another speaker.
+ * Causes no failover.
  */
 export class ArpNdpReachabilityChecker {
   readonly #context: SpeakerLivenessMonitorSharedState
   readonly #ownership: Layer2AddressOwnershipTracker
   #samples: Iterator<Ip, undefined> | undefined
   #nextSampleMs = 0
-  /** The peer whose addresses this node tests with ARP or NDP requests, to detect a switch that drops such requests. */
+  /**
+   * The speaker to which this node sends test ARP or NDP requests. Missing replies suggest that a switch drops them.
+   */
   #subject:
     | {
         readonly name: string
-        /** When the peer last sent one of its addresses for this node to test. */
+        /** When the tested speaker last named a Service address for this node to send an ARP or NDP request for. */
         sampledMs: number
         requests: number
         /** The number of test ARP or NDP requests sent since the peer last replied. */
@@ -59,8 +61,8 @@ export class ArpNdpReachabilityChecker {
   }
 
   /**
-   * Returns the next of this node's Service addresses that another speaker should test, to check that ARP or NDP
-   * requests reach this node. Returns undefined if there is no address, or if the last test was too recent.
+   * Picks one of this node's Service addresses for another speaker to test with ARP or NDP.
+   * Undefined if no test is due.
    */
   takeSample(): Ip | undefined {
     const { host } = this.#context
@@ -83,13 +85,14 @@ export class ArpNdpReachabilityChecker {
     subject.sampledMs = host.nowMs()
     // Find the peer's address that has waited longest for a reply to a test ARP or NDP request.
     const [oldest = sample] = this.#unanswered.keys()
-    // Use every second ARP or NDP request to retry an unanswered address, unless the peer has stopped replying.
+    // Alternate between retesting an address that got no reply and testing a new one.
+    // If all tests fail, test only new ones.
     const ip = subject.requests++ % 2 === 0 && subject.misses < minMisses ? oldest : sample
     const { sinceMs = host.nowMs(), misses = 0 } = this.#unanswered.get(ip) ?? {}
     if (host.resolve(ip, misses === 0 ? mac : undefined) !== "sent") return
     subject.misses++
-    // An address that gets no ARP or NDP reply may have moved. Ask its last known speaker whether it still announces
-    // it.
+    // The address may get no ARP or NDP reply because it has moved.
+    // Ask the speaker whether it still announces the address.
     if (this.#unanswered.has(oldest)) this.#ownership.query(from, oldest)
     this.#unanswered.delete(ip)
     if (this.#unanswered.size >= maxUnanswered) this.#unanswered.delete(oldest)

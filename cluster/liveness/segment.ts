@@ -28,8 +28,8 @@ export interface Layer2HeartbeatStatus {
 }
 
 /**
- * Detects failed peers on one interface, and decides which addresses this node answers for. It is deterministic and does no
- * I/O. After each method call, the caller must schedule `tick` for `dueMs`.
+ * Detects failed speakers on one interface, and decides which addresses this node announces there.
+ * Deterministic, with no I/O.
  */
 export class SpeakerLivenessMonitor {
   readonly #context: SpeakerLivenessMonitorSharedState
@@ -48,7 +48,9 @@ export class SpeakerLivenessMonitor {
     this.#reachability = new ArpNdpReachabilityChecker(this.#context, this.#ownership)
   }
 
-  /** The time at which the next failure detection timer expires and `tick` must be called. Infinity if no timer is running. */
+  /**
+   * When the caller must next call `tick`, or Infinity if no timer is running. Any method call can change this time.
+   */
   get dueMs(): number {
     return Math.min(this.#detector.dueMs, this.#ownership.dueMs, this.#conflicts.dueMs)
   }
@@ -77,9 +79,8 @@ export class SpeakerLivenessMonitor {
   }
 
   /**
-   * Applies the latest results of the elections that decide which node answers ARP and NDP for each address.
-   * @param removed The addresses to forget. If given, `desired.addresses` lists only the changed addresses.
-   * @param inherited The addresses that this node was already answering for when failure detection (re)started.
+   * Applies new settings, gossip members and layer 2 election results.
+   * @param removed The addresses to delete. If given, `desired` is an incremental update.
    */
   update(desired: SpeakerLivenessMonitorConfig, removed?: readonly Ip[], inherited?: IpFailoverState): void {
     const { self, mac, liveness, conflictPolicy, members, addresses } = desired
@@ -90,6 +91,7 @@ export class SpeakerLivenessMonitor {
     for (const ip of removedIps) ownership.remove(ip)
     for (const watched of addresses) {
       const { ip } = watched
+      // When this monitor restarts, keep answering for the addresses that this node had taken over or was handing over.
       ownership.upsert(watched, inherited?.taken.has(ip) === true || inherited?.handingOver?.has(ip) === true)
     }
     if (members !== this.#members || liveness !== config.liveness) {
@@ -101,7 +103,8 @@ export class SpeakerLivenessMonitor {
       // A speaker that was out of contact may have announced this node's addresses. So announce them again when a
       // speaker joins or leaves gossip, as MetalLB does.
       const changed = before.size === 0 ? [] : members.filter(({ name, state }) => state !== before.get(name)?.state)
-      // Announce this node's addresses again only if heartbeats do not reliably track a speaker that joined or left.
+      // Skip the extra gratuitous ARP or NDP if heartbeats work for these speakers, because heartbeats already detect
+      // conflicts.
       if (changed.some(({ name }) => !this.#detector.covers(name))) this.#reannounce()
     }
     for (const { ip } of addresses) ownership.evaluate(ip)
@@ -159,7 +162,10 @@ export class SpeakerLivenessMonitor {
   }
 }
 
-/** Caches the result of `indexByName` for each member list, so that all interfaces share one map. */
+/**
+ * Caches a lookup table by node name for each gossip member list, so that it is not rebuilt for every network
+ * interface.
+ */
 const indexes = new WeakMap<SpeakerLivenessMonitorConfig["members"], SpeakerLivenessMonitorSharedState["members"]>()
 
 function indexByName(members: SpeakerLivenessMonitorConfig["members"]): SpeakerLivenessMonitorSharedState["members"] {

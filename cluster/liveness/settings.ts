@@ -9,12 +9,12 @@ export const heartbeatRateLimitBurstFrames = 12
 export const minHeartbeatAckTimeoutMs = 15
 /** The minimum number of unanswered heartbeat pings before another speaker is declared down because of a timeout. */
 export const minMissedHeartbeatsToDeclareNodeDown = 6
-/**
- * Extends the heartbeat failure timeout, so that a speaker process can stall for about 300 ms without causing a failover.
- * The extension does not apply if a TCP probe shows that the speaker has crashed or that its node is unreachable.
- */
+/** The time added to the heartbeat timeout, so that a briefly stalled speaker process does not cause a failover. */
 export const maxSpeakerStallWithoutFailoverMs = 310
-/** Extends the heartbeat timeout for a node from which no heartbeat has ever arrived on this layer 2 segment. */
+/**
+ * The extra time to wait for another speaker's very first heartbeat on an interface, before declaring that speaker
+ * down.
+ */
 export const extraTimeoutForFirstHeartbeatMs = 600
 /** If a timer is late by more than this, the speaker assumes that its own process was paused. */
 export const processPauseDetectionThresholdMs = 100
@@ -22,18 +22,18 @@ export const processPauseDetectionThresholdMs = 100
  * A node that loses the election for an address keeps answering ARP and NDP until the new node answers, for at most
  * this long. The limit is generous, because the new node's speaker may still be starting.
  */
-export const ipHandOverTimeoutAfterLostElectionMs = 10_000
+export const ipHandoverTimeoutAfterLostElectionMs = 10_000
 /**
  * A node that can no longer be elected, for example because it is being drained, keeps answering ARP and NDP until the
  * new node answers, for at most this long.
  */
-export const ipHandOverTimeoutForIneligibleNodeMs = 2000
+export const ipHandoverTimeoutForIneligibleNodeMs = 2000
 /**
- * If a speaker fails but its node still forwards traffic, the next node postpones its gratuitous ARP and NDP for at
- * most this long. Announcing would move clients to the next node and break their open connections.
+ * The longest time to delay gratuitous ARP or NDP after a speaker fails.
+ * The delay preserves open connections while its node is up.
  */
 export const maxGratuitousArpDelayAfterFailoverMs = 10_000
-/** Time in which gossip normally resolves a disagreement about the election. */
+/** The time that gossip normally needs until all speakers agree on which node announces an address. */
 export const expectedGossipConvergenceMs = 1000
 /** The minimum time between two defences of an address against a host outside the cluster (DEFEND_INTERVAL, RFC 5227 §1.1). */
 export const minIntervalBetweenDefensiveArpsMs = 10_000

@@ -15,8 +15,9 @@ export interface MissedHeartbeatEvidence {
   /** How long to wait for the peer speaker to acknowledge a heartbeat ping. */
   readonly timeoutMs: number
   /**
-   * The result of a TCP connection attempt to the peer's gossip port. The value is `unknown` if no attempt has ever
-   * succeeded, because a firewall may block the port.
+   * The result of a TCP probe of the peer's gossip port.
+   * - `unknown`: the port is not known to be open, so a firewall may block it.
+   * - `no-answer`: the port was open earlier, but does not respond now.
    */
   readonly port: "unknown" | "no-answer" | "accepts" | "refused"
   /** Whether the peer has ever been seen on this segment. */
@@ -33,6 +34,7 @@ export function computeHeartbeatFailureTimeoutMs(silentPeer: MissedHeartbeatEvid
   const retriesMs =
     2 * timeoutMs + (minMissedHeartbeatsToDeclareNodeDown - 2) * computeHeartbeatPingRetryIntervalMs(timeoutMs)
   if (!wasSeen) return retriesMs + extraTimeoutForFirstHeartbeatMs
+  // Allow extra time for a stalled speaker process, unless a TCP probe shows that the whole node is unreachable.
   return port === "no-answer" ? retriesMs : retriesMs + maxSpeakerStallWithoutFailoverMs
 }
 

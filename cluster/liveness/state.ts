@@ -45,8 +45,8 @@ export interface LocalNodeRankInLayer2Election {
   /** The nodes that rank higher than this node in the election, highest first. The list includes failed nodes. */
   readonly ahead: readonly string[]
   /**
-   * The nodes that outrank this node in the election for the address, but announce it only on other interfaces. They
-   * are not expected to send heartbeats on this interface.
+   * The higher-ranked nodes that would announce the address on a different interface, and so may not be on this
+   * network.
    */
   readonly elsewhere?: readonly string[]
   /**
@@ -78,20 +78,20 @@ export interface SpeakerLivenessMonitorCallbacks {
   /** Sends an ARP request or Neighbor Solicitation to `mac`, or to all hosts. Returns `limited` if the rate limit prevents it. */
   resolve(ip: Ip, mac: string | undefined): "sent" | "limited" | "failed"
   /**
-   * Tests whether this node's own link works, by sending ARP or NDP requests for another node's address and for recently seen
-   * neighbors. The caller detects a reply by checking `receivedMs()` afterward.
+   * Tests this node's own link by sending ARP or NDP requests to `nodeAddress` and recent neighbors.
+   * Does not wait for replies.
    */
   testLink(nodeAddress: Ip): void
   /** Returns when the last ARP or NDP packet arrived on the interface. */
   receivedMs(): number
   /**
-   * Returns the earliest time for this interface's next ARP or NDP reachability check. Each call reserves one slot in a rate
-   * limit that all interfaces of the node share.
+   * Reserves a time for the next test of whether ARP or NDP requests reach this node.
+   * All interfaces share one rate limit.
    */
   reserveCheckMs(): number
   /** Sends gratuitous ARP or an unsolicited Neighbor Advertisement. `once` sends one, and `burst` sends a series. */
   announce(ip: Ip, mode: "burst" | "once"): void
-  /** Returns false if the address is in a subnet of another interface, but not of this one. Otherwise returns true. */
+  /** Returns true if the address is in a subnet of this interface, or in no subnet of any interface. */
   isOnLink(ip: Ip): boolean
   /** Returns true if the address is directly reachable through this interface, and through no other interface. */
   isNeighbor(ip: Ip): boolean
@@ -107,16 +107,13 @@ export interface NodeNamesByHeartbeatState {
   readonly silent: readonly string[]
 }
 
-/**
- * The addresses for which this node departs from the layer 2 election result, for example after another node has failed. All sets
- * are empty in normal operation.
- */
+/** The Service addresses that are in a failover, handover or conflict on this node. Normally there are none. */
 export interface IpFailoverState {
   /** The addresses that this node has taken over, because all higher-ranked nodes are down on this segment. */
   readonly taken: ReadonlySet<Ip>
   /**
-   * The addresses that this node has taken over from a failed speaker without sending gratuitous ARP or NDP. That
-   * speaker's node is still up, so existing clients can keep their connections through it. Absent if empty.
+   * The taken-over addresses for which this node delays gratuitous ARP or NDP, to preserve open connections.
+   * Absent if empty.
    */
   readonly unannounced?: ReadonlySet<Ip>
   /** The addresses that this node is elected for, but has stopped announcing because another host announces them. */
@@ -141,7 +138,7 @@ export interface Layer2FailoverCounters {
   readonly probesMissed: number
 }
 
-/** The settings, gossip members, counters and I/O functions that layer 2 failover uses on one network interface. */
+/** The state that failure detection, address takeover and conflict handling share on one network interface. */
 export interface SpeakerLivenessMonitorSharedState {
   readonly host: SpeakerLivenessMonitorCallbacks
   readonly counts: { -readonly [Name in keyof Layer2FailoverCounters]: Layer2FailoverCounters[Name] }
@@ -175,7 +172,7 @@ export type ServiceIpOwnershipEvent =
       readonly reasons: readonly string[]
     }
   | { readonly kind: "yielded"; readonly ip: Ip; readonly to: string; readonly mac: string }
-  /** Another speaker announces an address that this node owns. */
+  /** Another speaker has announced an address that this node also announces. */
   | {
       readonly kind: "contested"
       readonly ip: Ip
@@ -192,7 +189,7 @@ export type ServiceIpOwnershipEvent =
       readonly answer: "defended" | "ceased"
     }
   /**
-   * An address has moved away from this node. Another node now answers ARP or NDP for it, or the wait for one timed
+   * This node has stopped answering ARP and NDP for an address, because another node took over or the handover timed
    * out.
    */
   | {

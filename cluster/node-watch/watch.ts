@@ -1,8 +1,7 @@
 import type { NodeNamesByHeartbeatState } from "../liveness/state.ts"
 
 /**
- * The state of dead node detection. Each speaker probes the next three nodes in name order. If one does not answer, the speaker
- * probes up to 32 nodes, to distinguish a dead node from a network partition. `actors/node-watch/` sends the probes.
+ * A speaker's schedule for the probes that check whether other nodes are alive. `actors/node-watch/` sends the probes.
  */
 export interface NodeLivenessProbeSchedule {
   /** The other nodes, sorted by name. The list starts with the name that follows this node's, and wraps around. */
@@ -56,11 +55,13 @@ export interface UpdatedNodeProbeSchedule {
 /** The timeout of one round of the probes that check whether other nodes are alive. */
 export const nodeLivenessProbeTimeoutMs = 250
 /**
- * The number of nodes that each speaker probes routinely. Each node is thus probed by three speakers. If one of them is
- * restarting, the other two can still confirm a failure.
+ * Each speaker routinely probes this many nodes.
+ * With three, two speakers can confirm a node failure while the third restarts.
  */
 const watchedNodes = 3
-/** The maximum number of nodes that a speaker probes for liveness at a time. This is enough to recognize a network partition. */
+/**
+ * When a node stops answering, a speaker probes up to this many nodes. If many are silent, the network is partitioned.
+ */
 const maxProbed = 32
 /**
  * The minimum pause between rounds of liveness probes is this value times the number of monitored nodes.
@@ -71,10 +72,15 @@ const perNodeMs = 250
 const withHeartbeatsEveryMs = 5_000
 const silenceIntervalMs = 1_000
 /**
- * For the first `forMs` after a node stops answering, the speaker repeats its probes with a pause of only `pauseMs`.
- * This lets the controller confirm the node's failure sooner.
+ * When a node stops answering, the speaker briefly probes it more often, so that the node's failure is confirmed
+ * sooner.
  */
-const newSilence = { forMs: 4_000, pauseMs: 100 }
+const newSilence = {
+  /** How long the speaker probes more often after a node stops answering. */
+  forMs: 4_000,
+  /** The pause between rounds of probes just after a node stops answering. */
+  pauseMs: 100,
+}
 /** Liveness probes slow down once a node has been unresponsive for this long. Kubernetes has noticed the failure by then. */
 const longSilentMs = 60_000
 const longSilenceIntervalMs = 15_000
@@ -95,14 +101,12 @@ export const initialNodeLivenessProbeSchedule: NodeLivenessProbeSchedule = {
   responsive: new Set(),
 }
 
-/**
- * Sets the nodes that this speaker probes to check that they are alive.
- * @param existingNodes All nodes in the cluster. The time of each one's last reply is kept, even if it is not probed.
- */
+/** Sets the nodes that this speaker probes to check that they are alive. */
 export function setNodesToProbeForLiveness(
   schedule: NodeLivenessProbeSchedule,
   ownNodeName: string,
   nodes: readonly string[],
+  /** All nodes in the cluster, including those that this speaker does not probe. */
   existingNodes: ReadonlySet<string>,
 ): NodeLivenessProbeSchedule {
   const sorted = nodes.filter((name) => name !== ownNodeName).toSorted()
@@ -118,6 +122,7 @@ export function setNodesToProbeForLiveness(
     ...schedule,
     others,
     probedAllMs,
+    // Remember when each node last answered, until the node is deleted from the cluster.
     answeredMs: filterTimes(schedule.answeredMs, existingNodes),
     silentSinceMs: filterTimes(schedule.silentSinceMs, probed),
   }
@@ -181,8 +186,8 @@ export function applyNodeLivenessProbeResults(
   const probedAllMs = nodes.length >= Math.min(previous.others.length, maxProbed) ? nowMs : previous.probedAllMs
   const schedule = { ...previous, answeredMs, probedAllMs }
   if (!isThorough || isLate) {
-    // A single unanswered probe does not prove that a node is down, and neither does a timeout while this process was
-    // paused. Before reporting such a node to the controller, probe it again with retries.
+    // One lost probe, or a pause of this process, can make a healthy node look dead.
+    // Probe again before reporting the node.
     const hasNewSilence = silent.some((node) => !previous.silentSinceMs.has(node))
     return {
       schedule,

@@ -1,23 +1,27 @@
 import type { GossipIncarnationTokenBucket, GossipMemberRecord } from "./state.ts"
 
 /**
- * A gossip member refutes a suspicion by raising its 32-bit incarnation number. A forged suspicion with the maximum number could
- * never be refuted. This module therefore limits how fast incarnation numbers may grow.
+ * Limits how fast a gossip member's incarnation number (the version of its state) can grow, so that forged messages
+ * cannot exhaust it.
  */
 
-/** The highest incarnation that is sent or accepted. memberlist would wrap to 0 and then be ignored. */
+/**
+ * The highest incarnation number (the version of a gossip member's state).
+ * The limit keeps the 32-bit number from wrapping to 0.
+ */
 export const maxGossipIncarnationNumber = 0xffff_0000
 /**
  * The highest incarnation number (the version of a node's gossip state) that is accepted when the node's previous
  * number is unknown.
  */
 const maxInitialIncarnation = 0x8000_0000
-/** How fast a gossip incarnation number may grow. At this rate, an attacker needs months to exhaust the 32-bit range. */
+/**
+ * How much the version number of a gossip member's state may grow per second. At this rate, 32 bits last for months.
+ */
 const perSecond = 100
 const burst = 1000
 /**
- * A safety margin for this node's incarnation number (the version of its gossip state). The number stays this far below
- * the highest value that other members accept, so that this node can still raise it to deny a false failure report.
+ * How many increments of its gossip version number this node keeps in reserve, to deny false reports of its failure.
  */
 const reserve = 500
 
@@ -25,8 +29,8 @@ const computeAvailableTokens = ({ incarnationBudget }: GossipMemberRecord, nowMs
   Math.min(burst, incarnationBudget.tokens + ((nowMs - incarnationBudget.atMs) / 1000) * perSecond)
 
 /**
- * Returns how much further a node's incarnation number (the version of its gossip state) may grow after it reaches
- * `incarnation`. The growth is rate-limited.
+ * Returns the token bucket that rate-limits a gossip member's incarnation number.
+ * Each increment of the number costs one token.
  */
 export function updateGossipIncarnationTokenBucket(
   node: GossipMemberRecord | undefined,
@@ -54,6 +58,7 @@ export function computeMaxAcceptedGossipIncarnation(
   const isSelf = memberName === ownNodeName
   if (isFromTrustedSource && !isSelf) return maxGossipIncarnationNumber
   if (!knownMember) return maxInitialIncarnation
+  // A member denies its failure by raising its incarnation number. A forged maximum number would make that impossible.
   const reachable =
     knownMember.incarnation + Math.max(0, computeAvailableTokens(knownMember, nowMs) - (isSelf ? reserve : 0))
   return Math.min(

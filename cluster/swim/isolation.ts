@@ -3,9 +3,8 @@ import { getNodeGossipEndpoint, isAliveOrSuspect } from "./state.ts"
 import { sendWithPiggybackedGossip, setGossipProtocolTimer, type GossipStateMachineContext } from "./step-context.ts"
 
 /**
- * A node that is cut off from the network suspects that all other gossip members have failed. With MetalLB's gossip library,
- * memberlist, the node spreads these suspicions when it reconnects, which moves addresses away from healthy nodes. Troupe
- * discards the unsent suspicions instead, and gives the suspected members more time to show that they are alive.
+ * Handles a node's return from a network outage, during which the node wrongly suspected all other gossip members of
+ * having failed.
  */
 
 /**
@@ -17,6 +16,7 @@ export function recordInboundGossipTraffic(context: GossipStateMachineContext): 
   const silentMs = nowMs - draft.lastReceivedMs
   draft.lastReceivedMs = nowMs
   if (!Number.isFinite(silentMs) || silentMs <= silentIntervals * draft.settings.probeIntervalMs) return
+  // Discard unsent reports of failed members. MetalLB sends them, which moves addresses away from healthy nodes.
   draft.queue = draft.queue.filter(({ isAccusation }) => !isAccusation)
   for (const [name, suspicion] of draft.suspicions) {
     const node = draft.nodes.get(name)

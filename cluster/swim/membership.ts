@@ -55,8 +55,8 @@ export function onGossipMemberAliveMessage(
   const isSelf = message.node === draft.name
   if (isSelf && draft.leaving !== "no") return
   const { addr, vsn = new Uint8Array() } = message
-  // Never forward a protocol version list (`vsn`) of the wrong length. In memberlist 0.5.1, MetalLB's gossip library, a short
-  // list causes a crash, and an empty list breaks later exchanges of the member list.
+  // Reject a message whose version list has the wrong length.
+  // Passing it on could crash MetalLB speakers or break their gossip (memberlist 0.5.1).
   if (vsn.length !== memberlistProtocolVersionBytes.length)
     return rejectGossipMessage(context, "bad-versions", message.node)
   if (addr === undefined || formatGossipNodeAddress(addr) === "")
@@ -165,8 +165,8 @@ export function mergeRemoteMemberList(
   const isRemote = ({ address, port }: GossipIpAndPort): boolean => address === remote?.address && port === remote.port
   const isConfiguredPeer = remote !== undefined && peers.some(isRemote)
   for (const { name, addr, port, meta, incarnation, state, vsn } of nodes) {
-    // An entry of the received member list is verified if it describes the peer that this node connected to.
-    // The entry that describes this node is verified if the list came from a configured peer.
+    // Trust the peer that this node connected to about its own state.
+    // Trust only a configured peer about this node's state.
     const isVerified =
       name === self ? isConfiguredPeer : isRemote(getNodeGossipEndpoint({ addr: addr ?? new Uint8Array(), port }))
     switch (gossipMemberStatesByWireCode[state]) {
@@ -188,7 +188,7 @@ export function mergeRemoteMemberList(
         rejectGossipMessage(
           context,
           "unexpected-message",
-          `a received member list has the unknown state ${state} for node ${name}`,
+          `a member list received by gossip gives node ${name} the unknown state ${state}`,
         )
     }
   }
@@ -204,8 +204,8 @@ function refute(context: GossipStateMachineContext, self: GossipMemberRecord, ac
   adjustOwnGossipHealthScore(context, 1)
   storeNode(context, node)
   const { name, addr, port, meta, vsn, incarnation } = node
-  // Queue this message under the node's IP address, as memberlist does. Under the node's name, it would replace another
-  // queued message about this node.
+  // The broadcast queue holds one message per key.
+  // As in memberlist, use the IP address as the key, to keep other messages about this node.
   broadcast(context, formatGossipNodeAddress(addr), { kind: "alive", node: name, addr, port, meta, vsn, incarnation })
 }
 
@@ -260,8 +260,7 @@ export function rejoinGossipCluster(context: GossipStateMachineContext): void {
 }
 
 /**
- * Adds a new gossip member at a random position in the order in which members are pinged. The member starts in the state `dead`,
- * until the caller applies the `alive` message that introduced it.
+ * Adds a node to the gossip member list, at a random position in the ping order. Returns undefined if the list is full.
  */
 function admit(
   context: GossipStateMachineContext,
@@ -272,8 +271,10 @@ function admit(
 ): GossipMemberRecord | undefined {
   const { draft, random } = context
   const place = draft.ring.length
+  // Limit the size of the gossip member list, because any host can add members if gossip is not encrypted.
   if (place >= Math.min(gossipTableSizeLimits.nodes, gossipTableSizeLimits.unknownMembers + 2 * draft.peers.length))
     return undefined
+  // The state `dead` is a placeholder. The caller then applies the member's `alive` message.
   const node = { name, addr, port, meta, vsn, incarnation: 0, state: "dead" as const, changedMs: -Infinity }
   const swap = place === 0 ? 0 : random.u32() % place
   draft.ring.push(name)

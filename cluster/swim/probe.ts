@@ -129,8 +129,8 @@ export function handleGossipProbeTimeout(context: GossipStateMachineContext): vo
   // If the deadline timer is late by more than one probe interval, this process was paused. Do not suspect the probed node.
   if (nowMs - deadlineMs > draft.settings.probeIntervalMs) return endProbe(context, 1)
   onGossipMemberSuspectMessage(context, { kind: "suspect", node: target, incarnation, from: draft.name })
-  // In an indirect ping, each intermediary sends a nack if the target does not answer. Missing nacks suggest a fault in this
-  // node's own network. Each one worsens this node's health score, and a worse score gives later probes more time.
+  // Members that relay a ping send a nack if it fails.
+  // Missing nacks suggest a local network fault, so lengthen this node's probe timeouts.
   endProbe(context, nacksExpected > 0 ? nacksExpected - nacksReceived : 1)
 }
 
@@ -196,7 +196,7 @@ export function onGossipIndirectPingRequest(
     return rejectGossipMessage(
       context,
       "bad-address",
-      `${from.address} sent an indirect gossip ping with an invalid target address`,
+      `${from.address} asked this node to relay a gossip ping to an invalid address`,
     )
   if (draft.relays.size >= gossipTableSizeLimits.relays)
     return rejectGossipMessage(context, "relays-full", from.address)

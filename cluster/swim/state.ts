@@ -105,11 +105,16 @@ export interface GossipProtocolState extends GossipProtocolConfig {
   readonly seqNo: number
   /** This node's health score, as in memberlist's Lifeguard extension. 0 is healthy, and higher is worse. */
   readonly score: number
-  /**
-   * This node's progress in leaving the gossip cluster. `away` means that the node has left temporarily to reset its incarnation
-   * number. That happens when the number reaches its maximum.
-   */
-  readonly leaving: "no" | "in-progress" | "done" | "away"
+  /** This node's progress in leaving the gossip cluster. */
+  readonly leaving:
+    | "no"
+    | "in-progress"
+    | "done"
+    /**
+     * The version counter of this node's gossip state has run out.
+     * The node has left, and will rejoin with a new counter.
+     */
+    | "away"
   readonly suspicions: ReadonlyMap<string, SuspectedGossipMember>
   /** When this node last received a gossip message. */
   readonly lastReceivedMs: number
@@ -223,10 +228,7 @@ export type GossipProtocolEffect =
 
 export const gossipTableSizeLimits = {
   nodes: maxGossipMembers,
-  /**
-   * The allowance for unexpected members. The member list is limited to twice the number of configured peers, plus this number.
-   * The limit is needed because anyone can add members if gossip is not encrypted.
-   */
+  /** The gossip member list holds at most this many members, plus twice the number of known speakers. */
   unknownMembers: 1024,
   relays: 1024,
   verifications: 1024,

@@ -76,8 +76,8 @@ export function stepGossipStateMachine(
     case "reply":
       recordInboundGossipTraffic(context)
       onGossipTcpReplyOrFailure(context, event.exchange, event.message)
-      // A push/pull reply may list this node as dead, for example after a restart. This node refutes that with a higher
-      // incarnation number. Broadcast the refutation at once, because this node is about to announce its addresses.
+      // If the reply listed this node as dead, tell the other members at once that it is alive.
+      // It is about to announce addresses.
       if (context.draft.incarnation > state.incarnation) sendBroadcasts(context)
       break
     case "no-reply":
@@ -111,8 +111,8 @@ export function stepGossipStateMachine(
 /** Exchanges member lists (push/pull) with each node that was considered dead and is now alive again. */
 function syncWithReturnedNodes(before: GossipProtocolState, context: GossipStateMachineContext): void {
   for (const effect of context.effects) {
-    // A gossip message about a node was rejected because its version (incarnation number) was implausibly high. Ask that node
-    // directly, because such a number is trusted only if it comes from the node itself.
+    // A message about a node had an implausibly high version number.
+    // Fetch the node's state directly, because only that node is trusted.
     if (effect.kind === "refused" && effect.reason === "incarnation-too-high")
       requestFullSyncWithRecoveredMember(context, effect.node ?? "")
     if (effect.kind !== "member-event" || effect.event !== "join") continue

@@ -124,12 +124,15 @@ export function onGossipTcpReplyOrFailure(
 }
 
 /**
- * Merges another node's member list. If the protocol versions are incompatible, returns an error message and merges nothing.
- * `remote` is the other node's endpoint. It is passed only if this node started the push/pull.
+ * Merges another node's gossip member list into this node's.
+ * If the protocol versions are incompatible, only returns an error.
  */
 function mergeTable(
   context: GossipStateMachineContext,
   nodes: readonly GossipPushPullMemberEntry[],
+  /**
+   * The other node's endpoint, if this node opened the connection. The other node is then trusted about its own state.
+   */
   remote?: GossipIpAndPort,
 ): string | undefined {
   const error = checkGossipVersions(context, nodes)
@@ -157,7 +160,7 @@ function checkGossipVersions(
     for (const { name, vsn } of all) {
       const currentVersion = vsn?.[at + 2] ?? 0
       if (currentVersion < lowest || currentVersion > highest)
-        return `node ${name} uses gossip ${label} version ${currentVersion}, but only versions ${lowest} to ${highest} are supported by all live nodes`
+        return `node ${name} uses gossip ${label} version ${currentVersion}, but the live nodes have only versions ${lowest} to ${highest} in common`
     }
   }
   return undefined
@@ -170,7 +173,7 @@ export function setExpectedGossipPeers(context: GossipStateMachineContext, peers
   draft.peers = peers.slice(0, gossipTableSizeLimits.peers)
   draft.failedRounds = 0
   if (!draft.round) return joinMissingGossipPeers(context)
-  // This node is already trying to join other gossip peers. Try the new peers too, instead of up to a minute later.
+  // Add the new gossip peers to the current round of join attempts. The next round could be a minute away.
   const added = listMissingPeers(context).filter((peer) => !known.has(toEndpointKey(peer)))
   const { waiting, expected } = draft.round
   advanceRound(context, { ...draft.round, waiting: [...waiting, ...added], expected: expected + added.length })
@@ -182,7 +185,8 @@ const ROUND_MS = 60_000
 
 export function joinMissingGossipPeers(context: GossipStateMachineContext): void {
   const { draft } = context
-  // While this node is deliberately staying out of the gossip cluster for a while, postpone any attempt to join.
+  // This node has left gossip to reset its version counter.
+  // Do not rejoin until the other members have forgotten the node.
   if (draft.leaving === "away") return setGossipProtocolTimer(context, "join", ROUND_MS)
   if (draft.leaving !== "no" || draft.round) return
   const waiting = listMissingPeers(context)
@@ -207,8 +211,8 @@ function advanceRound(context: GossipStateMachineContext, round: GossipJoinAttem
     if (!peer) break
     waiting = rest
     if (!stillMissing.has(toEndpointKey(peer))) {
-      // This node no longer needs to contact the peer, which has joined gossip or is no longer expected. Count the
-      // attempt as a success, because a failure would schedule a retry.
+      // The peer has already joined gossip, or was removed from the peer list.
+      // Count it as joined, so that no retry is scheduled.
       joined++
       continue
     }

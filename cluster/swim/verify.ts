@@ -17,7 +17,10 @@ import {
 
 type Target = Pick<GossipMemberRecord, "addr" | "port">
 
-/** The grace period for reading a gossip ack that is already in the socket buffer. Node.js runs timers before I/O. */
+/**
+ * The extra wait after a gossip ping times out.
+ * The ack may have arrived unread, because Node.js runs timers before it reads sockets.
+ */
 const readMs = 5
 
 /**

@@ -7,13 +7,14 @@ import type { AnnouncingNodesRecordedInRedis, AnnouncingNodeRecordInRedis } from
 const splitAfterMs = 3000
 
 /**
- * Returns the Redis record of another node that announces the same address, or the newest record if there are several.
- * Ignores a node whose announcement has overlapped with this node's only briefly, as in a normal failover.
+ * Detects a split brain: returns the other node that announces the same address as this node.
+ * If there are several, returns the newest.
  */
 export function findOtherNodeClaimingSameAddress({
   own,
   others,
 }: AnnouncingNodesRecordedInRedis): AnnouncingNodeRecordInRedis | undefined {
+  // Two nodes briefly announce the same address during a normal failover, so ignore short overlaps.
   const rivals = own === undefined ? others : others.filter((other) => computeOverlapMs(own, other) >= splitAfterMs)
   return [...rivals].sort((a, b) => (isNewerAnnouncingNodeRecord(a, b) ? -1 : 1))[0]
 }
@@ -22,8 +23,8 @@ const computeOverlapMs = (a: AnnouncingNodeRecordInRedis, b: AnnouncingNodeRecor
   Math.min(a.renewedMs, b.renewedMs) - Math.max(a.sinceMs, b.sinceMs)
 
 /**
- * Decides which of two nodes keeps an address that both announce, and returns true if `a` does. The node with the
- * higher sequence number (`epoch`) started later, and wins. In a tie, the name that sorts first wins.
+ * Returns true if node `a` began to announce an address later than node `b`.
+ * In a split brain, the later node keeps the address.
  */
 export const isNewerAnnouncingNodeRecord = (
   a: Pick<AnnouncingNodeRecordInRedis, "epoch" | "node">,

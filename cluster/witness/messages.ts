@@ -31,20 +31,25 @@ export interface NodeIdentityForSplitBrainDetection {
 /** A request to read or update the Redis records that say which nodes announce one address. */
 export interface SplitBrainDetectorRedisRequest {
   readonly ip: string
-  /**
-   * - `claim` records in Redis that this node announces the address. To renew a record, pass its sequence number as `epoch`.
-   * - `watch` only reads the records of other nodes.
-   * - `release` deletes this node's record.
-   */
+  /** The operation to perform in Redis. `claim` records that this node announces the address. */
   readonly operation:
-    | { readonly kind: "claim"; readonly epoch?: number }
+    | {
+        readonly kind: "claim"
+        /** The sequence number of the Redis record to renew. Absent for a new record. */
+        readonly epoch?: number
+      }
+    /** Reads from Redis which other nodes announce the address, and writes no record. */
     | { readonly kind: "watch" }
+    /** Deletes the Redis record that says that this node announces the address. */
     | { readonly kind: "release" }
 }
 
 /** The nodes that currently announce one address, according to the Redis server that detects split brains. */
 export interface AnnouncingNodesRecordedInRedis {
-  /** The Redis record that says that this node announces the address. Set only in the response to a `claim` operation. */
+  /**
+   * This node's own entry in the list of nodes that announce the address.
+   * Set only if the request created or renewed the entry.
+   */
   readonly own?: AnnouncingNodeRecordInRedis
   /** The Redis records of the other nodes that announce the address. At most 8 are returned, and none that have expired. */
   readonly others: readonly AnnouncingNodeRecordInRedis[]
@@ -72,12 +77,15 @@ export type SplitBrainDetectorCommand =
       readonly announcedIps: readonly string[]
       readonly withdrawnIps: readonly string[]
     }
-  /** Subscribes an actor to status reports about the split-brain witness store. The actor replaces any previous subscriber. */
+  /**
+   * Asks the split-brain detector to send its status reports to `subscriber`.
+   * The detector has only one subscriber at a time.
+   */
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<SplitBrainDetectorStatusReport> }
 
 /**
- * The status of the split-brain witness, the external store in which nodes record the addresses that they announce. A
- * subscriber receives it at once and after each change.
+ * The status of the detector that finds addresses that two nodes announce at once.
+ * It is sent on subscription and after each change.
  */
 export interface SplitBrainDetectorStatusReport {
   readonly kind: "witness-report"
@@ -86,19 +94,22 @@ export interface SplitBrainDetectorStatusReport {
   readonly up: boolean | undefined
   /** The number of announced addresses that this node has recorded in Redis for split-brain detection. */
   readonly claims: number
-  /** How many of this node's addresses are not checked for split brains, because the node announces too many. */
+  /**
+   * The number of addresses that this node announces beyond the limit of 4096.
+   * Split-brain detection skips these addresses.
+   */
   readonly unclaimed: number
   /**
-   * The addresses that another node announces too, according to Redis. An overlap shorter than `splitAfterMs` does not count.
-   * An address stays listed after this node withdraws it, as long as the other node announces it.
+   * The addresses that both this node and another node announce.
+   * Brief overlaps, as in a normal failover, are not listed.
    */
   readonly conflicts: readonly SplitBrainAddressConflict[]
   readonly counts: SplitBrainDetectorCounters
 }
 
 /**
- * A split brain found in Redis: another node announces the address `ip`. This node either announces `ip` too, or has withdrawn it
- * because of the conflict.
+ * A split brain: this node and another node both announce `ip`.
+ * The conflict lasts until the other node stops, even if this node withdraws.
  */
 export interface SplitBrainAddressConflict {
   readonly ip: string
@@ -106,7 +117,8 @@ export interface SplitBrainAddressConflict {
   readonly macs: readonly string[]
   readonly epoch: number
   /**
-   * The sequence number that Redis gave this node's announcement of the address. Absent if this node has withdrawn it.
+   * A sequence number that shows when this node began to announce the address. Higher is later. Absent if this node has
+   * withdrawn it.
    */
   readonly ownEpoch?: number
 }

@@ -66,8 +66,8 @@ interface SplitBrainDetectorState {
 type Self = ActorContext<SplitBrainDetectorMessage>
 
 /**
- * Records this node's addresses in the split-brain witness, an external store, and reports when another node claims them too.
- * Announcements never wait for the witness. If it is unreachable, only a warning is logged.
+ * Detects when two nodes announce the same address, by listing each node's addresses in Redis.
+ * Announcements never wait for Redis.
  */
 export const splitBrainDetectorActor: Actor<
   SplitBrainDetectorConfig,
@@ -109,12 +109,13 @@ export const splitBrainDetectorActor: Actor<
 }
 
 /**
- * Queues the deletion of this node's Redis records for the addresses that it no longer announces. Cancels a queued deletion if
- * the address is announced again.
+ * Redis lists the addresses that this node announces.
+ * This function queues the removal of those that the node has withdrawn.
  */
 function release(state: SplitBrainDetectorState): SplitBrainDetectorState {
   const { epochs, tracked } = state
   const claimed = new Set(tracked.announcedIps)
+  // Cancel the queued removal of any address that this node announces again.
   const released = new Set([...state.released].filter((ip) => !claimed.has(ip)))
   for (const ip of epochs.keys()) if (!claimed.has(ip)) released.add(ip)
   // Limit the backlog of withdrawn addresses to delete from Redis. Redis expires them within seconds anyway.
@@ -169,7 +170,9 @@ function startExchange(state: SplitBrainDetectorState, context: Self): SplitBrai
   return { ...state, exchanges: number, inFlight: { exchange: number, requests }, isDirty: false }
 }
 
-/** Fails the pending Redis request with a timeout. If no request is pending, sends the next one. */
+/**
+ * Handles the timer that is both the timeout of a pending Redis request and the delay before the next periodic request.
+ */
 function onTimer(state: SplitBrainDetectorState, context: Self): SplitBrainDetectorState {
   if (state.inFlight === undefined) return startExchange(state, context)
   return onFailure(state, `no answer within ${exchangeTimeoutMs} ms`, context)
@@ -190,8 +193,8 @@ function onResponses(
     if (answer === undefined) continue
     const { own } = answer
     if (operation.kind === "release") released.delete(ip)
-    // Redis now lists this node as announcing the address. If this node has stopped announcing it since the request was
-    // sent, schedule the removal of that entry.
+    // This node may have withdrawn the address while Redis was recording it as announced.
+    // If so, queue the record's removal.
     if (operation.kind === "claim" && own !== undefined) {
       if (claimed.has(ip)) epochs.set(ip, own.epoch)
       else released.add(ip)
@@ -228,10 +231,7 @@ function onResponses(
 const isKnown = (conflicts: readonly SplitBrainAddressConflict[], ip: string): boolean =>
   conflicts.some((conflict) => conflict.ip === ip && conflict.ownEpoch !== undefined)
 
-/**
- * Handles a failed request to Redis. This node keeps announcing its addresses. After several failures in a row, it forgets the
- * known address conflicts, because they may be out of date.
- */
+/** Handles a failed request to the Redis server that detects split brains. This node keeps announcing its addresses. */
 function onFailure(state: SplitBrainDetectorState, reason: string, context: Self): SplitBrainDetectorState {
   const { config } = state
   const failuresInARow = Math.min(30, state.failuresInARow + 1)
@@ -247,6 +247,7 @@ function onFailure(state: SplitBrainDetectorState, reason: string, context: Self
   }
   const isExpired = failuresInARow * renewEveryMs >= ttlMs
   const counts = { ...state.counts, failures: state.counts.failures + 1 }
+  // After several failed requests in a row, forget the detected split brains, because they may have ended.
   const conflicts = isExpired ? [] : state.conflicts
   return report({ ...state, inFlight: undefined, failuresInARow, up: false, conflicts, counts }, context)
 }

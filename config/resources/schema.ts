@@ -5,7 +5,10 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
  * source of the CRD, the validation in `check.ts`, and the TypeScript type (`SchemaValueType`).
  */
 
-/** Constraints and documentation of a value. The CRD keeps their order. */
+/**
+ * The OpenAPI keywords that describe and constrain a field.
+ * The generated CRD lists them in the order in which they are given.
+ */
 export interface OpenApiSchemaKeywords {
   readonly description?: string
   readonly default?: string | number | boolean
@@ -70,8 +73,8 @@ export const integerSchema = (details: SchemaDetails = {}): TypedOpenApiSchema<n
 })
 
 /**
- * Returns the schema of a string enum. The TypeScript type is plain `string`: `validateTypesAgainstSchema` checks only types, so
- * a validated value can still be outside the enum.
+ * Returns the schema of a string enum.
+ * Its TypeScript type is `string`, because Troupe's type check accepts values outside the enum.
  */
 export const enumSchema = (
   details: OpenApiSchemaKeywords & Required<Pick<OpenApiSchemaKeywords, "enum">>,

@@ -71,7 +71,7 @@ export const controllerFlags = defineCommandLineFlags([
   {
     name: "ml-secret-name",
     env: "METALLB_ML_SECRET_NAME",
-    help: "Name of the memberlist Secret to create if it is missing. If empty, no Secret is created.",
+    help: "Name of the memberlist Secret, which holds the key that encrypts gossip between speakers. The controller creates the Secret if it is missing. If empty, no Secret is created.",
   },
   { name: "deployment", env: "METALLB_DEPLOYMENT", help: "Name of the Deployment that owns the memberlist Secret." },
   {
@@ -101,12 +101,12 @@ export const controllerFlags = defineCommandLineFlags([
   {
     name: "dead-node-after",
     default: "0s",
-    help: "Time that a node must stay unreachable before it is declared dead, in addition to the 0.5 s that detection takes. Useful for virtual machines that pause during live migration.",
+    help: "Time that the controller waits before it declares an unreachable node dead (see --dead-node-endpoints). Detection takes another 0.5 s. Useful for virtual machines that pause during live migration.",
   },
   {
     name: "dead-node-limit",
     default: 1,
-    help: "Maximum number of nodes that are declared dead at a time. It is capped at a third of the cluster.",
+    help: "Maximum number of nodes that the controller treats as dead at a time (see --dead-node-endpoints). The limit never exceeds a third of all nodes.",
   },
   {
     name: "webhook-mode",
@@ -188,7 +188,7 @@ export const speakerFlags = defineCommandLineFlags([
     alias: "gratuitous-arp-interval",
     default: 0,
     env: "METALLB_GRATUITOUS_ARP_INTERVAL",
-    help: "Interval at which each address is announced again by gratuitous ARP or unsolicited NA. With 0, an address is announced only when it is new on an interface.",
+    help: "Interval at which each address is announced again by gratuitous ARP or unsolicited NA. With 0, an address is announced only when the node starts to answer for it on an interface.",
   },
   {
     name: "layer2-max-packets-per-second",
@@ -214,7 +214,7 @@ export const speakerFlags = defineCommandLineFlags([
   },
   {
     name: "witness-ca-file",
-    help: "PEM file with the CA certificates that verify the Redis server that detects split brains (--witness), if its URL starts with rediss://. If empty, the default CAs of Node.js are used.",
+    help: "PEM file with the CA certificates for TLS connections to Redis. Used if the URL in --witness starts with rediss://. If empty, the default CAs of Node.js are used.",
   },
   {
     name: "witness-prefix",
@@ -244,7 +244,7 @@ export const speakerFlags = defineCommandLineFlags([
   {
     name: "frrk8s-namespace",
     env: "FRRK8S_NAMESPACE",
-    help: "Namespace in which frr-k8s reads FRRConfigurations. If empty, the speaker's namespace is used. If it is set and METALLB_BGP_TYPE is not frr-k8s, the speaker deletes this node's FRRConfiguration there.",
+    help: "Namespace in which frr-k8s reads FRRConfigurations. If empty, the speaker's namespace is used. After a switch to another METALLB_BGP_TYPE, keep this flag set so that the speaker deletes its leftover FRRConfiguration.",
   },
   {
     name: "frrk8s-secret-passthrough",

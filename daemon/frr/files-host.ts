@@ -32,8 +32,7 @@ export interface FrrSidecarOptions {
 /** The BGP backend that configures FRR in a sidecar container of the speaker's Pod. */
 export interface FrrSidecarClient extends FrrBackendApi {
   /**
-   * Sets the raw FRR configuration from the `bgpextras` ConfigMap, which is appended to `frr.conf`. `frr.conf` is not written
-   * until this function has been called, so that a restarted speaker does not remove the raw configuration from FRR.
+   * Sets the user's raw FRR configuration (the `bgpextras` ConfigMap). `frr.conf` is not written before the first call.
    */
   readonly extras: (text: string) => void
   stop(): void
@@ -55,6 +54,10 @@ export function createFrrSidecarClient(options: FrrSidecarOptions): FrrSidecarCl
   const { files, hostname, logLevel, debounceMs, query, log, time } = options
   const listeners = new Set<(status: FrrStatus) => void>()
   let desired: FrrConfiguration | undefined
+  /**
+   * The user's raw text to append to `frr.conf`.
+   * Writes wait until it is known, so that a speaker restart does not remove it.
+   */
   let extras: string | undefined
   /** The FRR configuration that was last written to `frr.conf`. */
   let written: { readonly text: string; readonly configuration: FrrConfiguration } | undefined

@@ -40,7 +40,7 @@ export function signalFrrReloader(pidFile: string): Result<void, string> {
 }
 
 export interface FrrReloadStatus {
-  /** Identifies one FRR reload. It combines the timestamp in the reloader's status file with that file's more precise mtime. */
+  /** An opaque value that changes each time that FRR's reload script writes its status file. */
   readonly written: string
   readonly outcome: "success" | "failure" | "unreadable"
 }
@@ -50,6 +50,7 @@ export function readFrrReloadStatus(file: string): FrrReloadStatus | undefined {
   const text = readOptionalFile(file)
   if (text === undefined) return undefined
   const [, seconds = "", outcome] = /^(\d+) (success|failure)\s*$/.exec(text) ?? []
+  // The timestamp in the status file has only whole seconds. Add the file's mtime to tell two quick reloads apart.
   const written = `${seconds} ${statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0}`
   return { written, outcome: outcome === "success" || outcome === "failure" ? outcome : "unreadable" }
 }

@@ -15,9 +15,7 @@ interface Connection {
 }
 
 /**
- * Limits the connections to one port, in total and per source address. To make room, it closes the oldest idle connection of the
- * source with the most connections. A connection that is still sending its request counts as idle, so that slow clients cannot
- * block others.
+ * Limits the HTTP connections to one port, in total and per source address. At a limit, it closes an idle connection.
  */
 export class HttpConnectionLimiter {
   readonly #limits: HttpConnectionLimits
@@ -61,6 +59,8 @@ export class HttpConnectionLimiter {
   }
 
   #evict(among: readonly Connection[], newest: Connection, reason: "connections" | "connections-of-source"): void {
+    // Close the oldest idle connection.
+    // One that is still sending its request counts as idle, so slow clients cannot block others.
     const { socket } = among.find(({ activeRequests }) => activeRequests === 0) ?? newest
     this.#onRefused(reason)
     socket.destroy()

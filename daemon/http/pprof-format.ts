@@ -1,7 +1,7 @@
 import * as pprof from "pprof-format"
 
 /** One sample of a profile: a call stack and its measured values, such as CPU time. */
-export interface StackSample {
+export interface CallStackSample {
   /** The frames of the call stack, innermost first. */
   readonly frames: readonly StackFrame[]
   /** The measured values, one for each of the profile's value types. */
@@ -17,7 +17,7 @@ export interface StackFrame {
 
 export interface PprofProfile {
   readonly valueTypes: readonly ValueType[]
-  readonly samples: readonly StackSample[]
+  readonly samples: readonly CallStackSample[]
   readonly periodType: ValueType
   readonly period: number
   readonly startNs: bigint

@@ -7,8 +7,8 @@ import type { Socket } from "node:net"
  */
 const maxPerConnection = 2
 /**
- * The maximum number of unfinished requests on one port. Only HTTP/2 clients can reach this limit, because they can send many
- * requests on each of the port's 500 connections.
+ * The maximum number of unfinished requests on one port.
+ * Only HTTP/2 can reach it, because HTTP/1 hits the connection limit first.
  */
 const maxOpen = 1_000
 const maxUnsentBytes = 16 * 1024 * 1024
@@ -56,13 +56,13 @@ export class IncomingHttpRequestQueue {
   reserve(response: ServerResponse, bytes: number): void {
     const open = this.#open.get(response)
     if (open === undefined) return
-    // Abort old, unsent responses until memory use is within the limit. The new response is added to the total only afterwards,
-    // so that it is sent even if it alone exceeds the limit.
+    // Abort the oldest unsent responses until their memory use is within the limit.
     for (const [other, { unsentBytes }] of this.#open) {
       if (this.#unsentBytes <= maxUnsentBytes) break
       if (unsentBytes > 0 && unsentBytes < this.#unsentBytes) this.#drop(other)
     }
     open.unsentBytes = bytes
+    // Count the new response last, so that even a response larger than the memory limit is sent.
     this.#unsentBytes += bytes
   }
 

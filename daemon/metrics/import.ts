@@ -55,7 +55,7 @@ export function exportBgpRouteImportMetrics(
   )
   exporter.gauge(
     "troupe_kernel_rules",
-    "Kernel policy routing rules for routes imported from BGP peers",
+    "Number of policy routing rules that the speaker installed in the kernel for imported BGP routes",
     [],
     toUnlabeledMetricSample(kernel.rules),
   )
@@ -67,7 +67,7 @@ export function exportBgpRouteImportMetrics(
   )
   exporter.gauge(
     "troupe_kernel_changes_failed",
-    "Changes to imported BGP routes and policy routing rules that the kernel rejected",
+    "Number of route and rule changes that the kernel rejected during the latest import of BGP routes",
     [],
     toUnlabeledMetricSample(kernel.failed),
   )

@@ -46,13 +46,13 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
   )
   exporter.gauge(
     "troupe_draining",
-    "1 while this node is being drained for the given cause, otherwise 0",
+    "1 while this node is being drained, otherwise 0. The cause is drain-command, drain-taint, out-of-service or leaving",
     ["cause"],
     drainCauses.map((cause) => [[cause], Number(metrics.ineligibleReason === cause)]),
   )
   exporter.counter(
     "troupe_layer2_handovers_total",
-    "Layer 2 addresses handed over to another node, by outcome (confirmed if that node announced in time, otherwise timeout)",
+    "Layer 2 addresses handed over to another node, by outcome. The outcome is confirmed if the other node announced the address before the deadline, and timeout otherwise",
     ["outcome"],
     toLabeledMetricSamples(metrics.handOvers),
   )
@@ -86,7 +86,10 @@ export function listSpeakerWorkQueueMetrics(metrics: SpeakerMetrics): readonly W
   ]
 }
 
-/** Exports whether layer 2 election policies are in effect, and how many addresses the policy `sticky` keeps on this node. */
+/**
+ * Exports the metrics of the L2Advertisement annotation `election-policy`, which changes how the announcing node is
+ * chosen.
+ */
 function exportPolicyMetrics(exporter: MetricsExporter, { state, claims }: Layer2ElectionPoliciesStatus): void {
   exporter.gauge(
     "troupe_layer2_election_policies",
@@ -109,7 +112,7 @@ function exportLivenessMetrics(
 ): void {
   exporter.counter(
     "troupe_layer2_takeovers_total",
-    "Service addresses that this node took over from a failed node without waiting for gossip, by cause of the failure",
+    "Fast failovers in which this node took over a layer 2 address from a failed node. The reason label tells how the other node failed",
     ["reason"],
     toLabeledMetricSamples(counts.takeovers),
   )
@@ -132,7 +135,7 @@ function exportLivenessMetrics(
     [
       "troupe_layer2_split_brains_total",
       counts.splits,
-      "Split brains detected by this speaker: memberlist gossip reported another speaker as dead, but that speaker was still running and announced an address",
+      "Split brains that this speaker detected: a node that memberlist considers dead was still announcing a layer 2 address",
     ],
     [
       "troupe_layer2_pauses_total",
@@ -143,7 +146,7 @@ function exportLivenessMetrics(
     [
       "troupe_layer2_probes_missed_total",
       counts.probesMissed,
-      "Heartbeat pings that were repeated because no ack arrived in time",
+      "Heartbeat pings that another speaker did not acknowledge in time",
     ],
   ] as const
   for (const [name, count, help] of counters) exporter.counter(name, help, [], toUnlabeledMetricSample(count))

@@ -32,7 +32,7 @@ export function wrapWebhooksWithMetrics(
 
   function addInFlight(path: string, more: 1 | -1): void {
     const now = (inFlight.get(path) ?? 0) + more
-    // Delete the in-flight counter of a URL path that is not a webhook, so that requests for random paths cannot use up memory.
+    // Do not keep counters for unknown URL paths. Otherwise requests for random paths could use up memory.
     if (now === 0 && !requests.has(path)) inFlight.delete(path)
     else inFlight.set(path, now)
   }

@@ -30,7 +30,7 @@ export function exportSplitBrainDetectorMetrics(
   )
   exportGauge(
     "left_addresses",
-    "Addresses that this node stopped announcing because another node also announced them. In such a split brain, the node that announced the address last keeps it. A Redis server records the order",
+    "Addresses that this node stopped announcing because another node also announced them. The Redis server that detects split brains shows that the other node's announcement is newer",
     yielded.length,
   )
   exportCounter(

@@ -13,8 +13,7 @@ const validReactionsToSplitBrain: readonly ReactionToSplitBrain[] = ["report", "
 const redisPasswordEnvVariable = "TROUPE_WITNESS_PASSWORD"
 
 /**
- * Returns a client for the witness, the Redis server that detects split brains, or undefined if none is configured. The
- * client connects on first use.
+ * Sets up split-brain detection from the `--witness` flags. Returns undefined if they name no Redis server.
  * @throws {UserError} if a flag is invalid.
  */
 export function configureSplitBrainDetection(
@@ -33,6 +32,7 @@ export function configureSplitBrainDetection(
   const prefix = flags.text("witness-prefix")
   const address = parseRedisUrl(text, { prefix })
   if (!address.ok) throw new UserError(address.error)
+  // Read the password and CA files for each new Redis connection, because they may appear late or change.
   const open = async () => {
     // A trailing newline is not part of the password.
     const password =
@@ -47,10 +47,7 @@ export function configureSplitBrainDetection(
   return { store: openLazily(address.value.displayUrl, open), onSplit }
 }
 
-/**
- * Returns a client for Redis, where speakers record their addresses to detect split brains. The client connects on first use.
- * After each failure it reconnects and rereads the password and CA files, because they may appear late or change.
- */
+/** Returns a Redis client that connects on first use, and connects again after each failure. */
 function openLazily(
   displayUrl: string,
   open: () => Promise<RedisClientForSplitBrainDetection>,

@@ -12,8 +12,8 @@ import type { RedisConnectionOptions } from "./address.ts"
 
 const addressesPerScript = 64
 /**
- * The TTL of the Redis counter that gives each new announcer of an address a higher number, so that the newest node
- * wins a split brain. The TTL is long, because a node that is cut off from Redis may still use an old number.
+ * The TTL of an address's sequence counter in Redis.
+ * It is long, so that the counter does not restart while old numbers are in use.
  */
 const counterTtlMs = 30 * 24 * 3600 * 1000
 const connectWithinMs = 2000
@@ -85,9 +85,12 @@ function buildScriptArguments(
   { node, macs, ttlMs }: NodeIdentityForSplitBrainDetection,
   queries: readonly SplitBrainDetectorRedisRequest[],
 ) {
+  // Each address has two Redis keys: a hash with one record per node, and a counter that numbers new records.
   const keys = queries.flatMap(({ ip }) => [`${prefix}claims:${ip}`, `${prefix}epoch:${ip}`])
   const operations = queries.map(({ operation }) => {
+    // 0 tells the Lua script to create this node's record. A sequence number renews it, and restores a lost counter.
     if (operation.kind === "claim") return operation.epoch ?? 0
+    // -1 tells the Lua script only to read the records. -2 tells it to delete this node's record.
     return operation.kind === "watch" ? -1 : -2
   })
   const args: (string | number)[] = [node, macs.join(" "), ttlMs, counterTtlMs, ...operations]

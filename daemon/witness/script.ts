@@ -1,14 +1,6 @@
 /**
  * The Lua script that atomically records in Redis which nodes announce which addresses.
- *
- * Each address has two Redis keys. The first is a hash with one record per node, in the form
- * `epoch:since:renewed:MACs`. The second is a counter that gives each new record a higher sequence number (epoch).
- *
- * Each address also has one argument, which selects the operation:
- * - 0 creates this node's record.
- * - A positive number renews the record that has this epoch. It also restores the counter if Redis has lost it.
- * - -1 only reads the records.
- * - -2 deletes this node's record.
+ * A record has the form `epoch:since:renewed:MACs`.
  */
 export const redisAddressClaimLuaScript = `
 local node, macs, ttl, counterTtl = ARGV[1], ARGV[2], tonumber(ARGV[3]), ARGV[4]

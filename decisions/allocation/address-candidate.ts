@@ -10,16 +10,13 @@ export interface PreviousIpOwner {
 /** The result of probing an address on the network. */
 export type AddressConflictProbeResult = { readonly kind: "free" } | { readonly kind: "conflict"; readonly mac: string }
 
-/**
- * The reasons why a pool should avoid assigning an address. All fields are absent if nothing is known about the address.
- * - `retention`: the address is kept for the Service that last had it.
- * - `knownUse`: something else, such as a node, has the same address.
- * - `probe`: the result of an ARP or NDP probe, which may show that another host has the address.
- */
+/** The facts about an address that may keep a pool from assigning it. An ordinary free address has none. */
 export interface AddressReservation {
+  /** The Service that last had the address. The address is reserved for that Service. */
   readonly retention?: PreviousIpOwner
   /** A sentence that says what else uses the IP address, such as "10.0.0.1 is also the address of node n1". */
   readonly knownUse?: string
+  /** The result of an ARP or NDP probe, which shows whether another host uses the address. */
   readonly probe?: AddressConflictProbeResult
 }
 
@@ -31,19 +28,16 @@ export interface CandidateAddressForAllocation extends AddressReservation {
   readonly address: Ip
 }
 
-/**
- * Sorts addresses by their suitability for a Service, best first:
- * 1. The Service's own previous address.
- * 2. Free addresses.
- * 3. Addresses that other Services have released, earliest release first.
- * 4. Addresses that are also used by something else, such as a node.
- */
+/** Compares two addresses as choices for a Service. Returns a negative number if `a` is the better choice. */
 export function compareIpsByAllocationPreference(
   serviceKey: ServiceKey,
   a: AddressReservation,
   b: AddressReservation,
 ): number {
+  // The Service's own former address is best.
+  // Next come free addresses, then those that other Services released, oldest first.
   const getRank = ({ retention }: AddressReservation) =>
     retention?.service === serviceKey ? -2 : (retention?.releasedAtMs ?? -1)
+  // An address that something else uses, such as a node, is always the worst choice.
   return Number(a.knownUse !== undefined) - Number(b.knownUse !== undefined) || getRank(a) - getRank(b)
 }

@@ -23,10 +23,11 @@ export function findIpsTakenByNodesAndBgpPeers(resources: MetallbConfigResources
   }
   for (const { name, internalIPs, externalIPs = [] } of nodes)
     addUse(uses, [...internalIPs, ...externalIPs], (ip) => `${ip} is also the address of node ${name}`)
-  // Node objects have no netmasks, so guess the nodes' subnets from the pools. A pool CIDR counts as a node subnet if the CIDR
-  // contains a node's address and is at least as large as a /24 (IPv4) or /64 (IPv6).
+  // Find the network and broadcast addresses of the nodes' subnets.
+  // Node objects have no netmasks, so guess from the pools' CIDRs.
   for (const subnet of pools.flatMap(({ spec }) => spec.addresses.flatMap((text) => parsePrefix(text) ?? []))) {
     const { family, length, text } = subnet
+    // Assume that a CIDR is a whole node subnet if it is at least a /24 (IPv6: /64) and contains a node's address.
     if (length > (family === "ipv4" ? 24 : 64)) continue
     if (!nodes.some(({ internalIPs }) => internalIPs.some((ip) => prefixContains(subnet, ip)))) continue
     const { first, last } = getPrefixBounds(subnet)

@@ -23,13 +23,16 @@ export type IpAssignOrReleaseRequest = PoolAllocationRequest | { readonly kind: 
 export type PoolAllocationRequest = AddressAssignmentOptions & {
   readonly pool: string
   readonly terms: AddressSharingConstraints
-  /** For a dual-stack Service that uses two pools, the name of the second pool. The Service keeps its address there. */
+  /**
+   * The pool of a dual-stack Service's other address, if that is a different pool.
+   * This request does not release that address.
+   */
   readonly otherPool?: string
 } & (
     | { readonly kind: "assign"; readonly addresses: readonly Ip[] }
     /**
-     * Assigns the lowest free address of each IP family in `families`. Fails if one of these families has no free address.
-     * The new addresses are assigned in addition to those in `keep`.
+     * Assigns the lowest free address of each listed IP family, or fails if a family has none.
+     * `keep` lists existing addresses to retain.
      */
     | { readonly kind: "take"; readonly families: readonly IpFamily[]; readonly keep: readonly Ip[] }
   )
@@ -52,16 +55,14 @@ export function handlePoolAllocationRequest(
     : allocator.take(request.terms, request.families, request.keep, request)
 }
 
-/**
- * Returns all addresses that a Service has after a pool has assigned `newAddresses` to it. These are the new addresses,
- * plus the existing address from the second pool if a dual-stack Service uses two pools.
- */
+/** Returns all addresses that a Service has after a pool has assigned `newAddresses` to it. */
 export function mergeNewAddressesIntoAssignment(
   before: AddressAssignmentGroupedByPool | undefined,
   request: PoolAllocationRequest,
   newAddresses: readonly Ip[],
 ): AddressAssignmentGroupedByPool {
   const { pool, terms, otherPool } = request
+  // The new addresses replace the old ones. Only a dual-stack Service's address from a second pool stays.
   const byPool = new Map([...(before?.byPool ?? [])].filter(([name]) => name === otherPool)).set(pool, newAddresses)
   return { terms, byPool, addresses: [...byPool.values()].flat() }
 }
@@ -99,8 +100,8 @@ export class IpAllocationTable {
   }
 
   /**
-   * Marks a Service's existing addresses as assigned. Does nothing unless every address belongs to a pool.
-   * A pool's refusal, such as for a conflict with another Service, is silently ignored.
+   * Marks a Service's existing addresses as assigned. Does nothing if one is outside all pools. Errors, such as
+   * conflicts, are ignored.
    */
   adopt({ terms, addresses: all }: AddressAssignment): void {
     let otherPool = ""
@@ -128,8 +129,8 @@ export class IpAllocationTable {
   }
 
   /**
-   * Replaces the pools. A Service keeps its assigned addresses if the new pools contain them, even if a pool was renamed. The
-   * reservations that were passed to `reserve` are cleared.
+   * Replaces the pools, and clears their lists of addresses to avoid.
+   * Services keep their addresses if the new pools contain them.
    */
   reconfigure(pools: ReadonlyMap<string, ValidatedAddressPool>): void {
     const before = [...this.#assignments.values()]

@@ -50,8 +50,8 @@ export function* assignSpecificAddresses(
     ([{ name }, own]) => ({ kind: "assign", pool: name, terms, addresses: own }) as const,
   )
   const [first, second] = parts
-  // If the addresses come from two pools, first check with a dry run that the second pool accepts its address. Otherwise a
-  // refusal by the second pool would require undoing the assignment in the first.
+  // An assignment from two pools must not succeed halfway.
+  // Check that the second pool would accept before changing the first.
   const requests =
     first === undefined || second === undefined
       ? parts
@@ -77,14 +77,14 @@ export const getFallbackAddressesOfExhaustedPool = (
   allocationError.kind === "pool-exhausted" ? allocationError.fallback : undefined
 
 /**
- * Assigns the best of `candidates` as a last resort, even if the addresses are reserved for another Service.
+ * Assigns the best of `candidates`, even if it is reserved for another Service.
  * Returns undefined if there are no candidates.
- * @param candidates The choices, each with one address per IP family.
- * @param alreadyAssigned The addresses that the Service already has and keeps.
  */
 export function* assignBestFallbackAddresses(
   context: ServiceIpAllocationInputs,
+  /** The choices for the Service, each with one address per IP family. */
   candidates: readonly (readonly CandidateAddressForAllocation[])[],
+  /** The addresses that the Service already has and keeps. */
   alreadyAssigned: readonly Ip[] = [],
 ): AddressAllocationCoroutine<GrantedAddressesOrError | undefined> {
   const { key } = context.service
@@ -102,9 +102,8 @@ export function* assignBestFallbackAddresses(
 }
 
 /**
- * Assigns one address of each IP family from the named pools, in addition to those in `alreadyAssigned`.
- * If no address is free, takes one that is reserved for another Service. The last resort is an address with a known
- * conflict, such as a node's address.
+ * Assigns a Service one address of each IP family from the named pools.
+ * The Service also keeps the addresses in `alreadyAssigned`.
  */
 export function* assignAddressesFromPools(
   context: ServiceIpAllocationInputs,
@@ -117,6 +116,8 @@ export function* assignAddressesFromPools(
   if (only !== undefined && names.length === 1) {
     const response = yield { kind: "take", pool: only, terms, families, keep: alreadyAssigned }
     if (response.ok) return ok({ addresses: response.value, pool: only })
+    // If the pool has no free address, use one that is reserved for another Service or, failing that, one with a known
+    // conflict.
     const fallback = getFallbackAddressesOfExhaustedPool(response.error)
     if (fallback === undefined) return response
     return (yield* assignBestFallbackAddresses(context, [fallback], alreadyAssigned)) ?? response
@@ -144,9 +145,8 @@ export function* assignAddressesFromPools(
 }
 
 /**
- * Wraps an address allocation to add two checks of each new address, if its pool enables them. The address
- * must not be excluded from the pool, and an ARP or NDP probe must show that no other host uses it.
- * Returns the error `probe-pending` if an address has yet to be probed.
+ * Runs an address allocation, and makes the pools refuse new addresses that are excluded or that another host already
+ * uses.
  */
 export function* withAddressConflictChecks<T>(
   context: ServiceIpAllocationInputs,
@@ -164,6 +164,7 @@ export function* withAddressConflictChecks<T>(
       }
     }
     const response = yield request
+    // Stop the allocation if an ARP or NDP probe must first check that the address is unused.
     if (!response.ok && response.error.kind === "probe-pending") return response
     step = allocation.next(response)
   }

@@ -76,22 +76,21 @@ function* assignRequested(
 function listFamilyOptions(family: IpFamilyOrDualStack, { ipFamilyPolicy, ipFamilies }: ParsedService): FamilyOptions {
   if (family !== "dual") return [[family]]
   if (ipFamilyPolicy === "RequireDualStack") return [["ipv4", "ipv6"]]
-  // The API server rejects a single-stack Service that has cluster IPs of both families.
+  // This case cannot occur: the API server never gives a SingleStack Service cluster IPs of both families.
   if (ipFamilyPolicy !== "PreferDualStack") return []
   const primary: IpFamily = ipFamilies[0] === "IPv6" ? "ipv6" : "ipv4"
   return [["ipv4", "ipv6"], [primary], [primary === "ipv4" ? "ipv6" : "ipv4"]]
 }
 
-/**
- * Gives the Service back at least one of its previous addresses, if possible. The address must be in a pool that the Service
- * requests. If the Service requests no pool, the address must be in a pool that can auto-assign to the Service.
- */
+/** Gives a Service its former addresses back, if possible. Returns undefined if none of them can be assigned. */
 function* restoreRetained(
   context: ServiceIpAllocationInputs,
   names: readonly string[],
   options: FamilyOptions,
 ): AddressAllocationCoroutine<AddressesGrantedToService | undefined> {
   const { service, pools, hints, reasons } = context
+  // If the Service requests pools, only those qualify.
+  // Otherwise, any pool that can auto-assign to the Service qualifies.
   const isEligible = (pool: ValidatedAddressPool) =>
     names.length > 0 ? names.includes(pool.name) : canPoolAutoAssignToService(pool, service)
   const usable = pickFirstAddressPerIpFamily(
@@ -100,8 +99,8 @@ function* restoreRetained(
       const pool = findPoolContainingAddresses(pools, [address])
       const use = hints.knownUses?.get(address)
       if (pool !== undefined && isEligible(pool) && use === undefined) return true
-      // Record why the Service cannot get its former address back. Skip an address that is still in the Service's
-      // status, because that reason was recorded earlier.
+      // Record why the Service cannot get this address back.
+      // If the Service's status still lists the address, the reason is already recorded.
       if (!parseServiceStatusAddresses(service).includes(address))
         reasons.push({
           kind: "not-restored",
@@ -162,8 +161,7 @@ function* chooseFromAnyPool(
   for (const tier of [pinned, open])
     for (const families of options)
       for (const { name: pool } of tier) {
-        // Skip these IP families if better ones are available.
-        // Skip a pool that is already known to have no free address, only reserved or conflicting ones.
+        // Skip IP family combinations that have been ruled out, and pools that are already known to be full.
         if (!acceptable.includes(families) || offers.has(pool)) continue
         const response = yield { kind: "take", pool, terms, families, keep: [] }
         if (response.ok)
@@ -172,8 +170,8 @@ function* chooseFromAnyPool(
         const addresses = getFallbackAddressesOfExhaustedPool(response.error)
         if (addresses === undefined) continue
         offers.set(pool, { addresses, families })
-        // Prefer taking an address that is reserved for another Service to giving this Service fewer IP families.
-        // This does not apply if the address is known to be in use.
+        // If a full pool has addresses that are merely reserved for other Services,
+        // use them rather than drop an IP family.
         if (addresses.every(({ knownUse }) => knownUse === undefined))
           acceptable = options.slice(0, options.indexOf(families) + 1)
       }

@@ -70,11 +70,11 @@ export function needsAddressAssignedConditionUpdate(
   wanted: ServiceCondition | undefined,
   isWaitingForFreeAddress: boolean,
 ): boolean {
-  // Do not update the Service just to say that its new address is being checked for conflicts. That takes only seconds.
+  // Checking a new address for conflicts takes only seconds, so do not report the check in the Service's status.
   if (wanted?.reason === refusalReason["probe-pending"]) return false
   const present = conditions?.[addressAssignedConditionType]
-  // Do not add the condition to a Service that has all its addresses. Otherwise a migration from MetalLB would rewrite
-  // every Service.
+  // Add a missing `AddressAssigned` condition only if an address is lacking.
+  // Otherwise migrating from MetalLB would update every Service.
   if (present === undefined) return wanted !== undefined && (wanted.status !== "True" || isWaitingForFreeAddress)
   if (wanted === undefined) return true
   return (["status", "reason", "message"] as const).some((field) => present[field] !== wanted[field])
@@ -123,7 +123,7 @@ function buildUnassigned(
     return { status: "False", reason: refusalReason[last.error.kind], message: problem }
   if (last?.kind === "no-pools" || last?.kind === "no-cluster-ips" || last?.kind === "dual-stack-needs-two-cluster-ips")
     return { status: "False", reason: unservable[last.kind], message: describeAllocationReason(last) }
-  // The only remaining case: the Service's IP families could not be determined from its cluster IPs.
+  // The Service's IP families could not be determined from its cluster IPs.
   return { status: "Unknown", reason: "UnknownFamily", message: problem }
 }
 

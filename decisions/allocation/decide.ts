@@ -27,7 +27,7 @@ import type { AddressAllocationHints } from "./reservations.ts"
 import { findPoolContainingAddresses } from "./pool-index.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
-/** The address pools, with a method that answers allocation requests synchronously. */
+/** An in-memory model of the address pools that answers allocation requests synchronously. */
 type InMemoryPoolAllocator = Pick<IpAllocationTable, "pools" | "handle">
 
 /**

@@ -57,12 +57,18 @@ export interface ServiceIpAllocationInputs {
   readonly events: UnsentServiceEvent[]
 }
 
-/** Queues a Kubernetes Event of type Warning. The Event is dropped if the allocation leaves the Service unchanged. */
+/**
+ * Queues a Warning Event for the Service.
+ * To avoid repeats, Events are sent only if the reconcile updates the Service object.
+ */
 export function addKubernetesWarningEvent(context: ServiceIpAllocationInputs, reason: string, message: string): void {
   context.events.push({ type: "Warning", reason, message })
 }
 
-/** Queues a Kubernetes Event of type Normal. The Event is sent only if the address allocation changes the Service. */
+/**
+ * Queues a Normal Event for the Service.
+ * To avoid repeats, Events are sent only if the reconcile updates the Service object.
+ */
 export function addKubernetesNormalEvent(context: ServiceIpAllocationInputs, reason: string, message: string): void {
   context.events.push({ type: "Normal", reason, message })
 }
@@ -82,7 +88,7 @@ export function warnAboutAddressConflicts(
 export const getNormalizedLoadBalancerIps = ({ ingress }: ParsedService): readonly string[] =>
   ingress.filter(({ ip }) => ip !== "").map(({ ip }) => parseIp(ip) ?? "<nil>")
 
-/** Completes the result of an address allocation with the Service's annotations, status condition and Events. */
+/** Builds the final allocation decision for a Service: its addresses, annotations, status condition and Events. */
 export function buildAllocationDecisionWithReasons(
   { service, pools, reasons, events }: ServiceIpAllocationInputs,
   result: DesiredServiceAddresses,

@@ -12,7 +12,8 @@ export interface PendingServiceStatusWrite {
   /** True once the API server has accepted the write. */
   readonly isWritten: boolean
   /**
-   * The Service's known `resourceVersion` values from before this write. A cached Service with any of them is stale.
+   * The `resourceVersion` values that the Service had before the pending status write.
+   * A cached copy with one of them is stale.
    */
   readonly basedOn: readonly string[]
   /**
@@ -26,14 +27,11 @@ export interface PendingServiceStatusWrite {
 export const getIngressIps = ({ ingress }: ParsedService): readonly string[] =>
   ingress.map(({ ip }) => ip).filter((ip) => ip !== "")
 
-/**
- * Returns true if the cached `service` does not show `pendingWrite` yet. This is the case if either of these holds:
- * - The Service's `resourceVersion` predates the write.
- * - The API server has not accepted the write yet, and the status still has the old addresses.
- */
+/** Returns true if the cached Service does not show the controller's status write yet. */
 export function isServiceStatusWritePending(pendingWrite: PendingServiceStatusWrite, service: ParsedService): boolean {
   if (pendingWrite.uid !== service.uid) return false
   if (pendingWrite.basedOn.includes(service.resourceVersion)) return true
+  // Until the API server accepts the write, even a newer version of the Service can still have the old addresses.
   return (
     !pendingWrite.isWritten &&
     pendingWrite.baseIngresses.some((base) => isDeepStrictEqual(getIngressIps(service), base))
@@ -60,15 +58,13 @@ export const isCachedServiceVersionStale = (
   cachedService: ParsedService,
 ): boolean => pendingWrite?.basedOn.includes(cachedService.resourceVersion) === true
 
-/**
- * Returns the status to write to a Service after an allocation, or undefined if no write is needed.
- * - `serviceAfterLastWrite` is `cachedService` with the controller's last status write applied.
- * - `isCacheStale` is true if `cachedService` predates the controller's last status write.
- */
+/** Returns the status to write to a Service after an address allocation, or undefined if no write is needed. */
 export function buildDesiredServiceStatus(
   cachedService: ParsedService,
+  /** The cached Service with the controller's last status write applied. */
   serviceAfterLastWrite: ParsedService,
   outcome: AllocationDecision,
+  /** True if the cached Service is older than the controller's last status write. */
   isCacheStale: boolean,
 ): DesiredServiceStatus | undefined {
   const hasDecidedPool = Object.hasOwn(outcome.annotations, allocatedFromPoolAnnotation)

@@ -46,12 +46,13 @@ interface AddressUsers {
 export interface AddressAssignmentOptions {
   /** If true, the pool returns the result without changing anything. */
   readonly dryRun?: boolean
-  /**
-   * If set, the pool refuses an address that is excluded (`troupe.dev/exclude`) or that another host already uses.
-   * - `except` lists the addresses to accept without this check.
-   * - `requireProbe` also refuses an address until an ARP or NDP probe has shown that it is unused.
-   */
-  readonly checkNew?: { readonly except: readonly Ip[]; readonly requireProbe: boolean }
+  /** If set, the pool refuses an address that is excluded (`troupe.dev/exclude`) or that another host already uses. */
+  readonly checkNew?: {
+    /** The addresses that the pool accepts without checking for exclusions or conflicts. */
+    readonly except: readonly Ip[]
+    /** If true, the pool refuses an address until an ARP or NDP probe has shown that it is unused. */
+    readonly requireProbe: boolean
+  }
 }
 
 interface Block extends AddressRange {
@@ -114,18 +115,19 @@ export class PoolAllocator {
   }
 
   /**
-   * Assigns the lowest free address of each IP family, searching the pool's ranges in order. The Service also keeps the
-   * addresses in `keep`. Returns an error if a family has no free address. The error's `fallback` may suggest last-resort
-   * addresses, such as one that is reserved for another Service.
+   * Assigns the lowest free address of each IP family, searching the pool's ranges in order.
+   * Fails if a family has no free address.
    */
   take(
     terms: AddressSharingConstraints,
     families: readonly IpFamily[],
+    /** The addresses that the Service already has and keeps. */
     keep: readonly Ip[] = [],
     options: AddressAssignmentOptions = {},
   ): Result<readonly Ip[], AddressAllocationError> {
     const before = this.#assignments.get(terms.key)
-    this.release(terms.key) // Release the Service's addresses temporarily, so that they can be chosen again.
+    // Release the Service's own addresses during the search, so that the search treats them as free.
+    this.release(terms.key)
     const found = families.flatMap((family) => this.#findLowest(terms, family) ?? [])
     const refusal = found.length < families.length ? this.#buildExhaustedRefusal(terms, families) : undefined
     if (before !== undefined) this.#record(before.terms, before.addresses)
@@ -218,8 +220,8 @@ export class PoolAllocator {
   }
 
   /**
-   * Updates the index that finds the addresses that Services can share. `sharing` is the `allow-shared-ip` annotation
-   * of the Services on `address`. If it is empty, the address cannot be shared and is removed from the index.
+   * Updates an address's entry in the index of shareable addresses.
+   * The index is keyed by `allow-shared-ip` value and Pod selector.
    */
   #reindex(
     address: Ip,
@@ -234,6 +236,7 @@ export class PoolAllocator {
     }
     used.sharing = sharing
     used.backend = backend
+    // Without an `allow-shared-ip` annotation, the address cannot be shared.
     if (sharing === "") return
     const terms = getTermsKey(used)
     this.#shared.set(terms, (this.#shared.get(terms) ?? new Set<Ip>()).add(address))

@@ -16,15 +16,15 @@ export type AddressAllocationError =
       readonly cause: "namespace" | "labels"
       readonly allocation: PoolServiceAllocationPolicy
     }
-  /**
-   * The Service cannot share an address with the Services in `others`. The `cause` is one of:
-   * - `key`: their `allow-shared-ip` annotations differ or are missing.
-   * - `pods`: they may send traffic to different Pods, because their traffic policies or selectors differ.
-   */
+  /** The Service cannot share an address with the other Services that already use it. */
   | {
       readonly kind: "sharing-conflict"
       readonly service: ServiceKey
       readonly others: readonly ServiceKey[]
+      /**
+       * `key`: the Services lack a common `allow-shared-ip` annotation.
+       * `pods`: their traffic policies or selectors differ.
+       */
       readonly cause: "key" | "pods"
     }
   | { readonly kind: "port-in-use"; readonly address: Ip; readonly port: string; readonly holder: ServiceKey }
@@ -35,8 +35,8 @@ export type AddressAllocationError =
       readonly wanted: readonly IpFamily[]
       readonly free: readonly IpFamily[]
       /**
-       * Addresses to assign as a last resort, one per requested IP family. At least one of them is reserved for another
-       * Service, or conflicts with another host.
+       * The best addresses left in the full pool, one per requested IP family.
+       * Some are reserved or have a known conflict.
        */
       readonly fallback?: readonly CandidateAddressForAllocation[]
     }
@@ -235,7 +235,7 @@ export function describeAllocationReason(reason: AllocationReason): string {
     case "not-probed":
       return reason.cause === "timed-out"
         ? `${reason.address} was assigned without a conflict probe because no speaker returned a result in time`
-        : `before the controller assigns ${reason.address}, it checks by ARP or NDP that no other host uses the address. This prediction omits that check`
+        : `before the controller assigns ${reason.address}, it checks by ARP or NDP that no other host uses the address. That check has not run, so the actual address may differ`
     case "family-not-added":
       return `cannot assign additional IP in PreferDualStack: ${describeAddressAllocationError(reason.refusal)}`
     case "not-assigned":

@@ -25,7 +25,7 @@ export function getRequestedPools(service: ParsedService): readonly string[] {
   return text === "" ? [] : [text]
 }
 
-/** Returns true if the Service may use two pools: it requests two addresses, requests two pools, or already uses two pools. */
+/** Returns true if a dual-stack Service is allowed to take its IPv4 and IPv6 addresses from different pools. */
 export const mayTakeDualStackIpsFromTwoPools = (service: ParsedService): boolean =>
   getValidRequestedAddresses(service).length === 2 ||
   getRequestedPools(service).length === 2 ||
@@ -61,19 +61,18 @@ export function parseRequestedAddresses(service: ParsedService): Result<readonly
   return family.ok ? ok(addresses) : family
 }
 
-/**
- * Returns true if a PreferDualStack Service with one address should get a second. Unlike MetalLB, it returns false if the Service
- * has only one cluster IP or requests an address. In those cases, the next reconcile would remove the second address again.
- */
+/** Returns true if a PreferDualStack Service that has one address should also get an address of the other IP family. */
 export function canAddSecondIpFamily(service: ParsedService, addresses: readonly string[]): boolean {
+  // Unlike MetalLB, require two cluster IPs and no requested address.
+  // Otherwise the next reconcile would remove the new address.
   if (addresses.length !== 1 || service.clusterIPs.length !== 2 || !prefersDualStack(service)) return false
   const requested = parseRequestedAddresses(service)
   return requested.ok && requested.value.length === 0
 }
 
 /**
- * Returns true if a PreferDualStack Service has two addresses and requests only one of them. Troupe then keeps the requested
- * address, whereas MetalLB removes both.
+ * Returns true if a PreferDualStack Service now requests only one of its two addresses.
+ * Troupe keeps that one; MetalLB releases both.
  */
 export const isDroppingOneIpOfDualStackPair = (
   service: ParsedService,

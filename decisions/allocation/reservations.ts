@@ -19,11 +19,13 @@ export interface AddressAllocationHints {
   /** The Service's previous, current or requested addresses that are also used by something else, such as a node. */
   readonly knownUses?: AddressConflictDescriptionsByIp
   /**
-   * Applies to pools that probe new addresses for conflicts by ARP or NDP. Absent in a simulated allocation.
-   * - `required`: a new address must be probed before it is assigned.
-   * - `timed-out`: no speaker returned a probe result in time, so the address is assigned without one.
+   * Whether a new address must pass an ARP or NDP conflict probe, in pools that enable such probes.
+   * Absent in simulations.
    */
-  readonly probing?: "required" | "timed-out"
+  readonly probing?:
+    | "required"
+    /** No speaker returned a probe result in time, so the address is assigned without one. */
+    | "timed-out"
 }
 
 /**
@@ -42,12 +44,14 @@ export class AddressReservationTracker {
   }
 
   /**
-   * Records addresses that are in use without having been assigned from a pool, so that pools avoid them. Each call
-   * replaces the previous list from the same `source`.
-   * @param source A Service's `namespace/name` for addresses such as its cluster IPs, or `configuration` for the
-   *   addresses of nodes and BGP peers.
+   * Records addresses that pools should avoid, such as node addresses and cluster IPs.
+   * Replaces the earlier list from the same source.
    */
-  setKnownUses(source: string, uses: AddressConflictDescriptionsByIp | undefined): void {
+  setKnownUses(
+    /** The owner of the addresses: a Service's `namespace/name`, or `configuration` for nodes and BGP peers. */
+    source: string,
+    uses: AddressConflictDescriptionsByIp | undefined,
+  ): void {
     const previous = this.#usesBySource.get(source)
     if (isDeepStrictEqual(previous, uses)) return
     for (const address of previous?.keys() ?? []) {
@@ -65,8 +69,8 @@ export class AddressReservationTracker {
   }
 
   /**
-   * Forgets the addresses in use by Services that no longer exist, such as their cluster IPs.
-   * @param services The Services that still exist.
+   * Stops avoiding the addresses of deleted Services, such as their cluster IPs.
+   * `services` lists the Services that still exist.
    */
   pruneKnownUses(services: ReadonlySet<ServiceKey>): void {
     for (const source of this.#usesBySource.keys())
@@ -89,8 +93,8 @@ export class AddressReservationTracker {
   }
 
   /**
-   * Returns true if the Service is waiting for an address, and the pool of its former address no longer exists. Returns
-   * false if the Service requests a specific address.
+   * Returns true if a Service has no address, requests no specific one, and last had an address from a pool that is now
+   * missing.
    */
   isRetainedPoolMissing(service: ParsedService, pools: Pools): boolean {
     const [address] = this.retention.records.get(service.key)?.addresses ?? []
@@ -100,7 +104,7 @@ export class AddressReservationTracker {
     )
   }
 
-  /** Marks every address that pools should avoid as changed, so that newly created pools receive the complete list. */
+  /** Marks all address reservations as changed, so that newly created pools receive the complete list. */
   markAllChanged(): void {
     for (const map of [this.retention.byAddress, this.#sourcesByAddress, this.#probes])
       for (const address of map.keys()) this.#changed.add(address)

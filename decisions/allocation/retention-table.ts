@@ -32,11 +32,13 @@ export class ServiceIpReservationTable {
   readonly #replacements = new Map<ServiceKey, { readonly addresses: readonly Ip[]; readonly sinceMs: number }>()
   readonly #onChange: (address: Ip) => void
 
-  /**
-   * `retentionMs` is how long to remember a released address. If it is 0, no address is ever remembered.
-   * `onChange` is called for an address whenever its entry in `byAddress` may have changed.
-   */
-  constructor(retentionMs: number, onChange: (address: Ip) => void) {
+  /** Creates an empty table of each Service's current or former addresses. */
+  constructor(
+    /** How long a released address stays reserved for its former Service. 0 turns reservations off. */
+    retentionMs: number,
+    /** Called whenever the reservation of an address may have changed. */
+    onChange: (address: Ip) => void,
+  ) {
     this.retentionMs = retentionMs
     this.#onChange = onChange
   }
@@ -67,6 +69,8 @@ export class ServiceIpReservationTable {
     )
     if (orphaned.length === 0) this.#replacements.delete(key)
     else this.#replacements.set(key, { addresses, sinceMs: this.#replacements.get(key)?.sinceMs ?? nowMs })
+    // List the addresses from a deleted pool first, so that the Service can get them back if the pool is recreated
+    // soon.
     this.#set(key, { addresses: [...orphaned, ...addresses] })
   }
 
@@ -81,24 +85,24 @@ export class ServiceIpReservationTable {
   }
 
   /**
-   * Imports another controller's changes to the ConfigMap that stores each Service's most recent addresses. Skips the
-   * Services that this controller knows to have an address now.
-   * @param base The ConfigMap's previous content.
-   * @param stored The ConfigMap's new content.
+   * Imports changes from the ConfigMap that stores each Service's last addresses.
+   * `base` is its old content, and `stored` its new content.
    */
   merge(base: IpReservationsByService, stored: IpReservationsByService, nowMs: number): void {
     for (const key of new Set([...base.keys(), ...stored.keys()])) {
       const [current, record] = [this.#records.get(key), stored.get(key)]
       const isHeld = current !== undefined && current.releasedAtMs === undefined
+      // If the Service currently has addresses, this controller's own record takes precedence over the ConfigMap.
       if (isHeld || isDeepStrictEqual(base.get(key), record)) continue
-      // Another controller wrote this record. Mark its addresses as released until the Service is seen to use them.
+      // The Service may no longer exist, so import its addresses as released.
+      // They count as assigned once the Service is seen with them.
       this.#set(key, record && { ...record, releasedAtMs: Math.min(record.releasedAtMs ?? nowMs, nowMs) })
     }
   }
 
   /**
-   * Forgets the former addresses of Services once their reservations expire. If the remaining records do not fit into
-   * their ConfigMap, drops more of them, starting with the addresses that were released first.
+   * Deletes expired address reservations.
+   * If the rest exceed the size limit of their ConfigMap, also deletes the oldest ones.
    */
   prune(nowMs: number): void {
     for (const [key, { addresses, sinceMs }] of this.#replacements) {

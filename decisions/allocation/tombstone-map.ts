@@ -1,7 +1,6 @@
 /**
- * A Map that stays fast when the same keys are deleted and added repeatedly. In V8's Map, each deletion leaves a tombstone in the
- * hash chain, which slows lookups in a large map. This class instead sets a deleted key to undefined, and removes such keys once
- * they make up half of the map.
+ * A Map that stays fast when the same keys are deleted and added repeatedly.
+ * A large built-in Map slows down in that case.
  */
 export class MapOptimizedForFrequentDeletes<K, V extends object | string | true> {
   readonly #slots = new Map<K, V | undefined>()
@@ -23,6 +22,7 @@ export class MapOptimizedForFrequentDeletes<K, V extends object | string | true>
   /** Removes a key. Returns false if the key was absent. */
   delete(key: K): boolean {
     if (!this.has(key)) return false
+    // Keep the key for now. In V8, each real deletion leaves a tombstone in the hash chain, which slows lookups.
     this.#slots.set(key, undefined)
     this.#size--
     if (this.#slots.size > minSlots && this.#slots.size > 2 * this.#size) this.#compact()

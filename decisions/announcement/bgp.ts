@@ -91,6 +91,7 @@ export function decideBgpAnnouncement(
     return withhold("noLocalEndpoints", { rule: "no-local-endpoints" })
   }
   if (serving.length === 0) return withhold("noEndpoints", { rule: "no-endpoints" })
+  // A node with only terminating endpoints keeps advertising, as in MetalLB, unless another node can take the traffic.
   const readyOn = hasLocalTrafficPolicy(service) ? findReplacementNode(serving, advertisements, view) : undefined
   if (readyOn !== undefined) return withhold("noLocalEndpoints", { rule: "only-terminating-endpoints", readyOn })
 
@@ -111,8 +112,8 @@ export function decideBgpAnnouncement(
 }
 
 /**
- * If this node has only terminating endpoints, returns another node that advertises the Service and has a ready endpoint.
- * The caller withdraws this node's routes if a node is returned. Otherwise this node keeps advertising, as in MetalLB.
+ * If all of this node's endpoints are terminating, returns another node that advertises the Service and has a ready
+ * endpoint.
  */
 function findReplacementNode(
   serving: readonly EndpointSliceEntry[],
@@ -164,10 +165,11 @@ function canOverlap(a: BGPAdvertisement, b: BGPAdvertisement, pool: ValidatedAdd
 }
 
 /**
- * Returns the first pair of overlapping BGPAdvertisements whose LOCAL_PREF values differ. Configuration validation does not catch
- * all such pairs, because it skips advertisements with Service selectors.
+ * Finds two BGPAdvertisements that set different LOCAL_PREF values for the same route, and returns their names and
+ * values.
  */
 function findLocalPrefConflict(overlapping: readonly Pair[]): readonly [LocalPref, LocalPref] | undefined {
+  // Configuration validation can miss this conflict, because it skips BGPAdvertisements with Service selectors.
   const found = overlapping.find(([a, b]) => a.localPref !== b.localPref)
   if (found === undefined) return undefined
   const [a, b] = found
@@ -217,7 +219,7 @@ export function describeBgpAnnouncementReason(reason: BgpAnnouncementReason): st
     case "no-local-endpoints":
       return "externalTrafficPolicy is Local and this node has no ready endpoint"
     case "only-terminating-endpoints":
-      return `externalTrafficPolicy is Local, all endpoints on this node are terminating, and ${reason.readyOn} has a ready one`
+      return `externalTrafficPolicy is Local and all endpoints on this node are terminating. ${reason.readyOn} is preferred because it has a ready endpoint`
     case "no-endpoints":
       return "the Service has no ready endpoint"
     case "advertised":

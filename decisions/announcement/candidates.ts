@@ -36,19 +36,16 @@ export type ReasonNodeCannotBeLayer2Leader =
 export interface Layer2LeaderElectionInputs {
   /** The addresses that the elected node announces. The election hashes the first address with each node's name to rank nodes. */
   readonly ips: readonly [Ip, ...Ip[]]
-  /** All L2Advertisements that select the Service, even those that exclude this node. All speakers thus use the same list. */
+  /**
+   * All L2Advertisements that select the Service, on any node.
+   * Every speaker needs the same list to elect the same node.
+   */
   readonly advertisements: readonly L2Advertisement[]
   /** The endpoints per node. Undefined unless `externalTrafficPolicy` is Local. */
   readonly local: LocalEndpointCounts | undefined
-  /**
-   * The number of endpoints on each node, used to prefer nodes with local endpoints in the election. Empty while any
-   * MetalLB speaker runs, because all speakers must elect the same node.
-   */
+  /** The endpoint counts that make the layer 2 election prefer nodes with a local endpoint of the Service. */
   readonly preferred: Pick<NodePreferencesForLayer2Election, "local">
-  /**
-   * The node that has one of the Service's addresses as its own node IP. Only that node can be elected. Undefined while
-   * any MetalLB speaker runs, because MetalLB does not have this rule.
-   */
+  /** The node whose own IP address is also an address of the Service. No other node may announce the Service. */
   readonly owner: string | undefined
   readonly policies: ServiceLayer2ElectionPolicies | undefined
   readonly view: ClusterStateSeenBySpeaker
@@ -56,10 +53,7 @@ export interface Layer2LeaderElectionInputs {
 
 /** The inputs of the single layer 2 election that is held for all Services that share an address. */
 export interface ServicesSharingOneIp {
-  /**
-   * All addresses of the Services that share an IP, including any unshared address of the other IP family. The election
-   * ranks nodes by a hash of the first address and the node's name.
-   */
+  /** Every IPv4 and IPv6 address of these Services. The layer 2 election hashes the first address to rank the nodes. */
   readonly ips: readonly [Ip, ...Ip[]]
   /** The `namespace/name` of the first few Services that share the address, sorted. They are used only in messages. */
   readonly services: readonly ServiceKey[]
@@ -85,9 +79,13 @@ export function buildLayer2LeaderElectionInputs(
 ): Layer2LeaderElectionInputs {
   const local =
     shared?.local ?? (hasLocalTrafficPolicy(service) ? countLocalEndpoints([{ service, endpoints }]) : undefined)
+  // MetalLB's speakers lack this preference for local endpoints.
+  // Skip it while one runs, so that all speakers elect the same node.
   const preferred = local === undefined || view.mixedRing === true ? {} : { local }
   const { policies } = mergeL2AdvertisementElectionPolicies(advertisements, view.election)
   const all = shared?.ips ?? ips
+  // Find the nodes whose own IP is a Service address.
+  // MetalLB lacks this rule, so it is ignored while a MetalLB speaker runs.
   const owners = advertisements.flatMap(({ nodeAddresses }) => all.flatMap((ip) => nodeAddresses?.get(ip) ?? []))
   return {
     ips: all,
@@ -121,10 +119,7 @@ export const findAdvertisementIncompatibleWithIpSharing = (
     ? advertisements.find(({ serviceSelectors }) => serviceSelectors.length > 0)
     : undefined
 
-/**
- * Returns the sorted names of the nodes that a layer 2 election considers. A node needs a Node object or gossip membership.
- * If `shortlist` is set, only the nodes on that list are considered.
- */
+/** Returns the sorted names of the nodes that take part in a layer 2 election. */
 export function listNodesInLayer2Election(
   view: ClusterStateSeenBySpeaker,
   gossipMembers: ReadonlySet<string> | "off",
@@ -133,6 +128,7 @@ export function listNodesInLayer2Election(
   const names =
     shortlist?.nodes ??
     [...new Set([...view.nodes.keys(), ...(gossipMembers === "off" ? [] : gossipMembers), view.nodeName])].sort()
+  // Keep only the nodes that have a Node object or are in the gossip member list.
   return names.filter(
     (name) => view.nodes.has(name) || (gossipMembers !== "off" && (gossipMembers.has(name) || name === view.nodeName)),
   )
@@ -157,11 +153,12 @@ export function findReasonLiveNodeCannotBeLayer2Leader(
   const reason = findNodeExclusion(node, context)
   const { speakers } = context.view
   if (reason !== undefined || typeof speakers === "string" || !hasLostLink(node, context)) return reason
-  // This candidate's link to the address's network is down. Exclude it only if another candidate's link is up, because
-  // an announcement on some other interface is better than none.
+  // This node's link to the Service's network is down.
+  // Exclude the node from the election only if another node has a working link.
   const hasAlternative = speakers
     .values()
     .some((other) => findNodeExclusion(other, context) === undefined && !hasLostLink(other, context))
+  // If no node has a working link, announcing on another interface is better than not announcing.
   return hasAlternative ? "link-down" : undefined
 }
 
@@ -216,7 +213,7 @@ export function describeElectionExclusion(reason: ReasonNodeCannotBeLayer2Leader
   if (typeof reason === "object") return describeNodeSubnetMismatch(reason)
   switch (reason) {
     case "not-a-member":
-      return "the node has no speaker that memberlist gossip reports as alive"
+      return "the node's speaker is not running or not reachable, according to memberlist"
     case "not-covered":
       return "no L2Advertisement selects both this node and the Service"
     case "no-local-endpoint":
@@ -226,7 +223,7 @@ export function describeElectionExclusion(reason: ReasonNodeCannotBeLayer2Leader
     case "link-down":
       return "the node's link to the network of the Service's address is down"
     case "drain-unsupported":
-      return "the node's speaker does not support `troupe drain`, and cannot take addresses over from a drained node"
+      return "the node's speaker does not support `troupe drain`, and another node is being drained"
     case "network-unavailable":
     case "exclude-label":
     case "out-of-service":
@@ -237,7 +234,7 @@ export function describeElectionExclusion(reason: ReasonNodeCannotBeLayer2Leader
   }
 }
 
-/** Drops each L2Advertisement with the election policy `subnet-aware`, unless this node's subnets contain the Service's IPs. */
+/** Filters out the `subnet-aware` L2Advertisements if a Service IP is outside this node's subnets. */
 export function dropAdvertisementsIfIpIsOutsideNodeSubnets(
   advertisements: readonly L2Advertisement[],
   electionInputs: Layer2LeaderElectionInputs,

@@ -17,9 +17,12 @@ export interface ClusterStateSeenBySpeaker {
   readonly speakers: ReadonlySet<string> | "off" | "unknown"
   /** The nodes with a speaker, alive or not, according to gossip or the speaker Pods. If absent, any Node may have a speaker. */
   readonly speakerNodes?: ReadonlySet<string>
-  /** True if at least one running speaker is MetalLB's, not Troupe's. Layer 2 elections then use only MetalLB's rules. */
+  /** True if the gossip member list includes a MetalLB speaker. Troupe then elects nodes exactly as MetalLB does. */
   readonly mixedRing?: boolean
-  /** The links that each node reports as down, by node name. Absent if no link is down or if any MetalLB speaker is running. */
+  /**
+   * The network links that are down, by node name.
+   * Absent if all links are up, or while a MetalLB speaker runs: MetalLB elects nodes regardless of their links.
+   */
   readonly downLinks?: ReadonlyMap<string, DownInterfacesAndUnreachableSubnets>
   /** Nodes that no BGPPeer selects. Absent if there are none, or if there is no BGPPeer. */
   readonly nodesWithoutPeer?: ReadonlySet<string>
@@ -35,10 +38,7 @@ export interface ClusterStateSeenBySpeaker {
   readonly withoutDrainSupport?: ReadonlySet<string>
   /** True while this speaker shuts down. */
   readonly leaving?: boolean
-  /**
-   * True if the speaker computes its place in line for each layer 2 address, so that it can take over quickly when the
-   * nodes ahead of it fail.
-   */
+  /** True if fast failover is on. The speaker then works out in advance when it must take over each layer 2 address. */
   readonly hasFailoverRanks?: boolean
   /** Inputs for layer 2 election policies. Absent if no L2Advertisement sets a policy, or if no gossip data is available. */
   readonly election?: GossipDataForLayer2Election

@@ -25,19 +25,17 @@ export function selectLinkFailuresToGossip(
   return interfaces.length + subnets.length === 0 ? undefined : { interfaces, subnets }
 }
 
-/**
- * Returns true if a node has lost its link to the network of `ip`. `interfaces` are those that the L2Advertisements allow.
- * The link is lost in either case:
- * - An allowed interface in the subnet of `ip` is down, and no other link reaches that subnet.
- * - The allowed interfaces are listed by name, and all of them are down.
- */
+/** Returns true if a node has lost its link to the network of `ip`. */
 export function isLinkDownForAddress(
   ip: Ip,
+  /** The interfaces that the L2Advertisements allow. */
   interfaces: "all" | readonly string[],
   down: DownInterfacesAndUnreachableSubnets,
 ): boolean {
   const tags = interfaces === "all" ? undefined : interfaces.map(hashInterfaceName)
+  // The link is lost if the L2Advertisements name specific interfaces and all of them are down.
   if (tags?.every((tag) => down.interfaces.includes(tag)) === true) return true
+  // The link is also lost if an allowed interface is down and no other interface reaches the address's subnet.
   return down.subnets.some((subnet) => {
     const prefix = parsePrefix(subnet.prefix)
     return prefix !== undefined && prefixContains(prefix, ip) && tags?.includes(subnet.interface) !== false

@@ -9,7 +9,10 @@ export interface RankedElectionCandidate {
   readonly unserved?: number
   /** The number of Services with `externalTrafficPolicy: Local` that have only terminating endpoints on the node. Absent means 0. */
   readonly terminating?: number
-  /** Set if the node asks to keep an address that it already announces (no failback). The highest number wins. */
+  /**
+   * The sequence number of the node's claim to keep announcing the address (no failback).
+   * The newest claim has the highest number and wins.
+   */
   readonly claim?: number
   /** The node's rank under the `spread` election policy, which balances addresses across nodes. 0 is best. */
   readonly place?: number
@@ -22,22 +25,24 @@ export interface RankedElectionCandidate {
 /** The criteria that Troupe adds to MetalLB's layer 2 election. They take precedence over MetalLB's own ranking of nodes. */
 export interface NodePreferencesForLayer2Election {
   readonly local?: LocalEndpointCounts
-  /** The nodes that ask to keep announcing the address (policy `sticky`), each with a sequence number. The highest wins. */
+  /**
+   * The nodes that claim to be announcing the address, each with its claim's sequence number. The newest claim wins.
+   */
   readonly claims?: ReadonlyMap<string, number>
   readonly spread?: readonly string[]
 }
 
 /**
- * Ranks the nodes that can announce an address. The first one is the leader. Without `extraCriteria`, the order is the same as in
- * MetalLB, so MetalLB's and Troupe's speakers elect the same node. Removing a node other than the leader does not move the
- * address.
+ * Ranks the nodes that can announce an address, best first. The first node is the leader, which announces the address.
  */
 export function rankElectionCandidates(
   nodes: Iterable<string>,
   ip: Ip,
   getScore: (node: string) => number,
+  /** Troupe's own ranking criteria. Without them, the order is the same as in MetalLB, so both elect the same node. */
   extraCriteria: NodePreferencesForLayer2Election = {},
 ): readonly RankedElectionCandidate[] {
+  // Nodes are scored independently, so removing a node other than the leader does not move the address.
   return [...new Set(nodes)]
     .map((node) => toRankedElectionCandidate(node, ip, getScore(node), extraCriteria))
     .sort(compareElectionCandidates)
@@ -67,20 +72,18 @@ export function toRankedElectionCandidate(
   return ranked
 }
 
-/**
- * Orders the candidates of a layer 2 election, best first. The criteria, from most to least important:
- * 1. The node has endpoints for the Services with `externalTrafficPolicy: Local`.
- * 2. The node claimed the address most recently (the `sticky` policy, which prevents failback).
- * 3. The node is chosen to balance the addresses across nodes (the `spread` policy).
- * 4. The node has the highest sum of L2Advertisement preference weights.
- * 5. The node has the lowest hash of node name and address.
- */
+/** Compares two nodes in a layer 2 election, so that the better node sorts first. */
 export const compareElectionCandidates = (a: RankedElectionCandidate, b: RankedElectionCandidate): number =>
+  // Prefer the node with endpoints for more of the Services that have `externalTrafficPolicy: Local`.
   (a.unserved ?? 0) - (b.unserved ?? 0) ||
   (a.terminating ?? 0) - (b.terminating ?? 0) ||
+  // Prefer the node that most recently claimed the address. This prevents failback (the `sticky` election policy).
   (b.claim ?? 0) - (a.claim ?? 0) ||
+  // Prefer the node that keeps the number of addresses per node even (the `spread` election policy).
   (a.place ?? Number.MAX_SAFE_INTEGER) - (b.place ?? Number.MAX_SAFE_INTEGER) ||
+  // Prefer the node with the higher sum of L2Advertisement preference weights.
   b.score - a.score ||
+  // Break ties by the hash of the node name and the address.
   (a.digest < b.digest ? -1 : 1)
 
 /** Returns MetalLB's election hash: the SHA-256 of `<node>#<ip>` in hexadecimal. */

@@ -1,6 +1,6 @@
 import type { ReasonNodeCannotBeLayer2Leader } from "./candidates.ts"
 import type { Layer2AnnouncementReason } from "./layer2-reasons.ts"
-import { isIneligibleNodeStillReachable, type ReasonNodeCannotAnnounce } from "./node-eligibility.ts"
+import { canKeepAnsweringArpNdpDuringHandover, type ReasonNodeCannotAnnounce } from "./node-eligibility.ts"
 
 /** A node in a layer 2 election. If the node cannot be elected, this includes the reason. */
 export interface NodeLayer2ElectionEligibility {
@@ -30,14 +30,16 @@ export function selectLayer2LeaderCandidates(
       : electLeaderAmong([...eligible, ...drained.keys()])
   const drainReason = first === undefined ? undefined : drained.get(first)
   if (first === undefined || drainReason === undefined) return { candidates: eligible, reasons: listExclusions() }
-  // If no speaker would take over, the drained node keeps the address, unless that node is out of service.
-  if (incompatibleNodes.length === eligible.length && isIneligibleNodeStillReachable(drainReason)) {
+  // If no eligible speaker supports draining, none would take over.
+  // The drained node then keeps the address, if it can still answer.
+  if (incompatibleNodes.length === eligible.length && canKeepAnsweringArpNdpDuringHandover(drainReason)) {
     return {
       candidates: [first],
       reasons: [...listExclusions(first), { rule: "drain-waits", node: first, for: incompatibleNodes }],
     }
   }
-  // Exclude the nodes that run MetalLB's speaker. They still expect the drained node to announce the address.
+  // Record that speakers without drain support, such as MetalLB's, cannot be elected.
+  // They expect the drained node to keep the address.
   const unsupported = incompatibleNodes.map(
     (node): Layer2AnnouncementReason => ({ rule: "candidate-excluded", node, reason: "drain-unsupported" }),
   )
@@ -47,7 +49,7 @@ export function selectLayer2LeaderCandidates(
   }
 }
 
-/** Returns true for the reasons to exclude a node from a layer 2 election that MetalLB's speakers do not know about. */
+/** Returns true if a node is ineligible for a reason that only Troupe checks. MetalLB would still elect such a node. */
 const isIgnoredByMetallb = (reason: ReasonNodeCannotBeLayer2Leader | undefined): reason is ReasonNodeCannotAnnounce =>
   // MetalLB's speakers do not know that a node is drained or out of service.
   reason === "drain-taint" || reason === "drain-command" || reason === "out-of-service"

@@ -23,7 +23,7 @@ export const isEndpointReady = (endpoint: EndpointSliceEntry): boolean => endpoi
 
 /** Per-node endpoint counts for the Services that share one address and have `externalTrafficPolicy: Local`. */
 export interface LocalEndpointCounts {
-  /** The number of Services on the address that have `externalTrafficPolicy: Local`. */
+  /** How many of the Services that share the IP address have `externalTrafficPolicy: Local`. */
   readonly services: number
   /** For each node with a serving endpoint: how many Services have a serving endpoint there, and how many have a ready one. */
   readonly byNode: ReadonlyMap<string, { readonly serving: number; readonly ready: number }>

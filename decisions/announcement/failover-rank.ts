@@ -24,16 +24,16 @@ export interface OwnPositionInLayer2FailoverOrder {
   readonly interfaces: "all" | readonly string[]
   /** The nodes that rank before this node in the election, best first. Nodes without a speaker are omitted. */
   readonly ahead: readonly string[]
-  /** Set if this node ranks too low in the layer 2 election to be a failover standby for the address. */
+  /** Set if so many nodes would take over the address before this node that this node does not act as a standby. */
   readonly isDistant?: true
   /**
-   * By node name, the interfaces on which each higher-ranked node would announce the address.
-   * A node that would use all its interfaces has no entry.
+   * The interfaces that the L2Advertisements allow on each node that precedes this node in the failover order.
+   * No entry means all interfaces.
    */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
   /**
-   * Additional nodes that a speaker with outdated gossip data would rank above this node in the layer 2 election.
-   * For example, that speaker may not know yet that one of these nodes is drained.
+   * The nodes that precede this node in the failover order only according to outdated gossip, such as a node that was
+   * just drained.
    */
   readonly aheadWithStaleGossip?: readonly string[]
   /**
@@ -52,8 +52,8 @@ export const maxStandbyNodesPerAddress = 4
 export const maxDeadSpeakersInFailoverOrder = 16
 
 /**
- * Computes this node's rank in the election as if all speakers were alive. Fast failover uses the rank to choose the node that
- * takes over before gossip has detected a failure. Returns undefined if this node is not a candidate.
+ * Computes this node's position in the order in which nodes take over a Service's addresses.
+ * Returns undefined if this node is not eligible.
  */
 export function computeOwnPositionInFailoverOrder(
   service: ParsedService,
@@ -66,6 +66,7 @@ export function computeOwnPositionInFailoverOrder(
   const { ips: all, layer2Ips: ips = all, layer2 } = decisions
   const me = view.nodeName
   const [first, ...others] = ips
+  // Fast failover needs this position in advance, because it acts before gossip detects a failure.
   const election = layer2.reasons.find((reason) => reason.rule === "election")
   const { speakers } = view
   if (first === undefined || speakers === "unknown" || speakers === "off") return undefined
@@ -94,16 +95,17 @@ export function computeOwnPositionInFailoverOrder(
   const getScore = (node: string) => computeNodePreferenceScore(node, advertisements)
   const rank = (criteria: NodePreferencesForLayer2Election, among = eligible): readonly string[] =>
     rankElectionCandidates(among, election.ip, getScore, { ...preferred, ...criteria }).map(({ node }) => node)
-  // Rank all eligible nodes, including those that gossip reports as dead. Such a node may only be cut off from gossip,
-  // and may still announce the address.
+  // Include the nodes that gossip reports as dead in the failover order.
+  // They may still be running and announcing the address.
   const elected = election.candidates.map(({ node }) => node)
   const canReuseElection = view.withoutDrainSupport === undefined && eligible.length === elected.length
   const order = canReuseElection ? elected : rank(precedence)
   const inElection = listAhead(order, me, speakers)
-  // Build the election preferences as seen by a speaker that has lost contact with this node.
-  // That speaker has not received this node's request to keep the address.
+  // A speaker that has lost contact with this node does not know that this node announces the address.
+  // Reproduce that speaker's ranking criteria.
   const withoutOwnClaim: NodePreferencesForLayer2Election = omitUndefined({
-    // Keep only the first preferred node. The others depend on which nodes are up, and speakers may disagree on that.
+    // Use only the first node that load balancing (`spread`) picks for the address.
+    // Later picks vary with the nodes that each speaker sees as alive.
     spread: spread?.slice(0, 1),
     claims: claims && new Map([...claims].filter(([node]) => node !== me)),
   })

@@ -12,16 +12,16 @@ export type Layer2AnnouncementReason =
   | { readonly rule: "members-unknown" }
   | { readonly rule: "candidate-excluded"; readonly node: string; readonly reason: ReasonNodeCannotBeLayer2Leader }
   /**
-   * A drained node keeps announcing, because all other candidates (`for`) run MetalLB or an older Troupe.
-   * Those speakers cannot see the drain, so they would not take over.
+   * A drained node keeps announcing the address.
+   * The nodes in `for` would not take over, because their speakers lack drain support.
    */
   | { readonly rule: "drain-waits"; readonly node: string; readonly for: readonly string[] }
   | { readonly rule: "no-candidates" }
   /** The Service shares an address with other Services, so one election covers them all. `services` names up to five others. */
   | { readonly rule: "shared-address"; readonly services: readonly string[] }
   /**
-   * The elected node has no local endpoint for this Service. This happens if several Services share an address, and no eligible
-   * node has an endpoint for every one of those Services.
+   * The node that announces a shared address has no endpoint for this Service.
+   * No eligible node has endpoints for all Services that share the address.
    */
   | { readonly rule: "leader-lacks-endpoint"; readonly leader: string; readonly services: readonly string[] }
   | { readonly rule: "election"; readonly ip: Ip; readonly candidates: readonly RankedElectionCandidate[] }

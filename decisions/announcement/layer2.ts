@@ -20,7 +20,7 @@ import { hasLocalTrafficPolicy, listEndpointNodes, listServingEndpoints } from "
 import { mergeAdvertisementInterfaces, areAllWantedInterfacesMissing } from "./interfaces.ts"
 import type { Layer2AnnouncementReason } from "./layer2-reasons.ts"
 import {
-  isIneligibleNodeStillReachable,
+  canKeepAnsweringArpNdpDuringHandover,
   isCausedByNodeDrain,
   type ReasonNodeCannotAnnounce,
   findNodeIneligibleReason,
@@ -45,10 +45,7 @@ export type Layer2AnnouncementDecision =
   /** Gossip has not reported which speakers are alive yet, so no election is possible. The previous decision stays in effect. */
   | { readonly kind: "undecided" }
 
-/**
- * Decides whether this node answers ARP and NDP for a Service. If it does not, the reason is the first requirement that is not
- * met. The election uses all advertisements that select the Service, so that all speakers compute the same candidates.
- */
+/** Decides whether this node answers ARP and NDP for a Service, and returns the decision with its reasons. */
 export function decideLayer2Announcement(
   service: ParsedService,
   ips: readonly [Ip, ...Ip[]],
@@ -61,6 +58,7 @@ export function decideLayer2Announcement(
   const serving = listServingEndpoints(endpoints)
   if (serving.length === 0) return withhold("notOwner", { rule: "no-endpoints" })
 
+  // Include the L2Advertisements that select only other nodes, so that all speakers compute the same candidates.
   const advertisements = selectL2AdvertisementsForService(service, poolAdvertisements)
   if (advertisements.length === 0) {
     return withhold("noMatchingAdvertisement", { rule: "no-advertisement-selects-service" })
@@ -147,12 +145,12 @@ export function findNodeToHandAddressTo(
   if (leader === undefined || leader === nodeName) return undefined
   const own = verdict.reasons.find((reason) => reason.rule === "candidate-excluded" && reason.node === nodeName)
   if (own?.rule !== "candidate-excluded") return leader
-  return isIneligibleReason(own.reason) && isIneligibleNodeStillReachable(own.reason) ? leader : undefined
+  return isIneligibleReason(own.reason) && canKeepAnsweringArpNdpDuringHandover(own.reason) ? leader : undefined
 }
 
 /**
- * Returns true if the node was excluded from a layer 2 election because it is drained.
- * The out-of-service taint and a speaker shutdown also count as drains.
+ * Returns true if a layer 2 election excluded the node only because the node is drained, out of service, or stopping
+ * its speaker.
  */
 export function isNodeIneligibleOnlyBecauseOfDrain(
   { reasons }: DecisionWithReasons<Layer2AnnouncementDecision, Layer2AnnouncementReason>,

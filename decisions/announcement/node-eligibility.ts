@@ -57,7 +57,7 @@ export const isCausedByNodeDrain = (reason: ReasonNodeCannotAnnounce): boolean =
   reason !== "network-unavailable" && reason !== "exclude-label"
 
 /** Returns true if a node that is excluded from announcing for `reason` can still answer ARP and NDP until another takes over. */
-export const isIneligibleNodeStillReachable = (reason: ReasonNodeCannotAnnounce): boolean =>
+export const canKeepAnsweringArpNdpDuringHandover = (reason: ReasonNodeCannotAnnounce): boolean =>
   reason !== "network-unavailable" && reason !== "out-of-service"
 
 /** Maps each reason why a node may not announce Services to the reason that is logged for the withdrawal. */

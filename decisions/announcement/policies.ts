@@ -7,19 +7,22 @@ import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix
 import type { NodePreferencesForLayer2Election, RankedElectionCandidate } from "./election.ts"
 import type { IpToNodeAssignment } from "./spread.ts"
 
-/** The gossip data for the optional layer 2 election rules, such as each node's subnets and claimed addresses. */
+/**
+ * The data that speakers share by gossip for layer 2 elections, such as each node's subnets and the addresses that it
+ * announces.
+ */
 export type GossipDataForLayer2Election =
   | {
       readonly kind: "on"
       readonly subnets: ReadonlyMap<string, NodeSubnets>
       /**
-       * The nodes' claims to keep the addresses that they announce, under the `sticky` election policy (no failback).
-       * Maps the hash of an address to each claiming node's sequence number. A newer claim has a higher number.
+       * For each address (by hash), the nodes that claim to announce it, each with a sequence number.
+       * A newer claim has a higher number.
        */
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
       readonly spread: IpToNodeAssignment
     }
-  /** The optional layer 2 election rules cannot be used, for example because one speaker does not support them. */
+  /** The speakers fall back to MetalLB's layer 2 election, for example because one node runs a MetalLB speaker. */
   | { readonly kind: "off"; readonly reason: string }
 
 /** The subnets that a speaker publishes by gossip. `interface` is a hash of the interface name, from `hashInterfaceName`. */
@@ -33,8 +36,8 @@ export interface NodeSubnets {
 export type Layer2ElectionPolicyEffect =
   | { readonly rule: "policies-off"; readonly policies: readonly Layer2ElectionPolicy[]; readonly reason: string }
   /**
-   * The effect of the optional election rules in `policies` is unknown. Only speakers have the data to evaluate them,
-   * and this election is a prediction by `troupe explain` or `troupe plan`.
+   * `troupe explain` and `troupe plan` cannot predict the effect of these election policies, because only speakers have
+   * the gossip data.
    */
   | { readonly rule: "policies-unknown"; readonly policies: readonly Layer2ElectionPolicy[] }
   /** An election policy, such as `sticky`, is ignored because only some of the Service's L2Advertisements enable it. */
@@ -51,21 +54,22 @@ export type NodeSubnetMismatch =
   | { readonly kind: "not-in-subnet"; readonly ip: Ip; readonly interfaces: "all" | readonly string[] }
   | { readonly kind: "subnets-unknown" }
 
-/** The optional layer 2 election rules that a Service's L2Advertisements turn on, with the gossip data that the rules need. */
+/**
+ * A Service's settings for choosing its announcing node, such as `sticky` (no failback), with the gossip data that they
+ * need.
+ */
 export interface ServiceLayer2ElectionPolicies {
   readonly isSticky: boolean
   readonly isSpread: boolean
   readonly inputs: GossipDataForLayer2Election & { readonly kind: "on" }
 }
 
-/**
- * Determines the election policies that apply to a Service. `sticky` and `spread` apply only if all of its L2Advertisements set
- * them. `policies` is undefined if MetalLB's default election applies.
- */
+/** Combines the election settings of a Service's L2Advertisements, such as `sticky` (no failback), into one set. */
 export function mergeL2AdvertisementElectionPolicies(
   advertisements: readonly L2Advertisement[],
   inputs: GossipDataForLayer2Election | undefined,
 ): {
+  /** Undefined if the Service uses MetalLB's default election. */
   readonly policies: ServiceLayer2ElectionPolicies | undefined
   readonly reasons: readonly Layer2ElectionPolicyEffect[]
 } {
@@ -83,12 +87,14 @@ export function mergeL2AdvertisementElectionPolicies(
     reasons.push({ rule: "policy-not-shared", policy, advertisements: without.map(({ name }) => name) })
     return false
   }
+  // No failback (`sticky`) and load balancing (`spread`) apply only if all of the Service's L2Advertisements enable
+  // them.
   return { policies: { isSticky: isSetByAll("sticky"), isSpread: isSetByAll("spread"), inputs }, reasons }
 }
 
 /**
- * Returns the data that the layer 2 election policies use to rank nodes for an address. For `sticky`, these are the nodes'
- * requests to keep announcing the address. For `spread`, this is a precomputed order of nodes.
+ * Returns the nodes that a layer 2 election should prefer for an address, either to avoid failback or to balance the
+ * load.
  */
 export function getNodePreferencesForLayer2Election(
   ip: Ip,
@@ -115,7 +121,10 @@ export function explainPolicyEffectOnLayer2Leader(
   return [{ rule: "spread", ip, node, has: shares.get(node) ?? 0, of: orders.size }]
 }
 
-/** Returns why an L2Advertisement's election policy `subnet-aware` excludes the node, or undefined if it does not. */
+/**
+ * Checks that a Service's IPs are in a node's subnets, if the L2Advertisement requires that.
+ * Returns the mismatch, if any.
+ */
 export function checkServiceIpsAreInNodeSubnets(
   { election, interfaces }: L2Advertisement,
   node: string,
@@ -125,7 +134,7 @@ export function checkServiceIpsAreInNodeSubnets(
   if (policies === undefined || election?.includes("subnet-aware") !== true) return undefined
   const subnets = policies.inputs.subnets.get(node)
   if (subnets === undefined) return { kind: "subnets-unknown" }
-  // The node's gossip metadata omits some of its subnets. One of them may contain the address, so the node can still be elected.
+  // The node's subnet list was too long for gossip and is incomplete. Assume that the node is in the right subnet.
   if (subnets.isTruncated) return undefined
   const tags = interfaces === "all" ? undefined : new Set(interfaces.map(hashInterfaceName))
   const outside = ips.find(
@@ -134,7 +143,10 @@ export function checkServiceIpsAreInNodeSubnets(
   return outside === undefined ? undefined : { kind: "not-in-subnet", ip: outside, interfaces }
 }
 
-/** Builds the inputs of the election policies from the metadata that all speakers publish by gossip. */
+/**
+ * Collects each node's subnets and announced addresses from the speakers' gossip metadata, for use in layer 2
+ * elections.
+ */
 export function buildGossipDataForLayer2Election(
   gossipMetadataByNode: ReadonlyMap<string, GossipNodeMeta>,
   ipPlacement: IpToNodeAssignment,
@@ -171,13 +183,13 @@ export const isLayer2ElectionPolicyEffect = (reason: { readonly rule: string }):
 export function describeLayer2ElectionPolicyEffect(reason: Layer2ElectionPolicyEffect): string {
   switch (reason.rule) {
     case "policies-off":
-      return `the speakers use the default layer 2 election instead of the policy ${reason.policies.join(", ")}, because ${reason.reason}`
+      return `the speakers ignore the L2Advertisement's election-policy annotation (${reason.policies.join(", ")}), because ${reason.reason}`
     case "policies-unknown":
       return `another node may announce the address, because this prediction ignores the L2Advertisement's election-policy annotation (${reason.policies.join(", ")}). Run \`troupe status layer2\` to see the elected node`
     case "policy-not-shared":
       return `the "${reason.policy}" election policy has no effect unless every L2Advertisement of the Service sets it. It is missing from L2Advertisement ${reason.advertisements.join(", ")}`
     case "kept":
-      return `${reason.node} keeps ${reason.ip} because the sticky election policy prefers the node that announced it last. Speakers use sequence numbers to tell which announcement is the latest, and this one has number ${reason.epoch}`
+      return `${reason.node} keeps ${reason.ip} because the sticky election policy prefers the node that announced it last (claim ${reason.epoch})`
     case "spread":
       return `the "spread" election policy distributes layer 2 addresses evenly over the nodes. Node ${reason.node} gets ${reason.has} of the ${reason.of} addresses`
   }
@@ -185,7 +197,8 @@ export function describeLayer2ElectionPolicyEffect(reason: Layer2ElectionPolicyE
 
 /** Describes why the election policy `subnet-aware` excludes a node. The text does not name the node. */
 export function describeNodeSubnetMismatch(mismatch: NodeSubnetMismatch): string {
-  if (mismatch.kind === "subnets-unknown") return "the node's speaker has not published the node's subnets yet"
+  if (mismatch.kind === "subnets-unknown")
+    return "the subnet-aware election policy needs the node's subnets, but the node's speaker has not reported them yet"
   const { ip, interfaces } = mismatch
   return interfaces === "all"
     ? `the node has no address in the subnet of ${ip}`

@@ -5,18 +5,17 @@ import { prefixContains } from "../../protocols/prefix.ts"
 
 /** The pool of a Service. If the Service has addresses from pools `a` and `b`, this is a merged pool named `a,b`. */
 export interface AddressPoolOfService extends ValidatedAddressPool {
-  /** The address to announce by layer 2, if only one of a dual-stack Service's two pools uses layer 2. */
+  /**
+   * The only address to announce by layer 2. Set if the Service's other address is in a pool that does not use layer 2.
+   */
   readonly layer2Ips?: readonly [Ip]
 }
 
-/**
- * Returns the pool that contains a Service's addresses. `labels` are the Service's labels.
- * If the IPv4 and IPv6 addresses are in different pools, returns a synthetic pool that combines both.
- * Returns undefined if an address is in no pool, or if addresses of the same IP family are in different pools.
- */
+/** Returns the pool that contains a Service's addresses, or undefined if an address is in no pool. */
 export function findPoolForServiceAddresses(
   ips: readonly Ip[],
   { pools }: ValidatedLoadBalancerConfig,
+  /** The Service's labels. */
   labels: Readonly<Record<string, string>>,
 ): AddressPoolOfService | undefined {
   const parts = ips.flatMap((ip) => {
@@ -26,6 +25,7 @@ export function findPoolForServiceAddresses(
   const [first] = parts
   if (first === undefined || parts.length < ips.length) return undefined
   if (parts.every(({ pool }) => pool === first.pool)) return first.pool
+  // Merge two pools into one only if one has the Service's IPv4 address and the other has its IPv6 address.
   if (new Set(ips.map(getIpFamily)).size < ips.length) return undefined
 
   const layer2 = parts

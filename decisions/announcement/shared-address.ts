@@ -18,15 +18,14 @@ export interface ServiceWithEndpoints {
 const maxNamedServices = 5
 
 /**
- * Combines Services that share addresses into one election, so that one node answers for each address. MetalLB holds one election
- * per Service, so two nodes can answer if the Services have different candidates.
- *
- * Returns undefined if separate elections would agree anyway, or while any MetalLB speaker is running.
+ * Groups Services that share an IP into one layer 2 election.
+ * With separate elections, two nodes could answer for that IP.
  */
 export function groupServicesSharingOneIp(
   servicesSharingIp: readonly ServiceWithEndpoints[],
   cluster: ClusterStateSeenBySpeaker,
 ): ServicesSharingOneIp | undefined {
+  // MetalLB holds one election per Service. Do the same while a MetalLB speaker runs, so that all speakers agree.
   if (servicesSharingIp.length < 2 || cluster.mixedRing === true) return undefined
   const electing = servicesSharingIp.flatMap(({ service, endpoints }) => {
     const found = findLayer2AddressesAndPool(service, cluster)
@@ -42,6 +41,7 @@ export function groupServicesSharingOneIp(
   const [first] = electing.map(({ ips }) => ips[0]).sort()
   if (first === undefined || electing.length < 2) return undefined
   const hasSameAddresses = new Set(electing.map(({ ips }) => ips.join())).size === 1
+  // These Services need no joint election, because separate elections would choose the same node.
   if (hasSameAddresses && !electing.some(({ service }) => hasLocalTrafficPolicy(service))) return undefined
   const others = new Set(electing.flatMap(({ ips }) => ips).filter((ip) => ip !== first))
   const services = electing.map(({ service }) => service.key).sort()

@@ -15,15 +15,15 @@ import { findLayer2AddressesAndPool } from "./service.ts"
 import { maxDeadSpeakersInFailoverOrder, maxStandbyNodesPerAddress } from "./failover-rank.ts"
 
 /**
- * The shortlist of a layer 2 election: the few nodes that rank high enough to be the leader or a standby.
- * In a large cluster, the shortlist lets a speaker ignore changes to all other nodes.
+ * The few nodes that are first in line to announce a layer 2 address.
+ * A speaker in a large cluster can ignore changes to the other nodes.
  */
 export interface Layer2LeaderAndStandbyShortlist {
   /** The sorted names of the nodes that the layer 2 election must consider, including this speaker's own node. */
   readonly nodes: readonly string[]
   /**
-   * The last standby in the layer 2 election. Nodes that rank below it cannot affect the result.
-   * Absent if there are so few candidates that every one matters.
+   * The lowest-ranked node that is still a backup for the address.
+   * Worse nodes are ignored. Absent if too few nodes are eligible to ignore any.
    */
   readonly cutoff?: RankedElectionCandidate
 }
@@ -36,7 +36,10 @@ export interface AnnouncementDecisionInput {
   readonly shared?: ServicesSharingOneIp | undefined
 }
 
-/** Up to this cluster size, a layer 2 election explains its result for every node, not only for the best-ranked ones. */
+/**
+ * In clusters of up to this many nodes, a layer 2 election ranks all nodes, so that its recorded reasons cover every
+ * node.
+ */
 const maxUnabridgedNodes = 8
 
 /**
@@ -47,8 +50,8 @@ export function buildLayer2LeaderAndStandbyShortlist(
   input: AnnouncementDecisionInput,
 ): Layer2LeaderAndStandbyShortlist | undefined {
   const { nodes, speakers, speakerNodes, nodeName, withoutDrainSupport } = input.view
-  // Consider all nodes in the election if the cluster is small or the running speakers are unknown.
-  // Also do so while a node is drained and some speakers do not support draining.
+  // Use no shortlist of nodes if the cluster is small, if a speaker cannot handle an ongoing drain, or if the gossip
+  // member list is unknown.
   if (nodes.size <= maxUnabridgedNodes || withoutDrainSupport !== undefined || speakers === "unknown") return undefined
   const context = buildContext(input)
   if (context === undefined) return { nodes: [] }
@@ -77,7 +80,7 @@ export function buildLayer2LeaderAndStandbyShortlist(
  * Returns true if `node` belongs on the shortlist of a Service's layer 2 election.
  * The node must be eligible, and must rank above the last standby (`shortlist.cutoff`).
  */
-export function ranksAsLayer2LeaderOrStandby(
+export function isOnLayer2ElectionShortlist(
   node: string,
   shortlist: Layer2LeaderAndStandbyShortlist,
   input: AnnouncementDecisionInput,

@@ -1,7 +1,9 @@
 import type { Ip } from "../../protocols/ip.ts"
 import { computeLeaderElectionHash } from "./election.ts"
 
-/** An address that the `spread` election policy balances across nodes, with the nodes that can announce it. */
+/**
+ * An address and the nodes that can announce it. This is the input for distributing addresses evenly over the nodes.
+ */
 export interface IpAndNodesThatMayAnnounceIt {
   readonly ip: Ip
   /** The nodes that the configuration allows to announce the address, including dead ones, sorted by name. */
@@ -13,17 +15,15 @@ export interface IpAndNodesThatMayAnnounceIt {
 /** The assignment of addresses to nodes under the election policy `spread`, which balances the addresses per node. */
 export interface IpToNodeAssignment {
   /**
-   * The preferred nodes for each address, best first:
-   * 1. The node that announces the address when all nodes are available.
-   * 2. The node that announces the address now, if that is a different node.
-   * 3. The node that takes over if the announcing node fails.
+   * For each address, up to three distinct nodes, in order: its usual node, its current node, and the node that would
+   * take over next.
    */
   readonly orders: ReadonlyMap<Ip, readonly string[]>
   /** The number of addresses that the election policy `spread` currently assigns to each node. */
   readonly shares: ReadonlyMap<string, number>
 }
 
-/** The assignment to use when no address has the election policy `spread`, which balances addresses across nodes. */
+/** An empty mapping of addresses to nodes. It is used if no L2Advertisement asks to balance addresses across nodes. */
 export const emptyIpToNodeAssignment: IpToNodeAssignment = {
   orders: new Map(),
   shares: new Map(),
@@ -41,7 +41,7 @@ export function spreadAddressesOverNodes(entries: readonly IpAndNodesThatMayAnno
   const places = new Map<Ip, string>()
   layOut(entries, ({ allowed }) => allowed, new Map(), places)
 
-  // Next, move the addresses of unavailable nodes to the remaining candidates.
+  // Choose the node that announces each address now. An address moves only if its usual node is unavailable.
   const holders = new Map<Ip, string>()
   const loads: Loads = new Map()
   const orphans: IpAndNodesThatMayAnnounceIt[] = []
@@ -88,10 +88,7 @@ function layOut(
   for (const { group, nodes } of inOrder) placeEvenly(group, nodes, loads, nodeByAddress)
 }
 
-/**
- * Spreads a group of addresses evenly over the nodes that can announce all of them. It tries (node, address) pairs in the order
- * of their election hash, so that a small change in the input moves only a few addresses.
- */
+/** Distributes addresses evenly over `nodes`. Each of these nodes must be able to announce all the addresses. */
 function placeEvenly(
   entries: readonly IpAndNodesThatMayAnnounceIt[],
   nodes: readonly string[],
@@ -102,6 +99,8 @@ function placeEvenly(
   const { full, extra } = computeEvenLoad(current, entries.length)
   let extraLeft = extra
   const pairs = entries.flatMap(({ ip }) => nodes.map((node) => ({ ip, node, distance: getDistance(node, ip) })))
+  // Try the (node, address) pairs in the order of their hashes, so that a small change in the input moves only a few
+  // addresses.
   pairs.sort((a, b) => a.distance - b.distance || (a.ip < b.ip ? -1 : 1))
   for (const { ip, node } of pairs) {
     const load = loads.get(node) ?? 0
@@ -113,9 +112,9 @@ function placeEvenly(
 }
 
 /**
- * Computes the number of addresses per node after `more` addresses are added to the least loaded nodes.
+ * Computes the load per node after adding `more` addresses to the least loaded nodes.
  * @param loads The current number of addresses on each node.
- * @returns Every node ends up with at least `full` addresses. Of the nodes at that minimum, `extra` get one more.
+ * @returns The new minimum load (`full`), and how many nodes at that minimum get one more address (`extra`).
  */
 function computeEvenLoad(loads: readonly number[], more: number): { readonly full: number; readonly extra: number } {
   const sorted = loads.toSorted((a, b) => a - b)

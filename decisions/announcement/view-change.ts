@@ -8,7 +8,7 @@ import { findNodeIneligibleReason } from "./node-eligibility.ts"
 import type { NodeSubnets } from "./policies.ts"
 import {
   type AnnouncementDecisionInput,
-  ranksAsLayer2LeaderOrStandby,
+  isOnLayer2ElectionShortlist,
   doesNodeHaveSpeaker,
   type Layer2LeaderAndStandbyShortlist,
 } from "./shortlist.ts"
@@ -17,16 +17,19 @@ import {
 export interface ClusterChangesAffectingAnnouncements {
   /** The names of the nodes whose state changed, not including this speaker's node. */
   readonly nodes: readonly string[]
-  /** The nodes that may rank higher in layer 2 elections than before, for example because their speaker came back. */
+  /** The changed nodes that may now win a layer 2 election, for example because their speaker came back. */
   readonly promoted: readonly string[]
   /**
-   * The hashes of the addresses whose layer 2 election must be repeated, because their preferred nodes changed.
-   * The preferences come from the election policies `sticky` (no failback) and `spread` (balancing).
+   * The hashes of the IP addresses that need a new layer 2 election, because a different node is now preferred for
+   * them.
    */
   readonly addressTags: ReadonlySet<number>
 }
 
-/** The addresses and the top layer 2 election candidates of a Service, as of one announcement decision. */
+/**
+ * A Service's addresses, and the nodes that were first in line to announce them when the speaker last evaluated the
+ * Service.
+ */
 interface ServiceIpsAndTopCandidates {
   readonly ips: readonly Ip[]
   readonly shortlist: Layer2LeaderAndStandbyShortlist | undefined
@@ -36,14 +39,15 @@ interface ServiceIpsAndTopCandidates {
 const maxChangedNodes = 64
 
 /**
- * Compares two snapshots of the cluster state to find out which Services' announcements must be re-evaluated. Returns "all" if
- * any Service may be affected, and undefined if none is, for example after a change to a Node label that no selector uses. A
- * change to a `ClusterStateSeenBySpeaker` field without special handling affects all Services.
+ * Compares two cluster states and returns the changes that can affect announcements.
+ * @returns "all" if every Service must be re-evaluated, or undefined if none must be.
  */
 export function findChangesAffectingAnnouncements(
   before: ClusterStateSeenBySpeaker,
   after: ClusterStateSeenBySpeaker,
 ): ClusterChangesAffectingAnnouncements | "all" | undefined {
+  // Every field of the cluster state counts as cluster-wide by default, so a change to a new field re-evaluates all
+  // Services.
   if (!isDeepStrictEqual(getClusterWideInputs(before), getClusterWideInputs(after))) return "all"
   const [readBefore, readAfter] = [createNodeReader(before), createNodeReader(after)]
   const nodes: string[] = []
@@ -54,8 +58,8 @@ export function findChangesAffectingAnnouncements(
     const [old, now] = [readBefore(node), readAfter(node)]
     const hasSameInputs = old.inputs === now.inputs
     if (hasSameInputs && old.isAlive === now.isAlive && old.ineligibleReason === now.ineligibleReason) continue
-    // Re-evaluate all Services if this speaker's node changed, if many nodes changed, or if any node has a link down.
-    // A node with a link down is eligible only while no other candidate has a working link.
+    // Re-evaluate all Services if this speaker's node or many nodes changed.
+    // Do the same while a link is down, because a node's eligibility then depends on the other nodes.
     if (isOwn || after.downLinks !== undefined || nodes.push(node) > maxChangedNodes) return "all"
     if (!hasSameInputs || !old.isAlive || old.ineligibleReason !== undefined) promoted.push(node)
   }
@@ -78,15 +82,16 @@ export function isServiceAffectedByClusterChange(
   if (addressTags.size > 0 && (shared?.ips ?? ips).some((ip) => addressTags.has(hashIpAddress(ip)))) return true
   if (shortlist === undefined) return nodes.length > 0
   if (nodes.some((node) => shortlist.nodes.includes(node))) return true
-  // Re-evaluate a Service with `externalTrafficPolicy: Local` if a node with one of its endpoints changed.
-  // A node with only terminating endpoints withdraws its BGP routes if another node can take the traffic.
+  // With `externalTrafficPolicy: Local`, a change to any endpoint's node affects the Service.
   if (
     service !== undefined &&
     hasLocalTrafficPolicy(service) &&
+    // For example, a node with only terminating endpoints withdraws its BGP routes once another node can take the
+    // traffic.
     endpoints?.endpoints.some(({ nodeName = "" }) => nodes.includes(nodeName))
   )
     return true
-  return promoted.some((node) => ranksAsLayer2LeaderOrStandby(node, shortlist, input))
+  return promoted.some((node) => isOnLayer2ElectionShortlist(node, shortlist, input))
 }
 
 const listNodes = ({ nodes, speakers, speakerNodes = new Set() }: ClusterStateSeenBySpeaker): readonly string[] => [

@@ -85,13 +85,14 @@ function createApt(architecture: Architecture): { readonly download: (name: stri
   }
   return {
     download(name) {
-      // Look up the package's file name and checksum. apt prints them as `'URL' FILE SIZE SHA256:HASH`.
-      // apt prints nothing if the file is in its working directory, so run apt outside the download directory.
-      // The lookup takes a second, so cache the result until the package lists change.
+      // Cache the package's file name and checksum until the package lists change, because asking apt takes a second.
       const uriFile = path.join(directory, `${name}.uri`)
       if (!fs.existsSync(uriFile) || fs.statSync(uriFile).mtimeMs < fs.statSync(updateStamp).mtimeMs) {
+        // Run apt outside the download directory.
+        // apt prints nothing for a package that is already in its working directory.
         fs.writeFileSync(uriFile, apt(lists, "download", "--print-uris", name))
       }
+      // apt prints `'URL' FILE SIZE SHA256:HASH`.
       const listed = /^'[^']+' (\S+) \d+ SHA256:([0-9a-f]{64})/m.exec(fs.readFileSync(uriFile, "utf8"))
       if (!listed?.[1]) throw new Error(`apt cannot find the package ${name} for ${architecture}`)
       const file = path.join(directory, listed[1])

@@ -48,17 +48,17 @@ export async function buildLayerTar(files: readonly ImageLayerFile[]): Promise<B
   }
   pack.finalize()
   const archive = await buffer(pack)
-  // Write each file's capabilities into the tar archive, over the placeholder text that reserved their space.
+  // The tar library cannot write binary attributes, so it wrote placeholders.
+  // Replace them with the files' Linux capabilities.
   for (const [placeholder, bytes] of capabilities) bytes.copy(archive, archive.indexOf(placeholder))
   return archive
 }
 
-/**
- * Encodes the extended attribute `security.capability`, version 2 (capabilities(7)). The effective bit stays clear. Otherwise,
- * the binary could not start in a container that lacks one of the capabilities.
- */
+/** Encodes Linux file capabilities as the extended attribute `security.capability`, version 2. See capabilities(7). */
 function encodeFileCapabilities(capabilities: readonly number[]): Buffer {
   const bytes = Buffer.alloc(20)
+  // Leave the "effective" bit clear, so that the binary can start even in a container that lacks one of the
+  // capabilities.
   bytes.writeUInt32LE(0x02000000, 0)
   bytes.writeUInt32LE(
     capabilities.reduce((set, capability) => (set | (1 << capability)) >>> 0, 0),

@@ -18,10 +18,7 @@ const mainFile = `/${bundleDirectory}/main.mjs`
 /** The path in the image of the file with Troupe's license and the licenses of the bundled libraries. */
 export const imageLicensesFilePath = "usr/share/doc/troupe/copyright"
 
-/**
- * The Node.js command for shebang lines, which allow only one flag. `--max-semi-space-size` shrinks V8's young heap and saves
- * 6 MB in a speaker. The flag cannot go in NODE_OPTIONS, which Node.js ignores when its binary has file capabilities.
- */
+/** The Node.js command for the launcher scripts. The flag shrinks V8's young heap, which saves 6 MB in a speaker. */
 const node = ["/bin/node", "--max-semi-space-size=1"] as const
 /** The image's entry point, for Pods without a `command`. */
 export const imageEntrypoint: readonly string[] = ["/start"]
@@ -156,13 +153,15 @@ export function buildContainerEntrypointScripts(): ImageLayerFile[] {
   const createLauncher = (name: string, script: string): ImageLayerFile => ({
     path: name,
     isExecutable: true,
+    // A shebang line allows only one flag.
+    // NODE_OPTIONS is no alternative: Node.js ignores it if its binary has file capabilities.
     content: Buffer.from(`#!${node.join(" ")}\n${script}\n`),
   })
   const formatDaemonScript = (name: string) =>
     `import("/${bundleDirectory}/${name}.mjs").then(({ main }) => main(process.argv.slice(2)))`
   const command = `import("${mainFile}")`
-  // MetalLB has a separate image for each daemon, so its operator sets no `command`. Troupe has only one image, so this script
-  // uses the environment variables to choose between controller and speaker.
+  // The image's default entry point.
+  // MetalLB's operator sets no `command`, so environment variables decide whether the controller or the speaker starts.
   const start = `const { METALLB_NODE_NAME, METALLB_DEPLOYMENT } = process.env
 if (!process.argv[2]?.startsWith("-")) ${command}
 else if (METALLB_NODE_NAME) ${formatDaemonScript("speaker")}

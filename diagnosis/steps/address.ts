@@ -27,7 +27,10 @@ export function checkAddressAssignment(input: ServiceDiagnosisInput): readonly S
   return [buildFailedCheck({}, explainUnassigned(input, reasons))]
 }
 
-/** Checks whether the Service address is also a node's own IP address. If so, it works only while that node announces it. */
+/**
+ * Checks whether a Service address is also a node's own IP.
+ * Such an address works only if the same node announces the Service.
+ */
 function checkNodeAddress(
   { service, nodes, pool, announced, installNamespace }: ServiceDiagnosisInput,
   address: string,
@@ -165,7 +168,7 @@ function explainReason(
       return last.refusal.kind === "none-available"
         ? explainNoPool(input, reasons)
         : explainRefusal(input, last.refusal)
-    // The following reasons never cause an address allocation to fail, so there is no failure to explain.
+    // The remaining allocation outcomes are not failures, so they need no explanation.
     case "not-a-load-balancer":
     case "family-changed":
     case "kept":

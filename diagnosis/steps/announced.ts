@@ -4,7 +4,7 @@ import type { ServiceDiagnosisInput } from "../input.ts"
 import type { DiagnosisProbePlan } from "../plan.ts"
 import { buildFailedCheck, buildPassedCheck } from "../checks.ts"
 import { listServiceAddresses, formatList, describeUnreachableAddresses, deduplicate } from "../text.ts"
-import { explainNodeLacksAdvertisedInterface } from "./unannounced/layer2.ts"
+import { findMissingL2AdvertisementInterface } from "./unannounced/layer2.ts"
 import { explainUnannouncedService } from "./unannounced/explain.ts"
 import { listLayer2LeaderAndStandbys } from "./unannounced/reasons.ts"
 import { explainBgpSessionDownCondition, explainBgpSessionsDown } from "./sessions.ts"
@@ -21,7 +21,7 @@ export function checkServiceAnnounced(
   }
   const byBgp = bgp.length === 0 ? [] : [checkSessions(input, plan)]
   if (layer2 === undefined) {
-    const missing = explainNodeLacksAdvertisedInterface(input)
+    const missing = findMissingL2AdvertisementInterface(input)
     const effect = `${input.service.key} is announced by BGP, but not by layer 2`
     return missing === undefined ? byBgp : [buildFailedCheck({}, { ...missing, effect }), ...byBgp]
   }

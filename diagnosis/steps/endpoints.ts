@@ -50,7 +50,8 @@ export function checkEndpointConnectivity(
         ),
         ...checks,
       ]
-    // Do not fail this check if no endpoint is ready. Terminating endpoints may still serve the traffic.
+    // A node without ready endpoints does not count as a failure, because terminating endpoints may still serve
+    // traffic.
     return checks.length > 0 ? checks : { node, result: "not-applicable", message: `${node} has no ready TCP endpoint` }
   })
 }

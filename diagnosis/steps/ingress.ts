@@ -15,7 +15,7 @@ import {
   buildPassedCheck,
   getDataCollectedByDiagnosticProbe,
   buildInconclusiveCheck,
-  buildUntestableCheck,
+  buildCannotBeTestedResult,
 } from "../checks.ts"
 import { findInterfacesInSubnet, listNodeInterfaces, isSameIpFamily, findSubnet } from "../subnets.ts"
 import {
@@ -31,11 +31,11 @@ import { groupProbeResultsByIpAndBgpPeer } from "./routes.ts"
 
 type Probe = PortProbeResult & { readonly from: string }
 
-/** An entry point for client traffic to one address: an announcing node or a router. */
+/** One path by which client traffic reaches a Service address: directly to an announcing node, or through a router. */
 interface Path {
   readonly kind: "layer2" | "next-hop" | "router"
   readonly subject: DiagnosticCheckTarget & { readonly address: string }
-  /** The name of the node or BGPPeer through which client traffic arrives. */
+  /** The name of the announcing node. For a path through a router, the name of the router's BGPPeer. */
   readonly name: string
   readonly probes: readonly Probe[]
 }
@@ -46,7 +46,7 @@ function isAllowed({ sourceRanges }: ServiceDiagnosisInput, source: string): boo
   return ranges.length === 0 || findSubnet(source, ranges) !== undefined
 }
 
-/** Checks that `loadBalancerSourceRanges` admits the client that the user named. */
+/** Checks that the Service's `loadBalancerSourceRanges` allow the client IP given with `troupe diagnose --from`. */
 export function checkLoadBalancerSourceRanges(input: ServiceDiagnosisInput): readonly ServiceDiagnosticCheck[] {
   const { client, sourceRanges, service } = input
   if (client === undefined || isAllowed(input, client)) return []
@@ -82,7 +82,11 @@ export function checkServicePortsReachable(
     const untestable = "A node's ports cannot be tested without a second node on the same layer 2 segment."
     if (probers.length === 0)
       return [
-        buildUntestableCheck(subject, untestable, `${node} cannot be probed because no other node is on its segment`),
+        buildCannotBeTestedResult(
+          subject,
+          untestable,
+          `${node} cannot be probed because no other node is on its segment`,
+        ),
       ]
     return probers.flatMap((from) => {
       const probes = getDataCollectedByDiagnosticProbe(input, from, probeName)?.filter(
@@ -119,18 +123,20 @@ function checkPort(input: ServiceDiagnosisInput, path: Path, { protocol, port }:
   const subject = { ...path.subject, protocol, port }
   const [name, place] = [formatPorts([subject]), describePath(path)]
   if (protocol !== "TCP" && protocol !== "UDP")
-    return buildUntestableCheck(subject, `${name} cannot be tested.`, `${protocol} is not probed`)
+    return buildCannotBeTestedResult(subject, `${name} cannot be tested.`, `${protocol} is not probed`)
   const all = path.probes.filter((probe) => probe.protocol === protocol && probe.port === port)
   if (all.length === 0) return buildInconclusiveCheck(subject, `${name} was not probed ${place}`)
   const reportUntestable = (reason: string) =>
-    buildUntestableCheck(
+    buildCannotBeTestedResult(
       subject,
       `${name} cannot be tested, because ${reason}.`,
       `${name} cannot be probed because ${reason}`,
     )
   const sent = all.filter(({ source }) => source !== undefined)
   if (sent.length === 0)
-    return reportUntestable("the nodes that send the test packets have no usable source address in the same IP family")
+    return reportUntestable(
+      "the nodes that send the test packets have no usable source address in the IP family of the Service's address",
+    )
   const allowed = sent.filter(({ source = "", outcome }) => outcome === "accepted" || isAllowed(input, source))
   if (allowed.length === 0)
     return reportUntestable("loadBalancerSourceRanges excludes the nodes that send the test packets")
@@ -138,16 +144,16 @@ function checkPort(input: ServiceDiagnosisInput, path: Path, { protocol, port }:
   const bad = probes.find(({ outcome }) => outcome !== "accepted" && (protocol === "TCP" || outcome !== "silent"))
   if (bad !== undefined) return buildFailedCheck(subject, explainPortFailure(input, path, bad))
   if (protocol === "UDP")
-    return buildUntestableCheck(
+    return buildCannotBeTestedResult(
       subject,
       `${name} may be open or filtered.`,
       `${name} returned no ICMP error, so the port is open or filtered`,
     )
   if (probes.length > 0) return buildPassedCheck(subject, `${name} accepts connections ${place}`)
-  return buildUntestableCheck(
+  return buildCannotBeTestedResult(
     subject,
     `Connections through router ${path.name} cannot be tested from the nodes.`,
-    `${name} cannot be tested through router ${path.name}. The router returned every test packet to its sender. That is normal if the sender also advertises the address to the router`,
+    `${name} cannot be tested through router ${path.name}, because the router sent every test packet back to the probing node. That is normal if the probing node also advertises the address`,
   )
 }
 

@@ -104,7 +104,9 @@ function explainUnusableInterface(
   }
 }
 
-/** Builds the finding for an elected node that has none of the interfaces in `names`. */
+/**
+ * Builds the cause and fix for a node that should announce a Service but has none of the L2Advertisement's interfaces.
+ */
 export const buildMissingInterfaceFinding = (
   { installNamespace }: ServiceDiagnosisInput,
   node: string,

@@ -10,7 +10,7 @@ import {
   buildPassedCheck,
   getDataCollectedByDiagnosticProbe,
   buildInconclusiveCheck,
-  buildUntestableCheck,
+  buildCannotBeTestedResult,
 } from "../checks.ts"
 import { findInterfacesInSubnet, listNodeInterfaces, findSubnet, findAttachedSubnet } from "../subnets.ts"
 import { listServiceAddresses, formatList, deduplicate, isProtocolApplicableToAddress } from "../text.ts"
@@ -68,7 +68,7 @@ function checkLayer2(
             subject,
             `${protocol} was not tested because no other speaker on the segment responded`,
           )
-        : buildUntestableCheck(
+        : buildCannotBeTestedResult(
             subject,
             `${protocol} cannot be tested without a second node on the same layer 2 segment.`,
             `${protocol} cannot be tested because no other node is on the segment of ${node}`,
@@ -80,10 +80,11 @@ function checkLayer2(
   const segments = Map.groupBy(resolutions, (attempt) => (hasSubnet ? "" : attempt.interface))
   const checks = [...segments].flatMap(([name, segment]) => {
     const answered = segment.filter(isAnswered)
-    // Collect the unanswered ARP or NDP probes for the Service's address.
+    // Collect the ARP or NDP requests that nodes on this network segment sent for the Service address without getting a
+    // reply.
     const lost = segment.filter(
-      // If some nodes got a reply, skip the nodes that got none even for the announcing node's IP.
-      // Those nodes have a network problem that is unrelated to the Service.
+      // Ignore a probing node that cannot resolve the announcing node's own IP either, unless all probes failed.
+      // Its problem is not the Service.
       (attempt) => !isAnswered(attempt) && (answered.length === 0 || attempt.forNodeAddress?.replies.length),
     )
     if (lost.length === 0)
@@ -101,16 +102,15 @@ function checkLayer2(
   return [...checks, ...subnetChecks]
 }
 
-/**
- * Checks a Service address that is announced by layer 2 but lies outside the nodes' subnets. It is reachable only if other hosts
- * on the segment treat it as on-link. A recent ARP or NDP request for the address shows that a host does.
- */
+/** Checks whether clients can reach a layer 2 Service address that is outside the nodes' subnets. */
 function checkForeignSubnet(
   input: ServiceDiagnosisInput,
   node: string,
   address: string,
 ): readonly ServiceDiagnosticCheck[] {
   const { layer2, bgp } = input.announced
+  // Hosts must treat the address as on-link.
+  // A recent ARP or NDP request for the address proves that at least one host does.
   if (bgp.length > 0 || listRecentArpNdpRequestSenders(input).some((client) => client.address === address)) return []
   const message = `pool ${input.pool?.name ?? ""} is outside all subnets of the nodes and may be unreachable. No client or router has sent an ${getNeighborProtocol(address)} request for the address recently`
   const isIntended = listNodeInterfaces(input, node).some(
@@ -121,7 +121,7 @@ function checkForeignSubnet(
   )
   return [
     isIntended
-      ? buildUntestableCheck(
+      ? buildCannotBeTestedResult(
           { address },
           "The address pool is outside the nodes' subnets, so the nodes cannot test whether clients reach it.",
           message,
@@ -169,7 +169,8 @@ function checkBgpOnly(
             text: `Only clients in ${subnet} are affected. If you have none there, run troupe diagnose with --from and a client's address`,
           },
         ],
-        // If the pool does have an L2Advertisement, explain instead why no node announces the address in layer 2 mode.
+        // If the pool already has an L2Advertisement, replace the advice to add one with the reason why no node answers
+        // ARP or NDP.
         ...(input.pool?.l2Advertisements.length
           ? explainNoLayer2Announcement(input, [...input.announced.verdicts.values()])
           : {}),

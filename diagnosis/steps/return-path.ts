@@ -1,5 +1,5 @@
 import { apiGroup } from "../../common/api-group.ts"
-import { type ClientIpWithDescription, selectClientIpToDiagnose } from "../client.ts"
+import { type ServiceClientToDiagnose, selectClientIpToDiagnose } from "../client.ts"
 import type { DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
 import type { ServiceDiagnosisInput } from "../input.ts"
 import type {
@@ -15,7 +15,7 @@ import {
   buildPassedCheck,
   getDataCollectedByDiagnosticProbe,
   buildInconclusiveCheck,
-  buildUntestableCheck,
+  buildCannotBeTestedResult,
 } from "../checks.ts"
 import { findInterfacesInSubnet, isSameIpFamily, findSubnet } from "../subnets.ts"
 import { listServiceAddresses, formatList, formatSysctlName } from "../text.ts"
@@ -51,7 +51,7 @@ export function checkRouteBackToClient(
     client === undefined
       ? "cannot check the route back to the client without its address. Pass it with --from"
       : "the network path outside the cluster cannot be probed"
-  return [...checks, buildUntestableCheck({}, outsidePath, message)]
+  return [...checks, buildCannotBeTestedResult({}, outsidePath, message)]
 }
 
 /** Selects the interfaces on which `node` receives the Service's traffic, either from BGP peers or from layer 2 clients. */
@@ -93,10 +93,10 @@ function checkClient(
   input: ServiceDiagnosisInput,
   node: string,
   links: readonly InterfaceReversePathFilterState[],
-  { address, description }: ClientIpWithDescription,
+  { address, description }: ServiceClientToDiagnose,
 ): ServiceDiagnosticCheck {
   if (links.some(({ omittedSources }) => omittedSources > 0))
-    return buildUntestableCheck(
+    return buildCannotBeTestedResult(
       { node },
       "A node's routing table is too large to check the route back to the client.",
       `the routing table of ${node} is too large to check the route back to the client`,
@@ -128,8 +128,8 @@ function checkClient(
 }
 
 /**
- * Checks that strict `rp_filter` does not block clients behind a router. Reports a problem only if the kernel has actually
- * dropped packets. Runs only if the user did not name a specific client with `troupe diagnose --from`.
+ * Checks that strict `rp_filter` does not drop traffic from clients in other subnets.
+ * Used if `troupe diagnose` runs without `--from`.
  */
 function checkRoutedClients(
   input: ServiceDiagnosisInput,
@@ -143,6 +143,7 @@ function checkRoutedClients(
       gateway !== undefined &&
       links.every(({ sources }) => sources.some((route) => route.prefix === prefix && !route.accepted)),
   )
+  // Report a problem only if the kernel has actually dropped packets.
   if (link === undefined || route === undefined || observation.reversePathDrops === 0) return []
   const finding = explainReversePathFilter(node, link, route, route.prefix)
   if (observation.reversePathDropsNow === 0)
@@ -162,7 +163,8 @@ function explainReversePathFilter(
   route: RouteToClientSubnet,
   source: string,
 ): Omit<DiagnosisFinding, "effect"> {
-  // Do not suggest replacing the default route, which other traffic needs.
+  // The suggested `ip route replace` command must not change the default route, so show a placeholder in place of
+  // `0.0.0.0/0`.
   const prefix = route.prefix.endsWith("/0") ? "CLIENT-NETWORK" : route.prefix
   return {
     cause: "reverse-path-filter",

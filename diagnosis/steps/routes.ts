@@ -9,7 +9,7 @@ import {
   buildInconclusiveCheckForUnfinishedProbe,
   buildPassedCheck,
   getDataCollectedByDiagnosticProbe,
-  buildUntestableCheck,
+  buildCannotBeTestedResult,
 } from "../checks.ts"
 import {
   listServiceAddresses,
@@ -40,13 +40,14 @@ export function groupProbeResultsByIpAndBgpPeer(
   const all = listRouterProbers(plan).flatMap((from) =>
     (getDataCollectedByDiagnosticProbe(input, from, "routers") ?? []).map((probe) => ({ ...probe, from })),
   )
-  // Returns the BGP peers whose sessions carry the address's IP family. If there are none, returns all peers, so that the
-  // diagnosis still reports the missing route.
+  // Returns the BGP peers that should have a route to the address, because their sessions carry its IP family.
   function selectPeers(address: string): readonly string[] {
     const family = address.includes(":") ? "ipv6" : "ipv4"
     const eligible = peers.filter((peer) =>
       sessions.some((session) => session.peer === peer && (session.families?.includes(family) ?? true)),
     )
+    // If no session carries the IP family, check all peers.
+    // Checking none would hide that no router has a route to the address.
     return eligible.length > 0 ? eligible : peers
   }
   return listServiceAddresses(input).flatMap((address) =>
@@ -78,8 +79,9 @@ export function checkRoutesOnRouters(
       ({ unreachable }) => unreachable !== undefined && !filtered.includes(unreachable.reason),
     )
     if (rejected !== undefined) return buildFailedCheck({ address }, explainMissingRoute(input.service.key, rejected))
-    // The probes neither confirmed nor disproved the router's route. A timeout, for example, can have other causes.
-    return buildUntestableCheck(
+    // No probe succeeded, but no ICMP error reported a missing route either.
+    // Whether the router has a route is therefore unknown.
+    return buildCannotBeTestedResult(
       { address },
       `The nodes cannot confirm that router ${peer} has a route to the Service.`,
       `probing from the nodes could not confirm that router ${peer} has a route to ${address}`,

@@ -50,12 +50,12 @@ export function explainBgpSessionsDown(input: ServiceDiagnosisInput, firstSessio
   }
 }
 
-/**
- * Explains a BGP outage using only the Service's status condition. Used if the state of the BGP sessions is not available,
- * for example because the user may not read it.
- */
+/** Builds the diagnosis "no BGP session is up" from the message of the Service's `Reachable` condition. */
 export const explainBgpSessionDownCondition = (
   input: ServiceDiagnosisInput,
+  /**
+   * The only evidence if the BGP session states are unavailable, for example because the user lacks read permission.
+   */
   conditionMessage: string,
 ): DiagnosisFinding => ({
   cause: "bgp-session-down",
@@ -105,7 +105,7 @@ const buildAdvice = (run: string): Record<BgpSessionErrorCause, Pick<SessionFind
   "bgp-hold-timer": {
     candidates: [
       { text: "Packets between the node and the router are lost, or their MTUs differ" },
-      { text: "The router is overloaded. If so, increase holdTime", run },
+      { text: "The router may be overloaded. If so, increase holdTime", run },
     ],
   },
   "bgp-port-closed": {
@@ -169,7 +169,7 @@ function explainAttempts(session: NodeBgpSession, edit: string): SessionFinding 
     return buildProbableFinding(
       "bgp-password-unexpected",
       "the router is not configured to use a password",
-      `${address} accepts connections from ${node} without TCP MD5 or TCP-AO.`,
+      `The BGPPeer has a password, but ${address} accepts connections from ${node} without TCP MD5 or TCP-AO.`,
       password,
     )
   if (plain !== "silent" && plain !== "no-neighbor") return undefined
@@ -182,7 +182,7 @@ function explainAttempts(session: NodeBgpSession, edit: string): SessionFinding 
     return buildProbableFinding(
       "bgp-router-silent",
       `${node} cannot reach the peer router`,
-      `${node} got no reply from the router ${address} on BGP port ${port}, or on a second TCP port that it tried for comparison.`,
+      `${node} got no reply from the router ${address} on BGP port ${port} or on another TCP port.`,
       down,
       wrongAddress,
       ...filters,

@@ -70,7 +70,7 @@ export function explainUnansweredArpNdpRequests(
           text: `A cable or switch port may be down, or a trunk may lack the VLAN. If so, a packet capture on ${leader} shows no frames from other hosts on its layer 2 segment`,
         },
         {
-          text: `A switch or firewall may drop only ${protocol} packets. If so, a packet capture on ${leader} still shows other traffic from the layer 2 segment`,
+          text: `A switch or firewall may be filtering ${protocol}. If so, a packet capture on ${leader} still shows other traffic from the layer 2 segment`,
         },
       ],
       fix: [],
@@ -112,8 +112,8 @@ function explainWrongSegment(
 }
 
 /**
- * Explains unanswered ARP or NDP requests, using only the `reason` of the Service's Reachable condition.
- * The cause is marked as probable, because the diagnosis has sent no test packets to confirm it.
+ * Explains unanswered ARP or NDP requests without probing the network, from the `reason` in the Service's status
+ * condition.
  */
 export function explainWhyServiceIsUnreachable(
   input: ServiceDiagnosisInput,

@@ -55,8 +55,8 @@ export function createEndpointsChangeFeed(
   const serviceBySlice = new Map<string, ServiceKey>()
   const dirty = new Set<ServiceKey>()
   /**
-   * The Services whose endpoints have been sent to subscribers. Subscribers get updates for such a Service until its last
-   * EndpointSlice is deleted.
+   * The Services whose endpoints this change feed has reported.
+   * A Service stays in the set until its last EndpointSlice is deleted.
    */
   const published = new Set<ServiceKey>()
   const feed: ClusterChangeFeed = {

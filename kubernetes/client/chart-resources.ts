@@ -24,7 +24,10 @@ import { type ApiClientClock } from "./time.ts"
 interface SyncerOptions {
   readonly cluster: ApiServerClient
   readonly namespace: string
-  /** The name of the Secret in which the Helm chart lists the configuration resources to create, under `resources.json`. */
+  /**
+   * The name of the Secret that holds the pools, advertisements and peers from the Helm values.
+   * Its data key is `resources.json`.
+   */
   readonly secretName: string
   /** Returns true while this controller is the leader. Only the leader writes resources. */
   readonly isLeader: () => boolean
@@ -41,29 +44,27 @@ interface Resource {
 /** Configuration resources, keyed by kind and name with a space between them, such as `IPAddressPool default`. */
 type Resources = ReadonlyMap<string, Resource>
 
-/**
- * The annotation that marks an object as generated from the Helm values. Its value is `<Secret name>/<object name>`. If a user
- * copies the object under another name, the value no longer matches, so the copy does not count as generated.
- */
+/** The annotation that marks a custom resource as generated from the Helm values. */
 const generatedAnnotation = `chart.${apiGroup}/generated-as`
 const resyncMs = 20_000
 const leaderPollMs = 1_000
 
 /**
- * Creates, updates and deletes the pools, advertisements and peers that are listed in the Helm values.
- *
- * Helm cannot install CRDs and their custom resources in one release, so the chart stores the resources in a Secret instead.
- * Each created resource has an owner reference to that Secret. Resources from other sources are never changed.
- * Problems are logged, and recorded as Events on the Secret.
+ * Creates, updates and deletes the pools, advertisements and peers that the Helm values list.
+ * It never changes other resources.
  */
 export class HelmValuesToCustomResourcesSyncer {
   readonly #options: SyncerOptions
   readonly #collections: ReturnType<typeof getMetallbConfigApiCollections>
+  /**
+   * Watches the Secret that lists the custom resources.
+   * Helm cannot create them itself in the release that installs their CRDs.
+   */
   readonly #secret: Informer<JsonObject>
   readonly #reconciler: KubernetesObjectReconciler
   /**
-   * For each resource, the resourceVersions of the Helm values Secret and of the resource, as of the last write.
-   * A resource is written again only if one of the two has changed.
+   * The resourceVersions of each custom resource and of the chart's Secret after the last write.
+   * They are used to skip needless updates.
    */
   readonly #writtenVersions = new Map<string, string>()
   #lastReport = ""
@@ -101,8 +102,8 @@ export class HelmValuesToCustomResourcesSyncer {
   }
 
   /**
-   * Applies the resources from the Helm values, which the chart stores in `secret`. Returns the problems that the user must fix,
-   * or an API error if the call should be retried.
+   * Makes the cluster's custom resources match the list in `secret`.
+   * Returns the problems that the user must fix, or an API error to retry.
    */
   async #sync(secret: JsonObject, signal: AbortSignal): Promise<Result<readonly string[], ApiFailure>> {
     const listed = this.#parse(secret)
@@ -140,6 +141,7 @@ export class HelmValuesToCustomResourcesSyncer {
   }
 
   #isGenerated({ name, object }: Resource): boolean {
+    // The annotation includes the object's name, so that a user's renamed copy does not count as generated.
     return getObjectAt(object, "metadata", "annotations")[generatedAnnotation] === `${this.#options.secretName}/${name}`
   }
 
@@ -204,7 +206,10 @@ export class HelmValuesToCustomResourcesSyncer {
     return errors
   }
 
-  /** Writes the configuration resources from the Helm chart. Returns the API server's error message for each rejected one. */
+  /**
+   * Creates or updates the `desired` custom resources in the API server.
+   * Returns an error message for each rejected resource.
+   */
   async #write(
     secret: JsonObject,
     desired: Resources,
@@ -232,6 +237,7 @@ export class HelmValuesToCustomResourcesSyncer {
     return this.#options.cluster.request({ verb, path, resource: collection.resource, body, signal })
   }
 
+  /** Logs the problems with the Helm values, and records them as an Event on the chart's Secret. */
   async #report(secret: JsonObject, problems: readonly string[], signal: AbortSignal): Promise<void> {
     const { cluster, namespace, secretName, log, time } = this.#options
     const isApplied = problems.length === 0

@@ -58,15 +58,14 @@ type WrittenResource =
   | "pods/status"
   | "services/status"
 
-/**
- * Creates the `KubernetesWatchAndWriteApi` through which Troupe watches and writes Kubernetes objects. Each collection has a single watch, which
- * runs from its first use until `stop`. A component that restarts and subscribes again gets the cached objects.
- */
+/** Creates the client through which Troupe watches and writes Kubernetes objects. */
 export function createInstrumentedKubernetesClient(
   cluster: ApiServerClient,
   options: InstrumentedKubernetesClientOptions,
 ): InstrumentedKubernetesClient {
   const { namespace, podName, readExtras, isSpeaker = false, log, time = systemClock } = options
+  // Each collection has a single watch, which runs from its first use until the client stops.
+  // A component that restarts and subscribes again gets the cached objects.
   const watches: SharedClusterWatches = new SharedClusterWatches({
     cluster,
     namespace,

@@ -14,13 +14,12 @@ import {
   type KubernetesObjectWriterDependencies,
 } from "./writer.ts"
 
-/**
- * The condition type and field manager for each writer of a ConfigurationState. The controller and the speaker use MetalLB's
- * names, so that both MetalLB and Troupe can update the object. Only Troupe writes a condition for FRR.
- */
+/** The condition type and field manager that each component uses to report whether its configuration is valid. */
 const reporters = {
+  // The controller and the speaker use MetalLB's names, so that MetalLB and Troupe can update the same conditions.
   controller: { type: "poolReconcilerValid", fieldManager: "poolReconciler" },
   speaker: { type: "configReconcilerValid", fieldManager: "configReconciler" },
+  // MetalLB has no condition for FRR.
   frr: { type: "frrConfigurationValid", fieldManager: "troupe-frr" },
 } as const
 type Reporter = keyof typeof reporters
@@ -29,7 +28,7 @@ const messageLimit = 32_768
 
 interface DesiredState {
   readonly labels: Readonly<Record<string, string>>
-  /** The conditions that the controller, speaker or FRR reported. Can be empty. */
+  /** The status conditions that say whether the controller, the speaker or FRR accepted the configuration. */
   readonly reports: ReadonlyMap<Reporter, { readonly condition: ConfigurationCondition; readonly reported: string }>
 }
 
@@ -119,7 +118,10 @@ export function createConfigurationStateWriter(context: KubernetesObjectWriterDe
       const reports = { condition, reported: formatTimestamp(time.wallMs()) }
       setDesired(component, nodeName, new Map([[source ?? component, reports]]))
     },
-    /** Ensures that the ConfigurationState object exists, but sets no condition. For controllers that serve only webhooks. */
+    /**
+     * Keeps an empty ConfigurationState object for a webhook-only controller, which has no configuration result to
+     * report.
+     */
     keepWithoutReport(): void {
       setDesired("controller", "", new Map())
     },

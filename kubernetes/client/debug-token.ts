@@ -1,5 +1,3 @@
-// Requests the token that the CLI sends to a speaker for packet capture and network probes. The user's own credentials are never
-// sent to a node. The token is short-lived and valid only for speakers.
 import { apiGroup } from "../../common/api-group.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ApiServerClient } from "./cluster.ts"
@@ -8,11 +6,15 @@ import { getObjectAt, asString } from "./json.ts"
 /** The audience of the tokens that authorize packet capture and network probes. Only speakers accept this audience. */
 export const speakerDebugTokenAudience = `${apiGroup}/debug`
 
-/** Requests a token for the namespace's `default` ServiceAccount. It is valid for ten minutes, the minimum of Kubernetes. */
+/**
+ * Requests the ServiceAccount token that the CLI sends to a speaker for packet capture and network probes.
+ * The user's own credentials are never sent to a node.
+ */
 export async function requestSpeakerDebugToken(
   cluster: Pick<ApiServerClient, "request">,
   namespace: string,
 ): Promise<Result<string, string>> {
+  // The token is valid for ten minutes, the shortest lifetime that Kubernetes allows.
   const spec = { audiences: [speakerDebugTokenAudience], expirationSeconds: 600 }
   const response = await cluster.request({
     verb: "create",

@@ -5,8 +5,8 @@ import { toReconcileResult, type ReconcileResult } from "./reconciler.ts"
 
 const resource = "endpointslices"
 /**
- * Troupe edits endpoint readiness only in the EndpointSlices that Kubernetes' EndpointSlice controller manages.
- * The EndpointSlice controller corrects any wrong edit.
+ * Selects the EndpointSlices that Kubernetes itself manages.
+ * Only these are safe to edit, because Kubernetes repairs any mistake.
  */
 const labelSelector = "endpointslice.kubernetes.io/managed-by=endpointslice-controller.k8s.io"
 const maxParallelWrites = 16
@@ -18,15 +18,13 @@ interface EndpointUpdate {
   readonly followsReadiness: (service: string) => boolean
 }
 
-/**
- * Sets `ready` and `serving` on the endpoints of `update.pods`. This speeds up failover: kube-controller-manager does the same,
- * but takes 15 to 20 s if its leader ran on the failed node.
- */
+/** Marks the given Pods as ready or not ready in their EndpointSlices, to speed up failover. */
 export async function setEndpointReadiness(
   cluster: ApiServerClient,
   update: EndpointUpdate,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
+  // kube-controller-manager updates the EndpointSlices too, but takes 15 to 20 s if its leader ran on the failed node.
   const namespaces = new Set(update.pods.map((pod) => asString(getObjectAt(pod, "metadata")["namespace"])))
   const podUids = new Set(update.pods.map(getUid))
   const patches: KubernetesApiRequest[] = []

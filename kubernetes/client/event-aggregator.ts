@@ -4,8 +4,8 @@ import type { ApiClientClock } from "./time.ts"
 /** Aggregates bursts of Service Events, as after a node failure, into one Event of the Node. */
 export interface EventAggregator {
   /**
-   * Returns true if the Service Event should be recorded as a separate Kubernetes Event.
-   * Otherwise, the aggregator counts it in a summary Event, which is recorded within a second.
+   * Returns true if the Event may be recorded on its Service.
+   * Otherwise, the Event is counted in a summary Event on the Node.
    */
   shouldRecordSeparately(event: KubernetesServiceEvent): boolean
   stop(): void

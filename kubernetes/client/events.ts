@@ -9,11 +9,7 @@ import type { JsonObject } from "./json.ts"
 import { createEventAggregator, tryTakeRateLimitToken, type TokenBucket } from "./event-aggregator.ts"
 import { computeBackoffMs, sleep, type ApiClientClock } from "./time.ts"
 
-/**
- * Records Kubernetes Events asynchronously, like client-go. Repeating an Event increases its `count`. Each object is limited to a
- * burst of 25 Events, and then to one every five minutes. Similar Events for many Services are combined into a summary (see
- * `event-aggregator.ts`).
- */
+/** Records Kubernetes Events in the background, like client-go. It counts repeated Events and applies rate limits. */
 export interface EventRecorder {
   record(event: KubernetesServiceEvent): void
   recordOnNode(event: KubernetesNodeEvent): void
@@ -26,7 +22,7 @@ export interface KubernetesEventCountsByOutcome {
   readonly written: number
   /** The number of Events that were not sent, because their object had reached its rate limit. */
   readonly suppressed: number
-  /** The number of Service Events that came in a burst, and were replaced by a summary Event on the Node object. */
+  /** The number of Events that were only counted in a summary Event, because too many similar ones occurred at once. */
   readonly gathered: number
   /** The number of Events that were dropped, because the queue was full or the API server rejected them. */
   readonly lost: number
@@ -64,7 +60,9 @@ interface Lane {
   sending: Promise<void> | undefined
 }
 
+/** The number of Events that one Kubernetes object can get before its rate limit applies. */
 const burst = 25
+/** The interval between the Events of a Kubernetes object that has reached its rate limit. */
 const refillMs = 300_000
 // The maximum number of queued Events. It is enough for a controller's initial sync of a large cluster.
 const queueLimit = 20_000

@@ -46,8 +46,9 @@ export function createFrrK8sBackend(
   const { path, resource, apiVersion, kind } = frrK8sCollections.configurations(namespace)
   const reconciler = startReconciler({ description: "FRRConfiguration", workers: 1, reconcile, log, time })
   const listeners = new Set<(status: FrrStatus) => void>()
-  /** The latest FRRConfiguration spec that the speaker has requested. It is copied to `desired` after the debounce delay. */
+  /** The FRRConfiguration spec that the speaker requested last. It is written only after a debounce delay. */
   let wanted: { readonly spec: FrrConfigurationSpec | undefined } | undefined
+  /** The FRRConfiguration spec to write to the API server, now that its debounce delay has passed. */
   let desired: typeof wanted
   /** The debounce timer for the current burst of changes to the FRRConfiguration. Undefined if no change is being delayed. */
   let burst: { readonly sinceMs: number; readonly debounceMs: number; readonly cancel: () => void } | undefined
@@ -127,8 +128,8 @@ export function createFrrK8sBackend(
   function publish(): void {
     const node = watching?.nodes.values.get(nodeName)
     const problem = refusal ?? node?.problem
-    // Before reporting a new frr-k8s error, find the FRRConfigurations that conflict with this speaker's.
-    // Adding their names to the error message later would cause a second Kubernetes Event.
+    // Delay reporting a new frr-k8s error until the conflicting FRRConfigurations are known.
+    // Users then get one complete Event instead of two.
     if (refusal === undefined && problem !== undefined && conflicts?.problem !== problem)
       return void findConflicts(problem)
     const others = refusal === undefined ? (conflicts?.names ?? []) : []

@@ -9,9 +9,8 @@ import type { ApiClientLogger } from "./log.ts"
 import { formatMicroTimestamp, sleep, systemClock, type ApiClientClock } from "./time.ts"
 
 /**
- * Options for leader election, which works as in client-go. A candidate takes over when it has seen no change to the Lease for
- * `leaseDurationMs`. The leader steps down `renewDeadlineMs` after it sent its last successful renewal. The defaults are safe
- * even if one node's clock runs 20% faster than another's.
+ * Options for leader election, which works as in client-go.
+ * The defaults are safe even if one node's clock runs 20% faster than another's.
  */
 export interface LeaderElectionOptions {
   readonly namespace: string
@@ -20,7 +19,7 @@ export interface LeaderElectionOptions {
   readonly identity: string
   /** How long the Lease must go without renewal before another candidate takes over as leader. Default 15 s. */
   readonly leaseDurationMs?: number
-  /** A leader steps down if it cannot renew the Lease for this time. Default 10 s. */
+  /** A leader steps down this long after it sent its last successful renewal of the Lease. Default 10 s. */
   readonly renewDeadlineMs?: number
   /** The interval between attempts to acquire or renew the Lease. Default 2 s. */
   readonly retryPeriodMs?: number
@@ -132,7 +131,10 @@ export class LeaseLeaderElector {
       if (held === undefined) return
       this.#deadlineMs = held.fromMs + this.#options.renewDeadlineMs
       this.#isLeader = true
-      void this.#notify(() => this.#on.started(held.term))
+      void this.#notify(
+        () => this.#on.started(held.term),
+        "internal error: the controller became the leader but failed to start its work",
+      )
       await this.#renew()
       await this.#draining
       this.#draining = undefined
@@ -194,27 +196,24 @@ export class LeaseLeaderElector {
   async #waitForRenewal(lost: AbortSignal): Promise<void> {
     const drained = new AbortController()
     void this.#draining?.then(() => drained.abort())
-    // Choose the signal that ends the wait for the next Lease renewal early: the start of shutdown or, if this replica
-    // is already giving up leadership, the end of its cleanup.
+    // Stop waiting when shutdown begins. If the leader is already shutting down, stop waiting when its cleanup ends.
     const early = this.#draining === undefined ? this.#stopping.signal : drained.signal
     await sleep(this.#time, this.#options.retryPeriodMs, AbortSignal.any([lost, early]))
   }
 
   #stepDown(reason: string): void {
     this.#isLeader = false
-    this.#draining ??= this.#notify(() => this.#on.stopped(reason)).then(() => {
+    const failure = "internal error: the controller is no longer the leader but failed to stop its work"
+    this.#draining ??= this.#notify(() => this.#on.stopped(reason), failure).then(() => {
       this.#isDrained = true
     })
   }
 
-  async #notify(handler: () => void | Promise<void>): Promise<void> {
+  async #notify(handler: () => void | Promise<void>, failureMessage: string): Promise<void> {
     try {
       await handler()
     } catch (error) {
-      this.#log.error(
-        "internal error: the controller failed to start or stop its work when it gained or lost leadership",
-        { error },
-      )
+      this.#log.error(failureMessage, { error })
     }
   }
 
@@ -249,8 +248,8 @@ export class LeaseLeaderElector {
     }
     const { record, sinceMs } = current.value
     const isHeld = record.holder !== "" && this.#time.monotonicMs() < sinceMs + record.durationMs
-    // Do not take a Lease that another candidate holds. If a renewal finds that this process is no longer the holder, leadership
-    // is lost, even if the Lease is now free.
+    // Do not take a Lease that another candidate holds. A renewal also fails if the Lease has changed hands and is free
+    // again.
     if (record.holder !== identity && (isHeld || isRenewal)) return { kind: "other", holder: record.holder }
     return this.#claim(current.value, signal)
   }

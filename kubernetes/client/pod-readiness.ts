@@ -48,25 +48,26 @@ export function createDeadNodePodReadinessUpdater(
     const listed = await cluster.request({ verb: "list", path: "/api/v1/pods", resource: "pods", query, signal })
     if (!listed.ok) return toReconcileResult(listed.error)
     const pods = getListItems(listed.value)
-    // Change the readiness of the Pods behind LoadBalancer Services before that of other Pods.
-    // kube-proxy applies one endpoint change immediately, but delays the following changes by a second.
+    // List the Services, to find the Pods that are behind a load balancer.
     const known = [...getCachedServices().values()].map(({ service }) => service)
     const { urgent = [], others = [] } = Object.groupBy(pods, (pod) =>
       isBehindLoadBalancer(pod, known) ? "urgent" : "others",
     )
     const change = desired === "not-ready" ? markNotReady : restoreReady
+    // Update the Pods behind LoadBalancer Services first, because kube-proxy applies only the first endpoint change at
+    // once. It delays further changes by a second.
     const early = await writeAll(urgent, change, signal)
     if (early.kind !== "done") return early
     const isReady = desired === "restored"
     const earlySlices = await writeEndpoints(urgent, isReady, signal)
-    // Give kube-proxy time to remove the LoadBalancer endpoints before less urgent Pods are marked as not ready.
-    // Wait even if this replica changed nothing, because another replica may have just made the changes.
+    // Give kube-proxy time to remove the failed node's LoadBalancer endpoints before the node's other Pods are updated.
+    // Always wait, because another controller replica may have just marked those endpoints as not ready.
     if (desired === "not-ready" && urgent.length > 0) await sleep(time, headStartMs, signal)
     if (desiredByNode.get(node) !== desired) return early
     const late = await writeAll(others, change, signal)
     if (late.kind !== "done") return late
     const lateSlices = await writeEndpoints(others, isReady, signal)
-    // Check whether either update of the EndpointSlices failed.
+    // Check whether the EndpointSlice update failed, either for the Pods behind load balancers or for the other Pods.
     const failure = [earlySlices, lateSlices].find(({ kind }) => kind !== "done")
     // Only log a permanent error, such as a missing permission. Retrying would delay later updates of this node's Pods.
     if (failure?.kind === "failed" && failure.isPermanent)

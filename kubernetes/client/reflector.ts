@@ -125,9 +125,9 @@ export class Reflector<T> {
       }
       case "missing":
         on.connected()
-        // The CRD is not installed, so report an empty initial list if no list request has succeeded yet. If the CRD was deleted
-        // after a successful list, the watch has already reported the deletion of each object.
+        // Treat a CRD that is missing at startup as an empty list of objects.
         if (this.#listedMs === undefined) on.listed()
+        // If the CRD was deleted later, the watch has already reported the deletion of each object.
         on.missing()
         this.#resourceVersion = undefined
         return this.#backOff()

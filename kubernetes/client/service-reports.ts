@@ -14,7 +14,7 @@ import type { KubernetesObjectWriterDependencies } from "./writer.ts"
 
 const maxMessageLength = 1024
 
-/** Writes this node's ServiceReport. */
+/** Creates the writer of this node's ServiceReport, a custom resource that lists the problems found with Services. */
 export const createServiceProblemsReportWriter = (context: KubernetesObjectWriterDependencies) =>
   createPerNodeCustomResourceWriter(serviceProblemsReportCollection(context.namespace), buildSpec, context)
 

@@ -27,10 +27,7 @@ export interface ServiceAnnouncementStatusObject {
 
 export interface StatusObjectsToCreateUpdateAndDelete {
   readonly delete: readonly ServiceAnnouncementStatusObject[]
-  /**
-   * The existing ServiceL2Status or ServiceBGPStatus in which this node reports that it announces the Service.
-   * Undefined if a new object must be created, or if this node does not announce the Service.
-   */
+  /** The ServiceL2Status or ServiceBGPStatus object that this node keeps using. Undefined if there is none to keep. */
   readonly keep: ServiceAnnouncementStatusObject | undefined
   readonly shouldCreate: boolean
   readonly ownerReferences: readonly unknown[] | undefined
@@ -45,10 +42,7 @@ export interface DesiredServiceL2OrBgpStatus {
   readonly list: readonly string[] | undefined
 }
 
-/**
- * Plans the writes to the ServiceL2Status or ServiceBGPStatus objects of one Service. Each node manages only its own objects. In
- * layer 2 mode, the announcing node also deletes the objects of other nodes.
- */
+/** Decides which ServiceL2Status or ServiceBGPStatus objects of one Service this node creates, updates or deletes. */
 export function planAnnouncementStatusWrites(
   desired: DesiredServiceL2OrBgpStatus,
   objects: readonly ServiceAnnouncementStatusObject[],
@@ -62,6 +56,8 @@ export function planAnnouncementStatusWrites(
     own.find(({ status }) => matches(status, desired)) ?? own.find(({ status }) => mayBecome(status, desired))
   const keep = list === undefined ? undefined : best
   const isLayer2Announcer = kind === "layer2" && list !== undefined
+  // A node deletes its own unneeded status objects. The node that announces in layer 2 mode also deletes those of other
+  // nodes.
   const surplus = objects.filter((object) => object !== keep && (isLayer2Announcer || object.node === nodeName))
   return {
     delete: surplus,

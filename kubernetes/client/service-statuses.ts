@@ -76,8 +76,8 @@ export class ServiceAnnouncementStatusWriter {
   /** Sets the Services that this node announces. The first complete list starts the watch of the status objects. */
   desire(next: DesiredServiceStatusObjects): void {
     const isFirst = this.#desired === undefined
-    // Ignore incremental updates until the first complete list of Services has arrived. Otherwise the status objects of all
-    // Services that the update does not mention would be deleted.
+    // Wait for the first complete list of announced Services.
+    // Starting from a partial list would delete the status objects of all other Services.
     if (isFirst && next.removed !== undefined) return
     const services = this.#desired?.services ?? new Map<ServiceKey, readonly string[]>()
     this.#desired = { nodeName: next.nodeName, services }

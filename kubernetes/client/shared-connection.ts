@@ -5,10 +5,7 @@ import { dialTls } from "./dial.ts"
 import type { HttpResponse, HttpRequest, ClientTlsOptions } from "./exchange.ts"
 import { sleep, type ApiClientClock } from "./time.ts"
 
-/**
- * How long a connection check waits for the API server to acknowledge an HTTP/2 PING. The check adds twice the last round-trip
- * time to this value.
- */
+/** The time that the API server gets to answer an HTTP/2 PING, on top of two network round trips. */
 const healthTimeoutMs = 200
 const pingEveryMs = 10_000
 /** After this many unanswered HTTP/2 PINGs, new requests use a new connection to the API server. */

@@ -46,7 +46,10 @@ export interface SharedClusterWatchesOptions {
   readonly isSpeaker: boolean
   /** Receives the text of the ConfigMap `bgpextras`, which holds raw FRR configuration. */
   readonly readExtras: ((text: string) => void) | undefined
-  /** Called when a cached Service changes. `object` is undefined if the Service is deleted or not cached in full. */
+  /**
+   * Called when a Service changes. `object` is undefined if the Service is deleted or this process does not write its
+   * status.
+   */
   readonly onServiceChange: (key: string, object: JsonObject | undefined) => void
   /** Receives each listed or watched IPAddressPool with its status, so that a wrong status can be corrected. */
   readonly onPool: (pool: JsonObject) => void
@@ -226,7 +229,7 @@ export class SharedClusterWatches {
     return Object.fromEntries(informers) as ConfigurationInformers
   }
 
-  /** Watches the BGP password Secrets. Also watches the ConfigMap `bgpextras`, because only speakers need either. */
+  /** Starts the two watches that only speakers need: the BGP password Secrets and the ConfigMap `bgpextras`. */
   #startSecretInformer() {
     const { namespace, readExtras, log } = this.#options
     watchBgpExtrasConfigMap({ namespace, log, startInformer: this.startInformer.bind(this) }, readExtras)

@@ -15,13 +15,12 @@ interface PerNodeCustomResourceWriter<Report> {
   readonly reconciler: KubernetesObjectReconciler
   /** Queues a write of the report. It replaces any report that has not been written yet. */
   report(next: Report): void
-  /** Discards the report and aborts pending writes. The object stays in the cluster. */
+  /** Aborts the pending writes of the speaker's custom resource, but does not delete that resource. */
   forget(): void
 }
 
 /**
- * Creates a writer for a custom resource in which a speaker reports its state, such as a ServiceReport. The object is named after
- * the node. If `isUrgent` is true and a write is slow, more copies of the request are sent in parallel.
+ * Creates a writer for a custom resource in which a speaker reports its state. The resource is named after the node.
  */
 export function createPerNodeCustomResourceWriter<Report extends { readonly nodeName: string }>(
   collection: ApiResourceCollection,
@@ -55,6 +54,8 @@ export function createPerNodeCustomResourceWriter<Report extends { readonly node
         },
         signal,
       })
+    // Send an urgent write again without waiting for a slow response, because a write can hang while etcd elects a
+    // leader.
     const response = await (isUrgent ? sendHedgedRequest(send, time, signal) : send(signal))
     if (response.ok) return { kind: "done", hasWritten: true }
     const { error } = response

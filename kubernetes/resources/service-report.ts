@@ -11,7 +11,7 @@ const finding = objectSchema(
     uid: stringSchema("UID of the Service."),
     reason: enumSchema({
       description:
-        "The problem that the speaker found. GossipSplit or BothAnnounce: two nodes announce the same address. NoReply: this node gets no ARP or NDP reply from the announcing node. RequestsLost: ARP or NDP requests do not reach this node. RepliesLost: this node replies to them, but the replies are lost. NotAnswering: this node receives them, but does not reply. NoSession: the Service relies on BGP, but no BGP session of this node advertises it.",
+        "The problem that the speaker found. GossipSplit: ARP or NDP traffic shows that two nodes announce the address. BothAnnounce: the records in Redis show that two nodes announce the address. NoReply: this node gets no ARP or NDP reply from the announcing node. RequestsLost: ARP or NDP requests do not reach this node. RepliesLost: this node replies to them, but the replies are lost. NotAnswering: this node receives them, but does not reply. NoSession: the Service relies on BGP, but no BGP session of this node advertises it.",
       enum: [...serviceProblemReasons],
     }),
     message: stringSchema({
@@ -52,7 +52,7 @@ export const serviceProblemsReportCrd: CrdGeneratorInput = {
   versions: [
     {
       name: "v1beta1",
-      description: `Lists the Service problems that one node's speaker has found. The controller turns them into the Service conditions ${apiGroup}/SplitBrain and ${apiGroup}/Reachable.`,
+      description: `A ServiceReport lists the Service problems that a speaker has found. The controller turns them into the Service conditions ${apiGroup}/SplitBrain and ${apiGroup}/Reachable.`,
       isStorage: true,
       properties: { spec: serviceProblemsReportSpecSchema },
       required: ["spec"],

@@ -9,8 +9,7 @@ const silent = objectSchema(
     node: stringSchema("Name of the unresponsive node."),
     forMilliseconds: integerSchema({
       minimum: 0,
-      description:
-        "How long the unresponsive node has not answered the reporting speaker's reachability probes, in milliseconds.",
+      description: "Time in milliseconds for which the node has not answered reachability probes.",
     }),
   },
   ["node", "forMilliseconds"],
@@ -24,7 +23,7 @@ export const silentNodeReportSpecSchema = objectSchema(
     renewTime: stringSchema({
       format: "date-time",
       description:
-        "When the speaker last wrote this report of unreachable nodes. The speaker updates this time regularly while it cannot reach another node.",
+        "Time at which the speaker last wrote this report of unreachable nodes. The speaker updates this time regularly while it cannot reach another node.",
     }),
     silent: arraySchema(silent, {
       maxItems: maxUnresponsiveNodesPerReport,
@@ -46,7 +45,7 @@ export const silentNodeReportCrd: CrdGeneratorInput = {
     {
       name: "v1beta1",
       description:
-        "Lists the nodes that do not answer one speaker's probes. The controller uses these reports to detect dead nodes.",
+        "A SilentNodeReport lists the nodes that a speaker cannot reach. The controller uses these reports to detect dead nodes.",
       isStorage: true,
       properties: { spec: silentNodeReportSpecSchema },
       required: ["spec"],

@@ -22,8 +22,7 @@ export function getSimulatedHostInterface(simulatedHost: Pick<ActorEnvironment, 
 }
 
 /**
- * Returns a lab client that only resolves the address by ARP or NDP and sends no HTTP request, because simulated nodes run no
- * HTTP server.
+ * Creates a test client that checks a Service IP only by ARP or NDP, because simulated nodes run no HTTP server.
  * @throws {Error} if the host cannot open a packet socket.
  */
 export function createSimulatedClient(

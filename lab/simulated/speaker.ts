@@ -62,12 +62,10 @@ export function startSimulatedSpeaker(
   }
 }
 
-/**
- * Makes the actors of the speaker's worker threads run in the current thread. The thread for diagnostic network probes is left
- * out, because the simulator does not model the kernel's packet forwarding.
- */
+/** Configures a simulated speaker to run its layer 2, BGP, BFD and gossip code in the current thread. */
 const inlineThreads = ({ layer2, bgp, bfd, gossip }: SpeakerConfig["threads"]): SpeakerConfig["threads"] =>
   omitUndefined({
+    // A simulated speaker runs no diagnostic network probes, because the simulator does not model packet forwarding.
     layer2: toInlineEntry(layer2, layer2SupervisorActor),
     bgp: toInlineEntry(bgp, bgpPeerSupervisorActor),
     bfd: bfd && toInlineEntry(bfd, bfdActor),

@@ -2,16 +2,12 @@ import { computeInternetChecksum } from "../checksum.ts"
 import { type Ip, ipToBytes } from "../ip.ts"
 import { bfdPorts } from "./iana.ts"
 
-/**
- * The addresses for sending BFD Echo packets. An Echo packet has this node's own IP address as its destination, and is sent to
- * the neighbor's MAC, so the neighbor forwards it back (RFC 5881 §4). The kernel would deliver such a packet locally, so this
- * module builds the raw frame. The payload is a magic number, the discriminator and a sequence number.
- */
+/** The addresses for sending BFD Echo packets, which the neighbor forwards back to this node (RFC 5881 §4). */
 export interface BfdEchoAddresses {
   /** The 6-byte MAC address of this node. */
   readonly ownMac: Uint8Array
   readonly neighborMac: Uint8Array
-  /** This node's IPv4 address. */
+  /** This node's IPv4 address. It is both the source and the destination of a BFD Echo packet. */
   readonly own: Ip
   readonly sourcePort: number
 }
@@ -31,7 +27,10 @@ const frameLength = ethernetLength + ipLength + udpLength + payloadLength
 const magic = Uint8Array.of(0x74, 0x72, 0x6f, 0x75, 0x70, 0x65, 0, 1)
 const udp = 17
 
-/** Builds the Ethernet frame of an IPv4 Echo packet (RFC 5881 §4). */
+/**
+ * Builds the Ethernet frame of an IPv4 Echo packet (RFC 5881 §4).
+ * A UDP socket cannot send the packet, because the kernel would deliver it locally.
+ */
 export function encodeBfdEchoFrame(path: BfdEchoAddresses, echo: BfdEchoPayload): Uint8Array {
   const bytes = new Uint8Array(frameLength)
   const view = new DataView(bytes.buffer)

@@ -2,7 +2,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import { bfdStates } from "./iana.ts"
 
 /*
- * RFC 5880 §4.1
+ * The format of a BFD Control packet (RFC 5880 §4.1):
  *
  *    0                   1                   2                   3
  *    0 1 2 3 4 5 6 7 8 9 0 1 2 3 4 5 6 7 8 9 0 1 2 3 4 5 6 7 8 9 0 1
@@ -14,8 +14,6 @@ import { bfdStates } from "./iana.ts"
  *   |                Required Min RX Interval, microseconds         |
  *   |             Required Min Echo RX Interval, microseconds       |
  *   +-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+-+
- *
- * An authentication section may follow. Troupe does not support authentication, and rejects such packets.
  */
 
 /** The state of a BFD session (RFC 5880 §6.2). */
@@ -91,6 +89,7 @@ export function decodeBfdPacket(bytes: Uint8Array): Result<BfdPacket, BfdDecodeE
   if (yourDiscriminator === 0 && state !== "down" && state !== "admin-down") {
     return err({ kind: "unknown-session", state })
   }
+  // Troupe does not support BFD authentication.
   if (has(flag.authentication)) return err({ kind: "authenticated" })
   return ok({
     diagnostic: first & 0x1f,

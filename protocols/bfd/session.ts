@@ -11,13 +11,14 @@ import {
 } from "./timing.ts"
 
 /*
- * The BFD state machine in asynchronous mode (RFC 5880 §6).
- * It is pure: it takes events and returns effects, including timers.
+ * The BFD state machine in asynchronous mode (RFC 5880 §6). It does no I/O: it takes events and returns effects.
  *
- * A session starts in Down. It moves to Init when the peer reports Down, and to Up when the peer reports Init.
- * From Init, it also moves to Up when the peer reports Up.
- * It returns to Down when the detection time expires, Echo packets are lost, or the peer reports AdminDown.
- * From Up, it also returns to Down when the peer reports Down.
+ *              peer: down            peer: init, up
+ *    down ─────────────────► init ─────────────────► up
+ *     │ ▲                     │                       │
+ *     │ └─ detection time ────┴── detection time, ────┘
+ *     └──── peer: init ─────────► peer: down,  (up)
+ *                                 admin-down, echo lost
  */
 
 /** An input of the BFD state machine. */
@@ -133,8 +134,7 @@ function onPacket(before: BfdSession, packet: BfdPacket, random: number): BfdFsm
     moved,
     restartDetectionTimer,
     adjustEcho,
-    // "the receiving system MUST transmit a BFD Control packet with the Poll (P) bit clear and the Final (F) bit set as
-    // soon as practicable, without respect to the transmission timer or any other transmission limitations"
+    // Answer a BFD packet that has the Poll bit at once, with a packet that has the Final bit (RFC 5880 §6.8.7).
     (next) => [next, packet.poll ? [send(next, "final")] : []],
   )
 }

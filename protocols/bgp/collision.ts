@@ -6,28 +6,25 @@ export type BgpConnectionToKeepOnCollision = "both" | "first" | "second"
 
 const unconnected: ReadonlySet<BgpFsmState> = new Set(["idle", "active"])
 
-/**
- * Decides which of two connections to a peer to keep (RFC 4271 §6.8). `second` is always opened by the peer.
- * - An established session wins.
- * - If the peer also opened `first`, it has abandoned that connection, so `second` wins.
- * - Once both OPENs are accepted, the side with the higher BGP Identifier keeps the connection that it opened. On a tie, the
- *   higher AS number decides (RFC 6286 §2.3).
- */
+/** Decides which of two BGP connections to the same peer to keep (RFC 4271 §6.8). The peer always opened `second`. */
 export function resolveBgpConnectionCollision(
   first: BgpSession,
   second: BgpSession,
   isFirstInbound: boolean,
 ): BgpConnectionToKeepOnCollision {
   if (first.state === "established") return "first"
+  // If the peer opened both connections, it has abandoned the first one.
   if (unconnected.has(first.state) || isFirstInbound || second.state === "established") return "second"
   if (second.state !== "open-confirm" || first.state === "open-sent") return "both"
   if (first.state === "connect") return "second"
+  // Both OPENs are accepted, so keep the connection that the side with the higher BGP Identifier opened.
   return isLocalPreferred(second) ? "first" : "second"
 }
 
 function isLocalPreferred({ identifier, negotiated, config }: BgpSession): boolean {
   if (identifier === undefined || negotiated === undefined) return false
   const { peerIdentifier, peerASN } = negotiated
+  // If the BGP Identifiers are equal, the higher AS number wins (RFC 6286 §2.3).
   if (identifier === peerIdentifier) return config.myASN > peerASN
   return ipToNumber(identifier) > ipToNumber(peerIdentifier)
 }

@@ -10,9 +10,8 @@ interface AddedAndRemovedPrefixes<Group extends PrefixesWithSameAttributes> {
 }
 
 /**
- * Compares two lists of prefix groups in linear time, and returns the added and removed prefixes. The prefixes in a group share
- * their BGP path attributes. Returns undefined if two groups in one list have the same attributes, or if the prefixes of a group
- * in `after` are not sorted.
+ * Finds the added and removed BGP prefixes in linear time. Returns undefined if the new prefixes are not sorted, or if
+ * two groups share their path attributes.
  */
 export function diffPrefixesGroupedByPathAttributes<Group extends PrefixesWithSameAttributes>(
   before: readonly Group[],
@@ -33,13 +32,11 @@ export function diffPrefixesGroupedByPathAttributes<Group extends PrefixesWithSa
   return { added, removed }
 }
 
-/**
- * Compares two sorted prefix lists. Returns the prefixes that are only in `after`, and adds those that are only in `before` to
- * `removed`. Returns undefined if `after` is not sorted.
- */
+/** Returns the prefixes that are new in `after`, or undefined if `after` is not sorted. */
 function diffSortedPrefixes(
   before: readonly string[],
   after: readonly string[],
+  /** Output: the prefixes that are missing from the new list are added to this set. */
   removed: Set<string>,
 ): string[] | undefined {
   const added: string[] = []
@@ -48,7 +45,7 @@ function diffSortedPrefixes(
   for (const prefix of after) {
     let old = before[at]
     if (prefix !== old) {
-      // Give up if the new list of prefixes is not sorted.
+      // Return no result if a prefix is out of order, because this single-pass comparison works only on sorted lists.
       if (prefix <= last) return undefined
       while (old !== undefined && old < prefix) {
         removed.add(old)

@@ -38,13 +38,11 @@ export interface BgpUpdateEncodingParameters extends PathAttributeEncodingOption
   readonly limit: number
 }
 
-/**
- * The next hop for the routes of one IP family. `unreachable` gives the reason why there is no next hop. `family-disabled` means
- * that the family is not enabled for this peer, so its routes are omitted without a warning.
- */
+/** The BGP next hop for the routes of one IP family, or the reason why there is none. */
 export type BgpNextHopSelection =
   | ({ readonly kind: "reachable" } & MultiprotocolNextHop)
   | { readonly kind: "unreachable"; readonly reason: string }
+  /** The IP family is not enabled for this BGP peer, so its routes are omitted without a warning. */
   | { readonly kind: "family-disabled" }
 
 export interface AdjRibOutDiff {
@@ -57,10 +55,7 @@ export interface AdjRibOutDiff {
   readonly refused: readonly UnadvertisableRoute[]
   /** The number of desired prefixes for the peer. It includes the prefixes in `refused`. */
   readonly wanted: number
-  /**
-   * The desired routes, saved so that the next call of `diffAdjRibOut` can process only the changes. Absent if any desired
-   * prefix cannot be advertised or is listed more than once.
-   */
+  /** A snapshot of the desired BGP routes, which lets the next comparison skip the unchanged ones. */
   readonly baseline?: AdjRibOutSnapshot
 }
 
@@ -95,14 +90,12 @@ export interface OutgoingBgpUpdate {
   readonly prefixes: readonly Prefix[]
 }
 
-/**
- * Computes the BGP announcements and withdrawals that turn the routes already sent (`sent`) into the desired routes (`groups`).
- * `baseline` comes from the previous result. It speeds up the comparison, because unchanged routes can usually be skipped.
- */
+/** Computes the BGP announcements and withdrawals that turn the routes already sent into the desired routes. */
 export function diffAdjRibOut(
   groups: readonly OutgoingRoutesWithSameAttributes[],
   sent: SentPathAttributesByPrefix,
   context: BgpUpdateEncodingParameters,
+  /** The desired routes from the previous call's result. They let this call skip the unchanged routes. */
   baseline?: AdjRibOutSnapshot,
 ): AdjRibOutDiff {
   const quick = baseline === undefined ? undefined : diffFromBaseline(baseline, groups, sent, context)
@@ -115,8 +108,7 @@ function diffFromBaseline(
   sent: SentPathAttributesByPrefix,
   context: BgpUpdateEncodingParameters,
 ): AdjRibOutDiff | undefined {
-  // Give up on the incremental diff if fewer than half as many prefixes remain as before.
-  // Comparing the remaining routes in full is then cheaper than processing each removal.
+  // If the number of routes has dropped by more than half, comparing all routes is cheaper than handling each removal.
   if (2 * countPrefixes(groups) < wanted) return undefined
   const change = diffPrefixesGroupedByPathAttributes(before, groups, toAttributeKey)
   if (change === undefined) return undefined
@@ -124,8 +116,8 @@ function diffFromBaseline(
   for (const prefix of change.removed) touch(prefix)
   for (const { prefixes } of change.added) {
     for (const prefix of prefixes) {
-      // Give up on the incremental diff if a prefix is now listed twice, with different path attributes.
-      // Only the full diff can merge the BGP communities of both entries into one route.
+      // If two route entries have the same prefix, fall back to comparing all routes, which merges their BGP
+      // communities.
       if (sent.has(prefix) && !change.removed.has(prefix)) return undefined
       touch(prefix)
     }
@@ -173,13 +165,16 @@ function diffAllRoutes(
     withdraw: kept === sent.size && omitted.size === 0 ? [] : findWithdrawals(sent, wanted, omitted),
     refused,
     wanted: count,
+    // Save a snapshot for the next comparison only if every prefix is listed once and can be advertised.
     baseline: hasNoDuplicates && refused.length === 0 ? { groups, wanted: count } : undefined,
   })
 }
 
 /** Marks a route that is not advertised to the peer. */
 interface Omission {
-  /** Why the route is refused. Absent if the peer merely does not have the route's IP family enabled. */
+  /**
+   * The reason why Troupe cannot advertise the route. Absent if the route is omitted on purpose (disabled IP family).
+   */
   readonly reason?: string
 }
 
@@ -308,8 +303,8 @@ function toAttributeKey({ localPref, communities, med, prepend }: OutgoingPathAt
 }
 
 /**
- * Creates an empty route group for routes with these path attributes. If such routes cannot be advertised, returns the reason
- * instead.
+ * Creates an empty list for the prefixes that share these BGP path attributes.
+ * Returns a reason instead if they cannot be advertised.
  */
 function createGroup(
   route: KeyedPathAttributes,

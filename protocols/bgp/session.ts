@@ -20,14 +20,16 @@ import type { ReceivedBgpUpdate } from "./update.ts"
 import type { BgpSessionDownReason } from "./down-reason.ts"
 
 /*
- * The BGP finite state machine (RFC 4271 §8). It is pure: it takes events and returns effects.
+ * The BGP finite state machine (RFC 4271 §8). It does no I/O: it takes events and returns effects.
+ * Each TCP connection to a peer has its own state machine.
  *
- * A session normally goes from Idle through Connect, OpenSent and OpenConfirm to Established.
- * If TCP fails before the peer's OPEN arrives, the session waits in Active for the next attempt or for the peer.
- * Other errors, such as an expired hold timer or a NOTIFICATION, return the session to Idle until the next attempt.
- *
- * An inbound connection arrives as the event `tcp-opened`. A second connection to the same peer runs its own state
- * machine, until `collision.ts` picks one of the two.
+ *            start                tcp-opened             open              keepalive
+ *   idle ───────────► connect ───────────► open-sent ─────────► open-confirm ─────────► established
+ *    ▲ ▲                │ ▲ tcp-closed          │                    │                      │
+ *    │ │                ▼ │ retry-timer         │ tcp-closed         │ error, hold-timer,   │
+ *    │ │              active ◄──────────────────┘                    │ notification, …      │
+ *    │ └── retry-timer: again                                        │                      │
+ *    └───────────────────────────────────────────────────────────────┴──────────────────────┘
  */
 
 /** The states of the BGP finite state machine (RFC 4271 §8.2.2). */
@@ -89,7 +91,7 @@ export type BgpFsmEvent =
   | { readonly kind: "hold-timer" }
   | { readonly kind: "keepalive-timer" }
   | { readonly kind: "backoff-reset-timer" }
-  /** The TCP connection is open. If `local` is IPv6, `identifier` is an IPv4 address that can serve as the BGP Identifier. */
+  /** An inbound or outbound TCP connection is open. On IPv6, `identifier` is an IPv4 address for the BGP Identifier. */
   | { readonly kind: "tcp-opened"; readonly local: Ip; readonly identifier?: Ip }
   | { readonly kind: "tcp-closed"; readonly error?: string }
   | { readonly kind: "open"; readonly open: BgpOpenMessage }

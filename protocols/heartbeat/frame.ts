@@ -13,33 +13,17 @@ import {
   type UnresponsiveNodeAlert,
 } from "./message.ts"
 
-/*
- * The Ethernet payload of a heartbeat frame has a header, a list of fields, and one signature per key.
- * Numbers are in network byte order.
- *
- * Header:
- * - 3 bytes: the text "Trh"
- * - 1 byte: the version
- * - 2 bytes: the length of the header and the fields
- * - 1 byte: the number of signatures
- * - 6 bytes: the sender's MAC address
- *
- * Signature ("tag"): the first 16 bytes of the HMAC-SHA-256 of the header and the fields.
- */
+/** The first four bytes of a heartbeat frame's payload: the text "Trh" and the protocol version. */
 const magic = 0x54726801
+/** The size of a heartbeat frame's header. The header is followed by the fields, and then by one HMAC tag per key. */
 const fixedBytes = 13
-/**
- * The type numbers of the fields in a heartbeat frame. A frame starts with `from`, the sender's node name.
- * Each `message` field starts a new heartbeat, and its code gives the kind of heartbeat. Unknown types are skipped.
- */
+/** The type numbers of the fields in a heartbeat frame. A receiver skips fields of unknown types. */
 const fields = { from: 1, to: 2, suspect: 3, address: 4, sample: 5, message: 6, confirmedSuspect: 7 } as const
 /** Each field of a heartbeat frame starts with three bytes: its type, a type-specific code, and its value's length. */
 const fieldHeaderBytes = 3
-/**
- * The size of the fixed data of one heartbeat: a count of the recipient's failures (1 byte), a session ID (4 bytes),
- * and a timestamp in milliseconds (8 bytes, IEEE 754).
- */
+/** The size of the fixed-length part of a heartbeat: `downCount` (1 byte), the session ID (4) and the send time (8). */
 const messageBytes = 13
+/** The size of a heartbeat frame's signature ("tag"), a truncated HMAC-SHA-256 of the header and the fields. */
 const tagBytes = 16
 const maxTags = 5
 /**
@@ -86,12 +70,10 @@ export function countHeartbeatsThatFitInFrame(messages: readonly SpeakerHeartbea
   return messages.length
 }
 
-/**
- * Encodes one sender's heartbeats as an Ethernet frame. Without `destinationMac`, the frame is a broadcast.
- * Pass at most `countHeartbeatsThatFitInFrame` messages. The frame is signed with every key, so a receiver needs only one of them.
- */
+/** Encodes one speaker's heartbeats as an Ethernet frame. Use `countHeartbeatsThatFitInFrame` to limit their number. */
 export function encodeHeartbeats(
   messages: readonly SpeakerHeartbeatMessage[],
+  /** The recipient's MAC address, or undefined for a broadcast. */
   destinationMac: string | undefined,
   keys: HeartbeatHmacKeys,
 ): Uint8Array {
@@ -108,11 +90,13 @@ export function encodeHeartbeats(
     else body.set(value, length + fieldHeaderBytes)
     length += fieldHeaderBytes + size
   }
+  // The first field of a heartbeat frame is the sender's node name.
   add(fields.from, 0, from)
   for (const message of messages) {
     scratchMessage.writeUInt8(message.downCount, 0)
     scratchMessage.writeUInt32BE(message.session, 1)
     scratchMessage.writeDoubleBE(message.sentMs, 5)
+    // A frame can hold several heartbeats. Each one starts with a `message` field.
     add(fields.message, heartbeatMessageKinds.indexOf(message.kind), scratchMessage)
     add(fields.to, 0, message.to)
     if (message.sample !== undefined) add(fields.sample, 0, ipToBytes(message.sample))
@@ -123,10 +107,12 @@ export function encodeHeartbeats(
       add(type, cause === undefined ? noCause : reasonsToConsiderNodeDown.indexOf(cause), name)
     }
   }
+  // Write the header: the magic number, the length without the HMAC tags, the number of tags, and the sender's MAC.
   body.writeUInt32BE(magic, 0)
   body.writeUInt16BE(length, 4)
   body.writeUInt8(keys.length, 6)
   scratch.copy(body, 7, 6, 12)
+  // Sign the frame with each HMAC key, so that a receiver needs to know only one of the keys.
   for (const [i, key] of keys.entries()) body.set(computeTag(key, body.subarray(0, length)), length + i * tagBytes)
   return Buffer.from(scratch.subarray(0, ethernetHeaderLength + length + keys.length * tagBytes))
 }

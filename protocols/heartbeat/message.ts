@@ -10,7 +10,10 @@ export const reasonsToConsiderNodeDown = [
   "not-on-segment",
   "released",
 ] as const
-/** Decides which of two speakers keeps a Service IP that both announce. Heartbeats encode each value by its index. */
+/**
+ * If two speakers announce the same Service IP, the one whose state is later in this list keeps it.
+ * Heartbeats encode each state by its index.
+ */
 export const ipConflictPrecedencesLowToHigh = [
   // The sender does not announce the address.
   "not-announcing",
@@ -18,7 +21,7 @@ export const ipConflictPrecedencesLowToHigh = [
   "stopped-announcing",
   // The sender announces the address, but the recipient ranks higher in the election.
   "ranks-below-peer",
-  // The sender announces the address and ranks higher, but the recipient may have elected a different node.
+  // The speaker announces the IP and ranks above its peer in the election, but the peer may see a different ranking.
   "may-rank-above-peer",
   // The sender announces the address and certainly ranks higher than the recipient.
   "ranks-above-peer",
@@ -39,8 +42,11 @@ export interface SpeakerHeartbeatMessage {
   readonly mac: string
   /** The recipient's node name. Empty in `hello` and `suspect-node-alert` heartbeats, which are broadcast. */
   readonly to: string
-  /** A random ID that lets a restarted sender ignore acks to its earlier pings. Acks echo the ping's `session` and `sentMs`. */
+  /**
+   * A random ID of the speaker process that sent the ping. It lets a restarted speaker ignore replies to its old pings.
+   */
   readonly session: number
+  /** The time at which the heartbeat was sent. A reply repeats the time and the session ID of the ping. */
   readonly sentMs: number
   /**
    * The number of times that the sender has declared the recipient down. Wraps from 255 to 1. Always 0 except in
@@ -48,35 +54,26 @@ export interface SpeakerHeartbeatMessage {
    * A change warns the recipient that its addresses may have been taken over.
    */
   readonly downCount: number
-  /** The nodes that do not answer the sender's heartbeats. A reply (`ack`) lists only nodes that the request (`ping`) listed. */
+  /** The nodes that do not answer heartbeats. A reply lists only nodes that the ping asked about. */
   readonly suspects: readonly UnresponsiveNodeAlert[]
   /** Service addresses, and whether the sender announces each one. A heartbeat ack lists the same addresses as its ping. */
   readonly addresses: readonly ServiceIpAnnouncementStatus[]
-  /**
-   * One Service address that the sender of a heartbeat reply announces.
-   * The recipient sends an ARP or NDP request for that address, to check that the sender really answers.
-   */
+  /** A Service IP that the replying speaker announces. The pinging speaker tests that IP with an ARP or NDP request. */
   readonly sample: Ip | undefined
 }
 
 /** A node that does not answer the sender's heartbeats. */
 export interface UnresponsiveNodeAlert {
   readonly name: string
-  /** The reason why the sender considers the node `name` down. It is set only in an `ack` heartbeat. */
+  /** The reason why the node is considered down. Only heartbeat replies carry it. */
   readonly cause?: NodeFailureCause
-  /** True if the sender has declared the node `name` down. Absent for a mere suspicion. Set only in an `ack` heartbeat. */
+  /** True if the node has been declared down, and is not just suspected. Only heartbeat replies carry this flag. */
   readonly isConfirmed?: true
 }
 
-/**
- * The part of a heartbeat about one Service address. It says whether the sender announces the address. If so, it also says
- * whether the sender ranks itself above or below the recipient in the layer 2 election.
- */
+/** An entry in a heartbeat that says whether the sending speaker announces a Service IP, and with what precedence. */
 export interface ServiceIpAnnouncementStatus {
   readonly ip: Ip
-  /**
-   * Whether the sender announces the address and, if so, how it ranks against the recipient in the election.
-   * If both nodes announce the address, the node with the lower precedence stops.
-   */
+  /** The speaker's precedence for the Service IP. If two speakers announce the IP, the higher precedence wins. */
   readonly precedence: (typeof ipConflictPrecedencesLowToHigh)[number]
 }

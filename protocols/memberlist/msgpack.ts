@@ -6,20 +6,14 @@ export type MsgpackError =
   | { readonly kind: "out-of-range"; readonly field: string; readonly value: number }
   | { readonly kind: "not-utf8"; readonly field: string }
 
-/**
- * The maximum length of a byte string that arrives as a msgpack array of numbers. Go's msgpack library accepts this form, but
- * never sends it.
- */
+/** The maximum length of a byte string that is encoded as a msgpack array of numbers. */
 const maxArrayLength = 512
 
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true })
 
 /**
- * Reads msgpack values in sequence, and keeps the first error. After an error every read returns a zero value, so callers check
- * for errors only once, at the end.
- *
- * memberlist sends the old msgpack format, which has no `str8`, `bin` or `ext`. Like memberlist's Go codec, this reader also
- * accepts `str8` and `bin`.
+ * Reads msgpack values in sequence. After an error, every read returns a zero value, so callers need to check for
+ * errors only at the end.
  */
 export class MsgpackReader {
   readonly bytes: Uint8Array
@@ -49,7 +43,9 @@ export class MsgpackReader {
     return from
   }
 
-  /** Records a `truncated` error if the remaining input is too short for this many values, at a minimum of one byte each. */
+  /**
+   * Records a `truncated` error if fewer bytes remain than values are expected. Every value takes at least one byte.
+   */
   #expect(values: number): void {
     const need = this.offset + values
     if (need > this.bytes.length) this.fail({ kind: "truncated", need, actual: this.bytes.length })
@@ -182,6 +178,7 @@ export class MsgpackReader {
   }
 
   #readByteArray(field: string, count: number): Uint8Array {
+    // A small limit is enough: Go's msgpack library accepts a byte string as an array, but never sends one.
     if (count > maxArrayLength) return this.fail({ kind: "out-of-range", field, value: count }) ?? new Uint8Array()
     this.#expect(count)
     const values: number[] = []
@@ -191,6 +188,7 @@ export class MsgpackReader {
 
   #readRawLength(head: number): number | undefined {
     if (head >= 0xa0 && head <= 0xbf) return head & 0x1f
+    // memberlist sends the old msgpack format, without `str8` and `bin`. Accept both anyway, as its Go codec does.
     if (head === 0xd9 || head === 0xc4) return this.unsigned(1)
     if (head === 0xda || head === 0xc5) return this.unsigned(2)
     if (head === 0xdb || head === 0xc6) return this.unsigned(4)

@@ -20,12 +20,17 @@ export const memberlistMessageType = {
 /** The codes for a member's state in a push/pull message, which carries a node's full member list. */
 export const memberlistNodeState = { alive: 0, suspect: 1, dead: 2, left: 3 } as const
 
-/**
- * The six version bytes that every MetalLB speaker sends in gossip. The first three are the minimum, maximum and current version
- * of the memberlist protocol. The last three are the same for the application. Troupe always sends all six, because memberlist
- * 0.5.1 crashes on fewer.
- */
-export const memberlistProtocolVersionBytes: Uint8Array = Uint8Array.of(1, 5, 2, 0, 0, 0)
+/** The six version bytes that a MetalLB speaker sends in gossip. memberlist 0.5.1 crashes if it receives fewer. */
+export const memberlistProtocolVersionBytes: Uint8Array = Uint8Array.of(
+  // The minimum, maximum and current version of the memberlist protocol.
+  1,
+  5,
+  2,
+  // The minimum, maximum and current version of the application's protocol.
+  0,
+  0,
+  0,
+)
 
 /** The size limits of gossip messages. */
 export const memberlistMessageLimits = {
@@ -57,11 +62,9 @@ export interface GossipStreamLimits {
   readonly nodes: number
 }
 
-/**
- * Returns the size limits of a gossip message over TCP, with room for more members than `knownNodes`. A member takes 85 to 850
- * bytes. In the worst case, LZW compression expands the data by 50% instead of shrinking it.
- */
+/** Returns the size limits of a gossip message over TCP. They grow with the number of known nodes. */
 export const computeGossipStreamLimits = (knownNodes: number): GossipStreamLimits => ({
+  // Allow 2 KiB per node: its member list entry takes up to 850 bytes, and LZW compression can add 50% to that.
   bytes: Math.min(memberlistMessageLimits.streamBytes, (128 << 10) + (knownNodes << 11)),
   nodes: 1024 + 2 * knownNodes,
 })

@@ -18,12 +18,7 @@ import {
   type GossipEnvelopeDecodeError,
 } from "./wrapping.ts"
 
-/**
- * The options for encoding a gossip datagram. The message is compressed if that saves space. Then it gets a checksum, is
- * encrypted, and is prefixed with the label (memberlist's cluster name).
- *
- * An encrypted packet has no marker that identifies it, so the receiver must know from its configuration whether to decrypt.
- */
+/** The options for encoding a gossip datagram: its cluster name (`label`), compression, checksum and encryption. */
 export interface GossipPacketEncodingOptions {
   readonly label: Uint8Array
   readonly shouldCompress: boolean
@@ -79,6 +74,7 @@ export function decodeGossipPacket(
   if (Buffer.compare(label, security.label) !== 0) return err({ kind: "wrong-label" })
 
   let plain = bytes.subarray(header.value)
+  // Nothing marks a gossip packet as encrypted, so try to decrypt it whenever keys are configured.
   if (security.keys.length > 0) {
     const opened = decryptGossip(plain, security.keys, security.label, security.onKeyMatched)
     if (opened.ok) plain = opened.value

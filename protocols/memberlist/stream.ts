@@ -29,12 +29,7 @@ import {
   type GossipEnvelopeDecodeError,
 } from "./wrapping.ts"
 
-/**
- * The direction of a message on a gossip TCP connection, which carries at most one request and one reply.
- *
- * A message is compressed, then encrypted, then prefixed with the label (memberlist's cluster name). Only a request has the
- * label prefix, but encryption authenticates the label in both directions.
- */
+/** The direction of a message on a gossip TCP connection, which carries at most one request and one reply. */
 export type GossipStreamDirection = "request" | "reply"
 
 export interface GossipStreamEncodingOptions {
@@ -68,6 +63,7 @@ export function encryptAndFrameGossipTcpMessage(packed: Uint8Array, options: Gos
   const header = direction === "request" ? encodeGossipClusterLabelHeader(label) : new Uint8Array()
   if (!encryption) return Buffer.concat([header, packed])
   const frame = encodeFrameHeader(getEncryptedLength(packed.length, encryption.version))
+  // Encryption authenticates the cluster name (`label`) even in a reply, which does not contain that name.
   return Buffer.concat([header, frame, encryptGossip(packed, encryption, Buffer.concat([frame, label]))])
 }
 
@@ -98,15 +94,9 @@ const errorReplies: Partial<Record<GossipStreamDecodeError["kind"], string>> = {
   "bad-padding": decryptionFailed,
 }
 
-/**
- * Limits the ratio of parsed bytes to received bytes on a gossip TCP stream. A partly received entry of the member list is parsed
- * again whenever more data arrives, so tiny chunks could waste CPU time. Normal senders cause a ratio of at most two.
- */
+/** How often each byte of a gossip TCP message may be parsed, on average. Normal senders need at most two passes. */
 const maxReparseFactor = 4
-/**
- * The number of bytes that may be parsed on a gossip TCP stream before the protection against tiny, CPU-wasting chunks
- * applies.
- */
+/** The number of extra bytes that any gossip TCP message may spend on repeated parsing, regardless of its size. */
 const reparseAllowanceBytes = 64 << 10
 /** The room for the label and encryption headers, in bytes. It is added to the size limit of a gossip message over TCP. */
 const headerBytes = 1024
@@ -168,6 +158,8 @@ export class GossipStreamDecoder {
   #read(): Result<GossipTcpMessage, GossipStreamDecodeError> | undefined {
     if (this.#length < this.#need) return undefined
     this.#parsedBytes += this.#length - this.#progress.offset
+    // An incomplete message is parsed again when more data arrives. Reject a sender that wastes CPU time with tiny
+    // chunks.
     if (this.#parsedBytes > reparseAllowanceBytes + maxReparseFactor * this.#length)
       return err({ kind: "too-many-pieces" })
     const result = this.#decode(this.#buffer.subarray(0, this.#length))
@@ -193,7 +185,7 @@ export class GossipStreamDecoder {
     if (keys.length > 0 && !acceptsPlaintext) return err({ kind: "not-encrypted" })
     const message = this.#inflate(body)
     if (message.ok || message.error.kind !== "truncated") return message
-    // The message is incomplete, so wait for more bytes. `error.need` excludes the stream's header, so add that header's length.
+    // The gossip message is incomplete. Wait until the header and the bytes that the decoder needs have arrived.
     this.#need = header.value + message.error.need
     return undefined
   }

@@ -31,11 +31,7 @@ export type NdpReplyDecision =
     }
   | ({ readonly decision: "drop" } & NdpDropReason)
 
-/**
- * Decides whether to answer a Neighbor Solicitation, and builds the reply (RFC 4861 §7.2.3, §7.2.4). Never throws.
- * Duplicate address detection is answered too. The reply is sent from the Service address, so that Neighbor Unreachability
- * Detection always sees the same sender.
- */
+/** Decides whether to answer a Neighbor Solicitation, and builds the reply (RFC 4861 §7.2.3, §7.2.4). Never throws. */
 export function respondToNdp(
   request: Uint8Array,
   mac: Uint8Array,
@@ -65,8 +61,10 @@ export function respondToNdp(
 }
 
 function buildReplyFrame({ source, target }: NeighborSolicitation, senderMac: Uint8Array, mac: Uint8Array): Uint8Array {
+  // A solicitation from `::` is duplicate address detection. Answer it by multicast.
   if (source === "::") return buildUnsolicitedAdvertisementFrame(mac, target)
   return buildNeighborAdvertisementFrame(senderMac, {
+    // Reply from the Service address, so that Neighbor Unreachability Detection always sees the same sender.
     source: target,
     destination: source,
     target,

@@ -92,7 +92,7 @@ function decodePacket(bytes: Uint8Array): Result<Packet, TcpOrIcmpResponseDecode
 
 const readIp = (bytes: Uint8Array, at: number, length: 4 | 16): Ip => ipFromBytes(bytes.subarray(at, at + length)) as Ip
 
-/** The descriptions of those ICMP errors that other modules recognize by their text. */
+/** The messages for common ICMP errors. `troupe diagnose` compares a probe's error with them to find the cause. */
 export const icmpErrorTexts = {
   noRoute: "no route to the network",
   portClosed: "the destination port is closed",

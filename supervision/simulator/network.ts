@@ -17,7 +17,9 @@ export interface SimulatedHost {
   nextPort: number
   /** False after a power loss of the host. It stays true if only the process has died. */
   isPoweredOn: boolean
-  /** False while the whole machine is paused. It stays true if only the process is paused. */
+  /**
+   * False while the simulated host is frozen like a suspended VM. Pausing only its process leaves the kernel running.
+   */
   isKernelRunning: boolean
 }
 

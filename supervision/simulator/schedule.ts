@@ -131,7 +131,10 @@ export class SimulationScheduler {
       if (Number.isFinite(untilMs)) this.nowMs = Math.max(this.nowMs, untilMs)
       return false
     }
-    if (++this.steps > this.#maxSteps) throw new Error(`simulation: still busy after ${this.#maxSteps} steps`)
+    if (++this.steps > this.#maxSteps)
+      throw new Error(
+        `the simulation exceeded its limit of ${this.#maxSteps} scheduled tasks (maxSteps). The code under test may be in an endless loop`,
+      )
     const { process, label } = task
     if (process === undefined) task.run?.()
     else

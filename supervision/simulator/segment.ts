@@ -178,7 +178,7 @@ function classifyFrame(frame: Uint8Array): Envelope {
     "neighbor-advertisement": icmpv6 === 136,
     heartbeat: etherType === 0x88b5,
     bfd: isBfd,
-    // The packet filters for TCP connections never match, because the simulator does not carry TCP in Ethernet frames.
+    // No frame passes the `connection` filters, which select TCP packets. Simulated TCP does not use Ethernet frames.
     connection: false,
     "connection-ipv6": false,
   }

@@ -39,15 +39,17 @@ export class SimulatedSwitch {
     return replyMac === undefined ? "forward" : { replyMac }
   }
 
-  /** Returns the MAC that the switch puts in its own ARP or NDP reply for `ip`, or undefined if it floods the request. */
+  /**
+   * Simulates proxy ARP and ARP suppression. Returns the MAC that the switch answers with, or undefined for no answer.
+   */
   findReplyMac(ip: string): string | undefined {
     const learned = this.options.answers === undefined ? undefined : this.#table.get(ip)
     return learned !== undefined && this.options.answers === "proxy" ? proxyMac : learned
   }
 
   /**
-   * Returns the MAC to which the simulated switch delivers a packet that is addressed to `ip` and `mac`. This is `mac` itself,
-   * unless `mac` is the switch's proxy ARP address. In that case, it is the MAC that the switch has learned for `ip`.
+   * Returns the MAC of the host that receives a packet. A packet sent to the switch's proxy ARP MAC goes to the owner
+   * of `ip`.
    */
   resolveDestination(ip: string, mac: string | undefined): string | undefined {
     return mac === proxyMac ? this.#table.get(ip) : mac

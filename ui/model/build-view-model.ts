@@ -45,7 +45,7 @@ export interface ClusterDashboardViewModelOptions {
   readonly isInScope?: (service: JsonObject) => boolean
   /** True if the cluster is a lab, whose controller runs without a Pod. */
   readonly isLab?: boolean
-  /** The node that announces each address after a recent failover. An entry is removed when the ServiceL2Status is updated. */
+  /** The node that now announces each address, for failovers that the ServiceL2Status objects do not show yet. */
   readonly answering: ReadonlyMap<string, Layer2AnnouncingNode>
   /** The subnets of each node's interfaces by node name, as far as they are known. */
   readonly subnets: ReadonlyMap<string, readonly string[]>
@@ -130,13 +130,10 @@ interface CachedPools {
 /** Caches the most recently built view models of each cluster's IPAddressPools. */
 const pools = new WeakMap<KubernetesObjectMap, CachedPools>()
 
-/**
- * Returns the dashboard's view models of the IPAddressPools, from a cache if possible.
- * @param from The inputs of the view models. If any input has changed, the cache is out of date.
- * @param fill Builds the view models when the cache is out of date.
- */
+/** Returns the dashboard's data for the IPAddressPools. The result is cached until one of its inputs changes. */
 function getPoolModels(
   objects: KubernetesObjectMap,
+  /** The inputs from which the pools' data is built. They are compared by identity. */
   from: CachedPools["from"],
   fill: () => CachedPools["pools"],
 ): CachedPools["pools"] {
@@ -205,7 +202,7 @@ function findSilentNodes(reports: readonly JsonObject[], atMs: number): Readonly
   const silent = new Set(
     freshReports.flatMap(({ silentForMs, answered }) => (answered.length > 0 ? [...silentForMs.keys()] : [])),
   )
-  // Keep only the reachability reports of speakers that can reach another node and are reachable themselves.
+  // Ignore reports from speakers that are cut off themselves.
   const liveReports = freshReports.filter(({ nodeName, answered }) => answered.length > 0 && !silent.has(nodeName))
   return new Set(liveReports.flatMap(({ silentForMs }) => [...silentForMs.keys()]))
 }
@@ -264,7 +261,9 @@ interface ServiceContext {
   readonly hasStatuses: boolean
   /** The BGP sessions that are down, as keys from `getSessionKey`. */
   readonly down: ReadonlySet<string>
-  /** The cluster state that Service view models depend on, as JSON. When it changes, cached view models are rebuilt. */
+  /**
+   * A string that changes when the health of speakers or BGP sessions changes. It invalidates the cached Service data.
+   */
   readonly cacheKey: string
 }
 

@@ -26,7 +26,7 @@ export function estimatePoolExhaustionMs(
   return times.length === 0 ? undefined : Math.min(...times)
 }
 
-/** Returns the net growth in used addresses of a pool's range: the number assigned minus the number released. */
+/** Returns how many more addresses of the range were assigned than released in the given event history. */
 function countGrowth(
   { text }: AddressRangeDashboardViewModel,
   entries: readonly HistoryEntryWithReportingDaemon[],

@@ -11,8 +11,8 @@ export interface Layer2AnnouncingNode {
 }
 
 /**
- * Tracks layer 2 failovers from the speakers' histories, so that the UI shows them at once. The ServiceL2Status objects
- * change only about 5 s later, when gossip has converged.
+ * Tracks the layer 2 failovers that speakers record, so that the UI shows them at once. ServiceL2Status objects lag by
+ * about 5 s.
  */
 export class Layer2FailoverTracker {
   readonly #answering = new Map<string, Layer2AnnouncingNode>()
@@ -34,7 +34,7 @@ export class Layer2FailoverTracker {
         this.#set(entry.ips, { node: entry.to })
   }
 
-  /** Forgets the recorded failovers of `ips`, because their ServiceL2Status was just written and is now up to date. */
+  /** Stops overriding the announcing node of `ips`, because their ServiceL2Status now names the correct node. */
   onStatusWritten(ips: readonly string[]): void {
     for (const ip of ips) this.#answering.delete(ip)
   }

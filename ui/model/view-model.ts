@@ -30,7 +30,7 @@ export interface ClusterHealth {
 export interface ClusterHealthSummaryItem {
   readonly text: string
   readonly severity: DisplaySeverity
-  /** The dashboard view that shows the details. */
+  /** The dashboard page that this line of the health summary links to. */
   readonly view: "map" | "services" | "pools" | "sessions"
   /** The Service's `namespace/name`, if this line of the health summary concerns exactly one Service. */
   readonly service?: string
@@ -55,11 +55,16 @@ export interface ClusterViewModelUpdate {
 export interface NodeDashboardViewModel {
   readonly name: string
   readonly addresses: readonly string[]
-  /**
-   * The state of the node's speaker. `silent`: a working speaker on another node reports this node as unreachable. `not-known`:
-   * the Pods cannot be read, or the user is viewing a past time.
-   */
-  readonly speaker: "ready" | "not-ready" | "silent" | "none" | "not-known"
+  /** The state of the node's speaker. */
+  readonly speaker:
+    | "ready"
+    | "not-ready"
+    // A working speaker on another node reports this node as unreachable.
+    | "silent"
+    // The node has no speaker Pod.
+    | "none"
+    // The speaker Pods cannot be read, or the dashboard shows an earlier state of the cluster.
+    | "not-known"
   /** The reason why the node is not allowed to announce Service addresses. Absent if it is allowed to. */
   readonly problem?: string
   /** The subnet of the node's address. Absent until its speaker reports it. */
@@ -143,7 +148,7 @@ export interface DashboardTimelineEvent {
   readonly severity: DisplaySeverity
   readonly text: string
   readonly reason?: string
-  /** If the event combines several history entries, the texts of the first 50 of them. */
+  /** The descriptions of up to 50 individual changes that this event summarizes. Absent for a single change. */
   readonly details?: readonly string[]
   /** The `namespace/name` of the Service that the event concerns. */
   readonly service?: string

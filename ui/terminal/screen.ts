@@ -220,7 +220,7 @@ function scroll<T>(all: readonly T[], wanted: number, count: number) {
 }
 
 function renderFooter({ keys = [] }: TerminalDashboardData, state: TerminalViewState, width: number): string {
-  if (state.isTyping) return truncateLine(`filter: ${state.filter}▏  Enter: keep  Esc: clear`, width)
+  if (state.isTyping) return truncateLine(`filter: ${state.filter}▏  Enter: keep filter  Esc: clear filter`, width)
   const optional = [
     ...keys.map((key) => key.join(" ")),
     "↑↓ scroll",

@@ -36,8 +36,8 @@ const results = new WeakMap<
 >()
 
 /**
- * Finds the hosts that answer ARP or NDP for the Service's addresses. Sends follow-up requests only if the first gets no timely
- * reply. The result is cached, so calls with the same `context` probe only once.
+ * Finds the hosts that answer ARP or NDP for the Service's addresses. Repeated calls during one diagnosis share the
+ * result.
  */
 export function probeAddressResolution(
   context: DiagnosticProbeContext,
@@ -55,7 +55,7 @@ async function probeAll(
   if (leader?.isThisNode === true)
     return toProbeFailure(
       "not-known",
-      "this node sends no ARP or NDP test request for an address that it announces. A reply from another host would trigger the speaker's handling of address conflicts",
+      "the ARP or NDP test is skipped on this node because this node announces the address itself",
     )
   const probes = addresses
     .flatMap((text) => parseIp(text) ?? [])
@@ -95,13 +95,13 @@ async function probeLink(
   const first = await collect(address, await resolver.request(address, undefined, true), proxyDelayMs)
   const isInSubnet = findOwnAddressInSameSubnet(link, address) !== undefined
   const common = { address, interface: link.name, ownMac: formatMac(link.mac), isInSubnet }
-  // Count a reply from the announcing node only if it came promptly. A late one could be the reply to an unrelated ARP
-  // or NDP request from this node.
+  // Ignore late replies from the announcing node. They may answer this node's ordinary ARP or NDP traffic instead of
+  // the probe.
   const replies = first.replies.filter(({ mac, afterMs }) => afterMs < promptMs || !leader?.macs.includes(mac))
   if (replies.length > 0 || leader === undefined) return { ...common, byBroadcast: first }
 
-  // The first request got no usable reply, so send a second one. For ARP, the sender IP is now 0.0.0.0, so that the
-  // reply cannot be confused with replies to this node's ordinary requests.
+  // Retry the request. An ARP retry uses the sender IP 0.0.0.0. The reply repeats that IP, which identifies it as a
+  // reply to a probe.
   const second = await request(address)
   if (second.replies.length > 0) return { ...common, byBroadcast: { requestsSent: 2, replies: second.replies } }
   const nodeAddress = findOnLinkIpOfAnnouncingNode(link, getIpFamily(address), leader)

@@ -57,7 +57,7 @@ export async function probeServicePortsOnAdvertisingNode(
   if (path === undefined)
     return toProbeFailure(
       "not-applicable",
-      "this node cannot send test packets directly to the announcing node. The two nodes share no subnet on the interfaces that this node uses for BGP",
+      "this node cannot test the announcing node directly. The test uses only interfaces with a BGP session, and none of them is in a subnet of the announcing node",
     )
   const mac = await resolveNextHopMac(path, context)
   if (!("observation" in mac)) return mac
@@ -83,10 +83,7 @@ async function probeThrough(
   return combineDiagnosticProbeResults(probes)
 }
 
-/**
- * Probes the Service's ports on another node. If a port does not answer, that node may not know this node's MAC. The
- * function then sends a gratuitous ARP and probes again.
- */
+/** Probes the Service's ports on another node. If a port does not answer, sends a gratuitous ARP and probes again. */
 export const probeServicePortsAtMacAddressWithRetry: typeof probeServicePortsAtMacAddress = async (
   link,
   target,
@@ -99,14 +96,14 @@ export const probeServicePortsAtMacAddressWithRetry: typeof probeServicePortsAtM
   if (!isSilent || source === undefined || getIpFamily(source) !== "ipv4") return probed
   // Send a gratuitous ARP, so that the probed node learns this node's MAC address.
   const opened = openNeighborResolver(link, "ipv4", context)
-  // The probed node's own ARP requests may go unanswered. Linux drops them if their sender IP is a Service address that
-  // this node also has.
+  // The probed node may be unable to ask for this node's MAC: Linux drops ARP requests whose sender IP is a local
+  // Service address.
   if (opened.ok) await opened.value.request(source, undefined, true).finally(() => opened.value.close())
   const retried = await probeServicePortsAtMacAddress(link, target, context)
   if (!("observation" in retried)) return retried
-  // Use the retry's result only for ports that gave no response the first time. Keep an ICMP error from the first attempt, as
-  // hosts rate-limit these errors and may not send another.
+  // Use the retry's result only for ports that did not respond to the first attempt.
   return toProbeSuccess(
+    // Keep an ICMP error from the first attempt, because hosts rate-limit these errors and may not send another.
     probed.observation.map((first, i) => (first.outcome === "silent" ? (retried.observation[i] ?? first) : first)),
   )
 }

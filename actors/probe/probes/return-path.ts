@@ -85,7 +85,7 @@ function listSourceRoutes(
   const sources = prefixes.flatMap((prefix): RouteToClientSubnet[] => {
     const example = pickExampleClientIpInPrefix(prefix, prefixes, own)
     const accepted = example === undefined ? undefined : checkReversePath(example)
-    // Skip the prefix if it has no address that a client could use, or if the reverse path lookup failed.
+    // Skip this client subnet if the `rp_filter` check could not be run for an example address in the subnet.
     if (accepted?.ok !== true) return []
     const route = known.get(prefix.text)
     const returnInterface = route && names.get(route.interfaceIndex)

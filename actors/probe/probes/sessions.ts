@@ -18,7 +18,7 @@ import {
   toProbeSuccess,
 } from "../context.ts"
 import { resolveNextHopMac, findNextHopToBgpPeer, type NextHopToBgpPeer, selectSourceAddress } from "../router-path.ts"
-import { findIpPairExemptFromBgpPassword, type SourceAndDestinationIps } from "../alternate-source.ts"
+import { findAlternateIpsForProbingBgpPort, type SourceAndDestinationIps } from "../alternate-source.ts"
 
 const maxSessions = 16
 /** A TCP port that should be closed on any BGP peer. It is probed for comparison with the BGP port. */
@@ -76,7 +76,7 @@ async function probePeer(
   const [unsigned, toClosedPort, fromOtherAddress] = await Promise.all([
     tryPort({ source, destination: peer }, port),
     tryPort({ source, destination: peer }, closedPort),
-    findIpPairExemptFromBgpPassword(path.observation, mac.observation, source, context).then(async (pair) => {
+    findAlternateIpsForProbingBgpPort(path.observation, mac.observation, source, context).then(async (pair) => {
       if (pair === undefined)
         return toProbeFailure(
           "not-applicable",

@@ -8,7 +8,7 @@ import type { ServiceDiagnosisInput } from "../../input.ts"
 import { findResourceInWrongNamespace } from "../../misplaced.ts"
 import { pluralize, deduplicate } from "../../text.ts"
 import { explainNoBgpAnnouncement } from "./bgp.ts"
-import { explainNodeLacksAdvertisedInterface, explainNoLayer2Announcement } from "./layer2.ts"
+import { findMissingL2AdvertisementInterface, explainNoLayer2Announcement } from "./layer2.ts"
 
 /** Explains why no node announces the Service. Of several causes, returns the one to fix first. */
 export function explainUnannouncedService(input: ServiceDiagnosisInput): Omit<DiagnosisFinding, "effect"> {
@@ -43,7 +43,7 @@ export function explainUnannouncedService(input: ServiceDiagnosisInput): Omit<Di
       ],
       ...findResourceInWrongNamespace(input, ["L2Advertisement", "BGPAdvertisement"]),
     }
-  const interfaces = explainNodeLacksAdvertisedInterface(input)
+  const interfaces = findMissingL2AdvertisementInterface(input)
   if (interfaces !== undefined) return interfaces
   const byLayer2 = (pool?.l2Advertisements.length ?? 0) > 0 ? explainNoLayer2Announcement(input, verdicts) : undefined
   const found = byLayer2 ?? explainNoBgpAnnouncement(input, verdicts)

@@ -11,7 +11,7 @@ import { explainIneligibleNodes } from "./nodes.ts"
 import { listLayer2AnnouncementReasons } from "./reasons.ts"
 
 /** Detects that the layer 2 leader has none of the interfaces named in the L2Advertisements. Returns an explanation if so. */
-export function explainNodeLacksAdvertisedInterface(
+export function findMissingL2AdvertisementInterface(
   input: ServiceDiagnosisInput,
 ): Omit<DiagnosisFinding, "effect"> | undefined {
   const found = [...input.announced.verdicts].flatMap(([node, verdict]) =>

@@ -67,15 +67,13 @@ export function explainIneligibleNodes(
   }
 }
 
-/**
- * Selects the nodes to mention when explaining why no node announces the Service. With `externalTrafficPolicy: Local`, these are
- * normally the nodes that have an endpoint. Otherwise, they are all nodes that are excluded from the election.
- */
+/** Selects the ineligible nodes to list in the message that explains why no node announces the Service. */
 function selectRelevantNodes(
   { service, endpoints }: ServiceDiagnosisInput,
   all: ReadonlyMap<string, ReasonNodeCannotBeLayer2Leader>,
 ): ReadonlyMap<string, ReasonNodeCannotBeLayer2Leader> {
   if (!hasLocalTrafficPolicy(service)) return all
+  // With `externalTrafficPolicy: Local`, only the nodes that have an endpoint could announce the Service.
   const hosts = [...listEndpointNodes(endpoints.filter(isEndpointReadyOrServing))]
     .map((node) => [node, all.get(node) ?? "not-a-member"] as const)
     .filter(([, reason]) => reason !== "not-covered")

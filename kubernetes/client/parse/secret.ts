@@ -6,10 +6,7 @@ import { getObjectName } from "../metadata.ts"
 
 const maxCachedPasswords = 1000
 
-/**
- * Returns a function that reduces a Secret to its name, its type and, for `kubernetes.io/basic-auth`, its password. The function
- * reuses the `SecretText` instance of an unchanged password, so that recreating the Secret does not reset BGP sessions.
- */
+/** Creates a parser that extracts the name, type and BGP password from a Kubernetes Secret. */
 export function createPasswordSecretParser(): (secret: JsonObject) => ParsedSecret {
   const last = new Map<string, SecretText>()
   return (secret) => {
@@ -20,6 +17,7 @@ export function createPasswordSecretParser(): (secret: JsonObject) => ParsedSecr
     if (encoded === undefined) return { name, type }
     const text = Buffer.from(asString(encoded), "base64").toString()
     const before = last.get(name)
+    // Reuse the object of an unchanged password. A new object would count as a new password and reset the BGP sessions.
     const password = before?.equals(text) ? before : new SecretText(text)
     setLruEntry(last, name, password, maxCachedPasswords)
     return { name, type, password }

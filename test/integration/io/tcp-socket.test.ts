@@ -247,7 +247,7 @@ for (const [signedWith, minimumTtl, values, text] of [
     "md5",
     undefined,
     "9 0 0 0 0",
-    "the TCP MD5 password may be wrong or missing on this host or on the peer. This host counted no TCP segments that were dropped for that reason. On the peer, check these kernel counters: TCPMD5Failure, TCPMD5NotFound, TCPMD5Unexpected",
+    "the TCP MD5 password may be wrong or missing on this host or on the peer. The kernel's counters of rejected TCP segments did not increase on this host. Check the same counters on the peer: TCPMD5Failure, TCPMD5NotFound, TCPMD5Unexpected",
   ],
   [
     "ao",
@@ -265,7 +265,7 @@ for (const [signedWith, minimumTtl, values, text] of [
     undefined,
     255,
     "0 0 0 0 0",
-    "TTL security may be enabled on only one side of the connection. This host counted no TCP segments that were dropped for that reason. On the peer, check these kernel counters: TCPMinTTLDrop",
+    "TTL security may be enabled on only one side of the connection. The kernel's counters of rejected TCP segments did not increase on this host. Check the same counters on the peer: TCPMinTTLDrop",
   ],
   [undefined, undefined, "9 9 9 9 9", undefined],
 ] as const)

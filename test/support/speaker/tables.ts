@@ -1,5 +1,5 @@
 import type {
-  ArpNdpResponderEntry,
+  ArpNdpResponderIpEntry,
   Layer2Command,
   SettingsForAllLayer2Interfaces,
   Layer2AddressTableUpdate,
@@ -12,9 +12,9 @@ import { VersionedMapReplica, type VersionedMapUpdate } from "../../../supervisi
 import { createActorRef } from "../../../supervision/system.ts"
 
 /** An address of a layer 2 table. The role defaults to `own`. */
-export type Layer2Entry = Omit<ArpNdpResponderEntry, "role"> & {
+export type Layer2Entry = Omit<ArpNdpResponderIpEntry, "role"> & {
   readonly ip: string
-  readonly role?: ArpNdpResponderEntry["role"]
+  readonly role?: ArpNdpResponderIpEntry["role"]
 }
 
 /** Builds the command that replaces the whole table. */
@@ -36,8 +36,8 @@ const noResync = { send() {} }
 
 /** Returns the table of a layer 2 thread after each update among `messages`, sorted by address. */
 export function tablesAfter(messages: readonly Layer2Command[]) {
-  const replica = new VersionedMapReplica<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderEntry>()
-  const withRole = (wanted: ArpNdpResponderEntry["role"]): readonly Layer2Entry[] =>
+  const replica = new VersionedMapReplica<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderIpEntry>()
+  const withRole = (wanted: ArpNdpResponderIpEntry["role"]): readonly Layer2Entry[] =>
     [...replica.entries]
       .flatMap(([ip, { role, ...address }]) => (role === wanted ? [{ ip, ...address }] : []))
       .sort((a, b) => (a.ip < b.ip ? -1 : 1))

@@ -41,7 +41,7 @@ test("blockers are listed", (t) => {
   )
   t.regex(
     formatPreInstallCheckReport(old),
-    /^Troupe would not work.*\n\nDO THIS FIRST\n {2}Kubernetes 1\.20: Troupe needs 1\.25 or newer\n/,
+    /^Troupe would not work.*\n\nDO THIS FIRST\n {2}Kubernetes 1\.20: Troupe needs version 1\.25 or newer\n/,
   )
 })
 

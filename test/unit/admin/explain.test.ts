@@ -165,7 +165,7 @@ test("reasons that apply to both protocols are shown", (t) => {
   t.regex(broken.notes.join("\n"), /keeps using the last valid pool configuration because .* is invalid.*nonsense/)
   t.regex(
     broken.notes.join("\n"),
-    /keep their last valid configuration.*without these invalid objects: IPAddressPool a/,
+    /ignores these invalid objects: IPAddressPool a.*keep their last valid configuration/,
   )
 })
 
@@ -180,7 +180,7 @@ test("with a partly invalid configuration, the active announcements are shown", 
   ]
   const stray = explain(...valid, peer("tor", { peerAddress: "nonsense" }))
   t.is(stray.announcements.layer2, leader)
-  t.regex(stray.notes.join("\n"), /without these invalid objects: BGPPeer tor/)
+  t.regex(stray.notes.join("\n"), /ignores these invalid objects: BGPPeer tor/)
   // Only the speakers know the last valid version of an invalid pool.
   const [first = ""] = nodes
   const status = { node: first, serviceName: "web", serviceNamespace: "default" }

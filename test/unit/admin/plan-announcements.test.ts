@@ -177,7 +177,7 @@ test("assumptions are listed as notes", (t) => {
     "no speaker Pod was found, so every node is assumed to run one",
   ])
   t.deepEqual(change([node("n1"), speaker("n1"), wide, service("late")], peer("p")).services[0]?.notes, [
-    "this Service's address assignment is already out of date. The controller will update it even if you do not apply your manifests",
+    "the controller will update this Service's address assignment even without your changes",
   ])
 })
 

@@ -156,7 +156,7 @@ test("for MetalLB rendered by Argo CD, the check warns that its manifests would 
   )
   t.regex(
     describeMigrationCheck(found),
-    /^MetalLB v0\.16\.1 .*\n.* from its Helm chart, but not as a Helm release\.\n.* backend is frr-k8s\.\n/,
+    /^MetalLB v0\.16\.1 .*\n.* applied without a Helm release, for example by Argo CD\.\n.* backend is frr-k8s\.\n/,
   )
 })
 

@@ -37,7 +37,7 @@ test("a variable is a warning, a misspelled field beside it is an error, and pla
   })
   const { code, out } = await check(`${files}/good.yaml`)
   t.is(code, 0, out)
-  t.regex(out, /good\.yaml:4: warning: The variable \$\{RANGE\}[^]*must be rendered/)
+  t.regex(out, /good\.yaml:4: warning: The variable \$\{RANGE\}[^]*render the files first/)
   t.regex((await check(`${files}/typo.yaml`)).out, /unknown field "spec\.autoAsign"[^]*INVALID/)
   const planned = await plan(files)
   t.is(planned.code, 1)

@@ -6,10 +6,7 @@ import type {
 
 /** A change in the cluster that the dashboard detects by comparing two consecutive snapshots of the cluster's state. */
 export interface DetectedClusterChange extends DashboardTimelineEvent {
-  /**
-   * The text by which similar changes are merged into one event, such as "Services moved from node-1". The merged event puts
-   * the number of changes in front: "14 Services moved from node-1".
-   */
+  /** A summary such as "Services moved from node-1". Changes with the same summary are merged into one event. */
   readonly group?: string
   readonly count?: number
 }
@@ -89,7 +86,8 @@ function* diffService(
       text: `${ips} moved from ${from} to ${to}`,
       ...(reason !== undefined && { reason }),
     }
-  // Report a Service's new error message, unless a node still announces the Service in layer 2 mode.
+  // Report a new problem with a Service, such as a missing address. Skip it while the Service still works in layer 2
+  // mode.
   if (problem !== undefined && problem !== old?.problem && to === "")
     yield { severity: "bad", group: `Services: ${problem}`, text: `${key}: ${problem}` }
 }

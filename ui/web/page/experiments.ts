@@ -15,7 +15,7 @@ interface ExperimentsProps {
   readonly report: (text: string) => void
 }
 
-/** Shows the buttons that inject and repair faults in a lab. */
+/** Shows the buttons that inject and repair faults in the local test cluster (`troupe lab`). */
 export function FaultInjectionButtons({ experiments, report }: ExperimentsProps) {
   const [isBusy, setBusy] = useState(false)
   const change = async (experiment: LabFaultInjectionAction) => {

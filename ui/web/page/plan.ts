@@ -114,9 +114,9 @@ function applyPlan(
       ...(services.get(key)?.bgp ?? []).filter((node) => !stops.has(node)),
       ...bgp.starts.flatMap((item) => item.nodes),
     ]
-    // Choose the layer 2 node to show in the preview of a configuration change.
-    // Use the predicted node if the change moves the Service. Otherwise, keep the node that really announces it.
+    // Find the node that would answer ARP and NDP for the Service after the configuration change.
     const answering =
+      // If the change does not affect the election, show the node that announces the Service now.
       layer2.before === layer2.after ? (services.get(key)?.layer2 ?? []) : layer2.after ? [layer2.after] : []
     services.set(key, {
       key,

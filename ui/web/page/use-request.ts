@@ -6,7 +6,7 @@ interface Options {
   readonly everyMs?: number
   /** A refresh key, such as the JSON of the displayed Service. Whenever the key changes, the data is fetched again. */
   readonly state?: string
-  /** If true, the hook keeps returning the previous response after the URL path changes, until the new response arrives. */
+  /** If true, `useApiRequest` keeps returning the old response while it loads a different URL. */
   readonly isSteady?: boolean
 }
 

@@ -30,7 +30,7 @@ spec:
           type: object
           required:
             - spec
-          description: Lists the nodes that do not answer one speaker's probes. The controller uses these reports to detect dead nodes.
+          description: A SilentNodeReport lists the nodes that a speaker cannot reach. The controller uses these reports to detect dead nodes.
           properties:
             apiVersion:
               type: string
@@ -54,7 +54,7 @@ spec:
                 renewTime:
                   type: string
                   format: date-time
-                  description: When the speaker last wrote this report of unreachable nodes. The speaker updates this time regularly while it cannot reach another node.
+                  description: Time at which the speaker last wrote this report of unreachable nodes. The speaker updates this time regularly while it cannot reach another node.
                 silent:
                   type: array
                   maxItems: 32
@@ -71,7 +71,7 @@ spec:
                       forMilliseconds:
                         type: integer
                         minimum: 0
-                        description: How long the unresponsive node has not answered the reporting speaker's reachability probes, in milliseconds.
+                        description: Time in milliseconds for which the node has not answered reachability probes.
                 answered:
                   type: array
                   maxItems: 32

@@ -62,7 +62,7 @@ for (const [what, awayMs] of [
       for (const host of ["alpha", "bravo", "charlie"]) {
         t.true(
           (await reasons(speaker, host)).includes(
-            `bravo keeps ${web} because the sticky election policy prefers the node that announced it last. Speakers use sequence numbers to tell which announcement is the latest, and this one has number 2`,
+            `bravo keeps ${web} because the sticky election policy prefers the node that announced it last (claim 2)`,
           ),
           `seed ${seed}: ${host}`,
         )
@@ -104,7 +104,7 @@ test("sticky: a gossip partition moves nothing and leaves no claim behind", asyn
     await stays(speaker, "charlie", 3000)
     t.true(
       (await reasons(speaker, "alpha")).includes(
-        `charlie keeps ${web} because the sticky election policy prefers the node that announced it last. Speakers use sequence numbers to tell which announcement is the latest, and this one has number 1`,
+        `charlie keeps ${web} because the sticky election policy prefers the node that announced it last (claim 1)`,
       ),
     )
   })
@@ -125,7 +125,7 @@ test("sticky: both sides of a full partition answer, and one keeps the address a
     for (const host of speaker.hosts) {
       t.true(
         (await reasons(speaker, host)).includes(
-          `charlie keeps ${web} because the sticky election policy prefers the node that announced it last. Speakers use sequence numbers to tell which announcement is the latest, and this one has number 1`,
+          `charlie keeps ${web} because the sticky election policy prefers the node that announced it last (claim 1)`,
         ),
         `seed ${seed}`,
       )
@@ -180,7 +180,7 @@ test("sticky: a node that was drained does not get its address back", async (t) 
     await speaker.sim.runFor(1000)
     const taken = speaker.logged("serviceAnnounced").findLast(({ host }) => host === "charlie")
     t.deepEqual(taken?.fields["reasons"], [
-      `charlie keeps ${web} because the sticky election policy prefers the node that announced it last. Speakers use sequence numbers to tell which announcement is the latest, and this one has number 2`,
+      `charlie keeps ${web} because the sticky election policy prefers the node that announced it last (claim 2)`,
     ])
   })
 })
@@ -194,7 +194,7 @@ test("policies are off while the ring has a foreign speaker, and on again withou
   await speaker.sim.runFor(claimedMs)
   t.true(
     (await reasons(speaker, "bravo")).includes(
-      "the speakers use the default layer 2 election instead of the policy sticky, because node alpha does not run a Troupe speaker",
+      "the speakers ignore the L2Advertisement's election-policy annotation (sticky), because node alpha does not run a Troupe speaker",
     ),
   )
   speaker.start("charlie")

@@ -85,7 +85,7 @@ test("late reports fence a node once they are confirmed, and the log gives the r
   cluster.stallWrites(false)
   await cluster.pass(300)
   t.deepEqual(cluster.fences, [])
-  t.regex(cluster.controllerLog.join("\n"), /has not declared it dead .*node-2.*were delayed/)
+  t.regex(cluster.controllerLog.join("\n"), /has not declared it dead .*node-2.*arrived late/)
   await cluster.pass(700)
   t.is(cluster.cluster.podReadiness.get("node-2"), "not-ready")
 })

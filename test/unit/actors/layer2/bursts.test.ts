@@ -4,7 +4,7 @@ import {
   type GratuitousAnnouncementSchedule,
   updateGratuitousArpNdpSchedule,
   getNextAnnouncementDelayMs,
-  dequeueDueGratuitousArpNdp,
+  dequeueDueGratuitousAnnouncements,
 } from "../../../../actors/layer2/bursts.ts"
 import {
   ArpNdpFrameCounter,
@@ -32,7 +32,7 @@ function run(
     const waitMs = getNextAnnouncementDelayMs(rest, now)
     if (waitMs === undefined || now + waitMs > untilMs) return [sent, rest]
     now += waitMs
-    const taken = dequeueDueGratuitousArpNdp(rest, now, repeatMs)
+    const taken = dequeueDueGratuitousAnnouncements(rest, now, repeatMs)
     rest = taken.bursts
     for (const ip of taken.due) sent.push(`${now} ${ip}`)
   }
@@ -69,7 +69,7 @@ test("a removed address is no longer announced, and starts a new burst when it r
 test("a thousand new addresses are announced in batches, five times each", (t) => {
   const many = new Set(Array.from({ length: 1000 }, (_, i) => ip(`198.51.${i >> 8}.${i & 255}`)))
   const bursts = updateGratuitousArpNdpSchedule(new Map(), set(), many, 0)
-  t.is(dequeueDueGratuitousArpNdp(bursts, 0).due.length, 64)
+  t.is(dequeueDueGratuitousAnnouncements(bursts, 0).due.length, 64)
   t.is(run(bursts, 0, 60_000)[0].length, 5000)
 })
 

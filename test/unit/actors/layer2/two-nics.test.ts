@@ -1,7 +1,7 @@
 // One node has two NICs on one segment, such as cable and Wi-Fi, or the ports of a bond. Each receives the other's frames.
 import test from "ava"
 import { layer2SupervisorActor } from "../../../../actors/layer2/layer2.ts"
-import type { ArpNdpResponderEntry, Layer2Command } from "../../../../actors/layer2/messages.ts"
+import type { ArpNdpResponderIpEntry, Layer2Command } from "../../../../actors/layer2/messages.ts"
 import type { GossipEncryptionKeysSubscription } from "../../../../cluster/messages.ts"
 import { buildGratuitousArpFrames } from "../../../../protocols/arp/gratuitous.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
@@ -30,7 +30,7 @@ function setUp(isBond = false) {
   const packets = isBond ? { ...host.packets, interfaces: () => ({ ok: true, value: links }) as const } : host.packets
   const system = startActorSystem({ name: "layer2", environment: { ...host, packets }, log })
   system.spawn({ id: "layer2", actor: layer2SupervisorActor, config: {} })
-  const table = (ips: readonly string[], role: ArpNdpResponderEntry["role"] = "own") =>
+  const table = (ips: readonly string[], role: ArpNdpResponderIpEntry["role"] = "own") =>
     system.send(
       createActorRef<Layer2Command>("/layer2"),
       fullTable(
@@ -67,7 +67,7 @@ test("a NIC does not mistake the node's other NIC for the next leader", async (t
   table([vip], "handing-over")
   await sim.runFor(5000)
   t.deepEqual(logged("another node has taken over an address from this node"), [])
-  t.is(logged("this node timed out waiting for another node to announce").length, 2)
+  t.is(logged("the handover of a Service address timed out").length, 2)
 })
 
 for (const [family, address, announce] of [

@@ -80,7 +80,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "sticky: the node with a claim leads",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(1) }) },
     ["alpha", "charlie", "bravo"],
-    "alpha keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last. Speakers use sequence numbers to tell which announcement is the latest, and this one has number 1",
+    "alpha keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last (claim 1)",
   ],
   [
     "sticky: no node has a claim",
@@ -92,13 +92,13 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "sticky: of two claims the newer",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(2), bravo: claims(3) }) },
     ["bravo", "alpha", "charlie"],
-    "bravo keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last. Speakers use sequence numbers to tell which announcement is the latest, and this one has number 3",
+    "bravo keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last (claim 3)",
   ],
   [
     "sticky: of two of the same epoch the first by the hash",
     { advertisements: [withPolicies("sticky")], facts: on({ alpha: claims(2), bravo: claims(2) }) },
     ["bravo", "alpha", "charlie"],
-    "bravo keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last. Speakers use sequence numbers to tell which announcement is the latest, and this one has number 2",
+    "bravo keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last (claim 2)",
   ],
   [
     "sticky goes before a preference",
@@ -107,7 +107,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       facts: on({ alpha: claims(1) }),
     },
     ["alpha", "bravo", "charlie"],
-    "alpha keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last. Speakers use sequence numbers to tell which announcement is the latest, and this one has number 1",
+    "alpha keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last (claim 1)",
   ],
   [
     "sticky: the claim of a node that is not a candidate",
@@ -117,7 +117,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       around: { speakers: new Set(["bravo", "charlie"]) },
     },
     ["charlie", "bravo"],
-    "alpha is not eligible to announce the address: the node has no speaker that memberlist gossip reports as alive",
+    "alpha is not eligible to announce the address: the node's speaker is not running or not reachable, according to memberlist",
   ],
   [
     "spread: its place",
@@ -129,7 +129,7 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "both: a claim goes before the place",
     { advertisements: [withPolicies("spread", "sticky")], facts: on({ charlie: claims(1) }, spread("bravo", "alpha")) },
     ["charlie", "bravo", "alpha"],
-    "charlie keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last. Speakers use sequence numbers to tell which announcement is the latest, and this one has number 1",
+    "charlie keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last (claim 1)",
   ],
   [
     "subnet-aware: a node in the subnet leads",
@@ -150,13 +150,13 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
     "subnet-aware: a node that has not advertised its subnets yet",
     { advertisements: [withPolicies("subnet-aware")], facts: on({ alpha: lan, bravo: lan }) },
     ["bravo", "alpha"],
-    "charlie is not eligible to announce the address: the node's speaker has not published the node's subnets yet",
+    "charlie is not eligible to announce the address: the subnet-aware election policy needs the node's subnets, but the node's speaker has not reported them yet",
   ],
   [
     "subnet-aware: a node with more subnets than its node meta holds is never excluded",
     {
       advertisements: [withPolicies("subnet-aware")],
-      facts: on({ alpha: lan, charlie: { subnets: { list: [], complete: false } } }),
+      facts: on({ alpha: lan, bravo: elsewhere, charlie: { subnets: { list: [], complete: false } } }),
     },
     ["charlie", "alpha"],
     undefined,
@@ -202,13 +202,13 @@ const table: readonly (readonly [string, Case, readonly string[], string | undef
       facts: on({ alpha: claims(1) }),
     },
     ["alpha", "charlie", "bravo"],
-    "alpha keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last. Speakers use sequence numbers to tell which announcement is the latest, and this one has number 1",
+    "alpha keeps 192.0.2.10 because the sticky election policy prefers the node that announced it last (claim 1)",
   ],
   [
     "off: a foreign speaker",
     { advertisements: [withPolicies("spread", "subnet-aware")], facts: { kind: "off", reason: "bravo is not ours" } },
     ["charlie", "bravo", "alpha"],
-    "the speakers use the default layer 2 election instead of the policy spread, subnet-aware, because bravo is not ours",
+    "the speakers ignore the L2Advertisement's election-policy annotation (spread, subnet-aware), because bravo is not ours",
   ],
   [
     "off where nothing is known of the others",
