@@ -447,7 +447,10 @@ async function shutDown(
   return state
 }
 
-/** Starts moving this node's Service addresses to other nodes before a shutdown, and returns a summary of the move. */
+/**
+ * Starts moving this node's Service addresses to other nodes before a shutdown.
+ * @returns A summary of the move, or undefined if heartbeats are disabled or the request times out.
+ */
 async function requestShutdownPlan(
   { config, gossip, layer2, announcer }: SpeakerState,
   context: ActorContext<Message>,
@@ -467,7 +470,6 @@ async function requestShutdownPlan(
   // Stop the announcer, so that it cannot send an update that reopens BGP sessions.
   context.stop(announcer)
   if (config.livenessConfig !== undefined) context.send(layer2, { kind: "leaving" })
-  // There is no summary, because hand-overs are disabled or the request timed out.
   return undefined
 }
 

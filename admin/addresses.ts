@@ -45,7 +45,7 @@ export async function restoreServiceIpReservationsFromBackup(
   cluster: ApiServerClient,
   namespace: string,
   backup: IpReservationsByService,
-  /** The start of the reservations, in Unix milliseconds. */
+  /** The current time, in Unix milliseconds. The restored IP address reservations start at this time. */
   nowMs: number,
 ): Promise<readonly string[]> {
   const assigned = await listAssignments(cluster)
@@ -78,7 +78,8 @@ export async function restoreServiceIpReservationsFromBackup(
 function findConflicts(imported: IpReservationsByService, assigned: ReadonlyMap<ServiceKey, readonly Ip[]>) {
   // Map each address to the Service that currently has it, to detect conflicts with the backup that is being imported.
   const holders = new Map<Ip, ServiceKey>()
-  // An address is not a conflict if the backup file and the cluster both assign it to the same Service.
+  // Skip an address that the imported backup reserves for the Service that already has it.
+  // Such an address is not a conflict.
   for (const [key, addresses] of assigned)
     for (const ip of addresses) if (!imported.get(key)?.addresses.includes(ip)) holders.set(ip, key)
   const conflicts = new Map<ServiceKey, string>()

@@ -22,7 +22,7 @@ export function toServedVersion(kind: ApiResourceDefinition, object: KubeObject)
 export function toStorageVersion(
   kind: ApiResourceDefinition,
   object: KubeObject,
-  /** Validates the Kubernetes object, and may change it in place. */
+  /** Modifies the Kubernetes object in place before it is stored. Throws if the object is invalid. */
   modify: (working: KubeObject) => void,
 ): KubeObject {
   const encode = kind.rules.encode ?? ((same: KubeObject) => same)

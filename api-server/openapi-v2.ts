@@ -29,12 +29,13 @@ export function buildOpenApiV2(
 /**
  * Encodes the OpenAPI v2 path entry of a kind as a protobuf NamedPathItem. The protobuf field numbers are:
  * NamedPathItem { 1: URL path, 2: PathItem }, PathItem { 8: PATCH Operation }, Operation { 8: parameters, 13: extensions }.
+ * Each parameter is a ParametersItem { 1: Parameter { 2: NonBodyParameter { 3: QueryParameterSubSchema } } }.
  */
 function encodePathItem(kind: ApiResourceDefinition): Buffer[] {
   const name = `/${getApiVersionPath(kind)}${kind.isNamespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}/{name}`
   // Declare that the PATCH operation accepts the query parameter `dryRun`.
   const dryRun = encodeField(8, [
-    // ParametersItem { 1: Parameter { 2: NonBodyParameter { 3: QueryParameterSubSchema { 2: location, 4: name } } } }
+    // Encode the parameter's location (protobuf field 2) and name (field 4) in a QueryParameterSubSchema message.
     encodeField(1, [encodeField(2, [encodeField(3, [encodeField(2, "query"), encodeField(4, "dryRun")])])]),
   ])
   const gvk = JSON.stringify({ group: kind.group, version: kind.version, kind: kind.kind })

@@ -20,8 +20,8 @@ const headBytes = 3
 /** The size limit of the subnet list in a node's gossip metadata. It leaves room for the node's Service addresses. */
 const maxSubnetBytes = 180
 /**
- * A node's gossip metadata lists at most this many failed interfaces and unreachable subnets.
- * Heartbeats detect any further failures.
+ * The maximum number of failed interfaces and unreachable subnets in a node's gossip metadata.
+ * Missed heartbeats reveal the unlisted ones.
  */
 const maxDown = { interfaces: 16, subnets: 8 } as const
 const ipv6From = 64
@@ -60,7 +60,6 @@ function encodeNodeMetaSections(
     if (!subnets.complete) content[0] = 0
     add(types.subnets, content)
   }
-  // With the `sticky` election policy (no failback), a node lists the addresses that it wants to keep.
   if (claims !== undefined) add(types.claims, encodeStickyAddressClaims(claims, budgetBytes - bytes.length - headBytes))
   return bytes
 }

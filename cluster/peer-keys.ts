@@ -8,7 +8,8 @@ export class GossipEncryptionKeysByPeer {
   #keys: readonly Uint8Array[]
   readonly #byAddress = new Map<string, Uint8Array>()
   /**
-   * The gossip key for peers whose key is unknown. It never comes from an additional Secret, which some nodes may lack.
+   * Encrypts gossip to peers that have not sent a message yet.
+   * A key rotation does not change it at once, because some nodes may lack the new key.
    */
   #defaultKey: Uint8Array | undefined
 

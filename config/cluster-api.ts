@@ -236,8 +236,8 @@ export interface UnresponsiveNodesReport {
   /** The nodes that answered the reporting speaker's latest liveness probes. */
   readonly answered: readonly string[]
   /**
-   * When the speaker measured how long each node has been silent, in Unix milliseconds.
-   * Any later delay is added to those durations.
+   * The creation time of this report, in Unix milliseconds.
+   * If the report is sent late, the nodes' silence durations are increased by the delay.
    */
   readonly wallMs: number
 }

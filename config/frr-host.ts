@@ -9,7 +9,8 @@ export interface FrrBackendApi {
    */
   desire(
     /**
-     * Undefined removes the FRR configuration of an earlier run. Pass it if the node has had no BGPPeer since startup.
+     * The configuration to apply to FRR. If it is undefined, any configuration from an earlier speaker process is
+     * removed.
      */
     configuration: FrrConfiguration | undefined,
   ): void

@@ -82,10 +82,10 @@ export function loadGossipSecret(
     let isSameSecret = false
     function update(): void {
       const [watched] = informer.values.values()
-      // The mounted key file may come from another Secret than the watched one.
-      // Equal keys show that the Secret is the same.
+      // `--ml-secret-name` may name an unrelated Secret. Trust that Secret only once it has held this node's gossip
+      // key.
       isSameSecret ||= watched !== undefined && rotation.isTarget(watched)
-      // Prefer the watched Secret if it is the right one, because the mounted file changes much later.
+      // Take the gossip key from the Secret watch if possible, because kubelet updates the mounted file much later.
       const key = isSameSecret ? ok(watched) : readMounted(file)
       if (key.ok && key.value !== undefined) rotation.rotateTo(key.value)
     }

@@ -257,7 +257,7 @@ const kubeletPort = 10_250
  * A closed port works too, because a TCP reset is an answer.
  */
 const getProbePorts = (flags: ParsedCommandLineFlags, gossipPort = 7946) => ({
-  /** The TCP port for regular checks of a node. */
+  /** The TCP port that this speaker probes periodically to check that another node is up. */
   routine: flags.number("health-probe-port") || 17_472,
   /** Extra TCP ports to try when a node does not answer. */
   others: [gossipPort, kubeletPort],

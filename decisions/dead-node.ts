@@ -98,8 +98,7 @@ export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVer
     to: silences.map(({ to }) => to).toSorted(),
     forMs,
   }
-  // Keep a node dead even if no speaker reports it as unresponsive anymore.
-  // The speakers' reports can expire while they restart.
+  // A node that was declared dead stays dead without new reports, because reports can expire while speakers restart.
   if (dead.has(node)) return { decision: "dead", reasons: silences.length > 0 ? [silent] : [] }
   if (silences.length === 0) return decideNotDead({ rule: "no-reports" })
   const late = silences.filter(({ to }) => evidence.late.has(to)).map(({ to }) => to)

@@ -7,8 +7,8 @@ export interface ServiceConditionDefinition {
   readonly type: string
   readonly reasons: readonly ServiceProblemReason[]
   /**
-   * Reasons that explain why a problem occurs, such as `RepliesLost` for `NoReply`.
-   * They refine the Service condition, but never trigger it.
+   * More specific causes of the problem. If speakers also report one of these, the Service condition shows that cause.
+   * A cause alone does not set the condition.
    */
   readonly detailedReasons?: readonly ServiceProblemReason[]
   /** The `status` value that means that the Service has a problem, such as `False` for the condition `Reachable`. */

@@ -34,8 +34,8 @@ const timeoutMs = 2_000
 const retriedErrors = [
   // The address moved to another node, which does not know the open connection. Browsers also retry in this case.
   "ECONNRESET",
-  // A node sent the request back to the router while kube-proxy was changing its rules.
-  // With one rule change per second, this affects 1 in 5,000 connections.
+  // A brief routing error while kube-proxy rewrites a node's rules.
+  // It hits 1 in 5,000 connections if the rules change every second.
   "EHOSTUNREACH",
 ]
 
@@ -58,8 +58,8 @@ export function startHttpPollingClient(
   sourcePorts: "sequential" | "ephemeral" = "sequential",
 ): HttpPollingClient {
   const results: HttpPollResult[] = []
-  // When an address moves, the new node should reset open connections.
-  // If its conntrack remembers the source port, the connection hangs instead.
+  // Give the client its own range of source ports.
+  // A reused port can match a node's stale conntrack entry, so that the connection hangs after a failover.
   const args = sourcePorts === "sequential" ? [serviceIp, String(allocateSourcePorts())] : [serviceIp]
   const child = forkInNetworkNamespace(networkNamespace, fileURLToPath(import.meta.url), args)
   child.on("message", ({ ms, ...result }: Omit<HttpPollResult, "atMs"> & { ms: number }) => {

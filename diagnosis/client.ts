@@ -28,7 +28,7 @@ export function selectClientIpToDiagnose(input: ServiceDiagnosisInput): ServiceC
   const arriving =
     getDataCollectedByDiagnosticProbe(input, input.announced.layer2?.node ?? "", "returnPath")?.arriving ?? []
   const routers = new Set(arriving.flatMap(({ sources }) => sources.map(({ gateway }) => gateway)))
-  // Use the host that most recently sent an ARP request for the Service and is not a router.
+  // Assume that the client is the last host, other than a router, that sent an ARP request for the Service.
   const last = listRecentArpNdpRequestSenders(input).find(({ client }) => !client.includes(":") && !routers.has(client))
   if (last === undefined) return undefined
   const description = `${last.client} (this client sent an ARP request ${formatElapsedTime(last.lastAgoMs)} ago)`

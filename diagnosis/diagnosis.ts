@@ -137,7 +137,7 @@ export const diagnosisCauses = [
   "bgp-not-agreed",
   "bgp-hold-timer",
   "bgp-session-down",
-  // Failures in which ARP, NDP or a router does not lead clients to the announcing node:
+  // The following causes explain why ARP, NDP or routing fails to deliver traffic to the announcing node.
   "interface-down",
   "interface-is-port",
   "interface-unusable",

@@ -9,8 +9,10 @@ import { listServiceAddresses, formatList, pluralize } from "./text.ts"
 export const serviceFlapDetectionWindowMs = 5 * 60_000
 /** Number of disruptions that count as flapping. A normal failover or rollout causes one or two. */
 const minRepeats = 3
-/** Returns the margin that is added to the quiet period after which a Service no longer counts as flapping. */
-const getGraceMs = (kind: PastServiceInterruptionEvent["kind"]): number => (kind === "overwritten" ? 30_000 : 5_000)
+/** Returns how much longer to wait for another disruption before a Service stops counting as flapping. */
+const getGraceMs = (kind: PastServiceInterruptionEvent["kind"]): number =>
+  // Wait longer if another controller overwrites the Service's status, because such writes come at irregular intervals.
+  kind === "overwritten" ? 30_000 : 5_000
 
 /** A series of identical disruptions of a Service, for example one node withdrawing the address again and again. */
 interface Series extends PastServiceInterruptionEvent {
@@ -27,8 +29,6 @@ function groupIntoSeries({ disruptions }: ServiceDiagnosisInput): readonly Serie
     const [last, earlier] = [all[0], all[minRepeats - 1]]
     if (last === undefined) return []
     const isOngoing =
-      // The margin is longer for overwrites of the Service's status, because other controllers write at irregular
-      // intervals.
       earlier !== undefined && last.agoMs < Math.min(earlier.agoMs - last.agoMs + getGraceMs(last.kind), 60_000)
     return { ...last, count: all.length, isOngoing }
   })

@@ -77,10 +77,7 @@ export type NodeBgpSession = { readonly node: string; readonly families?: readon
 /** A recent event from the daemons' history that affected clients of the Service. */
 export interface PastServiceInterruptionEvent {
   readonly kind: "overwritten" | "withdrawn" | "moved" | "session-lost"
-  /**
-   * The node that lost the Service's address or BGP session, or the field manager that overwrote the Service's status.
-   * Empty if unknown.
-   */
+  /** The name of the node or program involved in the interruption. Empty if unknown. */
   readonly by: string
   readonly reason: string
   readonly agoMs: number

@@ -53,7 +53,7 @@ export interface DiagnosticProbeError {
 export type DiagnosticProbeErrorReason =
   /** The probe does not apply to this Service or node. */
   | "not-applicable"
-  /** An input of the probe is missing. */
+  /** The node cannot determine what to probe or from where, for example because it has no source address. */
   | "not-known"
   /** The kernel denied access. */
   | "not-permitted"
@@ -258,8 +258,8 @@ export interface InterfaceReversePathFilterState {
    */
   readonly sources: readonly RouteToClientSubnet[]
   /**
-   * The number of routes that were omitted to keep the probe's response small.
-   * Only a lower bound if the routing table is very large.
+   * The number of source prefixes that were left out to limit the size of this result.
+   * The true number may be higher if the routing table is very large.
    */
   readonly omittedSources: number
 }

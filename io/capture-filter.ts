@@ -96,7 +96,7 @@ const matchPorts = (layout: Layout, gossip: PacketCaptureFilter["gossip"]): read
   loadAt("byte", layout.protocol, "routing"),
   jumpIfEqual(udp, "bfd"),
   layout.source.port,
-  // BGP and BFD packets jump to the label `source`. The caller must define that label and check the IP addresses there.
+  // For a BGP packet, the BPF program jumps to the label `source`, where the caller must add the IP address check.
   jumpIfEqual(bgpPort, "source"),
   layout.destination.port,
   jumpIfEqual(bgpPort, "source", "refuse"),

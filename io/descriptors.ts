@@ -5,7 +5,7 @@ import { closeFileDescriptor } from "./system-calls.ts"
  * Records a worker thread's open file descriptors in shared memory, so that they can be closed after the thread dies.
  */
 export class FileDescriptorTable {
-  /** Each element holds a file descriptor plus one, or 0 if the element is free. */
+  /** Each slot stores `fd + 1` for an open file descriptor, so that 0 can mark a free slot. */
   readonly #slots: Int32Array
 
   constructor(shared: SharedArrayBuffer) {
@@ -17,8 +17,7 @@ export class FileDescriptorTable {
    * Returns false if the table is full. The caller must then close the descriptor.
    */
   keep(fd: number): boolean {
-    // The descriptor leaks if the thread is terminated before this line.
-    // The kernel does not close a thread's descriptors.
+    // Store `fd` in a free slot. If the thread is terminated before that, `fd` stays open until the process exits.
     return this.#replace(0, fd + 1)
   }
 

@@ -97,8 +97,7 @@ export class ThreadRealTimePriorityManager {
     const isChanged = shouldBeRealTime !== this.#isRealTime && this.#setPolicy(shouldBeRealTime).ok
     if (isChanged) this.#onChange({ isRealTime: shouldBeRealTime, share })
     this.#scheduleCheck()
-    // "settled" tells the poll loop that no asynchronous work is pending.
-    // After a priority change, the change listener may have started such work.
+    // A priority change runs a callback that may start asynchronous work. Otherwise, report that no work is pending.
     return isChanged ? undefined : "settled"
   }
 }
@@ -116,7 +115,6 @@ function readCpuTimeMs(): number {
 export function disableParallelGarbageCollection(): void {
   // Disable the helper threads for garbage collection of the young generation.
   v8.setFlagsFromString("--no-parallel-scavenge")
-  // When set at run time, this flag only makes V8 free Node's native objects without helper threads.
-  // Other garbage collection is unchanged.
+  // Stop V8 from using helper threads to free Node's native objects. At run time, the flag has no other effect.
   v8.setFlagsFromString("--single-threaded-gc")
 }

@@ -150,7 +150,9 @@ async function runBgpSteps(lab: TestLab, step: DemoStepRunner, victim: string) {
   return {
     shop,
     /**
-     * Checks that the BGP router kept its routes while speakers crashed, and removes them when the Service is deleted.
+     * Ends the demo.
+     * Checks that the BGP routes survived the speaker crashes, then deletes the Service and checks that the routes are
+     * withdrawn.
      */
     async end(): Promise<void> {
       await step("BGP routes survived the speaker crashes that this demo caused", () =>

@@ -72,7 +72,7 @@ export class ActorContextImplementation implements ActorContext<unknown> {
     const prefix = `${this.#cell.location}/`
     if (!child.path.startsWith(prefix))
       throw new Error(
-        `internal error: the actor (component) ${this.#cell.location} cannot stop ${child.path}, which it did not start`,
+        `internal error: the actor ${this.#cell.location} cannot stop ${child.path}, which it did not start`,
       )
     this.#cell.family?.remove(child.path.slice(prefix.length), child.uid)
   }

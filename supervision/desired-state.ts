@@ -24,7 +24,7 @@ export interface VersionedMapUpdate<Settings, Key, Value> {
   /** The version of the desired state that this incremental update applies to. Absent if the update is a full copy. */
   readonly baseVersion?: number
   readonly version: number
-  /** The settings that all entries share, such as the BGP peers for a list of routes. May be absent if unchanged. */
+  /** Settings for the whole map, such as the BGP peers for a map of routes. May be absent if unchanged. */
   readonly header?: Settings
   /** The map entries that changed, or all entries in a full update. An undefined value deletes the entry. */
   readonly entries: ReadonlyMap<Key, Value | undefined>
@@ -66,7 +66,7 @@ export class VersionedMapPublisher<Settings, Key, Value> {
     return this.#header
   }
 
-  /** True once `commit` has been called at least once. */
+  /** True once the first version of this map has been prepared for sending to other actors. */
   get isPublished(): boolean {
     return this.#version > 0
   }
@@ -153,7 +153,8 @@ export class VersionedMapReplica<Settings, Key, Value> {
     const isFull = baseVersion === undefined
     const isVersionCheck = baseVersion === version
     if (!isFull && (owner.uid !== this.#ownerUid || baseVersion !== this.#version)) {
-      // An update was lost, so ask its sender for a full copy. Repeat the request at each periodic version check.
+      // An update was lost, so ask the sender for the whole map.
+      // Ask again whenever the sender repeats its version number.
       if (!this.#isResyncing || isVersionCheck) context.send(owner, { kind: "resync", topic })
       this.#isResyncing = true
       return undefined

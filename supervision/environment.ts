@@ -44,8 +44,8 @@ interface Clock {
 
 interface Timers {
   /**
-   * Calls `run` after the delay. `run` may return `"settled"` to signal that it started no asynchronous work, which
-   * saves CPU time.
+   * Calls `run` after the delay.
+   * If `run` starts no asynchronous work, it may return `"settled"` to skip a turn of Node's event loop.
    */
   after(delayMs: number, run: () => unknown): CancelFunction
 }

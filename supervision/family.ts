@@ -65,11 +65,11 @@ export class ChildActorSupervisor {
     const { location, kernel } = this.#owner
     const path = `${location}/${spec.id}`
     if (spec.id === "")
-      throw new Error(`internal error: the actor (component) ${location} cannot start another actor with an empty ID`)
+      throw new Error(`internal error: the actor ${location} cannot start another actor with an empty ID`)
     if (this.#onStopped !== undefined || this.#owner.phase === "dead")
-      throw new Error(`internal error: cannot start the actor (component) ${path}, because ${location} is stopping`)
+      throw new Error(`internal error: cannot start the actor ${path}, because ${location} is stopping`)
     if (this.#children.has(spec.id) || kernel.isTaken(path))
-      throw new Error(`internal error: the actor (component) ${path} already exists`)
+      throw new Error(`internal error: the actor ${path} already exists`)
     const cell = this.#create(spec)
     cell.predecessor = this.#leavingById.get(spec.id)
     this.#children.set(spec.id, {
@@ -281,9 +281,7 @@ export class ChildActorSupervisor {
   }
 }
 
-/**
- * Returns the given actor if it has not exited. Otherwise, returns the latest earlier instance that is still stopping.
- */
+/** Walks back through an actor's instances, starting at `cell`, and returns the first one that has not exited. */
 function findLivePredecessor(cell: ActorInstance | undefined): ActorInstance | undefined {
   while (cell?.phase === "dead") cell = cell.predecessor
   return cell

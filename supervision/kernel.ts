@@ -188,7 +188,7 @@ export class ActorRuntime {
     to: ActorRef<M>,
     createRequest: (replyTo: ActorRef<R>) => M,
     timeoutMs: number,
-    /** The functions that cancel the caller's open requests. This request adds its own until it ends. */
+    /** Holds one cancel function for each of the caller's unanswered requests, including this request. */
     pending: Set<CancelFunction>,
   ): Promise<ActorRequestResult<R>> {
     return new Promise((resolve) => {

@@ -42,8 +42,8 @@ export class AdapterForNactActorLibrary {
     if (reply.ok) return reply.value
     throw new Error(
       reply.error.kind === "timeout"
-        ? `the actor (internal component) ${to.path} did not answer a request within ${timeoutMs} ms`
-        : `the actor (internal component) ${to.path} stopped before it answered a request`,
+        ? `the actor ${to.path} did not answer a request within ${timeoutMs} ms`
+        : `the actor ${to.path} stopped before it answered a request`,
     )
   }
 
@@ -107,16 +107,15 @@ export class AdapterForNactActorLibrary {
     )
   }
 
-  /** Wraps a reference to an actor, so that the actor library (nact) can send to it even if it is not a local actor. */
+  /** Creates a stand-in that forwards messages to a recipient that is not a running actor in this thread. */
   #createProxy(to: ActorRef<unknown>): Target {
     return {
-      // The recipient is an actor in another thread, an actor that has exited, or a caller that waits for a reply.
       dispatch: (message) => this.#kernel.deliver(to, message, false),
       query: (message, timeoutMs) => this.query(to, message, timeoutMs),
       stop: () => void this.#kernel.kill(to.path, "stopped"),
       assertNotStopped() {
         throw new Error(
-          `internal error: cannot start an actor (component) under ${to.path}, which has exited or runs in another thread`,
+          `internal error: cannot start an actor under ${to.path}, which has exited or runs in another thread`,
         )
       },
     }

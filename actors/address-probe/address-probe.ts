@@ -100,7 +100,7 @@ function setEnabled(state: AddressProbeState, isEnabled: boolean, context: Actor
 async function handleRequest(state: AddressProbeState, context: ActorContext<Message>): Promise<void> {
   const { config, active, data } = state
   const { nodeName, store } = config
-  // The controller writes its request to a ConfigMap. This node writes its result to the same ConfigMap.
+  // Read the controller's request to probe an address for conflicts. The request and the results share one ConfigMap.
   const request = decodeAddressConflictProbeRequest(data)
   if (state.isBusy || !active?.isReady || !request?.nodes.includes(nodeName)) return
   if (request.id === state.lastRequestId || decodeNodeAddressConflictProbeResult(data, request, nodeName) !== undefined)

@@ -111,8 +111,7 @@ export type ServiceStatusWriterMessage =
   /** Sets the desired status of a Service, replacing any earlier one. */
   | { readonly kind: "desire"; readonly service: ParsedService; readonly desired: DesiredServiceStatus }
   /**
-   * Reports that the watched Service now shows the controller's last status update, or a newer one. The update can be
-   * forgotten.
+   * Tells the status writer to forget its pending update of a Service's status, because the update is done or obsolete.
    */
   | { readonly kind: "settled"; readonly key: ServiceKey }
   | {

@@ -48,8 +48,8 @@ export function applyPoolConfiguration(
     return context.log.debug(message, { event: message })
   }
   if (pools.keys().some((name) => state.snapshot?.has(name) === false)) {
-    // More pools may follow. Until the timer fires, a Service waits for the pool of its previous address instead of
-    // using another pool.
+    // A backup is restored one IPAddressPool at a time.
+    // Let each Service wait briefly for its previous pool instead of using another.
     state.waitingForPool ??= new Set()
     context.timers.set("pool-wait", poolWaitMs, { kind: "pool-wait-over" })
   }

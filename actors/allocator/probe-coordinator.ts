@@ -89,9 +89,11 @@ export class AddressConflictProbeScheduler {
     return this.#timedOut.delete(key)
   }
 
-  /** Skips the ARP or NDP conflict probe for an address. Call this method before a Service releases the address. */
+  /**
+   * Marks an address as conflict-free before a Service releases it.
+   * A probe could mistake a speaker's last ARP or NDP replies for a conflict.
+   */
   exempt(address: Ip): void {
-    // A speaker may still answer for a released address, and a probe would mistake that answer for a conflict.
     this.#setResult(address, { kind: "free" })
   }
 
@@ -143,8 +145,8 @@ export class AddressConflictProbeScheduler {
 
   /** Removes expired results of address conflict probes. Returns true if a removed result was a conflict. */
   expire(): boolean {
-    // No probe result expires while address conflict probes are pending. Otherwise a long search for a free address
-    // could probe the same address twice.
+    // Keep all cached probe results while the search for an unused address continues, so that no address is probed
+    // twice.
     if (this.#request !== undefined || this.#waiting.size > 0) return false
     const nowMs = this.#context.environment.clock.monotonicMs()
     const expired = [...this.#results].filter(([, { untilMs }]) => untilMs <= nowMs)

@@ -65,7 +65,8 @@ export class IpReservationStore {
    * message to the allocator.
    */
   schedule(canWrite: boolean): void {
-    // The ConfigMap must not be written until all existing Services have been reconciled.
+    // The record of Services' addresses is incomplete until all Services are reconciled, so it must not be saved
+    // earlier.
     this.#canWrite = canWrite
     if (this.#running !== undefined) return
     this.#isStale ||=
@@ -121,9 +122,9 @@ export class IpReservationStore {
     const text = stored?.data["assignments"]
     const { records, invalidLines } = parseIpReservationsByService(text ?? "")
     const isIntact = text !== undefined && invalidLines.length === 0
-    // Find the address reservations that the ConfigMap held before this read. If it is now damaged or missing, skip the
-    // lost ones so that they do not count as deleted.
+    // Parse the ConfigMap's previous address reservations, to detect which ones have been changed or deleted since.
     const base = [...parseIpReservationsByService(this.#storedText).records].filter(
+      // A reservation that is missing from a damaged or deleted ConfigMap must not count as deleted on purpose.
       ([key]) => isIntact || records.has(key),
     )
     this.#table.merge(new Map(base), records, nowMs)

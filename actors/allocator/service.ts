@@ -148,8 +148,7 @@ async function adopt(
   const wanted = state.assignment ?? readAddressAssignment(observed.effective)
   const byPool = wanted && groupAddressesByPermittedPool(observed.effective, pools.definitions, wanted.addresses)
   if (wanted === undefined || !byPool?.ok) {
-    // This actor is about to forget any addresses of the Service without releasing them, so a pool may keep addresses
-    // that the actor does not know.
+    // If the Service had addresses, a pool may still hold them. The actor's list of addresses may then be incomplete.
     const isCertain = state.isCertain && state.assignment === undefined
     const next = { ...state, assignment: undefined, isCertain }
     return [next, toResult("done", next)]
@@ -217,8 +216,8 @@ const findCachedResponse = (
   request: IpAssignOrReleaseRequest,
   { exhausted }: ConfiguredAddressPools,
 ) =>
-  // A Service can keep its address in a full pool, so reject the request only if the Service certainly has no address
-  // there.
+  // A Service that may already have an address in a full pool must still ask that pool, because it can keep the
+  // address.
   request.kind !== "release" && isCertain && !assignment?.byPool.has(request.pool)
     ? rejectIfPoolIsKnownToBeExhausted(exhausted, request)
     : undefined
@@ -269,7 +268,7 @@ function replaceAssignment(
  */
 function findOverwriter({ assignment }: ServiceState, { service, pendingWrite }: ObservedService): string | undefined {
   if (assignment === undefined || pendingWrite !== undefined || service.type !== "LoadBalancer") return undefined
-  // An empty name means that an unknown program removed the addresses.
+  // Another program removed the Service's addresses. Return "" because that program's name is unknown.
   if (service.ingress.length === 0) return ""
   return getIngressIps(service).join() === assignment.addresses.join() ? undefined : service.foreignStatusWriter
 }

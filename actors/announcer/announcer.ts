@@ -109,8 +109,8 @@ function propagateChanges(
     joinWhenReady(state, context)
     if (!isSame(getClusterStateAffectingAnnouncements(before), getClusterStateAffectingAnnouncements(state))) {
       state.pending.isDirty = true
-      // Schedule an update of the layer 2 addresses and BGP routes. If `view` has changed, that update is already
-      // scheduled.
+      // Schedule an update of this node's announcements, unless a change to the cluster state has already scheduled
+      // one.
       if (state.view === before.view) scheduleLayer2AndBgpUpdate(state, context)
     }
   }
@@ -231,8 +231,8 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       if (detectServiceActorCrashLoop(state, message.key, context)) scheduleLayer2AndBgpUpdate(state, context)
       return
     case "evaluate-due":
-      // Decide whether to announce each queued Service. Each decision updates layer 2 and BGP, so schedule an update
-      // here only if there is none to make.
+      // Decide whether to announce each queued Service.
+      // If no Service needs a decision, go straight to updating layer 2 and BGP.
       if (!reconcileQueuedServices(state, context)) scheduleLayer2AndBgpUpdate(state, context)
       return
     case "decided":

@@ -29,7 +29,7 @@ export interface NodeDrainProgressForService {
   readonly service: ServiceKey
   readonly protocol: "layer2" | "bgp"
   readonly ips: readonly string[]
-  /** How far the drain of this node has moved the Service to other nodes. */
+  /** Whether this node still announces the Service, or other nodes have taken over. */
   readonly state:
     | "announced" // This node still announces the Service.
     | "handing-over" // This node answers ARP and NDP until another node takes over.

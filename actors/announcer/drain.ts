@@ -49,7 +49,8 @@ export const createNodeDrainState = (): NodeDrainState => ({
 })
 
 /**
- * Returns the Services whose announcements this node must recompute before `troupe drain` or a shutdown can proceed.
+ * Returns the Services that a node drain or shutdown waits for.
+ * This node must first decide whether to stop announcing each one.
  */
 export const listServicesBlockingNodeDrain = (
   records: CachedServicesByKey,

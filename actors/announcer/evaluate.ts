@@ -36,8 +36,7 @@ function buildView(state: AnnouncerActorState): ClusterStateSeenBySpeaker | unde
   const { snapshot } = configuration
   if (snapshot === undefined) return undefined
   const { drained, withoutDrainSupport } = findDrainedNodes(drain, members, config.nodeName)
-  // Check whether any node is drained. Only then do layer 2 elections need to know which speakers ignore `troupe
-  // drain`, as MetalLB's do.
+  // True if any node is being drained. Otherwise it does not matter which speakers support `troupe drain`.
   const isRelevant = drained !== undefined || cache.nodes.values().some(hasDrainingTaint)
   const isMetallbSpeaker = (member: GossipMember) =>
     member.name !== config.nodeName && member.nodeMeta === undefined && isLiveGossipMember(member)
@@ -320,8 +319,7 @@ export function detectServiceActorCrashLoop(
   const record = state.cache.records.get(key)
   if (record === undefined) return false
   record.starts++
-  // Queue the Service instead of electing its node now. If addresses are spread evenly over nodes, that distribution
-  // must be updated first.
+  // Decide later whether to announce the Service, because addresses may first need to be rebalanced across nodes.
   queueServiceForAnnouncementReconcile(state, key, context)
   return record.starts > maxBlockingStarts && state.pending.undecided.delete(key)
 }

@@ -64,7 +64,7 @@ export function applyLayer2StatusReport(
   report: Layer2StatusReport,
   nowMs: number,
 ): ArpNdpResponderState {
-  // Forget the address failovers that are old enough to appear in the ARP and NDP responder's report.
+  // Keep only recent address failovers. The ARP and NDP responder's status report already includes the older ones.
   const keepRecent = (times: ReadonlyMap<Ip, number>) => new Map([...times].filter(([, atMs]) => isRecent(atMs, nowMs)))
   return {
     ...layer2,

@@ -210,10 +210,7 @@ function buildMembersFromPods(
   })
 }
 
-/**
- * Returns a gossip member's metadata. If the member omitted its subnets or the addresses that it keeps, the values from
- * `before` apply.
- */
+/** Returns a gossip member's metadata, and fills in omitted lists (such as its subnets) from its previous metadata. */
 function mergeNodeMeta(member: GossipMember, before: GossipNodeMeta | undefined): GossipNodeMeta | undefined {
   const { nodeMeta } = member
   if (nodeMeta === undefined) return isLiveGossipMember(member) ? undefined : before

@@ -86,8 +86,8 @@ function publishTable(
   const { config, cache, layer2, pending, drain, splitBrain, members } = state
   const { table } = layer2
   if (!table.isPublished) {
-    // Hold back the first layer 2 address table until every election has used the gossip member list. Earlier results
-    // could move addresses needlessly.
+    // At startup, wait until the layer 2 elections know which speakers are alive.
+    // Announcing earlier could move addresses needlessly.
     if (view.speakers === "unknown" || cache.records.values().some(({ decided }) => decided?.isProvisional === true))
       return
     for (const ip of table.entries.keys()) pending.addresses.add(ip)
@@ -267,7 +267,7 @@ export function sendLayer2StateToStatusReporter(
 export function publishNodeDrainState(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
   publishLayer2AddressesAndBgpRoutes(state, context)
   const { drain, cache, layer2 } = state
-  // The other speakers learn of the drain through gossip only now, after this node has updated its own announcements.
+  // This node has updated its own announcements, so gossip may now tell the other speakers whether it is drained.
   state.drain = { ...drain, waitingFor: undefined, isPublished: drain.isDrained, replyTo: undefined }
   if (drain.replyTo !== undefined) context.send(drain.replyTo, summarizeServicesMovedOnShutdown(cache.records, layer2))
 }

@@ -23,7 +23,10 @@ export interface NewEndpointsAwaitingKubeProxySync {
    * of the Service.
    */
   readonly sinceMs: ReadonlyMap<string, number>
-  /** The earliest monotonic time at which a node's wait for kube-proxy to sync a new endpoint ends. */
+  /**
+   * The monotonic time at which the next new endpoint becomes usable.
+   * Until then, kube-proxy may still be installing its rules.
+   */
   readonly dueMs: number
 }
 

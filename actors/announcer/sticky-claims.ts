@@ -46,20 +46,23 @@ export interface IpEligibleForFailbackProtection {
 /** The addresses that this node keeps when a failed node recovers. The node lists them in its gossip metadata. */
 export interface IpsProtectedFromFailback {
   /**
-   * One gossip record for each address that this node will not hand back to a recovered node. If space runs out, the
-   * last records are dropped.
+   * The addresses that this node will not give back when a failed node recovers.
+   * They are listed in its gossip metadata.
    */
   readonly claims: readonly IpProtectedFromFailback[]
   /** For each address, the time since which this node has announced it without interruption. */
   readonly sinceMs: ReadonlyMap<Ip, number>
   /**
-   * The next time at which this node will have announced an address long enough to protect it from failback. Infinity
-   * if there is none.
+   * When to recompute which addresses stay on this node after a failed node recovers.
+   * Infinity if no recomputation is due.
    */
   readonly dueMs: number
 }
 
-/** How long a node must announce an address before it may keep the address when a failed node recovers. */
+/**
+ * How long a node must announce an address before it may keep the address when a failed node recovers.
+ * A wrong election is corrected within 1.5 seconds, so this delay is longer.
+ */
 const claimAfterMs = 2000
 const maxEpoch = 65_535
 
@@ -79,24 +82,23 @@ export function protectAnnouncedIpsFromFailback(
     sinceMs.set(ip, since)
     const address = hashIpAddress(ip)
     const epoch = claimed.get(address)
-    // A gossip partition can make this node announce an address by mistake for 1.5 seconds. Wait longer than that
-    // before keeping the address.
+    // Do not pin a newly announced address to this node yet. A network partition may have elected this node by mistake.
     if (epoch === undefined && !isTakenOver && nowMs < since + claimAfterMs) {
       dueMs = Math.min(dueMs, since + claimAfterMs)
       continue
     }
-    // If several nodes ask to keep one address, the highest sequence number wins. Give a new request a higher number
-    // than any other node's.
+    // When two nodes both claim an address, the higher sequence number wins.
+    // Number a new claim above those of all other nodes.
     const next = epoch ?? Math.min(maxEpoch, (getHighestSequenceNumberOfOtherNodes(address) ?? 0) + 1)
     claims.set(address, {
       epoch: next,
       isDefaultLeader: isDefaultLeader && (claims.get(address)?.isDefaultLeader ?? true),
     })
   }
-  // Gossip metadata may not have room for all addresses. Give priority to those that another node would otherwise take,
-  // and keep the order stable.
+  // Remember the previous order of the addresses in this node's gossip metadata, to keep that order stable.
   const places = new Map(previous.claims.map(({ address }, i) => [address, i]))
   const getPlace = (address: number) => places.get(address) ?? previous.claims.length
+  // Gossip metadata has a size limit, so list first the addresses that the default election would give to another node.
   const inOrder = [...claims].sort(
     ([a, first], [b, second]) =>
       Number(first.isDefaultLeader) - Number(second.isDefaultLeader) || getPlace(a) - getPlace(b) || a - b,
@@ -174,8 +176,7 @@ function findHeldAddresses(
     // True if this node has just taken the address over from a failed node.
     const isTakenOver = isJustTaken(ip)
     const isLeader = announcement?.layer2?.interfacesMissing === false && !isYielded(ip) && !yieldedToWitness.has(ip)
-    // Protect an address from failback only while this node answers ARP or NDP for it. Otherwise the address could flap
-    // between two nodes.
+    // Include only addresses that this node answers ARP or NDP for. Claiming others would make them flap between nodes.
     if (isTakenOver || isLeader) held.set(ip, { isDefaultLeader: failoverRank.sticky.isDefaultLeader, isTakenOver })
   }
   return held
@@ -192,8 +193,8 @@ export function buildLocalNodeGossipMetadata(
 ): GossipNodeMeta | undefined {
   const { protectedIps } = stickyPolicy
   if (config.gossip === undefined || config.livenessConfig === undefined || report?.macs === undefined) return undefined
-  // After a restart, publish no gossip metadata until the member list arrives. Publishing earlier would erase the
-  // cluster's record of which addresses this node keeps.
+  // After a restart, wait to read this node's old gossip metadata back from its peers.
+  // Publishing now would overwrite its list of addresses.
   if (protectedIps === undefined && members.membership.received === undefined) return undefined
   return omitUndefined({
     version: gossipNodeMetaVersion,

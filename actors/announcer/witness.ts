@@ -43,8 +43,8 @@ export function selectIpsToWithdrawDuringSplitBrain(
   const conflicts = splitBrain.report?.conflicts ?? []
   const since = new Map<string, number>()
   for (const { ip, node } of conflicts) {
-    // Skip a node that gossip does not list as alive. The network may be partitioned, and each side may then need to
-    // announce the address.
+    // Ignore a conflict with a node that gossip cannot reach.
+    // In a network partition, both nodes may need to announce the address.
     if (inputs.members.get(node)?.state !== "alive") continue
     const pair = `${ip} ${node}`
     since.set(pair, splitBrain.aliveSinceMs.get(pair) ?? nowMs)
@@ -108,8 +108,7 @@ export function buildMessageForSplitBrainDetector(
   return {
     kind: "track-addresses",
     macs,
-    // A node without a usable MAC address announces nothing. Otherwise, include the addresses that it took over from
-    // failed nodes.
+    // A node without a usable MAC address cannot announce any address.
     announcedIps: macs.length === 0 ? [] : [...new Set([...answered, ...(report?.liveness?.taken ?? [])])].sort(),
     withdrawnIps: [...splitBrain.yielded],
   }

@@ -6,9 +6,11 @@ import type { ActorRef } from "../../supervision/reference.ts"
 export type ReactionToSplitBrain =
   /** Both nodes report the address conflict and keep announcing. */
   | "report"
-  /** The node that took the address first gives it up after a delay, unless gossip suggests a network partition. */
+  /**
+   * If two nodes announce one address, the earlier announcer stops after a delay, unless the network seems partitioned.
+   */
   | "settle"
-  /** The node that took the address first gives it up at once. */
+  /** If two nodes announce one address, the earlier announcer stops immediately. */
   | "fence"
 
 /** The settings for handling a split brain: a reference to the actor that detects it, and this node's reaction. */

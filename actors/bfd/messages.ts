@@ -118,7 +118,7 @@ export interface BfdCounters {
    * Counts the BFD session's failures: detection timeouts, lost Echo packets, and Down from the peer. AdminDown and
    * local restarts do not count.
    */
-  readonly pathLosses: number // Reveals a failure that began and ended between two BFD status reports.
+  readonly pathLosses: number
   /**
    * Counts the changes to the BFD session's state, settings or error. Exported as the `zebra_notifications` metric, as
    * in FRR.

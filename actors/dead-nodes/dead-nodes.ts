@@ -37,8 +37,8 @@ interface StoredReport {
   readonly report: ParsedUnresponsiveNodesReport
   readonly atMs: number
   /**
-   * The nodes that the speaker reported as unresponsive after a delay. Each value is the time at which the controller
-   * began to wait for confirmation.
+   * The unresponsive nodes that the speaker reported late and must report again.
+   * Each value is the time at which the late report arrived.
    */
   readonly late: ReadonlyMap<string, number>
 }
@@ -88,13 +88,13 @@ interface DeadNodesState {
 }
 
 /**
- * If a node has been unresponsive for longer than this when a speaker first reports it, the report may be stale and
- * must be repeated.
+ * A speaker must report an unresponsive node within this time.
+ * A later report may be outdated, so it counts only if the speaker repeats it.
  */
 const maxPromptSilenceMs = 1_000
 /**
- * The minimum wait before a speaker can confirm a possibly stale report that a node is unresponsive. The speaker needs
- * time to probe again.
+ * The minimum time between a speaker's late report of an unresponsive node and its second report.
+ * It allows for one more probe.
  */
 const confirmAfterMs = 400
 /** How long a speaker's report of unresponsive nodes stays valid unless the speaker renews it. */

@@ -50,8 +50,8 @@ export function buildFrrConfiguration(peers: readonly DesiredBgpPeer[]): FrrConf
 export const findRemovedFrrRouters = (before: FrrConfiguration, next: FrrConfiguration): readonly FrrRouter[] =>
   before.routers
     .filter(({ vrf }) => next.routers.every((router) => router.vrf !== vrf))
-    // Removing a neighbor makes FRR send a NOTIFICATION. Deleting the whole block does not, so peers with graceful
-    // restart would keep the routes.
+    // Keep `router bgp` without neighbors, so that FRR sends each peer a NOTIFICATION.
+    // Otherwise graceful restart would keep the routes.
     .map((router) => ({ ...router, neighbors: [] }))
 
 function buildNeighbor({ session, frr, routes }: DesiredBgpPeer): FrrNeighborConfig {

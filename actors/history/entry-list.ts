@@ -50,7 +50,8 @@ export class EventHistoryBuffer {
     const position = this.#dropped + this.#lines.length
     // The key that identifies what the event is about, such as `bgp default/web`.
     const subject = getSubject(entry)
-    // After a daemon restart, only address assignments and snapshots of cluster objects (`fact`) are still valid.
+    // A daemon restart ends all ongoing state, such as BGP sessions.
+    // Only address assignments and object snapshots remain current.
     if (entry.type === "started") this.#deactivate(/^(?!address |fact )/)
     if (entry.type === "fact" && entry.subject === "everything" && entry.value === undefined) this.#deactivate(/^fact /)
     if (subject !== undefined) {
@@ -88,7 +89,7 @@ export class EventHistoryBuffer {
     const [instanceId, position, atMs] = (after ?? "").split(".")
     // Resume at the position where the previous page of events ended, unless the daemon has restarted since then.
     const from = instanceId === this.#instanceId ? Number(position) : 0
-    // Positions change when the daemon restarts, so resume from the timestamp of the previous page instead.
+    // A daemon restart renumbers the event history, so an older pagination cursor resumes by timestamp instead.
     const laterThanMs =
       instanceId === this.#instanceId || after === undefined ? sinceMs : Math.max(sinceMs, Number(atMs))
     const isWanted = (line: string, at: number): boolean =>
@@ -113,7 +114,8 @@ export class EventHistoryBuffer {
   }
 
   /**
-   * Returns the JSON lines of the events that began something still ongoing, such as a BGP announcement. Oldest first.
+   * Returns the history events that describe the current state, such as active BGP announcements, as JSON lines.
+   * Oldest first.
    */
   listActiveLines(): readonly string[] {
     const lines = [...this.#active.values()].toSorted((a, b) => a.position - b.position).map(({ line }) => line)
@@ -138,9 +140,11 @@ export class EventHistoryBuffer {
     this.#dropIdleServices()
   }
 
-  /** Frees the saved copies of Services that have no address and are not announced. */
+  /**
+   * Lets the event history drop its snapshots of Services that have no address and are not announced.
+   * No event records the deletion of these Services, so their snapshots would leak.
+   */
   #dropIdleServices(): void {
-    // No event marks the deletion of such a Service, so its copy would otherwise stay in memory forever.
     const listSubjects = (service: string) => ["address", "bgp", "layer2"].map((kind) => `${kind} ${service}`)
     for (const subject of this.#active.keys()) {
       const [, service] = /^fact service (.+)/.exec(subject) ?? []
@@ -217,9 +221,11 @@ const endings: ReadonlySet<string> = new Set<EventHistoryEntry["type"]>([
 const isActive = (entry: EventHistoryEntry | ClusterObjectSnapshot): boolean =>
   entry.type === "fact" ? entry.value !== undefined : !endings.has(entry.type)
 
-/** Returns true if two events differ only in their timestamp, as when a restarted actor reports its state again. */
+/**
+ * Returns true if two events differ only in their timestamp.
+ * Every overwrite of a Service's status counts as a new event.
+ */
 const isDuplicate = (
   a: EventHistoryEntry | ClusterObjectSnapshot,
-  /** The newer event. If it reports that a Service's status was overwritten, it is never a duplicate. */
   b: EventHistoryEntry | ClusterObjectSnapshot,
 ): boolean => !("overwrittenBy" in b) && isDeepStrictEqual({ ...a, atMs: 0 }, { ...b, atMs: 0 })

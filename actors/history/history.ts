@@ -194,8 +194,8 @@ function persist(state: EntriesState, lines: readonly string[]): EntriesState {
   else files.append(written)
   const characters = countCharacters(written)
   if (!isFull) return { ...state, fileCharacters: state.fileCharacters + characters }
-  // Forget which nodes and address pools were written to the old history file, so that they are written to the new one
-  // too.
+  // Clear the cache of already recorded nodes and address pools, so that the new event history file gets its own copy
+  // of them.
   const { view: _, pools: __, ...others } = state
   return {
     ...others,
@@ -206,7 +206,7 @@ function persist(state: EntriesState, lines: readonly string[]): EntriesState {
 
 /** Returns the size, in characters, at which the event history file is rotated. */
 const computeRotationThreshold = ({ maxEntries }: EventHistoryConfig, activeCharacters: number): number =>
-  // A new file starts with a copy of the events that are still in effect. Leave at least as much room for new events.
+  // Each new event history file starts with a copy of the current state. Let the file grow to at least twice that size.
   Math.max(computeMaxEventHistoryCharacters(maxEntries), 2 * activeCharacters)
 
 const countCharacters = (lines: readonly string[]): number => lines.reduce((sum, { length }) => sum + length + 1, 0)

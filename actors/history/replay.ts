@@ -45,11 +45,13 @@ export interface EventHistoryReplayResult {
  */
 export interface EventHistoryReplayMismatch {
   readonly was: Decision
-  /** The new result of recomputing a past address allocation or announcement. */
+  /** The result that `troupe history replay` gets when it reruns a past decision to verify it. */
   readonly now:
     | EventHistoryEntry
     | Unchanged
-    /** The address allocation could not be recomputed, because the response to this request was not recorded. */
+    /**
+     * A request to an address pool. `troupe history replay` stopped here, because the event history lacks the response.
+     */
     | IpAssignOrReleaseRequest
 }
 
@@ -121,7 +123,7 @@ function replayAllocation(
   const { atMs, service: key } = entry
   const inputs = snapshots.getService(key)
   if (inputs === undefined) return undefined
-  // The allocation of a deleted Service cannot be recomputed, so accept the original result.
+  // A deleted Service leaves no inputs to replay, so return its history entry unchanged.
   if (inputs === "gone") return entry
   const { service, hints = {}, exchanges } = inputs
   if (exchanges === undefined) return undefined
@@ -137,7 +139,10 @@ function replayAllocation(
   )
 }
 
-/** Recomputes a past address allocation. It uses the recorded responses of the address pools instead of real pools. */
+/**
+ * Reruns a past address allocation.
+ * Each attempt to assign or release an address gets the result that the event history recorded.
+ */
 function runWithRecordedResponses(
   steps: ReturnType<typeof reconcileServiceAddressAllocation>,
   exchanges: readonly RecordedIpAllocationAttempt[],
@@ -151,7 +156,7 @@ function runWithRecordedResponses(
       break
     step = steps.next(response)
   }
-  // The value is the final decision, or else the first request to a pool that has no recorded response.
+  // Return the allocation decision. If the replay could not finish, return the request at which it stopped.
   return step.value
 }
 
@@ -174,7 +179,7 @@ class SnapshotStore {
   /** Returns the Service's last recorded state, or `gone` if it was deleted. Returns undefined if the history is incomplete. */
   getService(key: ServiceKey): ServiceSnapshotInEventHistory | "gone" | undefined {
     const snapshot = this.#bySubject.get(`service ${key}`) as ServiceSnapshotInEventHistory | "gone" | undefined
-    // The saved Service is usable only if the nodes and pools were saved too. A deleted Service (`gone`) needs neither.
+    // Replaying a decision needs a complete history of the nodes and pools, unless the Service was deleted (`gone`).
     return this.#isComplete || snapshot === "gone" ? snapshot : undefined
   }
 

@@ -19,7 +19,7 @@ import type { AddressAllocationHints } from "../../decisions/allocation/reservat
  * decisions.
  */
 export interface ClusterObjectSnapshot {
-  /** The time at which the object was copied. The copy is valid until the next copy of the same object. */
+  /** When this snapshot of a Node, address pool or Service was taken. It applies until the object's next snapshot. */
   readonly atMs: number
   readonly type: "fact"
   /**
@@ -40,7 +40,7 @@ export const createHistoryTruncationMarkerLine = (atMs: number): string =>
 
 /** Returns true if a line of the event history is a snapshot of a cluster object. Snapshots have the type `fact`. */
 export const isClusterObjectSnapshotJsonLine = (line: string): boolean =>
-  // A substring search is safe, because JSON escapes the quotes inside strings.
+  // This search for the `type` field cannot match inside a string value, because JSON escapes the quotes there.
   line.includes('"type":"fact"')
 
 /** Returns true if parsed JSON from a file or another daemon has the form of a `ClusterObjectSnapshot`. */
@@ -106,7 +106,7 @@ export function* snapshotInputsOfAnnouncementDecision(
     yield* recordChanges(atMs, "pool", snapshot.pools, lastRecordedView?.snapshot.pools, (pool) => pool)
   }
   if (service === undefined) return yield createTombstoneForDeletedObject(atMs, `service ${key}`)
-  // The layer 2 election uses only the Service's first address, so save the election data of that address.
+  // The Service's first address determines which node wins the layer 2 election.
   const ip = shared?.ips[0] ?? parseIp(service.ingress[0]?.ip ?? "")
   const { claims, spread } = view.election?.kind === "on" ? view.election : {}
   const known = omitUndefined<ServiceSnapshotInEventHistory>({
@@ -120,8 +120,8 @@ export function* snapshotInputsOfAnnouncementDecision(
 }
 
 /**
- * Yields snapshots of the data that the controller used to allocate a Service's addresses: the Service and any changed
- * pools.
+ * Yields snapshots of the inputs to an address allocation: the Service, and each pool that changed since its last
+ * snapshot.
  */
 export function* snapshotInputsOfIpAllocation(
   atMs: number,

@@ -26,8 +26,8 @@ export function checkIfInterfaceAnnouncesIp(
 }
 
 /**
- * Returns where this node announces an address. A failover, such as a takeover from a failed node, overrides the
- * election result.
+ * Returns whether this node announces an address, and on which interface.
+ * A failover takes precedence over the layer 2 election.
  */
 export function overrideElectionResultWithFailover(
   electionResult: WhereIpIsAnnounced,

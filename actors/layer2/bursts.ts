@@ -39,8 +39,7 @@ export function rescheduleGratuitousArpNdp(
   nowMs: number,
 ): GratuitousAnnouncementSchedule {
   const next = new Map(bursts)
-  // `left` counts the gratuitous packets still to send. The full count is reserved: it marks new addresses, which are
-  // sent first.
+  // Schedule one packet fewer than for a new address. Addresses with the full count are treated as new and sent first.
   for (const ip of ips) next.set(ip, { left: Math.max(burstsPerAddress - 1, bursts.get(ip)?.left ?? 0), dueMs: nowMs })
   return next
 }

@@ -45,7 +45,6 @@ export class ArpNdpFrameCounter {
 
   /** Creates a counter of ARP and NDP frames. The callback signals that there are new counts to collect. */
   constructor(onFirstCount: (isUrgent: boolean) => void) {
-    // The callback runs for the first frame after each collection. `isUrgent` means that `troupe diagnose` is waiting.
     this.#onFirstCount = onFirstCount
   }
 
@@ -56,6 +55,7 @@ export class ArpNdpFrameCounter {
   /** Counts an ARP or NDP probe that another speaker sent for `troupe diagnose`. */
   addProbe(request: ArpNdpProbeCountsFromOneSpeaker): void {
     const { inquiries } = this.#counts
+    // Report the first probe as urgent, because `troupe diagnose` is waiting for the count.
     if (inquiries.size === 0) this.#onFirstCount(true)
     countProbes(inquiries, request)
   }
@@ -131,7 +131,6 @@ export class NodeWideArpNdpFrameCounter {
 
   /** Limits memory use by deleting the oldest ARP and NDP counters of addresses that this node no longer handles. */
   prune(ips: Iterable<Ip>): void {
-    // Check whether this node still handles each of the given addresses.
     for (const ip of ips) {
       if (this.#table.has(ip)) this.#departed.delete(ip)
       else if (counters.some((counter) => this.#counts[counter].has(ip))) this.#departed.add(ip)

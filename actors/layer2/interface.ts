@@ -118,8 +118,8 @@ const flushMs = 2000
 const urgentFlushMs = 200
 const limitRetryMs = 100
 /**
- * The longest time that new layer 2 election results are held back while the failure detector checks them for
- * hand-overs.
+ * How long an interface waits for the node failure detector to reply before it applies new layer 2 election results
+ * anyway.
  */
 const failureDetectorTimeoutMs = 50
 
@@ -235,7 +235,8 @@ function applyDesired(
   // Limit how long new layer 2 election results can wait before they are applied.
   if (before.waiting === undefined)
     context.timers.set("failure-detector-timed-out", failureDetectorTimeoutMs, { kind: "failure-detector-timed-out" })
-  // The failure detector sees election results first, so that it can keep an address here until the new node answers.
+  // Before applying election results, send them to the failure detector.
+  // It keeps this node answering for a moved address until the new node does.
   if (state.isWatchStarted) updateWatch(next, readsAll ? undefined : changed, context)
   return state.watch === undefined && taken !== undefined
     ? reconcile(next, { ...state.overrides, taken: taken.intersection(watched) }, [], context)
@@ -365,8 +366,8 @@ function reconcile(
     const protocol = getProtocol(ip)
     const isAnswered = responders[protocol] !== undefined && effective.get(ip) === "on-this-interface"
     if (protocol === "ndp") ndp?.setListening(ip, isAnswered)
-    // Send no gratuitous ARP or NDP if the address is moving to another node, or if existing clients should stay on its
-    // old node.
+    // Send no gratuitous ARP or NDP if the address is moving to another node, or if that would break open connections
+    // to its previous node.
     if (!isAnswered || overrides.handingOver?.has(ip) === true || overrides.unannounced?.has(ip) === true) {
       if (announced.delete(ip)) ended.add(ip)
     } else if (!announced.has(ip) || responders[protocol] !== state.responders[protocol]) {

@@ -9,7 +9,7 @@ const sampleIntervalMs = 100
  * Tracks the ARP and NDP packets that an interface receives. Incoming packets prove that this node's own link works.
  */
 export class InboundArpNdpActivityTracker {
-  /** When the last ARP or NDP packet arrived. Used when no other speaker can confirm that a node has failed. */
+  /** When the last ARP or NDP packet arrived. A recent packet proves that this node's own link works. */
   receivedMs = -Infinity
   /** The last two hosts that sent an ARP or NDP request. This node probes them to check that its own link works. */
   neighbors: readonly Ip[] = []
@@ -22,7 +22,8 @@ export class InboundArpNdpActivityTracker {
     const ip = ipFromBytes(frame.subarray(senderRange[protocol][0], senderRange[protocol][1]))
     const isAnnouncement = protocol === "arp" && ip === ipFromBytes(frame.subarray(38, 42))
     if (ip === undefined || isAnnouncement || ip === "0.0.0.0" || ip === "::" || ip === this.neighbors[0]) return
-    // Keep two hosts, because one of them may be the node that is suspected to have failed.
+    // Remember the last two ARP or NDP senders as targets for testing this node's link.
+    // One alone could be the node that failed.
     this.neighbors = [ip, ...this.neighbors.slice(0, 1)]
   }
 }

@@ -16,8 +16,11 @@ const checkIntervalMs = 1000
  */
 const unsolicitedShare = 2 / 3
 
-/** The lowest ARP and NDP rate limit, in packets per second, that still lets this node announce an address. */
-export const minArpNdpRateLimitPerSecond = 3 // An announcement is 2 packets, and may use 2/3 of the limit.
+/**
+ * The lowest usable ARP and NDP rate limit.
+ * A gratuitous ARP takes two packets, and one more is reserved for replies to clients.
+ */
+export const minArpNdpRateLimitPerSecond = 3
 
 /** The keys that authenticate heartbeats, and the ARP and NDP rate limits. All interfaces share this one mutable object. */
 export class StateSharedByLayer2Interfaces {
@@ -49,7 +52,7 @@ export class StateSharedByLayer2Interfaces {
     for (const mac of this.#ports.keys()) if (!macs.has(mac)) this.#ports.delete(mac)
   }
 
-  /** Returns false if the address is in a subnet of another interface, but not of this one. Otherwise returns true. */
+  /** Returns true if the address is in a subnet of this interface, or is outside all of this node's subnets. */
   isOnLink(ip: Ip, interfaceName: string): boolean {
     const matches = this.#subnets.filter(({ prefix }) => prefixContains(prefix, ip))
     return matches.length === 0 || matches.some(({ name }) => name === interfaceName)

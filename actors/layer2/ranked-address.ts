@@ -18,8 +18,8 @@ export function getLocalNodeRankInLayer2Election(
   if (address === undefined || !includesInterface(address.interfaces, link.name)) return undefined
   if (!(getIpFamily(ip) === "ipv4" ? arp : ndp)) return undefined
   const { role, ahead = [], aheadWithStaleGossip, interfacesOf } = address
-  // Detect no conflicts for this node's addresses if gossip is off. Only gossip can tell a speaker from an unrelated
-  // host.
+  // If gossip is off, skip address conflict detection.
+  // Without the gossip member list, other speakers look like unrelated hosts.
   if (role === "own" && failureDetection.gossip === undefined) return undefined
   const elsewhere = ahead.filter((name) => interfacesOf?.[name]?.includes(link.name) === false)
   return omitUndefined({

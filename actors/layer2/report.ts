@@ -106,7 +106,7 @@ function findUnreachableAddresses(watchReports: Layer2ThreadState["watchReports"
     const others = [...watchReports].flatMap(([other, report]) =>
       other === name ? [] : [report.reachability.responsive],
     )
-    // Omit an address if the node that announces it is reachable through another interface of this node.
+    // Do not report an address as unreachable if its node answers ARP or NDP on another interface of this node.
     return [...reachability.addresses].filter(([, node]) => !others.some((responsive) => responsive.has(node)))
   })
   return Object.fromEntries(missing)

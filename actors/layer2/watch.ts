@@ -86,8 +86,7 @@ export type NodeFailureDetectorMessage =
   /** Makes the failure detector send its counters and status to the root actor of the layer 2 thread. */
   | { readonly kind: "report-counters" }
   /**
-   * Makes the failure detector tell the ARP and NDP responder which addresses to take over or give up, and log its
-   * events.
+   * Makes the failure detector report its pending address takeovers and hand-overs, and write its queued log entries.
    */
   | { readonly kind: "send-queued-notifications" }
   | { readonly kind: "failed"; readonly error: Error }

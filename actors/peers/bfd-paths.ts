@@ -52,7 +52,8 @@ export function addUnnumberedPeerAddresses(
       ? [[name, remote.address] as const]
       : [],
   )
-  // Keep an address when its BGP session goes down, so that BFD can detect when the router is back.
+  // Remember a router's link-local address after its BGP session goes down, so that BFD can detect when the router is
+  // back.
   return discovered.length === 0 ? known : new Map([...known, ...discovered])
 }
 

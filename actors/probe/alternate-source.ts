@@ -14,8 +14,8 @@ export interface SourceAndDestinationIps {
 const anyLinkLocal = "fe80::1" as Ip
 
 /**
- * Finds a source and destination IP to which the router's TCP MD5 password does not apply. Returns undefined if there
- * are none.
+ * Finds IPs for a test connection that bypasses the router's TCP MD5 password, to show whether the password is wrong.
+ * Returns undefined if there are none.
  */
 export async function findAlternateIpsForProbingBgpPort(
   nextHop: NextHopToBgpPeer,
@@ -25,11 +25,10 @@ export async function findAlternateIpsForProbingBgpPort(
 ): Promise<SourceAndDestinationIps | undefined> {
   const { link, peer, gateway } = nextHop
   const { host, subject } = context
-  // The router requires the password only from the session's source address. A probe from another address therefore
-  // shows whether the password is the problem.
+  // Routers configure TCP MD5 passwords per neighbor IP. Connect from another IP of this node, which needs no password.
   const second = findSecondAddress(link, sessionSourceIp, peer, subject.addresses)
   if (second !== undefined) return { source: second, destination: peer }
-  // This node has no second address, so try IPv6 link-local addresses.
+  // This node has no other IP in the router's subnet. Connect to the router from an IPv6 link-local address instead.
   const own = findOwnAddressInSameSubnet(link, anyLinkLocal)
   if (own === undefined || own === sessionSourceIp || gateway !== undefined) return undefined
   const neighbors = host.neighbors(maxNeighborEntriesToRead)

@@ -53,5 +53,6 @@ export function removeRedundantReturnRoutes(routes: readonly RouteToClientSubnet
  * leave through the same interface.
  */
 const hasSameResult = (a: RouteToClientSubnet, b: RouteToClientSubnet): boolean =>
-  // Compare the gateways only for rejected subnets. Otherwise, the Pod subnets of all nodes would be listed separately.
+  // Ignore the gateway if `rp_filter` accepts both subnets.
+  // Otherwise, the probe result would list every node's Pod subnet.
   a.accepted === b.accepted && a.returnInterface === b.returnInterface && (a.accepted || a.gateway === b.gateway)

@@ -30,8 +30,8 @@ interface UnreachableServiceDiagnoses {
  */
 const minObservationMs = 20_000
 /**
- * The extra time to observe ARP and NDP traffic per unreachable Service, because other nodes probe one address at a
- * time.
+ * Each unreachable Service delays the diagnosis by this time.
+ * Other nodes test addresses one by one, so more Services take longer.
  */
 const perServiceMs = 2_000
 

@@ -89,8 +89,8 @@ export class ServiceL2AndBgpStatusTracker {
   takeChanges(): readonly Omit<DesiredServiceStatusObjects, "nodeName">[] {
     const { header, entries } = this.#services
     if (header === undefined) return []
-    // Clear the set of changed Services only once the layer 2 addresses are known. ServiceL2Status cannot be written
-    // earlier.
+    // Keep the changed Services queued until this node knows which addresses it announces.
+    // Their ServiceL2Status depends on that.
     const dirty = header.hasLayer2Table ? drainSetToArray(this.#dirty) : [...this.#dirty]
     const isKnown = { layer2: header.hasLayer2Table, bgp: this.peers !== undefined }
     return (["layer2", "bgp"] as const).flatMap((kind) => {

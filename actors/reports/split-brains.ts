@@ -105,7 +105,8 @@ function buildFindingFromCondition(
   yielded: ReadonlySet<string>,
 ): Pick<DetectedServiceProblem, "reason" | "message"> | undefined {
   const present = conditions?.[serviceSplitBrainCondition.type]
-  // The split brain counts as ongoing only while this node has withdrawn one of the Service's addresses.
+  // In a split brain, the losing node stops announcing the address.
+  // Keep reporting the split brain only while this node is that loser.
   if (present?.status !== serviceSplitBrainCondition.status || !ips.some((ip) => yielded.has(ip))) return undefined
   return { reason: "GossipSplit", message: present.message }
 }

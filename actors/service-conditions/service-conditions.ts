@@ -53,7 +53,8 @@ interface ServiceConditionsState {
   readonly lastSent: Map<string, DesiredServiceConditions["services"]>
 }
 
-// Only the controller writes these Service conditions. With access to Service status, a speaker could redirect traffic.
+// The controller writes these conditions for the speakers.
+// If speakers could write Service status, a compromised node could redirect traffic.
 const kinds = [serviceSplitBrainCondition, serviceReachableCondition]
 const expiryCheckMs = 5_000
 

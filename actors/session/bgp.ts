@@ -212,7 +212,8 @@ function syncKernelRoutes(state: BgpState, context: BgpContext): BgpState {
   if (state.kernel === undefined) return state
   const wanted = [...state.peers.values()].filter(({ isClosing }) => !isClosing)
   const imports = wanted.flatMap((entry) => (entry.imports === undefined ? [] : [entry.imports]))
-  // Packets from an advertised Service address should use the imported routes, so collect the advertised prefixes too.
+  // Collect the Service prefixes advertised to each BGP peer.
+  // Replies from these addresses use the routes learned from that peer.
   const announced = wanted.flatMap(({ desired: { session, routes } }) => {
     if (session.import === undefined) return []
     const { table, sources = [] } = session.import
@@ -321,7 +322,8 @@ function shutDown(state: BgpState, replyTo: ActorRef<{ readonly kind: "shut-down
 const shouldRetainRoutes = ({ desired, report }: PeerEntry): boolean =>
   desired.session.gracefulRestart !== undefined &&
   desired.isDrained !== true &&
-  // A session that is down also qualifies, because the peer may still have the routes of an earlier session.
+  // Request graceful restart even if the BGP session is down, because the peer may still hold routes from an earlier
+  // session.
   report?.negotiated?.gracefulRestart !== false
 
 function replyIfShutDown(state: BgpState, context: BgpContext): BgpState {

@@ -59,8 +59,8 @@ export function stepCollidingBgpSessionFsm(
 }
 
 /**
- * Sends a message, sets a timer or closes the socket for the extra connection in a BGP collision. Returns true if it
- * was closed.
+ * Performs one action of the BGP state machine on the second connection of a collision.
+ * Returns true if the action closes that connection.
  */
 function perform(
   effect: BgpFsmEffect,

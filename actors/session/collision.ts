@@ -71,7 +71,8 @@ const hasRestarted = (
   { negotiated }: BgpSession,
   { environment }: BgpPeerActorContext,
 ): boolean =>
-  // During a session's first seconds, a new connection counts as a connection collision instead.
+  // If the BGP session is only seconds old, a second connection from the peer indicates a connection collision, not a
+  // restart.
   negotiated?.gracefulRestart !== undefined && environment.clock.wallMs() - sinceMs >= bgpUptimeToResetBackoffMs
 
 function adopt(

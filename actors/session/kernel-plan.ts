@@ -43,8 +43,8 @@ export interface SourceBasedRoutingPolicy {
   readonly table: number
   readonly prefixes: readonly string[]
   /**
-   * Source prefixes, typically Pod CIDRs. For their packets, the routes imported from the BGP peer override only the
-   * default route.
+   * Source prefixes, typically Pod CIDRs.
+   * Packets from them use the BGP peer's routes where they would otherwise use the default route.
    */
   readonly sources?: readonly string[]
 }

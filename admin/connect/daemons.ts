@@ -60,7 +60,7 @@ export async function withSelectedDaemons<T>(
     const daemons = filterByNode(node, listLabDaemons(selection.lab), formatTestLabDisplayName(selection.lab))
     return use({ daemons, missing: [], lab: selection.lab })
   }
-  // Without a kubeconfig or a test lab, use the speaker on this machine. A Pod's service account is not a kubeconfig.
+  // If the user has selected no cluster and has no kubeconfig file, send the command to the speaker on this machine.
   if (isLocalSpeaker(options, selection)) {
     if (node !== undefined)
       throw new UserError(`--node ${node} needs a cluster. Select one with --kubeconfig, --context or --lab.`)
@@ -77,6 +77,7 @@ function isLocalSpeaker(
 ): boolean {
   const defaultFiles = findKubeconfigOrInClusterConfig()
   const isNamed = [kubeconfig, context, lab, selection.kubeconfig, selection.lab].some((option) => option !== undefined)
+  // Inside a Pod, prefer the local speaker even though the service account gives access to the cluster.
   return !isNamed && (defaultFiles === undefined || defaultFiles === "in-cluster")
 }
 

@@ -16,7 +16,7 @@ import { listApiResourcesWrittenBySpeakers } from "../manifests/reported-status.
 import { readSpeakerStatuses } from "../status/read.ts"
 import type { ClusterObjectsAndDaemonStatuses } from "./diagnosis-index.ts"
 
-/** `troupe diagnose` asks at most this many speakers for the status of every Service. */
+/** The maximum number of speakers from which `troupe diagnose` fetches the full list of Services. */
 const maxFullStatuses = 8
 
 /** Options that tell `gatherClusterState` which Troupe installation and which Services to read. */
@@ -57,7 +57,8 @@ export async function gatherClusterState(
   const speakers = found.daemons.filter(({ component }) => component === "speaker")
   const [{ answers, silent }, { responses }] = await Promise.all([
     readSpeakerStatuses(speakers, (daemon) =>
-      // For a speaker that is not asked about Services, the announcements are computed from the Kubernetes objects.
+      // Fetch the full list of Services from only the first few speakers.
+      // The diagnosis computes what the other speakers announce.
       service === undefined ? { services: speakers.indexOf(daemon) < maxFullStatuses ? "all" : "none" } : { service },
     ),
     fetchDaemonHistories(found.daemons, { subjects: [], sinceMs: Date.now() - serviceFlapDetectionWindowMs }),

@@ -20,8 +20,8 @@ export function findGossipPartitions(statuses: readonly SpeakerStatus[]): Servic
 }
 
 /**
- * Corrects the prediction of which node announces a Service by layer 2.
- * After a failover, the speakers may report a different node.
+ * Replaces the computed winner of a Service's layer 2 election with the node that the speakers report.
+ * The two can differ after a failover.
  */
 export function correctAnnouncingNodesFromSpeakerStatus(
   prediction: NodesAnnouncingService,

@@ -33,7 +33,8 @@ export interface ParsedClusterObjects {
   readonly nodes: ReadonlyMap<string, ParsedNode>
   readonly configuration: MetallbConfigResources
   /**
-   * The nodes that have a speaker Pod with an IP address. If no such Pod is known, "off" disables filtering by speaker.
+   * The nodes that have a speaker Pod with an IP address.
+   * "off" means that none was found, so every node is assumed to run a speaker.
    */
   readonly speakers: ReadonlySet<string> | "off"
   /** True if the speakers run with `--ignore-exclude-lb`. */

@@ -270,8 +270,8 @@ function explainAnnouncements(
     omitUndefined({ nodes, speakers, loadBalancerClass, live }),
     true,
   )
-  // If the announcing nodes can be neither predicted (invalid configuration) nor queried, read them from the status
-  // objects.
+  // If the configuration is invalid and no speaker was queried, read the announcing nodes from ServiceL2Status and
+  // ServiceBGPStatus.
   const written = active.omitted === undefined || live !== undefined ? undefined : reported.announced.get(service.key)
   const leader = layer2?.node ?? written?.layer2[0]
   const decided = layer2 && verdicts.get(layer2.node)

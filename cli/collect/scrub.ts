@@ -8,8 +8,8 @@ const lineOfKey = 24
  */
 const maxUncertainLength = 512
 /**
- * Limits the suspected secrets that start with the same characters, to keep redaction fast.
- * Any further ones stay unredacted.
+ * The maximum number of suspected secrets to redact per 6-character prefix.
+ * Many secrets with one prefix would slow down the text search.
  */
 const maxPerPrefix = 16
 
@@ -24,7 +24,7 @@ export class SecretScrubber {
   readonly #prefixHashes = new Uint8Array(1 << 16)
   #skipped = 0
 
-  /** The number of suspected secrets that stay unredacted, because searching for them would be too slow. */
+  /** The number of suspected secrets that are not redacted, because they exceed the limits on length or count. */
   get skipped(): number {
     return this.#skipped
   }

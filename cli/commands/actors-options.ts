@@ -18,7 +18,7 @@ Exit code: 0 every daemon responded; 1 a daemon did not.`)
   addDaemonSelectionOptions(actors.command("kill <path>"))
     .description("Crash an internal component (for testing only)")
     .notes(`
-PATH identifies an internal component, such as /speaker/layer2/eth0. To list the components, run troupe actors.
+PATH identifies an actor, which is one part of a daemon, such as /speaker/layer2/eth0. To list the paths, run troupe actors.
 If you select several daemons, put one daemon's name before the path: DAEMON:PATH.`)
     .action(async (path: string, _: unknown, command: CliCommand) =>
       exit(await (await import("./actors.ts")).runKillActorCommand(path, command.optsWithGlobals())),

@@ -33,9 +33,7 @@ export const runShowActorTreeCommand = (options: ShowActorTreeOptions): Promise<
         const { actors, messages, restarts, deadLetters } = counters
         if (name !== "") print(`${name}:`)
         print(renderActorTree(tree))
-        print(
-          `${actors} components, ${restarts} restarts, ${messages} internal messages, ${deadLetters} undeliverable messages\n`,
-        )
+        print(`${actors} actors, ${restarts} restarts, ${messages} messages, ${deadLetters} undeliverable messages\n`)
       }
     for (const error of silent) printError(`troupe: ${error}`)
     return silent.length > 0 ? exitCode.unknown : exitCode.ok
@@ -52,7 +50,7 @@ export const runKillActorCommand = (target: string, options: DaemonSelectionOpti
     if (!chosen || path === undefined) {
       const names = daemons.map(({ name }) => name).join(", ")
       throw new UserError(
-        `Specify the daemon and the path of the component to crash, as DAEMON:PATH. Available daemons: ${names}`,
+        `Specify the daemon and the path of the actor to crash, as DAEMON:PATH. Available daemons: ${names}`,
       )
     }
     await killActor(chosen.at, path)

@@ -137,7 +137,7 @@ export class ArpNdpAddressConflictHandler {
       this.#context.host.nowMs() - peer.lastSeenMs > maxSpeakerStallWithoutFailoverMs
     ) {
       peer.isFiltered = true
-      // Start tracking the peer with TCP probes, because its heartbeats do not reach this node.
+      // Use TCP probes to check that the other speaker's node stays up, because the network drops its heartbeats.
       this.#detector.forwarding.track(peer)
       this.#ownership.evaluateAll()
     }
@@ -166,8 +166,8 @@ export class ArpNdpAddressConflictHandler {
     const { host, counts, members } = this.#context
     // True if the other speaker ranks higher in the election, and this node has received no heartbeat from it.
     const isOutranked = this.#isAhead(by, ip) && this.#detector.peers.get(by)?.mac === undefined
-    // True if the other speaker ranks higher in the election and left gossip.
-    // Its announcement shows that it has restarted.
+    // True if a speaker that ranks higher in the election has just restarted: it sends gratuitous ARP or NDP, but has
+    // not rejoined gossip yet.
     const hasRestarted = this.#isAhead(by, ip) && members.get(by)?.state === "left"
     // Do not defend the address against its rightful owner, or clients would switch back and forth.
     const defended = !isOutranked && !hasRestarted && dispute.defences++ < maxDefences
@@ -181,7 +181,8 @@ export class ArpNdpAddressConflictHandler {
     host.report({ kind: "contested", ip, by, mac, defended })
     // Report a split brain only if gossip lists the other speaker as dead. Otherwise, the cluster is not partitioned.
     if ((members.get(by)?.state ?? "dead") !== "dead") return
-    // Do not report a split brain if heartbeats have found the higher-ranked speaker. It has probably just restarted.
+    // Do not report a split brain with a higher-ranked speaker that has sent heartbeats to this node.
+    // Gossip may just lag behind its restart.
     if (this.#isAhead(by, ip) && !isOutranked) return
     counts.splits++
     host.report({ kind: "split-brain", ip, node: by, mac })

@@ -52,7 +52,7 @@ export interface HeartbeatFailureDetectorOptions {
   readonly clockOffsetMs: number
 }
 
-/** The age at which a heartbeat, or another speaker's question about a suspected failure, is too old to count. */
+/** How long a heartbeat stays valid, including any report in it that a speaker is unresponsive. */
 const maxAgeMs = 2000
 const portProbeIntervalMs = 10_000
 
@@ -111,7 +111,10 @@ export class HeartbeatFailureDetector {
     return dueMs
   }
 
-  /** The name of the first speaker that checks this node with heartbeat pings. Undefined if no other speaker is up. */
+  /**
+   * The speaker that precedes this node in name order (wrapping around), and therefore monitors it.
+   * Undefined if no other speaker is up.
+   */
   get firstMonitor(): string | undefined {
     return this.#ring.at(-1)?.name
   }
@@ -135,8 +138,8 @@ export class HeartbeatFailureDetector {
     for (const peer of this.peers.values()) {
       const member = members.get(peer.name)
       const hasChanged = member?.state !== before.get(peer.name)?.state
-      // True if gossip has just reported the peer as gone, and this node neither monitors it nor competes with it for
-      // an address.
+      // True if this node can forget the peer: gossip has just reported it as gone, and this node has no need to
+      // monitor it.
       const isUnwatched =
         member?.state !== "alive" && hasChanged && peer.failure === undefined && !this.#isRelevant(peer)
       if (!config.liveness || isUnwatched || (member === undefined && !peer.isResponsive)) {
@@ -144,8 +147,8 @@ export class HeartbeatFailureDetector {
         this.#suspects.delete(peer)
         this.#deferred.delete(peer)
       } else if (hasChanged) {
-        // Test the peer's gossip port again.
-        // If a new firewall rule blocks the port, failed connections must not count as a crash.
+        // Check again that the peer's gossip port is open.
+        // Otherwise, a new firewall rule could make a healthy speaker look crashed.
         this.#retestPort(peer)
         if (peer.suspicion?.cause !== undefined) peer.suspicion.dueMs = this.#context.host.nowMs()
       }
@@ -213,8 +216,8 @@ export class HeartbeatFailureDetector {
     if (peer.cause !== undefined) this.probe(peer.name)
     else if (message.kind === "hello") peer.helloMs = peer.lastSeenMs
     else if (message.kind === "suspect-node-alert") this.#onAlert(peer, message.suspects)
-    // This node gets no replies to its regular pings, but it received this heartbeat.
-    // Ping the sender to test the local link.
+    // None of the speakers that this node monitors is answering.
+    // Ping this heartbeat's sender to find out whether this node is isolated.
     else if (!this.#subjects.some((subject) => subject.isResponsive)) this.probe(peer.name)
   }
 
@@ -223,10 +226,11 @@ export class HeartbeatFailureDetector {
     const { host, members } = this.#context
     const member = members.get(name)
     if (peer === undefined || member === undefined) return
-    // A crash explains why the peer's heartbeats are missing.
-    // Otherwise, the peer may have lost its link to this network.
+    // True if the peer's speaker process has crashed.
+    // A refused TCP connection means that the node is up, but the process is gone.
     const hasCrashed = result === "refused" || peer.failure?.cause === "process-dead"
-    // Record that the peer's node is up. Unless its speaker has crashed, the TCP probe must have used this interface.
+    // Record that the peer's node is up. If its speaker still runs, ignore TCP replies from other networks, because
+    // the node may have lost its link to this one.
     if (hasCrashed || host.isNeighbor(member.address)) peer.kernelSeenMs = host.nowMs()
     if (result === "accepts" && !peer.isPortOpen) {
       peer.isPortOpen = true
@@ -258,7 +262,8 @@ export class HeartbeatFailureDetector {
   #sendHello(nowMs: number): void {
     this.#send("hello", undefined, {})
     const hasFailures = this.#ring.length < this.peers.size
-    // With more speakers, send hellos less often, so that the whole network carries at most about ten per second.
+    // With more speakers, send discovery broadcasts less often, so that the whole network carries at most about ten per
+    // second.
     const maxMs = this.peers.size === 0 ? 60_000 : Math.max(hasFailures ? 400 : 2000, 100 * this.peers.size)
     this.#helloIntervalMs = Math.min(maxMs, 2 * this.#helloIntervalMs)
     this.#nextHelloMs = nowMs + this.#helloIntervalMs
@@ -356,8 +361,8 @@ export class HeartbeatFailureDetector {
     this.#deferred.delete(peer)
     if (cause === undefined) this.#confirm(peer.name, ack.suspects, nowMs)
     else {
-      // The peer answers again, so the fault may have been this node's own link.
-      // Give the other silent peers a new timeout.
+      // A silent peer answers again.
+      // Restart the timeouts of the other silent peers, in case an outage of this node's link cut them all off.
       this.#resetSuspicions()
       this.#retestPort(peer)
       this.#scheduleHello()
@@ -382,10 +387,11 @@ export class HeartbeatFailureDetector {
     this.probe(peer.name)
     const { suspicion } = peer
     if (suspicion === undefined || suspicion.confirmation !== undefined) return
-    // Ask the sender to confirm its alert, because an attacker could have replayed the broadcast.
+    // Ping the speaker that reported the peer as unresponsive.
+    // Its reply proves that the report was not replayed by an attacker.
     if (this.#subjects.includes(peer)) this.#ping(monitor)
-    // Only nodes that would take over an address ask the alert's sender for confirmation, so that the sender is not
-    // flooded.
+    // Verify the failure report only if this node would take over the peer's addresses.
+    // Otherwise, all nodes would flood the reporting speaker.
     else if (this.#listener.isNextAfter(peer.name)) {
       suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-numberOfSpeakersMonitoringEachNode)
       this.#probePort(peer)
@@ -452,8 +458,8 @@ export class HeartbeatFailureDetector {
     if (isRetry && (isSubject || monitor !== undefined)) this.#ping(peer)
     else if (isRetry || (!isSubject && nowMs - peer.pingedMs >= evidence.silentMs / 4)) this.#defer(peer)
     if (isRetry && monitor !== undefined && !isConfirmed) this.#ping(monitor)
-    // Probe the peer's gossip port again only if it accepted the last connection.
-    // A speaker that was just killed may refuse the next one.
+    // Keep probing the silent peer's gossip port while it accepts connections.
+    // A killed speaker's port can stay open for a moment.
     if (suspicion.port !== "accepts" || cause !== undefined || nowMs < peer.nextPortProbeMs) return
     peer.nextPortProbeMs = nowMs + 2 * computeHeartbeatPingRetryIntervalMs(evidence.timeoutMs)
     this.#probePort(peer)
@@ -508,8 +514,8 @@ export class HeartbeatFailureDetector {
   #getTimeoutMs(peer: RemoteSpeakerLivenessState): number {
     if (peer.ackedMs === -Infinity && peer.mac !== undefined && this.#subjects.includes(peer))
       return layer2HeartbeatIntervalMs
-    // Round-trip times are measured only for the peers that this node monitors.
-    // For any other peer, borrow a measured timeout.
+    // This node rarely pings a peer that it does not monitor.
+    // For such a peer, use the timeout measured for a monitored peer.
     return this.#subjects.includes(peer) ? peer.timeoutMs : (this.#subjects.at(-1) ?? peer).timeoutMs
   }
 

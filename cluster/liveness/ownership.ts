@@ -30,8 +30,8 @@ interface Active {
   /**
    * Why this node answers ARP and NDP for the address.
    * - `own`: it won the election.
-   * - `taken`: it replaces a failed node.
-   * - `covering`: it replaces a failed speaker, but sends no gratuitous ARP or NDP yet, to preserve open connections.
+   * - `taken`: it took the address over after a failure.
+   * - `covering`: the owner's speaker failed, but its node still forwards traffic, so existing clients stay there.
    */
   readonly state: "own" | "taken" | "covering"
   announcedMs: number
@@ -72,7 +72,8 @@ export class Layer2AddressOwnershipTracker {
   readonly #context: SpeakerLivenessMonitorSharedState
   readonly #detector: HeartbeatFailureDetector
   /**
-   * This node's ARP and NDP state for each address. Addresses that this node only waits to take over are not listed.
+   * Whether and why this node answers ARP and NDP for each address.
+   * An address has no entry while this node is only a standby for it.
    */
   readonly #entries = new Map<Ip, Entry>()
   readonly #deviations = {
@@ -148,8 +149,8 @@ export class Layer2AddressOwnershipTracker {
   evaluateAll(): void {
     this.#previousDependencies = this.#dependencies
     this.#dependencies = new Set()
-    // If no other speaker is known, no takeover is possible.
-    // In that case, check only the addresses that this node already handles.
+    // If no other speaker is known, there is nothing to take over.
+    // Reevaluate only the addresses for which this node has ARP or NDP state.
     for (const ip of (this.#detector.peers.size === 0 ? this.#entries : this.table).keys()) this.evaluate(ip)
     this.#previousDependencies.clear()
     for (const name of this.queries.keys()) if (!this.#isReachable(name)) this.queries.delete(name)
@@ -170,10 +171,12 @@ export class Layer2AddressOwnershipTracker {
       replaced ??= { ...failure, from: name }
       isForwarded &&= this.#detector.forwarding.has(this.#detector.peers.get(name))
     }
-    // True if this node took the address over from a failed node, and must keep it until the next election to avoid an
-    // outage.
+    // True if this node took the address over from a failed node.
+    // It keeps answering, because no other node will until the election is rerun.
     const isKept = watched.role === "standby" && isTakenOver(entry) && this.#context.config.liveness
     if (replaced !== undefined)
+      // While the failed speaker's node still forwards traffic, send no gratuitous ARP or NDP. Moving its clients would
+      // break their connections.
       this.#acquire(watched, entry, isForwarded && !isAnnouncing(entry) ? "covering" : "taken", replaced)
     else if (!isKept) this.#release(ip, watched.role, entry, undefined)
   }
@@ -181,7 +184,8 @@ export class Layer2AddressOwnershipTracker {
   /** Decides again which addresses this node announces, after another speaker has appeared, failed or recovered. */
   onPeerChange({ name }: RemoteSpeakerLivenessState): void {
     if (this.dependsOn(name) || this.#dependencies.size === 0) this.evaluateAll()
-    // If the other speaker may outrank this node, ask whether it also announces the address.
+    // Detect duplicate announcements: ask the speaker that changed state about each address whose election it could win
+    // against this node.
     for (const [ip, entry] of this.#entries)
       if (isActive(entry) && this.#getPrecedence(ip, name) !== "ranks-above-peer") this.query(name, ip)
   }
@@ -306,7 +310,8 @@ export class Layer2AddressOwnershipTracker {
       if (nowMs < entry.endMs) this.dueMs = Math.min(this.dueMs, entry.endMs)
       else {
         this.#set(ip, undefined)
-        // True if this node must give the address up, as in a drain, but no other node has noticed and taken it over.
+        // True if the hand-over of the address (during a drain, for example) timed out before another node took the
+        // address.
         const isOrphaned = entry.successor === undefined && this.table.get(ip)?.role === "handing-over"
         if (isOrphaned && this.#entries.size === 0)
           // Force a failover: stop answering heartbeats, so that the other speakers declare this node down.
@@ -386,7 +391,7 @@ export class Layer2AddressOwnershipTracker {
     const isPresent = (name: string) =>
       this.#isReachable(name) &&
       (this.#detector.peers.get(name)?.unansweredPings ?? 0) < minMissedHeartbeatsToDeclareNodeDown
-    // Look for a higher-ranked node that gossip wrongly lists as dead. That node may still announce the address.
+    // Find a node that beats this node in the election and still answers heartbeats, although gossip lists it as dead.
     const holder = ahead.find((name, i) => i >= firstIndex && members.get(name)?.state === "dead" && isPresent(name))
     if (holder !== undefined) {
       this.#set(ip, { state: "yielded", holder, sinceMs: host.nowMs() })
@@ -396,7 +401,8 @@ export class Layer2AddressOwnershipTracker {
     this.#set(ip, { state, announcedMs: host.nowMs() })
     if (from === undefined || failure === undefined) return
     const { cause, reasons } = failure
-    // The old owner may be healthy, with only its heartbeats lost. Test it with an ARP or NDP request for the address.
+    // Send an ARP or NDP request to the node that was declared down.
+    // A reply shows that the node is healthy and only its heartbeats are lost.
     if (state === "covering" && cause !== "process-dead") host.resolve(ip, this.#detector.peers.get(from)?.mac)
     counts.takeovers = { ...counts.takeovers, [cause]: (counts.takeovers[cause] ?? 0) + 1 }
     host.report({ kind: "taken-over", ip, from, cause, reasons })
@@ -428,9 +434,9 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Decides whether this node or the speaker `from` keeps an address that both announce. The lower-ranked node gives it
-   * up.
-   * @returns False if this node keeps the address. True if it gives the address up, or the decision is postponed.
+   * Resolves a conflict in which this node and another speaker announce the same address.
+   * The lower-ranked node gives the address up.
+   * @returns True if this node must keep asking the other speaker whether it announces the address.
    */
   #contest(
     ip: Ip,

@@ -18,8 +18,8 @@ export interface NodeFailureEvidence {
   /** True if this node has tested its own link with ARP or NDP requests and got no reply. */
   hasLinkTestFailed?: boolean
   /**
-   * The speakers that monitor the unresponsive speaker and have reported its failure.
-   * This node asks them to confirm it.
+   * The speakers that have broadcast that the suspected speaker is unresponsive.
+   * A broadcast can be replayed, so this node pings them to verify it.
    */
   monitors?: readonly RemoteSpeakerLivenessState[]
   /**
@@ -54,7 +54,7 @@ export class RemoteSpeakerLivenessState {
   ackedMs = -Infinity
   /** The number of heartbeat pings since the peer's last reply. A pause or link outage of this node does not reset the count. */
   unansweredPings = 0
-  /** When this peer was last reported as unresponsive in a heartbeat ping. */
+  /** When another speaker last asked this node whether this peer is down. */
   queriedMs = -Infinity
   suspicion: NodeFailureEvidence | undefined
   failure: DetectedSpeakerFailure | undefined

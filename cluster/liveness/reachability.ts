@@ -31,7 +31,7 @@ export class ArpNdpReachabilityChecker {
   #subject:
     | {
         readonly name: string
-        /** When the tested speaker last named a Service address for this node to send an ARP or NDP request for. */
+        /** When the speaker last sent this node one of its Service addresses to test with ARP or NDP. */
         sampledMs: number
         requests: number
         /** The number of test ARP or NDP requests sent since the peer last replied. */
@@ -85,14 +85,14 @@ export class ArpNdpReachabilityChecker {
     subject.sampledMs = host.nowMs()
     // Find the peer's address that has waited longest for a reply to a test ARP or NDP request.
     const [oldest = sample] = this.#unanswered.keys()
-    // Alternate between retesting an address that got no reply and testing a new one.
-    // If all tests fail, test only new ones.
+    // Send ARP or NDP requests alternately for an unanswered address and a new one.
+    // Skip the retries while the speaker answers no requests at all.
     const ip = subject.requests++ % 2 === 0 && subject.misses < minMisses ? oldest : sample
     const { sinceMs = host.nowMs(), misses = 0 } = this.#unanswered.get(ip) ?? {}
     if (host.resolve(ip, misses === 0 ? mac : undefined) !== "sent") return
     subject.misses++
-    // The address may get no ARP or NDP reply because it has moved.
-    // Ask the speaker whether it still announces the address.
+    // Ask the tested speaker whether it still announces the unanswered address.
+    // The address may simply have moved to another node.
     if (this.#unanswered.has(oldest)) this.#ownership.query(from, oldest)
     this.#unanswered.delete(ip)
     if (this.#unanswered.size >= maxUnanswered) this.#unanswered.delete(oldest)

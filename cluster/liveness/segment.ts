@@ -91,7 +91,8 @@ export class SpeakerLivenessMonitor {
     for (const ip of removedIps) ownership.remove(ip)
     for (const watched of addresses) {
       const { ip } = watched
-      // When this monitor restarts, keep answering for the addresses that this node had taken over or was handing over.
+      // After a restart of the failure detector, keep answering ARP and NDP for an address whose takeover or hand-over
+      // was in progress.
       ownership.upsert(watched, inherited?.taken.has(ip) === true || inherited?.handingOver?.has(ip) === true)
     }
     if (members !== this.#members || liveness !== config.liveness) {
@@ -103,8 +104,8 @@ export class SpeakerLivenessMonitor {
       // A speaker that was out of contact may have announced this node's addresses. So announce them again when a
       // speaker joins or leaves gossip, as MetalLB does.
       const changed = before.size === 0 ? [] : members.filter(({ name, state }) => state !== before.get(name)?.state)
-      // Skip the extra gratuitous ARP or NDP if heartbeats work for these speakers, because heartbeats already detect
-      // conflicts.
+      // Repeat this node's announcements only if a speaker that joined or left gossip has no working heartbeats.
+      // Otherwise heartbeats detect any conflict.
       if (changed.some(({ name }) => !this.#detector.covers(name))) this.#reannounce()
     }
     for (const { ip } of addresses) ownership.evaluate(ip)

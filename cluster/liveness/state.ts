@@ -45,8 +45,8 @@ export interface LocalNodeRankInLayer2Election {
   /** The nodes that rank higher than this node in the election, highest first. The list includes failed nodes. */
   readonly ahead: readonly string[]
   /**
-   * The higher-ranked nodes that would announce the address on a different interface, and so may not be on this
-   * network.
+   * The nodes that outrank this node in the election, but may be on another LAN.
+   * Their L2Advertisements exclude the monitored interface.
    */
   readonly elsewhere?: readonly string[]
   /**
@@ -85,8 +85,8 @@ export interface SpeakerLivenessMonitorCallbacks {
   /** Returns when the last ARP or NDP packet arrived on the interface. */
   receivedMs(): number
   /**
-   * Reserves a time for the next test of whether ARP or NDP requests reach this node.
-   * All interfaces share one rate limit.
+   * Returns the time at which this interface may next test that it receives ARP or NDP requests.
+   * Each call takes one slot of a node-wide rate limit.
    */
   reserveCheckMs(): number
   /** Sends gratuitous ARP or an unsolicited Neighbor Advertisement. `once` sends one, and `burst` sends a series. */
@@ -112,8 +112,8 @@ export interface IpFailoverState {
   /** The addresses that this node has taken over, because all higher-ranked nodes are down on this segment. */
   readonly taken: ReadonlySet<Ip>
   /**
-   * The taken-over addresses for which this node delays gratuitous ARP or NDP, to preserve open connections.
-   * Absent if empty.
+   * The addresses that this node has taken over without gratuitous ARP or NDP, so that connected clients stay on the
+   * old node. Absent if empty.
    */
   readonly unannounced?: ReadonlySet<Ip>
   /** The addresses that this node is elected for, but has stopped announcing because another host announces them. */

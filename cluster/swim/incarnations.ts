@@ -16,12 +16,14 @@ export const maxGossipIncarnationNumber = 0xffff_0000
  */
 const maxInitialIncarnation = 0x8000_0000
 /**
- * How much the version number of a gossip member's state may grow per second. At this rate, 32 bits last for months.
+ * The maximum growth per second of a gossip member's version number.
+ * Forged messages thus need months to exhaust the 32-bit number.
  */
 const perSecond = 100
 const burst = 1000
 /**
- * How many increments of its gossip version number this node keeps in reserve, to deny false reports of its failure.
+ * A node refutes gossip about its failure by raising its version number.
+ * This safety margin keeps the raised number within its peers' rate limit.
  */
 const reserve = 500
 
@@ -29,8 +31,8 @@ const computeAvailableTokens = ({ incarnationBudget }: GossipMemberRecord, nowMs
   Math.min(burst, incarnationBudget.tokens + ((nowMs - incarnationBudget.atMs) / 1000) * perSecond)
 
 /**
- * Returns the token bucket that rate-limits a gossip member's incarnation number.
- * Each increment of the number costs one token.
+ * Computes a gossip member's new token bucket after its version number rises.
+ * The bucket keeps forged messages from exhausting the 32-bit number.
  */
 export function updateGossipIncarnationTokenBucket(
   node: GossipMemberRecord | undefined,

@@ -16,7 +16,8 @@ export function recordInboundGossipTraffic(context: GossipStateMachineContext): 
   const silentMs = nowMs - draft.lastReceivedMs
   draft.lastReceivedMs = nowMs
   if (!Number.isFinite(silentMs) || silentMs <= silentIntervals * draft.settings.probeIntervalMs) return
-  // Discard unsent reports of failed members. MetalLB sends them, which moves addresses away from healthy nodes.
+  // This node was probably cut off, so its queued reports of failed members are false.
+  // Unlike MetalLB, drop them to avoid needless failovers.
   draft.queue = draft.queue.filter(({ isAccusation }) => !isAccusation)
   for (const [name, suspicion] of draft.suspicions) {
     const node = draft.nodes.get(name)

@@ -163,10 +163,10 @@ export function mergeRemoteMemberList(
 ): void {
   const { name: self, peers } = context.draft
   const isRemote = ({ address, port }: GossipIpAndPort): boolean => address === remote?.address && port === remote.port
+  // Only a configured gossip peer is trusted to report this node's own state.
   const isConfiguredPeer = remote !== undefined && peers.some(isRemote)
   for (const { name, addr, port, meta, incarnation, state, vsn } of nodes) {
-    // Trust the peer that this node connected to about its own state.
-    // Trust only a configured peer about this node's state.
+    // A peer's entry about itself counts as verified if this node opened the TCP connection to that peer.
     const isVerified =
       name === self ? isConfiguredPeer : isRemote(getNodeGossipEndpoint({ addr: addr ?? new Uint8Array(), port }))
     switch (gossipMemberStatesByWireCode[state]) {
@@ -204,8 +204,8 @@ function refute(context: GossipStateMachineContext, self: GossipMemberRecord, ac
   adjustOwnGossipHealthScore(context, 1)
   storeNode(context, node)
   const { name, addr, port, meta, vsn, incarnation } = node
-  // The broadcast queue holds one message per key.
-  // As in memberlist, use the IP address as the key, to keep other messages about this node.
+  // Queue the broadcast under this node's IP address, as memberlist does.
+  // Under the node's name, it would replace another queued message.
   broadcast(context, formatGossipNodeAddress(addr), { kind: "alive", node: name, addr, port, meta, vsn, incarnation })
 }
 

@@ -76,8 +76,8 @@ export function stepGossipStateMachine(
     case "reply":
       recordInboundGossipTraffic(context)
       onGossipTcpReplyOrFailure(context, event.exchange, event.message)
-      // If the reply listed this node as dead, tell the other members at once that it is alive.
-      // It is about to announce addresses.
+      // This node has just refuted a peer's report of its failure.
+      // Broadcast the refutation now, before this node starts to announce addresses.
       if (context.draft.incarnation > state.incarnation) sendBroadcasts(context)
       break
     case "no-reply":

@@ -130,9 +130,7 @@ export function onGossipTcpReplyOrFailure(
 function mergeTable(
   context: GossipStateMachineContext,
   nodes: readonly GossipPushPullMemberEntry[],
-  /**
-   * The other node's endpoint, if this node opened the connection. The other node is then trusted about its own state.
-   */
+  /** The IP address and port of the node that sent the member list. Set only if this node opened the connection. */
   remote?: GossipIpAndPort,
 ): string | undefined {
   const error = checkGossipVersions(context, nodes)
@@ -185,8 +183,8 @@ const ROUND_MS = 60_000
 
 export function joinMissingGossipPeers(context: GossipStateMachineContext): void {
   const { draft } = context
-  // This node has left gossip to reset its version counter.
-  // Do not rejoin until the other members have forgotten the node.
+  // A node whose gossip version number hits the maximum leaves for a while.
+  // It can restart at 1 only after the other members have forgotten it.
   if (draft.leaving === "away") return setGossipProtocolTimer(context, "join", ROUND_MS)
   if (draft.leaving !== "no" || draft.round) return
   const waiting = listMissingPeers(context)

@@ -35,7 +35,10 @@ export interface SplitBrainDetectorRedisRequest {
   readonly operation:
     | {
         readonly kind: "claim"
-        /** The sequence number of the Redis record to renew. Absent for a new record. */
+        /**
+         * The sequence number that Redis gave this node when it began to announce the address.
+         * Absent in the first request.
+         */
         readonly epoch?: number
       }
     /** Reads from Redis which other nodes announce the address, and writes no record. */
@@ -46,10 +49,7 @@ export interface SplitBrainDetectorRedisRequest {
 
 /** The nodes that currently announce one address, according to the Redis server that detects split brains. */
 export interface AnnouncingNodesRecordedInRedis {
-  /**
-   * This node's own entry in the list of nodes that announce the address.
-   * Set only if the request created or renewed the entry.
-   */
+  /** The Redis record that says that this node announces the address. Absent after a read or a deletion. */
   readonly own?: AnnouncingNodeRecordInRedis
   /** The Redis records of the other nodes that announce the address. At most 8 are returned, and none that have expired. */
   readonly others: readonly AnnouncingNodeRecordInRedis[]
@@ -108,8 +108,8 @@ export interface SplitBrainDetectorStatusReport {
 }
 
 /**
- * A split brain: this node and another node both announce `ip`.
- * The conflict lasts until the other node stops, even if this node withdraws.
+ * Another node that announces `ip`, although this node also announces it (a split brain) or has withdrawn it for that
+ * reason.
  */
 export interface SplitBrainAddressConflict {
   readonly ip: string

@@ -193,8 +193,8 @@ function onResponses(
     if (answer === undefined) continue
     const { own } = answer
     if (operation.kind === "release") released.delete(ip)
-    // This node may have withdrawn the address while Redis was recording it as announced.
-    // If so, queue the record's removal.
+    // Redis now lists this node as announcing the address.
+    // If this node has stopped announcing it in the meantime, queue a request to undo that.
     if (operation.kind === "claim" && own !== undefined) {
       if (claimed.has(ip)) epochs.set(ip, own.epoch)
       else released.add(ip)

@@ -62,7 +62,7 @@ export class IncomingHttpRequestQueue {
       if (unsentBytes > 0 && unsentBytes < this.#unsentBytes) this.#drop(other)
     }
     open.unsentBytes = bytes
-    // Count the new response last, so that even a response larger than the memory limit is sent.
+    // Add this response's size only after enforcing the memory limit, so that one oversized response is not aborted.
     this.#unsentBytes += bytes
   }
 

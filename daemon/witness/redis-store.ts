@@ -87,10 +87,11 @@ function buildScriptArguments(
 ) {
   // Each address has two Redis keys: a hash with one record per node, and a counter that numbers new records.
   const keys = queries.flatMap(({ ip }) => [`${prefix}claims:${ip}`, `${prefix}epoch:${ip}`])
+  // Encode each operation as the number that `redisAddressClaimLuaScript` expects.
   const operations = queries.map(({ operation }) => {
-    // 0 tells the Lua script to create this node's record. A sequence number renews it, and restores a lost counter.
+    // Redis gives each node that announces an address a sequence number. 0 requests a new one.
+    // Resend an existing one, in case Redis lost its data.
     if (operation.kind === "claim") return operation.epoch ?? 0
-    // -1 tells the Lua script only to read the records. -2 tells it to delete this node's record.
     return operation.kind === "watch" ? -1 : -2
   })
   const args: (string | number)[] = [node, macs.join(" "), ttlMs, counterTtlMs, ...operations]

@@ -10,7 +10,7 @@ export interface PreviousIpOwner {
 /** The result of probing an address on the network. */
 export type AddressConflictProbeResult = { readonly kind: "free" } | { readonly kind: "conflict"; readonly mac: string }
 
-/** The facts about an address that may keep a pool from assigning it. An ordinary free address has none. */
+/** The reasons why a pool should avoid assigning an address. An ordinary free address has none. */
 export interface AddressReservation {
   /** The Service that last had the address. The address is reserved for that Service. */
   readonly retention?: PreviousIpOwner

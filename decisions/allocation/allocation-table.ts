@@ -62,7 +62,6 @@ export function mergeNewAddressesIntoAssignment(
   newAddresses: readonly Ip[],
 ): AddressAssignmentGroupedByPool {
   const { pool, terms, otherPool } = request
-  // The new addresses replace the old ones. Only a dual-stack Service's address from a second pool stays.
   const byPool = new Map([...(before?.byPool ?? [])].filter(([name]) => name === otherPool)).set(pool, newAddresses)
   return { terms, byPool, addresses: [...byPool.values()].flat() }
 }

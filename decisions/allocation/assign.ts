@@ -50,8 +50,8 @@ export function* assignSpecificAddresses(
     ([{ name }, own]) => ({ kind: "assign", pool: name, terms, addresses: own }) as const,
   )
   const [first, second] = parts
-  // An assignment from two pools must not succeed halfway.
-  // Check that the second pool would accept before changing the first.
+  // A dual-stack Service may get its two addresses from two pools.
+  // Dry-run the second request first, so that the Service gets both or neither.
   const requests =
     first === undefined || second === undefined
       ? parts
@@ -77,12 +77,12 @@ export const getFallbackAddressesOfExhaustedPool = (
   allocationError.kind === "pool-exhausted" ? allocationError.fallback : undefined
 
 /**
- * Assigns the best of `candidates`, even if it is reserved for another Service.
- * Returns undefined if there are no candidates.
+ * Assigns last-resort addresses when no address is free, such as the one that another Service released longest ago.
+ * Returns undefined if there are none.
  */
 export function* assignBestFallbackAddresses(
   context: ServiceIpAllocationInputs,
-  /** The choices for the Service, each with one address per IP family. */
+  /** The alternative sets of addresses that the Service could get. Each set has one address per IP family. */
   candidates: readonly (readonly CandidateAddressForAllocation[])[],
   /** The addresses that the Service already has and keeps. */
   alreadyAssigned: readonly Ip[] = [],

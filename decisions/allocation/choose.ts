@@ -161,7 +161,6 @@ function* chooseFromAnyPool(
   for (const tier of [pinned, open])
     for (const families of options)
       for (const { name: pool } of tier) {
-        // Skip IP family combinations that have been ruled out, and pools that are already known to be full.
         if (!acceptable.includes(families) || offers.has(pool)) continue
         const response = yield { kind: "take", pool, terms, families, keep: [] }
         if (response.ok)
@@ -170,8 +169,8 @@ function* chooseFromAnyPool(
         const addresses = getFallbackAddressesOfExhaustedPool(response.error)
         if (addresses === undefined) continue
         offers.set(pool, { addresses, families })
-        // If a full pool has addresses that are merely reserved for other Services,
-        // use them rather than drop an IP family.
+        // Do not fall back from dual-stack to one IP family if the pool can offer unused addresses that are only
+        // reserved for other Services.
         if (addresses.every(({ knownUse }) => knownUse === undefined))
           acceptable = options.slice(0, options.indexOf(families) + 1)
       }

@@ -73,8 +73,8 @@ export function needsAddressAssignedConditionUpdate(
   // Checking a new address for conflicts takes only seconds, so do not report the check in the Service's status.
   if (wanted?.reason === refusalReason["probe-pending"]) return false
   const present = conditions?.[addressAssignedConditionType]
-  // Add a missing `AddressAssigned` condition only if an address is lacking.
-  // Otherwise migrating from MetalLB would update every Service.
+  // Create the `AddressAssigned` condition only to report a problem.
+  // Otherwise a migration from MetalLB would update every Service.
   if (present === undefined) return wanted !== undefined && (wanted.status !== "True" || isWaitingForFreeAddress)
   if (wanted === undefined) return true
   return (["status", "reason", "message"] as const).some((field) => present[field] !== wanted[field])

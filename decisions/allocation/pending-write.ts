@@ -31,7 +31,8 @@ export const getIngressIps = ({ ingress }: ParsedService): readonly string[] =>
 export function isServiceStatusWritePending(pendingWrite: PendingServiceStatusWrite, service: ParsedService): boolean {
   if (pendingWrite.uid !== service.uid) return false
   if (pendingWrite.basedOn.includes(service.resourceVersion)) return true
-  // Until the API server accepts the write, even a newer version of the Service can still have the old addresses.
+  // Another client may update the Service before the controller's status write succeeds.
+  // The Service then has a new version but its old addresses.
   return (
     !pendingWrite.isWritten &&
     pendingWrite.baseIngresses.some((base) => isDeepStrictEqual(getIngressIps(service), base))

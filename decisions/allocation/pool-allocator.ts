@@ -48,7 +48,7 @@ export interface AddressAssignmentOptions {
   readonly dryRun?: boolean
   /** If set, the pool refuses an address that is excluded (`troupe.dev/exclude`) or that another host already uses. */
   readonly checkNew?: {
-    /** The addresses that the pool accepts without checking for exclusions or conflicts. */
+    /** The addresses that the Service already has. They are exempt from the checks for newly assigned addresses. */
     readonly except: readonly Ip[]
     /** If true, the pool refuses an address until an ARP or NDP probe has shown that it is unused. */
     readonly requireProbe: boolean

@@ -35,8 +35,8 @@ export type AddressAllocationError =
       readonly wanted: readonly IpFamily[]
       readonly free: readonly IpFamily[]
       /**
-       * The best addresses left in the full pool, one per requested IP family.
-       * Some are reserved or have a known conflict.
+       * The addresses that the pool could assign as a last resort, one per requested IP family.
+       * For example, one may be reserved for another Service.
        */
       readonly fallback?: readonly CandidateAddressForAllocation[]
     }

@@ -63,10 +63,10 @@ export function parseRequestedAddresses(service: ParsedService): Result<readonly
 
 /** Returns true if a PreferDualStack Service that has one address should also get an address of the other IP family. */
 export function canAddSecondIpFamily(service: ParsedService, addresses: readonly string[]): boolean {
-  // Unlike MetalLB, require two cluster IPs and no requested address.
-  // Otherwise the next reconcile would remove the new address.
+  // A Service with one cluster IP would lose a second load balancer IP in the next reconcile. MetalLB omits this check.
   if (addresses.length !== 1 || service.clusterIPs.length !== 2 || !prefersDualStack(service)) return false
   const requested = parseRequestedAddresses(service)
+  // A Service that requests a specific IP would lose a second IP in the next reconcile. MetalLB omits this check.
   return requested.ok && requested.value.length === 0
 }
 

@@ -48,7 +48,10 @@ export class AddressReservationTracker {
    * Replaces the earlier list from the same source.
    */
   setKnownUses(
-    /** The owner of the addresses: a Service's `namespace/name`, or `configuration` for nodes and BGP peers. */
+    /**
+     * Where the addresses were found: a Service's `namespace/name`, or the word `configuration` for Node and BGPPeer
+     * objects.
+     */
     source: string,
     uses: AddressConflictDescriptionsByIp | undefined,
   ): void {
@@ -69,7 +72,7 @@ export class AddressReservationTracker {
   }
 
   /**
-   * Stops avoiding the addresses of deleted Services, such as their cluster IPs.
+   * Lets pools assign the former cluster IPs and external IPs of deleted Services again.
    * `services` lists the Services that still exist.
    */
   pruneKnownUses(services: ReadonlySet<ServiceKey>): void {

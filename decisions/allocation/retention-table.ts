@@ -69,8 +69,8 @@ export class ServiceIpReservationTable {
     )
     if (orphaned.length === 0) this.#replacements.delete(key)
     else this.#replacements.set(key, { addresses, sinceMs: this.#replacements.get(key)?.sinceMs ?? nowMs })
-    // List the addresses from a deleted pool first, so that the Service can get them back if the pool is recreated
-    // soon.
+    // If the Service lost addresses because their pool was deleted, remember them as its first choice.
+    // The pool may soon be recreated.
     this.#set(key, { addresses: [...orphaned, ...addresses] })
   }
 
@@ -92,10 +92,11 @@ export class ServiceIpReservationTable {
     for (const key of new Set([...base.keys(), ...stored.keys()])) {
       const [current, record] = [this.#records.get(key), stored.get(key)]
       const isHeld = current !== undefined && current.releasedAtMs === undefined
-      // If the Service currently has addresses, this controller's own record takes precedence over the ConfigMap.
+      // Ignore the stored copy of a Service's addresses if the Service holds addresses now, or if the copy is
+      // unchanged.
       if (isHeld || isDeepStrictEqual(base.get(key), record)) continue
-      // The Service may no longer exist, so import its addresses as released.
-      // They count as assigned once the Service is seen with them.
+      // A Service that is listed in the ConfigMap may have been deleted.
+      // Let its address reservation expire unless the Service is seen again.
       this.#set(key, record && { ...record, releasedAtMs: Math.min(record.releasedAtMs ?? nowMs, nowMs) })
     }
   }

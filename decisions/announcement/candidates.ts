@@ -43,7 +43,9 @@ export interface Layer2LeaderElectionInputs {
   readonly advertisements: readonly L2Advertisement[]
   /** The endpoints per node. Undefined unless `externalTrafficPolicy` is Local. */
   readonly local: LocalEndpointCounts | undefined
-  /** The endpoint counts that make the layer 2 election prefer nodes with a local endpoint of the Service. */
+  /**
+   * The number of Services that have an endpoint on each node. The layer 2 election prefers nodes with higher numbers.
+   */
   readonly preferred: Pick<NodePreferencesForLayer2Election, "local">
   /** The node whose own IP address is also an address of the Service. No other node may announce the Service. */
   readonly owner: string | undefined
@@ -79,16 +81,16 @@ export function buildLayer2LeaderElectionInputs(
 ): Layer2LeaderElectionInputs {
   const local =
     shared?.local ?? (hasLocalTrafficPolicy(service) ? countLocalEndpoints([{ service, endpoints }]) : undefined)
-  // MetalLB's speakers lack this preference for local endpoints.
-  // Skip it while one runs, so that all speakers elect the same node.
+  // MetalLB does not rank nodes by their local endpoints.
+  // Do the same while a MetalLB speaker runs, so that all speakers elect the same node.
   const preferred = local === undefined || view.mixedRing === true ? {} : { local }
   const { policies } = mergeL2AdvertisementElectionPolicies(advertisements, view.election)
   const all = shared?.ips ?? ips
-  // Find the nodes whose own IP is a Service address.
-  // MetalLB lacks this rule, so it is ignored while a MetalLB speaker runs.
+  // If a Service address is also a node's own IP, only that node may announce it. Find such nodes.
   const owners = advertisements.flatMap(({ nodeAddresses }) => all.flatMap((ip) => nodeAddresses?.get(ip) ?? []))
   return {
     ips: all,
+    // MetalLB ignores whether a Service address is a node's own IP. Do the same while a MetalLB speaker runs.
     owner: view.mixedRing === true ? undefined : owners[0],
     advertisements,
     local,

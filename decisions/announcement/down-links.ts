@@ -33,9 +33,9 @@ export function isLinkDownForAddress(
   down: DownInterfacesAndUnreachableSubnets,
 ): boolean {
   const tags = interfaces === "all" ? undefined : interfaces.map(hashInterfaceName)
-  // The link is lost if the L2Advertisements name specific interfaces and all of them are down.
+  // The node cannot announce the address if all interfaces that the L2Advertisements name are down.
   if (tags?.every((tag) => down.interfaces.includes(tag)) === true) return true
-  // The link is also lost if an allowed interface is down and no other interface reaches the address's subnet.
+  // The node cannot announce the address if it reaches the address's subnet only through an interface that is down.
   return down.subnets.some((subnet) => {
     const prefix = parsePrefix(subnet.prefix)
     return prefix !== undefined && prefixContains(prefix, ip) && tags?.includes(subnet.interface) !== false

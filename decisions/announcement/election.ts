@@ -10,8 +10,8 @@ export interface RankedElectionCandidate {
   /** The number of Services with `externalTrafficPolicy: Local` that have only terminating endpoints on the node. Absent means 0. */
   readonly terminating?: number
   /**
-   * The sequence number of the node's claim to keep announcing the address (no failback).
-   * The newest claim has the highest number and wins.
+   * Set if the node wants to keep the address, under the `sticky` election policy.
+   * The node that took the address last has the highest number and wins.
    */
   readonly claim?: number
   /** The node's rank under the `spread` election policy, which balances addresses across nodes. 0 is best. */
@@ -74,7 +74,8 @@ export function toRankedElectionCandidate(
 
 /** Compares two nodes in a layer 2 election, so that the better node sorts first. */
 export const compareElectionCandidates = (a: RankedElectionCandidate, b: RankedElectionCandidate): number =>
-  // Prefer the node with endpoints for more of the Services that have `externalTrafficPolicy: Local`.
+  // Prefer the node that drops traffic for fewer Services.
+  // With `externalTrafficPolicy: Local`, a node without an endpoint drops the traffic.
   (a.unserved ?? 0) - (b.unserved ?? 0) ||
   (a.terminating ?? 0) - (b.terminating ?? 0) ||
   // Prefer the node that most recently claimed the address. This prevents failback (the `sticky` election policy).

@@ -38,8 +38,8 @@ export function selectLayer2LeaderCandidates(
       reasons: [...listExclusions(first), { rule: "drain-waits", node: first, for: incompatibleNodes }],
     }
   }
-  // Record that speakers without drain support, such as MetalLB's, cannot be elected.
-  // They expect the drained node to keep the address.
+  // Speakers that ignore drains, such as MetalLB's, still elect the drained node.
+  // They would never announce the address, so exclude them.
   const unsupported = incompatibleNodes.map(
     (node): Layer2AnnouncementReason => ({ rule: "candidate-excluded", node, reason: "drain-unsupported" }),
   )

@@ -17,23 +17,25 @@ import { mergeAdvertisementInterfaces } from "./interfaces.ts"
 import { getNodePreferencesForLayer2Election } from "./policies.ts"
 import type { BgpAndLayer2AnnouncementDecisions } from "./service.ts"
 
-/** This node's rank in the layer 2 election for a Service, computed as if all nodes were alive. */
+/**
+ * This node's rank in the layer 2 election for a Service, as if all nodes were alive.
+ * It lets this node take over before gossip detects a failure.
+ */
 export interface OwnPositionInLayer2FailoverOrder {
   /** The addresses of the Service. The first address is the input of the election hash. */
   readonly ips: readonly Ip[]
   readonly interfaces: "all" | readonly string[]
   /** The nodes that rank before this node in the election, best first. Nodes without a speaker are omitted. */
   readonly ahead: readonly string[]
-  /** Set if so many nodes would take over the address before this node that this node does not act as a standby. */
+  /** True if this node ranks too low in the layer 2 election to be a standby for the address. */
   readonly isDistant?: true
   /**
-   * The interfaces that the L2Advertisements allow on each node that precedes this node in the failover order.
-   * No entry means all interfaces.
+   * Maps each node that outranks this node to the interfaces on which it may announce. No entry means all interfaces.
    */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
   /**
-   * The nodes that precede this node in the failover order only according to outdated gossip, such as a node that was
-   * just drained.
+   * The nodes that may wrongly believe that they outrank this node, because they missed a gossip update such as a
+   * drain.
    */
   readonly aheadWithStaleGossip?: readonly string[]
   /**
@@ -66,7 +68,6 @@ export function computeOwnPositionInFailoverOrder(
   const { ips: all, layer2Ips: ips = all, layer2 } = decisions
   const me = view.nodeName
   const [first, ...others] = ips
-  // Fast failover needs this position in advance, because it acts before gossip detects a failure.
   const election = layer2.reasons.find((reason) => reason.rule === "election")
   const { speakers } = view
   if (first === undefined || speakers === "unknown" || speakers === "off") return undefined
@@ -101,11 +102,11 @@ export function computeOwnPositionInFailoverOrder(
   const canReuseElection = view.withoutDrainSupport === undefined && eligible.length === elected.length
   const order = canReuseElection ? elected : rank(precedence)
   const inElection = listAhead(order, me, speakers)
-  // A speaker that has lost contact with this node does not know that this node announces the address.
-  // Reproduce that speaker's ranking criteria.
+  // A speaker that is cut off from this node may rank the nodes differently and elect itself.
+  // To predict that, use only the preferences that it knows.
   const withoutOwnClaim: NodePreferencesForLayer2Election = omitUndefined({
-    // Use only the first node that load balancing (`spread`) picks for the address.
-    // Later picks vary with the nodes that each speaker sees as alive.
+    // The `spread` election policy lists preferred nodes to balance load.
+    // Keep only the first, because speakers may disagree about the rest.
     spread: spread?.slice(0, 1),
     claims: claims && new Map([...claims].filter(([node]) => node !== me)),
   })

@@ -12,8 +12,8 @@ export type Layer2AnnouncementReason =
   | { readonly rule: "members-unknown" }
   | { readonly rule: "candidate-excluded"; readonly node: string; readonly reason: ReasonNodeCannotBeLayer2Leader }
   /**
-   * A drained node keeps announcing the address.
-   * The nodes in `for` would not take over, because their speakers lack drain support.
+   * The drained `node` keeps announcing the address, because all other candidates (`for`) run speakers that ignore
+   * drains, such as MetalLB's.
    */
   | { readonly rule: "drain-waits"; readonly node: string; readonly for: readonly string[] }
   | { readonly rule: "no-candidates" }

@@ -25,7 +25,7 @@ export function findPoolForServiceAddresses(
   const [first] = parts
   if (first === undefined || parts.length < ips.length) return undefined
   if (parts.every(({ pool }) => pool === first.pool)) return first.pool
-  // Merge two pools into one only if one has the Service's IPv4 address and the other has its IPv6 address.
+  // A Service's addresses may come from two pools only if one address is IPv4 and the other is IPv6.
   if (new Set(ips.map(getIpFamily)).size < ips.length) return undefined
 
   const layer2 = parts

@@ -41,7 +41,7 @@ export function groupServicesSharingOneIp(
   const [first] = electing.map(({ ips }) => ips[0]).sort()
   if (first === undefined || electing.length < 2) return undefined
   const hasSameAddresses = new Set(electing.map(({ ips }) => ips.join())).size === 1
-  // These Services need no joint election, because separate elections would choose the same node.
+  // Services with identical addresses elect the same node anyway, unless one has `externalTrafficPolicy: Local`.
   if (hasSameAddresses && !electing.some(({ service }) => hasLocalTrafficPolicy(service))) return undefined
   const others = new Set(electing.flatMap(({ ips }) => ips).filter((ip) => ip !== first))
   const services = electing.map(({ service }) => service.key).sort()

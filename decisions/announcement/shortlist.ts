@@ -22,8 +22,8 @@ export interface Layer2LeaderAndStandbyShortlist {
   /** The sorted names of the nodes that the layer 2 election must consider, including this speaker's own node. */
   readonly nodes: readonly string[]
   /**
-   * The lowest-ranked node that is still a backup for the address.
-   * Worse nodes are ignored. Absent if too few nodes are eligible to ignore any.
+   * The last standby node for the address. The election ignores nodes that rank below it.
+   * Absent if there are fewer standbys than the maximum.
    */
   readonly cutoff?: RankedElectionCandidate
 }
@@ -37,8 +37,8 @@ export interface AnnouncementDecisionInput {
 }
 
 /**
- * In clusters of up to this many nodes, a layer 2 election ranks all nodes, so that its recorded reasons cover every
- * node.
+ * Above this cluster size, a layer 2 election ranks only the best few nodes.
+ * Smaller clusters rank every node, for more complete diagnostics.
  */
 const maxUnabridgedNodes = 8
 
@@ -50,8 +50,6 @@ export function buildLayer2LeaderAndStandbyShortlist(
   input: AnnouncementDecisionInput,
 ): Layer2LeaderAndStandbyShortlist | undefined {
   const { nodes, speakers, speakerNodes, nodeName, withoutDrainSupport } = input.view
-  // Use no shortlist of nodes if the cluster is small, if a speaker cannot handle an ongoing drain, or if the gossip
-  // member list is unknown.
   if (nodes.size <= maxUnabridgedNodes || withoutDrainSupport !== undefined || speakers === "unknown") return undefined
   const context = buildContext(input)
   if (context === undefined) return { nodes: [] }

@@ -15,8 +15,7 @@ export interface IpAndNodesThatMayAnnounceIt {
 /** The assignment of addresses to nodes under the election policy `spread`, which balances the addresses per node. */
 export interface IpToNodeAssignment {
   /**
-   * For each address, up to three distinct nodes, in order: its usual node, its current node, and the node that would
-   * take over next.
+   * For each address, these nodes without duplicates: its node if all nodes are up, its current node, and its standby.
    */
   readonly orders: ReadonlyMap<Ip, readonly string[]>
   /** The number of addresses that the election policy `spread` currently assigns to each node. */
@@ -41,7 +40,7 @@ export function spreadAddressesOverNodes(entries: readonly IpAndNodesThatMayAnno
   const places = new Map<Ip, string>()
   layOut(entries, ({ allowed }) => allowed, new Map(), places)
 
-  // Choose the node that announces each address now. An address moves only if its usual node is unavailable.
+  // Keep each address on the node chosen above if that node is available. Redistribute the other addresses.
   const holders = new Map<Ip, string>()
   const loads: Loads = new Map()
   const orphans: IpAndNodesThatMayAnnounceIt[] = []
@@ -112,11 +111,18 @@ function placeEvenly(
 }
 
 /**
- * Computes the load per node after adding `more` addresses to the least loaded nodes.
+ * Computes how many addresses each node gets if `more` new addresses go to the nodes that have the fewest.
  * @param loads The current number of addresses on each node.
- * @returns The new minimum load (`full`), and how many nodes at that minimum get one more address (`extra`).
  */
-function computeEvenLoad(loads: readonly number[], more: number): { readonly full: number; readonly extra: number } {
+function computeEvenLoad(
+  loads: readonly number[],
+  more: number,
+): {
+  /** Every node ends up with at least this many addresses. */
+  readonly full: number
+  /** The number of addresses that are left over after an even split. Each goes to a different node. */
+  readonly extra: number
+} {
   const sorted = loads.toSorted((a, b) => a - b)
   let full = sorted[0] ?? 0
   let left = more

@@ -20,8 +20,8 @@ export interface ClusterChangesAffectingAnnouncements {
   /** The changed nodes that may now win a layer 2 election, for example because their speaker came back. */
   readonly promoted: readonly string[]
   /**
-   * The hashes of the IP addresses that need a new layer 2 election, because a different node is now preferred for
-   * them.
+   * The addresses whose node may change under the `sticky` or `spread` election policy.
+   * They are hashed, because gossip identifies addresses by hash.
    */
   readonly addressTags: ReadonlySet<number>
 }
@@ -46,8 +46,7 @@ export function findChangesAffectingAnnouncements(
   before: ClusterStateSeenBySpeaker,
   after: ClusterStateSeenBySpeaker,
 ): ClusterChangesAffectingAnnouncements | "all" | undefined {
-  // Every field of the cluster state counts as cluster-wide by default, so a change to a new field re-evaluates all
-  // Services.
+  // Re-evaluate all Services if anything other than per-node data changed, such as an address pool.
   if (!isDeepStrictEqual(getClusterWideInputs(before), getClusterWideInputs(after))) return "all"
   const [readBefore, readAfter] = [createNodeReader(before), createNodeReader(after)]
   const nodes: string[] = []
@@ -58,8 +57,8 @@ export function findChangesAffectingAnnouncements(
     const [old, now] = [readBefore(node), readAfter(node)]
     const hasSameInputs = old.inputs === now.inputs
     if (hasSameInputs && old.isAlive === now.isAlive && old.ineligibleReason === now.ineligibleReason) continue
-    // Re-evaluate all Services if this speaker's node or many nodes changed.
-    // Do the same while a link is down, because a node's eligibility then depends on the other nodes.
+    // Re-evaluate all Services if this speaker's node or many nodes changed, or if a node has a link down.
+    // Such a node is elected only if no other node has a working link.
     if (isOwn || after.downLinks !== undefined || nodes.push(node) > maxChangedNodes) return "all"
     if (!hasSameInputs || !old.isAlive || old.ineligibleReason !== undefined) promoted.push(node)
   }
@@ -86,8 +85,8 @@ export function isServiceAffectedByClusterChange(
   if (
     service !== undefined &&
     hasLocalTrafficPolicy(service) &&
-    // For example, a node with only terminating endpoints withdraws its BGP routes once another node can take the
-    // traffic.
+    // A change on one endpoint's node can make another node withdraw its BGP routes, if that other node has only
+    // terminating endpoints.
     endpoints?.endpoints.some(({ nodeName = "" }) => nodes.includes(nodeName))
   )
     return true

@@ -35,7 +35,7 @@ type Probe = PortProbeResult & { readonly from: string }
 interface Path {
   readonly kind: "layer2" | "next-hop" | "router"
   readonly subject: DiagnosticCheckTarget & { readonly address: string }
-  /** The name of the announcing node. For a path through a router, the name of the router's BGPPeer. */
+  /** The name of the node or BGPPeer through which the tested traffic enters the cluster. */
   readonly name: string
   readonly probes: readonly Probe[]
 }

@@ -83,8 +83,8 @@ function checkLayer2(
     // Collect the ARP or NDP requests that nodes on this network segment sent for the Service address without getting a
     // reply.
     const lost = segment.filter(
-      // Ignore a probing node that cannot resolve the announcing node's own IP either, unless all probes failed.
-      // Its problem is not the Service.
+      // If some requests were answered, count an unanswered one only if its sender can resolve the announcing node's
+      // own IP.
       (attempt) => !isAnswered(attempt) && (answered.length === 0 || attempt.forNodeAddress?.replies.length),
     )
     if (lost.length === 0)
@@ -109,8 +109,8 @@ function checkForeignSubnet(
   address: string,
 ): readonly ServiceDiagnosticCheck[] {
   const { layer2, bgp } = input.announced
-  // Hosts must treat the address as on-link.
-  // A recent ARP or NDP request for the address proves that at least one host does.
+  // An address outside the nodes' subnets is fine if BGP advertises it, or if a host recently sent an ARP or NDP
+  // request for it.
   if (bgp.length > 0 || listRecentArpNdpRequestSenders(input).some((client) => client.address === address)) return []
   const message = `pool ${input.pool?.name ?? ""} is outside all subnets of the nodes and may be unreachable. No client or router has sent an ${getNeighborProtocol(address)} request for the address recently`
   const isIntended = listNodeInterfaces(input, node).some(

@@ -46,8 +46,7 @@ export function groupProbeResultsByIpAndBgpPeer(
     const eligible = peers.filter((peer) =>
       sessions.some((session) => session.peer === peer && (session.families?.includes(family) ?? true)),
     )
-    // If no session carries the IP family, check all peers.
-    // Checking none would hide that no router has a route to the address.
+    // If no BGP session carries the address's IP family, check all peers, so that the missing route is still reported.
     return eligible.length > 0 ? eligible : peers
   }
   return listServiceAddresses(input).flatMap((address) =>

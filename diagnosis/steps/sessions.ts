@@ -50,12 +50,10 @@ export function explainBgpSessionsDown(input: ServiceDiagnosisInput, firstSessio
   }
 }
 
-/** Builds the diagnosis "no BGP session is up" from the message of the Service's `Reachable` condition. */
+/** Builds the diagnosis "no BGP session is up" when the session states are unavailable, for example because of RBAC. */
 export const explainBgpSessionDownCondition = (
   input: ServiceDiagnosisInput,
-  /**
-   * The only evidence if the BGP session states are unavailable, for example because the user lacks read permission.
-   */
+  /** The message of the Service's `Reachable` condition, which says why the BGP sessions are down. */
   conditionMessage: string,
 ): DiagnosisFinding => ({
   cause: "bgp-session-down",

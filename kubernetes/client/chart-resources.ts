@@ -51,15 +51,12 @@ const leaderPollMs = 1_000
 
 /**
  * Creates, updates and deletes the pools, advertisements and peers that the Helm values list.
- * It never changes other resources.
+ * It never changes other resources. Helm cannot create custom resources in the release that installs their CRDs.
  */
 export class HelmValuesToCustomResourcesSyncer {
   readonly #options: SyncerOptions
   readonly #collections: ReturnType<typeof getMetallbConfigApiCollections>
-  /**
-   * Watches the Secret that lists the custom resources.
-   * Helm cannot create them itself in the release that installs their CRDs.
-   */
+  /** Watches the Secret in which the Helm chart stores the pools, advertisements and peers to create. */
   readonly #secret: Informer<JsonObject>
   readonly #reconciler: KubernetesObjectReconciler
   /**
@@ -141,7 +138,7 @@ export class HelmValuesToCustomResourcesSyncer {
   }
 
   #isGenerated({ name, object }: Resource): boolean {
-    // The annotation includes the object's name, so that a user's renamed copy does not count as generated.
+    // Compare the name too: a user's copy of a resource from the Helm values has the same annotation, but another name.
     return getObjectAt(object, "metadata", "annotations")[generatedAnnotation] === `${this.#options.secretName}/${name}`
   }
 

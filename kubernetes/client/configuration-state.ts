@@ -19,7 +19,7 @@ const reporters = {
   // The controller and the speaker use MetalLB's names, so that MetalLB and Troupe can update the same conditions.
   controller: { type: "poolReconcilerValid", fieldManager: "poolReconciler" },
   speaker: { type: "configReconcilerValid", fieldManager: "configReconciler" },
-  // MetalLB has no condition for FRR.
+  // These names are specific to Troupe, because MetalLB does not report whether the FRR configuration is valid.
   frr: { type: "frrConfigurationValid", fieldManager: "troupe-frr" },
 } as const
 type Reporter = keyof typeof reporters
@@ -118,10 +118,7 @@ export function createConfigurationStateWriter(context: KubernetesObjectWriterDe
       const reports = { condition, reported: formatTimestamp(time.wallMs()) }
       setDesired(component, nodeName, new Map([[source ?? component, reports]]))
     },
-    /**
-     * Keeps an empty ConfigurationState object for a webhook-only controller, which has no configuration result to
-     * report.
-     */
+    /** Ensures that the controller's ConfigurationState object exists, without writing a validation result to it. */
     keepWithoutReport(): void {
       setDesired("controller", "", new Map())
     },

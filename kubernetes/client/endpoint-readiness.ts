@@ -18,13 +18,15 @@ interface EndpointUpdate {
   readonly followsReadiness: (service: string) => boolean
 }
 
-/** Marks the given Pods as ready or not ready in their EndpointSlices, to speed up failover. */
+/**
+ * Marks the given Pods as ready or not ready in their EndpointSlices.
+ * Kubernetes needs 15 to 20 s for this if kube-controller-manager ran on the failed node.
+ */
 export async function setEndpointReadiness(
   cluster: ApiServerClient,
   update: EndpointUpdate,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
-  // kube-controller-manager updates the EndpointSlices too, but takes 15 to 20 s if its leader ran on the failed node.
   const namespaces = new Set(update.pods.map((pod) => asString(getObjectAt(pod, "metadata")["namespace"])))
   const podUids = new Set(update.pods.map(getUid))
   const patches: KubernetesApiRequest[] = []

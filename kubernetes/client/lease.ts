@@ -196,7 +196,8 @@ export class LeaseLeaderElector {
   async #waitForRenewal(lost: AbortSignal): Promise<void> {
     const drained = new AbortController()
     void this.#draining?.then(() => drained.abort())
-    // Stop waiting when shutdown begins. If the leader is already shutting down, stop waiting when its cleanup ends.
+    // Shutdown interrupts the wait for the next Lease renewal twice: when it begins, and when the leader's work has
+    // stopped.
     const early = this.#draining === undefined ? this.#stopping.signal : drained.signal
     await sleep(this.#time, this.#options.retryPeriodMs, AbortSignal.any([lost, early]))
   }

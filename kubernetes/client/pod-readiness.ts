@@ -60,14 +60,13 @@ export function createDeadNodePodReadinessUpdater(
     if (early.kind !== "done") return early
     const isReady = desired === "restored"
     const earlySlices = await writeEndpoints(urgent, isReady, signal)
-    // Give kube-proxy time to remove the failed node's LoadBalancer endpoints before the node's other Pods are updated.
-    // Always wait, because another controller replica may have just marked those endpoints as not ready.
+    // Pause so that kube-proxy removes the dead node's LoadBalancer endpoints first.
+    // Pause even if nothing was written: another controller replica may have just written the change.
     if (desired === "not-ready" && urgent.length > 0) await sleep(time, headStartMs, signal)
     if (desiredByNode.get(node) !== desired) return early
     const late = await writeAll(others, change, signal)
     if (late.kind !== "done") return late
     const lateSlices = await writeEndpoints(others, isReady, signal)
-    // Check whether the EndpointSlice update failed, either for the Pods behind load balancers or for the other Pods.
     const failure = [earlySlices, lateSlices].find(({ kind }) => kind !== "done")
     // Only log a permanent error, such as a missing permission. Retrying would delay later updates of this node's Pods.
     if (failure?.kind === "failed" && failure.isPermanent)

@@ -127,7 +127,8 @@ export class Reflector<T> {
         on.connected()
         // Treat a CRD that is missing at startup as an empty list of objects.
         if (this.#listedMs === undefined) on.listed()
-        // If the CRD was deleted later, the watch has already reported the deletion of each object.
+        // The cached objects need no cleanup: when a CRD is deleted, the watch reports the deletion of each of its
+        // objects.
         on.missing()
         this.#resourceVersion = undefined
         return this.#backOff()

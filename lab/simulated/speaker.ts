@@ -62,10 +62,12 @@ export function startSimulatedSpeaker(
   }
 }
 
-/** Configures a simulated speaker to run its layer 2, BGP, BFD and gossip code in the current thread. */
+/**
+ * Configures a simulated speaker to run its layer 2, BGP, BFD and gossip code in the current thread.
+ * Diagnostic probes are left out, because the simulator does not forward packets.
+ */
 const inlineThreads = ({ layer2, bgp, bfd, gossip }: SpeakerConfig["threads"]): SpeakerConfig["threads"] =>
   omitUndefined({
-    // A simulated speaker runs no diagnostic network probes, because the simulator does not model packet forwarding.
     layer2: toInlineEntry(layer2, layer2SupervisorActor),
     bgp: toInlineEntry(bgp, bgpPeerSupervisorActor),
     bfd: bfd && toInlineEntry(bfd, bfdActor),

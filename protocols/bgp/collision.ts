@@ -6,9 +6,10 @@ export type BgpConnectionToKeepOnCollision = "both" | "first" | "second"
 
 const unconnected: ReadonlySet<BgpFsmState> = new Set(["idle", "active"])
 
-/** Decides which of two BGP connections to the same peer to keep (RFC 4271 §6.8). The peer always opened `second`. */
+/** Decides which of two BGP connections to the same peer to keep (RFC 4271 §6.8). */
 export function resolveBgpConnectionCollision(
   first: BgpSession,
+  /** The newer connection, which is always inbound. */
   second: BgpSession,
   isFirstInbound: boolean,
 ): BgpConnectionToKeepOnCollision {

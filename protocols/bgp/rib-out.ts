@@ -165,7 +165,8 @@ function diffAllRoutes(
     withdraw: kept === sent.size && omitted.size === 0 ? [] : findWithdrawals(sent, wanted, omitted),
     refused,
     wanted: count,
-    // Save a snapshot for the next comparison only if every prefix is listed once and can be advertised.
+    // Remember the desired routes, so that the next diff can skip unchanged ones.
+    // Duplicate or refused prefixes rule out that shortcut.
     baseline: hasNoDuplicates && refused.length === 0 ? { groups, wanted: count } : undefined,
   })
 }
@@ -303,8 +304,8 @@ function toAttributeKey({ localPref, communities, med, prepend }: OutgoingPathAt
 }
 
 /**
- * Creates an empty list for the prefixes that share these BGP path attributes.
- * Returns a reason instead if they cannot be advertised.
+ * Creates an empty group for prefixes with the same BGP path attributes.
+ * Returns an `Omission` if such prefixes cannot be advertised to the peer.
  */
 function createGroup(
   route: KeyedPathAttributes,

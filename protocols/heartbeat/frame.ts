@@ -13,6 +13,16 @@ import {
   type UnresponsiveNodeAlert,
 } from "./message.ts"
 
+/*
+ * The format of a heartbeat frame after the Ethernet header, by byte offset. Numbers are in network byte order.
+ *
+ *    0  the text "Trh" and the protocol version
+ *    4  the length without the HMAC tags
+ *    6  the number of HMAC tags
+ *    7  the sender's MAC address
+ *   13  the fields, and then one HMAC tag per key
+ */
+
 /** The first four bytes of a heartbeat frame's payload: the text "Trh" and the protocol version. */
 const magic = 0x54726801
 /** The size of a heartbeat frame's header. The header is followed by the fields, and then by one HMAC tag per key. */
@@ -96,7 +106,7 @@ export function encodeHeartbeats(
     scratchMessage.writeUInt8(message.downCount, 0)
     scratchMessage.writeUInt32BE(message.session, 1)
     scratchMessage.writeDoubleBE(message.sentMs, 5)
-    // A frame can hold several heartbeats. Each one starts with a `message` field.
+    // This field marks the start of a heartbeat, because one Ethernet frame can carry several heartbeats.
     add(fields.message, heartbeatMessageKinds.indexOf(message.kind), scratchMessage)
     add(fields.to, 0, message.to)
     if (message.sample !== undefined) add(fields.sample, 0, ipToBytes(message.sample))
@@ -107,7 +117,6 @@ export function encodeHeartbeats(
       add(type, cause === undefined ? noCause : reasonsToConsiderNodeDown.indexOf(cause), name)
     }
   }
-  // Write the header: the magic number, the length without the HMAC tags, the number of tags, and the sender's MAC.
   body.writeUInt32BE(magic, 0)
   body.writeUInt16BE(length, 4)
   body.writeUInt8(keys.length, 6)

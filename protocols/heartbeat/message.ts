@@ -11,8 +11,8 @@ export const reasonsToConsiderNodeDown = [
   "released",
 ] as const
 /**
- * If two speakers announce the same Service IP, the one whose state is later in this list keeps it.
- * Heartbeats encode each state by its index.
+ * The precedences that decide which of two speakers keeps a Service IP that both announce.
+ * Heartbeats encode a precedence by its position in this list.
  */
 export const ipConflictPrecedencesLowToHigh = [
   // The sender does not announce the address.
@@ -21,7 +21,7 @@ export const ipConflictPrecedencesLowToHigh = [
   "stopped-announcing",
   // The sender announces the address, but the recipient ranks higher in the election.
   "ranks-below-peer",
-  // The speaker announces the IP and ranks above its peer in the election, but the peer may see a different ranking.
+  // The sender announces the address and believes that it outranks the recipient, but the recipient may disagree.
   "may-rank-above-peer",
   // The sender announces the address and certainly ranks higher than the recipient.
   "ranks-above-peer",
@@ -54,11 +54,13 @@ export interface SpeakerHeartbeatMessage {
    * A change warns the recipient that its addresses may have been taken over.
    */
   readonly downCount: number
-  /** The nodes that do not answer heartbeats. A reply lists only nodes that the ping asked about. */
+  /** The nodes that the sender suspects are down. A reply only confirms suspects that the request listed. */
   readonly suspects: readonly UnresponsiveNodeAlert[]
   /** Service addresses, and whether the sender announces each one. A heartbeat ack lists the same addresses as its ping. */
   readonly addresses: readonly ServiceIpAnnouncementStatus[]
-  /** A Service IP that the replying speaker announces. The pinging speaker tests that IP with an ARP or NDP request. */
+  /**
+   * One of the Service IPs that the sender announces, so that the recipient can test whether ARP or NDP works for it.
+   */
   readonly sample: Ip | undefined
 }
 

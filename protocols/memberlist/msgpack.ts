@@ -178,7 +178,8 @@ export class MsgpackReader {
   }
 
   #readByteArray(field: string, count: number): Uint8Array {
-    // A small limit is enough: Go's msgpack library accepts a byte string as an array, but never sends one.
+    // Reject long arrays.
+    // Real memberlist nodes never send bytes as an array of numbers, so the limit cannot affect them.
     if (count > maxArrayLength) return this.fail({ kind: "out-of-range", field, value: count }) ?? new Uint8Array()
     this.#expect(count)
     const values: number[] = []

@@ -22,14 +22,12 @@ export const memberlistNodeState = { alive: 0, suspect: 1, dead: 2, left: 3 } as
 
 /** The six version bytes that a MetalLB speaker sends in gossip. memberlist 0.5.1 crashes if it receives fewer. */
 export const memberlistProtocolVersionBytes: Uint8Array = Uint8Array.of(
-  // The minimum, maximum and current version of the memberlist protocol.
-  1,
-  5,
-  2,
-  // The minimum, maximum and current version of the application's protocol.
-  0,
-  0,
-  0,
+  1, // The oldest supported version of the memberlist protocol.
+  5, // The newest supported version of the memberlist protocol.
+  2, // The version of the memberlist protocol in use.
+  0, // The oldest supported version of MetalLB's own gossip data. MetalLB does not set it.
+  0, // The newest supported version of MetalLB's own gossip data. MetalLB does not set it.
+  0, // The version of MetalLB's own gossip data in use. MetalLB does not set it.
 )
 
 /** The size limits of gossip messages. */

@@ -63,7 +63,7 @@ export function encryptAndFrameGossipTcpMessage(packed: Uint8Array, options: Gos
   const header = direction === "request" ? encodeGossipClusterLabelHeader(label) : new Uint8Array()
   if (!encryption) return Buffer.concat([header, packed])
   const frame = encodeFrameHeader(getEncryptedLength(packed.length, encryption.version))
-  // Encryption authenticates the cluster name (`label`) even in a reply, which does not contain that name.
+  // As in memberlist, the frame header and the cluster name (`label`) are AES-GCM's additional authenticated data.
   return Buffer.concat([header, frame, encryptGossip(packed, encryption, Buffer.concat([frame, label]))])
 }
 
@@ -94,9 +94,14 @@ const errorReplies: Partial<Record<GossipStreamDecodeError["kind"], string>> = {
   "bad-padding": decryptionFailed,
 }
 
-/** How often each byte of a gossip TCP message may be parsed, on average. Normal senders need at most two passes. */
-const maxReparseFactor = 4
-/** The number of extra bytes that any gossip TCP message may spend on repeated parsing, regardless of its size. */
+/**
+ * An incomplete TCP message is parsed again as more data arrives.
+ * This limits the total bytes parsed to a multiple of its size.
+ */
+const maxReparseFactor = 4 // Messages from normal senders are parsed at most twice.
+/**
+ * The gossip decoder may always parse this many bytes before it rejects a TCP message for arriving in too many pieces.
+ */
 const reparseAllowanceBytes = 64 << 10
 /** The room for the label and encryption headers, in bytes. It is added to the size limit of a gossip message over TCP. */
 const headerBytes = 1024

@@ -133,7 +133,7 @@ const pools = new WeakMap<KubernetesObjectMap, CachedPools>()
 /** Returns the dashboard's data for the IPAddressPools. The result is cached until one of its inputs changes. */
 function getPoolModels(
   objects: KubernetesObjectMap,
-  /** The inputs from which the pools' data is built. They are compared by identity. */
+  /** The cache key: the configuration objects and each Service's addresses. Elements are compared with `===`. */
   from: CachedPools["from"],
   fill: () => CachedPools["pools"],
 ): CachedPools["pools"] {

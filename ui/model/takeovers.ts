@@ -34,7 +34,7 @@ export class Layer2FailoverTracker {
         this.#set(entry.ips, { node: entry.to })
   }
 
-  /** Stops overriding the announcing node of `ips`, because their ServiceL2Status now names the correct node. */
+  /** Forgets the recorded failovers of `ips`, because their ServiceL2Status now names the announcing node. */
   onStatusWritten(ips: readonly string[]): void {
     for (const ip of ips) this.#answering.delete(ip)
   }

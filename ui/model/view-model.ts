@@ -63,7 +63,7 @@ export interface NodeDashboardViewModel {
     | "silent"
     // The node has no speaker Pod.
     | "none"
-    // The speaker Pods cannot be read, or the dashboard shows an earlier state of the cluster.
+    // The speaker's state is unknown, because its Pod cannot be read or the dashboard shows a past time.
     | "not-known"
   /** The reason why the node is not allowed to announce Service addresses. Absent if it is allowed to. */
   readonly problem?: string

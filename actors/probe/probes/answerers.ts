@@ -95,13 +95,13 @@ async function probeLink(
   const first = await collect(address, await resolver.request(address, undefined, true), proxyDelayMs)
   const isInSubnet = findOwnAddressInSameSubnet(link, address) !== undefined
   const common = { address, interface: link.name, ownMac: formatMac(link.mac), isInSubnet }
-  // Ignore late replies from the announcing node. They may answer this node's ordinary ARP or NDP traffic instead of
-  // the probe.
+  // The node that announces the address replies promptly.
+  // Ignore its late replies, which probably belong to unrelated ARP or NDP requests.
   const replies = first.replies.filter(({ mac, afterMs }) => afterMs < promptMs || !leader?.macs.includes(mac))
   if (replies.length > 0 || leader === undefined) return { ...common, byBroadcast: first }
 
-  // Retry the request. An ARP retry uses the sender IP 0.0.0.0. The reply repeats that IP, which identifies it as a
-  // reply to a probe.
+  // Retry the request.
+  // For ARP, use the sender IP 0.0.0.0, so that the reply cannot be confused with replies to the kernel's requests.
   const second = await request(address)
   if (second.replies.length > 0) return { ...common, byBroadcast: { requestsSent: 2, replies: second.replies } }
   const nodeAddress = findOnLinkIpOfAnnouncingNode(link, getIpFamily(address), leader)

@@ -83,7 +83,10 @@ async function probeThrough(
   return combineDiagnosticProbeResults(probes)
 }
 
-/** Probes the Service's ports on another node. If a port does not answer, sends a gratuitous ARP and probes again. */
+/**
+ * Probes the Service's ports on another node.
+ * If a port is silent, tells that node this node's MAC address and probes again.
+ */
 export const probeServicePortsAtMacAddressWithRetry: typeof probeServicePortsAtMacAddress = async (
   link,
   target,
@@ -94,10 +97,9 @@ export const probeServicePortsAtMacAddressWithRetry: typeof probeServicePortsAtM
   if (!("observation" in probed)) return probed
   const isSilent = probed.observation.some(({ outcome }) => outcome === "silent")
   if (!isSilent || source === undefined || getIpFamily(source) !== "ipv4") return probed
-  // Send a gratuitous ARP, so that the probed node learns this node's MAC address.
+  // Send this node's MAC address in a gratuitous ARP.
+  // Linux drops the probed node's ARP requests if their sender IP is a Service address that this node also has.
   const opened = openNeighborResolver(link, "ipv4", context)
-  // The probed node may be unable to ask for this node's MAC: Linux drops ARP requests whose sender IP is a local
-  // Service address.
   if (opened.ok) await opened.value.request(source, undefined, true).finally(() => opened.value.close())
   const retried = await probeServicePortsAtMacAddress(link, target, context)
   if (!("observation" in retried)) return retried

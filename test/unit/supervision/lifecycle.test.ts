@@ -307,7 +307,7 @@ test("a permanent child restarts after a normal stop, a transient one does not, 
   t.deepEqual(await round(boom), ["permanent starts", "transient starts"])
   t.deepEqual(await round((context) => context.stop()), ["permanent starts"])
   t.throws(() => system.spawn({ id: "permanent", actor: member("again"), config: undefined }), {
-    message: "internal error: the actor (component) /permanent already exists",
+    message: "internal error: the actor /permanent already exists",
   })
   // The name of a removed child can be reused.
   t.notThrows(() => system.spawn({ id: "temporary", actor: member("again"), config: undefined }))

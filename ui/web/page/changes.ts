@@ -86,8 +86,7 @@ function* diffService(
       text: `${ips} moved from ${from} to ${to}`,
       ...(reason !== undefined && { reason }),
     }
-  // Report a new problem with a Service, such as a missing address. Skip it while the Service still works in layer 2
-  // mode.
+  // Report a Service's new problem only if no node announces the Service in layer 2 mode.
   if (problem !== undefined && problem !== old?.problem && to === "")
     yield { severity: "bad", group: `Services: ${problem}`, text: `${key}: ${problem}` }
 }

@@ -116,7 +116,6 @@ function applyPlan(
     ]
     // Find the node that would answer ARP and NDP for the Service after the configuration change.
     const answering =
-      // If the change does not affect the election, show the node that announces the Service now.
       layer2.before === layer2.after ? (services.get(key)?.layer2 ?? []) : layer2.after ? [layer2.after] : []
     services.set(key, {
       key,
