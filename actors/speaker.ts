@@ -132,7 +132,23 @@ interface SpeakerState {
   readonly isDrained: boolean
 }
 
-/** The root actor of a speaker. It starts and supervises all other actors and threads (see ARCHITECTURE.md). */
+/**
+ * The root actor of a speaker. It starts and supervises these actors and threads:
+ *
+ *     /speaker
+ *      ├ cluster     thread: gossip, unless it is off
+ *      ├ layer2      thread: ARP and NDP
+ *      ├ bgp         thread: BGP sessions, while this node has a BGPPeer
+ *      ├ bfd         thread: BFD sessions, while a peer uses BFD
+ *      ├ witness     split-brain detection through an external store, if configured
+ *      ├ node-watch  reports unresponsive nodes, unless gossip is off
+ *      ├ reports     status objects and Events
+ *      ├ peers       desired BGP sessions and routes
+ *      ├ announcer   elections and routes
+ *      │  └ <namespace>~<name>   one per Service
+ *      ├ probe       probes for `troupe diagnose`; its thread runs on demand
+ *      └ api         watches
+ */
 export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
   kind: "speaker",
   supervision: {

@@ -37,8 +37,8 @@ export async function backUpServiceIpAssignments(
 }
 
 /**
- * Reserves the IP addresses in `backup` for their Services. Returns a message for each Service skipped because of a
- * conflict.
+ * Reserves the IP addresses in `backup` for their Services.
+ * Returns a message for each Service skipped because of a conflict.
  * @throws {UserError} if retention is off, the records are too large, or the cluster cannot be read or written.
  */
 export async function restoreServiceIpReservationsFromBackup(
@@ -79,7 +79,7 @@ function findConflicts(imported: IpReservationsByService, assigned: ReadonlyMap<
   // Map each address to the Service that currently has it, to detect conflicts with the backup that is being imported.
   const holders = new Map<Ip, ServiceKey>()
   // Skip an address that the imported backup reserves for the Service that already has it.
-  // Such an address is not a conflict.
+  // Such an address is not a conflict, because the backup may share it between several Services.
   for (const [key, addresses] of assigned)
     for (const ip of addresses) if (!imported.get(key)?.addresses.includes(ip)) holders.set(ip, key)
   const conflicts = new Map<ServiceKey, string>()

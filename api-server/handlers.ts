@@ -55,7 +55,6 @@ export class ApiServerRestVerbHandlers {
   handle(call: ApiResourceRequest): ApiResourceResponse {
     const { kind, name, namespace, subresource } = call.target
     const isRead = call.method === "GET" || call.method === "HEAD"
-    // Reject a write to a namespaced resource if the URL names no namespace.
     if (kind.isNamespaced && namespace === "" && !isRead) throw methodNotAllowedError()
     if (subresource !== "" && call.method === "DELETE") throw methodNotAllowedError()
     if (subresource === "scale") return this.#handleScale(call)

@@ -266,12 +266,13 @@ const prefix = [0x54, 0x72] as const
 const headerBytes = 3
 /** The size limit of a node's gossip metadata (the Meta field), as in memberlist. */
 const maxBytes = 512
-/** The maximum number of MAC addresses that a node publishes through gossip, by version of the metadata format. */
+/**
+ * The maximum number of MAC addresses that a node publishes through gossip, by version of the metadata format.
+ * Other speakers learn the rest from heartbeats.
+ */
 const maxMacs = { 1: 84, 2: 16 } as const
 
-/**
- * Encodes a node's gossip metadata in at most 512 bytes. Omits any subnets and Service addresses that exceed that size.
- */
+/** Encodes a node's gossip metadata in at most 512 bytes. Omits any subnets and Service addresses that exceed that size. */
 export function encodeGossipNodeMeta(meta: GossipNodeMeta): Uint8Array {
   const { version } = meta
   const macs = meta.macs.slice(0, version === 1 ? maxMacs[1] : maxMacs[2]).flatMap((mac) => {

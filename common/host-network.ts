@@ -29,7 +29,7 @@ export interface PacketSocketApi {
   interfaces(source?: "cached"): NetworkResult<readonly NetworkInterface[]>
   /**
    * Calls `changed` after any change of links or addresses.
-   * The interface list is cached only while such a watch is active.
+   * The interface list is cached only while such a watch is active or a packet socket is open.
    */
   watchInterfaces(changed: () => void): NetworkResult<CancelFunction>
   open(at: PacketSocketFilter, on: PacketSocketHandlers): NetworkResult<PacketSocket>

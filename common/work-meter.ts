@@ -37,9 +37,7 @@ export interface WorkQueueCounts {
 export interface WorkQueueMetricsRecorder {
   /** Records that `key` was queued. Has no effect if it is in the queue already. */
   add(key: string): void
-  /**
-   * Updates the queue metrics when a reconcile of `key` starts. A key that was never queued counts as queued just now.
-   */
+  /** Updates the queue metrics when a reconcile of `key` starts. A key that was never queued counts as queued just now. */
   begin(key: string): void
   end(key: string, result: ReconcileOutcomeLabel): void
   /** Stops tracking the work item `key`, whether it is queued or being reconciled. Without `key`, stops tracking all items. */

@@ -1,7 +1,13 @@
 import { type Ip, parseIp } from "../protocols/ip.ts"
 import type { ConfigMapData } from "./config-map-store.ts"
 
-/** The name of the ConfigMap through which the controller asks speakers whether an address is already in use. */
+/**
+ * The name of the ConfigMap through which the controller asks speakers whether an address is already in use.
+ *
+ *     request:   ID ADDRESS NODE…               written by the controller
+ *     result-N:  ID free|off-link|failed|MAC    written by the speaker of the Nth node, counted from 0
+ *     conflicts: ADDRESS=MAC…                   written by the controller, for `explain`, `plan` and `diagnose`
+ */
 export const addressConflictProbeConfigMapName = "troupe-address-probes"
 
 /** Asks the speakers on `nodes` whether a host already uses `address`. */

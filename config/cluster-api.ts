@@ -222,9 +222,7 @@ export type ServiceProblemReason = (typeof serviceProblemReasons)[number]
 
 /** One speaker's report of Service problems, as the controller receives it. */
 export interface ReceivedServiceProblemsReport extends ServiceProblemsReport {
-  /**
-   * The time at which the speaker last wrote its report of Service problems (`renewTime`). It changes with every write.
-   */
+  /** The time at which the speaker last wrote its report of Service problems (`renewTime`). It changes with every write. */
   readonly renewed: string
 }
 

@@ -9,8 +9,8 @@ export interface FrrBackendApi {
    */
   desire(
     /**
-     * The configuration to apply to FRR. If it is undefined, any configuration from an earlier speaker process is
-     * removed.
+     * The configuration to apply to FRR. Pass undefined if the node has had no BGPPeer since startup.
+     * That removes any configuration from an earlier speaker process.
      */
     configuration: FrrConfiguration | undefined,
   ): void

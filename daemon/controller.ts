@@ -112,8 +112,7 @@ export async function runController(context: DaemonStartupContext): Promise<numb
       },
     })
   }
-  // A webhook-only controller still creates its ConfigurationState status object, but reports no validation result in
-  // it.
+  // A webhook-only controller still creates its ConfigurationState status object, but reports no validation result in it.
   if (!isAllocator) api.keepConfigurationState()
   const webhooks = startWebhooks(mode, cluster, context)
   const secretName = flags.text("resources-secret")

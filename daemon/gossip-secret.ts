@@ -82,8 +82,7 @@ export function loadGossipSecret(
     let isSameSecret = false
     function update(): void {
       const [watched] = informer.values.values()
-      // `--ml-secret-name` may name an unrelated Secret. Trust that Secret only once it has held this node's gossip
-      // key.
+      // `--ml-secret-name` may name an unrelated Secret. Trust that Secret only once it has held this node's gossip key.
       isSameSecret ||= watched !== undefined && rotation.isTarget(watched)
       // Take the gossip key from the Secret watch if possible, because kubelet updates the mounted file much later.
       const key = isSameSecret ? ok(watched) : readMounted(file)

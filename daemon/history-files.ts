@@ -62,8 +62,7 @@ export class EventHistoryFileWriter implements EventHistoryFileStore {
       const handle = await fs.open(file)
       try {
         const { size } = await handle.stat()
-        // Read up to eight times the size limit of a history file. Its initial snapshot of all Services can exceed the
-        // limit.
+        // Read up to eight times the size limit of a history file. Its initial snapshot of all Services can exceed it.
         const length = Math.min(size, 8 * this.#maxBytes, maxReadBytes)
         const { buffer, bytesRead } = await handle.read(Buffer.alloc(length), 0, length, size - length)
         return buffer.toString("utf8", 0, bytesRead)

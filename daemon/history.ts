@@ -138,9 +138,7 @@ function listSubnets(): readonly string[] {
   return [...new Set(prefixes)].slice(0, maxSubnets)
 }
 
-/**
- * Parses the URL parameters of a request for this daemon's event history. Returns an error message if one is invalid.
- */
+/** Parses the URL parameters of a request for this daemon's event history. Returns an error message if one is invalid. */
 function parseQuery(
   query: URLSearchParams,
   self: string,

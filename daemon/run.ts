@@ -37,9 +37,7 @@ export interface DaemonRunOptions {
   readonly access: TokenAuthorizer
   /** HTTP handlers that are served on the debug Unix socket, and to loopback clients on the health port. */
   readonly handlers: readonly HttpHandler[]
-  /**
-   * HTTP handlers that authorize debug requests on the health port, because any local user can connect to that port.
-   */
+  /** HTTP handlers that authorize debug requests on the health port, because any local user can connect to that port. */
   readonly guards?: readonly HttpHandler[]
   /** Handlers that change state. Only the debug socket serves them. */
   readonly socketHandlers?: readonly HttpHandler[]

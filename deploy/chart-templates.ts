@@ -38,9 +38,7 @@ export function toRbacHelmTemplate(yaml: string): string {
   return `${header}${wrapInCondition(".Values.rbac.create", texts.join(""))}`
 }
 
-/**
- * Generates the Helm template for the permissions that the controller needs to remove a dead node's Pods from Services.
- */
+/** Generates the Helm template for the permissions that the controller needs to remove a dead node's Pods from Services. */
 export function toNodeFencingRbacHelmTemplate(manifestsYaml: string): string {
   const texts = parseAllDocuments(manifestsYaml).map((document) => {
     renameRole(document)

@@ -8,8 +8,7 @@ import { type HttpPollingClient, startHttpPollingClient } from "./polling-client
 import { createDemoService, restartSpeakers } from "./troupe.ts"
 
 /**
- * Runs the demo scenario: dual-stack Services by layer 2 and BGP, a rolling restart without failed requests, and a
- * power loss.
+ * Runs the demo scenario: dual-stack Services by layer 2 and BGP, a rolling restart without failed requests, and a power loss.
  * @throws {UserError} at the first step that fails.
  */
 export async function runClusterDemo(cluster: DevCluster, report: (line: string) => void): Promise<void> {

@@ -39,9 +39,7 @@ const retriedErrors = [
   "EHOSTUNREACH",
 ]
 
-/**
- * How many source ports a client cycles through. A port is reused after 200 s, when conntrack (120 s) has forgotten it.
- */
+/** How many source ports a client cycles through. A port is reused after 200 s, when conntrack (120 s) has forgotten it. */
 const portsPerClient = 2_000
 let clientCount = 0
 
@@ -52,9 +50,7 @@ const allocateSourcePorts = (): number => 10_000 + (clientCount++ % 10) * portsP
 export function startHttpPollingClient(
   networkNamespace: string,
   serviceIp: string,
-  /**
-   * `sequential` avoids recently used source ports. `ephemeral` lets the kernel choose them, as for an ordinary client.
-   */
+  /** `sequential` avoids recently used source ports. `ephemeral` lets the kernel choose them, as for an ordinary client. */
   sourcePorts: "sequential" | "ephemeral" = "sequential",
 ): HttpPollingClient {
   const results: HttpPollResult[] = []

@@ -76,9 +76,7 @@ export interface ResultTypeOfEachDiagnosticProbe {
   readonly clients: readonly HostThatSentArpNdpRequest[]
   /** Whether the Service's ports respond on each host that answers ARP or NDP for the Service. */
   readonly ingress: readonly PortProbeResult[]
-  /**
-   * Whether the Service's ports respond on a node that announces the Service by BGP. This probe bypasses the router.
-   */
+  /** Whether the Service's ports respond on a node that announces the Service by BGP. This probe bypasses the router. */
   readonly nextHop: readonly PortProbeResult[]
   /** The results of probing the Service's ports through each BGP peer. */
   readonly routers: readonly PortProbeResultThroughRouter[]
@@ -253,7 +251,7 @@ export interface InterfaceReversePathFilterState {
   readonly interface: string
   readonly rpFilter: number
   /**
-   * For each IPv4 prefix in the node's routing table, how the node routes replies to clients in that prefix.
+   * How the node routes replies to IPv4 clients, by prefix from its routing table. Redundant prefixes are left out.
    * The longest prefix is first, so the first match applies.
    */
   readonly sources: readonly RouteToClientSubnet[]

@@ -34,7 +34,7 @@ export function planDiagnosisProbes(input: ServiceDiagnosisInput): DiagnosisProb
 
   const down = sessions.filter(({ state }) => state !== "established")
   const isUp = (node: string, peer: string) => !down.some((session) => session.node === node && session.peer === peer)
-  // Do not probe a node whose BGP sessions are all known to be down.
+  // A node does not count as a next hop if its BGP sessions are all known to be down.
   const routed = deduplicate(
     announced.bgp.flatMap(({ node, peers }) => (peers.some((peer) => isUp(node, peer)) ? node : [])),
   )

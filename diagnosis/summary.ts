@@ -10,7 +10,7 @@ export interface DiagnosticCheckOutcome {
   readonly message: string
   /**
    * A sentence that names the limit of the check, such as "SCTP port 80 cannot be tested."
-   * A check with this field does not affect the overall result of the diagnosis.
+   * Set only if `result` is `unknown`. Such a check does not affect the overall result of the diagnosis.
    */
   readonly untestable?: string
 }
@@ -22,7 +22,7 @@ export interface DiagnosticCheckSummary {
   readonly exitCode: number
   /** Messages of the failed checks. */
   readonly failed: readonly string[]
-  /** One message for each diagnostic check that was attempted but gave no clear result. */
+  /** The messages of the checks whose result is `unknown`, except for the checks that are `untestable`. */
   readonly unknown: readonly string[]
   /** One sentence for each thing that cannot be tested from inside the cluster. */
   readonly untestable: readonly string[]

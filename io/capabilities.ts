@@ -13,7 +13,7 @@ export function enablePermittedCapabilities(): SyscallResult<void> {
   const status = getCapabilities(header, sets)
   if (status < 0) return toSyscallFailure("cannot read the Linux capabilities of this thread", status)
   // Copy the permitted set to the effective set.
-  // The image's Node.js binary starts with an empty effective set, so that it can run with fewer capabilities.
+  // The image's Node.js binary has no effective bit, so that it can start in a container that lacks a capability.
   for (const set of [0, 12]) sets.writeUInt32LE(sets.readUInt32LE(set + 4), set)
   const result = setCapabilities(header, sets)
   return result < 0

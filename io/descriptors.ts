@@ -1,9 +1,7 @@
 import fs from "node:fs"
 import { closeFileDescriptor } from "./system-calls.ts"
 
-/**
- * Records a worker thread's open file descriptors in shared memory, so that they can be closed after the thread dies.
- */
+/** Records a worker thread's open file descriptors in shared memory, so that they can be closed after the thread dies. */
 export class FileDescriptorTable {
   /** Each slot stores `fd + 1` for an open file descriptor, so that 0 can mark a free slot. */
   readonly #slots: Int32Array

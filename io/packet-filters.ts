@@ -130,8 +130,7 @@ const otherHost = 3
 
 /** Returns BPF instructions that drop a frame unless it belongs to the given interface and is meant for this host. */
 const buildInterfaceFilter = (interfaceIndex: number): readonly BpfInstruction[] => [
-  // Check the frame's interface, because a socket on `eth0` also receives the frames of VLAN devices such as
-  // `eth0.100`.
+  // Check the frame's interface. A socket on `eth0` also receives the frames of VLAN devices such as `eth0.100`.
   [wordAt, 0, 0, interfaceIndexOffset],
   [jumpIfEqual, 0, 2, interfaceIndex],
   // Check the packet type. Frames of an unconfigured VLAN arrive without their tag, marked as PACKET_OTHERHOST.

@@ -25,8 +25,8 @@ export function createDemoStepRunner(report: (line: string) => void): DemoStepRu
 }
 
 /**
- * Runs the demo: assigns addresses, reaches them by ARP, NDP and BGP, crashes actors, kills the leader, and checks the
- * failover.
+ * Runs the demo: assigns addresses, reaches them by ARP, NDP and BGP, crashes actors, kills the leader,
+ * and checks the failover.
  * @throws {UserError} at the first step that fails.
  */
 export async function runTestLabDemo(lab: TestLab, report: (line: string) => void): Promise<void> {
@@ -139,7 +139,7 @@ async function runBgpSteps(lab: TestLab, step: DemoStepRunner, victim: string) {
       `crash one BGP session of the speaker on ${victim} and check that the router keeps the routes`,
       "/speaker/bgp/router",
     ],
-    [`crash the speaker's BGP thread on ${victim} and check that the router keeps the routes`, "/speaker/bgp"],
+    [`crash the speaker's BGP backend on ${victim} and check that the router keeps the routes`, "/speaker/bgp"],
   ] as const
   for (const [at, [description, path]] of crashes.slice(1 - restartsPerCrash).entries()) {
     await step(description, async () => {
@@ -150,9 +150,8 @@ async function runBgpSteps(lab: TestLab, step: DemoStepRunner, victim: string) {
   return {
     shop,
     /**
-     * Ends the demo.
-     * Checks that the BGP routes survived the speaker crashes, then deletes the Service and checks that the routes are
-     * withdrawn.
+     * Ends the demo. Checks that the BGP routes survived the speaker crashes.
+     * Then deletes the Service and checks that the routes are withdrawn.
      */
     async end(): Promise<void> {
       await step("BGP routes survived the speaker crashes that this demo caused", () =>

@@ -29,10 +29,7 @@ export interface TestLabHost {
   readonly address6: string
 }
 
-/**
- * The test lab's subnets. They are documentation ranges (RFC 5737, RFC 3849), so they do not conflict with real
- * networks.
- */
+/** The test lab's subnets. They are documentation ranges (RFC 5737, RFC 3849), so they do not conflict with real ones. */
 const subnets = {
   /** The subnet of the Ethernet segment that the nodes, the client and the router share. */
   lan: { cidr: "192.0.2.0/24", length: 24, length6: 64 },

@@ -15,9 +15,7 @@ import type { ActorRef } from "./reference.ts"
 
 /** A message that updates another actor's copy of a map, such as the BGP routes. It can be sent between threads. */
 export interface VersionedMapUpdate<Settings, Key, Value> {
-  /**
-   * The actor that sent this update. After a restart, the actor has a new `uid` and numbers its updates from 1 again.
-   */
+  /** The actor that sent this update. After a restart, the actor has a new `uid` and numbers its updates from 1 again. */
   readonly owner: ActorRef<VersionedMapResyncRequest>
   /** The name of the map that this update applies to, such as `bgp-routes`. One actor can own several maps. */
   readonly topic: string
@@ -109,9 +107,7 @@ export class VersionedMapPublisher<Settings, Key, Value> {
     return { ...this.#origin, version: this.#version, header: this.#header, entries: new Map(this.#entries) }
   }
 
-  /**
-   * Returns a message with only the current version number, so that actors that copy this map can detect a lost update.
-   */
+  /** Returns a message with only the current version number, so that actors that copy this map can detect a lost update. */
   versionCheck(): VersionedMapUpdate<Settings, Key, Value> | undefined {
     if (!this.isPublished) return undefined
     return { ...this.#origin, baseVersion: this.#version, version: this.#version, entries: new Map() }

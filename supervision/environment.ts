@@ -130,9 +130,7 @@ export interface TcpConnectOptions extends IpAndPort {
   readonly md5Password?: string
   /** The TCP-AO key (RFC 5925). It requires `SocketApi.supportsTcpAo`, and must not appear in logs or errors. */
   readonly authentication?: TcpAoMasterKeyTuple
-  /**
-   * True for BGP unnumbered: the socket ignores the given address, and connects to the router found on the interface.
-   */
+  /** True for BGP unnumbered: the socket ignores the given address, and connects to the router found on the interface. */
   readonly unnumbered?: boolean
   /** Binds the socket to this interface or VRF. It is also the zone of a link-local address. */
   readonly device?: string

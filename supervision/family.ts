@@ -9,9 +9,7 @@ import {
   type ActorSupervisorState,
 } from "./policy.ts"
 
-/**
- * How long a supervisor waits for a child actor to start before it starts the next, if the children are independent.
- */
+/** How long a supervisor waits for a child actor to start before it starts the next, if the children are independent. */
 const siblingWaitMs = 5_000
 
 interface Child extends SupervisedChildActor {

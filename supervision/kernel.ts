@@ -180,9 +180,7 @@ export class ActorRuntime {
     return () => {}
   }
 
-  /**
-   * Sends a request to an actor and waits for the reply. The request fails if the actor exits or the timeout expires.
-   */
+  /** Sends a request to an actor and waits for the reply. The request fails if the actor exits or the timeout expires. */
   ask<M, R>(
     from: string,
     to: ActorRef<M>,

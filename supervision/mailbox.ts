@@ -5,10 +5,7 @@ export const defaultMailboxLimits: ActorMailboxLimits = { capacity: 10_000, over
 
 /** A notification to an actor that a timer fired, a watched actor exited, or a child actor started. */
 export interface ActorTimerOrLifecycleEvent {
-  /**
-   * Returns the message to deliver to the actor, or undefined if it is obsolete, for example after a timer was
-   * canceled.
-   */
+  /** Returns the message for the actor, or undefined if it is obsolete, for example after a timer was canceled. */
   open(): { readonly message: unknown } | undefined
 }
 

@@ -34,9 +34,7 @@ export type ActorSupervisorAction =
   /** The restart limit is exceeded. The supervisor crashes, which passes the failure to its own supervisor. */
   | { readonly kind: "give-up"; readonly error: string }
 
-/**
- * Decides which child actors to stop and restart after child `id` has exited. The caller performs the returned actions.
- */
+/** Decides which child actors to stop and restart after child `id` has exited. The caller performs the returned actions. */
 export function planRestartsAfterActorExit(
   supervisor: ActorSupervisorState,
   id: string,

@@ -23,9 +23,7 @@ interface UnconnectedTcpSocket {
 }
 export type TcpSocketFactory = (to: TcpConnectOptions) => Result<UnconnectedTcpSocket, NetworkError>
 
-/**
- * Creates a function that opens TCP connections with custom sockets, for options that Node.js lacks, such as TCP MD5.
- */
+/** Creates a function that opens TCP connections with custom sockets, for options that Node.js lacks, such as TCP MD5. */
 export const createTcpConnectFunction =
   (prepare: TcpSocketFactory): SocketApi["connectTcp"] =>
   (to, callbacks) => {

@@ -62,9 +62,7 @@ export interface ServiceAllocationState {
 interface RunningReconcile {
   readonly key: ServiceKey
   readonly mode: ServiceReconcileRequest["mode"]
-  /**
-   * True if another Service or a pool change may have freed an address or port while this Service was being reconciled.
-   */
+  /** True if another Service or a pool change may have freed an address or port while this Service was being reconciled. */
   mayHaveChanged: boolean
 }
 
@@ -108,9 +106,7 @@ export interface AllocatorState {
    * pools are expected.
    */
   waitingForPool: Set<ServiceKey> | undefined
-  /**
-   * The Services to reconcile again because their actor crashed. Each value is the mode of the interrupted reconcile.
-   */
+  /** The Services to reconcile again because their actor crashed. Each value is the mode of the interrupted reconcile. */
   readonly crashed: Map<ServiceKey, ServiceReconcileRequest["mode"]>
   /** The Services to reconcile again shortly, because the actor that manages an address pool was restarting. */
   readonly stalled: Set<ServiceKey>

@@ -41,9 +41,7 @@ import type { ActorContext } from "../../supervision/actor.ts"
 
 /** Messages to a pool actor, the only place where the pool's addresses are assigned. */
 export type PoolAllocatorActorMessage =
-  /**
-   * Tells an address pool that all existing assignments are registered, so the pool may start to assign free addresses.
-   */
+  /** Tells an address pool that all existing assignments are registered, so the pool may start to assign free addresses. */
   | { readonly kind: "start-allocating" }
   /** Updates the addresses that the pool avoids: those reserved for their previous owner, and those in use elsewhere. */
   | { readonly kind: "reserve"; readonly reservations: ReservationsByAddress }
@@ -110,9 +108,7 @@ export interface ServiceReconcileResult {
 export type ServiceStatusWriterMessage =
   /** Sets the desired status of a Service, replacing any earlier one. */
   | { readonly kind: "desire"; readonly service: ParsedService; readonly desired: DesiredServiceStatus }
-  /**
-   * Tells the status writer to forget its pending update of a Service's status, because the update is done or obsolete.
-   */
+  /** Tells the status writer to forget its pending update of a Service's status, because the update is done or obsolete. */
   | { readonly kind: "settled"; readonly key: ServiceKey }
   | {
       readonly kind: "pending-write"

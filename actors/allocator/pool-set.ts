@@ -10,9 +10,7 @@ import { startAllocatorResync } from "./reconcile.ts"
 import { findIpsTakenByNodesAndBgpPeers } from "../../decisions/allocation/addresses-in-use.ts"
 import { shouldProbeIpBeforeAssigning } from "../../config/pools.ts"
 
-/**
- * How long to wait for more IPAddressPools after one is created. A restore from a backup creates the pools one by one.
- */
+/** How long to wait for more IPAddressPools after one is created. A restore from a backup creates the pools one by one. */
 const poolWaitMs = 5_000
 
 /** Activates the pools of a valid configuration. An invalid one is reported, and the previous pools stay active. */

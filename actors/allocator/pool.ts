@@ -29,7 +29,8 @@ export const poolAllocatorActor: Actor<PoolAllocatorActorConfig, PoolState, Pool
   start({ pool, allocator }, context) {
     const addresses = new PoolAllocator(pool)
     const state: PoolState = { allocator, addresses, mayAllocate: false, lastSent: addresses.getCounters() }
-    // Ask the allocator which of this pool's addresses are already in use. A newly started pool actor knows of none.
+    // A newly started pool actor does not know which addresses are in use. The allocator sends `start-allocating` only to
+    // this incarnation, so that an outdated permission cannot reach a restarted pool.
     context.send(allocator, { kind: "pool-actor-started", pool: pool.name, incarnation: context.self })
     return sendCounters(state, context)
   },

@@ -185,6 +185,7 @@ export function onServiceReconciled(
     if (mayHaveChanged) enqueueServiceForAllocation(state, key)
   } else state.waitingForRelease.delete(key)
   // Retry the address allocation shortly if the actor that manages an IPAddressPool was unavailable.
+  // Mode `adopt` needs no timer, because it is repeated when that actor restarts.
   if (mode === "converge" && outcome.kind === "retry") {
     state.stalled.add(key)
     context.timers.set("retry", retryMs, { kind: "retry" })

@@ -60,9 +60,7 @@ interface ServiceState extends ServiceIpReconcilerConfig {
    * allocation request goes unanswered.
    */
   readonly isCertain: boolean
-  /**
-   * False if this Service is known to have no pending status update. If true, the next reconcile must check for one.
-   */
+  /** False if this Service is known to have no pending status update. If true, the next reconcile must check for one. */
   readonly hasPendingWrite: boolean
 }
 

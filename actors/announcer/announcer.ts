@@ -132,8 +132,8 @@ function onEndpoints(
 ): void {
   const { cache, view } = state
   const { service } = cache.records.get(key) ?? {}
-  // With `externalTrafficPolicy: Local` and heartbeat-based failover, a node with a new endpoint may announce the
-  // Service only after kube-proxy has had time to sync.
+  // With `externalTrafficPolicy: Local` and heartbeat-based failover, a node that gains its first endpoint may have to
+  // wait for kube-proxy to sync before it announces the Service.
   const mayWait =
     cache.isSynced && view?.hasFailoverRanks === true && service !== undefined && hasLocalTrafficPolicy(service)
   const before = { counted: cache.endpoints.get(key), stabilizing: cache.stabilizing.get(key) }

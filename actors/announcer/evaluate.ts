@@ -107,7 +107,6 @@ export function rebuildClusterStateSeenBySpeaker(
   state.view = view
   logElection(before?.election, view?.election, context)
   if (before === undefined || view === undefined) return queueAllAnnouncementDecisions(state, context)
-  // Schedule an update of this node's announcements, then queue the Services that the cluster change affects.
   if (scheduleEvaluation(state, context)) queueAffected(state, before, view)
 }
 
@@ -120,6 +119,7 @@ function queueAffected(
   const change = findChangesAffectingAnnouncements(before, view)
   if (change === "all") return queueAll(state)
   // A change to the BGPPeers or to the nodes that they select can change how many nodes advertise a Service.
+  // The Service's status report includes that number, so refresh the report even if the announcement stays the same.
   const { peers } = view.snapshot
   const hasSamePeers =
     peers.every(({ nodeSelectors }) => nodeSelectors.length === 0) && isDeepStrictEqual(peers, before.snapshot.peers)

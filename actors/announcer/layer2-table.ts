@@ -117,7 +117,7 @@ interface ArpNdpResponderEntryOptions {
 
 /**
  * Decides whether, and on which interfaces, this node answers ARP and NDP for an address. Returns undefined if the node
- * is not even a standby.
+ * is not the leader or a standby, and is not handing the address over.
  */
 export function buildArpNdpResponderIpEntry(
   ip: Ip,
@@ -151,8 +151,8 @@ export function buildArpNdpResponderIpEntry(
       interfacesOf: failoverRank.interfacesOf,
     })
   }
-  // Stop answering ARP and NDP for the address at once if there is nothing to hand over, or if failure detection is
-  // off.
+  // Stop answering ARP and NDP for the address at once if there is nothing to hand over, or if fast failover is
+  // not configured.
   if (
     previousEntry === undefined ||
     (previousEntry.role === "standby" && !handingOver.has(ip)) ||

@@ -34,9 +34,7 @@ export type AnnouncerInputMessage =
   | SplitBrainDetectorStatusReport
   /** The named thread has started or restarted, and needs its full state. */
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "split-brain-detector" }
-  /**
-   * The actor that manages BGP peers, or the one that writes statuses, has (re)started and needs all of its data again.
-   */
+  /** The actor that manages BGP peers, or the one that writes statuses, has (re)started and needs all of its data again. */
   | { readonly kind: "peers-started" | "reports-started" }
   /** Gives a restarted announcer actor the last valid configuration, to use if the latest configuration is invalid. */
   | { readonly kind: "last-valid"; readonly snapshot: ValidatedLoadBalancerConfig }
@@ -66,9 +64,7 @@ export type AnnouncerInputMessage =
 
 /** A query that selects the Services in a speaker's status. The default is the first page of all Services. */
 export interface SpeakerStatusQuery {
-  /**
-   * Selects a single Service. The response then explains the layer 2 election for every node, even in a large cluster.
-   */
+  /** Selects a single Service. The response then explains the layer 2 election for every node, even in a large cluster. */
   readonly service?: ServiceKey
   /** The Services to list. `announced` selects those that this node announces. */
   readonly services?: "none" | "announced" | "all"
@@ -95,9 +91,7 @@ export interface SpeakerStatus extends BgpPeeringStatus {
   readonly liveness?: FastFailoverStatus
   /** The state of the layer 2 election policies, such as `sticky` and `spread`. Absent if no L2Advertisement sets one. */
   readonly policies?: Layer2ElectionPoliciesStatus
-  /**
-   * The state of the Redis-based check for two nodes that announce the same address. Absent unless `--witness` is set.
-   */
+  /** The state of the Redis-based check for two nodes that announce the same address. Absent unless `--witness` is set. */
   readonly witness?: SplitBrainDetectionStatus
   /** How many Services this speaker knows, and how many it announces by each protocol. */
   readonly counts: Readonly<Record<"services" | AnnouncementProtocol, number>>
@@ -114,7 +108,7 @@ export interface Layer2ElectionPoliciesStatus {
   readonly reason?: string
   /**
    * The number of addresses that this node asks to keep even if a preferred node returns (the `sticky` election
-   * policy).
+   * policy). Includes addresses that do not fit in the node's gossip metadata.
    */
   readonly claims: number
 }
@@ -129,9 +123,7 @@ export interface SplitBrainDetectionStatus extends Omit<SplitBrainDetectorStatus
   readonly yielded: readonly string[]
 }
 
-/**
- * The status of fast failover, in which speakers exchange heartbeats to detect a failed node sooner than gossip does.
- */
+/** The status of fast failover, in which speakers exchange heartbeats to detect a failed node sooner than gossip does. */
 export interface FastFailoverStatus {
   readonly state: "on" | "off"
   /** The reason why heartbeat-based failover is off, such as "gossip is disabled". */

@@ -51,9 +51,7 @@ export function publishLayer2AddressesAndBgpRoutes(
   scheduleReports(pending, context)
 }
 
-/**
- * Schedules sending the changed Services to the actor that writes status objects and Events. The sending is debounced.
- */
+/** Schedules sending the changed Services to the actor that writes status objects and Events. The sending is debounced. */
 function scheduleReports(
   pending: ServiceAnnouncementWorkQueues,
   { timers, environment }: ActorContext<AnnouncerMessage>,
@@ -290,6 +288,7 @@ export function resendAllServiceIpsToLayer2Thread(
   const update = table.fullUpdate()
   state.layer2 = { ...state.layer2, isWaiting: update === undefined }
   // Find the addresses that this node took over from failed nodes, so that it keeps answering ARP and NDP for them.
+  // Gossip may not report those nodes as dead yet.
   const taken = new Set(
     [...listAddressesTakenFromFailedNodes(state.layer2)].filter((ip) => table.entries.get(ip)?.role === "standby"),
   )

@@ -2,8 +2,8 @@ import type { ServiceEndpoints } from "../../config/objects.ts"
 import { isEndpointReady, listEndpointNodes, listServingEndpoints } from "../../decisions/announcement/endpoints.ts"
 
 /**
- * How long a node with a new endpoint waits before it may take over the Service's address. kube-proxy can need a second
- * or more to sync.
+ * How long a node that gains its first endpoint waits before it may take over the Service's address, if other nodes can
+ * serve the Service. kube-proxy can need a second or more to sync.
  */
 const delayMs = 3_000
 /**

@@ -35,8 +35,8 @@ export const initialFailbackProtectionState: FailbackProtectionState = {
 /** An address that this node announces, and may keep instead of handing it back when a failed node recovers. */
 export interface IpEligibleForFailbackProtection {
   /**
-   * True if this node is the layer 2 election's first choice for the address, even without the `sticky` (no failback)
-   * policy.
+   * True if this node would win the address's layer 2 election with all nodes alive and without the `sticky` (no
+   * failback) policy.
    */
   readonly isDefaultLeader: boolean
   /** True if this node has just taken the address over from a failed node. */
@@ -47,7 +47,7 @@ export interface IpEligibleForFailbackProtection {
 export interface IpsProtectedFromFailback {
   /**
    * The addresses that this node will not give back when a failed node recovers.
-   * They are listed in its gossip metadata.
+   * The most important come first, and only those that fit in the gossip metadata are sent.
    */
   readonly claims: readonly IpProtectedFromFailback[]
   /** For each address, the time since which this node has announced it without interruption. */
@@ -61,7 +61,7 @@ export interface IpsProtectedFromFailback {
 
 /**
  * How long a node must announce an address before it may keep the address when a failed node recovers.
- * A wrong election is corrected within 1.5 seconds, so this delay is longer.
+ * During a gossip partition, a second node may announce the address for up to 1.5 seconds, so this delay is longer.
  */
 const claimAfterMs = 2000
 const maxEpoch = 65_535
@@ -112,9 +112,7 @@ export function protectAnnouncedIpsFromFailback(
  */
 export const gossipUpdateDebounceMs = 10
 
-/**
- * The inputs for deciding which addresses this node keeps, instead of handing them back, when a failed node recovers.
- */
+/** The inputs for deciding which addresses this node keeps, instead of handing them back, when a failed node recovers. */
 interface FailbackProtectionInput {
   readonly nodeName: string
   readonly records: CachedServicesByKey
@@ -159,9 +157,7 @@ const getOwnClaims = (
   byName.get(nodeName)?.nodeMeta?.claims ??
   membership.received?.find(({ name }) => name === nodeName)?.nodeMeta?.claims
 
-/**
- * Returns the addresses that this node answers ARP or NDP for and that use the `sticky` election policy (no failback).
- */
+/** Returns the addresses that this node answers ARP or NDP for and that use the `sticky` election policy (no failback). */
 function findHeldAddresses(
   { records, layer2, yieldedToWitness }: FailbackProtectionInput,
   nowMs: number,
@@ -173,7 +169,6 @@ function findHeldAddresses(
     const { failoverRank, announcement } = decided ?? {}
     const [ip] = failoverRank?.ips ?? []
     if (failoverRank?.sticky === undefined || ip === undefined) continue
-    // True if this node has just taken the address over from a failed node.
     const isTakenOver = isJustTaken(ip)
     const isLeader = announcement?.layer2?.interfacesMissing === false && !isYielded(ip) && !yieldedToWitness.has(ip)
     // Include only addresses that this node answers ARP or NDP for. Claiming others would make them flap between nodes.

@@ -34,9 +34,7 @@ export interface AnnouncerActorConfig {
   readonly mode?: "frr" | "frr-k8s"
   readonly loadBalancerClass?: string
   readonly ignoreExcludeLoadBalancer?: boolean
-  /**
-   * The settings for using Redis to detect that two nodes announce the same address. Absent unless `--witness` is set.
-   */
+  /** The settings for using Redis to detect that two nodes announce the same address. Absent unless `--witness` is set. */
   readonly witness?: SplitBrainHandlingConfig
   /**
    * Whether heartbeats detect failed nodes, and how this node reacts to an address conflict. If absent, both features

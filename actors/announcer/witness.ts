@@ -43,7 +43,7 @@ export function selectIpsToWithdrawDuringSplitBrain(
   const conflicts = splitBrain.report?.conflicts ?? []
   const since = new Map<string, number>()
   for (const { ip, node } of conflicts) {
-    // Ignore a conflict with a node that gossip cannot reach.
+    // Count the withdrawal delay only while gossip lists the other node as alive.
     // In a network partition, both nodes may need to announce the address.
     if (inputs.members.get(node)?.state !== "alive") continue
     const pair = `${ip} ${node}`

@@ -6,9 +6,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 export type ReactionToSplitBrain =
   /** Both nodes report the address conflict and keep announcing. */
   | "report"
-  /**
-   * If two nodes announce one address, the earlier announcer stops after a delay, unless the network seems partitioned.
-   */
+  /** If two nodes announce one address, the earlier announcer stops after a delay, unless the network seems partitioned. */
   | "settle"
   /** If two nodes announce one address, the earlier announcer stops immediately. */
   | "fence"

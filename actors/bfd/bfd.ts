@@ -130,9 +130,7 @@ export const bfdActor: Actor<unknown, BfdActorState, BfdActorMessage> = {
   },
 }
 
-/**
- * Lists this node's network interfaces and passes their names to the BFD packet receiver. Returns undefined on failure.
- */
+/** Lists this node's network interfaces and passes their names to the BFD packet receiver. Returns undefined on failure. */
 function readLinks(receiver: BfdReceiver, { environment, log }: Self): readonly NetworkInterface[] | undefined {
   const links = environment.packets.interfaces()
   if (links.ok) {

@@ -7,7 +7,7 @@ type Link = Pick<NetworkInterface, "name" | "index" | "masterIndex" | "addresses
 
 /**
  * Selects single-hop BFD (RFC 5881) for a directly connected peer, and multihop BFD (RFC 5883) for any other. FRR does
- * the same for iBGP.
+ * the same for iBGP. Applies only if `multihopOffLink` is set and the interfaces (`links`) are known.
  */
 export function setBfdMultihopUnlessPeerIsDirectlyConnected(
   desired: DesiredBfdSession,

@@ -20,7 +20,7 @@ export interface BfdSessionId {
   /** The name of the VRF's device, to which the session's sockets are bound. Absent for the default VRF. */
   readonly vrf?: string
   readonly multihop: boolean
-  /** If true, the session uses multihop BFD exactly when the peer is outside this node's directly connected subnets. */
+  /** If true, `multihop` is chosen automatically: multihop BFD for a peer outside this node's connected subnets. */
   readonly multihopOffLink?: true
 }
 
@@ -116,7 +116,7 @@ export interface BfdCounters {
   readonly sessionDownEvents: number
   /**
    * Counts the BFD session's failures: detection timeouts, lost Echo packets, and Down from the peer. AdminDown and
-   * local restarts do not count.
+   * local restarts do not count. The count reveals a failure that began and ended between two reports.
    */
   readonly pathLosses: number
   /**

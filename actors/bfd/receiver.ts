@@ -129,7 +129,7 @@ export class BfdReceiver {
     const envelope = { from: from.address, to, ttl, multihop, vrf, interface: this.interfaces.get(interfaceIndex) }
     if (spec.isEcho) {
       // Send the peer's BFD Echo packet back. The kernel normally does that (RFC 5881 §4), but not for FRR's IPv6 Echo
-      // packets.
+      // packets, which are addressed to this node.
       const reason = findBfdEchoDropReason(this.#directory, envelope)
       if (reason !== undefined) return this.#drop(reason)
       return void this.#sockets.get(toSocketKey(spec))?.socket.send(bytes, from, interfaceIndex)

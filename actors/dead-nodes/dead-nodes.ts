@@ -77,7 +77,7 @@ interface DeadNodesState {
   >
   /**
    * The last time that a speaker stopped reporting a node as unresponsive. Node probe results from before this time are
-   * treated as outdated.
+   * treated as outdated, because a network partition may have just ended.
    */
   lastRecoveryMs: number
   /** The time and result of this controller's last TCP probe of each unresponsive node. */
@@ -110,7 +110,7 @@ const component = "metallb-controller"
 
 /**
  * Decides from the speakers' reports which nodes are dead and, if configured, marks their Pods not ready.
- * Runs in every controller replica, because the leader may be on the dead node.
+ * Runs in every controller replica, because the leader may be on the dead node. All replicas write the same values.
  */
 export const deadNodeDetectorActor: Actor<DeadNodeDetectorConfig, DeadNodesState, Message> = {
   kind: "dead-nodes",
@@ -204,7 +204,7 @@ function storeReports(state: DeadNodesState, reports: readonly ParsedUnresponsiv
     for (const [node, forMs] of report.silentForMs) {
       const isNewAndLate = !before?.report.silentForMs.has(node) && forMs > maxPromptSilenceMs
       const sinceMs = before?.late.get(node)
-      // True if the speaker's previous report of unresponsive nodes expired before this report arrived.
+      // If the speaker's previous report has expired, this report may have been delayed, so it confirms nothing.
       const hasGap = before !== undefined && nowMs - before.atMs >= reportTtlMs
       if (isNewAndLate || (sinceMs !== undefined && hasGap)) late.set(node, nowMs)
       else if (sinceMs !== undefined && nowMs - sinceMs < confirmAfterMs) late.set(node, sinceMs)

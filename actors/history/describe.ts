@@ -11,7 +11,7 @@ export function describeEventHistoryEntry(entry: EventHistoryEntry, daemonName: 
   const reason = entry.reason?.replace(/^[\da-f.:, ]+ from (?=pool )/, "") ?? ""
   const action = describeAction(entry, daemonName)
   if (reason === "") return action
-  const isDetail = /^(pool |leader: |on \S+$)/.test(reason)
+  const isDetail = /^(pool |leader: |on interface \S+$)/.test(reason)
   return isDetail ? `${action} (${reason})` : `${action}: ${reason}`
 }
 

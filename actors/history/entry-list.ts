@@ -22,9 +22,7 @@ export class EventHistoryBuffer {
   /** The number of lines that have been dropped from the buffer because it was full. */
   #dropped = 0
   #characters = 0
-  /**
-   * The number of lines in the event history that are snapshots of cluster objects, such as Nodes, rather than events.
-   */
+  /** The number of lines in the event history that are snapshots of cluster objects, such as Nodes, rather than events. */
   #snapshotCount = 0
   /** The total number of events added to the history. Input data for `troupe history replay` is not counted. */
   #written = 0

@@ -46,9 +46,7 @@ export const eventHistoryMailboxLimits = { capacity: 20_000, overflow: "drop-old
 /** The reference for sending messages to the actor that records a daemon's event history. It is the same in every daemon. */
 export const eventHistoryActorRef: ActorRef<EventHistoryActorCommand> = createActorRef("/history")
 
-/**
- * The actor that records a daemon's event history. It forwards all messages to a child actor, which stores the events.
- */
+/** The actor that records a daemon's event history. It forwards all messages to a child actor, which stores the events. */
 export const eventHistoryActor: Actor<
   EventHistoryConfig,
   ActorRef<EventHistoryActorCommand>,

@@ -42,9 +42,7 @@ function estimateClockOffsetMs(
 /** Upper bound of the skew between clocks synchronized by NTP. */
 const maxSkewMs = 100
 
-/**
- * Corrects the order of events for clock skew: an address's new node must start announcing before its old node stops.
- */
+/** Corrects the order of events for clock skew: an address's new node must start announcing before its old node stops. */
 function sortCausesFirst(
   entries: readonly HistoryEntryWithReportingDaemon[],
 ): readonly HistoryEntryWithReportingDaemon[] {

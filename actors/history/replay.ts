@@ -26,13 +26,9 @@ import type { RecordedIpAllocationAttempt } from "./messages.ts"
 
 /** The result of recomputing a daemon's recorded allocation or announcement decisions with this version of Troupe. */
 export interface EventHistoryReplayResult {
-  /**
-   * The name of the node whose speaker recorded the replayed events. Absent for a controller's events, or if unknown.
-   */
+  /** The name of the node whose speaker recorded the replayed events. Absent for a controller's events, or if unknown. */
   readonly nodeName?: string
-  /**
-   * The number of past allocation and announcement decisions for which `troupe history replay` got the original result.
-   */
+  /** The number of past allocation and announcement decisions for which `troupe history replay` got the original result. */
   readonly same: number
   readonly differences: readonly EventHistoryReplayMismatch[]
   /** The number of past allocation and announcement decisions that cannot be replayed because the history lacks their inputs. */
@@ -49,9 +45,7 @@ export interface EventHistoryReplayMismatch {
   readonly now:
     | EventHistoryEntry
     | Unchanged
-    /**
-     * A request to an address pool. `troupe history replay` stopped here, because the event history lacks the response.
-     */
+    /** A request to an address pool. `troupe history replay` stopped here, because the event history lacks the response. */
     | IpAssignOrReleaseRequest
 }
 

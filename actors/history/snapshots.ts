@@ -15,16 +15,16 @@ import type { RecordedIpAllocationInputs, RecordedIpAllocationAttempt } from "./
 import type { AddressAllocationHints } from "../../decisions/allocation/reservations.ts"
 
 /**
- * A saved copy of a Node, address pool or Service. `troupe history replay` uses these copies to recompute past
- * decisions.
+ * A saved copy of a Node, address pool or Service, or of a speaker's view of the cluster. `troupe history replay` uses
+ * these copies to recompute past decisions.
  */
 export interface ClusterObjectSnapshot {
   /** When this snapshot of a Node, address pool or Service was taken. It applies until the object's next snapshot. */
   readonly atMs: number
   readonly type: "fact"
   /**
-   * The kind and name of the saved object, such as `pool default` or `service default/web`. `everything` means all
-   * objects.
+   * The kind and name of the saved object, such as `pool default` or `service default/web`. `everything` without a
+   * `value` discards all earlier snapshots.
    */
   readonly subject: string
   /** The saved fields of the Node, address pool or Service, never including secrets. Absent if it was deleted. */
@@ -54,9 +54,7 @@ export const isClusterObjectSnapshot = (value: unknown): value is ClusterObjectS
   "atMs" in value &&
   Number.isFinite(value.atMs)
 
-/**
- * The cluster state that a speaker saves in its event history, without the Nodes and address pools (saved separately).
- */
+/** The cluster state that a speaker saves in its event history, without the Nodes and address pools (saved separately). */
 export type RecordedClusterState = Omit<ClusterStateSeenBySpeaker, "nodes" | "snapshot" | "hasFailoverRanks">
 
 /** The data that `troupe history replay` needs to recompute one Service's address allocation or announcement. */
@@ -66,7 +64,7 @@ export interface ServiceSnapshotInEventHistory {
   readonly shared?: ServicesSharingOneIp
   /**
    * The nodes that recently announced the Service's address, each with a sequence number. The highest is the most
-   * recent.
+   * recent. The `sticky` election policy uses them.
    */
   readonly claims?: ReadonlyMap<string, number>
   /**

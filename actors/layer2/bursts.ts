@@ -8,9 +8,7 @@ export type GratuitousAnnouncementSchedule = ReadonlyMap<Ip, Burst>
 interface Burst {
   readonly left: number
   readonly dueMs: number
-  /**
-   * True if a single gratuitous ARP or NDP packet must be sent for the address now, in addition to the scheduled ones.
-   */
+  /** True if a single gratuitous ARP or NDP packet must be sent for the address now, in addition to the scheduled ones. */
   readonly hasExtra?: true
 }
 

@@ -96,7 +96,7 @@ export class ArpNdpFrameCounter {
 
 export const emptyArpNdpFrameCounts: ArpNdpFrameCounts = createCounts()
 
-/** The maximum number of former Service addresses for which this node keeps ARP and NDP counters. */
+/** The maximum number of addresses that keep their ARP and NDP counters after this node stops handling them. */
 const maxDeparted = 4096
 
 const counters: readonly ArpNdpCounterName[] = ["requestsReceived", "responsesSent", "gratuitousSent"]

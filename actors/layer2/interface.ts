@@ -276,7 +276,6 @@ function updateWatch(state: Layer2InterfaceActorState, changed: readonly Ip[] | 
   if (watch === undefined || typeof desired?.watch !== "object") return
   const { link, arp, ndp, watch: livenessConfig } = desired
   const { self, members, liveness, conflictPolicy } = livenessConfig
-  // Send only the changed addresses if they are given. Otherwise send all monitored addresses.
   const addresses = [...(changed ?? watched)].flatMap(
     (ip) => getLocalNodeRankInLayer2Election(desired, livenessConfig, ip, config.table.get(ip)) ?? [],
   )

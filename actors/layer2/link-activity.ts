@@ -5,9 +5,7 @@ const senderRange = { arp: [28, 32], ndp: [22, 38] } as const
 /** The sender of an ARP or NDP request is recorded at most once in this interval, to limit the CPU use under load. */
 const sampleIntervalMs = 100
 
-/**
- * Tracks the ARP and NDP packets that an interface receives. Incoming packets prove that this node's own link works.
- */
+/** Tracks the ARP and NDP packets that an interface receives. Incoming packets prove that this node's own link works. */
 export class InboundArpNdpActivityTracker {
   /** When the last ARP or NDP packet arrived. A recent packet proves that this node's own link works. */
   receivedMs = -Infinity

@@ -26,9 +26,7 @@ export type Layer2Command =
    * its addresses.
    */
   | { readonly kind: "leaving" }
-  /**
-   * Asks for a reply once this node has stopped answering ARP and NDP for the addresses that are moving to other nodes.
-   */
+  /** Asks for a reply once this node has stopped answering ARP and NDP for the addresses that are moving to other nodes. */
   | { readonly kind: "await-hand-over"; readonly replyTo: ActorRef<IpHandoverCompletedMessage> }
   /** Asks how many ARP and NDP requests this node has received for these addresses. `troupe diagnose` uses the counts. */
   | {
@@ -37,9 +35,7 @@ export type Layer2Command =
       readonly replyTo: ActorRef<ArpNdpStatisticsReply>
     }
 
-/**
- * Tells the layer 2 thread which addresses this node must announce, and which it must take over if another node fails.
- */
+/** Tells the layer 2 thread which addresses this node must announce, and which it must take over if another node fails. */
 export interface Layer2AddressTableUpdate {
   readonly kind: "table"
   readonly update: VersionedMapUpdate<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderIpEntry>

@@ -67,9 +67,7 @@ export interface NodeHeartbeatStatusOnInterface {
 /** A message that carries the desired settings for detecting failed nodes on one network interface. */
 interface FailureDetectorSettingsUpdate {
   readonly kind: "desired"
-  /**
-   * The sequence number of this message. The receiver acknowledges the message by repeating the number in its reply.
-   */
+  /** The sequence number of this message. The receiver acknowledges the message by repeating the number in its reply. */
   readonly generation: number
   readonly link: NetworkInterface
   readonly arp: boolean
@@ -85,9 +83,7 @@ export type NodeFailureDetectorMessage =
   | FailureDetectorSettingsUpdate
   /** Makes the failure detector send its counters and status to the root actor of the layer 2 thread. */
   | { readonly kind: "report-counters" }
-  /**
-   * Makes the failure detector report its pending address takeovers and hand-overs, and write its queued log entries.
-   */
+  /** Makes the failure detector report its pending address takeovers and hand-overs, and write its queued log entries. */
   | { readonly kind: "send-queued-notifications" }
   | { readonly kind: "failed"; readonly error: Error }
 

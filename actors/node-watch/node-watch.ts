@@ -175,7 +175,6 @@ function schedule(state: NodeWatchState, probeRound: NodeLivenessProbeRound, con
 /** Reschedules the TCP probes of other nodes if `next` would start sooner than the probes that are already planned. */
 function scheduleEarlier(state: NodeWatchState, next: NodeLivenessProbeRound, context: ActorContext<Message>): void {
   const { probeRound, planned } = state
-  // True if `next` would probe the other nodes sooner than the probes that are already scheduled.
   const isEarlier =
     probeRound === undefined
       ? planned !== undefined && getNowMs(context) + next.inMs < planned.atMs

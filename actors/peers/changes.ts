@@ -11,15 +11,11 @@ export type BgpPeerChange =
       readonly reason: "removedFromConfig" | "filteredByNodeSelector"
     }
 
-/**
- * Returns the added and removed BGP sessions. As in MetalLB, a session with changed settings is both removed and added.
- */
+/** Returns the added and removed BGP sessions. As in MetalLB, a session with changed settings is both removed and added. */
 export function diffDesiredBgpPeers(
   before: DesiredBgpPeersWithoutRoutes,
   after: DesiredBgpPeersWithoutRoutes,
-  /**
-   * The names of all BGPPeers in the cluster. They show whether a peer was deleted or only stopped selecting this node.
-   */
+  /** The names of all BGPPeers in the cluster. They show whether a peer was deleted or only stopped selecting this node. */
   configured: ReadonlySet<string>,
 ): readonly BgpPeerChange[] {
   const wanted = new Map(after.map((peer) => [peer.name, peer]))

@@ -60,9 +60,7 @@ export interface BgpPeerSelectionInputs {
   readonly isDrained: boolean
 }
 
-/**
- * Asks the speaker to start or stop its BGP and BFD threads, depending on whether this node has peers that need them.
- */
+/** Asks the speaker to start or stop its BGP and BFD threads, depending on whether this node has peers that need them. */
 export interface StartOrStopBgpAndBfdThreadsMessage {
   readonly kind: "bgp-needed"
   readonly hasPeers: boolean

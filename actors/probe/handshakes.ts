@@ -94,7 +94,7 @@ export class TcpUdpPortProber {
       const end = (outcome: Omit<TcpUdpPortProbeOutcome, "afterMs">) => {
         const afterMs = roundToTenthOfMs(clock.monotonicMs() - sentMs)
         // Resolve the promise from the event loop. If a packet handler resolved it, the awaiting code would resume
-        // late.
+        // late, because this thread's custom event loop runs no microtasks after a packet handler.
         this.#environment.immediate(() => resolve({ ...outcome, afterMs }))
       }
       const waiting = { segment, isUdp, end }

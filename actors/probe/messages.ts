@@ -50,9 +50,7 @@ export interface ServiceDiagnosticProbeTargets {
   readonly omittedEndpoints: number
   /** The node that should answer ARP and NDP, if one is known. */
   readonly leader?: AnnouncingNode
-  /**
-   * The IP addresses of one node that announces the Service by BGP. Used to test that node directly, bypassing routers.
-   */
+  /** The IP addresses of one node that announces the Service by BGP. Used to test that node directly, bypassing routers. */
   readonly nextHopAddresses: readonly string[]
   readonly sessions: readonly BgpSessionReport[]
 }

@@ -46,7 +46,7 @@ export class NeighborResolver {
   }
 
   /**
-   * Sends one ARP or NDP request as soon as the rate limit allows. It is broadcast unless `to` gives a destination MAC.
+   * Sends one ARP or NDP request as soon as the rate limit allows. It is unicast only if `to` gives a destination MAC.
    * @throws {Error} if the request cannot be sent.
    */
   async request(target: Ip, to?: string, hasSender = false): Promise<SentArpNdpRequest> {

@@ -25,9 +25,7 @@ interface UnreachableServiceDiagnoses {
   readonly findings: readonly DetectedServiceProblem[]
 }
 
-/**
- * How long this node observes the ARP and NDP traffic of an unreachable Service, at least, before it reports a cause.
- */
+/** How long this node observes the ARP and NDP traffic of an unreachable Service, at least, before it reports a cause. */
 const minObservationMs = 20_000
 /**
  * Each unreachable Service delays the diagnosis by this time.

@@ -50,9 +50,7 @@ interface ReportsState {
   readonly writeByMs: number | undefined
   readonly networkState: SpeakerLayer2HealthSnapshot
   readonly sessions: BgpSessionOutages
-  /**
-   * The Services that this node cannot advertise because all their BGP sessions are down, each with an error message.
-   */
+  /** The BGP-only Services whose sessions on this node were all down at the last check, each with an error message. */
   readonly withoutSession: readonly DetectedServiceProblem[]
   readonly sessionsCheckedMs: number
   readonly splits: DetectedSplitBrains

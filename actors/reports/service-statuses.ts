@@ -31,9 +31,7 @@ export class ServiceL2AndBgpStatusTracker {
    */
   readonly #written: { [K in Kind]?: Map<ServiceKey, readonly string[]> } = {}
 
-  /**
-   * The Services that this node may announce. Undefined until the speaker has processed every Service after its start.
-   */
+  /** The Services that this node may announce. Undefined until the speaker has processed every Service after its start. */
   get services(): ReadonlyMap<ServiceKey, ServiceAnnouncementSummary> | undefined {
     return this.#services.header && this.#services.entries
   }
@@ -44,7 +42,7 @@ export class ServiceL2AndBgpStatusTracker {
 
   /**
    * Applies an update to this actor's copy of the Services, and returns the keys of the changed Services. Returns
-   * undefined if the update has no data, or cannot be applied because an earlier update was missed.
+   * undefined if the update is only a version check, or an earlier update was missed.
    */
   applyServices({ update }: ServiceAnnouncementsUpdate, context: Sender): readonly ServiceKey[] | undefined {
     const previous = this.#services.apply(update, context)
@@ -58,7 +56,8 @@ export class ServiceL2AndBgpStatusTracker {
   }
 
   /**
-   * Applies an update to this actor's copy of the BGP routes. Returns false if the update is empty or out of sequence.
+   * Applies an update to this actor's copy of the BGP routes.
+   * Returns false if the update is only a version check, or an earlier update was missed.
    */
   applyRoutes({ update }: DesiredBgpPeersUpdate, context: Sender): boolean {
     const previous = this.#routes.apply(update, context)
@@ -92,6 +91,7 @@ export class ServiceL2AndBgpStatusTracker {
     // Keep the changed Services queued until this node knows which addresses it announces.
     // Their ServiceL2Status depends on that.
     const dirty = header.hasLayer2Table ? drainSetToArray(this.#dirty) : [...this.#dirty]
+    // Until then, leave ServiceL2Status unchanged: the layer 2 thread may still use its table from before a restart.
     const isKnown = { layer2: header.hasLayer2Table, bgp: this.peers !== undefined }
     return (["layer2", "bgp"] as const).flatMap((kind) => {
       if (!isKnown[kind]) return []

@@ -21,9 +21,7 @@ export const initialBgpOutageTrackingState: BgpSessionOutages = {
   missingSinceMs: new Map(),
 }
 
-/**
- * Updates the record of which BGP sessions are down, and since when, after the peers or session states have changed.
- */
+/** Updates the record of which BGP sessions are down, and since when, after the peers or session states have changed. */
 export function updateBgpSessionOutages(
   before: BgpSessionOutages,
   changes: Partial<Pick<BgpSessionOutages, "peers" | "reports">>,
@@ -62,7 +60,6 @@ export function findServicesWithoutBgpSession(
     if (bgp?.bgpOnlyNodeCount === undefined) return []
     const carrying = listPeers(known)
     const present = conditions?.[serviceReachableCondition.type]
-    // True if the Service's status already says that its BGP sessions are down.
     const hasCondition = present?.status === serviceReachableCondition.status && present.reason === "NoSession"
     const isLost = (peer: DesiredBgpPeersWithoutRoutes[number]) => {
       const sinceMs = missingSinceMs.get(peer.name)

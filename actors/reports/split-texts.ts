@@ -28,9 +28,7 @@ export const describeSplitBrainDetectedByArpNdp = (
   return `split brain: node "${node}" announces ${ip} with MAC ${mac}. Node "${ownNodeName}" saw the announcement on its interface ${name} (${ownMac}). Both nodes announce the address, because gossip on "${ownNodeName}" considers "${node}" dead`
 }
 
-/**
- * Builds the message that tells users that, according to Redis, two nodes announce the same address (a split brain).
- */
+/** Builds the message that tells users that, according to Redis, two nodes announce the same address (a split brain). */
 export const describeSplitBrainDetectedInRedis = (
   ownNodeName: string,
   ownMacs: readonly string[],

@@ -78,9 +78,7 @@ interface BgpState {
 type BgpContext = ActorContext<Message>
 
 const reportEveryMs = 100
-/**
- * The maximum number of actors that receive BGP status reports. Beyond it, a new subscriber replaces the oldest one.
- */
+/** The maximum number of actors that receive BGP status reports. Beyond it, a new subscriber replaces the oldest one. */
 const subscriberLimit = 8
 /**
  * The default time between GRACEFUL_SHUTDOWN and the withdrawal of routes. It must give routers a few milliseconds to reroute,

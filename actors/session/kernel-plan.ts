@@ -12,8 +12,8 @@ export const kernelRouteProtocolId = 179
 /** The priority of Troupe's policy routing rules: after those of most CNIs, before the main table (32766). */
 const routingRulePriority = 17_900
 /**
- * The priority of the `ip rule` entries that make Pod traffic try the main routing table before the routes imported
- * from BGP.
+ * The priority of the `ip rule` entries that make traffic from `sources` (typically Pods) try the main routing table,
+ * without its default route, before the routes imported from BGP.
  */
 const mainFirstPriority = 17_899
 const mainTable = 254

@@ -136,7 +136,7 @@ export async function fetchCapturedFrames(
 export interface DaemonEventHistoryQuery {
   /** Selects the history entries that mention any of these addresses, Services, nodes or BGPPeers. An empty list selects all. */
   readonly subjects: readonly string[]
-  /** If true, also fetches the cluster objects on which the daemon based each recorded decision. */
+  /** If true, also fetches the cluster objects on which the daemon based each allocation and announcement. */
   readonly includesSnapshots?: boolean
   readonly sinceMs?: number
   /** Fetches only the entries after an earlier response. Pass the `next` token of that response. */

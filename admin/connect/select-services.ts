@@ -77,8 +77,8 @@ export function selectServices(
 }
 
 /**
- * Lists the Services of a cluster and applies `selectServices`. Lists only one namespace if possible, which needs fewer
- * permissions.
+ * Lists the Services of a cluster and applies `selectServices`.
+ * Lists only one namespace if possible, which needs fewer permissions.
  * @throws {UserError} if the list fails, or `name` matches no Service.
  */
 export async function fetchServices(

@@ -14,9 +14,7 @@ import { RateLimitError, requestServiceDiagnosticProbes } from "../connect/debug
 
 /** The pause per ARP or NDP probe that keeps `troupe diagnose` below a speaker's limit of 10 requests per second. */
 const packetIntervalMs = 150
-/**
- * The maximum number of Services that one speaker probes at a time. More would only wait for the speaker's rate limit.
- */
+/** The maximum number of Services that one speaker probes at a time. More would only wait for the speaker's rate limit. */
 const maxServicesPerNode = 4
 const maxBusyRetries = 5
 
@@ -118,9 +116,7 @@ export class ServiceReachabilityProber {
   }
 }
 
-/**
- * Subtracts two readings of a node's ARP and NDP probe counters. Returns an empty list if either reading is missing.
- */
+/** Subtracts two readings of a node's ARP and NDP probe counters. Returns an empty list if either reading is missing. */
 function subtractCounters(
   before: NodeDiagnosticProbeResults,
   after: NodeDiagnosticProbeResults,

@@ -65,7 +65,7 @@ export class IpAllocationDryRun {
     const readConfigMap = (name: string) =>
       asStringMap(objects?.get(toKubernetesObjectKey({ kind: "ConfigMap", namespace, name }))?.["data"])
     // Read the controller's address reservations.
-    // `troupe addresses import` stores no retention period, so default to 7 days.
+    // `troupe addresses import` stores no retention period, so assume the controller's default of 7 days.
     const { assignments = "", retention = assignments === "" ? "0" : "168h" } = readConfigMap(
       serviceIpReservationsConfigMapName,
     )

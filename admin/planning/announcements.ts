@@ -62,7 +62,6 @@ export function buildSpeakerConfigurationsByNode(
     snapshots,
     ignoresExcludeLabel: parsedObjects.ignoresExcludeLabel,
     listServicesSharingIp: createSharerLookup(parsedObjects),
-    // If some resources are invalid, use the previous configuration. Without one, use only the valid resources.
     clusterWide: everywhere.ok ? everywhere.value : (before?.clusterWide ?? validSubset?.snapshot),
     errors: everywhere.ok ? [] : everywhere.error,
     omitted: validSubset?.without,

@@ -157,8 +157,8 @@ interface AppliedManifests {
   readonly errors: readonly ManifestPlanError[]
   readonly notes: readonly string[]
   /**
-   * Returns the MetalLB configuration that results from applying the manifests up to and including `key` (`Kind
-   * namespace/name`).
+   * Returns the MetalLB configuration that results from applying the manifests up to and including `key`
+   * (`Kind namespace/name`).
    */
   readonly getConfigurationAfter: (key: string) => ParsedClusterObjects["configuration"]
 }

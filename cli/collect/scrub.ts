@@ -24,7 +24,7 @@ export class SecretScrubber {
   readonly #prefixHashes = new Uint8Array(1 << 16)
   #skipped = 0
 
-  /** The number of suspected secrets that are not redacted, because they exceed the limits on length or count. */
+  /** The number of suspected secrets that `clean` does not redact, because they exceed the limits on length or count. */
   get skipped(): number {
     return this.#skipped
   }

@@ -147,9 +147,7 @@ function* checkBgpBackend(
 
 type KeptFrr = "frr" | "frr-k8s"
 
-/**
- * Returns the FRR mode that the Helm values explicitly enable, if any. Troupe keeps that mode when it replaces MetalLB.
- */
+/** Returns the FRR mode that the Helm values explicitly enable, if any. Troupe keeps that mode when it replaces MetalLB. */
 function findKeptFrr(release: HelmRelease | undefined): KeptFrr | undefined {
   const values = release?.values
   if (getObjectAt(values, "frrk8s")["external"] === true) return "frr-k8s"

@@ -71,12 +71,11 @@ function decodeRecord(data: string): JsonObject {
   }
 }
 
-/**
- * Replaces two of MetalLB's default Helm values with Troupe's defaults: turns FRR off, and unsets metrics port 7472.
- */
+/** Replaces two of MetalLB's default Helm values with Troupe's defaults: turns FRR off, and unsets metrics port 7472. */
 function withoutChangedDefaults(values: JsonObject): JsonObject {
   const { metricsPort } = getObjectAt(values, "prometheus")
   // Helm does not record whether the user chose these subchart values. Assume that they are only MetalLB's defaults.
+  // At worst, this assumption causes a needless migration warning.
   return mergeValues(values, {
     speaker: { frr: { enabled: false } },
     prometheus: metricsPort === 7472 ? { metricsPort: null } : {},

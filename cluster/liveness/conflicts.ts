@@ -23,9 +23,7 @@ interface Dispute {
  * The address may have just moved there.
  */
 const graceMs = 150
-/**
- * The minimum time between this node's attempts to win an address back from another speaker by gratuitous ARP or NDP.
- */
+/** The minimum time between this node's attempts to win an address back from another speaker by gratuitous ARP or NDP. */
 const minDefenceIntervalMs = 500
 /** The maximum number of times that this node announces an address again during one conflict with another speaker. */
 const maxDefences = 16
@@ -114,9 +112,7 @@ export class ArpNdpAddressConflictHandler {
     }
   }
 
-  /**
-   * Handles an ARP or NDP reply from a node that was declared down. The reply can cancel the takeover of its addresses.
-   */
+  /** Handles an ARP or NDP reply from a node that was declared down. The reply can cancel the takeover of its addresses. */
   #onReply(ip: Ip, name: string): void {
     const { peers, forwarding } = this.#detector
     const peer = peers.get(name)
@@ -129,11 +125,10 @@ export class ArpNdpAddressConflictHandler {
     const peer = this.#detector.peers.get(name)
     const isReplaced = peer?.failure !== undefined && this.#isAhead(name, ip) && this.#ownership.isTakenOver(ip)
     // Detect a network that drops heartbeats: the peer still sends gratuitous ARP or NDP, but its heartbeats do not
-    // arrive.
+    // arrive. If they do arrive, the peer cannot receive this node's pings, so it still counts as down.
     if (
       isReplaced &&
       !peer.isFiltered &&
-      // True if no heartbeat has arrived from the peer recently.
       this.#context.host.nowMs() - peer.lastSeenMs > maxSpeakerStallWithoutFailoverMs
     ) {
       peer.isFiltered = true
@@ -164,7 +159,7 @@ export class ArpNdpAddressConflictHandler {
   /** Handles another speaker's announcement of an address that this node holds. Defends the address by announcing it again. */
   #onContest(dispute: Dispute, { ip, mac }: ReceivedArpNdpReplyOrAnnouncement, by: string, nowMs: number): void {
     const { host, counts, members } = this.#context
-    // True if the other speaker ranks higher in the election, and this node has received no heartbeat from it.
+    // Without heartbeats, the two speakers cannot agree on an owner, so only the higher-ranked one defends the address.
     const isOutranked = this.#isAhead(by, ip) && this.#detector.peers.get(by)?.mac === undefined
     // True if a speaker that ranks higher in the election has just restarted: it sends gratuitous ARP or NDP, but has
     // not rejoined gossip yet.

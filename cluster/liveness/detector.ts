@@ -5,7 +5,7 @@ import {
   diagnoseNodeFailureFromHeartbeats,
   computeHeartbeatPingRetryIntervalMs,
 } from "./silence.ts"
-import { CrashedSpeakerTracker } from "./forwarding.ts"
+import { FailedSpeakerTracker } from "./forwarding.ts"
 import { HeartbeatSendQueue } from "./outbox.ts"
 import { RemoteSpeakerLivenessState, type NodeFailureEvidence } from "./peer.ts"
 import {
@@ -18,17 +18,13 @@ import {
 } from "./settings.ts"
 import type { RemoteSpeakerGossipMember, SpeakerLivenessMonitorSharedState } from "./state.ts"
 
-/**
- * The callbacks through which the heartbeat failure detector reports failed speakers and asks about Service addresses.
- */
+/** The callbacks through which the heartbeat failure detector reports failed speakers and asks about Service addresses. */
 export interface HeartbeatFailureDetectorListener {
   /** Returns true if a failure or recovery of the named speaker could move a Service address to or from this node. */
   dependsOn(name: string): boolean
   /** Returns true if this node would take over at least one address if the peer failed. */
   isNextAfter(name: string): boolean
-  /**
-   * Returns the speakers that must be pinged to find out whether they announce the same Service addresses as this node.
-   */
+  /** Returns the speakers that must be pinged to find out whether they announce certain Service addresses. */
   listQueriedPeers(): Iterable<string>
   buildPingPayload(name: string): SpeakerHeartbeatMessage["addresses"]
   buildAckPayload(ping: SpeakerHeartbeatMessage): Pick<SpeakerHeartbeatMessage, "addresses" | "sample">
@@ -46,22 +42,18 @@ export interface HeartbeatFailureDetectorOptions {
    * ignored.
    */
   readonly session: number
-  /**
-   * The wall clock minus the monotonic clock. All nodes use it to ping at the same instant, which reduces CPU wake-ups.
-   */
+  /** The wall clock minus the monotonic clock. All nodes use it to ping at the same instant, which reduces CPU wake-ups. */
   readonly clockOffsetMs: number
 }
 
-/** How long a heartbeat stays valid, including any report in it that a speaker is unresponsive. */
+/** How long a heartbeat ack, or another speaker's request to confirm a peer's failure, stays valid. */
 const maxAgeMs = 2000
 const portProbeIntervalMs = 10_000
 
-/**
- * Uses heartbeats to detect failed speakers on one layer 2 network. See cluster/liveness/README.md for the protocol.
- */
+/** Uses heartbeats to detect failed speakers on one layer 2 network. See cluster/liveness/README.md for the protocol. */
 export class HeartbeatFailureDetector {
   readonly peers = new Map<string, RemoteSpeakerLivenessState>()
-  readonly forwarding: CrashedSpeakerTracker
+  readonly forwarding: FailedSpeakerTracker
   /** Until this time, this node ignores heartbeat pings, so that other nodes declare it down and take over its addresses. */
   mutedUntilMs = 0
   readonly #context: SpeakerLivenessMonitorSharedState
@@ -98,7 +90,7 @@ export class HeartbeatFailureDetector {
     this.#context = context
     this.#listener = listener
     this.#options = options
-    this.forwarding = new CrashedSpeakerTracker(context)
+    this.forwarding = new FailedSpeakerTracker(context)
     this.#outbox = new HeartbeatSendQueue(context.host)
   }
 
@@ -139,7 +131,7 @@ export class HeartbeatFailureDetector {
       const member = members.get(peer.name)
       const hasChanged = member?.state !== before.get(peer.name)?.state
       // True if this node can forget the peer: gossip has just reported it as gone, and this node has no need to
-      // monitor it.
+      // monitor it. Without pings, its state would become stale. If it still runs, its next hello adds it again.
       const isUnwatched =
         member?.state !== "alive" && hasChanged && peer.failure === undefined && !this.#isRelevant(peer)
       if (!config.liveness || isUnwatched || (member === undefined && !peer.isResponsive)) {
@@ -390,8 +382,8 @@ export class HeartbeatFailureDetector {
     // Ping the speaker that reported the peer as unresponsive.
     // Its reply proves that the report was not replayed by an attacker.
     if (this.#subjects.includes(peer)) this.#ping(monitor)
-    // Verify the failure report only if this node would take over the peer's addresses.
-    // Otherwise, all nodes would flood the reporting speaker.
+    // A node that does not monitor the peer pings the reporting speaker only if it would take over one of the peer's
+    // addresses. Otherwise, all nodes would flood that speaker.
     else if (this.#listener.isNextAfter(peer.name)) {
       suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-numberOfSpeakersMonitoringEachNode)
       this.#probePort(peer)

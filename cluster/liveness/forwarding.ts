@@ -6,7 +6,7 @@ import type { SpeakerLivenessMonitorSharedState } from "./state.ts"
  * Tracks nodes that still forward traffic after their speaker has failed.
  * Clients stay on such a node and keep their connections.
  */
-export class CrashedSpeakerTracker {
+export class FailedSpeakerTracker {
   /** The time of the next round of TCP probes. The caller must call `tick` then. */
   dueMs = Infinity
   /** When this node last received a heartbeat reply. A recent reply shows that this node's own link works. */
@@ -43,9 +43,7 @@ export class CrashedSpeakerTracker {
     peer.isFiltered = false
   }
 
-  /**
-   * Sends a TCP probe to each tracked node whose speaker has failed. Returns the nodes that this call stopped tracking.
-   */
+  /** Sends a TCP probe to each tracked node whose speaker has failed. Returns the nodes that this call stopped tracking. */
   tick(): readonly RemoteSpeakerLivenessState[] {
     const { host, members } = this.#context
     const nowMs = host.nowMs()
@@ -68,7 +66,5 @@ export class CrashedSpeakerTracker {
   }
 }
 
-/**
- * Returns how long TCP probes may go unanswered before the peer's whole machine, not just its speaker, counts as down.
- */
+/** Returns how long TCP probes may go unanswered before the peer's whole machine, not just its speaker, counts as down. */
 const getMaxSilenceMs = (peer: RemoteSpeakerLivenessState): number => 2 * layer2HeartbeatIntervalMs + peer.timeoutMs

@@ -11,9 +11,7 @@ interface Queued {
 const frameIntervalMs = 1000 / maxHeartbeatFramesPerSecond
 const maxQueued = 1024
 
-/**
- * Limits the rate of heartbeat frames on one interface with a token bucket. Heartbeats over the limit wait in a queue.
- */
+/** Limits the rate of heartbeat frames on one interface with a token bucket. Heartbeats over the limit wait in a queue. */
 export class HeartbeatSendQueue {
   readonly #host: Pick<SpeakerLivenessMonitorCallbacks, "nowMs" | "send" | "countDrop">
   readonly #queues = { high: new Map<string, Queued>(), normal: new Map<string, Queued>() }

@@ -311,7 +311,7 @@ export class Layer2AddressOwnershipTracker {
       else {
         this.#set(ip, undefined)
         // True if the hand-over of the address (during a drain, for example) timed out before another node took the
-        // address.
+        // address. The other nodes probably still consider this node the owner.
         const isOrphaned = entry.successor === undefined && this.table.get(ip)?.role === "handing-over"
         if (isOrphaned && this.#entries.size === 0)
           // Force a failover: stop answering heartbeats, so that the other speakers declare this node down.
@@ -402,7 +402,7 @@ export class Layer2AddressOwnershipTracker {
     if (from === undefined || failure === undefined) return
     const { cause, reasons } = failure
     // Send an ARP or NDP request to the node that was declared down.
-    // A reply shows that the node is healthy and only its heartbeats are lost.
+    // A reply suggests that the node is healthy and only its heartbeats are lost.
     if (state === "covering" && cause !== "process-dead") host.resolve(ip, this.#detector.peers.get(from)?.mac)
     counts.takeovers = { ...counts.takeovers, [cause]: (counts.takeovers[cause] ?? 0) + 1 }
     host.report({ kind: "taken-over", ip, from, cause, reasons })

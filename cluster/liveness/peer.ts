@@ -42,9 +42,7 @@ export class RemoteSpeakerLivenessState {
   readonly name: string
   /** The peer's MAC. Undefined until one of its heartbeats has been seen. */
   mac: string | undefined
-  /**
-   * When the last heartbeat from this speaker arrived. It may have been a replayed frame, so it is no proof of life.
-   */
+  /** When the last heartbeat from this speaker arrived. It may have been a replayed frame, so it is no proof of life. */
   lastSeenMs = -Infinity
   /** When the peer's last hello (its discovery broadcast) arrived. */
   helloMs = -Infinity
@@ -62,7 +60,7 @@ export class RemoteSpeakerLivenessState {
   isFiltered = false
   /**
    * True once the speaker's gossip port has accepted a TCP connection.
-   * This rules out a firewall as the cause of later failures.
+   * Until then, failed TCP probes do not count against the speaker, because a firewall may block the port.
    */
   isPortOpen = false
   nextPortProbeMs = 0

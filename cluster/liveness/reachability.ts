@@ -25,9 +25,7 @@ export class ArpNdpReachabilityChecker {
   readonly #ownership: Layer2AddressOwnershipTracker
   #samples: Iterator<Ip, undefined> | undefined
   #nextSampleMs = 0
-  /**
-   * The speaker to which this node sends test ARP or NDP requests. Missing replies suggest that a switch drops them.
-   */
+  /** The speaker to which this node sends test ARP or NDP requests. Missing replies suggest that a switch drops them. */
   #subject:
     | {
         readonly name: string

@@ -48,9 +48,7 @@ export class SpeakerLivenessMonitor {
     this.#reachability = new ArpNdpReachabilityChecker(this.#context, this.#ownership)
   }
 
-  /**
-   * When the caller must next call `tick`, or Infinity if no timer is running. Any method call can change this time.
-   */
+  /** When the caller must next call `tick`, or Infinity if no timer is running. Any method call can change this time. */
   get dueMs(): number {
     return Math.min(this.#detector.dueMs, this.#ownership.dueMs, this.#conflicts.dueMs)
   }
@@ -80,7 +78,7 @@ export class SpeakerLivenessMonitor {
 
   /**
    * Applies new settings, gossip members and layer 2 election results.
-   * @param removed The addresses to delete. If given, `desired` is an incremental update.
+   * @param removed The addresses to delete. If given, `desired.addresses` lists only the changed addresses.
    */
   update(desired: SpeakerLivenessMonitorConfig, removed?: readonly Ip[], inherited?: IpFailoverState): void {
     const { self, mac, liveness, conflictPolicy, members, addresses } = desired

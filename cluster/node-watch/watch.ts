@@ -1,8 +1,6 @@
 import type { NodeNamesByHeartbeatState } from "../liveness/state.ts"
 
-/**
- * A speaker's schedule for the probes that check whether other nodes are alive. `actors/node-watch/` sends the probes.
- */
+/** A speaker's schedule for the probes that check whether other nodes are alive. `actors/node-watch/` sends the probes. */
 export interface NodeLivenessProbeSchedule {
   /** The other nodes, sorted by name. The list starts with the name that follows this node's, and wraps around. */
   readonly others: readonly string[]
@@ -59,9 +57,7 @@ export const nodeLivenessProbeTimeoutMs = 250
  * With three, two speakers can confirm a node failure while the third restarts.
  */
 const watchedNodes = 3
-/**
- * When a node stops answering, a speaker probes up to this many nodes. If many are silent, the network is partitioned.
- */
+/** When a node stops answering, a speaker probes up to this many nodes. If many are silent, the network is partitioned. */
 const maxProbed = 32
 /**
  * The minimum pause between rounds of liveness probes is this value times the number of monitored nodes.

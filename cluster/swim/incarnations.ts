@@ -47,8 +47,8 @@ export function updateGossipIncarnationTokenBucket(
 
 /**
  * Returns the highest incarnation number (the version of a node's gossip state) to accept for the node `memberName`.
- * @param isFromTrustedSource True if the number came over a TCP connection that this node opened. The
- *   limit is then higher.
+ * @param isFromTrustedSource True if this node opened a TCP connection to that member and got the number in the reply.
+ *   For this node's own number, a reply from any configured peer counts. The limit is then higher.
  */
 export function computeMaxAcceptedGossipIncarnation(
   ownNodeName: string,

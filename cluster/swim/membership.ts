@@ -259,9 +259,7 @@ export function rejoinGossipCluster(context: GossipStateMachineContext): void {
   broadcastOwnAliveGossipMessage(context)
 }
 
-/**
- * Adds a node to the gossip member list, at a random position in the ping order. Returns undefined if the list is full.
- */
+/** Adds a node to the gossip member list, at a random position in the ping order. Returns undefined if the list is full. */
 function admit(
   context: GossipStateMachineContext,
   { node: name, meta }: GossipMemberAliveMessage,

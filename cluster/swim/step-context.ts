@@ -153,9 +153,7 @@ export const gossipMemberStatesByWireCode = ["alive", "suspect", "dead", "left"]
 export const listGossipPushPullMemberEntries = (context: GossipStateMachineContext): GossipPushPullMemberEntry[] =>
   [...context.draft.nodes.values()].map(toPushPullNode)
 
-/**
- * A cache of gossip members in their wire format. An unchanged member keeps the same object, so `===` detects changes.
- */
+/** A cache of gossip members in their wire format. An unchanged member keeps the same object, so `===` detects changes. */
 const entries = new WeakMap<GossipMemberRecord, GossipPushPullMemberEntry>()
 function toPushPullNode(node: GossipMemberRecord): GossipPushPullMemberEntry {
   const { name, addr, port, meta, vsn, incarnation, state } = node

@@ -76,8 +76,8 @@ export function stepGossipStateMachine(
     case "reply":
       recordInboundGossipTraffic(context)
       onGossipTcpReplyOrFailure(context, event.exchange, event.message)
-      // This node has just refuted a peer's report of its failure.
-      // Broadcast the refutation now, before this node starts to announce addresses.
+      // The reply may list this node as dead, for example after a restart.
+      // If so, broadcast the refutation now, before this node starts to announce addresses.
       if (context.draft.incarnation > state.incarnation) sendBroadcasts(context)
       break
     case "no-reply":

@@ -8,7 +8,7 @@ const splitAfterMs = 3000
 
 /**
  * Detects a split brain: returns the other node that announces the same address as this node.
- * If there are several, returns the newest.
+ * If there are several, returns the newest. If this node has withdrawn the address, any other node counts.
  */
 export function findOtherNodeClaimingSameAddress({
   own,
@@ -25,6 +25,7 @@ const computeOverlapMs = (a: AnnouncingNodeRecordInRedis, b: AnnouncingNodeRecor
 /**
  * Returns true if node `a` began to announce an address later than node `b`.
  * In a split brain, the later node keeps the address.
+ * The epochs can be equal if Redis has lost its data. The lower node name then wins.
  */
 export const isNewerAnnouncingNodeRecord = (
   a: Pick<AnnouncingNodeRecordInRedis, "epoch" | "node">,

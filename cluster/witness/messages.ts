@@ -102,6 +102,7 @@ export interface SplitBrainDetectorStatusReport {
   /**
    * The addresses that both this node and another node announce.
    * Brief overlaps, as in a normal failover, are not listed.
+   * An address stays listed after this node withdraws it, as long as the other node announces it.
    */
   readonly conflicts: readonly SplitBrainAddressConflict[]
   readonly counts: SplitBrainDetectorCounters

@@ -170,9 +170,7 @@ function startExchange(state: SplitBrainDetectorState, context: Self): SplitBrai
   return { ...state, exchanges: number, inFlight: { exchange: number, requests }, isDirty: false }
 }
 
-/**
- * Handles the timer that is both the timeout of a pending Redis request and the delay before the next periodic request.
- */
+/** Handles the timer that is both the timeout of a pending Redis request and the delay before the next periodic request. */
 function onTimer(state: SplitBrainDetectorState, context: Self): SplitBrainDetectorState {
   if (state.inFlight === undefined) return startExchange(state, context)
   return onFailure(state, `no answer within ${exchangeTimeoutMs} ms`, context)

@@ -188,7 +188,7 @@ export const speakerFlags = defineCommandLineFlags([
     alias: "gratuitous-arp-interval",
     default: 0,
     env: "METALLB_GRATUITOUS_ARP_INTERVAL",
-    help: "Interval at which each address is announced again by gratuitous ARP or unsolicited NA. With 0, an address is announced only when the node starts to answer for it on an interface.",
+    help: "Interval at which each address is announced again by gratuitous ARP or unsolicited NA. With 0, addresses are not announced periodically.",
   },
   {
     name: "layer2-max-packets-per-second",

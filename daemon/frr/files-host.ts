@@ -31,9 +31,7 @@ export interface FrrSidecarOptions {
 
 /** The BGP backend that configures FRR in a sidecar container of the speaker's Pod. */
 export interface FrrSidecarClient extends FrrBackendApi {
-  /**
-   * Sets the user's raw FRR configuration (the `bgpextras` ConfigMap). `frr.conf` is not written before the first call.
-   */
+  /** Sets the user's raw FRR configuration (the `bgpextras` ConfigMap). `frr.conf` is not written before the first call. */
   readonly extras: (text: string) => void
   stop(): void
 }

@@ -14,9 +14,7 @@ interface Connection {
   activeRequests: number
 }
 
-/**
- * Limits the HTTP connections to one port, in total and per source address. At a limit, it closes an idle connection.
- */
+/** Limits the HTTP connections to one port, in total and per source address. At a limit, it closes an idle connection. */
 export class HttpConnectionLimiter {
   readonly #limits: HttpConnectionLimits
   readonly #onRefused: (reason: "connections" | "connections-of-source") => void

@@ -17,9 +17,7 @@ import { MapOptimizedForFrequentDeletes } from "./tombstone-map.ts"
 /** A request to assign addresses to a Service, or to release the Service's addresses. */
 export type IpAssignOrReleaseRequest = PoolAllocationRequest | { readonly kind: "release"; readonly key: ServiceKey }
 
-/**
- * A request to assign addresses from `pool` to a Service. On success, they replace the Service's previous addresses.
- */
+/** A request to assign addresses from `pool` to a Service. On success, they replace the Service's previous addresses. */
 export type PoolAllocationRequest = AddressAssignmentOptions & {
   readonly pool: string
   readonly terms: AddressSharingConstraints
@@ -120,9 +118,7 @@ export class IpAllocationTable {
     return this.#assignments.get(key)
   }
 
-  /**
-   * Tells each pool which addresses to avoid when it assigns an address to a Service. `changes` is keyed by pool name.
-   */
+  /** Tells each pool which addresses to avoid when it assigns an address to a Service. `changes` is keyed by pool name. */
   reserve(changes: ReadonlyMap<string, ReservationsByAddress>): void {
     for (const [pool, reservations] of changes) this.#allocators.get(pool)?.reserve(reservations)
   }

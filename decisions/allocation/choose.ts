@@ -161,6 +161,8 @@ function* chooseFromAnyPool(
   for (const tier of [pinned, open])
     for (const families of options)
       for (const { name: pool } of tier) {
+        // Do not retry a pool for one IP family if it offered last-resort addresses for both.
+        // `addFamily` would add the second address afterward anyway.
         if (!acceptable.includes(families) || offers.has(pool)) continue
         const response = yield { kind: "take", pool, terms, families, keep: [] }
         if (response.ok)

@@ -73,7 +73,7 @@ export function needsAddressAssignedConditionUpdate(
   // Checking a new address for conflicts takes only seconds, so do not report the check in the Service's status.
   if (wanted?.reason === refusalReason["probe-pending"]) return false
   const present = conditions?.[addressAssignedConditionType]
-  // Create the `AddressAssigned` condition only to report a problem.
+  // A missing `AddressAssigned` condition causes a write only if there is a problem to report.
   // Otherwise a migration from MetalLB would update every Service.
   if (present === undefined) return wanted !== undefined && (wanted.status !== "True" || isWaitingForFreeAddress)
   if (wanted === undefined) return true

@@ -30,9 +30,7 @@ import type { Ip } from "../../protocols/ip.ts"
 /** An in-memory model of the address pools that answers allocation requests synchronously. */
 type InMemoryPoolAllocator = Pick<IpAllocationTable, "pools" | "handle">
 
-/**
- * Chooses a Service's addresses synchronously, and records them in `table`, an in-memory model of the address pools.
- */
+/** Chooses a Service's addresses synchronously, and records them in `table`, an in-memory model of the address pools. */
 export function decideAllocation(
   service: ParsedService,
   table: InMemoryPoolAllocator,

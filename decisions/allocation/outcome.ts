@@ -30,7 +30,7 @@ export interface DesiredServiceAddresses {
   readonly ingress: readonly string[]
   /**
    * The name of the addresses' pool, or `a,b` if a dual-stack Service uses two pools. Absent if the Service gets no
-   * address, or if the controller leaves the Service unchanged.
+   * address, or if the IP families of its cluster IPs are unknown.
    */
   readonly pool?: string
   /** True if the Service must be requeued when another Service releases an address or port. */

@@ -16,7 +16,8 @@ import { getAddressSharingConstraints } from "./request.ts"
 
 /**
  * How long to remember a Service's old address after the Service moves out of a deleted pool.
- * If the pool is recreated in time, the Service can get that address back.
+ * If all pools are deleted one by one, Services briefly move to the remaining pools.
+ * Such a Service should get its original address back when the pools are recreated.
  */
 const replacementGraceMs = 60_000
 

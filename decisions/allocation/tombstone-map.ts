@@ -38,5 +38,5 @@ export class MapOptimizedForFrequentDeletes<K, V extends object | string | true>
   }
 }
 
-/** `MapOptimizedForFrequentDeletes` compacts itself only if it has more than this many slots. A deleted key occupies a slot until then. */
+/** The map compacts itself only if it has more than this many slots. A deleted key occupies a slot until then. */
 const minSlots = 64

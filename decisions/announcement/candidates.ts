@@ -43,9 +43,7 @@ export interface Layer2LeaderElectionInputs {
   readonly advertisements: readonly L2Advertisement[]
   /** The endpoints per node. Undefined unless `externalTrafficPolicy` is Local. */
   readonly local: LocalEndpointCounts | undefined
-  /**
-   * The number of Services that have an endpoint on each node. The layer 2 election prefers nodes with higher numbers.
-   */
+  /** With `externalTrafficPolicy: Local`, makes the election prefer nodes with endpoints for more of the Services. */
   readonly preferred: Pick<NodePreferencesForLayer2Election, "local">
   /** The node whose own IP address is also an address of the Service. No other node may announce the Service. */
   readonly owner: string | undefined

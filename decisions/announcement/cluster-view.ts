@@ -17,7 +17,7 @@ export interface ClusterStateSeenBySpeaker {
   readonly speakers: ReadonlySet<string> | "off" | "unknown"
   /** The nodes with a speaker, alive or not, according to gossip or the speaker Pods. If absent, any Node may have a speaker. */
   readonly speakerNodes?: ReadonlySet<string>
-  /** True if the gossip member list includes a MetalLB speaker. Troupe then elects nodes exactly as MetalLB does. */
+  /** True if the gossip member list includes a MetalLB speaker. Troupe then ranks nodes exactly as MetalLB does. */
   readonly mixedRing?: boolean
   /**
    * The network links that are down, by node name.

@@ -25,16 +25,12 @@ export interface RankedElectionCandidate {
 /** The criteria that Troupe adds to MetalLB's layer 2 election. They take precedence over MetalLB's own ranking of nodes. */
 export interface NodePreferencesForLayer2Election {
   readonly local?: LocalEndpointCounts
-  /**
-   * The nodes that claim to be announcing the address, each with its claim's sequence number. The newest claim wins.
-   */
+  /** The nodes that claim to be announcing the address, each with its claim's sequence number. The newest claim wins. */
   readonly claims?: ReadonlyMap<string, number>
   readonly spread?: readonly string[]
 }
 
-/**
- * Ranks the nodes that can announce an address, best first. The first node is the leader, which announces the address.
- */
+/** Ranks the nodes that can announce an address, best first. The first node is the leader, which announces the address. */
 export function rankElectionCandidates(
   nodes: Iterable<string>,
   ip: Ip,

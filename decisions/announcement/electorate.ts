@@ -49,7 +49,7 @@ export function selectLayer2LeaderCandidates(
   }
 }
 
-/** Returns true if a node is ineligible for a reason that only Troupe checks. MetalLB would still elect such a node. */
+/** Returns true if a node is drained or out of service. MetalLB would still elect such a node. */
 const isIgnoredByMetallb = (reason: ReasonNodeCannotBeLayer2Leader | undefined): reason is ReasonNodeCannotAnnounce =>
-  // MetalLB's speakers do not know that a node is drained or out of service.
+  // `leaving` does not count, because MetalLB notices a speaker's shutdown through gossip.
   reason === "drain-taint" || reason === "drain-command" || reason === "out-of-service"

@@ -27,11 +27,9 @@ export interface OwnPositionInLayer2FailoverOrder {
   readonly interfaces: "all" | readonly string[]
   /** The nodes that rank before this node in the election, best first. Nodes without a speaker are omitted. */
   readonly ahead: readonly string[]
-  /** True if this node ranks too low in the layer 2 election to be a standby for the address. */
+  /** True if this node ranks too low in the layer 2 election to be a standby. `ahead` may then be incomplete. */
   readonly isDistant?: true
-  /**
-   * Maps each node that outranks this node to the interfaces on which it may announce. No entry means all interfaces.
-   */
+  /** Maps each node that outranks this node to the interfaces on which it may announce. No entry means all interfaces. */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
   /**
    * The nodes that may wrongly believe that they outrank this node, because they missed a gossip update such as a

@@ -7,10 +7,7 @@ import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix
 import type { NodePreferencesForLayer2Election, RankedElectionCandidate } from "./election.ts"
 import type { IpToNodeAssignment } from "./spread.ts"
 
-/**
- * The data that speakers share by gossip for layer 2 elections, such as each node's subnets and the addresses that it
- * announces.
- */
+/** The data that speakers share by gossip for layer 2 elections, such as each node's subnets and `sticky` claims. */
 export type GossipDataForLayer2Election =
   | {
       readonly kind: "on"
@@ -22,7 +19,7 @@ export type GossipDataForLayer2Election =
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
       readonly spread: IpToNodeAssignment
     }
-  /** The speakers fall back to MetalLB's layer 2 election, for example because one node runs a MetalLB speaker. */
+  /** The speakers ignore the election policies, because a speaker does not support them or fast failover is off. */
   | { readonly kind: "off"; readonly reason: string }
 
 /** The subnets that a speaker publishes by gossip. `interface` is a hash of the interface name, from `hashInterfaceName`. */
@@ -143,10 +140,7 @@ export function checkServiceIpsAreInNodeSubnets(
   return outside === undefined ? undefined : { kind: "not-in-subnet", ip: outside, interfaces }
 }
 
-/**
- * Collects each node's subnets and announced addresses from the speakers' gossip metadata, for use in layer 2
- * elections.
- */
+/** Collects each node's subnets and `sticky` claims from the speakers' gossip metadata, for use in layer 2 elections. */
 export function buildGossipDataForLayer2Election(
   gossipMetadataByNode: ReadonlyMap<string, GossipNodeMeta>,
   ipPlacement: IpToNodeAssignment,

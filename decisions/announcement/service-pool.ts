@@ -5,9 +5,7 @@ import { prefixContains } from "../../protocols/prefix.ts"
 
 /** The pool of a Service. If the Service has addresses from pools `a` and `b`, this is a merged pool named `a,b`. */
 export interface AddressPoolOfService extends ValidatedAddressPool {
-  /**
-   * The only address to announce by layer 2. Set if the Service's other address is in a pool that does not use layer 2.
-   */
+  /** The only address to announce by layer 2. Set if the Service's other address is in a pool that does not use layer 2. */
   readonly layer2Ips?: readonly [Ip]
 }
 

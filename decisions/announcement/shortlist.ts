@@ -22,7 +22,7 @@ export interface Layer2LeaderAndStandbyShortlist {
   /** The sorted names of the nodes that the layer 2 election must consider, including this speaker's own node. */
   readonly nodes: readonly string[]
   /**
-   * The last standby node for the address. The election ignores nodes that rank below it.
+   * The last standby node for the address. The election ignores unlisted nodes that rank below it.
    * Absent if there are fewer standbys than the maximum.
    */
   readonly cutoff?: RankedElectionCandidate
@@ -50,6 +50,7 @@ export function buildLayer2LeaderAndStandbyShortlist(
   input: AnnouncementDecisionInput,
 ): Layer2LeaderAndStandbyShortlist | undefined {
   const { nodes, speakers, speakerNodes, nodeName, withoutDrainSupport } = input.view
+  // During a drain, speakers without drain support cannot always take over, so any node might win.
   if (nodes.size <= maxUnabridgedNodes || withoutDrainSupport !== undefined || speakers === "unknown") return undefined
   const context = buildContext(input)
   if (context === undefined) return { nodes: [] }

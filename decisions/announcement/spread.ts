@@ -1,9 +1,7 @@
 import type { Ip } from "../../protocols/ip.ts"
 import { computeLeaderElectionHash } from "./election.ts"
 
-/**
- * An address and the nodes that can announce it. This is the input for distributing addresses evenly over the nodes.
- */
+/** An address and the nodes that can announce it. This is the input for distributing addresses evenly over the nodes. */
 export interface IpAndNodesThatMayAnnounceIt {
   readonly ip: Ip
   /** The nodes that the configuration allows to announce the address, including dead ones, sorted by name. */
@@ -14,9 +12,7 @@ export interface IpAndNodesThatMayAnnounceIt {
 
 /** The assignment of addresses to nodes under the election policy `spread`, which balances the addresses per node. */
 export interface IpToNodeAssignment {
-  /**
-   * For each address, these nodes without duplicates: its node if all nodes are up, its current node, and its standby.
-   */
+  /** For each address, these nodes without duplicates: its node if all nodes are up, its current node, and its standby. */
   readonly orders: ReadonlyMap<Ip, readonly string[]>
   /** The number of addresses that the election policy `spread` currently assigns to each node. */
   readonly shares: ReadonlyMap<string, number>
@@ -33,6 +29,7 @@ type Loads = Map<string, number>
 /**
  * Distributes addresses evenly over the nodes that can announce them. If a node fails, only its own addresses move, and
  * they return when the node recovers.
+ * Among addresses with the same nodes, the counts of two nodes differ by at most one.
  * The result does not depend on the order of `entries`, so all speakers agree.
  */
 export function spreadAddressesOverNodes(entries: readonly IpAndNodesThatMayAnnounceIt[]): IpToNodeAssignment {

@@ -168,7 +168,7 @@ function explainReason(
       return last.refusal.kind === "none-available"
         ? explainNoPool(input, reasons)
         : explainRefusal(input, last.refusal)
-    // The remaining allocation outcomes are not failures, so they need no explanation.
+    // A failed allocation never ends with one of the remaining reasons, so they need no explanation.
     case "not-a-load-balancer":
     case "family-changed":
     case "kept":

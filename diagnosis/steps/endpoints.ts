@@ -50,8 +50,7 @@ export function checkEndpointConnectivity(
         ),
         ...checks,
       ]
-    // A node without ready endpoints does not count as a failure, because terminating endpoints may still serve
-    // traffic.
+    // A node without ready endpoints is not a failure, because terminating endpoints may still serve traffic.
     return checks.length > 0 ? checks : { node, result: "not-applicable", message: `${node} has no ready TCP endpoint` }
   })
 }

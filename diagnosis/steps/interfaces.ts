@@ -104,9 +104,7 @@ function explainUnusableInterface(
   }
 }
 
-/**
- * Builds the cause and fix for a node that should announce a Service but has none of the L2Advertisement's interfaces.
- */
+/** Builds the cause and fix for a node that should announce a Service but has none of the L2Advertisement's interfaces. */
 export const buildMissingInterfaceFinding = (
   { installNamespace }: ServiceDiagnosisInput,
   node: string,

@@ -80,11 +80,10 @@ function checkLayer2(
   const segments = Map.groupBy(resolutions, (attempt) => (hasSubnet ? "" : attempt.interface))
   const checks = [...segments].flatMap(([name, segment]) => {
     const answered = segment.filter(isAnswered)
-    // Collect the ARP or NDP requests that nodes on this network segment sent for the Service address without getting a
-    // reply.
+    // Collect the ARP or NDP requests for the Service address that got no reply on this network segment.
     const lost = segment.filter(
       // If some requests were answered, count an unanswered one only if its sender can resolve the announcing node's
-      // own IP.
+      // own IP. Otherwise, the sender's own link is at fault.
       (attempt) => !isAnswered(attempt) && (answered.length === 0 || attempt.forNodeAddress?.replies.length),
     )
     if (lost.length === 0)

@@ -163,8 +163,7 @@ function explainReversePathFilter(
   route: RouteToClientSubnet,
   source: string,
 ): Omit<DiagnosisFinding, "effect"> {
-  // The suggested `ip route replace` command must not change the default route, so show a placeholder in place of
-  // `0.0.0.0/0`.
+  // The suggested `ip route replace` command must not change the default route, so `0.0.0.0/0` becomes a placeholder.
   const prefix = route.prefix.endsWith("/0") ? "CLIENT-NETWORK" : route.prefix
   return {
     cause: "reverse-path-filter",

@@ -79,7 +79,7 @@ export function checkRoutesOnRouters(
     )
     if (rejected !== undefined) return buildFailedCheck({ address }, explainMissingRoute(input.service.key, rejected))
     // No probe succeeded, but no ICMP error reported a missing route either.
-    // Whether the router has a route is therefore unknown.
+    // Whether the router has a route is therefore unknown. `checkServicePortsReachable` reports the timeouts.
     return buildCannotBeTestedResult(
       { address },
       `The nodes cannot confirm that router ${peer} has a route to the Service.`,

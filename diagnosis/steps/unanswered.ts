@@ -111,10 +111,7 @@ function explainWrongSegment(
   }
 }
 
-/**
- * Explains unanswered ARP or NDP requests without probing the network, from the `reason` in the Service's status
- * condition.
- */
+/** Explains unanswered ARP or NDP requests without probing, from the `reason` of the Service's Reachable condition. */
 export function explainWhyServiceIsUnreachable(
   input: ServiceDiagnosisInput,
   leader: string,

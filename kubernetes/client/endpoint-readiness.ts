@@ -20,7 +20,7 @@ interface EndpointUpdate {
 
 /**
  * Marks the given Pods as ready or not ready in their EndpointSlices.
- * Kubernetes needs 15 to 20 s for this if kube-controller-manager ran on the failed node.
+ * Kubernetes needs 15 to 20 s for this if the leader of kube-controller-manager ran on the failed node.
  */
 export async function setEndpointReadiness(
   cluster: ApiServerClient,

@@ -142,7 +142,7 @@ export function createEventRecorder(cluster: ApiServerClient, time: ApiClientClo
       waiting--
       counts[(await write(work)) ? "written" : "lost"]++
     }
-    // The queue is empty, so mark it as idle. Do not `await` before this line, or a new Event could be left unsent.
+    // Mark the queue as idle. Do not `await` between the loop and this line, or a new Event could be left unsent.
     lane.sending = undefined
   }
 

@@ -196,8 +196,7 @@ export class LeaseLeaderElector {
   async #waitForRenewal(lost: AbortSignal): Promise<void> {
     const drained = new AbortController()
     void this.#draining?.then(() => drained.abort())
-    // Shutdown interrupts the wait for the next Lease renewal twice: when it begins, and when the leader's work has
-    // stopped.
+    // Shutdown interrupts the wait for a renewal twice: when shutdown begins, and when the leader's work has stopped.
     const early = this.#draining === undefined ? this.#stopping.signal : drained.signal
     await sleep(this.#time, this.#options.retryPeriodMs, AbortSignal.any([lost, early]))
   }
@@ -249,8 +248,8 @@ export class LeaseLeaderElector {
     }
     const { record, sinceMs } = current.value
     const isHeld = record.holder !== "" && this.#time.monotonicMs() < sinceMs + record.durationMs
-    // Do not take a Lease that another candidate holds. A renewal also fails if the Lease has changed hands and is free
-    // again.
+    // Do not take a Lease that another candidate holds.
+    // A renewal also fails if the Lease has changed hands and is free again.
     if (record.holder !== identity && (isHeld || isRenewal)) return { kind: "other", holder: record.holder }
     return this.#claim(current.value, signal)
   }

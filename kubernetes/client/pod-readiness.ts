@@ -48,7 +48,6 @@ export function createDeadNodePodReadinessUpdater(
     const listed = await cluster.request({ verb: "list", path: "/api/v1/pods", resource: "pods", query, signal })
     if (!listed.ok) return toReconcileResult(listed.error)
     const pods = getListItems(listed.value)
-    // List the Services, to find the Pods that are behind a load balancer.
     const known = [...getCachedServices().values()].map(({ service }) => service)
     const { urgent = [], others = [] } = Object.groupBy(pods, (pod) =>
       isBehindLoadBalancer(pod, known) ? "urgent" : "others",

@@ -127,8 +127,7 @@ export class Reflector<T> {
         on.connected()
         // Treat a CRD that is missing at startup as an empty list of objects.
         if (this.#listedMs === undefined) on.listed()
-        // The cached objects need no cleanup: when a CRD is deleted, the watch reports the deletion of each of its
-        // objects.
+        // The cache needs no cleanup: when a CRD is deleted, the watch reports the deletion of each of its objects.
         on.missing()
         this.#resourceVersion = undefined
         return this.#backOff()

@@ -56,8 +56,8 @@ export function planAnnouncementStatusWrites(
     own.find(({ status }) => matches(status, desired)) ?? own.find(({ status }) => mayBecome(status, desired))
   const keep = list === undefined ? undefined : best
   const isLayer2Announcer = kind === "layer2" && list !== undefined
-  // A node deletes its own unneeded status objects. The node that announces in layer 2 mode also deletes those of other
-  // nodes.
+  // A node deletes its own unneeded status objects.
+  // The node that announces in layer 2 mode also deletes those of other nodes.
   const surplus = objects.filter((object) => object !== keep && (isLayer2Announcer || object.node === nodeName))
   return {
     delete: surplus,

@@ -47,8 +47,8 @@ export interface SharedClusterWatchesOptions {
   /** Receives the text of the ConfigMap `bgpextras`, which holds raw FRR configuration. */
   readonly readExtras: ((text: string) => void) | undefined
   /**
-   * Called when a Service changes. `object` is undefined if the Service is deleted or this process does not write its
-   * status.
+   * Called when a Service changes.
+   * `object` is undefined if the Service is deleted or this process does not write its status.
    */
   readonly onServiceChange: (key: string, object: JsonObject | undefined) => void
   /** Receives each listed or watched IPAddressPool with its status, so that a wrong status can be corrected. */

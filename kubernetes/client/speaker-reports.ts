@@ -19,9 +19,7 @@ interface PerNodeCustomResourceWriter<Report> {
   forget(): void
 }
 
-/**
- * Creates a writer for a custom resource in which a speaker reports its state. The resource is named after the node.
- */
+/** Creates a writer for a custom resource in which a speaker reports its state. The resource is named after the node. */
 export function createPerNodeCustomResourceWriter<Report extends { readonly nodeName: string }>(
   collection: ApiResourceCollection,
   buildSpec: (report: Report, wallMs: number) => JsonObject,
@@ -54,8 +52,7 @@ export function createPerNodeCustomResourceWriter<Report extends { readonly node
         },
         signal,
       })
-    // Send an urgent write again without waiting for a slow response, because a write can hang while etcd elects a
-    // leader.
+    // Repeat an urgent write without waiting for a slow response, because a write can hang while etcd elects a leader.
     const response = await (isUrgent ? sendHedgedRequest(send, time, signal) : send(signal))
     if (response.ok) return { kind: "done", hasWritten: true }
     const { error } = response

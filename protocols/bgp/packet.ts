@@ -7,8 +7,12 @@ import { decodeUpdateBody, encodeUpdateBody, type ReceivedBgpUpdate, type BgpUpd
 import { concatBytes, encodeUint16, toDataView } from "./writer.ts"
 
 /*
- * Every BGP message starts with a 19-byte header (RFC 4271 §4.1): a marker of 16 bytes with all bits set, the message
- * length (2 bytes), and the message type (1 byte).
+ * Every BGP message starts with a 19-byte header (RFC 4271 §4.1):
+ *
+ *  0                                                          16      18     19
+ * +------------------------------------------------------------+-------+------+-- - -
+ * | marker, all ones                                           | length| type | body
+ * +------------------------------------------------------------+-------+------+-- - -
  */
 
 interface BgpKeepaliveMessage {

@@ -11,7 +11,7 @@ interface AddedAndRemovedPrefixes<Group extends PrefixesWithSameAttributes> {
 
 /**
  * Finds the added and removed BGP prefixes in linear time. Returns undefined if the new prefixes are not sorted, or if
- * two groups share their path attributes.
+ * two groups in one list share their path attributes.
  */
 export function diffPrefixesGroupedByPathAttributes<Group extends PrefixesWithSameAttributes>(
   before: readonly Group[],
@@ -32,7 +32,7 @@ export function diffPrefixesGroupedByPathAttributes<Group extends PrefixesWithSa
   return { added, removed }
 }
 
-/** Returns the prefixes that are new in `after`, or undefined if `after` is not sorted. */
+/** Returns the prefixes that are new in `after`, or undefined if `after` is not sorted. `before` must be sorted. */
 function diffSortedPrefixes(
   before: readonly string[],
   after: readonly string[],

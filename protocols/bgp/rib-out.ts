@@ -116,8 +116,7 @@ function diffFromBaseline(
   for (const prefix of change.removed) touch(prefix)
   for (const { prefixes } of change.added) {
     for (const prefix of prefixes) {
-      // If two route entries have the same prefix, fall back to comparing all routes, which merges their BGP
-      // communities.
+      // If two route entries have the same prefix, fall back to comparing all routes, which merges their communities.
       if (sent.has(prefix) && !change.removed.has(prefix)) return undefined
       touch(prefix)
     }
@@ -173,9 +172,7 @@ function diffAllRoutes(
 
 /** Marks a route that is not advertised to the peer. */
 interface Omission {
-  /**
-   * The reason why Troupe cannot advertise the route. Absent if the route is omitted on purpose (disabled IP family).
-   */
+  /** The reason why Troupe cannot advertise the route. Absent if the route is omitted on purpose (disabled IP family). */
   readonly reason?: string
 }
 

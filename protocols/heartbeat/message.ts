@@ -42,25 +42,20 @@ export interface SpeakerHeartbeatMessage {
   readonly mac: string
   /** The recipient's node name. Empty in `hello` and `suspect-node-alert` heartbeats, which are broadcast. */
   readonly to: string
-  /**
-   * A random ID of the speaker process that sent the ping. It lets a restarted speaker ignore replies to its old pings.
-   */
+  /** A random ID of the speaker process that sent the ping. It lets a restarted speaker ignore replies to its old pings. */
   readonly session: number
   /** The time at which the heartbeat was sent. A reply repeats the time and the session ID of the ping. */
   readonly sentMs: number
   /**
-   * The number of times that the sender has declared the recipient down. Wraps from 255 to 1. Always 0 except in
-   * replies.
-   * A change warns the recipient that its addresses may have been taken over.
+   * The number of times that the sender has declared the recipient down. Wraps from 255 to 1.
+   * Always 0 except in replies. A change warns the recipient that its addresses may have been taken over.
    */
   readonly downCount: number
   /** The nodes that the sender suspects are down. A reply only confirms suspects that the request listed. */
   readonly suspects: readonly UnresponsiveNodeAlert[]
   /** Service addresses, and whether the sender announces each one. A heartbeat ack lists the same addresses as its ping. */
   readonly addresses: readonly ServiceIpAnnouncementStatus[]
-  /**
-   * One of the Service IPs that the sender announces, so that the recipient can test whether ARP or NDP works for it.
-   */
+  /** In a reply, one of the Service IPs that the sender announces, so that the recipient can test it with ARP or NDP. */
   readonly sample: Ip | undefined
 }
 

@@ -43,9 +43,7 @@ export class MsgpackReader {
     return from
   }
 
-  /**
-   * Records a `truncated` error if fewer bytes remain than values are expected. Every value takes at least one byte.
-   */
+  /** Records a `truncated` error if fewer bytes remain than values are expected. Every value takes at least one byte. */
   #expect(values: number): void {
     const need = this.offset + values
     if (need > this.bytes.length) this.fail({ kind: "truncated", need, actual: this.bytes.length })

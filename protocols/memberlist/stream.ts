@@ -99,9 +99,7 @@ const errorReplies: Partial<Record<GossipStreamDecodeError["kind"], string>> = {
  * This limits the total bytes parsed to a multiple of its size.
  */
 const maxReparseFactor = 4 // Messages from normal senders are parsed at most twice.
-/**
- * The gossip decoder may always parse this many bytes before it rejects a TCP message for arriving in too many pieces.
- */
+/** The gossip decoder may always parse this many bytes before it rejects a TCP message for arriving in too many pieces. */
 const reparseAllowanceBytes = 64 << 10
 /** The room for the label and encryption headers, in bytes. It is added to the size limit of a gossip message over TCP. */
 const headerBytes = 1024
@@ -163,8 +161,8 @@ export class GossipStreamDecoder {
   #read(): Result<GossipTcpMessage, GossipStreamDecodeError> | undefined {
     if (this.#length < this.#need) return undefined
     this.#parsedBytes += this.#length - this.#progress.offset
-    // An incomplete message is parsed again when more data arrives. Reject a sender that wastes CPU time with tiny
-    // chunks.
+    // An incomplete message is parsed again when more data arrives.
+    // Reject a sender that wastes CPU time with tiny chunks.
     if (this.#parsedBytes > reparseAllowanceBytes + maxReparseFactor * this.#length)
       return err({ kind: "too-many-pieces" })
     const result = this.#decode(this.#buffer.subarray(0, this.#length))

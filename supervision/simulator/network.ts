@@ -17,9 +17,7 @@ export interface SimulatedHost {
   nextPort: number
   /** False after a power loss of the host. It stays true if only the process has died. */
   isPoweredOn: boolean
-  /**
-   * False while the simulated host is frozen like a suspended VM. Pausing only its process leaves the kernel running.
-   */
+  /** False while the simulated host is frozen like a suspended VM. Pausing only its process leaves the kernel running. */
   isKernelRunning: boolean
 }
 

@@ -39,17 +39,15 @@ export class SimulatedSwitch {
     return replyMac === undefined ? "forward" : { replyMac }
   }
 
-  /**
-   * Simulates proxy ARP and ARP suppression. Returns the MAC that the switch answers with, or undefined for no answer.
-   */
+  /** Simulates proxy ARP and ARP suppression. Returns the MAC that the switch answers with, or undefined for no answer. */
   findReplyMac(ip: string): string | undefined {
     const learned = this.options.answers === undefined ? undefined : this.#table.get(ip)
     return learned !== undefined && this.options.answers === "proxy" ? proxyMac : learned
   }
 
   /**
-   * Returns the MAC of the host that receives a packet. A packet sent to the switch's proxy ARP MAC goes to the owner
-   * of `ip`.
+   * Returns the MAC of the host that receives a packet.
+   * A packet sent to the switch's proxy ARP MAC goes to the MAC that the switch has learned for `ip`.
    */
   resolveDestination(ip: string, mac: string | undefined): string | undefined {
     return mac === proxyMac ? this.#table.get(ip) : mac

@@ -261,9 +261,7 @@ interface ServiceContext {
   readonly hasStatuses: boolean
   /** The BGP sessions that are down, as keys from `getSessionKey`. */
   readonly down: ReadonlySet<string>
-  /**
-   * A string that changes when the health of speakers or BGP sessions changes. It invalidates the cached Service data.
-   */
+  /** A string that changes when the health of speakers or BGP sessions changes. It invalidates the cached Service data. */
   readonly cacheKey: string
 }
 

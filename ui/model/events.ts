@@ -56,8 +56,7 @@ function toEvent(group: Group): DashboardTimelineEvent {
   const [first] = group
   const isSingle = group.length === 1
   return omitUndefined({
-    // Use the time of the last merged entry, so that clicking the event in the timeline shows the cluster after the
-    // event.
+    // Use the time of the last merged entry, so that a click in the timeline shows the cluster after the event.
     atMs: (group.at(-1) ?? first).atMs,
     severity:
       first.type === "taken-over" ? "warn" : good.has(first.type) ? "good" : bad.has(first.type) ? "bad" : "plain",

@@ -97,9 +97,7 @@ export function startDashboardUpdatePublisher(build: () => ClusterDashboardViewM
 interface Snapshot {
   readonly atMs: number
   readonly services: ReadonlyMap<string, ServiceDashboardViewModel>
-  /**
-   * The dashboard's data other than the Services, such as `nodes` and `pools`. Each part is resent only if it changes.
-   */
+  /** The dashboard's data other than the Services, such as `nodes` and `pools`. Each part is resent only if it changes. */
   readonly parts: ReadonlyMap<string, unknown>
 }
 

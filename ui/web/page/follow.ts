@@ -47,8 +47,8 @@ async function run(set: (change: (before: DashboardState) => DashboardState) => 
     } catch (thrown) {
       set((before) => ({ ...before, lost: describeDashboardApiError(thrown) }))
       if (thrown instanceof DashboardApiError && thrown.isFinal) return
-      // Forget the last known data version, because the server may have restarted. The next request then fetches all
-      // data.
+      // Forget the last known data version, because the server may have restarted.
+      // The next request then fetches all data.
       known = ""
       await new Promise((resolve) => setTimeout(resolve, retryMs))
     }

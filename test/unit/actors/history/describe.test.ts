@@ -3,7 +3,9 @@ import type { EventHistoryEntry } from "../../../../actors/history/entry.ts"
 import { eventHistoryActor, eventHistoryActorRef } from "../../../../actors/history/history.ts"
 import type { EventHistoryActorCommand, EventHistoryResultPage } from "../../../../actors/history/messages.ts"
 import { describeEventHistoryEntry } from "../../../../actors/history/describe.ts"
+import { buildLayer2HistoryEntry } from "../../../../actors/history/layer2.ts"
 import type { BgpSessionReport } from "../../../../actors/session/messages.ts"
+import type { Ip } from "../../../../protocols/ip.ts"
 import { poolNamed } from "../../../support/configuration.ts"
 import { plain, put, speaker } from "../../../support/speaker/harness.ts"
 
@@ -63,4 +65,11 @@ test("a speaker's events are described in order", async (t) => {
     "charlie withdraws 192.0.2.1 for default/web from BGP: the Service does not exist",
   ])
   await it.system.stop()
+})
+
+test("the interface of a layer 2 event is shown in parentheses", (t) => {
+  const mac = "02:00:00:00:00:01"
+  const event = { kind: "yielded", ip: "192.0.2.10" as Ip, to: "bravo", mac } as const
+  const entry = buildLayer2HistoryEntry({ kind: "layer2-event", atMs: 0, interface: "eth0", mac, event })
+  t.is(entry && describeEventHistoryEntry(entry, "alpha"), "alpha yields 192.0.2.10 to bravo (on interface eth0)")
 })
