@@ -45,7 +45,7 @@ export async function restoreServiceIpReservationsFromBackup(
   cluster: ApiServerClient,
   namespace: string,
   backup: IpReservationsByService,
-  /** The current time, in Unix milliseconds. The restored IP address reservations start at this time. */
+  /** The current time, in Unix milliseconds. The expiry of each restored address reservation counts from this time. */
   nowMs: number,
 ): Promise<readonly string[]> {
   const assigned = await listAssignments(cluster)
@@ -78,8 +78,7 @@ export async function restoreServiceIpReservationsFromBackup(
 function findConflicts(imported: IpReservationsByService, assigned: ReadonlyMap<ServiceKey, readonly Ip[]>) {
   // Map each address to the Service that currently has it, to detect conflicts with the backup that is being imported.
   const holders = new Map<Ip, ServiceKey>()
-  // Skip an address that the imported backup reserves for the Service that already has it.
-  // Such an address is not a conflict, because the backup may share it between several Services.
+  // Services can share an address. So an address is no conflict if the backup also lists it for its current Service.
   for (const [key, addresses] of assigned)
     for (const ip of addresses) if (!imported.get(key)?.addresses.includes(ip)) holders.set(ip, key)
   const conflicts = new Map<ServiceKey, string>()

@@ -26,24 +26,24 @@ export function buildOpenApiV2(
   }
 }
 
-/**
- * Encodes the OpenAPI v2 path entry of a kind as a protobuf NamedPathItem. The protobuf field numbers are:
- * NamedPathItem { 1: URL path, 2: PathItem }, PathItem { 8: PATCH Operation }, Operation { 8: parameters, 13: extensions }.
- * Each parameter is a ParametersItem { 1: Parameter { 2: NonBodyParameter { 3: QueryParameterSubSchema } } }.
- */
+/** Encodes the OpenAPI v2 path entry of a Kubernetes kind as a protobuf NamedPathItem message. */
 function encodePathItem(kind: ApiResourceDefinition): Buffer[] {
   const name = `/${getApiVersionPath(kind)}${kind.isNamespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}/{name}`
   // Declare that the PATCH operation accepts the query parameter `dryRun`.
+  // Field 8 of an Operation holds its parameters.
   const dryRun = encodeField(8, [
+    // This ParametersItem nests a Parameter (field 1), a NonBodyParameter (2) and a QueryParameterSubSchema (3).
     // Encode the parameter's location (protobuf field 2) and name (field 4) in a QueryParameterSubSchema message.
     encodeField(1, [encodeField(2, [encodeField(3, [encodeField(2, "query"), encodeField(4, "dryRun")])])]),
   ])
   const gvk = JSON.stringify({ group: kind.group, version: kind.version, kind: kind.kind })
+  // Field 13 of an Operation holds its vendor extensions.
   // A vendor extension is a protobuf NamedAny. Field 1 is the name. Field 2 is the value, whose own field 2 holds YAML text.
   const extension = encodeField(13, [
     encodeField(1, "x-kubernetes-group-version-kind"),
     encodeField(2, [encodeField(2, gvk)]),
   ])
+  // Field 1 is the URL path. Field 2 is the PathItem, whose field 8 is the PATCH Operation.
   return [encodeField(1, name), encodeField(2, [encodeField(8, [dryRun, extension])])]
 }
 

@@ -8,7 +8,7 @@
 import { setTimeout } from "node:timers/promises"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
 import {
-  redirectHostToApiServerReplica,
+  routeKubernetesApiTrafficToReplica,
   runShellOnHost,
   debianPackagesForHaControlPlane,
 } from "../dev-cluster/stacked.ts"
@@ -40,7 +40,7 @@ async function prepare(cluster: DevCluster, role: string) {
   const survivors = layout.nodes.filter((node) => node !== victim)
   if (victim === undefined || survivors[0] === undefined) throw new Error("no controller leads")
   const unpins = await Promise.all(survivors.map((node) => pinApiServer(node, role === "api-server" ? victim : node)))
-  await redirectHostToApiServerReplica(layout, layout.controlPlane, survivors[0])
+  await routeKubernetesApiTrafficToReplica(layout, layout.controlPlane, survivors[0])
   if (!fits("etcd", victim)) await moveEtcdLeader(cluster, role === "etcd" ? victim : survivors[0])
   if (!fits("manager", victim)) await moveManagerAway(cluster, role === "manager" ? survivors : [victim])
   return { victim, survivors, unpins }

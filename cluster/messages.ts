@@ -52,8 +52,8 @@ export interface GossipMemberPingResult {
 /** The gossip secrets in use during a key rotation, as raw bytes. Each of them can decrypt incoming messages. */
 export interface GossipKeyring {
   /**
-   * The secrets that may encrypt outgoing gossip messages. The first is the default. Any other secret is used only for messages
-   * to a member that encrypts with that secret.
+   * The secrets for encrypting outgoing gossip. The first is the default.
+   * If a member uses another secret from this list, messages to that member use it too.
    */
   readonly active: readonly Uint8Array[]
   /** Old gossip secrets that still decrypt incoming messages, but never encrypt outgoing ones. */

@@ -5,13 +5,13 @@ import { getAddressLengthInBits, parsePrefix, toEnclosingPrefix } from "../proto
 
 /** The type code of each section of a node's gossip metadata. */
 const types = {
-  /** Whether the node is drained, and whether its layer 2 failure detection is turned off. */
+  /** The type code of the metadata section with two flags: "drained" and "layer 2 failure detection is off". */
   flags: 1,
-  /** The subnets of the node's interfaces. */
+  /** The type code of the metadata section that lists the subnets of the node's interfaces. */
   subnets: 3,
-  /** The Service addresses that the node wants to keep announcing. */
+  /** The type code of the metadata section that lists the node's `sticky` Service addresses (no failback). */
   claims: 4,
-  /** The node's interfaces that are down, and the subnets that are unreachable as a result. */
+  /** The type code of the metadata section that lists the node's failed interfaces and unreachable subnets. */
   downLinks: 5,
 } as const
 const flags = { drained: 1, isLivenessOff: 2 } as const
@@ -20,8 +20,8 @@ const headBytes = 3
 /** The size limit of the subnet list in a node's gossip metadata. It leaves room for the node's Service addresses. */
 const maxSubnetBytes = 180
 /**
- * The maximum number of failed interfaces and unreachable subnets in a node's gossip metadata.
- * Missed heartbeats reveal the unlisted ones.
+ * Limits how many failed interfaces and unreachable subnets a node lists in its gossip metadata.
+ * Peers still notice an unlisted link failure, because heartbeats on that link stop.
  */
 const maxDown = { interfaces: 16, subnets: 8 } as const
 const ipv6From = 64
@@ -41,8 +41,8 @@ function encodeNodeMetaSections(
   if (downLinks !== undefined) {
     const tags = downLinks.interfaces.slice(0, maxDown.interfaces)
     const prefixes = downLinks.subnets.slice(0, maxDown.subnets).flatMap((subnet) => encodeSubnet(subnet) ?? [])
-    // Encode the interfaces that are down (a count, then two-byte name hashes), followed by the unreachable subnets.
-    // The constant 1 marks the subnet list as complete.
+    // Write the number of failed interfaces, a two-byte hash of each name, and then the unreachable subnets.
+    // A subnet list starts with a flag byte, where 1 means "not truncated".
     add(types.downLinks, [tags.length, ...tags.flatMap((tag) => [tag >> 8, tag & 255]), 1, ...prefixes])
   }
   if (subnets !== undefined) {
@@ -143,10 +143,7 @@ function decodeSubnets(bytes: Uint8Array): GossipNodeMeta["subnets"] {
   return { list, complete: complete === 1 }
 }
 
-/**
- * The size of the header before each group of Service addresses in gossip metadata: a 2-byte sequence number and a
- * 1-byte count.
- */
+/** Gossip metadata lists Service addresses in groups. This is the size of a group's header. */
 const claimsHeadBytes = 3
 const tagBytes = 3
 const maxGroupSize = 255
@@ -159,13 +156,14 @@ function encodeStickyAddressClaims(claims: readonly IpProtectedFromFailback[], b
   const groups: { readonly epoch: number; readonly tags: number[] }[] = []
   let remainingBytes = budgetBytes
   for (const { address, epoch } of claims) {
-    // To save space, addresses with the same sequence number share one header.
+    // Each address has a sequence number (`epoch`). Group the addresses by that number, to avoid repeating it.
     const group = groups.find((candidate) => candidate.epoch === epoch && candidate.tags.length < maxGroupSize)
     remainingBytes -= tagBytes + (group === undefined ? claimsHeadBytes : 0)
     if (remainingBytes < 0) break
     if (group === undefined) groups.push({ epoch, tags: [address] })
     else group.tags.push(address)
   }
+  // Write each group of addresses as a 2-byte sequence number, a 1-byte count and a 3-byte hash per address.
   return groups.flatMap(({ epoch, tags }) => [
     epoch >> 8,
     epoch & 255,
@@ -204,8 +202,8 @@ export interface GossipNodeMeta {
   /** The subnets of the interfaces that can announce. Absent until they are known. */
   readonly subnets?: NodeInterfaceSubnets
   /**
-   * The Service addresses that the node wants to keep announcing.
-   * If this field is absent, the node's previous list is still valid.
+   * The Service addresses that should stay on this node when a preferred node returns (no failback).
+   * If absent, receivers keep the list that the node last sent.
    */
   readonly claims?: readonly IpProtectedFromFailback[]
   /** True if the node is drained: it hands over its addresses and takes none over. */

@@ -8,8 +8,8 @@ export class GossipEncryptionKeysByPeer {
   #keys: readonly Uint8Array[]
   readonly #byAddress = new Map<string, Uint8Array>()
   /**
-   * Encrypts gossip to peers that have not sent a message yet.
-   * A key rotation does not change it at once, because some nodes may lack the new key.
+   * The encryption key for peers that have not sent any gossip yet.
+   * A key rotation does not replace this key at once, because some nodes may lack the new one.
    */
   #defaultKey: Uint8Array | undefined
 
@@ -32,8 +32,8 @@ export class GossipEncryptionKeysByPeer {
    */
   record(address: string, key: Uint8Array): void {
     if (!this.#keys.includes(key)) return
-    // Once any peer uses the gossip key of MetalLB v0.16 (index 1), make that key the default.
-    // Older versions derive a different key.
+    // `#keys[1]` is the gossip key in the format of MetalLB v0.16 and later.
+    // Once any peer uses that key, also use it for peers whose key is unknown.
     if (key === this.#keys[1]) this.#defaultKey = key
     if (this.#byAddress.get(address) === key) return
     if (this.#byAddress.size >= maxGossipMembers) this.#byAddress.clear()

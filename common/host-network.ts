@@ -82,7 +82,10 @@ export interface PacketSocketFilter {
     | "heartbeat"
     /** Single-hop BFD control and echo packets over IPv4. */
     | "bfd"
-    /** The traffic of diagnostic TCP probes: TCP on the ports 61440 to 61503, and ICMP errors. */
+    /**
+     * Makes the packet socket receive the replies to Troupe's diagnostic TCP connection attempts.
+     * It selects ICMP errors and TCP on the probes' ports (61440 to 61503).
+     */
     | "connection"
     | "connection-ipv6"
   /** The receive mode that the interface is put into while the socket is open. */

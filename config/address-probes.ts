@@ -3,10 +3,11 @@ import type { ConfigMapData } from "./config-map-store.ts"
 
 /**
  * The name of the ConfigMap through which the controller asks speakers whether an address is already in use.
+ * It has three kinds of keys:
  *
- *     request:   ID ADDRESS NODE…               written by the controller
- *     result-N:  ID free|off-link|failed|MAC    written by the speaker of the Nth node, counted from 0
- *     conflicts: ADDRESS=MAC…                   written by the controller, for `explain`, `plan` and `diagnose`
+ *     "request: ID ADDRESS NODE…"              is the controller's question.
+ *     "result-N: ID free|off-link|failed|MAC"  is the answer of the Nth listed node, counted from 0.
+ *     "conflicts: ADDRESS=MAC…"                is the controller's list of used addresses, which the CLI reads.
  */
 export const addressConflictProbeConfigMapName = "troupe-address-probes"
 

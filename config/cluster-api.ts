@@ -235,7 +235,7 @@ export interface UnresponsiveNodesReport {
   readonly answered: readonly string[]
   /**
    * The creation time of this report, in Unix milliseconds.
-   * If the report is sent late, the nodes' silence durations are increased by the delay.
+   * The code that writes the report to the API server adds the report's age to each duration in it.
    */
   readonly wallMs: number
 }

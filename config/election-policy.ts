@@ -19,7 +19,7 @@ export type Layer2ElectionPolicy =
 const electionPolicies: readonly Layer2ElectionPolicy[] = ["spread", "sticky", "subnet-aware"]
 
 /** Parses the annotation `election-policy` into a sorted list of distinct policies. Undefined if it is absent or invalid. */
-export function readLayer2ElectionPolicies(
+export function parseElectionPolicyAnnotation(
   annotations: Readonly<Record<string, string>>,
   addError: ValidationErrorCallback,
 ): readonly Layer2ElectionPolicy[] | undefined {

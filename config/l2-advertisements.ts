@@ -6,7 +6,7 @@ import {
   selectAdvertisementNodes,
   selectAdvertisementPools,
 } from "./advertisements.ts"
-import { readLayer2ElectionPolicies } from "./election-policy.ts"
+import { parseElectionPolicyAnnotation } from "./election-policy.ts"
 import type { L2AdvertisementSpec, ParsedNode, ParsedCustomResource } from "./objects.ts"
 import {
   type ValidationErrorCallback,
@@ -80,7 +80,7 @@ function readAdvertisement(
       nodes.filter((node) => eligible.has(node.name)),
       addError,
     ),
-    election: readLayer2ElectionPolicies(annotations, addError),
+    election: parseElectionPolicyAnnotation(annotations, addError),
   })
 }
 
@@ -109,7 +109,7 @@ function readScores(
 
 /** Returns true if two L2Advertisements differ only by name, so that one of them can be ignored. */
 function isEquivalent(a: L2Advertisement, b: L2Advertisement): boolean {
-  // An L2Advertisement with preferred nodes is never redundant, because the weights of all L2Advertisements add up.
+  // A node's election weight is a sum over all L2Advertisements. So a duplicate that sets weights still matters.
   if (a.scores.size > 0 || b.scores.size > 0 || a.election?.join() !== b.election?.join()) return false
   return (
     a.nodes.symmetricDifference(b.nodes).size === 0 &&

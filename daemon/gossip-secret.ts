@@ -82,7 +82,8 @@ export function loadGossipSecret(
     let isSameSecret = false
     function update(): void {
       const [watched] = informer.values.values()
-      // `--ml-secret-name` may name an unrelated Secret. Trust that Secret only once it has held this node's gossip key.
+      // The watched Secret (`--ml-secret-name`) may not be the one that is mounted in this Pod.
+      // Treat them as the same once the watched Secret contains this node's gossip key.
       isSameSecret ||= watched !== undefined && rotation.isTarget(watched)
       // Take the gossip key from the Secret watch if possible, because kubelet updates the mounted file much later.
       const key = isSameSecret ? ok(watched) : readMounted(file)

@@ -62,7 +62,8 @@ export class EventHistoryFileWriter implements EventHistoryFileStore {
       const handle = await fs.open(file)
       try {
         const { size } = await handle.stat()
-        // Read up to eight times the size limit of a history file. Its initial snapshot of all Services can exceed it.
+        // A history file starts with a snapshot of all Services, which can exceed the file's size limit.
+        // So read up to eight times that limit.
         const length = Math.min(size, 8 * this.#maxBytes, maxReadBytes)
         const { buffer, bytesRead } = await handle.read(Buffer.alloc(length), 0, length, size - length)
         return buffer.toString("utf8", 0, bytesRead)

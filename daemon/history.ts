@@ -152,7 +152,7 @@ function parseQuery(
   if (!(waitSeconds >= 0 && waitSeconds <= maxWaitSeconds)) return `wait must be 0 to ${maxWaitSeconds} seconds`
   const subjects = query.getAll("subject")
   return omitUndefined({
-    // A query about this node (`self`) needs no filter, because the whole event history concerns this node.
+    // `subjects` filters the event history. All events concern this node, so asking for this node clears the filter.
     subjects: subjects.includes(self) ? [] : subjects,
     facts: query.get("facts") === "true",
     waitMs: waitSeconds * 1000,

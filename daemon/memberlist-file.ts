@@ -47,7 +47,8 @@ export function parseMemberlistSettings(text: string): Result<GossipProtocolSett
   const settings: Record<string, number | boolean> = { ...resolveGossipProtocolSettings("lan") }
   for (const [key, { field, kind }] of Object.entries(keys)) {
     const value = byName.get(key.toLowerCase())
-    // Every key is required, because MetalLB would read a missing number as 0, which can disable gossip.
+    // This file is MetalLB's memberlist configuration. MetalLB reads a missing number as 0, which can disable gossip.
+    // So require every setting.
     if (value === undefined) return err(`${key} is missing`)
     const read = readers[kind](value)
     if (read === undefined) return err(`${key} is ${JSON.stringify(value)}: ${typeErrors[kind]}`)

@@ -7,8 +7,8 @@ export interface DeadNodeEvidence {
   /** The speakers' current reports of responsive and unresponsive nodes, by the name of the reporting node. */
   readonly reports: ReadonlyMap<string, NodeLivenessProbeSummary>
   /**
-   * The speakers that were slow to report the node as unresponsive.
-   * The node may have recovered since, so their reports count only when repeated.
+   * The speakers whose report that the node is unresponsive came late and may be outdated.
+   * They must report again before they count.
    */
   readonly late: ReadonlySet<string>
   readonly nodes: ReadonlyMap<string, KubernetesNodeStatus>

@@ -7,8 +7,8 @@ export interface ServiceConditionDefinition {
   readonly type: string
   readonly reasons: readonly ServiceProblemReason[]
   /**
-   * More specific causes of the problem. If speakers also report one of these, the Service condition shows that cause.
-   * A cause alone does not set the condition.
+   * Reasons that add detail, such as `RepliesLost`.
+   * They replace a general reason in the Service condition, but never trigger the condition.
    */
   readonly detailedReasons?: readonly ServiceProblemReason[]
   /** The `status` value that means that the Service has a problem, such as `False` for the condition `Reachable`. */
@@ -51,8 +51,8 @@ export const serviceReachableCondition: ServiceConditionDefinition = {
 /** A problem with a Service, as reported by one speaker. */
 export interface ServiceProblemReportedBySpeaker extends Pick<DetectedServiceProblem, "reason" | "message" | "nodes"> {
   /**
-   * True if this report was made after the controller started.
-   * Older reports may come from deleted nodes, so they cannot raise a Service condition.
+   * True if the speaker reported the problem after the controller started.
+   * Only such reports can set a Service condition to a problem state.
    */
   readonly isFresh: boolean
 }
@@ -75,6 +75,7 @@ export function decideServiceCondition(
   // Speakers may word the same problem differently. To avoid needless updates, leave the condition unchanged as long as any
   // speaker still reports its current message.
   if (isCurrent && claims.some(({ message }) => message === currentCondition.message)) return undefined
+  // Ignore reports from before the controller started, because they may come from deleted nodes.
   const claim = claims.find(({ isFresh }) => isFresh)
   return claim && { status, reason: claim.reason, message: claim.message }
 }

@@ -45,11 +45,11 @@ export function toNodeFencingRbacHelmTemplate(manifestsYaml: string): string {
     label(document)
     if (document.hasIn(["spec", "policyName"]))
       document.setIn(["spec", "policyName"], document.getIn(["metadata", "name"]))
-    // Install the admission policy wherever the cluster supports it.
-    // Install the RBAC rules only with `--dead-node-endpoints=fence`.
+    // The admission policy restricts each speaker to its own node's reports.
+    // Install it on any cluster that supports it.
     const condition = String(document.get("kind")).startsWith("ValidatingAdmissionPolicy")
       ? '.Capabilities.APIVersions.Has "admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy"'
-      : 'eq .Values.controller.deadNodes "fence"'
+      : 'eq .Values.controller.deadNodes "fence"' // Grant the RBAC rules only if dead nodes' endpoints are removed.
     return wrapInCondition(condition, print(document))
   })
   return `${header}${wrapInCondition(".Values.rbac.create", texts.join(""))}`

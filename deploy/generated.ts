@@ -13,7 +13,7 @@ import {
 import pkg from "../package.json" with { type: "json" }
 import { placeholderImageRepository } from "./image/repository.ts"
 import { renderHelmValuesDocsPage } from "./values-page.ts"
-import { buildHelmValueKeyTree, buildHelmValuesSchema } from "./values-schema.ts"
+import { extractAllowedHelmKeysFromSchema, buildHelmValuesSchema } from "./values-schema.ts"
 import { renderMetricsDocsPage } from "./metrics-page.ts"
 
 /** Returns the text of every generated file, by its path relative to `deploy/`. */
@@ -31,7 +31,7 @@ export function generateManifestsAndChartFiles(): ReadonlyMap<string, string> {
   files.set("chart/Chart.yaml", renderChartYaml())
   const schema = buildHelmValuesSchema(readSource("chart/values.yaml"))
   files.set("chart/values.schema.json", `${JSON.stringify(schema, null, 2)}\n`)
-  files.set("chart/files/known-keys.json", `${JSON.stringify(buildHelmValueKeyTree(schema), null, 2)}\n`)
+  files.set("chart/files/known-keys.json", `${JSON.stringify(extractAllowedHelmKeysFromSchema(schema), null, 2)}\n`)
   files.set("../docs/metrics.md", renderMetricsDocsPage())
   files.set("../docs/values.md", renderHelmValuesDocsPage(readSource("chart/values.yaml")))
   files.set("chart/templates/roles.yaml", toRbacHelmTemplate(readSource("rbac.yaml")))

@@ -26,10 +26,13 @@ export function buildHelmValuesSchema(valuesYaml: string): Schema {
  * Lists the valid Helm value keys, as in `{ image: { tag: true } }`.
  * The chart needs this list because templates cannot read the schema.
  */
-export function buildHelmValueKeyTree({ properties }: Schema): unknown {
+export function extractAllowedHelmKeysFromSchema({ properties }: Schema): unknown {
   if (properties === undefined) return true
   return Object.fromEntries(
-    Object.entries(properties as Record<string, Schema>).map(([key, inner]) => [key, buildHelmValueKeyTree(inner)]),
+    Object.entries(properties as Record<string, Schema>).map(([key, inner]) => [
+      key,
+      extractAllowedHelmKeysFromSchema(inner),
+    ]),
   )
 }
 

@@ -11,15 +11,15 @@ import { type ClusterAdminClient, createClusterAdminClient, didCommandSucceed } 
 import { kubeProxyRoleBinding, startControlPlane } from "./control-plane.ts"
 import { startTcpProxyIntoNetworkNamespace } from "./proxy.ts"
 import { writeImageArchives } from "./images.ts"
-import { type DevClusterLayout, createDevClusterLayout, type DevClusterNode } from "./layout.ts"
+import { type DevClusterTopology, createDevClusterTopology, type DevClusterNode } from "./layout.ts"
 import { buildClusterNetwork } from "./network.ts"
 import { prepareDevClusterNodeBootCommand, removeNodeCgroups } from "./node.ts"
 import { findFirstChildPid } from "./process.ts"
-import { resetHostNetworkState, redirectHostToApiServerReplica } from "./stacked.ts"
+import { resetHostNetworkState, routeKubernetesApiTrafficToReplica } from "./stacked.ts"
 
 /** A running Kubernetes cluster, with a client host and a router. */
 export interface DevCluster extends ClusterAdminClient {
-  readonly layout: DevClusterLayout
+  readonly layout: DevClusterTopology
   /** The path of the administrator's kubeconfig. It works from outside the cluster's network namespaces. */
   readonly kubeconfig: string
   readonly processes: ProcessSupervisor
@@ -59,7 +59,7 @@ export async function startDevCluster(options: DevClusterOptions = {}): Promise<
   const awaitUnlessStopped = <T>(work: Promise<T>): Promise<T> => awaitUnlessAborted(options.stopped, work)
   if (!areDevClusterBinariesBuilt()) onProgress("building Kubernetes (first run only, about ten minutes) …")
   const programs = path.dirname(await awaitUnlessStopped(getDevClusterBinaryPath("kubelet")))
-  const layout = createDevClusterLayout(name, nodes)
+  const layout = createDevClusterTopology(name, nodes)
   await acquireTestLabLock(layout)
   const undo: (() => Promise<void> | void)[] = [
     async () => {
@@ -137,7 +137,7 @@ export async function startDevCluster(options: DevClusterOptions = {}): Promise<
         const survivor = layout.nodes.find(({ name }) => processes.isRunning(`${name}-kube-apiserver`))
         if (survivor === undefined) return
         for (const client of [layout.controlPlane, ...layout.nodes.slice(3)])
-          await redirectHostToApiServerReplica(layout, client, survivor)
+          await routeKubernetesApiTrafficToReplica(layout, client, survivor)
       },
       async powerOn(host) {
         const bootedMs = Date.now()

@@ -9,12 +9,12 @@ import {
   writeKubeconfig,
 } from "./programs/api-server.ts"
 import { getDevClusterBinaryPath } from "./programs/build.ts"
-import type { DevClusterLayout, DevClusterNode } from "./layout.ts"
+import type { DevClusterTopology, DevClusterNode } from "./layout.ts"
 import { wrapCommandToDieWithParent } from "./process.ts"
 import {
   apiServerPort,
   buildEtcdArguments,
-  redirectHostToApiServerReplica,
+  routeKubernetesApiTrafficToReplica,
   writeSharedApiServerCertificate,
 } from "./stacked.ts"
 
@@ -42,7 +42,7 @@ export interface KubernetesControlPlane {
  * Programs outside the cluster's network namespaces reach the API server at `localPort`.
  */
 export async function startControlPlane(
-  cluster: DevClusterLayout,
+  cluster: DevClusterTopology,
   processes: ProcessSupervisor,
   localPort: number,
   isReplicatedOnNodes: boolean,
@@ -67,7 +67,7 @@ export async function startControlPlane(
   if (isReplicatedOnNodes) {
     await writeSharedApiServerCertificate(`${directory}/certificates`, [cluster.controlPlane, ...hosts])
     for (const [i, host] of [...cluster.nodes, cluster.controlPlane].entries())
-      await redirectHostToApiServerReplica(cluster, host, hosts[i % hosts.length] ?? host)
+      await routeKubernetesApiTrafficToReplica(cluster, host, hosts[i % hosts.length] ?? host)
   }
 
   const binaries = path.dirname(await getDevClusterBinaryPath("kube-apiserver"))

@@ -1,7 +1,7 @@
 import { type TestLabHost, listTestLabHosts, type TestLabTopology, createTestLabTopology } from "../lab/layout.ts"
 
 /** The hosts and addresses of the development cluster. Adds a control plane host and Pod CIDRs to the virtual test network. */
-export interface DevClusterLayout extends TestLabTopology {
+export interface DevClusterTopology extends TestLabTopology {
   readonly controlPlane: TestLabHost
   readonly nodes: readonly DevClusterNode[]
 }
@@ -10,7 +10,7 @@ export interface DevClusterNode extends TestLabHost {
   readonly podCidrs: { readonly ipv4: string; readonly ipv6: string }
 }
 
-export function createDevClusterLayout(name: string, nodes: number): DevClusterLayout {
+export function createDevClusterTopology(name: string, nodes: number): DevClusterTopology {
   const lab = createTestLabTopology(name, nodes)
   return {
     ...lab,
@@ -27,7 +27,7 @@ export function createDevClusterLayout(name: string, nodes: number): DevClusterL
   }
 }
 
-export const listClusterHosts = (cluster: DevClusterLayout): readonly TestLabHost[] => [
+export const listClusterHosts = (cluster: DevClusterTopology): readonly TestLabHost[] => [
   ...listTestLabHosts(cluster),
   cluster.controlPlane,
 ]

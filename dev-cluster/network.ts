@@ -1,9 +1,9 @@
 import { connectTestLabHosts, setSysctls } from "../lab/network.ts"
 import { runIpCommandsInNamespace } from "../lab/run.ts"
-import { type DevClusterLayout, listClusterHosts } from "./layout.ts"
+import { type DevClusterTopology, listClusterHosts } from "./layout.ts"
 
 /** Builds the lab's network, and adds routes to each node's Pod CIDRs as a CNI plugin would. */
-export async function buildClusterNetwork(cluster: DevClusterLayout): Promise<void> {
+export async function buildClusterNetwork(cluster: DevClusterTopology): Promise<void> {
   await connectTestLabHosts(cluster, listClusterHosts(cluster))
   for (const host of [cluster.controlPlane, ...cluster.nodes]) {
     const others = cluster.nodes.filter((node) => node !== host)

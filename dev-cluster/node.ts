@@ -2,17 +2,17 @@ import fs from "node:fs"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
 import type { SupervisedProgram } from "../lab/processes.ts"
-import type { DevClusterLayout, DevClusterNode } from "./layout.ts"
+import type { DevClusterTopology, DevClusterNode } from "./layout.ts"
 import { wrapCommandToDieWithParent } from "./process.ts"
 
 const script = fileURLToPath(new URL("./node/node.sh", import.meta.url))
 
 /** Returns the name of a node's cgroup. */
-export const getNodeCgroupPath = (cluster: DevClusterLayout, node: string): string => `troupe-${cluster.name}-${node}`
+export const getNodeCgroupPath = (cluster: DevClusterTopology, node: string): string => `troupe-${cluster.name}-${node}`
 
 /** Writes the CNI configuration of a dev cluster node, and returns the command that boots the node. */
 export function prepareDevClusterNodeBootCommand(
-  cluster: DevClusterLayout,
+  cluster: DevClusterTopology,
   host: DevClusterNode,
   binariesDirectory: string,
   imageDirectory: string,
@@ -30,7 +30,7 @@ export function prepareDevClusterNodeBootCommand(
     IMAGES: imageDirectory,
   }
   const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`)
-  // Killing this command's process kills the whole node.
+  // The returned command boots the dev cluster node. To stop everything on that node, kill the command's process.
   return { name: host.name, ...wrapCommandToDieWithParent("env", [...variables, script]) }
 }
 
@@ -56,7 +56,7 @@ const buildCniConfig = ({ podCidrs }: DevClusterNode) => ({
 })
 
 /** Removes the cgroups of all nodes, also of a cluster that was killed. They must be empty of processes. */
-export function removeNodeCgroups(cluster: DevClusterLayout): void {
+export function removeNodeCgroups(cluster: DevClusterTopology): void {
   const prefix = getNodeCgroupPath(cluster, "node-")
   const search = (directory: string, isNodeCgroup: boolean): void => {
     try {

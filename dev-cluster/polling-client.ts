@@ -34,8 +34,8 @@ const timeoutMs = 2_000
 const retriedErrors = [
   // The address moved to another node, which does not know the open connection. Browsers also retry in this case.
   "ECONNRESET",
-  // A brief routing error while kube-proxy rewrites a node's rules.
-  // It hits 1 in 5,000 connections if the rules change every second.
+  // Retry this error, because it occurs briefly while kube-proxy rewrites a node's rules.
+  // With one rewrite per second, 1 in 5,000 connections fails.
   "EHOSTUNREACH",
 ]
 

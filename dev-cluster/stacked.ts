@@ -4,7 +4,7 @@ import fs from "node:fs"
 import { UserError } from "../common/user-error.ts"
 import type { TestLabHost } from "../lab/layout.ts"
 import { runProgram } from "../lab/run.ts"
-import type { DevClusterLayout } from "./layout.ts"
+import type { DevClusterTopology } from "./layout.ts"
 
 export const apiServerPort = 6443
 
@@ -24,8 +24,8 @@ export async function runShellOnHost({ name, namespace }: TestLabHost, script: s
 }
 
 /** Acts as the control plane's load balancer: redirects new API connections from `sourceHost` to `apiServerHost`. */
-export async function redirectHostToApiServerReplica(
-  cluster: DevClusterLayout,
+export async function routeKubernetesApiTrafficToReplica(
+  cluster: DevClusterTopology,
   sourceHost: TestLabHost,
   apiServerHost: TestLabHost,
 ): Promise<void> {

@@ -12,8 +12,8 @@ export function isDiagnosisConclusive(attempts: readonly ServiceReachabilityDiag
 }
 
 /**
- * Merges a Service's diagnosis with its retry.
- * If the retry shows that a failure is gone, the failure becomes a warning.
+ * Merges two consecutive attempts to diagnose a Service.
+ * If the second shows that a failure is gone, the failure becomes a warning.
  */
 export function mergeDiagnosisWithItsRetry(
   earlier: ServiceReachabilityDiagnosis,
@@ -24,8 +24,8 @@ export function mergeDiagnosisWithItsRetry(
   const repeated = later.checks.filter((check) =>
     (["step", "address", "protocol", "port", "node"] as const).every((field) => check[field] === failure[field]),
   )
-  // Keep the first diagnosis if the retry of its failed check was inconclusive.
-  // A host that rate-limits ICMP errors, for example, may just stay silent.
+  // A check that failed and is then inconclusive still counts as failed.
+  // The host may be silent only because it rate-limits ICMP errors.
   const isUnconfirmed =
     repeated.some(({ result }) => result === "unknown") && !repeated.some(({ result }) => result === "failed")
   if (isUnconfirmed || later.skippedReason !== undefined) return earlier

@@ -62,7 +62,7 @@ export const buildFailedCheck = (
 })
 
 /** Builds the result `unknown` for a diagnostic check that cannot run from inside the cluster. */
-export const buildCannotBeTestedResult = (
+export const buildResultForUntestableTarget = (
   subject: DiagnosticCheckTarget,
   /** A sentence to append to the one-line result of `troupe diagnose`, such as "SCTP port 80 cannot be tested." */
   summarySentence: string,

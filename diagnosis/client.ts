@@ -23,7 +23,7 @@ export const listRecentArpNdpRequestSenders = (input: ServiceDiagnosisInput): re
  * Selects the client for which `troupe diagnose` checks the route back from the nodes.
  * An address given with `--from` takes precedence.
  */
-export function selectClientIpToDiagnose(input: ServiceDiagnosisInput): ServiceClientToDiagnose | undefined {
+export function selectClientForReturnPathCheck(input: ServiceDiagnosisInput): ServiceClientToDiagnose | undefined {
   if (input.client !== undefined) return { address: input.client, description: input.client }
   const arriving =
     getDataCollectedByDiagnosticProbe(input, input.announced.layer2?.node ?? "", "returnPath")?.arriving ?? []

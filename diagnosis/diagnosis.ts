@@ -104,7 +104,7 @@ export const diagnosisCauses = [
   "no-cluster-ip",
   "controller-does-not-run",
   "controller-does-not-write",
-  // Failures in which no node announces the Service, or the announcement is unstable:
+  // The following causes mean that no node announces the Service, or that the announcement keeps changing.
   "no-speaker",
   "configuration-not-in-force",
   "no-endpoint-ready",

@@ -9,9 +9,10 @@ import { listServiceAddresses, formatList, pluralize } from "./text.ts"
 export const serviceFlapDetectionWindowMs = 5 * 60_000
 /** Number of disruptions that count as flapping. A normal failover or rollout causes one or two. */
 const minRepeats = 3
-/** Returns how much longer to wait for another disruption before a Service stops counting as flapping. */
+/** Returns the extra time for which a flapping Service must stay quiet before it counts as stable again. */
 const getGraceMs = (kind: PastServiceInterruptionEvent["kind"]): number =>
-  // Wait longer if another controller overwrites the Service's status, because such writes come at irregular intervals.
+  // Another controller overwrites a Service's status at irregular intervals.
+  // So only a longer pause shows that the overwriting has stopped.
   kind === "overwritten" ? 30_000 : 5_000
 
 /** A series of identical disruptions of a Service, for example one node withdrawing the address again and again. */
@@ -108,7 +109,7 @@ export const checkAnnouncementFlapping = (input: ServiceDiagnosisInput): readonl
 /** Returns up to three warnings about a Service's recent disruptions, such as lost BGP sessions or withdrawals. */
 export const listServiceDisruptionWarnings = (input: ServiceDiagnosisInput): readonly string[] =>
   groupIntoSeries(input)
-    // Do not warn about a single failover, which is normal, or about ongoing flapping, which is reported as an error.
+    // Skip a single failover, because it is normal. Skip ongoing flapping, because it is already reported as an error.
     .filter(({ kind, count, isOngoing }) => kind === "session-lost" || (!isOngoing && (kind !== "moved" || count > 1)))
     .slice(0, 3)
     .map(describe)

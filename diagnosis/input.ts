@@ -12,7 +12,7 @@ export interface ServiceDiagnosisInput {
   /** Pod names by endpoint address. */
   readonly pods: ReadonlyMap<string, string>
   readonly installNamespace: string
-  readonly allocation: AllocationPreview
+  readonly allocation: PredictedIpAllocationForService
   readonly announced: NodesAnnouncingService
   /** The pool of the Service's addresses, if any. */
   readonly pool?: ValidatedAddressPool
@@ -50,7 +50,7 @@ export interface ServiceDiagnosisInput {
 }
 
 /** The addresses that the controller would allocate to a Service, or the reason why it would not process the Service. */
-export type AllocationPreview =
+export type PredictedIpAllocationForService =
   /** The allocation decision that the controller would make for the Service now. */
   | { readonly kind: "decided"; readonly verdict: AllocationDecisionWithReasons }
   | { readonly kind: "other-class"; readonly serviceClass: string }
@@ -77,7 +77,10 @@ export type NodeBgpSession = { readonly node: string; readonly families?: readon
 /** A recent event from the daemons' history that affected clients of the Service. */
 export interface PastServiceInterruptionEvent {
   readonly kind: "overwritten" | "withdrawn" | "moved" | "session-lost"
-  /** The name of the node or program involved in the interruption. Empty if unknown. */
+  /**
+   * The node that lost the Service's address or a BGP session, or the program that overwrote the Service's status.
+   * Empty if unknown.
+   */
   readonly by: string
   readonly reason: string
   readonly agoMs: number

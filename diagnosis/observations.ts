@@ -53,7 +53,7 @@ export interface DiagnosticProbeError {
 export type DiagnosticProbeErrorReason =
   /** The probe does not apply to this Service or node. */
   | "not-applicable"
-  /** The node cannot determine what to probe or from where, for example because it has no source address. */
+  /** The node lacks something that the probe needs, such as a source address or the BGP peer's address. */
   | "not-known"
   /** The kernel denied access. */
   | "not-permitted"
@@ -250,14 +250,11 @@ export interface ReversePathFilterProbeResult {
 export interface InterfaceReversePathFilterState {
   readonly interface: string
   readonly rpFilter: number
-  /**
-   * How the node routes replies to IPv4 clients, by prefix from its routing table. Redundant prefixes are left out.
-   * The longest prefix is first, so the first match applies.
-   */
+  /** The node's routes back to IPv4 clients, longest prefix first. Redundant prefixes are left out. */
   readonly sources: readonly RouteToClientSubnet[]
   /**
-   * The number of source prefixes that were left out to limit the size of this result.
-   * The true number may be higher if the routing table is very large.
+   * The number of routes back to clients that did not fit into this result.
+   * It is only a lower bound if the routing table is very large.
    */
   readonly omittedSources: number
 }

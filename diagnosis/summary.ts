@@ -22,7 +22,7 @@ export interface DiagnosticCheckSummary {
   readonly exitCode: number
   /** Messages of the failed checks. */
   readonly failed: readonly string[]
-  /** The messages of the checks whose result is `unknown`, except for the checks that are `untestable`. */
+  /** The messages of the inconclusive diagnostic checks. Omits checks that cannot run from inside the cluster. */
   readonly unknown: readonly string[]
   /** One sentence for each thing that cannot be tested from inside the cluster. */
   readonly untestable: readonly string[]

@@ -16,7 +16,7 @@ export const listServiceAddresses = ({ service }: Pick<ServiceDiagnosisInput, "s
  * Returns whether the diagnosis should check `protocol` (layer 2 or BGP) for one address of a Service.
  * A dual-stack Service with two pools may use layer 2 for one address and BGP for the other.
  */
-export function isProtocolApplicableToAddress(
+export function mayAddressBeAnnouncedByProtocol(
   { pool }: { readonly pool?: AddressPoolOfService },
   address: string,
   protocol: "layer2" | "bgp",

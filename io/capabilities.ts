@@ -12,8 +12,8 @@ export function enablePermittedCapabilities(): SyscallResult<void> {
   const sets = Buffer.alloc(24)
   const status = getCapabilities(header, sets)
   if (status < 0) return toSyscallFailure("cannot read the Linux capabilities of this thread", status)
-  // Copy the permitted set to the effective set.
-  // The image's Node.js binary has no effective bit, so that it can start in a container that lacks a capability.
+  // Make the permitted Linux capabilities effective. The image's Node.js binary does not do so at startup,
+  // because it must also start in containers that lack them.
   for (const set of [0, 12]) sets.writeUInt32LE(sets.readUInt32LE(set + 4), set)
   const result = setCapabilities(header, sets)
   return result < 0

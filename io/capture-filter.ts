@@ -96,7 +96,7 @@ const matchPorts = (layout: Layout, gossip: PacketCaptureFilter["gossip"]): read
   loadAt("byte", layout.protocol, "routing"),
   jumpIfEqual(udp, "bfd"),
   layout.source.port,
-  // For a BGP or BFD packet, the program jumps to the label `source`, where the caller must add the IP address check.
+  // A BGP or BFD packet must also match the IP address. So jump to `source`, the BPF label of that check.
   jumpIfEqual(bgpPort, "source"),
   layout.destination.port,
   jumpIfEqual(bgpPort, "source", "refuse"),

@@ -15,7 +15,7 @@ export class FileDescriptorTable {
    * Returns false if the table is full. The caller must then close the descriptor.
    */
   keep(fd: number): boolean {
-    // Store `fd` in a free slot. If the thread is terminated before that, `fd` stays open until the process exits.
+    // Record `fd` in the shared table, plus 1 because 0 means unused. If the thread is terminated first, `fd` leaks.
     return this.#replace(0, fd + 1)
   }
 

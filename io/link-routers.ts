@@ -35,8 +35,8 @@ const echoRequest = Uint8Array.of(128, 0, 0, 0, 0x42, 0x47, 0, 1)
 /** Sends a Router Solicitation without waiting for a reply. A router that replies appears in the neighbor table later. */
 function solicit(device: string, index: number): SyscallResult<void> {
   return withIcmpv6Socket(device, index, (socket) => {
-    // Ping the routers first, to learn their MACs.
-    // With forwarding on, Linux drops Router Advertisements from unknown neighbors that omit the MAC, as BIRD's do.
+    // Ping the routers so that Linux learns their MACs.
+    // Otherwise, a forwarding host drops Router Advertisements that contain no MAC, such as BIRD's.
     socket.send(echoRequest, "ff02::2")
     return socket.send(routerSolicitation, "ff02::2")
   })

@@ -21,8 +21,7 @@ export class MulticastMemberships {
   readonly #interfaceIndex: number
   readonly #loop: Pick<SocketPollEventLoop, "descriptors">
   /**
-   * Maps the MAC of each joined multicast group to the UDP socket that triggers its MLD reports.
-   * Only solicited-node groups have a socket.
+   * The joined multicast groups, by MAC. For a solicited-node group, the value is the UDP socket that also joined it.
    */
   readonly #joined = new Map<string, number | undefined>()
   /**

@@ -42,7 +42,7 @@ export class SocketPollEventLoop {
   readonly #timeout = new Uint8Array(16)
   /** The timeout of `ppoll`, viewed as a struct timespec. */
   readonly #timespec = new Uint32Array(this.#timeout.buffer)
-  /** libuv's file descriptor. It ends the wait in `ppoll` when the thread gets a message or is terminated. */
+  /** The file descriptor of Node's event loop. It becomes readable when the thread gets a message or is terminated. */
   readonly #wake = getEventLoopFileDescriptor()
   readonly #timers: Timer[] = []
   #immediates: { run: (() => void) | undefined }[] = []
@@ -159,7 +159,7 @@ export class SocketPollEventLoop {
     this.#timespec[2] = (waitMs - seconds * 1000) * 1e6
   }
 
-  /** Runs the timers that are due. Returns false if a timer's callback may have started asynchronous work. */
+  /** Runs the timers that are due. Returns true if all their callbacks declare that they left no asynchronous work. */
   #runDue(): boolean {
     const first = this.#timers[0]
     if (first === undefined) return true
@@ -167,7 +167,7 @@ export class SocketPollEventLoop {
     let isSettled = true
     for (let next = this.#timers[0]; next !== undefined && next.atMs <= nowMs; next = this.#timers[0]) {
       this.#timers.shift()
-      // A callback returns "settled" to declare that it started no asynchronous work.
+      // A timer callback returns "settled" if it started no asynchronous work. Polling then need not yield to Node.js.
       if (next.run() !== "settled") isSettled = false
     }
     return isSettled

@@ -97,7 +97,8 @@ export class ThreadRealTimePriorityManager {
     const isChanged = shouldBeRealTime !== this.#isRealTime && this.#setPolicy(shouldBeRealTime).ok
     if (isChanged) this.#onChange({ isRealTime: shouldBeRealTime, share })
     this.#scheduleCheck()
-    // A priority change runs a callback that may start asynchronous work. Otherwise, report that no work is pending.
+    // If the thread's priority changed, the listener may have started asynchronous work.
+    // If not, return "settled" to say that none is pending.
     return isChanged ? undefined : "settled"
   }
 }
@@ -113,8 +114,8 @@ function readCpuTimeMs(): number {
  * for them on a busy node would suffer priority inversion. Call it before starting real-time threads.
  */
 export function disableParallelGarbageCollection(): void {
-  // Disable the helper threads for garbage collection of the young generation.
+  // Disable the helper threads for the young generation. `--single-threaded-gc` does not cover them if set at run time.
   v8.setFlagsFromString("--no-parallel-scavenge")
-  // Stop V8 from using helper threads to free Node's native objects. At run time, the flag has no other effect.
+  // Make V8 free Node's native objects on the thread that owns them, so that it never waits for a helper thread.
   v8.setFlagsFromString("--single-threaded-gc")
 }

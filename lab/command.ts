@@ -96,7 +96,7 @@ async function prepareNetwork({ network, bgp }: TestLabOptions): Promise<string 
     throw new UserError(
       `Cannot create the network namespaces that --network real needs. To fix this, ${access.advice}.`,
     )
-  // Without network namespaces, the test lab falls back to a simulated network.
+  // Return advice on how to enable network namespaces. The caller then starts the test lab with a simulated network.
   return access.advice
 }
 

@@ -22,7 +22,10 @@ export interface VersionedMapUpdate<Settings, Key, Value> {
   /** The version of the desired state that this incremental update applies to. Absent if the update is a full copy. */
   readonly baseVersion?: number
   readonly version: number
-  /** Settings for the whole map, such as the BGP peers for a map of routes. May be absent if unchanged. */
+  /**
+   * Extra data that is sent with the map entries, such as the BGP peer list with the routes.
+   * May be absent if unchanged.
+   */
   readonly header?: Settings
   /** The map entries that changed, or all entries in a full update. An undefined value deletes the entry. */
   readonly entries: ReadonlyMap<Key, Value | undefined>
@@ -59,7 +62,9 @@ export class VersionedMapPublisher<Settings, Key, Value> {
     return this.#entries
   }
 
-  /** The settings that all entries share, such as the BGP peers for a list of routes. Initially undefined. */
+  /**
+   * Extra data that is published with this map, such as the BGP peer list with a map of routes. Initially undefined.
+   */
   get header(): Settings | undefined {
     return this.#header
   }
@@ -132,7 +137,9 @@ export class VersionedMapReplica<Settings, Key, Value> {
     return this.#entries
   }
 
-  /** The settings that all entries share, such as the BGP peers for a list of routes. Initially undefined. */
+  /**
+   * Extra data that was received with this map, such as the BGP peer list with a map of routes. Initially undefined.
+   */
   get header(): Settings | undefined {
     return this.#header
   }
@@ -149,8 +156,8 @@ export class VersionedMapReplica<Settings, Key, Value> {
     const isFull = baseVersion === undefined
     const isVersionCheck = baseVersion === version
     if (!isFull && (owner.uid !== this.#ownerUid || baseVersion !== this.#version)) {
-      // An update was lost, so ask the sender for the whole map.
-      // Ask again whenever the sender repeats its version number.
+      // This replica missed an update, so ask the owner for a full copy.
+      // Repeat the request at each periodic version check.
       if (!this.#isResyncing || isVersionCheck) context.send(owner, { kind: "resync", topic })
       this.#isResyncing = true
       return undefined

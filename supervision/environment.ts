@@ -44,8 +44,7 @@ interface Clock {
 
 interface Timers {
   /**
-   * Calls `run` after the delay.
-   * If `run` starts no asynchronous work, it may return `"settled"` to skip a turn of Node's event loop.
+   * Calls `run` after the delay. As an optimization, `run` may return `"settled"` if it started no asynchronous work.
    */
   after(delayMs: number, run: () => unknown): CancelFunction
 }

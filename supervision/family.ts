@@ -9,7 +9,9 @@ import {
   type ActorSupervisorState,
 } from "./policy.ts"
 
-/** How long a supervisor waits for a child actor to start before it starts the next, if the children are independent. */
+/**
+ * A supervisor starts child actors one by one. After this time, a slow child no longer holds up independent siblings.
+ */
 const siblingWaitMs = 5_000
 
 interface Child extends SupervisedChildActor {
@@ -279,7 +281,7 @@ export class ChildActorSupervisor {
   }
 }
 
-/** Walks back through an actor's instances, starting at `cell`, and returns the first one that has not exited. */
+/** Each restart creates a new instance of an actor. Returns the given or the latest earlier one that has not exited. */
 function findLivePredecessor(cell: ActorInstance | undefined): ActorInstance | undefined {
   while (cell?.phase === "dead") cell = cell.predecessor
   return cell

@@ -107,7 +107,9 @@ export class AdapterForNactActorLibrary {
     )
   }
 
-  /** Creates a stand-in that forwards messages to a recipient that is not a running actor in this thread. */
+  /**
+   * Creates a proxy that forwards messages to a recipient that nact cannot find, such as an actor in another thread.
+   */
   #createProxy(to: ActorRef<unknown>): Target {
     return {
       dispatch: (message) => this.#kernel.deliver(to, message, false),

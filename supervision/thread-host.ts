@@ -249,8 +249,8 @@ class ThreadHost {
     if (link === undefined || this.#exit !== undefined) return undefined
     return new Promise((resolve) => {
       const { environment } = this.#kernel
-      // If the worker thread does not reply in time, give up one event loop turn later.
-      // Its reply may have arrived while this thread was blocked.
+      // After the timeout, let the event loop run once more before giving up.
+      // The worker's reply may have arrived while this thread was blocked.
       const cancel = environment.timers.after(snapshotMs, () => void environment.immediate(() => resolve(undefined)))
       void link.snapshot().then((tree) => {
         cancel()

@@ -102,8 +102,8 @@ export interface AllocatorState {
   retentionSync: IpReservationStore | undefined
   readonly probes: AddressConflictProbeScheduler | undefined
   /**
-   * The Services that wait for the IPAddressPool of their previous address to be recreated. Undefined while no new
-   * pools are expected.
+   * The Services that wait for their previous IPAddressPool to be recreated.
+   * Defined only for a short time after a pool is added, because more pools may follow.
    */
   waitingForPool: Set<ServiceKey> | undefined
   /** The Services to reconcile again because their actor crashed. Each value is the mode of the interrupted reconcile. */

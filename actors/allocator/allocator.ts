@@ -10,7 +10,7 @@ import {
 import { addressAssignedConditionType } from "../../decisions/allocation/condition.ts"
 import type { AllocatorInternalMessage, AllocatorMessage, AllocatorContext } from "./messages.ts"
 import { countAddressesInUse, collectAllocatorMetrics, toPoolStatus } from "./metrics.ts"
-import { haveAllPoolActorsStarted, applyPoolConfiguration } from "./pool-set.ts"
+import { areAllPoolAllocatorsRunning, applyPoolConfiguration } from "./pool-set.ts"
 import { allocatedFromPoolAnnotation } from "../../decisions/allocation/request.ts"
 import { serviceIpReconcilerActor, type ServiceIpReconcilerConfig } from "./service.ts"
 import {
@@ -19,10 +19,10 @@ import {
   requeueServiceAfterActorCrash,
   reconcileNextService,
   onServiceReconciled,
-  skipConflictProbeForCurrentAddresses,
+  exemptServiceIpsFromConflictProbe,
 } from "./reconcile.ts"
 import { IpReservationStore } from "./retention-sync.ts"
-import { findServiceIpsNotFromThisController } from "../../decisions/allocation/addresses-in-use.ts"
+import { findPotentialIpConflictsWithService } from "../../decisions/allocation/addresses-in-use.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
 
 type Message = AllocatorMessage | AllocatorInternalMessage
@@ -89,7 +89,7 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
       if (pool === undefined) return
       const isRestart = pool.incarnation !== undefined
       pool.incarnation = message.incarnation
-      state.arePoolsUp = haveAllPoolActorsStarted(state)
+      state.arePoolsUp = areAllPoolAllocatorsRunning(state)
       // A restarted pool actor has lost its allocations, so register the Services' addresses with it again.
       return isRestart ? startAllocatorResync(state, new Set([message.pool])) : undefined
     }
@@ -185,7 +185,7 @@ function onServiceUpdated(
   const entry = state.services.get(key)
   state.reservations.setKnownUses(
     key,
-    service && findServiceIpsNotFromThisController(service, state.config.loadBalancerClass),
+    service && findPotentialIpConflictsWithService(service, state.config.loadBalancerClass),
   )
   const isManaged = service !== undefined && (service.loadBalancerClass ?? "") === state.config.loadBalancerClass
   if (!isManaged) return entry && onServiceDeleted(state, key, context)
@@ -247,7 +247,7 @@ function removeService(state: AllocatorState, key: ServiceKey, context: Allocato
   state.reservations.retention.release(key, context.environment.clock.wallMs())
   state.probes?.setWaiting(key, undefined)
   state.probes?.takeTimeout(key)
-  skipConflictProbeForCurrentAddresses(state, entry)
+  exemptServiceIpsFromConflictProbe(state, entry)
   const { assignment, isCertain = !entry.hasStarted } = entry.last ?? {}
   for (const [name, { ref }] of state.pools)
     if (!isCertain || assignment?.byPool.has(name)) context.send(ref, { kind: "release", key })

@@ -95,8 +95,7 @@ export interface ServiceReconcileResult {
   readonly kind: "done" | "retry"
   readonly assignment: AddressAssignmentGroupedByPool | undefined
   /**
-   * True if this result lists all of the Service's addresses. False if some may be missing because an actor crashed or
-   * a request timed out.
+   * True if all addresses allocated to the Service are known. False after a crash or a timeout during its reconcile.
    */
   readonly isCertain: boolean
   /** True if the Service released an address, a port or a sharing key that other Services may be waiting for. */
@@ -195,8 +194,8 @@ export interface AllocatorMetrics {
     readonly errors: readonly ValidationError[]
   }
   /**
-   * True once all existing Services have been reconciled. Also true if every configuration so far was invalid, so that
-   * the admission webhook can accept a fix.
+   * True if the controller is ready: it has reconciled all existing Services, or has seen only invalid configurations.
+   * Fixing a configuration needs the admission webhook, which needs a ready controller.
    */
   readonly isReady: boolean
 }

@@ -98,11 +98,11 @@ function updatePoolActors(
   }
   const refs = new Map([...state.pools].map(([name, { ref }]) => [name, ref]))
   state.directory = { definitions: wanted, refs, exhausted: new Set() }
-  state.arePoolsUp = haveAllPoolActorsStarted(state)
+  state.arePoolsUp = areAllPoolAllocatorsRunning(state)
   return changed
 }
 
-export const haveAllPoolActorsStarted = ({ pools }: AllocatorState): boolean =>
+export const areAllPoolAllocatorsRunning = ({ pools }: AllocatorState): boolean =>
   pools.values().every(({ incarnation }) => incarnation !== undefined)
 
 const poolMailbox = { capacity: 100_000, overflow: "drop-newest" } as const

@@ -29,14 +29,16 @@ export const poolAllocatorActor: Actor<PoolAllocatorActorConfig, PoolState, Pool
   start({ pool, allocator }, context) {
     const addresses = new PoolAllocator(pool)
     const state: PoolState = { allocator, addresses, mayAllocate: false, lastSent: addresses.getCounters() }
-    // A newly started pool actor does not know which addresses are in use. The allocator sends `start-allocating` only to
-    // this incarnation, so that an outdated permission cannot reach a restarted pool.
+    // Tell the allocator that the actor for this IPAddressPool has started.
+    // Send a reference to the actor that expires when the actor restarts.
     context.send(allocator, { kind: "pool-actor-started", pool: pool.name, incarnation: context.self })
     return sendCounters(state, context)
   },
   receive(state, message, context) {
     switch (message.kind) {
       case "start-allocating":
+        // A restarted pool does not know which addresses are in use.
+        // So the allocator sends this message to a reference that expires when the pool restarts.
         return { ...state, mayAllocate: true }
       case "reserve":
         state.addresses.reserve(message.reservations)

@@ -90,8 +90,8 @@ export class AddressConflictProbeScheduler {
   }
 
   /**
-   * Marks an address as conflict-free before a Service releases it.
-   * A probe could mistake a speaker's last ARP or NDP replies for a conflict.
+   * Skips the ARP or NDP conflict check for an address that a Service may release.
+   * If the address is reassigned, a speaker's last replies for it could look like a conflict.
    */
   exempt(address: Ip): void {
     this.#setResult(address, { kind: "free" })
@@ -145,8 +145,7 @@ export class AddressConflictProbeScheduler {
 
   /** Removes expired results of address conflict probes. Returns true if a removed result was a conflict. */
   expire(): boolean {
-    // Keep all cached probe results while the search for an unused address continues, so that no address is probed
-    // twice.
+    // Expire nothing while a Service still searches for an unused address. Otherwise, an address could be probed twice.
     if (this.#request !== undefined || this.#waiting.size > 0) return false
     const nowMs = this.#context.environment.clock.monotonicMs()
     const expired = [...this.#results].filter(([, { untilMs }]) => untilMs <= nowMs)
@@ -168,8 +167,8 @@ export class AddressConflictProbeScheduler {
     this.#context.timers.cancel("probe")
     this.counts[status?.kind ?? "timeout"]++
     this.#setResult(address, status)
-    // If no speaker could probe the address, let all queued Services skip their probes instead of timing out one by
-    // one.
+    // Select the Services that wait for this address's conflict check.
+    // If no speaker could run the check, select all waiting Services, so that they do not time out one by one.
     const services = [...this.#waiting].flatMap(([key, ip]) => (status === undefined || ip === address ? key : []))
     for (const key of services) {
       this.#waiting.delete(key)

@@ -67,8 +67,8 @@ export function reconcileNextService(state: AllocatorState, context: AllocatorCo
     if ([...state.crashed.values()].includes("adopt")) return
     state.phase = "serving"
     state.reservations.markAllChanged()
-    // Queue each Service again to update its priority. Recreated Services must get their previous addresses before new
-    // Services can take them.
+    // Re-sort the allocation queue.
+    // A recreated Service must go first, or a new Service could take its previous address.
     for (const key of Array.from(state.converging)) enqueueServiceForAllocation(state, key)
     for (const { incarnation } of pools.values())
       if (incarnation) context.send(incarnation, { kind: "start-allocating" })
@@ -105,7 +105,7 @@ function sendReservations({ reservations: all, directory }: AllocatorState, cont
  * Skips the ARP or NDP conflict probe for a Service's current addresses. A speaker's own reply would look like a
  * conflict.
  */
-export function skipConflictProbeForCurrentAddresses(state: AllocatorState, service: ServiceAllocationState): void {
+export function exemptServiceIpsFromConflictProbe(state: AllocatorState, service: ServiceAllocationState): void {
   const { probes, directory } = state
   for (const [pool, addresses] of service.last?.assignment?.byPool ?? [])
     if (directory.definitions.get(pool)?.probeBeforeAssign) for (const address of addresses) probes?.exempt(address)
@@ -120,7 +120,7 @@ function prepareDecision(
   const { reservations, probes } = state
   const { service } = entry
   state.deciding.begin(service.key)
-  skipConflictProbeForCurrentAddresses(state, entry)
+  exemptServiceIpsFromConflictProbe(state, entry)
   // Tell the IPAddressPools which addresses to avoid: those that are reserved, and those that other hosts use.
   sendReservations(state, context)
   const hints = reservations.getHints(service)
@@ -170,7 +170,7 @@ export function onServiceReconciled(
   const entry = state.services.get(key)
   if (entry === undefined) return
   if (outcome === undefined) {
-    // The reconcile may have released an address before it failed, so forget which pools were full.
+    // The reconcile crashed or timed out, but may have released an address. So clear the cached list of full pools.
     invalidateExhaustedPoolCache(state)
     if (entry.last !== undefined) entry.last = { ...entry.last, isCertain: false }
     if (!hasTimedOut) state.crashed.set(key, mode)
@@ -185,9 +185,9 @@ export function onServiceReconciled(
     if (mayHaveChanged) enqueueServiceForAllocation(state, key)
   } else state.waitingForRelease.delete(key)
   // Retry the address allocation shortly if the actor that manages an IPAddressPool was unavailable.
-  // Mode `adopt` needs no timer, because it is repeated when that actor restarts.
   if (mode === "converge" && outcome.kind === "retry") {
     state.stalled.add(key)
+    // Only allocations need a retry timer. Existing addresses are marked as in use again when a pool's actor restarts.
     context.timers.set("retry", retryMs, { kind: "retry" })
   }
   rememberExhaustedPools(state, outcome.verdict?.reasons ?? [], mayHaveChanged)
@@ -210,7 +210,10 @@ function recordVerdict(
   entry.isDirty = false
 }
 
-/** Removes the reasons why the allocator skipped pools. Storing them would take memory for every pair of pool and Service. */
+/**
+ * Copies an allocation decision without its "pool skipped" reasons.
+ * Storing those would take memory for every pair of pool and Service.
+ */
 function withoutSkippedPools(
   verdict: AllocationDecisionWithReasons | undefined,
 ): AllocationDecisionWithReasons | undefined {

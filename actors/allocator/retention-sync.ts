@@ -38,8 +38,8 @@ export class IpReservationStore {
   #isStale = true
   #canWrite = false
   /**
-   * The ConfigMap's `resourceVersion` as the watch last reported it, or "" after a deletion. Undefined once the change
-   * is handled.
+   * The `resourceVersion` from the ConfigMap's latest unhandled watch event, if any.
+   * Empty if the ConfigMap was deleted.
    */
   #watchedVersion: string | undefined
   #savedRevision = -1
@@ -65,8 +65,8 @@ export class IpReservationStore {
    * message to the allocator.
    */
   schedule(canWrite: boolean): void {
-    // The record of Services' addresses is incomplete until all Services are reconciled, so it must not be saved
-    // earlier.
+    // The caller allows writes to the ConfigMap only once all Services are reconciled.
+    // Until then, the list of their addresses is incomplete.
     this.#canWrite = canWrite
     if (this.#running !== undefined) return
     this.#isStale ||=
@@ -124,12 +124,13 @@ export class IpReservationStore {
     const isIntact = text !== undefined && invalidLines.length === 0
     // Parse the ConfigMap's previous address reservations, to detect which ones have been changed or deleted since.
     const base = [...parseIpReservationsByService(this.#storedText).records].filter(
-      // A reservation that is missing from a damaged or deleted ConfigMap must not count as deleted on purpose.
+      // Deleting a line from the ConfigMap cancels an address reservation.
+      // Ignore missing lines if the ConfigMap is damaged or deleted.
       ([key]) => isIntact || records.has(key),
     )
     this.#table.merge(new Map(base), records, nowMs)
-    // A missing ConfigMap means data loss only if one is expected, for example because Troupe has run in this cluster
-    // before.
+    // Warn if the ConfigMap of Services' previous addresses is damaged, or is missing although it should exist (for
+    // example, from an earlier run).
     if (!isIntact && this.#table.retentionMs > 0 && (stored !== undefined || this.#isExpected)) {
       this.errors++
       const problem = stored === undefined ? "missing" : "damaged"

@@ -5,7 +5,7 @@ import { parseIp, type Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type {
-  RecordedIpAllocationInputs,
+  InputsToReproduceIpAllocation,
   RecordedIpAllocationAttempt,
   EventHistoryActorCommand,
 } from "../history/messages.ts"
@@ -60,7 +60,7 @@ interface ServiceState extends ServiceIpReconcilerConfig {
    * allocation request goes unanswered.
    */
   readonly isCertain: boolean
-  /** False if this Service is known to have no pending status update. If true, the next reconcile must check for one. */
+  /** True if this Service may have a pending status update. The next reconcile must then check for one. */
   readonly hasPendingWrite: boolean
 }
 
@@ -146,7 +146,8 @@ async function adopt(
   const wanted = state.assignment ?? readAddressAssignment(observed.effective)
   const byPool = wanted && groupAddressesByPermittedPool(observed.effective, pools.definitions, wanted.addresses)
   if (wanted === undefined || !byPool?.ok) {
-    // If the Service had addresses, a pool may still hold them. The actor's list of addresses may then be incomplete.
+    // The Service's address list is cleared below, but a pool may still hold those addresses.
+    // So the list can be trusted only if it was already empty.
     const isCertain = state.isCertain && state.assignment === undefined
     const next = { ...state, assignment: undefined, isCertain }
     return [next, toResult("done", next)]
@@ -214,8 +215,7 @@ const findCachedResponse = (
   request: IpAssignOrReleaseRequest,
   { exhausted }: ConfiguredAddressPools,
 ) =>
-  // A Service that may already have an address in a full pool must still ask that pool, because it can keep the
-  // address.
+  // Reject early only if the Service certainly has no address in the full pool. Otherwise, it could keep that address.
   request.kind !== "release" && isCertain && !assignment?.byPool.has(request.pool)
     ? rejectIfPoolIsKnownToBeExhausted(exhausted, request)
     : undefined
@@ -279,7 +279,7 @@ function applyVerdict(
   state: ServiceState,
   observed: ObservedService,
   { decision, reasons }: AllocationDecisionWithReasons,
-  inputs: RecordedIpAllocationInputs,
+  inputs: InputsToReproduceIpAllocation,
   overwrittenBy: string | undefined,
   context: Self,
 ): boolean {

@@ -14,8 +14,8 @@ import type { ServiceStatusWriterMessage } from "./messages.ts"
 const maxInFlight = 16
 const backoffMs = { min: 200, max: 30_000 }
 /**
- * How many possible values of a Service's `status.loadBalancer.ingress` to remember. After a failed write, the actual
- * value is unknown.
+ * A failed write may still have changed a Service's `status.loadBalancer.ingress`.
+ * So the controller remembers up to this many recent values, any of which may be current.
  */
 const maxBaseIngresses = 4
 
@@ -146,10 +146,10 @@ const createEntry = (service: ParsedService, desired: DesiredServiceStatus): Ent
 /** Returns a copy of a Service's pending status update, with `desired` as the new status to write. */
 function updateEntry(entry: Entry, service: ParsedService, desired: DesiredServiceStatus): Entry {
   if (!entry.basedOn.includes(service.resourceVersion)) return createEntry(service, desired)
-  // Collect the Service's `resourceVersion` values from before this write. A cached Service with any of them is stale.
+  // Each write gives the Service a new `resourceVersion`. Collect the old ones, to recognize a stale cached Service.
   const basedOn = [...new Set([...entry.basedOn, entry.resourceVersion])]
   const baseIngresses = listPossibleIngresses(entry)
-  // Do not copy the `resourceVersion` from the cached Service, which may be older than the controller's last write.
+  // The returned entry keeps its own `resourceVersion`. The cached Service may predate the controller's last write.
   return { ...withoutNext(entry), desired, basedOn, baseIngresses, isWritten: false, phase: "ready", isSettled: false }
 }
 

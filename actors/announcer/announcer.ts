@@ -12,7 +12,7 @@ import { logConfigurationReload, tryReloadSpeakerConfiguration, storePendingConf
 import { computeNodeDrainStatus } from "./drain-status.ts"
 import { listServicesBlockingNodeDrain, recordNodeDrainProgress, recordIpHandoverEnded } from "./drain.ts"
 import {
-  queueAllAnnouncementDecisions,
+  queueAllServicesForReevaluation,
   storeAnnouncementDecision,
   queueServiceForAnnouncementReconcile,
   reconcileQueuedServices,
@@ -33,7 +33,7 @@ import {
   type GossipMembersForLayer2Election,
   stopWaitingForMissingGossipMembers,
   planGossipSyncOnAddressConflict,
-  updateGossipMemberIndex,
+  updateKnownGossipMembers,
 } from "./members.ts"
 import { type AnnouncerActorState, createAnnouncerActorState } from "./state.ts"
 import { collectSpeakerMetrics, buildSpeakerStatus } from "./status.ts"
@@ -57,7 +57,7 @@ import {
   sendVersionsToDetectMissedUpdates,
 } from "./publish.ts"
 import type { AnnouncerActorConfig, AnnouncerMessage } from "./wiring.ts"
-import { selectIpsToWithdrawDuringSplitBrain, logIpsWithdrawnDuringSplitBrain } from "./witness.ts"
+import { planIpWithdrawalsDuringSplitBrain, logIpsWithdrawnDuringSplitBrain } from "./witness.ts"
 import { delayNewEndpointsForKubeProxySync } from "./stabilizing-endpoints.ts"
 
 /**
@@ -97,7 +97,9 @@ export const announcerActor: Actor<AnnouncerActorConfig, AnnouncerActorState, An
   },
 }
 
-/** Propagates changes between `before` and `state` to layer 2, BGP, gossip and the status reporter. */
+/**
+ * Updates this node's layer 2 and BGP announcements, gossip metadata and status after the announcer handles a message.
+ */
 function propagateChanges(
   before: AnnouncerActorState,
   state: AnnouncerActorState,
@@ -290,7 +292,7 @@ function onSynced(
   // If the speaker Pods are not watched, this actor never receives their IP addresses. Continue with an empty list.
   if (state.members.speakerAddresses === undefined) onSpeakerPods(state, [], context)
   configure(state, context)
-  queueAllAnnouncementDecisions(state, context)
+  queueAllServicesForReevaluation(state, context)
 }
 
 /** Activates the newest configuration, unless it is invalid or would leave an announced Service without a pool. */
@@ -369,7 +371,7 @@ function onMembership(
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const { members, cache, config } = state
-  state.members = updateGossipMemberIndex(members, membership, cache.nodes, config.nodeName)
+  state.members = updateKnownGossipMembers(members, membership, cache.nodes, config.nodeName)
   if (membership.hasDiscoveryEnded) context.timers.cancel("settle")
   else if (members.membership.received === undefined) scheduleAcceptMembers(state, context)
   yieldToWitness(state, context)
@@ -387,7 +389,7 @@ function yieldToWitness(
   if (config.witness === undefined || splitBrain.report === undefined) return
   const nowMs = environment.clock.monotonicMs()
   const yieldInput = { self: config.nodeName, onSplit: config.witness.onSplit, members: members.byName }
-  const { next, dueMs } = selectIpsToWithdrawDuringSplitBrain(splitBrain, yieldInput, nowMs)
+  const { next, dueMs } = planIpWithdrawalsDuringSplitBrain(splitBrain, yieldInput, nowMs)
   state.splitBrain = next
   for (const text of next.yielded.symmetricDifference(splitBrain.yielded)) {
     const ip = parseIp(text)

@@ -22,8 +22,8 @@ export interface SpeakerConfigurationState {
   readonly isStale: boolean
   readonly errors: readonly string[]
   /**
-   * The announced Service whose address is in no IPAddressPool of the newest configuration. If there is such a Service,
-   * the speaker refuses that configuration.
+   * The announced Service that made this speaker reject the newest configuration, if any.
+   * That configuration has no IPAddressPool for the Service's address.
    */
   readonly refusedFor: ServiceKey | undefined
   /** The condition last written to the ConfigurationState. */
@@ -56,8 +56,8 @@ export type ConfigurationReloadResult =
   | { readonly kind: "unchanged"; readonly notes: readonly string[] }
   | { readonly kind: "invalid"; readonly errors: readonly ValidationError[] }
   /**
-   * The configuration is valid, but none of its IPAddressPools contains the address of `service`, which this node
-   * announces.
+   * The speaker keeps its old configuration.
+   * The new one has no IPAddressPool for the address of `service`, which this node announces.
    */
   | { readonly kind: "refused"; readonly service: ServiceKey }
 
@@ -159,8 +159,7 @@ export function logConfigurationReload(
       return log.error("failed to parse the configuration", { error: errors[0], errors })
     }
     case "refused":
-      // The configuration has no IPAddressPool for the address of an announced Service. Log that only once for the
-      // Service.
+      // Do not log the rejection again if the same Service also caused the previous rejection of a configuration.
       if (refusedFor === verdict.service) return
       return log.error("new configuration rejected", {
         op: "setConfig",

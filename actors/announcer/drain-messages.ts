@@ -34,7 +34,7 @@ export interface NodeDrainProgressForService {
     | "announced" // This node still announces the Service.
     | "handing-over" // This node answers ARP and NDP until another node takes over.
     | "moved" // Other nodes announce the Service.
-    | "retained" // This drained node keeps announcing, because its successors do not support `troupe drain`.
+    | "retained" // This drained node still announces. The nodes that would take over do not support `troupe drain`.
     | "unannounced" // This drained node has stopped announcing, and no other node can take over.
   /** The node that answers ARP and NDP for the Service once this node is drained. Absent for BGP, or if no node does. */
   readonly to?: string

@@ -59,8 +59,8 @@ export const listServicesBlockingNodeDrain = (
   new Set(canEvaluateServices ? [...records].flatMap(([key, { starts }]) => (starts > 0 ? [key] : [])) : [])
 
 /**
- * Removes a Service from the list that a node drain or shutdown waits for. Does nothing if the Service's announcement
- * decision predates the drain or shutdown.
+ * Marks one Service as handled during a node drain or shutdown.
+ * Ignores an announcement decision that was computed before the drain or shutdown began.
  */
 export function recordNodeDrainProgress(drain: NodeDrainState, decision: AnnouncementDecisionResult): void {
   const { waitingFor, isLeaving, isDrained } = drain
@@ -86,8 +86,8 @@ export function summarizeServicesMovedOnShutdown(
 }
 
 /**
- * The longest wait for a report that an address has moved to another node. The layer 2 thread reports within two
- * seconds, unless it crashes.
+ * How long a draining node waits for its ARP and NDP responder to confirm that an address has moved to another node.
+ * That takes at most two seconds, unless the responder crashes.
  */
 const handOverWithinMs = 3000
 

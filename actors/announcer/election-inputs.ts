@@ -102,7 +102,7 @@ function listSpreadEntries(
   view: ClusterStateSeenBySpeaker,
 ): readonly IpAndNodesThatMayAnnounceIt[] {
   const byIp = new Map<string, IpAndNodesThatMayAnnounceIt>()
-  // If Services share an address, use the nodes of the Service whose `namespace/name` sorts first.
+  // If Services share an address, the first Service by `namespace/name` determines which nodes may announce it.
   for (const [key, { service, shared }] of [...records].sort(([a], [b]) => (a < b ? -1 : 1))) {
     const entry = service && buildSpreadEntry(service, endpoints.get(key), view, shared)
     if (entry !== undefined && !byIp.has(entry.ip)) byIp.set(entry.ip, entry)

@@ -106,7 +106,7 @@ export function rebuildClusterStateSeenBySpeaker(
   if (isDeepStrictEqual(before, view)) return
   state.view = view
   logElection(before?.election, view?.election, context)
-  if (before === undefined || view === undefined) return queueAllAnnouncementDecisions(state, context)
+  if (before === undefined || view === undefined) return queueAllServicesForReevaluation(state, context)
   if (scheduleEvaluation(state, context)) queueAffected(state, before, view)
 }
 
@@ -159,7 +159,7 @@ function logElection(
 }
 
 /** Queues all Services to re-evaluate whether this node announces them. */
-export function queueAllAnnouncementDecisions(
+export function queueAllServicesForReevaluation(
   state: AnnouncerActorState,
   context: ActorContext<AnnouncerMessage>,
 ): void {
@@ -200,7 +200,7 @@ function scheduleEvaluation(
   context: ActorContext<AnnouncerMessage>,
 ): boolean {
   if (!cache.isSynced || view === undefined) return false
-  // Run even if no Service is queued, because the layer 2 or BGP settings may have changed.
+  // Recompute this node's announcements even if no Service has changed. The layer 2 or BGP settings may have changed.
   if (!pending.isEvaluating) context.send(context.self, { kind: "evaluate-due" })
   pending.isEvaluating = true
   return true
@@ -308,8 +308,8 @@ export function storeServiceAndQueueReconcile(
 const maxBlockingStarts = 3
 
 /**
- * Counts a start of a Service's actor. Returns true if the actor has crashed so often that the speaker stops waiting
- * for it.
+ * Counts a start of a Service's actor.
+ * Returns true if the actor crashes so often that a starting speaker must announce the other Services without it.
  */
 export function detectServiceActorCrashLoop(
   state: AnnouncerActorState,
@@ -319,7 +319,8 @@ export function detectServiceActorCrashLoop(
   const record = state.cache.records.get(key)
   if (record === undefined) return false
   record.starts++
-  // Decide later whether to announce the Service, because addresses may first need to be rebalanced across nodes.
+  // Queue the Service instead of deciding now whether to announce it.
+  // The addresses may first need to be spread evenly over the nodes.
   queueServiceForAnnouncementReconcile(state, key, context)
   return record.starts > maxBlockingStarts && state.pending.undecided.delete(key)
 }

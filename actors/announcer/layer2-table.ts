@@ -64,7 +64,8 @@ export function applyLayer2StatusReport(
   report: Layer2StatusReport,
   nowMs: number,
 ): ArpNdpResponderState {
-  // Keep only recent address failovers. The ARP and NDP responder's status report already includes the older ones.
+  // The responder's status lags, so address failovers are also tracked here.
+  // Forget each failover once it is old enough to appear in that status.
   const keepRecent = (times: ReadonlyMap<Ip, number>) => new Map([...times].filter(([, atMs]) => isRecent(atMs, nowMs)))
   return {
     ...layer2,
@@ -151,8 +152,8 @@ export function buildArpNdpResponderIpEntry(
       interfacesOf: failoverRank.interfacesOf,
     })
   }
-  // Stop answering ARP and NDP for the address at once if there is nothing to hand over, or if fast failover is
-  // not configured.
+  // Stop answering ARP and NDP at once if this node was not serving the address.
+  // Do the same without fast failover, which is needed to wait for the next node.
   if (
     previousEntry === undefined ||
     (previousEntry.role === "standby" && !handingOver.has(ip)) ||

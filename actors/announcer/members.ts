@@ -50,7 +50,7 @@ export const initialKnownGossipMembers: KnownGossipMembers = {
  * Marks the gossip member list as incomplete after gossip restarts. Layer 2 elections keep the old list until the new
  * one is complete.
  */
-export const markGossipMemberListIncomplete = ({
+export const startWaitingForSpeakerDiscovery = ({
   speakers,
 }: GossipMembersForLayer2Election): GossipMembersForLayer2Election => ({
   speakers,
@@ -168,7 +168,7 @@ export function checkIfAllSpeakersSupportFastFailover(
  * Stores the latest gossip member list. A member that has disappeared from the list is remembered as dead until its
  * Node is deleted.
  */
-export function updateGossipMemberIndex(
+export function updateKnownGossipMembers(
   members: KnownGossipMembers,
   membership: GossipMembersForLayer2Election,
   nodes: ReadonlyMap<string, ParsedNode>,

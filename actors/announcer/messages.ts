@@ -104,7 +104,7 @@ export interface SpeakerStatus extends BgpPeeringStatus {
 /** Whether the layer 2 election policies, such as `sticky` and `spread`, are in effect. */
 export interface Layer2ElectionPoliciesStatus {
   readonly state: "on" | "off"
-  /** Why the optional rules for choosing the announcing node are off, such as "fast failover is not configured". */
+  /** Why the election policies (such as `sticky`, no failback) are off. Example: "fast failover is not configured". */
   readonly reason?: string
   /**
    * The number of addresses that this node asks to keep even if a preferred node returns (the `sticky` election

@@ -17,7 +17,7 @@ import {
   buildLayer2FailoverSettings,
   listAddressesTakenFromFailedNodes,
 } from "./layer2-table.ts"
-import { markGossipMemberListIncomplete } from "./members.ts"
+import { startWaitingForSpeakerDiscovery } from "./members.ts"
 import type { ServiceAnnouncementWorkQueues } from "./pending.ts"
 import { listAnnounceableServices, collectLayer2HealthSnapshot } from "./report.ts"
 import type { AnnouncerActorState } from "./state.ts"
@@ -265,7 +265,8 @@ export function sendLayer2StateToStatusReporter(
 export function publishNodeDrainState(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
   publishLayer2AddressesAndBgpRoutes(state, context)
   const { drain, cache, layer2 } = state
-  // This node has updated its own announcements, so gossip may now tell the other speakers whether it is drained.
+  // Allow gossip to tell other speakers about this node's drain or undrain.
+  // This must follow the update of this node's own announcements.
   state.drain = { ...drain, waitingFor: undefined, isPublished: drain.isDrained, replyTo: undefined }
   if (drain.replyTo !== undefined) context.send(drain.replyTo, summarizeServicesMovedOnShutdown(cache.records, layer2))
 }
@@ -313,7 +314,7 @@ export function initializeStartedWorkerThread(
   switch (component) {
     case "gossip":
       if (config.gossip === undefined) return
-      state.members = { ...members, membership: markGossipMemberListIncomplete(members.membership), joined: undefined }
+      state.members = { ...members, membership: startWaitingForSpeakerDiscovery(members.membership), joined: undefined }
       state.sticky = { ...state.sticky, lastSentGossipMetadata: undefined }
       context.send(config.gossip, subscribe)
       return

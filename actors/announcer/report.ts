@@ -13,8 +13,8 @@ import type { KnownGossipMembers } from "./members.ts"
 import type { SplitBrainDetectionState } from "./witness.ts"
 
 /**
- * Yields each Service's key and a summary of how this node announces it. The summary is undefined for a deleted or
- * unprocessed Service.
+ * Yields each Service's key with this node's layer 2 and BGP status for it.
+ * The status is undefined if the Service is deleted or has no announcement decision yet.
  */
 export function* listAnnounceableServices(
   keys: readonly ServiceKey[],

@@ -7,8 +7,8 @@ import { isEndpointReady, listEndpointNodes, listServingEndpoints } from "../../
  */
 const delayMs = 3_000
 /**
- * The reduced wait for kube-proxy to sync a new endpoint. It applies if all older endpoints are terminating and may
- * soon stop serving.
+ * How long a node with a new endpoint waits for kube-proxy before it may announce the Service.
+ * Applies only if all older endpoints are terminating, and so may soon stop serving.
  */
 const shortDelayMs = 1_000
 
@@ -23,10 +23,7 @@ export interface NewEndpointsAwaitingKubeProxySync {
    * of the Service.
    */
   readonly sinceMs: ReadonlyMap<string, number>
-  /**
-   * The monotonic time at which the next new endpoint becomes usable.
-   * Until then, kube-proxy may still be installing its rules.
-   */
+  /** The monotonic time at which the earliest wait for kube-proxy ends. One more node may then announce the Service. */
   readonly dueMs: number
 }
 
@@ -39,7 +36,7 @@ export function delayNewEndpointsForKubeProxySync(
   },
   nowMs: number,
 ): {
-  /** The endpoints that layer 2 elections may use. */
+  /** The Service's endpoints, except those on nodes that still wait for kube-proxy to sync. */
   readonly counted: ServiceEndpoints
   /** The state of the wait for kube-proxy to sync. Absent if no endpoint is waiting. */
   readonly stabilizing?: NewEndpointsAwaitingKubeProxySync
@@ -47,9 +44,10 @@ export function delayNewEndpointsForKubeProxySync(
   const known = listEndpointNodes(listServingEndpoints(previousResult.counted))
   const established = listServingEndpoints(allEndpoints).filter(({ nodeName = "" }) => known.has(nodeName))
   if (established.length === 0) return { counted: allEndpoints }
-  // With `externalTrafficPolicy: Local`, a node drops requests until kube-proxy has synced. All speakers apply the same
-  // delay, so they elect the same node.
+  // With `externalTrafficPolicy: Local`, a node drops requests until kube-proxy has synced its new endpoint.
+  // So wait for kube-proxy, but only briefly if no older endpoint is ready.
   const waitMs = established.some(isEndpointReady) ? delayMs : shortDelayMs
+  // Find the nodes that still wait for kube-proxy. All speakers wait equally long, so they elect the same node.
   const sinceMs = new Map(
     [...listEndpointNodes(listServingEndpoints(allEndpoints)).difference(known)]
       .map((node) => [node, previousResult.stabilizing?.sinceMs.get(node) ?? nowMs] as const)

@@ -43,27 +43,25 @@ export interface IpEligibleForFailbackProtection {
   readonly isTakenOver: boolean
 }
 
-/** The addresses that this node keeps when a failed node recovers. The node lists them in its gossip metadata. */
+/**
+ * The addresses that this node will not hand back to a node that recovers from a failure. Gossip publishes the list.
+ */
 export interface IpsProtectedFromFailback {
   /**
-   * The addresses that this node will not give back when a failed node recovers.
-   * The most important come first, and only those that fit in the gossip metadata are sent.
+   * The addresses that this node keeps even if a preferred node returns.
+   * Only the first entries are gossiped if the list is too long.
    */
   readonly claims: readonly IpProtectedFromFailback[]
   /** For each address, the time since which this node has announced it without interruption. */
   readonly sinceMs: ReadonlyMap<Ip, number>
   /**
-   * When to recompute which addresses stay on this node after a failed node recovers.
-   * Infinity if no recomputation is due.
+   * When the next newly announced address becomes sticky, meaning exempt from failback. Infinity if none is waiting.
    */
   readonly dueMs: number
 }
 
-/**
- * How long a node must announce an address before it may keep the address when a failed node recovers.
- * During a gossip partition, a second node may announce the address for up to 1.5 seconds, so this delay is longer.
- */
-const claimAfterMs = 2000
+/** How long a node must announce an address before the address becomes sticky (exempt from failback). */
+const claimAfterMs = 2000 // Must exceed the 1.5 s for which a gossip partition can leave two nodes announcing.
 const maxEpoch = 65_535
 
 /** Builds the gossip records that tell other speakers which addresses this node keeps when a failed node recovers. */
@@ -82,7 +80,8 @@ export function protectAnnouncedIpsFromFailback(
     sinceMs.set(ip, since)
     const address = hashIpAddress(ip)
     const epoch = claimed.get(address)
-    // Do not pin a newly announced address to this node yet. A network partition may have elected this node by mistake.
+    // Do not exempt a newly announced address from failback yet.
+    // This node may have won the election only because of a network partition.
     if (epoch === undefined && !isTakenOver && nowMs < since + claimAfterMs) {
       dueMs = Math.min(dueMs, since + claimAfterMs)
       continue
@@ -98,7 +97,8 @@ export function protectAnnouncedIpsFromFailback(
   // Remember the previous order of the addresses in this node's gossip metadata, to keep that order stable.
   const places = new Map(previous.claims.map(({ address }, i) => [address, i]))
   const getPlace = (address: number) => places.get(address) ?? previous.claims.length
-  // Gossip metadata has a size limit, so list first the addresses that the default election would give to another node.
+  // Gossip may cut off the end of this list of sticky (no failback) addresses.
+  // So put last the addresses that this node would win anyway.
   const inOrder = [...claims].sort(
     ([a, first], [b, second]) =>
       Number(first.isDefaultLeader) - Number(second.isDefaultLeader) || getPlace(a) - getPlace(b) || a - b,
@@ -123,8 +123,8 @@ interface FailbackProtectionInput {
 }
 
 /**
- * Computes which addresses this node keeps when a failed node recovers. Elections use the result only once it is
- * gossiped, so all speakers agree.
+ * Computes this node's sticky addresses, which do not fail back to a recovered node.
+ * Elections use the list only once it is gossiped, so all speakers agree.
  */
 export function computeIpsProtectedFromFailback(
   before: IpsProtectedFromFailback | undefined,
@@ -171,7 +171,8 @@ function findHeldAddresses(
     if (failoverRank?.sticky === undefined || ip === undefined) continue
     const isTakenOver = isJustTaken(ip)
     const isLeader = announcement?.layer2?.interfacesMissing === false && !isYielded(ip) && !yieldedToWitness.has(ip)
-    // Include only addresses that this node answers ARP or NDP for. Claiming others would make them flap between nodes.
+    // Make an address sticky (no failback) only if this node answers ARP or NDP for it.
+    // Otherwise, the address would flap between nodes.
     if (isTakenOver || isLeader) held.set(ip, { isDefaultLeader: failoverRank.sticky.isDefaultLeader, isTakenOver })
   }
   return held
@@ -188,8 +189,8 @@ export function buildLocalNodeGossipMetadata(
 ): GossipNodeMeta | undefined {
   const { protectedIps } = stickyPolicy
   if (config.gossip === undefined || config.livenessConfig === undefined || report?.macs === undefined) return undefined
-  // After a restart, wait to read this node's old gossip metadata back from its peers.
-  // Publishing now would overwrite its list of addresses.
+  // After a restart, publish nothing until peers have sent back this node's old gossip metadata.
+  // Otherwise, this node would lose its sticky (no failback) addresses.
   if (protectedIps === undefined && members.membership.received === undefined) return undefined
   return omitUndefined({
     version: gossipNodeMetaVersion,

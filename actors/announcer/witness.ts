@@ -31,7 +31,7 @@ export const initialSplitBrainDetectionState: SplitBrainDetectionState = {
  * Recomputes which addresses this node must stop announcing because another node announces them too (a split brain).
  * The returned `dueMs` is the time at which to call this function again, or infinity if no call is needed.
  */
-export function selectIpsToWithdrawDuringSplitBrain(
+export function planIpWithdrawalsDuringSplitBrain(
   splitBrain: SplitBrainDetectionState,
   inputs: {
     readonly self: string
@@ -43,8 +43,8 @@ export function selectIpsToWithdrawDuringSplitBrain(
   const conflicts = splitBrain.report?.conflicts ?? []
   const since = new Map<string, number>()
   for (const { ip, node } of conflicts) {
-    // Count the withdrawal delay only while gossip lists the other node as alive.
-    // In a network partition, both nodes may need to announce the address.
+    // Start the countdown to withdraw a duplicate address only if gossip lists the other node as alive.
+    // In a network partition, both nodes may need to announce it.
     if (inputs.members.get(node)?.state !== "alive") continue
     const pair = `${ip} ${node}`
     since.set(pair, splitBrain.aliveSinceMs.get(pair) ?? nowMs)

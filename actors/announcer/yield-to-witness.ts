@@ -6,7 +6,10 @@ import type { ActorRef } from "../../supervision/reference.ts"
 export type ReactionToSplitBrain =
   /** Both nodes report the address conflict and keep announcing. */
   | "report"
-  /** If two nodes announce one address, the earlier announcer stops after a delay, unless the network seems partitioned. */
+  /**
+   * The node that began announcing the duplicate address first withdraws it after a delay.
+   * Both nodes keep it if the network seems partitioned.
+   */
   | "settle"
   /** If two nodes announce one address, the earlier announcer stops immediately. */
   | "fence"

@@ -44,13 +44,14 @@ export function findSessionForBfdPacket<SessionRef>(
 ): BfdSessionLookupEntry<SessionRef> | BfdDropReason {
   // A single-hop BFD packet must have TTL 255 (RFC 5881 §5).
   if (!packetInfo.multihop && packetInfo.ttl !== 255) return "ttl"
-  // Accept a Down packet with an unknown discriminator, contrary to RFC 5880 §6.8.6. FRR keeps using our old one after
-  // AdminDown, so a restarted passive session would stay down.
+  // Accept a BFD Down packet with an unknown discriminator. This deviates from RFC 5880 §6.8.6 to work with FRR.
   const isInitial = packet.yourDiscriminator === 0 || packet.state === "down"
   // Look up the BFD session by Your Discriminator, or else by addresses and interface (RFC 5880 §6.3, RFC 5881 §3,
   // RFC 5883 §4).
   const target =
     lookupTable.byDiscriminator.get(packet.yourDiscriminator) ??
+    // After AdminDown, FRR keeps sending this node's old discriminator.
+    // Without a lookup by address, a restarted passive session would stay down.
     (isInitial ? findByAddress(lookupTable, packetInfo) : undefined)
   if (target === undefined || target.multihop !== packetInfo.multihop || !matchesInterface(target, packetInfo))
     return "no-session"

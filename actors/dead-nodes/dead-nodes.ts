@@ -37,8 +37,8 @@ interface StoredReport {
   readonly report: ParsedUnresponsiveNodesReport
   readonly atMs: number
   /**
-   * The unresponsive nodes that the speaker reported late and must report again.
-   * Each value is the time at which the late report arrived.
+   * The nodes that were already unresponsive for over a second when this speaker first reported them.
+   * The speaker must confirm each one. Each value is the time at which the unconfirmed report arrived.
    */
   readonly late: ReadonlyMap<string, number>
 }
@@ -69,15 +69,18 @@ interface DeadNodesState {
     {
       /** When this controller last requested the node's Lease. */
       readonly readMs: number
-      /** The first `renewTime` that this controller saw in the node's Lease. */
+      /**
+       * The Lease's `renewTime` when this controller first read it.
+       * A different value later shows that the kubelet is alive.
+       */
       readonly first?: string
       /** True if the kubelet has renewed its Lease since this controller first read it. */
       readonly isRenewed: boolean
     }
   >
   /**
-   * The last time that a speaker stopped reporting a node as unresponsive. Node probe results from before this time are
-   * treated as outdated, because a network partition may have just ended.
+   * When a speaker last reported that an unresponsive node had recovered.
+   * A network partition may have ended then, so older probe results are outdated.
    */
   lastRecoveryMs: number
   /** The time and result of this controller's last TCP probe of each unresponsive node. */
@@ -88,13 +91,13 @@ interface DeadNodesState {
 }
 
 /**
- * A speaker must report an unresponsive node within this time.
- * A later report may be outdated, so it counts only if the speaker repeats it.
+ * A speaker must report a node within this time after the node's last response.
+ * A later report may be outdated, so the speaker must repeat it.
  */
 const maxPromptSilenceMs = 1_000
 /**
- * The minimum time between a speaker's late report of an unresponsive node and its second report.
- * It allows for one more probe.
+ * A speaker must repeat a possibly outdated report that a node is down.
+ * The repeat counts only after this time, which allows for one more probe of the node.
  */
 const confirmAfterMs = 400
 /** How long a speaker's report of unresponsive nodes stays valid unless the speaker renews it. */
@@ -204,7 +207,8 @@ function storeReports(state: DeadNodesState, reports: readonly ParsedUnresponsiv
     for (const [node, forMs] of report.silentForMs) {
       const isNewAndLate = !before?.report.silentForMs.has(node) && forMs > maxPromptSilenceMs
       const sinceMs = before?.late.get(node)
-      // If the speaker's previous report has expired, this report may have been delayed, so it confirms nothing.
+      // True if the speaker's reports of unresponsive nodes stopped arriving for a while.
+      // This report may then have been delayed, so it cannot confirm that a node is still down.
       const hasGap = before !== undefined && nowMs - before.atMs >= reportTtlMs
       if (isNewAndLate || (sinceMs !== undefined && hasGap)) late.set(node, nowMs)
       else if (sinceMs !== undefined && nowMs - sinceMs < confirmAfterMs) late.set(node, sinceMs)

@@ -32,7 +32,10 @@ interface FrrState {
   readonly table: DesiredBgpPeerTable
   /** True once this speaker has had a BGP peer. Until then, the speaker gives FRR no configuration. */
   readonly isConfigured: boolean
-  /** The configuration that was last sent to FRR. It may include empty `router bgp` blocks that will be deleted later. */
+  /**
+   * The configuration that was last sent to FRR.
+   * A removed `router bgp` block stays in it for a while, without neighbors, so that FRR can notify the peers.
+   */
   readonly lastSent: FrrConfiguration
   readonly skippedPeers: ReadonlyMap<string, string>
   readonly status: FrrStatus

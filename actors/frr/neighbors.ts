@@ -46,7 +46,10 @@ export function buildFrrConfiguration(peers: readonly DesiredBgpPeer[]): FrrConf
   return { configuration: { routers: [...routers.values()], bfdProfiles: [...profiles.values()] }, skippedPeers }
 }
 
-/** Returns an empty `router bgp` block (one without neighbors) for each block that `before` has and `next` lacks. */
+/**
+ * Returns the `router bgp` blocks that `next` removes, without their neighbors.
+ * FRR needs these empty blocks to close the sessions cleanly.
+ */
 export const findRemovedFrrRouters = (before: FrrConfiguration, next: FrrConfiguration): readonly FrrRouter[] =>
   before.routers
     .filter(({ vrf }) => next.routers.every((router) => router.vrf !== vrf))

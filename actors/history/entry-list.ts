@@ -27,8 +27,8 @@ export class EventHistoryBuffer {
   /** The total number of events added to the history. Input data for `troupe history replay` is not counted. */
   #written = 0
   /**
-   * The events that are still in effect, such as the start of an ongoing BGP announcement. They are exempt from the
-   * size limit.
+   * The events that describe the current state, such as the start of an ongoing BGP announcement.
+   * They are kept even when the event history is full.
    */
   readonly #active = new Map<string, { readonly line: string; readonly atMs: number; readonly position: number }>()
 
@@ -48,8 +48,8 @@ export class EventHistoryBuffer {
     const position = this.#dropped + this.#lines.length
     // The key that identifies what the event is about, such as `bgp default/web`.
     const subject = getSubject(entry)
-    // A daemon restart ends all ongoing state, such as BGP sessions.
-    // Only address assignments and object snapshots remain current.
+    // A daemon restart ends its BGP sessions and announcements.
+    // So mark all entries as past, except address assignments and snapshots of cluster objects (`fact`).
     if (entry.type === "started") this.#deactivate(/^(?!address |fact )/)
     if (entry.type === "fact" && entry.subject === "everything" && entry.value === undefined) this.#deactivate(/^fact /)
     if (subject !== undefined) {
@@ -139,8 +139,8 @@ export class EventHistoryBuffer {
   }
 
   /**
-   * Lets the event history drop its snapshots of Services that have no address and are not announced.
-   * No event records the deletion of these Services, so their snapshots would leak.
+   * Lets the event history drop its copies of Services that have no address and are not announced.
+   * Otherwise, those copies would stay even after the Services are deleted.
    */
   #dropIdleServices(): void {
     const listSubjects = (service: string) => ["address", "bgp", "layer2"].map((kind) => `${kind} ${service}`)
@@ -219,11 +219,10 @@ const endings: ReadonlySet<string> = new Set<EventHistoryEntry["type"]>([
 const isActive = (entry: EventHistoryEntry | ClusterObjectSnapshot): boolean =>
   entry.type === "fact" ? entry.value !== undefined : !endings.has(entry.type)
 
-/**
- * Returns true if two events differ only in their timestamp.
- * Every overwrite of a Service's status counts as a new event.
- */
+/** Returns true if two events differ only in their timestamp. */
 const isDuplicate = (
   a: EventHistoryEntry | ClusterObjectSnapshot,
   b: EventHistoryEntry | ClusterObjectSnapshot,
-): boolean => !("overwrittenBy" in b) && isDeepStrictEqual({ ...a, atMs: 0 }, { ...b, atMs: 0 })
+): boolean =>
+  // An event about an overwritten Service status is never a duplicate, because each overwrite must be recorded.
+  !("overwrittenBy" in b) && isDeepStrictEqual({ ...a, atMs: 0 }, { ...b, atMs: 0 })

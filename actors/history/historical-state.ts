@@ -46,7 +46,8 @@ export function reconstructPastAnnouncements(
         break
       case "announcement-ended":
         if (entry.protocol === "bgp") change(entry.ips, (address) => ({ ...address, bgp: removeName(address.bgp, by) }))
-        // Record that the node stopped answering ARP and NDP, unless it is still handing the addresses over.
+        // The node that logged this event no longer answers ARP or NDP for the addresses.
+        // If `to` names the next node, a later handover event makes the change instead.
         else if (entry.to === undefined) change(entry.ips, (address) => replaceAnnouncer(address, by))
         break
       case "taken-over":

@@ -8,8 +8,9 @@ export type HistoryEntryWithReportingDaemon = EventHistoryEntry &
 /** One daemon's history, with the request times that are needed to estimate its clock offset. */
 export interface TimestampedEventHistory {
   readonly history: Pick<EventHistoryHttpResponse, "component" | "name" | "nowMs" | "entries">
-  /** When the request was sent and the response received, in Unix milliseconds on the client's clock. */
+  /** When the client requested the event history, in Unix milliseconds on the client's clock. */
   readonly requestedAtMs: number
+  /** When the client received the event history, in Unix milliseconds on the client's clock. */
   readonly receivedAtMs: number
 }
 
@@ -42,7 +43,10 @@ function estimateClockOffsetMs(
 /** Upper bound of the skew between clocks synchronized by NTP. */
 const maxSkewMs = 100
 
-/** Corrects the order of events for clock skew: an address's new node must start announcing before its old node stops. */
+/**
+ * Reorders handover events that clock skew has swapped.
+ * A handover is make-before-break, so the new node's start belongs before the old node's stop.
+ */
 function sortCausesFirst(
   entries: readonly HistoryEntryWithReportingDaemon[],
 ): readonly HistoryEntryWithReportingDaemon[] {

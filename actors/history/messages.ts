@@ -50,11 +50,11 @@ export interface IpAllocationDecidedMessage {
   readonly before: readonly string[]
   readonly decision: Pick<AllocationDecision, "state" | "ingress" | "condition">
   readonly reasons: readonly AllocationReason[]
-  readonly inputs: RecordedIpAllocationInputs
+  readonly inputs: InputsToReproduceIpAllocation
 }
 
 /** The inputs of an allocation decision. */
-export interface RecordedIpAllocationInputs {
+export interface InputsToReproduceIpAllocation {
   readonly service: ParsedService
   readonly pools: ReadonlyMap<string, ValidatedAddressPool>
   readonly hints: AddressAllocationHints

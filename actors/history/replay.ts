@@ -20,7 +20,7 @@ import {
 import { buildAllocationHistoryEntry } from "./addresses.ts"
 import { buildAnnouncementHistoryEntry, describeAnnouncementReasons } from "./announcements.ts"
 import type { EventHistoryEntry } from "./entry.ts"
-import type { ClusterObjectSnapshot, ServiceSnapshotInEventHistory, RecordedClusterState } from "./snapshots.ts"
+import type { ClusterObjectSnapshot, ServiceSnapshotInEventHistory, ClusterStateSavedForReplay } from "./snapshots.ts"
 import { decodeMapsAndSetsFromJson, encodeMapsAndSetsForJson } from "./json-value.ts"
 import type { RecordedIpAllocationAttempt } from "./messages.ts"
 
@@ -45,7 +45,10 @@ export interface EventHistoryReplayMismatch {
   readonly now:
     | EventHistoryEntry
     | Unchanged
-    /** A request to an address pool. `troupe history replay` stopped here, because the event history lacks the response. */
+    /**
+     * The rerun of the decision could not finish.
+     * It made this request to an address pool, and no response was recorded.
+     */
     | IpAssignOrReleaseRequest
 }
 
@@ -150,7 +153,7 @@ function runWithRecordedResponses(
       break
     step = steps.next(response)
   }
-  // Return the allocation decision. If the replay could not finish, return the request at which it stopped.
+  // Return the recomputed allocation decision, or else the first pool request that has no recorded response.
   return step.value
 }
 
@@ -173,7 +176,8 @@ class SnapshotStore {
   /** Returns the Service's last recorded state, or `gone` if it was deleted. Returns undefined if the history is incomplete. */
   getService(key: ServiceKey): ServiceSnapshotInEventHistory | "gone" | undefined {
     const snapshot = this.#bySubject.get(`service ${key}`) as ServiceSnapshotInEventHistory | "gone" | undefined
-    // Replaying a decision needs a complete history of the nodes and pools, unless the Service was deleted (`gone`).
+    // Return the Service only if the event history also has all nodes and pools.
+    // A deleted Service (`gone`) needs neither.
     return this.#isComplete || snapshot === "gone" ? snapshot : undefined
   }
 
@@ -205,8 +209,8 @@ class SnapshotStore {
     return { service, endpoints, shared, view: { ...view, election: own } }
   }
 
-  get #speaker(): RecordedClusterState | undefined {
-    return this.#bySubject.get("speaker") as RecordedClusterState | undefined
+  get #speaker(): ClusterStateSavedForReplay | undefined {
+    return this.#bySubject.get("speaker") as ClusterStateSavedForReplay | undefined
   }
 
   *#list<T>(kind: "node" | "pool"): Iterable<[string, T]> {

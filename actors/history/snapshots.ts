@@ -11,7 +11,7 @@ import type { GossipDataForLayer2Election } from "../../decisions/announcement/p
 import { emptyIpToNodeAssignment } from "../../decisions/announcement/spread.ts"
 import type { AnnouncementDecisionInput } from "../../decisions/announcement/shortlist.ts"
 import { encodeMapsAndSetsForJson } from "./json-value.ts"
-import type { RecordedIpAllocationInputs, RecordedIpAllocationAttempt } from "./messages.ts"
+import type { InputsToReproduceIpAllocation, RecordedIpAllocationAttempt } from "./messages.ts"
 import type { AddressAllocationHints } from "../../decisions/allocation/reservations.ts"
 
 /**
@@ -22,12 +22,12 @@ export interface ClusterObjectSnapshot {
   /** When this snapshot of a Node, address pool or Service was taken. It applies until the object's next snapshot. */
   readonly atMs: number
   readonly type: "fact"
-  /**
-   * The kind and name of the saved object, such as `pool default` or `service default/web`. `everything` without a
-   * `value` discards all earlier snapshots.
-   */
+  /** The kind and name of the saved object, such as `pool default` or `service default/web`. */
   readonly subject: string
-  /** The saved fields of the Node, address pool or Service, never including secrets. Absent if it was deleted. */
+  /**
+   * The fields of the Node, address pool or Service that the event history keeps. Never includes secrets.
+   * Absent if the object was deleted.
+   */
   readonly value?: unknown
 }
 
@@ -55,7 +55,7 @@ export const isClusterObjectSnapshot = (value: unknown): value is ClusterObjectS
   Number.isFinite(value.atMs)
 
 /** The cluster state that a speaker saves in its event history, without the Nodes and address pools (saved separately). */
-export type RecordedClusterState = Omit<ClusterStateSeenBySpeaker, "nodes" | "snapshot" | "hasFailoverRanks">
+export type ClusterStateSavedForReplay = Omit<ClusterStateSeenBySpeaker, "nodes" | "snapshot" | "hasFailoverRanks">
 
 /** The data that `troupe history replay` needs to recompute one Service's address allocation or announcement. */
 export interface ServiceSnapshotInEventHistory {
@@ -88,14 +88,18 @@ export function* snapshotInputsOfAnnouncementDecision(
   atMs: number,
   key: ServiceKey,
   electionInput: AnnouncementDecisionInput,
-  /** The cluster state at the previous call. Nodes and address pools that have not changed since then are skipped. */
+  /**
+   * The cluster state that the event history last recorded.
+   * Only nodes and pools that differ from it get a new snapshot.
+   */
   lastRecordedView: ClusterStateSeenBySpeaker | undefined,
 ): Iterable<ClusterObjectSnapshot> {
   const { service, endpoints, view, shared } = electionInput
+  // This is the first snapshot. Record the deletion of `everything`, which discards all earlier snapshots.
   if (lastRecordedView === undefined) yield createTombstoneForDeletedObject(atMs, "everything")
   if (view !== lastRecordedView) {
     const { nodes, snapshot, hasFailoverRanks: _, election, ...others } = view
-    const speaker = omitUndefined<RecordedClusterState>({
+    const speaker = omitUndefined<ClusterStateSavedForReplay>({
       ...others,
       election: election && withoutAddresses(election),
     })
@@ -124,10 +128,11 @@ export function* snapshotInputsOfAnnouncementDecision(
 export function* snapshotInputsOfIpAllocation(
   atMs: number,
   key: ServiceKey,
-  allocationInputs: RecordedIpAllocationInputs,
+  allocationInputs: InputsToReproduceIpAllocation,
   lastRecordedPools: ReadonlyMap<string, ValidatedAddressPool> | undefined,
 ): Iterable<ClusterObjectSnapshot> {
   const { service, pools, hints, exchanges } = allocationInputs
+  // This is the first snapshot. Record the deletion of `everything`, which discards all earlier snapshots.
   if (lastRecordedPools === undefined) yield createTombstoneForDeletedObject(atMs, "everything")
   if (pools !== lastRecordedPools) yield* recordChanges(atMs, "pool", pools, lastRecordedPools, (pool) => pool)
   const recorded = exchanges.length > maxExchanges ? undefined : exchanges

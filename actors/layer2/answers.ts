@@ -17,7 +17,7 @@ export const includesInterface = (interfaces: ArpNdpResponderIpEntry["interfaces
  * Returns `on-other-interface` if this node is elected, but uses only other interfaces.
  * Returns undefined if this node is not elected.
  */
-export function checkIfInterfaceAnnouncesIp(
+export function findWhereThisNodeAnnouncesIp(
   interfaceName: string,
   responderEntry: ArpNdpResponderIpEntry | undefined,
 ): WhereIpIsAnnounced {
@@ -29,7 +29,7 @@ export function checkIfInterfaceAnnouncesIp(
  * Returns whether this node announces an address, and on which interface.
  * A failover takes precedence over the layer 2 election.
  */
-export function overrideElectionResultWithFailover(
+export function findWhereIpIsAnnouncedAfterFailover(
   electionResult: WhereIpIsAnnounced,
   ip: Ip,
   failoverOverrides: IpFailoverState,

@@ -37,7 +37,8 @@ export function rescheduleGratuitousArpNdp(
   nowMs: number,
 ): GratuitousAnnouncementSchedule {
   const next = new Map(bursts)
-  // Schedule one packet fewer than for a new address. Addresses with the full count are treated as new and sent first.
+  // Schedule one gratuitous ARP or NDP packet fewer than a new address gets.
+  // The sender recognizes new addresses by that count, and sends their packets first.
   for (const ip of ips) next.set(ip, { left: Math.max(burstsPerAddress - 1, bursts.get(ip)?.left ?? 0), dueMs: nowMs })
   return next
 }

@@ -39,11 +39,12 @@ const maxProbeSenders = 256
 
 /** Accumulates the frame counts of one interface between two calls of `take`. */
 export class ArpNdpFrameCounter {
+  /** Tells the owner to collect the new ARP and NDP frame counts. `isUrgent` asks for a shorter delay. */
   readonly #onFirstCount: (isUrgent: boolean) => void
   #counts = createCounts()
   #isEmpty = true
 
-  /** Creates a counter of ARP and NDP frames. The callback signals that there are new counts to collect. */
+  /** Creates a counter of ARP and NDP frames. */
   constructor(onFirstCount: (isUrgent: boolean) => void) {
     this.#onFirstCount = onFirstCount
   }
@@ -55,7 +56,8 @@ export class ArpNdpFrameCounter {
   /** Counts an ARP or NDP probe that another speaker sent for `troupe diagnose`. */
   addProbe(request: ArpNdpProbeCountsFromOneSpeaker): void {
     const { inquiries } = this.#counts
-    // Report the first probe as urgent, because `troupe diagnose` is waiting for the count.
+    // Ask for the frame counters to be published early, because `troupe diagnose` waits to see whether its ARP or NDP
+    // request arrived.
     if (inquiries.size === 0) this.#onFirstCount(true)
     countProbes(inquiries, request)
   }

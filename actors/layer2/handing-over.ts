@@ -25,7 +25,10 @@ export const subscribeToIpHandoverCompletion = (
 /** Records that one interface no longer answers ARP or NDP for the addresses that are moving to other nodes. */
 export const markIpHandoverDoneOnInterface = (
   handOver: IpHandoverProgress | undefined,
-  /** The interface that has stopped answering ARP and NDP for the moving addresses, or that was removed or restarted. */
+  /**
+   * The network interface to stop waiting for.
+   * It has handed its addresses over to other nodes, or was removed or restarted.
+   */
   interfaceName: string,
 ): IpHandoverProgress | undefined =>
   handOver && { ...handOver, waitingFor: new Set([...handOver.waitingFor].filter((other) => other !== interfaceName)) }

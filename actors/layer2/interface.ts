@@ -8,10 +8,10 @@ import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import {
   type WhereIpIsAnnounced,
-  checkIfInterfaceAnnouncesIp,
+  findWhereThisNodeAnnouncesIp,
   listIpsWithChangedFailoverState,
   includesInterface,
-  overrideElectionResultWithFailover,
+  findWhereIpIsAnnouncedAfterFailover,
 } from "./answers.ts"
 import {
   queueGratuitousAnnouncements,
@@ -82,7 +82,9 @@ export type Layer2InterfaceActorMessage =
   | { readonly kind: "failure-detector-timed-out" }
   | { readonly kind: "send-due-announcements" }
   | { readonly kind: "flush-frame-counts" }
-  /** Requests a reply once this interface has stopped answering for the addresses that are moving to other nodes. */
+  /**
+   * Asks the actor of a network interface to notify its parent once the address handovers to other nodes have finished.
+   */
   | { readonly kind: "await-hand-over"; readonly name: string }
   | { readonly kind: "failed"; readonly error: Error }
 
@@ -108,7 +110,10 @@ export interface Layer2InterfaceActorState {
   /** The addresses that this interface announces. An address is listed only while its ARP or NDP socket is open. */
   readonly announced: Set<Ip>
   readonly bursts: GratuitousAnnouncementSchedule
-  /** The name of this interface, set only while a caller waits for its addresses to move to other nodes. */
+  /**
+   * The interface name to send to the parent actor once the address handovers to other nodes have finished.
+   * Absent unless the parent is waiting.
+   */
   readonly handingOver?: string
 }
 type Self = ActorContext<Layer2InterfaceActorMessage>
@@ -204,7 +209,7 @@ function applyDesired(
   const waiting = before.waiting ?? new Map<Ip, WhereIpIsAnnounced>()
   for (const ip of changed) {
     const address = config.table.get(ip)
-    const answer = checkIfInterfaceAnnouncesIp(link.name, address)
+    const answer = findWhereThisNodeAnnouncesIp(link.name, address)
     if (answer === answers.get(ip)) waiting.delete(ip)
     else waiting.set(ip, answer)
     if (
@@ -235,8 +240,8 @@ function applyDesired(
   // Limit how long new layer 2 election results can wait before they are applied.
   if (before.waiting === undefined)
     context.timers.set("failure-detector-timed-out", failureDetectorTimeoutMs, { kind: "failure-detector-timed-out" })
-  // Before applying election results, send them to the failure detector.
-  // It keeps this node answering for a moved address until the new node does.
+  // Send the election results to the failure detector before applying them.
+  // The detector handles handovers: this node answers for a moved address until the new node does.
   if (state.isWatchStarted) updateWatch(next, readsAll ? undefined : changed, context)
   return state.watch === undefined && taken !== undefined
     ? reconcile(next, { ...state.overrides, taken: taken.intersection(watched) }, [], context)
@@ -354,7 +359,7 @@ function reconcile(
   const arp = ensureResponder("arp", state, desired, context)
   const ndp = ensureResponder("ndp", state, desired, context)
   const responders: Layer2InterfaceActorState["responders"] = omitUndefined({ arp, ndp })
-  const effective = { get: (ip: Ip) => overrideElectionResultWithFailover(answers.get(ip), ip, overrides) }
+  const effective = { get: (ip: Ip) => findWhereIpIsAnnouncedAfterFailover(answers.get(ip), ip, overrides) }
   for (const responder of Object.values(responders)) responder.answers = effective
   const hasSameSockets = arp === state.responders.arp && ndp === state.responders.ndp
   const all = hasSameSockets

@@ -76,8 +76,8 @@ type Self = ActorContext<Layer2ActorMessage>
 /** The interval between scans of the interfaces, as in MetalLB. Scans catch missed link events and retry failed sockets. */
 const scanEveryMs = 10_000
 /**
- * The time between scans for network interface changes is this much per interface, but at least `scanEveryMs`.
- * This keeps idle CPU use constant.
+ * The interval between scans of the network interfaces grows with their number, so idle CPU use stays constant.
+ * This is the time per interface.
  */
 const scanMsPerInterface = 250
 /** The minimum time between two scans of the interfaces. When many Pods start together, one scan covers many link events. */

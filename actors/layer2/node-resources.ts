@@ -52,7 +52,10 @@ export class StateSharedByLayer2Interfaces {
     for (const mac of this.#ports.keys()) if (!macs.has(mac)) this.#ports.delete(mac)
   }
 
-  /** Returns true if the address is in a subnet of this interface, or is outside all of this node's subnets. */
+  /**
+   * Returns true if the address may be on this interface's link.
+   * An address outside all of this node's subnets may be on any link.
+   */
   isOnLink(ip: Ip, interfaceName: string): boolean {
     const matches = this.#subnets.filter(({ prefix }) => prefixContains(prefix, ip))
     return matches.length === 0 || matches.some(({ name }) => name === interfaceName)

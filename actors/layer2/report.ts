@@ -106,7 +106,7 @@ function findUnreachableAddresses(watchReports: Layer2ThreadState["watchReports"
     const others = [...watchReports].flatMap(([other, report]) =>
       other === name ? [] : [report.reachability.responsive],
     )
-    // Do not report an address as unreachable if its node answers ARP or NDP on another interface of this node.
+    // Skip an unreachable address if the node that announces it replies to ARP or NDP through another local interface.
     return [...reachability.addresses].filter(([, node]) => !others.some((responsive) => responsive.has(node)))
   })
   return Object.fromEntries(missing)

@@ -259,7 +259,8 @@ class NodeFailureDetectorState implements SpeakerLivenessMonitorCallbacks {
 
   countDrop(reason: string): void {
     this.#dropped.set(reason, (this.#dropped.get(reason) ?? 0) + 1)
-    // Publish the drop counters soon, except for unauthenticated heartbeats. Another cluster may send those constantly.
+    // Publish the count of dropped frames without the usual delay.
+    // Unauthenticated heartbeats can wait, because another cluster may send them constantly.
     this.#countWithin(reason === "unauthenticated-heartbeat" ? routineStatusReportDelayMs : urgentStatusReportDelayMs)
   }
 
@@ -267,7 +268,8 @@ class NodeFailureDetectorState implements SpeakerLivenessMonitorCallbacks {
     const { environment, log } = this.#context
     this.#sockets?.close()
     this.#sockets = new NodeFailureDetectionSockets(desired, environment.packets, log, {
-      // Frames, like timers, are handled directly in callbacks. They bypass the actor's message queue.
+      // Handle received ARP and NDP announcements (claims) and heartbeats directly, bypassing the actor's message
+      // queue.
       onClaim: (claim) => this.#runSupervised(() => this.#onClaim(claim)),
       onHeartbeat: (frame) => this.#runSupervised(() => this.#onHeartbeat(frame)),
       onBatchEnd: () => this.#schedule(),

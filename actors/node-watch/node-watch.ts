@@ -8,7 +8,7 @@ import {
   planNodeLivenessProbeRound,
   type NodeLivenessProbeSchedule,
   initialNodeLivenessProbeSchedule,
-  type NodeLivenessProbeRound,
+  type NextNodesToProbeForLiveness,
   setNodesToProbeForLiveness,
 } from "../../cluster/node-watch/watch.ts"
 import type { NodeNamesByHeartbeatState } from "../../cluster/liveness/state.ts"
@@ -57,9 +57,9 @@ interface NodeWatchState {
   readonly nodes: Map<string, ParsedNode>
   watch: NodeLivenessProbeSchedule
   /** The next round of node liveness probes and its start time. Undefined during a round, and until the Node list has arrived. */
-  planned: { readonly probeRound: NodeLivenessProbeRound; readonly atMs: number } | undefined
+  planned: { readonly probeRound: NextNodesToProbeForLiveness; readonly atMs: number } | undefined
   /** The running round of TCP probes of other nodes, if any. */
-  probeRound: NodeLivenessProbeRound | undefined
+  probeRound: NextNodesToProbeForLiveness | undefined
   /** The number of the current round of probes, so that a late reply does not count for a later round. */
   round: number
   requestedAtMs: number
@@ -167,19 +167,27 @@ function onLinkLiveness(
   return state
 }
 
-function schedule(state: NodeWatchState, probeRound: NodeLivenessProbeRound, context: ActorContext<Message>): void {
+function schedule(
+  state: NodeWatchState,
+  probeRound: NextNodesToProbeForLiveness,
+  context: ActorContext<Message>,
+): void {
   state.planned = { probeRound, atMs: getNowMs(context) + probeRound.inMs }
   context.timers.set("start-round", probeRound.inMs, { kind: "start-round" })
 }
 
-/** Reschedules the TCP probes of other nodes if `next` would start sooner than the probes that are already planned. */
-function scheduleEarlier(state: NodeWatchState, next: NodeLivenessProbeRound, context: ActorContext<Message>): void {
+/** Moves up the next check of whether other nodes are alive, if the proposed check (`next`) would start sooner. */
+function scheduleEarlier(
+  state: NodeWatchState,
+  next: NextNodesToProbeForLiveness,
+  context: ActorContext<Message>,
+): void {
   const { probeRound, planned } = state
+  // If a check of other nodes is running, interrupt it only to switch from probing one TCP port to probing several.
   const isEarlier =
     probeRound === undefined
       ? planned !== undefined && getNowMs(context) + next.inMs < planned.atMs
-      : // Interrupt running probes only to replace a routine check with a thorough one, which tries more ports.
-        next.isThorough && !probeRound.isThorough
+      : next.isThorough && !probeRound.isThorough
   if (!isEarlier) return
   state.probeRound = undefined
   schedule(state, next, context)

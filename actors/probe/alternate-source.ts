@@ -14,8 +14,8 @@ export interface SourceAndDestinationIps {
 const anyLinkLocal = "fe80::1" as Ip
 
 /**
- * Finds IPs for a test connection that bypasses the router's TCP MD5 password, to show whether the password is wrong.
- * Returns undefined if there are none.
+ * Finds a source and destination IP for which the router expects no TCP MD5 password, or returns undefined.
+ * A test connection between them shows whether the password is at fault.
  */
 export async function findAlternateIpsForProbingBgpPort(
   nextHop: NextHopToBgpPeer,
@@ -25,10 +25,12 @@ export async function findAlternateIpsForProbingBgpPort(
 ): Promise<SourceAndDestinationIps | undefined> {
   const { link, peer, gateway } = nextHop
   const { host, subject } = context
-  // Routers configure TCP MD5 passwords per neighbor IP. Connect from another IP of this node, which needs no password.
+  // To test whether the TCP MD5 password is at fault, connect from another IP of this node.
+  // Routers require the password only from the BGP neighbor's IP.
   const second = findSecondAddress(link, sessionSourceIp, peer, subject.addresses)
   if (second !== undefined) return { source: second, destination: peer }
-  // This node has no other IP in the router's subnet. Connect to the router from an IPv6 link-local address instead.
+  // The test connection must not use the BGP session's source IP, and this node has no other in the router's subnet.
+  // So use an IPv6 link-local address.
   const own = findOwnAddressInSameSubnet(link, anyLinkLocal)
   if (own === undefined || own === sessionSourceIp || gateway !== undefined) return undefined
   const neighbors = host.neighbors(maxNeighborEntriesToRead)

@@ -6,7 +6,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { ServiceStateSeenBySpeaker, ServiceIpsPortsAndEndpoints } from "../announcer/service-details.ts"
 import type { RecentArpNdpRequester } from "../layer2/requesters.ts"
 import type { ArpNdpStatisticsReply, Layer2Command } from "../layer2/messages.ts"
-import { buildFailedDiagnosticProbeResults, sleepOnActorClock, toProbeSuccess } from "./context.ts"
+import { buildFailedDiagnosticProbeResults, sleepOnRealOrSimulatedClock, toProbeSuccess } from "./context.ts"
 import type { ArpNdpStatisticName } from "./messages.ts"
 
 /** How long to wait for the layer 2 thread to count the latest ARP and NDP requests before reading its counters. */
@@ -25,7 +25,7 @@ export async function queryArpNdpRequestStatistics<Message>(
   context: ActorContext<Message>,
 ): Promise<NodeDiagnosticProbeResults["answers"]> {
   if (probeNames.length === 0) return {}
-  if (probeNames.includes("receivedRequests")) await sleepOnActorClock(context.environment, countedWithinMs)
+  if (probeNames.includes("receivedRequests")) await sleepOnRealOrSimulatedClock(context.environment, countedWithinMs)
   const addresses = known.addresses.flatMap((text) => parseIp(text) ?? [])
   const buildRequest = (to: ActorRef<ArpNdpStatisticsReply>): Layer2Command => ({
     kind: "get-request-counts",

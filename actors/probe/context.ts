@@ -76,7 +76,7 @@ export async function combineDiagnosticProbeResults<Item>(
 }
 
 /** Resolves after `ms` on the environment's clock, which is virtual in a simulation. */
-export const sleepOnActorClock = (environment: ActorEnvironment, ms: number): Promise<void> =>
+export const sleepOnRealOrSimulatedClock = (environment: ActorEnvironment, ms: number): Promise<void> =>
   new Promise((resolve) => void environment.timers.after(ms, resolve))
 
 /** Rounds to a tenth of a millisecond. */

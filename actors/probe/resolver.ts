@@ -5,7 +5,11 @@ import { getIpFamily, type Ip, ipFromBytes, parseIp } from "../../protocols/ip.t
 import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../protocols/ndp/claim.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { ActorEnvironment } from "../../supervision/environment.ts"
-import { type InterfaceWithArpNdpCapability, type DiagnosticProbeContext, sleepOnActorClock } from "./context.ts"
+import {
+  type InterfaceWithArpNdpCapability,
+  type DiagnosticProbeContext,
+  sleepOnRealOrSimulatedClock,
+} from "./context.ts"
 import type { Result } from "../../common/result.ts"
 
 export interface ArpOrNdpReply {
@@ -128,7 +132,7 @@ export async function resolveMac(
   try {
     for (let attempt = 0; attempt < 2 && findMac() === undefined; attempt++) {
       await opened.value.request(target, undefined, true)
-      await sleepOnActorClock(context.environment, resolveTimeoutMs)
+      await sleepOnRealOrSimulatedClock(context.environment, resolveTimeoutMs)
     }
     return findMac()
   } finally {

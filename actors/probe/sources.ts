@@ -53,6 +53,6 @@ export function removeRedundantReturnRoutes(routes: readonly RouteToClientSubnet
  * leave through the same interface.
  */
 const hasSameResult = (a: RouteToClientSubnet, b: RouteToClientSubnet): boolean =>
-  // Ignore the gateway if `rp_filter` accepts both subnets.
-  // Otherwise, the probe result would list every node's Pod subnet.
+  // Routes `a` and `b` may differ in their gateway if `rp_filter` accepts both.
+  // Each node's Pod subnet has its own gateway, and listing them all would be noise.
   a.accepted === b.accepted && a.returnInterface === b.returnInterface && (a.accepted || a.gateway === b.gateway)

@@ -39,10 +39,10 @@ export function toKubernetesEventForServiceIp(
       const message = `A host that is not a speaker claims ${ip} on ${name} with MAC ${mac}. Node "${nodeName}" announces it with MAC ${own}.`
       return { ip, type: "Warning", reason: "addressConflict", message }
     }
-    // A speaker shutdown is routine and needs no Kubernetes Event. After a node failure, the new node records the Event.
+    // This node has handed an address over to another node, or has timed out waiting for one.
     case "handed-over": {
       // Record a Kubernetes Event only if this node gave up the address because it may no longer announce, as in a
-      // drain.
+      // drain. A speaker shutdown is routine and needs no Event.
       if (reasonNodeIsIneligible === undefined) return undefined
       const { ip, to, mac } = event
       const outcome =

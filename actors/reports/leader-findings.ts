@@ -20,7 +20,7 @@ interface CounterSample {
 }
 
 interface UnreachableServiceDiagnoses {
-  /** The counters to pass to the next call of `diagnoseUnreachableServices`. */
+  /** The ARP and NDP counters at the start of each Service's outage. The next diagnosis counts packets from there. */
   readonly baselines: ArpNdpCountersAtStartOfOutage
   readonly findings: readonly DetectedServiceProblem[]
 }
@@ -28,8 +28,7 @@ interface UnreachableServiceDiagnoses {
 /** How long this node observes the ARP and NDP traffic of an unreachable Service, at least, before it reports a cause. */
 const minObservationMs = 20_000
 /**
- * Each unreachable Service delays the diagnosis by this time.
- * Other nodes test addresses one by one, so more Services take longer.
+ * The extra time to observe ARP and NDP traffic, per unreachable Service. Test requests cover one address at a time.
  */
 const perServiceMs = 2_000
 

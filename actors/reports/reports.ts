@@ -169,7 +169,7 @@ function checkSessions(state: ReportsState, context: ActorContext<Message>): Rep
 function scheduleWrite(state: ReportsState, context: ActorContext<Message>): ReportsState {
   const nowMs = context.environment.clock.monotonicMs()
   const writeByMs = state.writeByMs ?? nowMs + writeAtLatestMs
-  // Each change restarts the debounce timer, unless the timer would then fire after the deadline.
+  // Restart the debounce timer, but never delay a status write by more than `writeAtLatestMs` in total.
   if (nowMs + writeWithinMs <= writeByMs)
     context.timers.set("write-statuses", writeWithinMs, { kind: "write-statuses" })
   return { ...state, writeByMs }

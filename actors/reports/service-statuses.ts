@@ -40,10 +40,7 @@ export class ServiceL2AndBgpStatusTracker {
     return this.#routes.header
   }
 
-  /**
-   * Applies an update to this actor's copy of the Services, and returns the keys of the changed Services. Returns
-   * undefined if the update is only a version check, or an earlier update was missed.
-   */
+  /** Updates this actor's copy of the Services. Returns the changed keys, or undefined if nothing was applied. */
   applyServices({ update }: ServiceAnnouncementsUpdate, context: Sender): readonly ServiceKey[] | undefined {
     const previous = this.#services.apply(update, context)
     for (const [key, before] of previous ?? []) {
@@ -55,10 +52,7 @@ export class ServiceL2AndBgpStatusTracker {
     return previous && [...previous.keys()]
   }
 
-  /**
-   * Applies an update to this actor's copy of the BGP routes.
-   * Returns false if the update is only a version check, or an earlier update was missed.
-   */
+  /** Updates this actor's copy of the BGP routes. Returns false if nothing was applied. */
   applyRoutes({ update }: DesiredBgpPeersUpdate, context: Sender): boolean {
     const previous = this.#routes.apply(update, context)
     if (previous === undefined) return false
@@ -91,7 +85,8 @@ export class ServiceL2AndBgpStatusTracker {
     // Keep the changed Services queued until this node knows which addresses it announces.
     // Their ServiceL2Status depends on that.
     const dirty = header.hasLayer2Table ? drainSetToArray(this.#dirty) : [...this.#dirty]
-    // Until then, leave ServiceL2Status unchanged: the layer 2 thread may still use its table from before a restart.
+    // Leave ServiceL2Status unchanged until this speaker has computed its layer 2 addresses.
+    // After a restart, the node may still announce the old ones.
     const isKnown = { layer2: header.hasLayer2Table, bgp: this.peers !== undefined }
     return (["layer2", "bgp"] as const).flatMap((kind) => {
       if (!isKnown[kind]) return []

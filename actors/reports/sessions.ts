@@ -63,7 +63,7 @@ export function findServicesWithoutBgpSession(
     const hasCondition = present?.status === serviceReachableCondition.status && present.reason === "NoSession"
     const isLost = (peer: DesiredBgpPeersWithoutRoutes[number]) => {
       const sinceMs = missingSinceMs.get(peer.name)
-      // Wait before reporting a lost BGP session, unless the Service's status already shows the outage.
+      // A BGP session counts as lost after a grace period, or at once if the Service's status already shows the outage.
       return sinceMs !== undefined && (hasCondition || nowMs - sinceMs >= reportDelayMs(peer))
     }
     const [first] = carrying

@@ -105,8 +105,7 @@ function buildFindingFromCondition(
   yielded: ReadonlySet<string>,
 ): Pick<DetectedServiceProblem, "reason" | "message"> | undefined {
   const present = conditions?.[serviceSplitBrainCondition.type]
-  // In a split brain, the losing node stops announcing the address.
-  // Keep reporting the split brain only while this node is that loser.
+  // Treat the split brain as ongoing only while this node still leaves one of the addresses to another host.
   if (present?.status !== serviceSplitBrainCondition.status || !ips.some((ip) => yielded.has(ip))) return undefined
   return { reason: "GossipSplit", message: present.message }
 }

@@ -53,7 +53,7 @@ interface ServiceConditionsState {
   readonly lastSent: Map<string, DesiredServiceConditions["services"]>
 }
 
-// The controller writes these conditions for the speakers.
+// The Service conditions that the controller writes on behalf of the speakers.
 // If speakers could write Service status, a compromised node could redirect traffic.
 const kinds = [serviceSplitBrainCondition, serviceReachableCondition]
 const expiryCheckMs = 5_000
@@ -135,16 +135,14 @@ function reconcile(state: ServiceConditionsState, context: ActorContext<Message>
   if (unexpired.length > 0) context.timers.set("reconcile", expiryCheckMs, { kind: "reconcile" })
 }
 
-/**
- * Records a Warning Event for each Service whose status condition has just changed to report a problem. Does nothing if the
- * condition's definition has no `event`.
- */
+/** Records a Warning Event for each Service whose status condition has just started to report a problem. */
 function recordEvents(
   { type, status, event }: ServiceConditionDefinition,
   { services, api }: ServiceConditionsState,
   wanted: DesiredServiceConditions["services"],
   before: DesiredServiceConditions["services"],
 ): void {
+  // For some condition types, the speakers record the Event instead.
   if (event === undefined) return
   for (const [key, { uid, condition }] of wanted) {
     const isSet = [services.get(key)?.conditions[type], before.get(key)?.condition].some(

@@ -211,7 +211,7 @@ function syncKernelRoutes(state: BgpState, context: BgpContext): BgpState {
   const wanted = [...state.peers.values()].filter(({ isClosing }) => !isClosing)
   const imports = wanted.flatMap((entry) => (entry.imports === undefined ? [] : [entry.imports]))
   // Collect the Service prefixes advertised to each BGP peer.
-  // Replies from these addresses use the routes learned from that peer.
+  // The kernel will use that peer's routes for packets sent from these prefixes.
   const announced = wanted.flatMap(({ desired: { session, routes } }) => {
     if (session.import === undefined) return []
     const { table, sources = [] } = session.import

@@ -39,7 +39,7 @@ export interface BgpConnection {
 }
 
 export interface BgpConnectionHandlers {
-  /** Called with events for the BGP state machine, in order. Never called from within the peer actor's message handler. */
+  /** The connection calls this with the next events for the BGP state machine, in order and always asynchronously. */
   events(events: readonly BgpFsmEvent[]): void
   /** Called when the buffer has space again after `write` returned false. */
   drained(): void

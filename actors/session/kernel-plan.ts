@@ -11,10 +11,7 @@ import type { Result } from "../../common/result.ts"
 export const kernelRouteProtocolId = 179
 /** The priority of Troupe's policy routing rules: after those of most CNIs, before the main table (32766). */
 const routingRulePriority = 17_900
-/**
- * The priority of the `ip rule` entries that make traffic from `sources` (typically Pods) try the main routing table,
- * without its default route, before the routes imported from BGP.
- */
+/** The priority of the `ip rule` entries that try the main routing table before the routes imported from BGP. */
 const mainFirstPriority = 17_899
 const mainTable = 254
 /** The metric with which routes imported from BGP peers are installed in the kernel. */
@@ -71,7 +68,7 @@ export const toRoutingRuleKey = ({ from, table, priority, suppressPrefixLength }
   `${table} ${from} ${priority} ${suppressPrefixLength ?? ""}`
 
 /** Selects, for each prefix and table, the best route with a reachable next hop (RFC 4271 §9.1.2, §9.1.2.1). */
-export function planKernelRoutes(
+export function selectBestBgpRoutesForKernel(
   imports: readonly RoutesImportedFromBgpPeer[],
   announced: readonly SourceBasedRoutingPolicy[],
   resolveNextHop: NextHopResolver,
@@ -128,6 +125,7 @@ function planRules(announced: readonly SourceBasedRoutingPolicy[]): Pick<KernelR
   }
   for (const [table, ofTable] of Map.groupBy(announced, (source) => source.table)) {
     for (const from of aggregateCidrs(ofTable.flatMap(({ sources = [] }) => sources))) {
+      // Traffic from the configured sources, typically Pods, tries the main table first, except for its default route.
       add({ from, table: mainTable, priority: mainFirstPriority, suppressPrefixLength: 0 })
       add({ from, table, priority: routingRulePriority })
     }

@@ -11,7 +11,7 @@ import {
   type KernelRoutingPlan,
   maxRoutingRules,
   type RoutesImportedFromBgpPeer,
-  planKernelRoutes,
+  selectBestBgpRoutesForKernel,
   type NextHopResolver,
   toKernelRouteKey,
   toRoutingRuleKey,
@@ -148,7 +148,7 @@ function reconcile(state: KernelRoutesState, context: KernelContext): void {
   const { routing } = context.environment
   const { desired, installed } = state
   if (routing === undefined || desired === undefined || installed === undefined) return
-  const plan = planKernelRoutes(desired.imports, desired.announced, createResolver(routing))
+  const plan = selectBestBgpRoutesForKernel(desired.imports, desired.announced, createResolver(routing))
   state.plan = plan
   state.failed = 0
   state.error = undefined
@@ -219,14 +219,12 @@ function recordChange(installed: NonNullable<KernelRoutesState["installed"]>, ch
   }
 }
 
-/**
- * Records a failed kernel route update. Only the first error is kept. The error is not logged if it was already reported, or if
- * no route import is configured.
- */
+/** Stores and logs an error from reading or updating the kernel's routes. Only the first error is kept. */
 function recordError(state: KernelRoutesState, error: string, log: KernelContext["log"]): void {
   if (state.error !== undefined) return
   state.error = error
   const { imports = [], announced = [] } = state.desired ?? {}
+  // Log nothing if no BGP peer is configured to import routes.
   if (imports.length + announced.length === 0) return
   if (state.reported?.error !== error)
     log.error("failed to install imported routes from BGP peers in the kernel", { op: "import", error })

@@ -25,7 +25,7 @@ export function selectNextHops(inputs: NextHopInputs): Readonly<Record<IpFamily,
  * Returns true if the session advertises an IP family other than that of its `local` address. The next hop for that family must
  * then be another address of the interface.
  */
-export const needsNextHopFromInterface = (settings: BgpPeerSettings, local: Ip): boolean =>
+export const needsNextHopInOtherIpFamily = (settings: BgpPeerSettings, local: Ip): boolean =>
   listBgpSessionIpFamilies(settings).some((family) => family !== getIpFamily(local))
 
 /** Returns true if the `candidate` next hop is usable, and the `advertised` one is unreachable or gone from the interface. */

@@ -15,7 +15,7 @@ import { withdrawImportedRoutes, importRoutesFromBgpPeer } from "./peer-imports.
 import { logBgpStateChange, logUnadvertisableRoutes, logBgpUpdateSendFailure } from "./log.ts"
 import { getCurrentBgpConnection, type BgpPeerActorContext, type BgpPeerActorState } from "./peer-state.ts"
 import { listCapabilities, extractLastNotification } from "./report.ts"
-import { needsNextHopFromInterface, shouldReplaceNextHop } from "./next-hops.ts"
+import { needsNextHopInOtherIpFamily, shouldReplaceNextHop } from "./next-hops.ts"
 import { buildBgpUpdateEncodingParameters } from "./routes.ts"
 
 /** Passes an event to the BGP state machine and performs its effects. Does not resolve connection collisions. */
@@ -160,7 +160,7 @@ function establish(state: BgpPeerActorState, context: BgpPeerActorContext): BgpP
   if (local === undefined || negotiated === undefined || desired === undefined) return state
   const { interfaceAddresses = [] } = connection ?? {}
   const routeContext = buildBgpUpdateEncodingParameters(desired.session, { local, interfaceAddresses }, negotiated)
-  if (needsNextHopFromInterface(desired.session, local))
+  if (needsNextHopInOtherIpFamily(desired.session, local))
     context.timers.set("next-hops", nextHopCheckMs, { kind: "next-hops" })
   const ribOut = createAdjRibOut(routeContext, negotiated.endOfRib ? negotiated.families : [])
   const importing = createBgpRouteImportState(desired.session, local, negotiated, state.rejected)
@@ -171,7 +171,10 @@ function establish(state: BgpPeerActorState, context: BgpPeerActorContext): BgpP
 const nextHopCheckMs = 5_000
 
 /** Selects the BGP next hops again, as the interface's addresses may have changed. Readvertises routes whose next hop changed. */
-export function recheckNextHops(state: BgpPeerActorState, context: BgpPeerActorContext): BgpPeerActorState {
+export function readvertiseRoutesIfNextHopChanged(
+  state: BgpPeerActorState,
+  context: BgpPeerActorContext,
+): BgpPeerActorState {
   const { ribOut, desired, session } = state
   const connection = getCurrentBgpConnection(state)
   const negotiated = session?.negotiated

@@ -26,7 +26,7 @@ export class DesiredBgpPeerTable {
     context: Pick<ActorContext<never>, "send">,
   ): readonly DesiredBgpPeer[] | undefined {
     const previous = this.#replica.apply(update, context)
-    // Return undefined if the update is only a version check, or if an earlier update was missed.
+    // Nothing was applied: the message only repeats the current version number, or an earlier update was lost.
     if (previous === undefined) return undefined
     const { header = [], entries } = this.#replica
     const known = new Map(

@@ -9,7 +9,12 @@ import { createBgpSentAndReceivedCounters } from "./counters.ts"
 import type { DesiredBgpPeer } from "./messages.ts"
 import { selectBgpCapabilities } from "./offer.ts"
 import { convertBfdChangeToBgpEvents } from "./path.ts"
-import { advertiseRoutes, recheckNextHops, handleRouteRefresh, sendPendingBgpUpdates } from "./peer-effects.ts"
+import {
+  advertiseRoutes,
+  readvertiseRoutesIfNextHopChanged,
+  handleRouteRefresh,
+  sendPendingBgpUpdates,
+} from "./peer-effects.ts"
 import { requestRouteRefresh, publishRoutesImportedFromBgpPeer } from "./peer-imports.ts"
 import type { BgpPeerActorConfig, BgpPeerActorContext, BgpPeerActorMessage, BgpPeerActorState } from "./peer-state.ts"
 import { buildBgpSessionReport } from "./report.ts"
@@ -82,7 +87,7 @@ function handle(
       state.ribOut?.lastRefresh.delete(message.family)
       return handleRouteRefresh(state, message.family, context)
     case "next-hops":
-      return recheckNextHops(state, context)
+      return readvertiseRoutesIfNextHopChanged(state, context)
     case "request-refresh":
       return requestRouteRefresh(state)
     case "incoming":
@@ -96,7 +101,7 @@ function handle(
     case "received":
       state.open.get(message.connection)?.acknowledge()
       return message.events.reduce(
-        // If an event closes the connection, the remaining events of this batch are ignored.
+        // Pass each received BGP event to its connection's state machine. Drop the event if that connection has closed.
         (next, event) =>
           next.connection === message.connection
             ? dispatchBgpSessionEvent(next, event, context)

@@ -37,8 +37,7 @@ export function validateAndConvertBgpSettings(
       myASN,
       peerASN,
       holdSeconds,
-      // After a failure, a passive session refuses the peer's connections until the retry delay ends. Keep that delay
-      // short.
+      // Limit the retry delay of a passive BGP session, because the peer cannot reconnect during that delay.
       retry: isPassive
         ? { firstMs: retry.firstMs, maxMs: Math.min(retry.maxMs, maxPassiveIdleMs) }
         : connectMs === undefined

@@ -19,7 +19,7 @@ import { defaultInstallNamespace } from "./troupe-namespace.ts"
 
 /** A controller or speaker process, and the endpoint at which it serves debug requests. */
 export interface ControllerOrSpeakerProcess {
-  /** The speaker's node name or the controller's Pod name. Empty if the process was not looked up in a cluster. */
+  /** The speaker's node name or the controller's Pod name. Empty for a direct connection, such as with `--socket`. */
   readonly name: string
   readonly component?: "controller" | "speaker"
   readonly at: DaemonDebugEndpoint
@@ -60,7 +60,7 @@ export async function withSelectedDaemons<T>(
     const daemons = filterByNode(node, listLabDaemons(selection.lab), formatTestLabDisplayName(selection.lab))
     return use({ daemons, missing: [], lab: selection.lab })
   }
-  // If no flag or kubeconfig selects a cluster, use the speaker on this machine. In a Pod, only $KUBECONFIG counts.
+  // If no flag or kubeconfig file selects a cluster, use the speaker on this machine.
   if (isLocalSpeaker(options, selection)) {
     if (node !== undefined)
       throw new UserError(`--node ${node} needs a cluster. Select one with --kubeconfig, --context or --lab.`)

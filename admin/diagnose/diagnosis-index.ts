@@ -3,7 +3,7 @@ import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type {
-  AllocationPreview,
+  PredictedIpAllocationForService,
   NodesAnnouncingService,
   ServiceDiagnosisInput,
   NodeBgpSession,
@@ -100,7 +100,7 @@ export function buildDiagnosisInputsForAllServices(
     gossipPartitions: findGossipPartitions(statuses),
   }
 
-  function predictAllocation(service: ParsedService): AllocationPreview {
+  function predictAllocation(service: ParsedService): PredictedIpAllocationForService {
     if ((service.loadBalancerClass ?? "") !== loadBalancerClass)
       return { kind: "other-class", serviceClass: service.loadBalancerClass ?? "" }
     if (allocation.pools === undefined)

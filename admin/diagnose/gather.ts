@@ -97,7 +97,7 @@ export async function gatherClusterState(
 
 /** Returns true if `troupe diagnose` should warn that it could not list this Kubernetes resource. */
 const isRelevant = (resource: string, hasStatuses: boolean): boolean =>
-  // ServiceCIDRs are optional. BGPSessionState objects are needed only if no speaker has reported its status.
+  // The diagnosis works without ServiceCIDRs. It needs BGPSessionState objects only if no speaker has answered.
   resource !== "servicecidrs" && !(hasStatuses && resource === "bgpsessionstates")
 
 function toMissingDaemons(thrown: unknown): DaemonsTargetedByCliCommand {

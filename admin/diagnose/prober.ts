@@ -129,7 +129,7 @@ function subtractCounters(
       const earlier = old.observation
         .find(({ address }) => address === counts.address)
         ?.probes.find((probe) => probe.mac === count.mac && probe.interface === count.interface)
-      // Subtract nothing if the probe counter is new, or if the speaker reset it between the two readings.
+      // Use the later packet count as it is if there is no earlier count, or if the speaker has reset the counter.
       if (earlier === undefined || earlier.byBroadcast > count.byBroadcast) return count
       return {
         ...count,

@@ -161,7 +161,7 @@ function compileErrors(
 ): readonly ValidationError[] {
   const nodes: readonly ParsedNode[] = [{ name: "any", labels: {}, networkUnavailable: false, internalIPs: [] }]
   const first = compileConfiguration(resources, { mode, namespace })
-  // Advertisements conflict only on a node that both select. If the input has no Nodes, check them on a dummy node.
+  // Conflicts between advertisements are found per node. So add a dummy Node if the manifests contain none.
   const second = resources.nodes.length > 0 ? first : compileConfiguration({ ...resources, nodes }, { mode, namespace })
   const found = [...(first.ok ? [] : first.error), ...(second.ok ? [] : second.error)]
   const seen = new Set<string>()

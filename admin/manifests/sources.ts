@@ -3,7 +3,7 @@ import path from "node:path"
 import { UserError } from "../../common/user-error.ts"
 import { describeSystemError } from "../../common/output.ts"
 import { parseManifests, type ManifestFileContent } from "./parse.ts"
-import { type ManifestsWithPatchesAndTemplates, separatePatchesAndTemplatesFromManifests } from "./unrendered.ts"
+import { type ManifestsWithPatchesAndTemplates, setAsideHelmTemplatesAndKustomizePatches } from "./unrendered.ts"
 
 const maxBytes = 64 * 1024 * 1024
 const maxFiles = 10_000
@@ -47,7 +47,7 @@ export async function loadManifests(
     [...new Set(candidates)].filter((file) => fs.existsSync(file)),
     false,
   )
-  return separatePatchesAndTemplatesFromManifests(parseManifests(sources), parseManifests(nearby).manifests)
+  return setAsideHelmTemplatesAndKustomizePatches(parseManifests(sources), parseManifests(nearby).manifests)
 }
 
 /**

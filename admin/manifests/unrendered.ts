@@ -39,7 +39,7 @@ const needsRendering = ({ text }: ManifestFileError): boolean =>
   text === unrenderedPatchMessage || text === unrenderedTemplateMessage
 
 /** Separates complete Kubernetes objects from incomplete documents, such as kustomize patches and templates. */
-export function separatePatchesAndTemplatesFromManifests(
+export function setAsideHelmTemplatesAndKustomizePatches(
   parsed: ParsedManifests,
   /** The kustomization files near the manifests. They list which manifest files are patches. */
   kustomizationFiles: readonly ManifestObjectInFile[] = [],

@@ -15,7 +15,7 @@ import { decideAllocation, hasReleasedAddressOrPort } from "../../decisions/allo
 import { buildDesiredServiceStatus, applyPendingServiceStatusWrite } from "../../decisions/allocation/pending-write.ts"
 import {
   findIpsTakenByNodesAndBgpPeers,
-  findServiceIpsNotFromThisController,
+  findPotentialIpConflictsWithService,
 } from "../../decisions/allocation/addresses-in-use.ts"
 import type { AllocationDecisionWithReasons } from "../../decisions/allocation/outcome.ts"
 import { ServiceReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
@@ -25,7 +25,7 @@ import { asStringMap } from "../../kubernetes/client/json.ts"
 import { toKubernetesObjectKey, type KubernetesObjectMap } from "../manifests/objects.ts"
 
 /** The controller's allocation decision from one simulated reconcile of a Service. */
-export interface SimulatedAllocationDecision {
+export interface IpAllocationDryRunResult {
   readonly key: ServiceKey
   readonly verdict: AllocationDecisionWithReasons
 }
@@ -99,7 +99,7 @@ export class IpAllocationDryRun {
     const { key } = service
     const { loadBalancerClass } = this.#options
     const entry = this.#services.get(key)
-    this.#reservations.setKnownUses(key, findServiceIpsNotFromThisController(service, loadBalancerClass))
+    this.#reservations.setKnownUses(key, findPotentialIpConflictsWithService(service, loadBalancerClass))
     if (
       (service.loadBalancerClass ?? "") !== loadBalancerClass ||
       (entry === undefined && !needsAllocationReconcile(service))
@@ -117,8 +117,8 @@ export class IpAllocationDryRun {
    * Allocates addresses to the queued Services, and returns the decisions.
    * @param options.expectsPools True if the caller may add more IPAddressPools later.
    */
-  settle({ expectsPools = false } = {}): readonly SimulatedAllocationDecision[] {
-    const results: SimulatedAllocationDecision[] = []
+  settle({ expectsPools = false } = {}): readonly IpAllocationDryRunResult[] {
+    const results: IpAllocationDryRunResult[] = []
     const deferred: ParsedService[] = []
     const pools = this.#pools
     if (pools === undefined) return results
@@ -128,8 +128,7 @@ export class IpAllocationDryRun {
       this.#queue.delete(key)
       const entry = this.#services.get(key)
       if (entry === undefined) continue
-      // The address reserved for this Service is in no pool yet.
-      // Postpone the allocation, because that pool may be added next.
+      // No pool contains the Service's previous address. A later manifest may add such a pool, so allocate later.
       if (expectsPools && this.#reservations.isRetainedPoolMissing(entry.service, pools)) {
         deferred.push(entry.service)
         continue

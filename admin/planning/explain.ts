@@ -61,7 +61,7 @@ export interface ServiceIpAndAnnouncementExplanation {
     readonly rule?: string
     /** Whether each pool could give the Service an address, in the order in which the allocator tries the pools. */
     readonly pools: readonly { readonly pool: string; readonly result: string }[]
-    /** Lines of text that state which addresses the Service should have. Absent if its addresses are up to date. */
+    /** A message that says how the controller will change the Service's addresses. Absent if they are up to date. */
     readonly due?: readonly string[]
   }
   readonly sharesWith: readonly ServiceKey[]
@@ -270,8 +270,8 @@ function explainAnnouncements(
     omitUndefined({ nodes, speakers, loadBalancerClass, live }),
     true,
   )
-  // If the configuration is invalid and no speaker was queried, read the announcing nodes from ServiceL2Status and
-  // ServiceBGPStatus.
+  // An invalid configuration makes the announcing nodes hard to predict.
+  // So use the Service's status objects, unless the speakers were asked directly.
   const written = active.omitted === undefined || live !== undefined ? undefined : reported.announced.get(service.key)
   const leader = layer2?.node ?? written?.layer2[0]
   const decided = layer2 && verdicts.get(layer2.node)

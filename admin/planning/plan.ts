@@ -17,7 +17,7 @@ import {
   type KubernetesObjectMap,
 } from "../manifests/objects.ts"
 import type { ManifestObjectInFile } from "../manifests/parse.ts"
-import { IpAllocationDryRun, type SimulatedAllocationDecision } from "./allocation.ts"
+import { IpAllocationDryRun, type IpAllocationDryRunResult } from "./allocation.ts"
 import {
   predictServiceAnnouncingNodes,
   type SpeakerConfigurationsByNode,
@@ -29,7 +29,7 @@ import { type PredictedServiceAnnouncementChange, diffServiceAnnouncements } fro
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 
 /** The settings of the Troupe installation that `troupe plan` simulates. */
-export interface ManifestChangePlanOptions {
+export interface ManifestChangePreviewOptions {
   /** The namespace in which Troupe is installed. */
   readonly installNamespace: string
   readonly loadBalancerClass: string
@@ -76,7 +76,7 @@ export interface ServiceChangeInDryRun {
 export function planManifestChanges(
   present: KubernetesObjectMap,
   manifests: readonly ManifestObjectInFile[],
-  options: ManifestChangePlanOptions,
+  options: ManifestChangePreviewOptions,
 ): PredictedEffectOfApplyingManifests {
   const { installNamespace } = options
   const current = parseClusterObjects(present, installNamespace)
@@ -85,7 +85,7 @@ export function planManifestChanges(
   const due = new Set(allocation.settle().flatMap(({ key, verdict }) => (verdict.decision.hasChanged ? [key] : [])))
 
   const applying = applyAll(present, manifests, installNamespace)
-  const reconciles: SimulatedAllocationDecision[] = []
+  const reconciles: IpAllocationDryRunResult[] = []
   const existingPools = allocation.pools
   let refused: readonly ValidationError[] = initialErrors
   for (const { key, object } of applying.steps) {
@@ -239,8 +239,8 @@ function createComparer(
   planned: ParsedClusterObjects,
   after: SpeakerConfigurationsByNode,
   allocation: IpAllocationDryRun,
-  reconciles: readonly SimulatedAllocationDecision[],
-  { loadBalancerClass }: ManifestChangePlanOptions,
+  reconciles: readonly IpAllocationDryRunResult[],
+  { loadBalancerClass }: ManifestChangePreviewOptions,
 ): (key: ServiceKey) => ServiceChangeInDryRun | undefined {
   const reconcilesByService = Map.groupBy(reconciles, ({ key }) => key)
   const toSpeakerContext = ({ nodes, speakers }: ParsedClusterObjects): AnnouncingNodePredictionInputs => ({
@@ -290,7 +290,7 @@ function createComparer(
 const listAddresses = (service: ParsedService | undefined): readonly string[] =>
   service === undefined ? [] : listServiceAddresses({ service })
 
-const listReasons = (reconciles: readonly SimulatedAllocationDecision[]): readonly string[] => {
+const listReasons = (reconciles: readonly IpAllocationDryRunResult[]): readonly string[] => {
   const changing = reconciles.filter(({ verdict }) => verdict.decision.hasChanged)
   return (changing.length > 0 ? changing : reconciles.slice(-1)).flatMap(({ verdict }) =>
     verdict.reasons.map(describeAllocationReason),
@@ -320,15 +320,15 @@ const withDue = (change: ServiceChangeInDryRun, due: ReadonlySet<ServiceKey>): S
     : change
 
 /**
- * Returns a warning for each Service whose address depends on whether the controller sees changes one by one or all at
- * once.
+ * Warns about each Service whose address depends on timing.
+ * The controller may see the applied manifests one by one or all at once.
  */
 function findOrderDependence(
   objects: KubernetesObjectMap,
   current: ParsedClusterObjects,
   applying: AppliedManifests,
   stepwise: IpAllocationDryRun,
-  options: ManifestChangePlanOptions,
+  options: ManifestChangePreviewOptions,
 ): readonly string[] {
   const last = applying.steps.findLast(({ object }) => object["kind"] !== "Service")
   if (applying.steps.length < 2) return []

@@ -2,7 +2,7 @@ import type { OpenApiSchema } from "../definition.ts"
 import { isJsonEqual, getOwnProperty, isMutableJsonObject } from "../object.ts"
 import {
   getFieldSchema,
-  toManagedFieldsKeyForMapListItem,
+  formatListItemKeyForManagedFields,
   getFieldMergeStrategy,
   toManagedFieldsKeyForSetItem,
 } from "../schema/shape.ts"
@@ -107,7 +107,7 @@ function listChildFields(schema: OpenApiSchema | undefined, value: unknown): Map
   } else if (shape === "keyed-list" && Array.isArray(value)) {
     for (const item of value)
       if (isMutableJsonObject(item))
-        parts.set(toManagedFieldsKeyForMapListItem(schema, item), { value: item, schema: schema?.items })
+        parts.set(formatListItemKeyForManagedFields(schema, item), { value: item, schema: schema?.items })
   }
   return parts
 }

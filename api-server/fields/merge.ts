@@ -2,7 +2,7 @@ import type { OpenApiSchema } from "../definition.ts"
 import { cloneJson, getOwnProperty, isMutableJsonObject, type MutableJsonObject, setOwnProperty } from "../object.ts"
 import {
   getFieldSchema,
-  toManagedFieldsKeyForMapListItem,
+  formatListItemKeyForManagedFields,
   getFieldMergeStrategy,
   toManagedFieldsKeyForSetItem,
 } from "../schema/shape.ts"
@@ -83,4 +83,4 @@ function removeFromChild(
 }
 
 const toPathElement = (schema: OpenApiSchema | undefined, item: unknown): string =>
-  isMutableJsonObject(item) ? toManagedFieldsKeyForMapListItem(schema, item) : toManagedFieldsKeyForSetItem(item)
+  isMutableJsonObject(item) ? formatListItemKeyForManagedFields(schema, item) : toManagedFieldsKeyForSetItem(item)

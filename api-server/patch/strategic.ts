@@ -46,8 +46,7 @@ function getListRule(schema: OpenApiSchema | undefined, field: string, parent: O
     if (key !== undefined) return { key, shouldMerge: true }
     return { shouldMerge: schema["x-kubernetes-patch-strategy"] === "merge" }
   }
-  // The parent schema declares all of its fields, and this list is not among them.
-  // A patch replaces such a list as a whole.
+  // The list field is unknown to a schema that allows no unknown fields. So it has no merge key, and is replaced whole.
   if (parent?.properties !== undefined && parent["x-kubernetes-preserve-unknown-fields"] !== true)
     return { shouldMerge: false }
   const key = Object.hasOwn(keysByField, field) ? keysByField[field] : field === "ports" ? "containerPort" : undefined

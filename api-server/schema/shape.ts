@@ -24,7 +24,7 @@ export function getFieldMergeStrategy(schema: OpenApiSchema | undefined, value: 
  * Returns the `managedFields` path element of a list item, such as `k:{"port":80,"protocol":"TCP"}`. If the item lacks a key
  * field, the default from the schema is used.
  */
-export function toManagedFieldsKeyForMapListItem(schema: OpenApiSchema | undefined, item: MutableJsonObject): string {
+export function formatListItemKeyForManagedFields(schema: OpenApiSchema | undefined, item: MutableJsonObject): string {
   const keys: MutableJsonObject = {}
   for (const key of [...(schema?.["x-kubernetes-list-map-keys"] ?? [])].sort()) {
     const value = getOwnProperty(item, key) ?? getFieldSchema(schema?.items, key)?.default

@@ -3,14 +3,11 @@ const minLength = 6
 const maxLength = 8 * 1024
 const lineOfKey = 24
 /**
- * The maximum length of a suspected secret that `troupe collect` redacts everywhere in its archive. The limit keeps
- * redaction fast, because any cluster user can create such strings.
+ * The length limit for redacting all copies of a string that only looks like a secret.
+ * Any cluster user can create such strings, and long ones slow down redaction.
  */
 const maxUncertainLength = 512
-/**
- * The maximum number of suspected secrets to redact per 6-character prefix.
- * Many secrets with one prefix would slow down the text search.
- */
+/** Limits how many possible secrets with the same first 6 characters are redacted. Each one slows down the search. */
 const maxPerPrefix = 16
 
 /**
@@ -24,7 +21,9 @@ export class SecretScrubber {
   readonly #prefixHashes = new Uint8Array(1 << 16)
   #skipped = 0
 
-  /** The number of suspected secrets that `clean` does not redact, because they exceed the limits on length or count. */
+  /**
+   * The number of possible secrets whose copies are not redacted, because they are too long or too many start alike.
+   */
   get skipped(): number {
     return this.#skipped
   }
@@ -94,7 +93,7 @@ function listBase64Forms(bytes: Buffer): readonly string[] {
       .toString("base64")
       .replace(/={1,2}$/, "")
     const from = Math.ceil((offset * 8) / 6)
-    // Drop the last base64 character if some of its bits would come from the data that follows the secret.
+    // A base64 character holds 6 bits. If `bytes` fills the last one only partly, that character can vary, so drop it.
     const to = ((offset + bytes.length) * 8) % 6 === 0 ? encoded.length : encoded.length - 1
     const inner = encoded.slice(from, to)
     return inner.length < minLength ? [] : [inner, inner.replaceAll("+", "-").replaceAll("/", "_")]

@@ -19,7 +19,7 @@ import {
   nodeCollection,
   podCollection,
   serviceCollection,
-  silentNodeReportCollection,
+  unresponsiveNodesReportCollection,
 } from "../../kubernetes/client/collections.ts"
 import { getMetallbConfigApiCollections } from "../../kubernetes/client/parse/configuration.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
@@ -119,7 +119,7 @@ async function read(
   const { pools, peers } = getMetallbConfigApiCollections(installNamespace)
   const statuses = [
     podCollection(installNamespace, ""),
-    silentNodeReportCollection(installNamespace),
+    unresponsiveNodesReportCollection(installNamespace),
     ...listApiResourcesWrittenBySpeakers(installNamespace),
   ]
   const related = {

@@ -48,7 +48,7 @@ export function findHelmRelease(secrets: readonly JsonObject[], name: string): H
   const { own = [], parent = [] } = Object.groupBy(rendered, ({ file }) =>
     file.startsWith(`${directory}/`) ? "own" : "parent",
   )
-  // Helm stores a subchart's values mixed with its defaults, so these values may include MetalLB's defaults.
+  // If MetalLB is a subchart, read its values from the parent chart. Helm mixes MetalLB's defaults into them.
   const inherited =
     subchartPath.length === 0 ? {} : withoutChangedDefaults(getObjectAt(record, "chart", "values", ...subchartPath))
   return {
@@ -74,8 +74,8 @@ function decodeRecord(data: string): JsonObject {
 /** Replaces two of MetalLB's default Helm values with Troupe's defaults: turns FRR off, and unsets metrics port 7472. */
 function withoutChangedDefaults(values: JsonObject): JsonObject {
   const { metricsPort } = getObjectAt(values, "prometheus")
-  // Helm does not record whether the user chose these subchart values. Assume that they are only MetalLB's defaults.
-  // At worst, this assumption causes a needless migration warning.
+  // Helm does not record whether the user chose the FRR setting and the metrics port, so assume not.
+  // A wrong guess only makes `troupe migrate` print a needless warning.
   return mergeValues(values, {
     speaker: { frr: { enabled: false } },
     prometheus: metricsPort === 7472 ? { metricsPort: null } : {},

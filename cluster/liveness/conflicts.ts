@@ -75,8 +75,8 @@ export class ArpNdpAddressConflictHandler {
     }
     if (this.#ownership.getState(ip) === undefined) return
     const name = this.#findMemberName(mac)
-    // An ordinary ARP or NDP reply does not prove that a speaker is running, because a switch or the node's kernel can send it.
-    // Only a gratuitous announcement proves that.
+    // Do not treat an ordinary ARP or NDP reply from a speaker's node as a conflict.
+    // A switch or the node's kernel may have sent it.
     if (name !== undefined && !gratuitous) return this.#onReply(ip, name)
     if (name !== undefined) this.#onAnnouncement(ip, name)
     if (gratuitous) this.#ownership.onSuccessor(ip, name, mac)
@@ -86,8 +86,8 @@ export class ArpNdpAddressConflictHandler {
     const nowMs = this.#context.host.nowMs()
     const isUnresponsive = name !== undefined && this.#detector.peers.get(name)?.cause !== undefined
     const isUrgent = isUnresponsive && (this.#ownership.getState(ip) === "taken" || !this.#isAhead(name, ip))
-    // Defend the address quickly against an unknown host or an unresponsive speaker. Wait 10 ms, so that the two frames
-    // of a gratuitous ARP trigger only one response.
+    // React almost at once to an unknown host or an unresponsive speaker.
+    // The 10 ms let one response cover both packets of a gratuitous ARP (request and reply).
     const delayMs = name === undefined || isUrgent ? 10 : graceMs
     dispute.claim = claim
     dispute.dueMs = Math.max(nowMs + delayMs, name === undefined ? 0 : dispute.defendedMs + minDefenceIntervalMs)
@@ -124,15 +124,16 @@ export class ArpNdpAddressConflictHandler {
   #onAnnouncement(ip: Ip, name: string): void {
     const peer = this.#detector.peers.get(name)
     const isReplaced = peer?.failure !== undefined && this.#isAhead(name, ip) && this.#ownership.isTakenOver(ip)
-    // Detect a network that drops heartbeats: the peer still sends gratuitous ARP or NDP, but its heartbeats do not
-    // arrive. If they do arrive, the peer cannot receive this node's pings, so it still counts as down.
+    // The peer was declared down, but still announces the address.
+    // If no heartbeat has come from it recently, assume that the network drops heartbeats.
     if (
       isReplaced &&
       !peer.isFiltered &&
+      // A peer whose heartbeats do arrive is not receiving this node's pings. It stays down.
       this.#context.host.nowMs() - peer.lastSeenMs > maxSpeakerStallWithoutFailoverMs
     ) {
       peer.isFiltered = true
-      // Use TCP probes to check that the other speaker's node stays up, because the network drops its heartbeats.
+      // This peer's heartbeats do not arrive. So use TCP probes to notice if its node fails.
       this.#detector.forwarding.track(peer)
       this.#ownership.evaluateAll()
     }
@@ -159,12 +160,13 @@ export class ArpNdpAddressConflictHandler {
   /** Handles another speaker's announcement of an address that this node holds. Defends the address by announcing it again. */
   #onContest(dispute: Dispute, { ip, mac }: ReceivedArpNdpReplyOrAnnouncement, by: string, nowMs: number): void {
     const { host, counts, members } = this.#context
-    // Without heartbeats, the two speakers cannot agree on an owner, so only the higher-ranked one defends the address.
+    // True if the other speaker ranks higher in the election, and none of its heartbeats has arrived.
+    // Without heartbeats, rank alone settles the conflict.
     const isOutranked = this.#isAhead(by, ip) && this.#detector.peers.get(by)?.mac === undefined
-    // True if a speaker that ranks higher in the election has just restarted: it sends gratuitous ARP or NDP, but has
-    // not rejoined gossip yet.
+    // True if a higher-ranked speaker has left gossip, yet announces the address. So it must have just restarted.
     const hasRestarted = this.#isAhead(by, ip) && members.get(by)?.state === "left"
-    // Do not defend the address against its rightful owner, or clients would switch back and forth.
+    // Announce the address again, unless the other speaker should keep it.
+    // If both kept announcing, clients would switch back and forth.
     const defended = !isOutranked && !hasRestarted && dispute.defences++ < maxDefences
     counts.contests++
     if (defended) {
@@ -174,10 +176,10 @@ export class ArpNdpAddressConflictHandler {
     if (nowMs - dispute.reportedMs < minIntervalBetweenDefensiveArpsMs) return
     dispute.reportedMs = nowMs
     host.report({ kind: "contested", ip, by, mac, defended })
-    // Report a split brain only if gossip lists the other speaker as dead. Otherwise, the cluster is not partitioned.
+    // The other speaker is evidently running. If gossip lists it as dead, gossip is partitioned (a split brain).
     if ((members.get(by)?.state ?? "dead") !== "dead") return
-    // Do not report a split brain with a higher-ranked speaker that has sent heartbeats to this node.
-    // Gossip may just lag behind its restart.
+    // Report no split brain if the other speaker ranks higher and has sent heartbeats.
+    // It may have restarted, and gossip may not know yet.
     if (this.#isAhead(by, ip) && !isOutranked) return
     counts.splits++
     host.report({ kind: "split-brain", ip, node: by, mac })

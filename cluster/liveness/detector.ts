@@ -22,9 +22,9 @@ import type { RemoteSpeakerGossipMember, SpeakerLivenessMonitorSharedState } fro
 export interface HeartbeatFailureDetectorListener {
   /** Returns true if a failure or recovery of the named speaker could move a Service address to or from this node. */
   dependsOn(name: string): boolean
-  /** Returns true if this node would take over at least one address if the peer failed. */
+  /** Returns true if this node is next in line for at least one Service address of the named speaker. */
   isNextAfter(name: string): boolean
-  /** Returns the speakers that must be pinged to find out whether they announce certain Service addresses. */
+  /** Returns the speakers that this node still has to ask, in a heartbeat ping, whether they announce an address. */
   listQueriedPeers(): Iterable<string>
   buildPingPayload(name: string): SpeakerHeartbeatMessage["addresses"]
   buildAckPayload(ping: SpeakerHeartbeatMessage): Pick<SpeakerHeartbeatMessage, "addresses" | "sample">
@@ -42,11 +42,13 @@ export interface HeartbeatFailureDetectorOptions {
    * ignored.
    */
   readonly session: number
-  /** The wall clock minus the monotonic clock. All nodes use it to ping at the same instant, which reduces CPU wake-ups. */
+  /**
+   * The wall clock minus the monotonic clock. Pings follow the wall clock, so that all nodes ping at the same instant.
+   */
   readonly clockOffsetMs: number
 }
 
-/** How long a heartbeat ack, or another speaker's request to confirm a peer's failure, stays valid. */
+/** The age after which a heartbeat message is too old to count as evidence about a speaker. */
 const maxAgeMs = 2000
 const portProbeIntervalMs = 10_000
 
@@ -73,10 +75,7 @@ export class HeartbeatFailureDetector {
   #subjects: readonly RemoteSpeakerLivenessState[] = []
   /** The speakers that monitor this node with heartbeat pings. */
   #monitors: readonly RemoteSpeakerLivenessState[] = []
-  /**
-   * True if this node was cut off from the other speakers when its process stalled.
-   * Cleared by the next heartbeat reply.
-   */
+  /** True if no monitored speaker was answering when this process stalled. Cleared by the next heartbeat reply. */
   #wasIsolatedBeforePause = false
   #nextRoundMs = Infinity
   #nextHelloMs = 0
@@ -130,17 +129,17 @@ export class HeartbeatFailureDetector {
     for (const peer of this.peers.values()) {
       const member = members.get(peer.name)
       const hasChanged = member?.state !== before.get(peer.name)?.state
-      // True if this node can forget the peer: gossip has just reported it as gone, and this node has no need to
-      // monitor it. Without pings, its state would become stale. If it still runs, its next hello adds it again.
+      // True if gossip has just reported the peer as gone, and this node neither monitors it nor has declared it down.
       const isUnwatched =
         member?.state !== "alive" && hasChanged && peer.failure === undefined && !this.#isRelevant(peer)
       if (!config.liveness || isUnwatched || (member === undefined && !peer.isResponsive)) {
+        // Forget the peer, because its state would become stale. If it still runs, its next broadcast adds it again.
         this.peers.delete(peer.name)
         this.#suspects.delete(peer)
         this.#deferred.delete(peer)
       } else if (hasChanged) {
-        // Check again that the peer's gossip port is open.
-        // Otherwise, a new firewall rule could make a healthy speaker look crashed.
+        // Test again whether the peer's gossip port is reachable.
+        // A new firewall rule could refuse connections, and a refused connection counts as a crash.
         this.#retestPort(peer)
         if (peer.suspicion?.cause !== undefined) peer.suspicion.dueMs = this.#context.host.nowMs()
       }
@@ -155,8 +154,7 @@ export class HeartbeatFailureDetector {
    * limit has spare capacity.
    */
   probe(name: string, when: "now" | "deferred" = "now"): void {
-    // Ping a new peer only if this interface already has a live peer.
-    // This avoids useless pings on interfaces without speakers.
+    // Do not ping an unknown speaker while this interface has no live speaker. Broadcasts discover the first one.
     const peer = this.#ring.length > 0 ? this.#getPeer(name) : this.peers.get(name)
     if (peer === undefined) return
     const pauseMs =
@@ -221,8 +219,8 @@ export class HeartbeatFailureDetector {
     // True if the peer's speaker process has crashed.
     // A refused TCP connection means that the node is up, but the process is gone.
     const hasCrashed = result === "refused" || peer.failure?.cause === "process-dead"
-    // Record that the peer's node is up. If its speaker still runs, ignore TCP replies from other networks, because
-    // the node may have lost its link to this one.
+    // Record that the peer's node is up. Unless its speaker has crashed, the TCP reply must come over this interface.
+    // A node that has lost its link to this LAN can still reply over another.
     if (hasCrashed || host.isNeighbor(member.address)) peer.kernelSeenMs = host.nowMs()
     if (result === "accepts" && !peer.isPortOpen) {
       peer.isPortOpen = true
@@ -237,10 +235,11 @@ export class HeartbeatFailureDetector {
   }
 
   #pingRound(nowMs: number): void {
+    // All nodes ping at the same wall-clock instants, so one CPU wake-up handles several heartbeats.
     this.#nextRoundMs =
       nowMs + layer2HeartbeatIntervalMs - ((nowMs + this.#options.clockOffsetMs) % layer2HeartbeatIntervalMs)
     for (const peer of this.#subjects) this.#ping(peer)
-    // Answer discovery broadcasts from the speakers that monitor this node, so that they learn that this node exists.
+    // A speaker that should monitor this node may not know it yet. So answer that speaker's broadcasts with a ping.
     for (const peer of this.#monitors) if (peer.helloMs > peer.pingedMs) this.#defer(peer)
     const queried = [...this.#listener.listQueriedPeers()].flatMap((name) => this.peers.get(name) ?? [])
     for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, numberOfSpeakersMonitoringEachNode))
@@ -322,8 +321,8 @@ export class HeartbeatFailureDetector {
     for (const { name } of ping.suspects) {
       const peer = this.#getPeer(name)
       if (peer === undefined) continue
-      // True if this peer was reported as unresponsive twice in a short time.
-      // A single report may be due to one late reply.
+      // True if other speakers have asked twice in a short time whether this peer is down.
+      // A single question may be due to one late reply.
       const isRepeated = nowMs - peer.queriedMs < 2 * layer2HeartbeatIntervalMs
       peer.queriedMs = nowMs
       if (peer.failure !== undefined) suspects.push({ name, cause: peer.failure.cause, isConfirmed: true })
@@ -353,14 +352,13 @@ export class HeartbeatFailureDetector {
     this.#deferred.delete(peer)
     if (cause === undefined) this.#confirm(peer.name, ack.suspects, nowMs)
     else {
-      // A silent peer answers again.
-      // Restart the timeouts of the other silent peers, in case an outage of this node's link cut them all off.
+      // A peer answers again, so the fault may have been this node's own link. Restart all pending heartbeat timeouts.
       this.#resetSuspicions()
       this.#retestPort(peer)
       this.#scheduleHello()
     }
     if (!wasResponsive) this.#onChange(peer)
-    // Another speaker may have taken over this node's addresses while this node was cut off or declared down.
+    // If this node was cut off or declared down, announce its addresses again. Another node may have taken them over.
     if (wasIsolated || (ack.downCount !== peer.remoteDownCount && ack.downCount !== 0)) this.#listener.onRejoin()
     peer.remoteDownCount = ack.downCount
     this.#listener.onAck(ack)
@@ -379,11 +377,10 @@ export class HeartbeatFailureDetector {
     this.probe(peer.name)
     const { suspicion } = peer
     if (suspicion === undefined || suspicion.confirmation !== undefined) return
-    // Ping the speaker that reported the peer as unresponsive.
-    // Its reply proves that the report was not replayed by an attacker.
+    // Ask the alert's sender to confirm it. An attacker can replay an alert, but cannot answer a fresh ping.
     if (this.#subjects.includes(peer)) this.#ping(monitor)
-    // A node that does not monitor the peer pings the reporting speaker only if it would take over one of the peer's
-    // addresses. Otherwise, all nodes would flood that speaker.
+    // Ask for confirmation only if this node is next in line for one of the peer's addresses.
+    // If every node asked, the alert's sender would be flooded.
     else if (this.#listener.isNextAfter(peer.name)) {
       suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-numberOfSpeakersMonitoringEachNode)
       this.#probePort(peer)
@@ -422,11 +419,10 @@ export class HeartbeatFailureDetector {
       if (isSubject) this.#send("suspect-node-alert", undefined, { suspects: [{ name: peer.name }] })
       this.#publishNodes()
     }
-    // True if another speaker has declared the peer down. A mere suspicion does not count, because packet loss can
-    // cause one.
+    // True if a second speaker confirms that it has declared the silent speaker down, and does not merely suspect it.
     const isConfirmed = suspicion.confirmation?.isConfirmed === true
-    // True if this node can rely on another speaker's report that the peer is down. This is needed when the peer's TCP
-    // port cannot be probed, for example behind a firewall.
+    // True if this node accepts another speaker's verdict that the silent speaker is down.
+    // The verdict replaces this node's own TCP probe, which a firewall may block.
     const canAdopt = isConfirmed && !peer.isPortOpen && suspicion.pings > 1 && evidence.silentMs >= evidence.timeoutMs
     const cause = suspicion.cause ?? (canAdopt ? suspicion.confirmation?.cause : undefined)
     const confirmation = cause && this.#findConfirmation(peer, suspicion, evidence)
@@ -450,8 +446,7 @@ export class HeartbeatFailureDetector {
     if (isRetry && (isSubject || monitor !== undefined)) this.#ping(peer)
     else if (isRetry || (!isSubject && nowMs - peer.pingedMs >= evidence.silentMs / 4)) this.#defer(peer)
     if (isRetry && monitor !== undefined && !isConfirmed) this.#ping(monitor)
-    // Keep probing the silent peer's gossip port while it accepts connections.
-    // A killed speaker's port can stay open for a moment.
+    // A killed speaker's gossip port can stay open for a moment. So repeat a successful TCP probe to detect the crash.
     if (suspicion.port !== "accepts" || cause !== undefined || nowMs < peer.nextPortProbeMs) return
     peer.nextPortProbeMs = nowMs + 2 * computeHeartbeatPingRetryIntervalMs(evidence.timeoutMs)
     this.#probePort(peer)
@@ -506,8 +501,8 @@ export class HeartbeatFailureDetector {
   #getTimeoutMs(peer: RemoteSpeakerLivenessState): number {
     if (peer.ackedMs === -Infinity && peer.mac !== undefined && this.#subjects.includes(peer))
       return layer2HeartbeatIntervalMs
-    // This node rarely pings a peer that it does not monitor.
-    // For such a peer, use the timeout measured for a monitored peer.
+    // Only monitored peers are pinged often enough to measure a timeout.
+    // For any other peer, reuse one of their timeouts.
     return this.#subjects.includes(peer) ? peer.timeoutMs : (this.#subjects.at(-1) ?? peer).timeoutMs
   }
 

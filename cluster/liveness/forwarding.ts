@@ -3,8 +3,8 @@ import { layer2HeartbeatIntervalMs, maxGratuitousArpDelayAfterFailoverMs } from 
 import type { SpeakerLivenessMonitorSharedState } from "./state.ts"
 
 /**
- * Tracks nodes that still forward traffic after their speaker has failed.
- * Clients stay on such a node and keep their connections.
+ * Tracks nodes whose speaker has failed but whose kernel still forwards traffic.
+ * Open connections through such a node keep working.
  */
 export class FailedSpeakerTracker {
   /** The time of the next round of TCP probes. The caller must call `tick` then. */
@@ -54,8 +54,9 @@ export class FailedSpeakerTracker {
       else if (this.lastAckMs > this.#probedMs && peer.kernelSeenMs > -Infinity)
         watch.silentMs += layer2HeartbeatIntervalMs
       const member = members.get(peer.name)
-      // Stop tracking the node if it no longer answers, if gossip also considers it down, or after a time limit.
+      // The node has stopped answering TCP probes. So assume that it no longer forwards traffic.
       if (watch.silentMs >= getMaxSilenceMs(peer)) this.forget(peer)
+      // Keep probing the node until gossip considers it down, or until the time limit.
       else if (member?.state === "alive" && nowMs < watch.endMs) host.probePort(member)
       else this.#peers.delete(peer)
       if (!this.has(peer)) ended.push(peer)

@@ -31,7 +31,7 @@ interface Active {
    * Why this node answers ARP and NDP for the address.
    * - `own`: it won the election.
    * - `taken`: it took the address over after a failure.
-   * - `covering`: the owner's speaker failed, but its node still forwards traffic, so existing clients stay there.
+   * - `covering`: it replies for a failed speaker whose node still forwards traffic. It sends no gratuitous ARP or NDP.
    */
   readonly state: "own" | "taken" | "covering"
   announcedMs: number
@@ -123,7 +123,7 @@ export class Layer2AddressOwnershipTracker {
     return this.#dependencies.has(name) || this.queries.has(name)
   }
 
-  /** Returns true if this node would take over at least one address if the peer failed. */
+  /** Returns true if this node is next in line for at least one Service address of the named speaker. */
   isNextAfter(name: string): boolean {
     const isOut = (other: string) =>
       this.#context.members.get(other)?.state !== "alive" || this.#detector.peers.get(other)?.failure !== undefined
@@ -133,8 +133,8 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /**
-   * Adds or updates this node's rank among the nodes that can announce an address.
-   * @param wasAnswered True if this node already answers ARP or NDP for the address, and should continue.
+   * Stores this node's position in the layer 2 election for one address.
+   * @param wasAnswered True to keep answering ARP and NDP for the address after a restart.
    */
   upsert(watched: LocalNodeRankInLayer2Election, wasAnswered: boolean): void {
     if (wasAnswered && !this.table.has(watched.ip)) this.#set(watched.ip, { state: "own", announcedMs: -Infinity })
@@ -149,8 +149,7 @@ export class Layer2AddressOwnershipTracker {
   evaluateAll(): void {
     this.#previousDependencies = this.#dependencies
     this.#dependencies = new Set()
-    // If no other speaker is known, there is nothing to take over.
-    // Reevaluate only the addresses for which this node has ARP or NDP state.
+    // Without other speakers, this node cannot take over an address. So skip the addresses for which it is a standby.
     for (const ip of (this.#detector.peers.size === 0 ? this.#entries : this.table).keys()) this.evaluate(ip)
     this.#previousDependencies.clear()
     for (const name of this.queries.keys()) if (!this.#isReachable(name)) this.queries.delete(name)
@@ -171,12 +170,12 @@ export class Layer2AddressOwnershipTracker {
       replaced ??= { ...failure, from: name }
       isForwarded &&= this.#detector.forwarding.has(this.#detector.peers.get(name))
     }
-    // True if this node took the address over from a failed node.
-    // It keeps answering, because no other node will until the election is rerun.
+    // True if this node keeps an address that it took over.
+    // It is still a standby only because the election lags behind.
     const isKept = watched.role === "standby" && isTakenOver(entry) && this.#context.config.liveness
     if (replaced !== undefined)
-      // While the failed speaker's node still forwards traffic, send no gratuitous ARP or NDP. Moving its clients would
-      // break their connections.
+      // A node can still forward traffic after its speaker fails.
+      // In that case, send no gratuitous ARP or NDP, which would break open connections.
       this.#acquire(watched, entry, isForwarded && !isAnnouncing(entry) ? "covering" : "taken", replaced)
     else if (!isKept) this.#release(ip, watched.role, entry, undefined)
   }
@@ -184,13 +183,12 @@ export class Layer2AddressOwnershipTracker {
   /** Decides again which addresses this node announces, after another speaker has appeared, failed or recovered. */
   onPeerChange({ name }: RemoteSpeakerLivenessState): void {
     if (this.dependsOn(name) || this.#dependencies.size === 0) this.evaluateAll()
-    // Detect duplicate announcements: ask the speaker that changed state about each address whose election it could win
-    // against this node.
+    // Ask the peer whether it also announces this node's addresses. Skip those for which this node surely ranks higher.
     for (const [ip, entry] of this.#entries)
       if (isActive(entry) && this.#getPrecedence(ip, name) !== "ranks-above-peer") this.query(name, ip)
   }
 
-  /** Makes the next heartbeat ping ask the speaker on node `name` whether it answers ARP or NDP for `ip`. */
+  /** Queues a question for the next heartbeat ping: does the speaker on node `name` answer ARP or NDP for `ip`? */
   query(name: string, ip: Ip): void {
     if (this.#isReachable(name)) this.queries.set(name, (this.queries.get(name) ?? new Set<Ip>()).add(ip))
   }
@@ -203,7 +201,7 @@ export class Layer2AddressOwnershipTracker {
     const ips = this.queries.get(name)
     if (ips === undefined) return []
     const next = ips.values().take(maxServiceIpsPerHeartbeat).toArray()
-    // Move these addresses to the end of the queue, so that the next ping lists the addresses that did not fit.
+    // A ping has room for only some of the queued addresses. Rotate the queue, so that every address gets a turn.
     for (const ip of next) if (ips.delete(ip)) ips.add(ip)
     return next.map((ip) => ({ ip, precedence: this.#getPrecedence(ip, name) }))
   }
@@ -310,11 +308,11 @@ export class Layer2AddressOwnershipTracker {
       if (nowMs < entry.endMs) this.dueMs = Math.min(this.dueMs, entry.endMs)
       else {
         this.#set(ip, undefined)
-        // True if the hand-over of the address (during a drain, for example) timed out before another node took the
-        // address. The other nodes probably still consider this node the owner.
+        // True if this node had to give up the address, as in a drain, but no other node took it in time.
         const isOrphaned = entry.successor === undefined && this.table.get(ip)?.role === "handing-over"
         if (isOrphaned && this.#entries.size === 0)
-          // Force a failover: stop answering heartbeats, so that the other speakers declare this node down.
+          // The other speakers probably still consider this node the owner.
+          // Stop answering their heartbeats, so that they take over the address.
           this.#detector.mutedUntilMs = nowMs + ipHandoverTimeoutAfterLostElectionMs
         if (entry.returnsTo !== undefined) this.#reportYield(ip, entry.returnsTo, entry.successor?.mac ?? "")
         else host.report({ kind: "handed-over", ip, afterMs: nowMs - entry.sinceMs, ...entry.successor })
@@ -371,15 +369,12 @@ export class Layer2AddressOwnershipTracker {
     }
     if (entry.state === state) return
     this.#set(ip, { state, announcedMs: this.#context.host.nowMs() })
-    // The election has confirmed this node's takeover.
-    // Repeat the gratuitous ARP or NDP, as MetalLB would, in case it was lost.
+    // This node took the address over early, and has now been elected for it too.
+    // Repeat the gratuitous ARP or NDP in case it was lost, as MetalLB would.
     if (entry.state === "taken") this.#context.host.announce(ip, "burst")
   }
 
-  /**
-   * Makes this node the address's new owner, which answers ARP and NDP.
-   * Yields instead if a preferred node is still reachable.
-   */
+  /** Starts answering ARP and NDP for the address, unless a higher-ranked node turns out to be alive. */
   #succeed(
     { ip, role, ahead }: LocalNodeRankInLayer2Election,
     from: string | undefined,

@@ -18,8 +18,8 @@ export interface NodeFailureEvidence {
   /** True if this node has tested its own link with ARP or NDP requests and got no reply. */
   hasLinkTestFailed?: boolean
   /**
-   * The speakers that have broadcast that the suspected speaker is unresponsive.
-   * A broadcast can be replayed, so this node pings them to verify it.
+   * The speakers that have broadcast an alert about this failure.
+   * Alerts can be replayed, so this node pings the senders.
    */
   monitors?: readonly RemoteSpeakerLivenessState[]
   /**
@@ -52,7 +52,7 @@ export class RemoteSpeakerLivenessState {
   ackedMs = -Infinity
   /** The number of heartbeat pings since the peer's last reply. A pause or link outage of this node does not reset the count. */
   unansweredPings = 0
-  /** When another speaker last asked this node whether this peer is down. */
+  /** When this node was last asked to confirm that this speaker is down. */
   queriedMs = -Infinity
   suspicion: NodeFailureEvidence | undefined
   failure: DetectedSpeakerFailure | undefined
@@ -69,9 +69,9 @@ export class RemoteSpeakerLivenessState {
    * node's kernel is running, even if the speaker has crashed.
    */
   kernelSeenMs = -Infinity
-  /** How many times this node has declared the peer down. The counter wraps from 255 to 1. */
+  /** How often this node has declared this speaker down. The count wraps from 255 to 1, because 0 means never. */
   downCount = 0
-  /** How many times the peer has declared this node down, according to the peer's last ack. */
+  /** The number of past failures of this node, as counted by the other speaker and sent in its last heartbeat reply. */
   remoteDownCount = 0
   readonly #roundTripsMs: number[] = []
 

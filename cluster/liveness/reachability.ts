@@ -3,7 +3,7 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { Layer2AddressOwnershipTracker } from "./ownership.ts"
 import type { SpeakerLivenessMonitorSharedState } from "./state.ts"
 
-/** The results of checking, on one segment, whether other speakers answer ARP and NDP for their Service addresses. */
+/** The results of the test ARP and NDP requests that this node sends for other nodes' Service addresses. */
 export interface ArpNdpReachabilityResult {
   /** The Service addresses that get no ARP or NDP reply although their node is up. Each value is the node's name. */
   readonly addresses: ReadonlyMap<Ip, string>
@@ -29,7 +29,10 @@ export class ArpNdpReachabilityChecker {
   #subject:
     | {
         readonly name: string
-        /** When the speaker last sent this node one of its Service addresses to test with ARP or NDP. */
+        /**
+         * When this node last received a Service address to test.
+         * The speaker under test picks one of its own addresses.
+         */
         sampledMs: number
         requests: number
         /** The number of test ARP or NDP requests sent since the peer last replied. */
@@ -81,16 +84,14 @@ export class ArpNdpReachabilityChecker {
     }
     const subject = this.#subject
     subject.sampledMs = host.nowMs()
-    // Find the peer's address that has waited longest for a reply to a test ARP or NDP request.
+    // Find the Service address of the oldest unanswered ARP or NDP request.
     const [oldest = sample] = this.#unanswered.keys()
-    // Send ARP or NDP requests alternately for an unanswered address and a new one.
-    // Skip the retries while the speaker answers no requests at all.
+    // Every second ARP or NDP request retries an unanswered address, unless several requests in a row got no reply.
     const ip = subject.requests++ % 2 === 0 && subject.misses < minMisses ? oldest : sample
     const { sinceMs = host.nowMs(), misses = 0 } = this.#unanswered.get(ip) ?? {}
     if (host.resolve(ip, misses === 0 ? mac : undefined) !== "sent") return
     subject.misses++
-    // Ask the tested speaker whether it still announces the unanswered address.
-    // The address may simply have moved to another node.
+    // An address that gets no ARP or NDP reply may simply have moved. So ask the speaker whether it still announces it.
     if (this.#unanswered.has(oldest)) this.#ownership.query(from, oldest)
     this.#unanswered.delete(ip)
     if (this.#unanswered.size >= maxUnanswered) this.#unanswered.delete(oldest)

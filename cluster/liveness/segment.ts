@@ -53,7 +53,7 @@ export class SpeakerLivenessMonitor {
     return Math.min(this.#detector.dueMs, this.#ownership.dueMs, this.#conflicts.dueMs)
   }
 
-  /** The exceptions to the layer 2 election result on this node, such as addresses taken over from a failed node. */
+  /** The addresses for which a failover, handover or conflict changes whether this node answers ARP and NDP. */
   get answering(): IpFailoverState {
     return this.#ownership.answering
   }
@@ -77,8 +77,9 @@ export class SpeakerLivenessMonitor {
   }
 
   /**
-   * Applies new settings, gossip members and layer 2 election results.
-   * @param removed The addresses to delete. If given, `desired.addresses` lists only the changed addresses.
+   * Gives this liveness monitor new settings, gossip members and layer 2 election results.
+   * @param removed If given, the update is incremental and deletes these addresses.
+   * Otherwise it replaces all addresses.
    */
   update(desired: SpeakerLivenessMonitorConfig, removed?: readonly Ip[], inherited?: IpFailoverState): void {
     const { self, mac, liveness, conflictPolicy, members, addresses } = desired
@@ -102,8 +103,7 @@ export class SpeakerLivenessMonitor {
       // A speaker that was out of contact may have announced this node's addresses. So announce them again when a
       // speaker joins or leaves gossip, as MetalLB does.
       const changed = before.size === 0 ? [] : members.filter(({ name, state }) => state !== before.get(name)?.state)
-      // Repeat this node's announcements only if a speaker that joined or left gossip has no working heartbeats.
-      // Otherwise heartbeats detect any conflict.
+      // Announce this node's addresses again, unless heartbeats can detect conflicts with every changed speaker.
       if (changed.some(({ name }) => !this.#detector.covers(name))) this.#reannounce()
     }
     for (const { ip } of addresses) ownership.evaluate(ip)

@@ -23,14 +23,11 @@ export const processPauseDetectionThresholdMs = 100
  * this long. The limit is generous, because the new node's speaker may still be starting.
  */
 export const ipHandoverTimeoutAfterLostElectionMs = 10_000
-/**
- * A node that can no longer be elected, for example because it is being drained, keeps answering ARP and NDP until the
- * new node answers, for at most this long.
- */
+/** How long a node that can no longer be elected, as in a drain, answers ARP and NDP while it waits for a successor. */
 export const ipHandoverTimeoutForIneligibleNodeMs = 2000
 /**
- * The longest time to delay gratuitous ARP or NDP after a speaker fails.
- * The delay preserves open connections while its node is up.
+ * The longest delay of gratuitous ARP or NDP after a speaker fails on a node that stays up.
+ * Meanwhile, clients keep using that node, so their connections survive.
  */
 export const maxGratuitousArpDelayAfterFailoverMs = 10_000
 /** The time that gossip normally needs until all speakers agree on which node announces an address. */

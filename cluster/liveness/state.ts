@@ -44,10 +44,7 @@ export interface LocalNodeRankInLayer2Election {
   readonly role: "own" | "standby" | "handing-over"
   /** The nodes that rank higher than this node in the election, highest first. The list includes failed nodes. */
   readonly ahead: readonly string[]
-  /**
-   * The nodes that outrank this node in the election, but may be on another LAN.
-   * Their L2Advertisements exclude the monitored interface.
-   */
+  /** The higher-ranked nodes that announce the address only on other interfaces. So they may be on another LAN. */
   readonly elsewhere?: readonly string[]
   /**
    * The nodes that may wrongly believe that they outrank this node in the election, because they missed a gossip
@@ -85,13 +82,16 @@ export interface SpeakerLivenessMonitorCallbacks {
   /** Returns when the last ARP or NDP packet arrived on the interface. */
   receivedMs(): number
   /**
-   * Returns the time at which this interface may next test that it receives ARP or NDP requests.
-   * Each call takes one slot of a node-wide rate limit.
+   * Schedules the next test in which another speaker sends an ARP or NDP request to this interface.
+   * Returns the time of the test. All interfaces share one rate limit.
    */
   reserveCheckMs(): number
   /** Sends gratuitous ARP or an unsolicited Neighbor Advertisement. `once` sends one, and `burst` sends a series. */
   announce(ip: Ip, mode: "burst" | "once"): void
-  /** Returns true if the address is in a subnet of this interface, or in no subnet of any interface. */
+  /**
+   * Returns true if the address may belong on this interface's network.
+   * An address outside all of the node's subnets may belong on any interface.
+   */
   isOnLink(ip: Ip): boolean
   /** Returns true if the address is directly reachable through this interface, and through no other interface. */
   isNeighbor(ip: Ip): boolean
@@ -112,8 +112,8 @@ export interface IpFailoverState {
   /** The addresses that this node has taken over, because all higher-ranked nodes are down on this segment. */
   readonly taken: ReadonlySet<Ip>
   /**
-   * The addresses that this node has taken over without gratuitous ARP or NDP, so that connected clients stay on the
-   * old node. Absent if empty.
+   * The addresses that this node has taken over without sending gratuitous ARP or NDP. Absent if empty.
+   * The failed speaker's node still forwards traffic, so its clients need not move.
    */
   readonly unannounced?: ReadonlySet<Ip>
   /** The addresses that this node is elected for, but has stopped announcing because another host announces them. */

@@ -18,7 +18,7 @@ export interface NodeLivenessProbeSchedule {
 }
 
 /** The plan for the next round of probes that check whether other nodes are alive. */
-export interface NodeLivenessProbeRound {
+export interface NextNodesToProbeForLiveness {
   readonly nodes: readonly string[]
   /**
    * If true, each node is probed on several TCP ports and pinged through gossip, with one retry. If false, each node is
@@ -30,7 +30,7 @@ export interface NodeLivenessProbeRound {
 
 /** The result of one round of probes that check whether other nodes are alive: which nodes answered, and the timing. */
 export interface NodeLivenessProbeRoundResult {
-  readonly probeRound: NodeLivenessProbeRound
+  readonly probeRound: NextNodesToProbeForLiveness
   readonly answered: ReadonlySet<string>
   readonly requestedAtMs: number
   readonly nowMs: number
@@ -47,22 +47,19 @@ export interface NodeLivenessProbeSummary {
 /** The schedule of node liveness probes after a change, and the round of probes to run next. */
 export interface UpdatedNodeProbeSchedule {
   readonly schedule: NodeLivenessProbeSchedule
-  readonly nextRound: NodeLivenessProbeRound
+  readonly nextRound: NextNodesToProbeForLiveness
 }
 
 /** The timeout of one round of the probes that check whether other nodes are alive. */
 export const nodeLivenessProbeTimeoutMs = 250
 /**
- * Each speaker routinely probes this many nodes.
- * With three, two speakers can confirm a node failure while the third restarts.
+ * The number of nodes that each speaker routinely probes. So each node is also probed by three speakers.
+ * If one of them restarts, two can still confirm a failure.
  */
 const watchedNodes = 3
 /** When a node stops answering, a speaker probes up to this many nodes. If many are silent, the network is partitioned. */
 const maxProbed = 32
-/**
- * The minimum pause between rounds of liveness probes is this value times the number of monitored nodes.
- * The pause applies only while all nodes are up.
- */
+/** While all nodes are up, each monitored node adds this much to the minimum pause between rounds of probes. */
 const perNodeMs = 250
 /** The interval between TCP probes of a node that answers layer 2 heartbeats. Such a node needs only occasional probes. */
 const withHeartbeatsEveryMs = 5_000
@@ -80,7 +77,7 @@ const newSilence = {
 /** Liveness probes slow down once a node has been unresponsive for this long. Kubernetes has noticed the failure by then. */
 const longSilentMs = 60_000
 const longSilenceIntervalMs = 15_000
-/** The interval between full rounds of liveness probes. A full round probes all other nodes, up to `maxProbed`. */
+/** How often a speaker extends its liveness probes beyond the few nodes that it routinely monitors. */
 const fullRoundIntervalMs = 60_000
 /**
  * If a round of node probes exceeds its timeout by more than this, this process was probably paused. Missing replies are then
@@ -139,14 +136,17 @@ export function scheduleNodeProbesIfHeartbeatsStop(
   }
 }
 
-const planImmediateRound = ({ others }: NodeLivenessProbeSchedule): NodeLivenessProbeRound => ({
+const planImmediateRound = ({ others }: NodeLivenessProbeSchedule): NextNodesToProbeForLiveness => ({
   nodes: others.slice(0, maxProbed),
   isThorough: true,
   inMs: 0,
 })
 
 /** Returns the nodes to probe next, and the delay until those probes are due. */
-export function planNodeLivenessProbeRound(schedule: NodeLivenessProbeSchedule, nowMs: number): NodeLivenessProbeRound {
+export function planNodeLivenessProbeRound(
+  schedule: NodeLivenessProbeSchedule,
+  nowMs: number,
+): NextNodesToProbeForLiveness {
   const { others, answeredMs, silentSinceMs, probedAllMs, responsive } = schedule
   const all = others.slice(0, maxProbed)
   if (silentSinceMs.size > 0) {

@@ -10,10 +10,7 @@ import type { GossipIncarnationTokenBucket, GossipMemberRecord } from "./state.t
  * The limit keeps the 32-bit number from wrapping to 0.
  */
 export const maxGossipIncarnationNumber = 0xffff_0000
-/**
- * The highest incarnation number (the version of a node's gossip state) that is accepted when the node's previous
- * number is unknown.
- */
+/** Each node's gossip state has a version number. For a node not seen before, higher numbers are rejected. */
 const maxInitialIncarnation = 0x8000_0000
 /**
  * The maximum growth per second of a gossip member's version number.
@@ -22,8 +19,8 @@ const maxInitialIncarnation = 0x8000_0000
 const perSecond = 100
 const burst = 1000
 /**
- * A node refutes gossip about its failure by raising its version number.
- * This safety margin keeps the raised number within its peers' rate limit.
+ * Peers reject a node's gossip if its version number rises too fast.
+ * So a node tries to stay this many increments below their limit.
  */
 const reserve = 500
 
@@ -31,8 +28,8 @@ const computeAvailableTokens = ({ incarnationBudget }: GossipMemberRecord, nowMs
   Math.min(burst, incarnationBudget.tokens + ((nowMs - incarnationBudget.atMs) / 1000) * perSecond)
 
 /**
- * Computes a gossip member's new token bucket after its version number rises.
- * The bucket keeps forged messages from exhausting the 32-bit number.
+ * Takes one token from a gossip member's rate limiter for each increment of the member's version number.
+ * Returns the updated token bucket.
  */
 export function updateGossipIncarnationTokenBucket(
   node: GossipMemberRecord | undefined,
@@ -45,22 +42,21 @@ export function updateGossipIncarnationTokenBucket(
   return tokens < 0 ? full : { tokens, atMs: nowMs }
 }
 
-/**
- * Returns the highest incarnation number (the version of a node's gossip state) to accept for the node `memberName`.
- * @param isFromTrustedSource True if this node opened a TCP connection to that member and got the number in the reply.
- *   For this node's own number, a reply from any configured peer counts. The limit is then higher.
- */
+/** Returns the highest version (incarnation number) of a member's gossip state that this node accepts now. */
 export function computeMaxAcceptedGossipIncarnation(
   ownNodeName: string,
   memberName: string,
   knownMember: GossipMemberRecord | undefined,
+  /** True if the member itself sent its version number, over a TCP connection that this node opened. */
   isFromTrustedSource: boolean,
   nowMs: number,
 ): number {
+  // For this node's own version number, a TCP reply from any configured peer counts as a trusted source.
   const isSelf = memberName === ownNodeName
   if (isFromTrustedSource && !isSelf) return maxGossipIncarnationNumber
   if (!knownMember) return maxInitialIncarnation
-  // A member denies its failure by raising its incarnation number. A forged maximum number would make that impossible.
+  // Compute how far the member's version number can plausibly have risen.
+  // Without this cap, a forged failure report could use a number too high for the member to override.
   const reachable =
     knownMember.incarnation + Math.max(0, computeAvailableTokens(knownMember, nowMs) - (isSelf ? reserve : 0))
   return Math.min(

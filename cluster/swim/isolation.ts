@@ -3,8 +3,8 @@ import { getNodeGossipEndpoint, isAliveOrSuspect } from "./state.ts"
 import { sendWithPiggybackedGossip, setGossipProtocolTimer, type GossipStateMachineContext } from "./step-context.ts"
 
 /**
- * Handles a node's return from a network outage, during which the node wrongly suspected all other gossip members of
- * having failed.
+ * A node that loses its network wrongly suspects that all other gossip members have failed.
+ * This file keeps those suspicions from causing failovers when the network returns.
  */
 
 /**
@@ -16,8 +16,8 @@ export function recordInboundGossipTraffic(context: GossipStateMachineContext): 
   const silentMs = nowMs - draft.lastReceivedMs
   draft.lastReceivedMs = nowMs
   if (!Number.isFinite(silentMs) || silentMs <= silentIntervals * draft.settings.probeIntervalMs) return
-  // This node was probably cut off, so its queued reports of failed members are false.
-  // Unlike MetalLB, drop them to avoid needless failovers.
+  // This node was probably cut off. So drop its unsent claims that other members have failed.
+  // MetalLB sends them, which causes needless failovers.
   draft.queue = draft.queue.filter(({ isAccusation }) => !isAccusation)
   for (const [name, suspicion] of draft.suspicions) {
     const node = draft.nodes.get(name)

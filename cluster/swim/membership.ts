@@ -163,10 +163,10 @@ export function mergeRemoteMemberList(
 ): void {
   const { name: self, peers } = context.draft
   const isRemote = ({ address, port }: GossipIpAndPort): boolean => address === remote?.address && port === remote.port
-  // Only a configured gossip peer is trusted to report this node's own state.
+  // The received member list can include an entry about this node. Trust that entry only from a configured peer.
   const isConfiguredPeer = remote !== undefined && peers.some(isRemote)
   for (const { name, addr, port, meta, incarnation, state, vsn } of nodes) {
-    // A peer's entry about itself counts as verified if this node opened the TCP connection to that peer.
+    // Trust the version number of a member list entry if this node fetched the list from that same member.
     const isVerified =
       name === self ? isConfiguredPeer : isRemote(getNodeGossipEndpoint({ addr: addr ?? new Uint8Array(), port }))
     switch (gossipMemberStatesByWireCode[state]) {
@@ -204,8 +204,8 @@ function refute(context: GossipStateMachineContext, self: GossipMemberRecord, ac
   adjustOwnGossipHealthScore(context, 1)
   storeNode(context, node)
   const { name, addr, port, meta, vsn, incarnation } = node
-  // Queue the broadcast under this node's IP address, as memberlist does.
-  // Under the node's name, it would replace another queued message.
+  // A queued broadcast replaces any earlier one with the same key.
+  // So use the IP address as the key, as memberlist does, to keep broadcasts keyed by this node's name.
   broadcast(context, formatGossipNodeAddress(addr), { kind: "alive", node: name, addr, port, meta, vsn, incarnation })
 }
 
@@ -272,7 +272,7 @@ function admit(
   // Limit the size of the gossip member list, because any host can add members if gossip is not encrypted.
   if (place >= Math.min(gossipTableSizeLimits.nodes, gossipTableSizeLimits.unknownMembers + 2 * draft.peers.length))
     return undefined
-  // The state `dead` is a placeholder. The caller then applies the member's `alive` message.
+  // Create the new member as `dead`. The caller marks the member as alive right after this function returns.
   const node = { name, addr, port, meta, vsn, incarnation: 0, state: "dead" as const, changedMs: -Infinity }
   const swap = place === 0 ? 0 : random.u32() % place
   draft.ring.push(name)

@@ -49,7 +49,7 @@ export interface SuspectedGossipMember {
   readonly k: number
   /** The gossip members that suspect that the node has failed. The member that first suspected the node is listed first. */
   readonly accusers: readonly string[]
-  /** The time at which the gossip member became suspect. Any later state change makes this suspicion's timeout obsolete. */
+  /** The time at which the gossip member became suspect. It distinguishes this suspicion from later ones. */
   readonly changedMs: number
 }
 
@@ -110,10 +110,7 @@ export interface GossipProtocolState extends GossipProtocolConfig {
     | "no"
     | "in-progress"
     | "done"
-    /**
-     * The version counter of this node's gossip state has run out.
-     * The node has left, and will rejoin with a new counter.
-     */
+    /** This node has left gossip temporarily, to reset a 32-bit protocol counter that reached its maximum. */
     | "away"
   readonly suspicions: ReadonlyMap<string, SuspectedGossipMember>
   /** When this node last received a gossip message. */
@@ -228,7 +225,7 @@ export type GossipProtocolEffect =
 
 export const gossipTableSizeLimits = {
   nodes: maxGossipMembers,
-  /** The gossip member list holds at most this many members, plus twice the number of known speakers. */
+  /** The room in the gossip member list for unexpected members. Each known speaker adds room for two more. */
   unknownMembers: 1024,
   relays: 1024,
   verifications: 1024,

@@ -76,8 +76,8 @@ export function stepGossipStateMachine(
     case "reply":
       recordInboundGossipTraffic(context)
       onGossipTcpReplyOrFailure(context, event.exchange, event.message)
-      // The reply may list this node as dead, for example after a restart.
-      // If so, broadcast the refutation now, before this node starts to announce addresses.
+      // A peer's TCP reply may list this node as dead, for example after a restart.
+      // If so, broadcast "alive" now, before this node starts to announce addresses.
       if (context.draft.incarnation > state.incarnation) sendBroadcasts(context)
       break
     case "no-reply":
@@ -111,8 +111,7 @@ export function stepGossipStateMachine(
 /** Exchanges member lists (push/pull) with each node that was considered dead and is now alive again. */
 function syncWithReturnedNodes(before: GossipProtocolState, context: GossipStateMachineContext): void {
   for (const effect of context.effects) {
-    // A message about a node had an implausibly high version number.
-    // Fetch the node's state directly, because only that node is trusted.
+    // Gossip about a node was rejected as possibly forged. So ask that node directly for its state.
     if (effect.kind === "refused" && effect.reason === "incarnation-too-high")
       requestFullSyncWithRecoveredMember(context, effect.node ?? "")
     if (effect.kind !== "member-event" || effect.event !== "join") continue
@@ -158,7 +157,7 @@ function onMessage(context: GossipStateMachineContext, message: GossipUdpMessage
     case "dead":
       return onGossipMemberDeadMessage(context, message)
     case "user":
-      return // These messages are for applications on top of memberlist. MetalLB sends none.
+      return // Ignore memberlist's `user` messages, which carry application data. MetalLB sends none.
     default:
       return throwUnhandled(message)
   }

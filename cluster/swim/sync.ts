@@ -43,7 +43,10 @@ export function startGossipPushPullWith(context: GossipStateMachineContext, node
   if (node && isAliveOrSuspect(node) && nodeName !== context.draft.name) exchangeTables(context, node)
 }
 
-/** The average number of gossip members that send their member list to a recovered node, so that it catches up. */
+/**
+ * When a dead node returns, each gossip member decides at random whether to send it the member list.
+ * On average, this many members do.
+ */
 const catchUpMembers = 8
 const catchUpEveryMs = 1000
 
@@ -183,8 +186,8 @@ const ROUND_MS = 60_000
 
 export function joinMissingGossipPeers(context: GossipStateMachineContext): void {
   const { draft } = context
-  // A node whose gossip version number hits the maximum leaves for a while.
-  // It can restart at 1 only after the other members have forgotten it.
+  // This node has left gossip to reset a protocol counter. Postpone joining.
+  // The reset works only after the other members have forgotten this node.
   if (draft.leaving === "away") return setGossipProtocolTimer(context, "join", ROUND_MS)
   if (draft.leaving !== "no" || draft.round) return
   const waiting = listMissingPeers(context)
@@ -209,8 +212,8 @@ function advanceRound(context: GossipStateMachineContext, round: GossipJoinAttem
     if (!peer) break
     waiting = rest
     if (!stillMissing.has(toEndpointKey(peer))) {
-      // The peer has already joined gossip, or was removed from the peer list.
-      // Count it as joined, so that no retry is scheduled.
+      // The peer has joined in the meantime, or is no longer expected to join.
+      // Count both cases as a success, because a failure would trigger a retry.
       joined++
       continue
     }

@@ -7,14 +7,15 @@ import type { AnnouncingNodesRecordedInRedis, AnnouncingNodeRecordInRedis } from
 const splitAfterMs = 3000
 
 /**
- * Detects a split brain: returns the other node that announces the same address as this node.
- * If there are several, returns the newest. If this node has withdrawn the address, any other node counts.
+ * Returns another node that announces the same address as this node (a split brain).
+ * If there are several, returns the one that began announcing last.
  */
-export function findOtherNodeClaimingSameAddress({
+export function findOtherNodeAnnouncingSameIp({
   own,
   others,
 }: AnnouncingNodesRecordedInRedis): AnnouncingNodeRecordInRedis | undefined {
   // Two nodes briefly announce the same address during a normal failover, so ignore short overlaps.
+  // If this node has withdrawn the address, there is no overlap to measure, so consider all other nodes.
   const rivals = own === undefined ? others : others.filter((other) => computeOverlapMs(own, other) >= splitAfterMs)
   return [...rivals].sort((a, b) => (isNewerAnnouncingNodeRecord(a, b) ? -1 : 1))[0]
 }
@@ -25,9 +26,10 @@ const computeOverlapMs = (a: AnnouncingNodeRecordInRedis, b: AnnouncingNodeRecor
 /**
  * Returns true if node `a` began to announce an address later than node `b`.
  * In a split brain, the later node keeps the address.
- * The epochs can be equal if Redis has lost its data. The lower node name then wins.
  */
 export const isNewerAnnouncingNodeRecord = (
   a: Pick<AnnouncingNodeRecordInRedis, "epoch" | "node">,
   b: Pick<AnnouncingNodeRecordInRedis, "epoch" | "node">,
-): boolean => (a.epoch === b.epoch ? a.node < b.node : a.epoch > b.epoch)
+): boolean =>
+  // The sequence numbers (`epoch`) can be equal if Redis has lost its data. The lower node name then wins.
+  a.epoch === b.epoch ? a.node < b.node : a.epoch > b.epoch

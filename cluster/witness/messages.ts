@@ -36,8 +36,8 @@ export interface SplitBrainDetectorRedisRequest {
     | {
         readonly kind: "claim"
         /**
-         * The sequence number that Redis gave this node when it began to announce the address.
-         * Absent in the first request.
+         * Redis numbers the nodes in the order in which they begin to announce an address.
+         * This is the number of this node. Absent until Redis has assigned it.
          */
         readonly epoch?: number
       }
@@ -49,7 +49,10 @@ export interface SplitBrainDetectorRedisRequest {
 
 /** The nodes that currently announce one address, according to the Redis server that detects split brains. */
 export interface AnnouncingNodesRecordedInRedis {
-  /** The Redis record that says that this node announces the address. Absent after a read or a deletion. */
+  /**
+   * The Redis record that says that this node announces the address.
+   * Redis returns it only for a request that creates or renews the record.
+   */
   readonly own?: AnnouncingNodeRecordInRedis
   /** The Redis records of the other nodes that announce the address. At most 8 are returned, and none that have expired. */
   readonly others: readonly AnnouncingNodeRecordInRedis[]
@@ -108,10 +111,7 @@ export interface SplitBrainDetectorStatusReport {
   readonly counts: SplitBrainDetectorCounters
 }
 
-/**
- * Another node that announces `ip`, although this node also announces it (a split brain) or has withdrawn it for that
- * reason.
- */
+/** Describes a split brain: another node announces `ip` too. This node may have withdrawn `ip` since then. */
 export interface SplitBrainAddressConflict {
   readonly ip: string
   readonly node: string

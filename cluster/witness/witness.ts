@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { findOtherNodeClaimingSameAddress } from "./claims.ts"
+import { findOtherNodeAnnouncingSameIp } from "./claims.ts"
 import type {
   AnnouncingNodesRecordedInRedis,
   SplitBrainDetectorCommand,
@@ -118,7 +118,8 @@ function release(state: SplitBrainDetectorState): SplitBrainDetectorState {
   // Cancel the queued removal of any address that this node announces again.
   const released = new Set([...state.released].filter((ip) => !claimed.has(ip)))
   for (const ip of epochs.keys()) if (!claimed.has(ip)) released.add(ip)
-  // Limit the backlog of withdrawn addresses to delete from Redis. Redis expires them within seconds anyway.
+  // Redis has a record for each announced address. Limit the queue of records to delete.
+  // A record that is not deleted expires within seconds.
   const bounded = new Set([...released].slice(-maxClaims))
   return { ...state, epochs: new Map([...epochs].filter(([ip]) => claimed.has(ip))), released: bounded }
 }
@@ -170,7 +171,7 @@ function startExchange(state: SplitBrainDetectorState, context: Self): SplitBrai
   return { ...state, exchanges: number, inFlight: { exchange: number, requests }, isDirty: false }
 }
 
-/** Handles the timer that is both the timeout of a pending Redis request and the delay before the next periodic request. */
+/** Starts the next periodic Redis request. If a request is still pending, fails it with a timeout instead. */
 function onTimer(state: SplitBrainDetectorState, context: Self): SplitBrainDetectorState {
   if (state.inFlight === undefined) return startExchange(state, context)
   return onFailure(state, `no answer within ${exchangeTimeoutMs} ms`, context)
@@ -197,7 +198,7 @@ function onResponses(
       if (claimed.has(ip)) epochs.set(ip, own.epoch)
       else released.add(ip)
     }
-    const competitor = operation.kind === "release" ? undefined : findOtherNodeClaimingSameAddress(answer)
+    const competitor = operation.kind === "release" ? undefined : findOtherNodeAnnouncingSameIp(answer)
     if (competitor === undefined) continue
     const { node, macs, epoch } = competitor
     conflicts.push(omitUndefined({ ip, node, macs, epoch, ownEpoch: own?.epoch }))

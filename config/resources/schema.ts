@@ -74,7 +74,7 @@ export const integerSchema = (details: SchemaDetails = {}): TypedOpenApiSchema<n
 
 /**
  * Returns the schema of a string enum.
- * Its TypeScript type is `string`, because Troupe's type check accepts values outside the enum.
+ * Its TypeScript type is plain `string`, because some callers validate only types and accept any string.
  */
 export const enumSchema = (
   details: OpenApiSchemaKeywords & Required<Pick<OpenApiSchemaKeywords, "enum">>,

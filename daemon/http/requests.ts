@@ -62,7 +62,7 @@ export class IncomingHttpRequestQueue {
       if (unsentBytes > 0 && unsentBytes < this.#unsentBytes) this.#drop(other)
     }
     open.unsentBytes = bytes
-    // Add this response's size only after enforcing the memory limit, so that one oversized response is not aborted.
+    // Add the new response to the memory total last. So a single response can exceed the limit and still be sent.
     this.#unsentBytes += bytes
   }
 

@@ -89,8 +89,8 @@ function buildScriptArguments(
   const keys = queries.flatMap(({ ip }) => [`${prefix}claims:${ip}`, `${prefix}epoch:${ip}`])
   // Encode each operation as the number that `redisAddressClaimLuaScript` expects.
   const operations = queries.map(({ operation }) => {
-    // Redis gives each node that announces an address a sequence number. 0 requests a new one.
-    // Resend an existing one, in case Redis lost its data.
+    // Send this node's sequence number for the address, so that Redis can restore it after a data loss.
+    // If the node has no number yet, send 0 to get one.
     if (operation.kind === "claim") return operation.epoch ?? 0
     return operation.kind === "watch" ? -1 : -2
   })

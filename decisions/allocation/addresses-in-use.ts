@@ -42,7 +42,7 @@ export function findIpsTakenByNodesAndBgpPeers(resources: MetallbConfigResources
  * Finds a Service's addresses that were not assigned by this controller: cluster IPs, external IPs, and addresses from another
  * load balancer. `loadBalancerClass` is this controller's class, or empty if it has none.
  */
-export function findServiceIpsNotFromThisController(
+export function findPotentialIpConflictsWithService(
   service: ParsedService,
   loadBalancerClass: string,
 ): AddressConflictDescriptionsByIp {

@@ -21,10 +21,7 @@ export type IpAssignOrReleaseRequest = PoolAllocationRequest | { readonly kind: 
 export type PoolAllocationRequest = AddressAssignmentOptions & {
   readonly pool: string
   readonly terms: AddressSharingConstraints
-  /**
-   * The pool of a dual-stack Service's other address, if that is a different pool.
-   * This request does not release that address.
-   */
+  /** A dual-stack Service can have addresses from two pools. The Service keeps its address from the pool named here. */
   readonly otherPool?: string
 } & (
     | { readonly kind: "assign"; readonly addresses: readonly Ip[] }
@@ -118,7 +115,10 @@ export class IpAllocationTable {
     return this.#assignments.get(key)
   }
 
-  /** Tells each pool which addresses to avoid when it assigns an address to a Service. `changes` is keyed by pool name. */
+  /**
+   * Tells each pool which of its addresses are reserved, for example for a deleted Service that may return.
+   * `changes` is keyed by pool name.
+   */
   reserve(changes: ReadonlyMap<string, ReservationsByAddress>): void {
     for (const [pool, reservations] of changes) this.#allocators.get(pool)?.reserve(reservations)
   }

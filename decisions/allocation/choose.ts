@@ -31,7 +31,9 @@ const withMethod = (method: AddressAssignmentMethod, result: GrantedAddressesOrE
  * Chooses addresses for a Service that has none. In order of precedence: the requested addresses, the Service's previous
  * addresses, addresses from the requested pool, addresses from any pool.
  */
-export function* chooseAddresses(context: ServiceIpAllocationInputs): AddressAllocationCoroutine<Choice> {
+export function* chooseLoadBalancerIpsForService(
+  context: ServiceIpAllocationInputs,
+): AddressAllocationCoroutine<Choice> {
   const { service, pools } = context
   const family = getIpFamilyOrDualStack(service.clusterIPs)
   if (!family.ok) return family
@@ -99,8 +101,8 @@ function* restoreRetained(
       const pool = findPoolContainingAddresses(pools, [address])
       const use = hints.knownUses?.get(address)
       if (pool !== undefined && isEligible(pool) && use === undefined) return true
-      // Record why the Service cannot get this address back.
-      // If the Service's status still lists the address, the reason is already recorded.
+      // Record why the Service cannot get its former address back.
+      // Skip an address that is still in the Service's status: the step that rejected it has recorded a reason.
       if (!parseServiceStatusAddresses(service).includes(address))
         reasons.push({
           kind: "not-restored",
@@ -129,7 +131,8 @@ function* chooseFromPools(
   options: FamilyOptions,
 ): AddressAllocationCoroutine<GrantedAddressesOrError> {
   let firstRefusal: AddressAllocationError | undefined
-  // Try dual-stack first, then IPv4, then IPv6. Like MetalLB, ignore the primary family if the Service names its pool.
+  // Try dual-stack first, then IPv4, then IPv6.
+  // For a requested pool, MetalLB uses this order even if the Service lists IPv6 first.
   for (const families of options.toSorted((a, b) => b.length - a.length || (a.includes("ipv4") ? -1 : 1))) {
     const granted = yield* assignAddressesFromPools(context, names, families)
     if (granted.ok) return granted
@@ -161,8 +164,8 @@ function* chooseFromAnyPool(
   for (const tier of [pinned, open])
     for (const families of options)
       for (const { name: pool } of tier) {
-        // Do not retry a pool for one IP family if it offered last-resort addresses for both.
-        // `addFamily` would add the second address afterward anyway.
+        // Skip a pool that could complete an IPv4/IPv6 pair only with a reserved or conflicting address.
+        // Taking just the free half would not help, because a later step adds the other half.
         if (!acceptable.includes(families) || offers.has(pool)) continue
         const response = yield { kind: "take", pool, terms, families, keep: [] }
         if (response.ok)
@@ -171,8 +174,8 @@ function* chooseFromAnyPool(
         const addresses = getFallbackAddressesOfExhaustedPool(response.error)
         if (addresses === undefined) continue
         offers.set(pool, { addresses, families })
-        // Do not fall back from dual-stack to one IP family if the pool can offer unused addresses that are only
-        // reserved for other Services.
+        // Prefer reusing another Service's former address to giving up dual-stack.
+        // The exception is an address with a known conflict, such as a node's IP.
         if (addresses.every(({ knownUse }) => knownUse === undefined))
           acceptable = options.slice(0, options.indexOf(families) + 1)
       }

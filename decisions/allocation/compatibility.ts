@@ -24,7 +24,7 @@ export function checkServiceMayUsePool(
 }
 
 /** The pools from which a Service that names no pool can get an address, in the order in which they are tried. */
-export interface RankedAutoAssignPools {
+export interface AutoAssignPoolsInPriorityOrder {
   /** The pools whose `serviceAllocation` selects the Service, sorted by priority and then by name. */
   readonly pinned: readonly ValidatedAddressPool[]
   /** The pools without a `serviceAllocation`, which any Service may use, sorted by name. */
@@ -33,7 +33,7 @@ export interface RankedAutoAssignPools {
 }
 
 /** Orders the pools for automatic assignment, and gives a reason for each pool that is skipped. */
-export function rankPoolsForAutoAssignment(service: ServiceIdentity, pools: Pools): RankedAutoAssignPools {
+export function rankPoolsForAutoAssignment(service: ServiceIdentity, pools: Pools): AutoAssignPoolsInPriorityOrder {
   const skipped: AllocationReason[] = []
   const usable = [...pools.values()].filter((pool) => {
     const cause = pool.autoAssign ? checkServiceMayUsePool(pool, service) : "auto-assign-off"

@@ -2,7 +2,7 @@ import type { ParsedService } from "../../config/objects.ts"
 import { quoteStringLikeGo, quoteStringListLikeGo } from "../../config/go-text.ts"
 import type { ValidatedAddressPool } from "../../config/snapshot.ts"
 import type { IpAllocationTable } from "./allocation-table.ts"
-import { chooseAddresses } from "./choose.ts"
+import { chooseLoadBalancerIpsForService } from "./choose.ts"
 import { getOtherIpFamily } from "./families.ts"
 import { tryKeepCurrentAddresses } from "./keep.ts"
 import {
@@ -93,7 +93,7 @@ function checkPreconditions(
 
 function* allocate(context: ServiceIpAllocationInputs): AddressAllocationCoroutine<DesiredServiceAddresses> {
   const { service, reasons } = context
-  const chosen = yield* withAddressConflictChecks(context, chooseAddresses(context))
+  const chosen = yield* withAddressConflictChecks(context, chooseLoadBalancerIpsForService(context))
   if (!chosen.ok) {
     reasons.push({ kind: "not-assigned", refusal: chosen.error })
     const text = `Failed to allocate IP for ${quoteStringLikeGo(service.key)}: ${describeAddressAllocationError(chosen.error)}`

@@ -73,7 +73,7 @@ export function addKubernetesNormalEvent(context: ServiceIpAllocationInputs, rea
   context.events.push({ type: "Normal", reason, message })
 }
 
-/** Checks whether something else, such as a node, uses any of `addresses`. Adds the reason `address-in-use` for each match. */
+/** Adds a warning to the allocation's `reasons` for each address that has another use, for example as a node's IP. */
 export function warnAboutAddressConflicts(
   { hints, reasons }: ServiceIpAllocationInputs,
   addresses: readonly Ip[],

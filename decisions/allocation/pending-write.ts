@@ -17,8 +17,8 @@ export interface PendingServiceStatusWrite {
    */
   readonly basedOn: readonly string[]
   /**
-   * The Service's load balancer IPs before this write, used to recognize a stale cached Service.
-   * There are several lists if the outcome of an earlier write is unknown.
+   * The load balancer IPs that the Service may have had before this write, with one list per possibility.
+   * A cached Service that matches a list may be stale.
    */
   readonly baseIngresses: readonly (readonly string[])[]
 }
@@ -31,8 +31,8 @@ export const getIngressIps = ({ ingress }: ParsedService): readonly string[] =>
 export function isServiceStatusWritePending(pendingWrite: PendingServiceStatusWrite, service: ParsedService): boolean {
   if (pendingWrite.uid !== service.uid) return false
   if (pendingWrite.basedOn.includes(service.resourceVersion)) return true
-  // Another client may update the Service before the controller's status write succeeds.
-  // The Service then has a new version but its old addresses.
+  // A new `resourceVersion` may come from another client's update.
+  // So an unconfirmed write is still pending if the Service has its old addresses.
   return (
     !pendingWrite.isWritten &&
     pendingWrite.baseIngresses.some((base) => isDeepStrictEqual(getIngressIps(service), base))

@@ -20,7 +20,10 @@ export interface AddressSharingConstraints {
   readonly ports: readonly string[]
   /** The value of the annotation `allow-shared-ip`. Services share an address only under the same non-empty key. */
   readonly sharing: string
-  /** The Service's Pod selector if `externalTrafficPolicy` is Local, else empty. Services share an IP only if this is equal. */
+  /**
+   * Identifies the Service's backends: its Pod selector if `externalTrafficPolicy` is Local, or else empty.
+   * Two Services can share an IP only if their values match.
+   */
   readonly backend: string
 }
 
@@ -46,7 +49,10 @@ interface AddressUsers {
 export interface AddressAssignmentOptions {
   /** If true, the pool returns the result without changing anything. */
   readonly dryRun?: boolean
-  /** If set, the pool refuses an address that is excluded (`troupe.dev/exclude`) or that another host already uses. */
+  /**
+   * Options for checking newly assigned addresses. If present, the pool refuses an address that is excluded
+   * (`troupe.dev/exclude`) or that another host uses.
+   */
   readonly checkNew?: {
     /** The addresses that the Service already has. They are exempt from the checks for newly assigned addresses. */
     readonly except: readonly Ip[]
@@ -172,7 +178,10 @@ export class PoolAllocator {
     return requireProbe && probe === undefined ? { kind: "probe-pending", address } : undefined
   }
 
-  /** Marks an address as taken if it is assigned or reserved, or else as free. Returns false if the pool excludes the address. */
+  /**
+   * Updates the index of free addresses for one address. Assigned and reserved addresses are not free.
+   * Returns false if the pool excludes the address.
+   */
   #updateFreeSpace(address: Ip): boolean {
     const number = ipToNumber(address)
     const space = this.#findBlock(address, number)?.space

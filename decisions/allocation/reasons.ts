@@ -252,8 +252,8 @@ function describeRestoreFailure(cause: AddressAllocationError): string {
 }
 
 /**
- * Returns notes that supplement the message of the `AddressAssigned` condition.
- * The notes cover reuse of previous addresses, address conflicts and skipped conflict probes.
+ * Returns extra notes for the message of a Service's `AddressAssigned` condition.
+ * For example, a note says that a previous address was restored, or that an address is already in use.
  */
 export const describeAddressReuseAndConflicts = (reasons: readonly AllocationReason[]): readonly string[] =>
   reasons.flatMap((reason) => {

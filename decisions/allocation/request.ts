@@ -63,10 +63,12 @@ export function parseRequestedAddresses(service: ParsedService): Result<readonly
 
 /** Returns true if a PreferDualStack Service that has one address should also get an address of the other IP family. */
 export function canAddSecondIpFamily(service: ParsedService, addresses: readonly string[]): boolean {
-  // A Service with one cluster IP would lose a second load balancer IP in the next reconcile. MetalLB omits this check.
+  // Add a second load balancer IP only if the Service has two cluster IPs. MetalLB omits this check.
+  // Otherwise, the IP families would not match, and the next reconcile would remove the added IP.
   if (addresses.length !== 1 || service.clusterIPs.length !== 2 || !prefersDualStack(service)) return false
   const requested = parseRequestedAddresses(service)
-  // A Service that requests a specific IP would lose a second IP in the next reconcile. MetalLB omits this check.
+  // Add no address if the Service requests a specific IP. MetalLB omits this check.
+  // The next reconcile would remove the added address, because it was not requested.
   return requested.ok && requested.value.length === 0
 }
 

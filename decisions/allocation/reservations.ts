@@ -19,8 +19,8 @@ export interface AddressAllocationHints {
   /** The Service's previous, current or requested addresses that are also used by something else, such as a node. */
   readonly knownUses?: AddressConflictDescriptionsByIp
   /**
-   * Whether a new address must pass an ARP or NDP conflict probe, in pools that enable such probes.
-   * Absent in simulations.
+   * Says how to treat pools that require an ARP or NDP conflict probe before they assign an address.
+   * Absent if the allocation is only a preview, as in `troupe plan`.
    */
   readonly probing?:
     | "required"
@@ -49,8 +49,8 @@ export class AddressReservationTracker {
    */
   setKnownUses(
     /**
-     * Where the addresses were found: a Service's `namespace/name`, or the word `configuration` for Node and BGPPeer
-     * objects.
+     * Names the origin of `uses`. For a Service's IPs, pass its `namespace/name`.
+     * For the IPs of Nodes and BGPPeers, pass the word `configuration`.
      */
     source: string,
     uses: AddressConflictDescriptionsByIp | undefined,
@@ -72,8 +72,8 @@ export class AddressReservationTracker {
   }
 
   /**
-   * Lets pools assign the former cluster IPs and external IPs of deleted Services again.
-   * `services` lists the Services that still exist.
+   * Pools avoid addresses that a Service uses as a cluster IP or external IP.
+   * This method lifts that restriction for deleted Services, which are those missing from `services`.
    */
   pruneKnownUses(services: ReadonlySet<ServiceKey>): void {
     for (const source of this.#usesBySource.keys())
@@ -96,8 +96,8 @@ export class AddressReservationTracker {
   }
 
   /**
-   * Returns true if a Service has no address, requests no specific one, and last had an address from a pool that is now
-   * missing.
+   * Returns true if a Service is waiting for an address and the pool of its previous address is gone.
+   * Returns false if the Service requests a specific address.
    */
   isRetainedPoolMissing(service: ParsedService, pools: Pools): boolean {
     const [address] = this.retention.records.get(service.key)?.addresses ?? []

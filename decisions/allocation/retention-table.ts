@@ -14,11 +14,7 @@ import { pickFirstAddressPerIpFamily } from "./families.ts"
 import { findPoolContainingAddresses } from "./pool-index.ts"
 import { getAddressSharingConstraints } from "./request.ts"
 
-/**
- * How long to remember a Service's old address after the Service moves out of a deleted pool.
- * If all pools are deleted one by one, Services briefly move to the remaining pools.
- * Such a Service should get its original address back when the pools are recreated.
- */
+/** How long to remember a Service's old address after its pool is deleted and the Service moves to another pool. */
 const replacementGraceMs = 60_000
 
 /** Remembers the addresses most recently assigned to each Service, by namespace and name. Times are Unix milliseconds. */
@@ -33,7 +29,7 @@ export class ServiceIpReservationTable {
   readonly #replacements = new Map<ServiceKey, { readonly addresses: readonly Ip[]; readonly sinceMs: number }>()
   readonly #onChange: (address: Ip) => void
 
-  /** Creates an empty table of each Service's current or former addresses. */
+  /** Creates an empty table that remembers each Service's last addresses, so that the Service can get them back. */
   constructor(
     /** How long a released address stays reserved for its former Service. 0 turns reservations off. */
     retentionMs: number,
@@ -68,6 +64,8 @@ export class ServiceIpReservationTable {
     const orphaned = pickFirstAddressPerIpFamily(
       previous.filter((ip) => !addresses.includes(ip) && !findPoolContainingAddresses(pools, [ip])),
     )
+    // If all pools are deleted one by one and then recreated, a Service briefly moves to another pool.
+    // Record when it moved, so that it can get its original address back for a limited time.
     if (orphaned.length === 0) this.#replacements.delete(key)
     else this.#replacements.set(key, { addresses, sinceMs: this.#replacements.get(key)?.sinceMs ?? nowMs })
     // If the Service lost addresses because their pool was deleted, remember them as its first choice.
@@ -93,11 +91,10 @@ export class ServiceIpReservationTable {
     for (const key of new Set([...base.keys(), ...stored.keys()])) {
       const [current, record] = [this.#records.get(key), stored.get(key)]
       const isHeld = current !== undefined && current.releasedAtMs === undefined
-      // Ignore the stored copy of a Service's addresses if the Service holds addresses now, or if the copy is
-      // unchanged.
+      // Import only the ConfigMap entries that differ from the ConfigMap's previous version.
+      // Never overwrite the record of a Service that holds addresses now.
       if (isHeld || isDeepStrictEqual(base.get(key), record)) continue
-      // A Service that is listed in the ConfigMap may have been deleted.
-      // Let its address reservation expire unless the Service is seen again.
+      // The imported record may belong to a deleted Service. So mark its addresses as released, which lets it expire.
       this.#set(key, record && { ...record, releasedAtMs: Math.min(record.releasedAtMs ?? nowMs, nowMs) })
     }
   }

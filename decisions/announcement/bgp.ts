@@ -12,7 +12,7 @@ import {
   describeNodeIneligibleReason,
   type ReasonNodeCannotAnnounce,
   findNodeIneligibleReason,
-  withdrawalReasonByIneligibility,
+  reasonsToLogWhenNodeStopsAnnouncing,
 } from "./node-eligibility.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
@@ -83,7 +83,7 @@ export function decideBgpAnnouncement(
 
   const reason = findNodeIneligibleReason(view, me)
   if (reason !== undefined)
-    return withhold(withdrawalReasonByIneligibility[reason], { rule: "node-ineligible", reason })
+    return withhold(reasonsToLogWhenNodeStopsAnnouncing[reason], { rule: "node-ineligible", reason })
 
   // As in MetalLB, an endpoint without an IP address does not count for BGP, although it counts for layer 2.
   const serving = listServingEndpoints(endpoints).filter(({ addresses }) => addresses.length > 0)
@@ -169,7 +169,7 @@ function canOverlap(a: BGPAdvertisement, b: BGPAdvertisement, pool: ValidatedAdd
  * values.
  */
 function findLocalPrefConflict(overlapping: readonly Pair[]): readonly [LocalPref, LocalPref] | undefined {
-  // Configuration validation can miss this conflict, because it skips BGPAdvertisements with Service selectors.
+  // Configuration validation skips BGPAdvertisements with Service selectors. So compare LOCAL_PREF again here.
   const found = overlapping.find(([a, b]) => a.localPref !== b.localPref)
   if (found === undefined) return undefined
   const [a, b] = found

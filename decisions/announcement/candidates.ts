@@ -43,7 +43,10 @@ export interface Layer2LeaderElectionInputs {
   readonly advertisements: readonly L2Advertisement[]
   /** The endpoints per node. Undefined unless `externalTrafficPolicy` is Local. */
   readonly local: LocalEndpointCounts | undefined
-  /** With `externalTrafficPolicy: Local`, makes the election prefer nodes with endpoints for more of the Services. */
+  /**
+   * Makes the election prefer nodes with local endpoints (`externalTrafficPolicy: Local`).
+   * If Services share the address, a node that serves more of them ranks higher.
+   */
   readonly preferred: Pick<NodePreferencesForLayer2Election, "local">
   /** The node whose own IP address is also an address of the Service. No other node may announce the Service. */
   readonly owner: string | undefined
@@ -53,7 +56,7 @@ export interface Layer2LeaderElectionInputs {
 
 /** The inputs of the single layer 2 election that is held for all Services that share an address. */
 export interface ServicesSharingOneIp {
-  /** Every IPv4 and IPv6 address of these Services. The layer 2 election hashes the first address to rank the nodes. */
+  /** All addresses of the Services that share an IP. The layer 2 election hashes the first one to rank the nodes. */
   readonly ips: readonly [Ip, ...Ip[]]
   /** The `namespace/name` of the first few Services that share the address, sorted. They are used only in messages. */
   readonly services: readonly ServiceKey[]
@@ -79,8 +82,8 @@ export function buildLayer2LeaderElectionInputs(
 ): Layer2LeaderElectionInputs {
   const local =
     shared?.local ?? (hasLocalTrafficPolicy(service) ? countLocalEndpoints([{ service, endpoints }]) : undefined)
-  // MetalLB does not rank nodes by their local endpoints.
-  // Do the same while a MetalLB speaker runs, so that all speakers elect the same node.
+  // All speakers must elect the same node, and MetalLB does not rank nodes by their local endpoints.
+  // So skip that ranking while a MetalLB speaker runs.
   const preferred = local === undefined || view.mixedRing === true ? {} : { local }
   const { policies } = mergeL2AdvertisementElectionPolicies(advertisements, view.election)
   const all = shared?.ips ?? ips
@@ -158,7 +161,8 @@ export function findReasonLiveNodeCannotBeLayer2Leader(
   const hasAlternative = speakers
     .values()
     .some((other) => findNodeExclusion(other, context) === undefined && !hasLostLink(other, context))
-  // If no node has a working link, announcing on another interface is better than not announcing.
+  // If every node has lost its link to the Service's network, keep the node eligible.
+  // It may still reach clients through a different interface.
   return hasAlternative ? "link-down" : undefined
 }
 
@@ -197,7 +201,7 @@ export function findReasonMetallbWouldNotElectNode(
 ): ReasonNodeCannotBeLayer2Leader | undefined {
   const { advertisements, local, view } = electionInputs
   const ineligibleReason = findNodeIneligibleReason(view, node)
-  // MetalLB's election ignores drains.
+  // This function reproduces MetalLB's rules, and MetalLB does not exclude drained nodes. So ignore drains here.
   if (ineligibleReason !== undefined && !isCausedByNodeDrain(ineligibleReason)) return ineligibleReason
   if (!advertisements.some(({ nodes }) => nodes.has(node))) return "not-covered"
   return local?.isRequired === true && !local.byNode.has(node) ? "no-local-endpoint" : undefined

@@ -5,7 +5,10 @@ import type { LocalEndpointCounts } from "./endpoints.ts"
 /** A node that is a candidate in a layer 2 election, with the values by which it is ranked. */
 export interface RankedElectionCandidate {
   readonly node: string
-  /** The number of Services with this address that have `externalTrafficPolicy: Local` but no endpoint on the node. Default 0. */
+  /**
+   * The number of Services whose traffic this candidate node would drop if elected. Absent means 0.
+   * They have `externalTrafficPolicy: Local` and no endpoint on that node.
+   */
   readonly unserved?: number
   /** The number of Services with `externalTrafficPolicy: Local` that have only terminating endpoints on the node. Absent means 0. */
   readonly terminating?: number
@@ -30,7 +33,10 @@ export interface NodePreferencesForLayer2Election {
   readonly spread?: readonly string[]
 }
 
-/** Ranks the nodes that can announce an address, best first. The first node is the leader, which announces the address. */
+/**
+ * Ranks the nodes that can announce an address, best first. The first node is the leader.
+ * Removing any other node does not change the leader.
+ */
 export function rankElectionCandidates(
   nodes: Iterable<string>,
   ip: Ip,
@@ -38,7 +44,6 @@ export function rankElectionCandidates(
   /** Troupe's own ranking criteria. Without them, the order is the same as in MetalLB, so both elect the same node. */
   extraCriteria: NodePreferencesForLayer2Election = {},
 ): readonly RankedElectionCandidate[] {
-  // Nodes are scored independently, so removing a node other than the leader does not move the address.
   return [...new Set(nodes)]
     .map((node) => toRankedElectionCandidate(node, ip, getScore(node), extraCriteria))
     .sort(compareElectionCandidates)
@@ -74,7 +79,8 @@ export const compareElectionCandidates = (a: RankedElectionCandidate, b: RankedE
   // With `externalTrafficPolicy: Local`, a node without an endpoint drops the traffic.
   (a.unserved ?? 0) - (b.unserved ?? 0) ||
   (a.terminating ?? 0) - (b.terminating ?? 0) ||
-  // Prefer the node that most recently claimed the address. This prevents failback (the `sticky` election policy).
+  // Prefer the node that took over the address last, so that a recovered node does not take the address back.
+  // This applies only under the `sticky` election policy.
   (b.claim ?? 0) - (a.claim ?? 0) ||
   // Prefer the node that keeps the number of addresses per node even (the `spread` election policy).
   (a.place ?? Number.MAX_SAFE_INTEGER) - (b.place ?? Number.MAX_SAFE_INTEGER) ||

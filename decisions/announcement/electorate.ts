@@ -30,16 +30,16 @@ export function selectLayer2LeaderCandidates(
       : electLeaderAmong([...eligible, ...drained.keys()])
   const drainReason = first === undefined ? undefined : drained.get(first)
   if (first === undefined || drainReason === undefined) return { candidates: eligible, reasons: listExclusions() }
-  // If no eligible speaker supports draining, none would take over.
-  // The drained node then keeps the address, if it can still answer.
+  // Speakers without drain support still elect the drained node, so they never take over.
+  // If no other speaker is eligible, the drained node keeps the address, provided that it can still answer.
   if (incompatibleNodes.length === eligible.length && canKeepAnsweringArpNdpDuringHandover(drainReason)) {
     return {
       candidates: [first],
       reasons: [...listExclusions(first), { rule: "drain-waits", node: first, for: incompatibleNodes }],
     }
   }
-  // Speakers that ignore drains, such as MetalLB's, still elect the drained node.
-  // They would never announce the address, so exclude them.
+  // Speakers without drain support, such as MetalLB's, believe that the drained node has won, so they stay silent.
+  // Remove their nodes from the candidates.
   const unsupported = incompatibleNodes.map(
     (node): Layer2AnnouncementReason => ({ rule: "candidate-excluded", node, reason: "drain-unsupported" }),
   )
@@ -51,5 +51,5 @@ export function selectLayer2LeaderCandidates(
 
 /** Returns true if a node is drained or out of service. MetalLB would still elect such a node. */
 const isIgnoredByMetallb = (reason: ReasonNodeCannotBeLayer2Leader | undefined): reason is ReasonNodeCannotAnnounce =>
-  // `leaving` does not count, because MetalLB notices a speaker's shutdown through gossip.
+  // MetalLB does not know these three reasons to exclude a node. It does notice a speaker's shutdown, through gossip.
   reason === "drain-taint" || reason === "drain-command" || reason === "out-of-service"

@@ -27,13 +27,16 @@ export interface OwnPositionInLayer2FailoverOrder {
   readonly interfaces: "all" | readonly string[]
   /** The nodes that rank before this node in the election, best first. Nodes without a speaker are omitted. */
   readonly ahead: readonly string[]
-  /** True if this node ranks too low in the layer 2 election to be a standby. `ahead` may then be incomplete. */
+  /**
+   * True if this node ranks too low in the layer 2 election to be a standby.
+   * The list of higher-ranked nodes may then be incomplete.
+   */
   readonly isDistant?: true
   /** Maps each node that outranks this node to the interfaces on which it may announce. No entry means all interfaces. */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
   /**
-   * The nodes that may wrongly believe that they outrank this node, because they missed a gossip update such as a
-   * drain.
+   * The nodes that would rank above this node in the layer 2 election if they missed a gossip update.
+   * For example, they may not know that a node was drained.
    */
   readonly aheadWithStaleGossip?: readonly string[]
   /**
@@ -46,8 +49,8 @@ export interface OwnPositionInLayer2FailoverOrder {
 /** The number of standby nodes per address. Standbys are the live nodes that rank next after the layer 2 leader. */
 export const maxStandbyNodesPerAddress = 4
 /**
- * The maximum number of dead speakers in an address's failover order. Dead speakers that outrank this node matter
- * because they may only be cut off from gossip, and may still announce the address.
+ * The maximum number of dead speakers that a node tracks per address.
+ * A speaker that gossip reports as dead may only be cut off, and may still announce the address.
  */
 export const maxDeadSpeakersInFailoverOrder = 16
 
@@ -100,11 +103,11 @@ export function computeOwnPositionInFailoverOrder(
   const canReuseElection = view.withoutDrainSupport === undefined && eligible.length === elected.length
   const order = canReuseElection ? elected : rank(precedence)
   const inElection = listAhead(order, me, speakers)
-  // A speaker that is cut off from this node may rank the nodes differently and elect itself.
-  // To predict that, use only the preferences that it knows.
+  // A speaker that is cut off from gossip may not know that this node holds the address, and may elect itself.
+  // To find such speakers, rank the nodes again without this node's advantage as the holder.
   const withoutOwnClaim: NodePreferencesForLayer2Election = omitUndefined({
-    // The `spread` election policy lists preferred nodes to balance load.
-    // Keep only the first, because speakers may disagree about the rest.
+    // Keep only the first node, which gets the address under the `spread` election policy if all nodes are up.
+    // The other entries depend on which nodes each speaker sees as alive.
     spread: spread?.slice(0, 1),
     claims: claims && new Map([...claims].filter(([node]) => node !== me)),
   })

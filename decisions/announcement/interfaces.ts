@@ -13,7 +13,7 @@ export function mergeAdvertisementInterfaces(
 }
 
 /** Returns true if none of the `wanted` interfaces exists. Returns false while the interfaces are unknown. */
-export const areAllWantedInterfacesMissing = (
+export const areAllL2AdvertisementInterfacesMissing = (
   wanted: readonly string[],
   existing: ReadonlySet<string> | undefined,
 ): boolean => existing !== undefined && !wanted.some((name) => existing.has(name))

@@ -12,16 +12,16 @@ export type Layer2AnnouncementReason =
   | { readonly rule: "members-unknown" }
   | { readonly rule: "candidate-excluded"; readonly node: string; readonly reason: ReasonNodeCannotBeLayer2Leader }
   /**
-   * The drained `node` keeps announcing the address, because all other candidates (`for`) run speakers that ignore
-   * drains, such as MetalLB's.
+   * `node` is drained but keeps the address, because no other candidate would take over.
+   * `for` lists those candidates. Their speakers, such as MetalLB's, do not notice drains.
    */
   | { readonly rule: "drain-waits"; readonly node: string; readonly for: readonly string[] }
   | { readonly rule: "no-candidates" }
   /** The Service shares an address with other Services, so one election covers them all. `services` names up to five others. */
   | { readonly rule: "shared-address"; readonly services: readonly string[] }
   /**
-   * The node that announces a shared address has no endpoint for this Service.
    * No eligible node has endpoints for all Services that share the address.
+   * So the election chose a node (`leader`) that has no endpoint for this Service.
    */
   | { readonly rule: "leader-lacks-endpoint"; readonly leader: string; readonly services: readonly string[] }
   | { readonly rule: "election"; readonly ip: Ip; readonly candidates: readonly RankedElectionCandidate[] }

@@ -17,14 +17,14 @@ import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
 import { rankElectionCandidates } from "./election.ts"
 import { selectLayer2LeaderCandidates, type NodeLayer2ElectionEligibility } from "./electorate.ts"
 import { hasLocalTrafficPolicy, listEndpointNodes, listServingEndpoints } from "./endpoints.ts"
-import { mergeAdvertisementInterfaces, areAllWantedInterfacesMissing } from "./interfaces.ts"
+import { mergeAdvertisementInterfaces, areAllL2AdvertisementInterfacesMissing } from "./interfaces.ts"
 import type { Layer2AnnouncementReason } from "./layer2-reasons.ts"
 import {
   canKeepAnsweringArpNdpDuringHandover,
   isCausedByNodeDrain,
   type ReasonNodeCannotAnnounce,
   findNodeIneligibleReason,
-  withdrawalReasonByIneligibility,
+  reasonsToLogWhenNodeStopsAnnouncing,
 } from "./node-eligibility.ts"
 import {
   mergeL2AdvertisementElectionPolicies,
@@ -100,7 +100,8 @@ export function decideLayer2Announcement(
   const services = shared?.services.filter((key) => key !== service.key)
   if (services !== undefined) reasons.push({ rule: "shared-address", services })
   const own = findNodeIneligibleReason(view, me)
-  const withdrawal = own !== undefined && isCausedByNodeDrain(own) ? withdrawalReasonByIneligibility[own] : "notOwner"
+  const withdrawal =
+    own !== undefined && isCausedByNodeDrain(own) ? reasonsToLogWhenNodeStopsAnnouncing[own] : "notOwner"
   if (candidates.length === 0) return withhold(withdrawal, ...reasons, { rule: "no-candidates" })
 
   const ranked = rank(candidates)
@@ -123,7 +124,7 @@ export function decideLayer2Announcement(
 
   const interfaces = mergeAdvertisementInterfaces(dropAdvertisementsIfIpIsOutsideNodeSubnets(covering, context))
   reasons.push({ rule: "interfaces", interfaces })
-  const interfacesMissing = interfaces !== "all" && areAllWantedInterfacesMissing(interfaces, view.interfaces)
+  const interfacesMissing = interfaces !== "all" && areAllL2AdvertisementInterfacesMissing(interfaces, view.interfaces)
   if (interfacesMissing) reasons.push({ rule: "interfaces-missing", interfaces })
   return { decision: { kind: "announce", interfaces, interfacesMissing }, reasons }
 }
@@ -166,7 +167,7 @@ export function isNodeIneligibleOnlyBecauseOfDrain(
 }
 
 const isIneligibleReason = (reason: ReasonNodeCannotBeLayer2Leader): reason is ReasonNodeCannotAnnounce =>
-  typeof reason === "string" && Object.hasOwn(withdrawalReasonByIneligibility, reason)
+  typeof reason === "string" && Object.hasOwn(reasonsToLogWhenNodeStopsAnnouncing, reason)
 
 function withhold(
   reason: WithdrawalReason,

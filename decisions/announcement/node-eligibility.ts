@@ -49,10 +49,7 @@ const isTainted = (node: ParsedNode | undefined, taint: string): boolean =>
 export const hasDrainingTaint = (node: ParsedNode): boolean =>
   isTainted(node, outOfServiceTaint) || isTainted(node, drainTaint)
 
-/**
- * Returns true if the node is drained. The out-of-service taint and a speaker shutdown also count as drains.
- * MetalLB's election has no rule for drains.
- */
+/** Returns true if `reason` is a kind of drain: a requested drain, the out-of-service taint or a speaker shutdown. */
 export const isCausedByNodeDrain = (reason: ReasonNodeCannotAnnounce): boolean =>
   reason !== "network-unavailable" && reason !== "exclude-label"
 
@@ -61,7 +58,7 @@ export const canKeepAnsweringArpNdpDuringHandover = (reason: ReasonNodeCannotAnn
   reason !== "network-unavailable" && reason !== "out-of-service"
 
 /** Maps each reason why a node may not announce Services to the reason that is logged for the withdrawal. */
-export const withdrawalReasonByIneligibility: Readonly<Record<ReasonNodeCannotAnnounce, WithdrawalReason>> = {
+export const reasonsToLogWhenNodeStopsAnnouncing: Readonly<Record<ReasonNodeCannotAnnounce, WithdrawalReason>> = {
   "network-unavailable": "nodeNetworkUnavailable",
   "exclude-label": "nodeLabeledExcludeBalancers",
   "out-of-service": "nodeOutOfService",

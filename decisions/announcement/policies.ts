@@ -19,7 +19,10 @@ export type GossipDataForLayer2Election =
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
       readonly spread: IpToNodeAssignment
     }
-  /** The speakers ignore the election policies, because a speaker does not support them or fast failover is off. */
+  /**
+   * Optional election rules, such as `sticky` (no failback), are disabled.
+   * They require heartbeat-based failover, and support from every speaker.
+   */
   | { readonly kind: "off"; readonly reason: string }
 
 /** The subnets that a speaker publishes by gossip. `interface` is a hash of the interface name, from `hashInterfaceName`. */
@@ -29,12 +32,12 @@ export interface NodeSubnets {
   readonly list: readonly { readonly interface: number; readonly prefix: Prefix }[]
 }
 
-/** How an election policy, such as `sticky` or `spread`, affected the election, or why it had no effect. */
+/** How an optional rule, such as "no failback", affected the choice of the announcing node, or why it did not. */
 export type Layer2ElectionPolicyEffect =
   | { readonly rule: "policies-off"; readonly policies: readonly Layer2ElectionPolicy[]; readonly reason: string }
   /**
-   * `troupe explain` and `troupe plan` cannot predict the effect of these election policies, because only speakers have
-   * the gossip data.
+   * The CLI predicted the announcing node without optional election rules such as "no failback".
+   * Only speakers have the data for them.
    */
   | { readonly rule: "policies-unknown"; readonly policies: readonly Layer2ElectionPolicy[] }
   /** An election policy, such as `sticky`, is ignored because only some of the Service's L2Advertisements enable it. */
@@ -46,7 +49,7 @@ export type Layer2ElectionPolicyEffect =
   | { readonly rule: "kept"; readonly ip: Ip; readonly node: string; readonly epoch: number }
   | { readonly rule: "spread"; readonly ip: Ip; readonly node: string; readonly has: number; readonly of: number }
 
-/** The reason why the election policy `subnet-aware` excludes a node from announcing an address. */
+/** The reason why a node fails the optional rule that the announcing node must be in the address's subnet. */
 export type NodeSubnetMismatch =
   | { readonly kind: "not-in-subnet"; readonly ip: Ip; readonly interfaces: "all" | readonly string[] }
   | { readonly kind: "subnets-unknown" }
@@ -66,7 +69,7 @@ export function mergeL2AdvertisementElectionPolicies(
   advertisements: readonly L2Advertisement[],
   inputs: GossipDataForLayer2Election | undefined,
 ): {
-  /** Undefined if the Service uses MetalLB's default election. */
+  /** The Service's optional rules for choosing its announcing node. Undefined with MetalLB's default election. */
   readonly policies: ServiceLayer2ElectionPolicies | undefined
   readonly reasons: readonly Layer2ElectionPolicyEffect[]
 } {
@@ -140,7 +143,7 @@ export function checkServiceIpsAreInNodeSubnets(
   return outside === undefined ? undefined : { kind: "not-in-subnet", ip: outside, interfaces }
 }
 
-/** Collects each node's subnets and `sticky` claims from the speakers' gossip metadata, for use in layer 2 elections. */
+/** Collects the layer 2 election's inputs from gossip: each node's subnets, and the addresses it claims to announce. */
 export function buildGossipDataForLayer2Election(
   gossipMetadataByNode: ReadonlyMap<string, GossipNodeMeta>,
   ipPlacement: IpToNodeAssignment,

@@ -41,7 +41,8 @@ export function groupServicesSharingOneIp(
   const [first] = electing.map(({ ips }) => ips[0]).sort()
   if (first === undefined || electing.length < 2) return undefined
   const hasSameAddresses = new Set(electing.map(({ ips }) => ips.join())).size === 1
-  // Services with identical addresses elect the same node anyway, unless one has `externalTrafficPolicy: Local`.
+  // Services with identical addresses elect the same node, so they need no joint election.
+  // The exception is `externalTrafficPolicy: Local`.
   if (hasSameAddresses && !electing.some(({ service }) => hasLocalTrafficPolicy(service))) return undefined
   const others = new Set(electing.flatMap(({ ips }) => ips).filter((ip) => ip !== first))
   const services = electing.map(({ service }) => service.key).sort()

@@ -21,10 +21,7 @@ import { maxDeadSpeakersInFailoverOrder, maxStandbyNodesPerAddress } from "./fai
 export interface Layer2LeaderAndStandbyShortlist {
   /** The sorted names of the nodes that the layer 2 election must consider, including this speaker's own node. */
   readonly nodes: readonly string[]
-  /**
-   * The last standby node for the address. The election ignores unlisted nodes that rank below it.
-   * Absent if there are fewer standbys than the maximum.
-   */
+  /** The last node in line to take over the address, so the rank to beat. Absent if there is room for more standbys. */
   readonly cutoff?: RankedElectionCandidate
 }
 
@@ -50,7 +47,8 @@ export function buildLayer2LeaderAndStandbyShortlist(
   input: AnnouncementDecisionInput,
 ): Layer2LeaderAndStandbyShortlist | undefined {
   const { nodes, speakers, speakerNodes, nodeName, withoutDrainSupport } = input.view
-  // During a drain, speakers without drain support cannot always take over, so any node might win.
+  // Return no shortlist of candidates if a node is drained and some speakers lack drain support.
+  // The election may then skip those speakers.
   if (nodes.size <= maxUnabridgedNodes || withoutDrainSupport !== undefined || speakers === "unknown") return undefined
   const context = buildContext(input)
   if (context === undefined) return { nodes: [] }
@@ -69,7 +67,8 @@ export function buildLayer2LeaderAndStandbyShortlist(
   }
   const cutoff = candidates[maxStandbyNodesPerAddress]
   const listed = [...candidates, ...[...dead, ...drained].filter((ranked) => isBefore(ranked, cutoff))]
-  // Find the nodes that the `sticky` and `spread` election policies prefer. Such a node can win despite a low rank.
+  // Find the nodes that the "no failback" and load balancing rules prefer.
+  // They can win the election whatever their hash.
   const { claims, spread = [] } = getNodePreferencesForLayer2Election(context.ips[0], context.policies)
   const names = new Set([nodeName, ...listed.map(({ node }) => node), ...(claims?.keys() ?? []), ...spread])
   return omitUndefined({ nodes: [...names].sort(), cutoff })
@@ -87,7 +86,7 @@ export function isOnLayer2ElectionShortlist(
   const context = buildContext(input)
   if (context === undefined || !isBefore(rankNode(context, node), shortlist.cutoff)) return false
   const reason = findReasonLiveNodeCannotBeLayer2Leader(node, context)
-  // Keep a drained node as an election candidate, because speakers that do not know of the drain yet may elect it.
+  // A drained node still matters to the election: speakers that have not yet learned of the drain may elect it.
   return reason === undefined || reason === "drain-command"
 }
 

@@ -12,7 +12,7 @@ export interface IpAndNodesThatMayAnnounceIt {
 
 /** The assignment of addresses to nodes under the election policy `spread`, which balances the addresses per node. */
 export interface IpToNodeAssignment {
-  /** For each address, these nodes without duplicates: its node if all nodes are up, its current node, and its standby. */
+  /** Lists up to three distinct nodes per address: first the ideal node, then the current node, then the standby. */
   readonly orders: ReadonlyMap<Ip, readonly string[]>
   /** The number of addresses that the election policy `spread` currently assigns to each node. */
   readonly shares: ReadonlyMap<string, number>
@@ -27,17 +27,17 @@ export const emptyIpToNodeAssignment: IpToNodeAssignment = {
 type Loads = Map<string, number>
 
 /**
- * Distributes addresses evenly over the nodes that can announce them. If a node fails, only its own addresses move, and
- * they return when the node recovers.
- * Among addresses with the same nodes, the counts of two nodes differ by at most one.
- * The result does not depend on the order of `entries`, so all speakers agree.
+ * Distributes addresses evenly over the nodes that can announce them.
+ * The order of `entries` does not matter, so all speakers agree.
  */
 export function spreadAddressesOverNodes(entries: readonly IpAndNodesThatMayAnnounceIt[]): IpToNodeAssignment {
-  // First, choose a node for each address as if all nodes were available.
+  // First, choose each address's ideal node: the node that announces it if all nodes are available.
   const places = new Map<Ip, string>()
+  // If all addresses allow the same nodes, the nodes' address counts differ by at most one.
   layOut(entries, ({ allowed }) => allowed, new Map(), places)
 
-  // Keep each address on the node chosen above if that node is available. Redistribute the other addresses.
+  // Keep each address on its ideal node if that node is available.
+  // So a node failure moves only that node's addresses, until it recovers.
   const holders = new Map<Ip, string>()
   const loads: Loads = new Map()
   const orphans: IpAndNodesThatMayAnnounceIt[] = []
@@ -95,8 +95,7 @@ function placeEvenly(
   const { full, extra } = computeEvenLoad(current, entries.length)
   let extraLeft = extra
   const pairs = entries.flatMap(({ ip }) => nodes.map((node) => ({ ip, node, distance: getDistance(node, ip) })))
-  // Try the (node, address) pairs in the order of their hashes, so that a small change in the input moves only a few
-  // addresses.
+  // Assign addresses to nodes in hash order. So adding or removing a node or an address moves only a few addresses.
   pairs.sort((a, b) => a.distance - b.distance || (a.ip < b.ip ? -1 : 1))
   for (const { ip, node } of pairs) {
     const load = loads.get(node) ?? 0
@@ -115,7 +114,7 @@ function computeEvenLoad(
   loads: readonly number[],
   more: number,
 ): {
-  /** Every node ends up with at least this many addresses. */
+  /** The minimum number of addresses per node after the new addresses are distributed. */
   readonly full: number
   /** The number of addresses that are left over after an even split. Each goes to a different node. */
   readonly extra: number

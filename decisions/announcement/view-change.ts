@@ -19,10 +19,7 @@ export interface ClusterChangesAffectingAnnouncements {
   readonly nodes: readonly string[]
   /** The changed nodes that may now win a layer 2 election, for example because their speaker came back. */
   readonly promoted: readonly string[]
-  /**
-   * The addresses whose node may change under the `sticky` or `spread` election policy.
-   * They are hashed, because gossip identifies addresses by hash.
-   */
+  /** The hashes of the addresses for which the "no failback" or load balancing rule may now prefer another node. */
   readonly addressTags: ReadonlySet<number>
 }
 
@@ -57,8 +54,8 @@ export function findChangesAffectingAnnouncements(
     const [old, now] = [readBefore(node), readAfter(node)]
     const hasSameInputs = old.inputs === now.inputs
     if (hasSameInputs && old.isAlive === now.isAlive && old.ineligibleReason === now.ineligibleReason) continue
-    // Re-evaluate all Services if this speaker's node or many nodes changed, or if a node has a link down.
-    // Such a node is elected only if no other node has a working link.
+    // Re-evaluate all Services if this node or many nodes changed.
+    // Do so too while any node's link is down, because its eligibility depends on the other nodes.
     if (isOwn || after.downLinks !== undefined || nodes.push(node) > maxChangedNodes) return "all"
     if (!hasSameInputs || !old.isAlive || old.ineligibleReason !== undefined) promoted.push(node)
   }
@@ -81,12 +78,12 @@ export function isServiceAffectedByClusterChange(
   if (addressTags.size > 0 && (shared?.ips ?? ips).some((ip) => addressTags.has(hashIpAddress(ip)))) return true
   if (shortlist === undefined) return nodes.length > 0
   if (nodes.some((node) => shortlist.nodes.includes(node))) return true
-  // With `externalTrafficPolicy: Local`, a change to any endpoint's node affects the Service.
+  // With `externalTrafficPolicy: Local`, re-evaluate the Service if a changed node hosts one of its endpoints.
   if (
     service !== undefined &&
     hasLocalTrafficPolicy(service) &&
-    // A change on one endpoint's node can make another node withdraw its BGP routes, if that other node has only
-    // terminating endpoints.
+    // Other nodes' endpoints matter for BGP: a node with only terminating endpoints withdraws its routes
+    // once another node can take the traffic.
     endpoints?.endpoints.some(({ nodeName = "" }) => nodes.includes(nodeName))
   )
     return true
@@ -155,6 +152,7 @@ function findChangedAddresses(
   if (before?.kind !== "on" || after?.kind !== "on") return new Set()
   return new Set([
     ...findChangedKeys(before.claims, after.claims),
+    // Hash the addresses, because gossip identifies addresses by hash.
     ...findChangedKeys(before.spread.orders, after.spread.orders).map(hashIpAddress),
   ])
 }

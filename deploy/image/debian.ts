@@ -88,8 +88,8 @@ function createApt(architecture: Architecture): { readonly download: (name: stri
       // Cache the package's file name and checksum until the package lists change, because asking apt takes a second.
       const uriFile = path.join(directory, `${name}.uri`)
       if (!fs.existsSync(uriFile) || fs.statSync(uriFile).mtimeMs < fs.statSync(updateStamp).mtimeMs) {
-        // Run apt outside the download directory.
-        // apt prints nothing for a package that is already in its working directory.
+        // Ask apt for the package's URL from a directory without downloads.
+        // apt prints no URL if the package is in its working directory.
         fs.writeFileSync(uriFile, apt(lists, "download", "--print-uris", name))
       }
       // apt prints `'URL' FILE SIZE SHA256:HASH`.

@@ -2,7 +2,7 @@ import fs from "node:fs"
 import { builtinModules } from "node:module"
 import path from "node:path"
 import { build, type BuildOptions, type Plugin } from "esbuild"
-import { logSourceMapFileName } from "../../daemon/log-caller.ts"
+import { logCallSitesFileName } from "../../daemon/log-caller.ts"
 import { buildDashboardAssets } from "../../ui/web/page-files.ts"
 import type { ImageLayerFile } from "./layer.ts"
 import { findLogCallSites } from "./log-call-sites.ts"
@@ -105,7 +105,7 @@ export async function bundleJavaScriptForImage(project: string): Promise<ImageLa
   return [
     ...scripts.map((file) => ({ path: path.relative(project, file.path), content: file.contents })),
     {
-      path: `${bundleDirectory}/${logSourceMapFileName}`,
+      path: `${bundleDirectory}/${logCallSitesFileName}`,
       content: Buffer.from(JSON.stringify(Object.fromEntries(callSites))),
     },
     { path: `${bundleDirectory}/page.json`, content: Buffer.from(JSON.stringify(buildDashboardAssets())) },

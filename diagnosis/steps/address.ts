@@ -168,7 +168,7 @@ function explainReason(
       return last.refusal.kind === "none-available"
         ? explainNoPool(input, reasons)
         : explainRefusal(input, last.refusal)
-    // A failed allocation never ends with one of the remaining reasons, so they need no explanation.
+    // The cases below are never the final reason of a failed address allocation. So there is no failure to explain.
     case "not-a-load-balancer":
     case "family-changed":
     case "kept":

@@ -15,7 +15,7 @@ import {
   buildPassedCheck,
   getDataCollectedByDiagnosticProbe,
   buildInconclusiveCheck,
-  buildCannotBeTestedResult,
+  buildResultForUntestableTarget,
 } from "../checks.ts"
 import { findInterfacesInSubnet, listNodeInterfaces, isSameIpFamily, findSubnet } from "../subnets.ts"
 import {
@@ -24,7 +24,7 @@ import {
   formatPorts,
   describeUnreachableAddresses,
   deduplicate,
-  isProtocolApplicableToAddress,
+  mayAddressBeAnnouncedByProtocol,
 } from "../text.ts"
 import { isDroppedByRpFilter } from "./return-path.ts"
 import { groupProbeResultsByIpAndBgpPeer } from "./routes.ts"
@@ -82,7 +82,7 @@ export function checkServicePortsReachable(
     const untestable = "A node's ports cannot be tested without a second node on the same layer 2 segment."
     if (probers.length === 0)
       return [
-        buildCannotBeTestedResult(
+        buildResultForUntestableTarget(
           subject,
           untestable,
           `${node} cannot be probed because no other node is on its segment`,
@@ -102,10 +102,10 @@ export function checkServicePortsReachable(
         (resolution) => resolution.address === address && resolution.byBroadcast.replies.length > 0,
       )
     return [
-      ...(leader === undefined || !isProtocolApplicableToAddress(input, address, "layer2")
+      ...(leader === undefined || !mayAddressBeAnnouncedByProtocol(input, address, "layer2")
         ? []
         : checkNode("layer2", leader, address, resolvers.filter(hasResolved))),
-      ...(isProtocolApplicableToAddress(input, address, "bgp") ? nextHops : []).flatMap(({ node, prober }) => {
+      ...(mayAddressBeAnnouncedByProtocol(input, address, "bgp") ? nextHops : []).flatMap(({ node, prober }) => {
         const canProbe = prober !== undefined && !isDiagnosticProbeInapplicable(input, prober, "nextHop")
         return checkNode("next-hop", node, address, canProbe ? [prober] : [])
       }),
@@ -123,11 +123,11 @@ function checkPort(input: ServiceDiagnosisInput, path: Path, { protocol, port }:
   const subject = { ...path.subject, protocol, port }
   const [name, place] = [formatPorts([subject]), describePath(path)]
   if (protocol !== "TCP" && protocol !== "UDP")
-    return buildCannotBeTestedResult(subject, `${name} cannot be tested.`, `${protocol} is not probed`)
+    return buildResultForUntestableTarget(subject, `${name} cannot be tested.`, `${protocol} is not probed`)
   const all = path.probes.filter((probe) => probe.protocol === protocol && probe.port === port)
   if (all.length === 0) return buildInconclusiveCheck(subject, `${name} was not probed ${place}`)
   const reportUntestable = (reason: string) =>
-    buildCannotBeTestedResult(
+    buildResultForUntestableTarget(
       subject,
       `${name} cannot be tested, because ${reason}.`,
       `${name} cannot be probed because ${reason}`,
@@ -144,13 +144,13 @@ function checkPort(input: ServiceDiagnosisInput, path: Path, { protocol, port }:
   const bad = probes.find(({ outcome }) => outcome !== "accepted" && (protocol === "TCP" || outcome !== "silent"))
   if (bad !== undefined) return buildFailedCheck(subject, explainPortFailure(input, path, bad))
   if (protocol === "UDP")
-    return buildCannotBeTestedResult(
+    return buildResultForUntestableTarget(
       subject,
       `${name} may be open or filtered.`,
       `${name} returned no ICMP error, so the port is open or filtered`,
     )
   if (probes.length > 0) return buildPassedCheck(subject, `${name} accepts connections ${place}`)
-  return buildCannotBeTestedResult(
+  return buildResultForUntestableTarget(
     subject,
     `Connections through router ${path.name} cannot be tested from the nodes.`,
     `${name} cannot be tested through router ${path.name}, because the router sent every test packet back to the probing node. That is normal if the probing node also advertises the address`,

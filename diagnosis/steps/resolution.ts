@@ -10,10 +10,10 @@ import {
   buildPassedCheck,
   getDataCollectedByDiagnosticProbe,
   buildInconclusiveCheck,
-  buildCannotBeTestedResult,
+  buildResultForUntestableTarget,
 } from "../checks.ts"
 import { findInterfacesInSubnet, listNodeInterfaces, findSubnet, findAttachedSubnet } from "../subnets.ts"
-import { listServiceAddresses, formatList, deduplicate, isProtocolApplicableToAddress } from "../text.ts"
+import { listServiceAddresses, formatList, deduplicate, mayAddressBeAnnouncedByProtocol } from "../text.ts"
 import { findAddressConflict } from "./conflicts.ts"
 import { findInterfaceProblem } from "./interfaces.ts"
 import { explainNoLayer2Announcement } from "./unannounced/layer2.ts"
@@ -37,7 +37,7 @@ export function checkArpNdpResolution(
         .filter((attempt) => attempt.address === address)
         .map((attempt) => ({ ...attempt, node })),
     )
-    if (leader === undefined || !isProtocolApplicableToAddress(input, address, "layer2"))
+    if (leader === undefined || !mayAddressBeAnnouncedByProtocol(input, address, "layer2"))
       return [...missing, ...resolutions.flatMap((attempt) => checkBgpOnly(input, attempt))]
     return [...missing, ...checkLayer2(input, leader, address, resolutions)]
   })
@@ -68,7 +68,7 @@ function checkLayer2(
             subject,
             `${protocol} was not tested because no other speaker on the segment responded`,
           )
-        : buildCannotBeTestedResult(
+        : buildResultForUntestableTarget(
             subject,
             `${protocol} cannot be tested without a second node on the same layer 2 segment.`,
             `${protocol} cannot be tested because no other node is on the segment of ${node}`,
@@ -82,8 +82,8 @@ function checkLayer2(
     const answered = segment.filter(isAnswered)
     // Collect the ARP or NDP requests for the Service address that got no reply on this network segment.
     const lost = segment.filter(
-      // If some requests were answered, count an unanswered one only if its sender can resolve the announcing node's
-      // own IP. Otherwise, the sender's own link is at fault.
+      // If other requests got a reply, ignore a sender that cannot even resolve the announcing node's own IP.
+      // That sender's link is at fault.
       (attempt) => !isAnswered(attempt) && (answered.length === 0 || attempt.forNodeAddress?.replies.length),
     )
     if (lost.length === 0)
@@ -120,7 +120,7 @@ function checkForeignSubnet(
   )
   return [
     isIntended
-      ? buildCannotBeTestedResult(
+      ? buildResultForUntestableTarget(
           { address },
           "The address pool is outside the nodes' subnets, so the nodes cannot test whether clients reach it.",
           message,
@@ -168,8 +168,8 @@ function checkBgpOnly(
             text: `Only clients in ${subnet} are affected. If you have none there, run troupe diagnose with --from and a client's address`,
           },
         ],
-        // If the pool already has an L2Advertisement, replace the advice to add one with the reason why no node answers
-        // ARP or NDP.
+        // If the pool already has an L2Advertisement, do not suggest adding one.
+        // Explain instead why no node answers ARP or NDP.
         ...(input.pool?.l2Advertisements.length
           ? explainNoLayer2Announcement(input, [...input.announced.verdicts.values()])
           : {}),

@@ -1,5 +1,5 @@
 import { apiGroup } from "../../common/api-group.ts"
-import { type ServiceClientToDiagnose, selectClientIpToDiagnose } from "../client.ts"
+import { type ServiceClientToDiagnose, selectClientForReturnPathCheck } from "../client.ts"
 import type { DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
 import type { ServiceDiagnosisInput } from "../input.ts"
 import type {
@@ -15,7 +15,7 @@ import {
   buildPassedCheck,
   getDataCollectedByDiagnosticProbe,
   buildInconclusiveCheck,
-  buildCannotBeTestedResult,
+  buildResultForUntestableTarget,
 } from "../checks.ts"
 import { findInterfacesInSubnet, isSameIpFamily, findSubnet } from "../subnets.ts"
 import { listServiceAddresses, formatList, formatSysctlName } from "../text.ts"
@@ -27,7 +27,7 @@ export function checkRouteBackToClient(
   input: ServiceDiagnosisInput,
   { announcers, leader }: DiagnosisProbePlan,
 ): readonly ServiceDiagnosticCheck[] {
-  const client = selectClientIpToDiagnose(input)
+  const client = selectClientForReturnPathCheck(input)
   if (
     input.client !== undefined &&
     !listServiceAddresses(input).some((address) => isSameIpFamily(address, input.client ?? ""))
@@ -51,7 +51,7 @@ export function checkRouteBackToClient(
     client === undefined
       ? "cannot check the route back to the client without its address. Pass it with --from"
       : "the network path outside the cluster cannot be probed"
-  return [...checks, buildCannotBeTestedResult({}, outsidePath, message)]
+  return [...checks, buildResultForUntestableTarget({}, outsidePath, message)]
 }
 
 /** Selects the interfaces on which `node` receives the Service's traffic, either from BGP peers or from layer 2 clients. */
@@ -96,7 +96,7 @@ function checkClient(
   { address, description }: ServiceClientToDiagnose,
 ): ServiceDiagnosticCheck {
   if (links.some(({ omittedSources }) => omittedSources > 0))
-    return buildCannotBeTestedResult(
+    return buildResultForUntestableTarget(
       { node },
       "A node's routing table is too large to check the route back to the client.",
       `the routing table of ${node} is too large to check the route back to the client`,

@@ -9,13 +9,13 @@ import {
   buildInconclusiveCheckForUnfinishedProbe,
   buildPassedCheck,
   getDataCollectedByDiagnosticProbe,
-  buildCannotBeTestedResult,
+  buildResultForUntestableTarget,
 } from "../checks.ts"
 import {
   listServiceAddresses,
   describeUnreachableAddresses,
   deduplicate,
-  isProtocolApplicableToAddress,
+  mayAddressBeAnnouncedByProtocol,
 } from "../text.ts"
 
 /** The results of probing the ports of one Service address through one BGP router. */
@@ -46,11 +46,12 @@ export function groupProbeResultsByIpAndBgpPeer(
     const eligible = peers.filter((peer) =>
       sessions.some((session) => session.peer === peer && (session.families?.includes(family) ?? true)),
     )
-    // If no BGP session carries the address's IP family, check all peers, so that the missing route is still reported.
+    // If no BGP session carries the address's IP family, return all peers.
+    // The diagnosis then reports that they have no route to the address.
     return eligible.length > 0 ? eligible : peers
   }
   return listServiceAddresses(input).flatMap((address) =>
-    (isProtocolApplicableToAddress(input, address, "bgp") ? selectPeers(address) : []).map((peer) => ({
+    (mayAddressBeAnnouncedByProtocol(input, address, "bgp") ? selectPeers(address) : []).map((peer) => ({
       address,
       peer,
       probes: all.filter((probe) => probe.address === address && probe.peer === peer),
@@ -80,7 +81,7 @@ export function checkRoutesOnRouters(
     if (rejected !== undefined) return buildFailedCheck({ address }, explainMissingRoute(input.service.key, rejected))
     // No probe succeeded, but no ICMP error reported a missing route either.
     // Whether the router has a route is therefore unknown. `checkServicePortsReachable` reports the timeouts.
-    return buildCannotBeTestedResult(
+    return buildResultForUntestableTarget(
       { address },
       `The nodes cannot confirm that router ${peer} has a route to the Service.`,
       `probing from the nodes could not confirm that router ${peer} has a route to ${address}`,

@@ -111,7 +111,7 @@ function explainWrongSegment(
   }
 }
 
-/** Explains unanswered ARP or NDP requests without probing, from the `reason` of the Service's Reachable condition. */
+/** Uses the Service's Reachable condition to explain why ARP or NDP requests get no reply. Sends no probes. */
 export function explainWhyServiceIsUnreachable(
   input: ServiceDiagnosisInput,
   leader: string,

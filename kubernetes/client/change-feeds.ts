@@ -11,15 +11,15 @@ export interface ClusterChangeFeed {
   isReady(): boolean
   getConnections(): readonly InformerConnectionState[]
   /** Returns the notifications that give a new subscriber the current state of the watched objects. */
-  replay(): Iterable<PendingWatchNotification>
+  replay(): Iterable<CallbackToDeliverWatchEvent>
   listeners: Set<ChangeFeedListener>
 }
 
 /** A change of watched Kubernetes objects that awaits delivery. Call it with a subscriber's handlers to deliver it. */
-export type PendingWatchNotification = (handlers: ClusterWatchHandlers) => void
+export type CallbackToDeliverWatchEvent = (handlers: ClusterWatchHandlers) => void
 
 interface ChangeFeedListener {
-  notify(notification: PendingWatchNotification): void
+  notify(notification: CallbackToDeliverWatchEvent): void
   onReady(): void
   onConnectionChange(): void
 }
@@ -27,7 +27,7 @@ interface ChangeFeedListener {
 /** Creates a `ClusterChangeFeed` that sends one notification for each changed object of the informer. */
 export function createInformerObjectChangeFeed<T>(
   informer: Informer<T>,
-  toNotification: (key: string, value: T | undefined) => PendingWatchNotification,
+  toNotification: (key: string, value: T | undefined) => CallbackToDeliverWatchEvent,
 ): ClusterChangeFeed {
   const feed: ClusterChangeFeed = {
     isReady: () => informer.isListed,
@@ -55,8 +55,7 @@ export function createEndpointsChangeFeed(
   const serviceBySlice = new Map<string, ServiceKey>()
   const dirty = new Set<ServiceKey>()
   /**
-   * The Services whose endpoints this change feed has reported.
-   * A Service stays in the set until its last EndpointSlice is deleted.
+   * The Services whose endpoints were sent to listeners. A Service is removed when its last EndpointSlice is deleted.
    */
   const published = new Set<ServiceKey>()
   const feed: ClusterChangeFeed = {
@@ -66,7 +65,7 @@ export function createEndpointsChangeFeed(
     listeners: new Set(),
   }
 
-  function toNotification(key: ServiceKey): PendingWatchNotification {
+  function toNotification(key: ServiceKey): CallbackToDeliverWatchEvent {
     const slices = [...(slicesByService.get(key) ?? [])].sort()
     const endpoints = slices.flatMap((slice) => informer.values.get(slice)?.endpoints ?? [])
     return (on) => on.endpoints?.(key, { key, endpoints })
@@ -128,10 +127,10 @@ const burstMs = 25
  */
 export function createDebouncedChangeFeed(
   informers: readonly Informer<unknown>[],
-  toNotification: () => PendingWatchNotification,
+  toNotification: () => CallbackToDeliverWatchEvent,
   time: ApiClientClock,
 ): ClusterChangeFeed {
-  let latest: PendingWatchNotification | undefined
+  let latest: CallbackToDeliverWatchEvent | undefined
   let cancel: (() => void) | undefined
   const areAllListed = () => informers.every((informer) => informer.isListed)
   const feed: ClusterChangeFeed = {
@@ -165,7 +164,7 @@ export function createDebouncedChangeFeed(
   return feed
 }
 
-function notifyAll(feed: ClusterChangeFeed, notification: PendingWatchNotification): void {
+function notifyAll(feed: ClusterChangeFeed, notification: CallbackToDeliverWatchEvent): void {
   for (const listener of feed.listeners) listener.notify(notification)
 }
 function notifyReady(feed: ClusterChangeFeed): void {

@@ -60,8 +60,8 @@ export class HelmValuesToCustomResourcesSyncer {
   readonly #secret: Informer<JsonObject>
   readonly #reconciler: KubernetesObjectReconciler
   /**
-   * The resourceVersions of each custom resource and of the chart's Secret after the last write.
-   * They are used to skip needless updates.
+   * Remembers the resourceVersions of each written resource and of the Secret that defines
+   * it, to skip needless updates.
    */
   readonly #writtenVersions = new Map<string, string>()
   #lastReport = ""
@@ -138,7 +138,7 @@ export class HelmValuesToCustomResourcesSyncer {
   }
 
   #isGenerated({ name, object }: Resource): boolean {
-    // Compare the name too: a user's copy of a resource from the Helm values has the same annotation, but another name.
+    // A user may copy a generated resource with its annotations. So the marker annotation must name this very resource.
     return getObjectAt(object, "metadata", "annotations")[generatedAnnotation] === `${this.#options.secretName}/${name}`
   }
 

@@ -83,7 +83,7 @@ export const serviceProblemsReportCollection = (namespace: string): ApiResourceC
   defineApiCollection(troupeVersion, "servicereports", "ServiceReport", namespace)
 
 /** The SilentNodeReport objects of one namespace, in which speakers report unreachable nodes. */
-export const silentNodeReportCollection = (namespace: string): ApiResourceCollection =>
+export const unresponsiveNodesReportCollection = (namespace: string): ApiResourceCollection =>
   defineApiCollection(troupeVersion, "silentnodereports", "SilentNodeReport", namespace)
 
 const defineFrrK8sCollection = (resource: string, kind: string, namespace?: string): ApiResourceCollection => ({

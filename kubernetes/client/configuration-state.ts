@@ -8,7 +8,7 @@ import { type ReconcileResult, startReconciler } from "./reconciler.ts"
 import {
   mergePatchContentType,
   type ApiObjectResult,
-  pickLabelsOwnersAndStatus,
+  keepOnlyFieldsNeededToReconcile,
   reconcileObjectOwnedByThisPod,
   type ApiRequestSender,
   type KubernetesObjectWriterDependencies,
@@ -19,7 +19,7 @@ const reporters = {
   // The controller and the speaker use MetalLB's names, so that MetalLB and Troupe can update the same conditions.
   controller: { type: "poolReconcilerValid", fieldManager: "poolReconciler" },
   speaker: { type: "configReconcilerValid", fieldManager: "configReconciler" },
-  // These names are specific to Troupe, because MetalLB does not report whether the FRR configuration is valid.
+  // MetalLB has no condition for a valid FRR configuration. So this type and field manager are Troupe's own.
   frr: { type: "frrConfigurationValid", fieldManager: "troupe-frr" },
 } as const
 type Reporter = keyof typeof reporters
@@ -107,7 +107,7 @@ export function createConfigurationStateWriter(context: KubernetesObjectWriterDe
     reconciler.enqueue(name)
     if (watchedNames.has(name)) return
     watchedNames.add(name)
-    startInformer(withNameFieldSelector(collection, name), pickLabelsOwnersAndStatus).listen({
+    startInformer(withNameFieldSelector(collection, name), keepOnlyFieldsNeededToReconcile).listen({
       changed: () => reconciler.add(name),
     })
   }

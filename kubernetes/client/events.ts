@@ -62,7 +62,7 @@ interface Lane {
 
 /** The number of Events that one Kubernetes object can get before its rate limit applies. */
 const burst = 25
-/** The interval between the Events of a Kubernetes object that has reached its rate limit. */
+/** Once a Kubernetes object has reached its rate limit, it gets only one new Event per this interval. */
 const refillMs = 300_000
 // The maximum number of queued Events. It is enough for a controller's initial sync of a large cluster.
 const queueLimit = 20_000

@@ -196,7 +196,8 @@ export class LeaseLeaderElector {
   async #waitForRenewal(lost: AbortSignal): Promise<void> {
     const drained = new AbortController()
     void this.#draining?.then(() => drained.abort())
-    // Shutdown interrupts the wait for a renewal twice: when shutdown begins, and when the leader's work has stopped.
+    // Stop sleeping when shutdown begins. During shutdown, stop sleeping once the leader's work has ended,
+    // so that the Lease is released at once.
     const early = this.#draining === undefined ? this.#stopping.signal : drained.signal
     await sleep(this.#time, this.#options.retryPeriodMs, AbortSignal.any([lost, early]))
   }

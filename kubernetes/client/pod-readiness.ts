@@ -58,9 +58,9 @@ export function createDeadNodePodReadinessUpdater(
     const early = await writeAll(urgent, change, signal)
     if (early.kind !== "done") return early
     const isReady = desired === "restored"
+    // This may write nothing if another controller replica was faster. kube-proxy still needs time to react.
     const earlySlices = await writeEndpoints(urgent, isReady, signal)
-    // Pause so that kube-proxy removes the dead node's LoadBalancer endpoints first.
-    // Pause even if nothing was written: another controller replica may have just written the change.
+    // Let kube-proxy remove the dead node's LoadBalancer endpoints before the node's other Pods are updated.
     if (desired === "not-ready" && urgent.length > 0) await sleep(time, headStartMs, signal)
     if (desiredByNode.get(node) !== desired) return early
     const late = await writeAll(others, change, signal)

@@ -27,14 +27,14 @@ export interface ServiceAnnouncementStatusObject {
 
 export interface StatusObjectsToCreateUpdateAndDelete {
   readonly delete: readonly ServiceAnnouncementStatusObject[]
-  /** The ServiceL2Status or ServiceBGPStatus object that this node keeps using. Undefined if there is none to keep. */
+  /** The existing ServiceL2Status or ServiceBGPStatus that this node reuses instead of creating a new one, if any. */
   readonly keep: ServiceAnnouncementStatusObject | undefined
   readonly shouldCreate: boolean
   readonly ownerReferences: readonly unknown[] | undefined
   readonly shouldWriteStatus: boolean
 }
 
-export interface DesiredServiceL2OrBgpStatus {
+export interface DesiredAnnouncementStatusOfService {
   readonly kind: L2OrBgpStatusKind
   readonly nodeName: string
   readonly service: ServiceKey
@@ -44,7 +44,7 @@ export interface DesiredServiceL2OrBgpStatus {
 
 /** Decides which ServiceL2Status or ServiceBGPStatus objects of one Service this node creates, updates or deletes. */
 export function planAnnouncementStatusWrites(
-  desired: DesiredServiceL2OrBgpStatus,
+  desired: DesiredAnnouncementStatusOfService,
   objects: readonly ServiceAnnouncementStatusObject[],
   owner: OwnerReference | undefined,
 ): StatusObjectsToCreateUpdateAndDelete {
@@ -73,12 +73,12 @@ export const isAnnouncementStatusUpToDate = (plan: StatusObjectsToCreateUpdateAn
 
 const mayBecome = (
   { node, service }: ServiceAnnouncementStatusObject["status"],
-  desired: DesiredServiceL2OrBgpStatus,
+  desired: DesiredAnnouncementStatusOfService,
 ) => (node === "" || node === desired.nodeName) && (service === "" || service === desired.service)
 
 const matches = (
   { node, service, list }: ServiceAnnouncementStatusObject["status"],
-  desired: DesiredServiceL2OrBgpStatus,
+  desired: DesiredAnnouncementStatusOfService,
 ) => node === desired.nodeName && service === desired.service && areStringListsEqual(list, desired.list ?? [])
 
 export const areStringListsEqual = (a: readonly string[], b: readonly string[]) =>
@@ -87,7 +87,7 @@ export const areStringListsEqual = (a: readonly string[], b: readonly string[]) 
 export function buildAnnouncementStatusLabels({
   nodeName,
   service,
-}: DesiredServiceL2OrBgpStatus): Readonly<Record<string, string>> {
+}: DesiredAnnouncementStatusOfService): Readonly<Record<string, string>> {
   const [namespace = "", name = ""] = service.split("/")
   return {
     [announcementStatusLabelKeys.node]: nodeName,
@@ -101,7 +101,7 @@ export function buildAnnouncementStatusFields({
   nodeName,
   service,
   list = [],
-}: DesiredServiceL2OrBgpStatus): JsonObject {
+}: DesiredAnnouncementStatusOfService): JsonObject {
   const [serviceNamespace, serviceName] = service.split("/")
   const more =
     kind === "bgp" ? { peers: list } : { interfaces: list.length > 0 ? list.map((name) => ({ name })) : null }

@@ -25,7 +25,7 @@ import {
   announcementStatusLabelKeys,
   type ServiceAnnouncementStatusObject,
   parseServiceAnnouncementStatus,
-  type DesiredServiceL2OrBgpStatus,
+  type DesiredAnnouncementStatusOfService,
 } from "./service-status-plan.ts"
 import { mergePatchContentType, type KubernetesObjectWriterDependencies } from "./writer.ts"
 
@@ -104,7 +104,7 @@ export class ServiceAnnouncementStatusWriter {
     const list = this.#desired.services.get(service)
     const { nodeName } = this.#desired
     const isUnannounced = list === undefined || (this.#kind === "bgp" && list.length === 0)
-    const wanted: DesiredServiceL2OrBgpStatus = {
+    const wanted: DesiredAnnouncementStatusOfService = {
       kind: this.#kind,
       nodeName,
       service,
@@ -149,7 +149,7 @@ export class ServiceAnnouncementStatusWriter {
 
   async #perform(
     plan: StatusObjectsToCreateUpdateAndDelete,
-    wanted: DesiredServiceL2OrBgpStatus,
+    wanted: DesiredAnnouncementStatusOfService,
     owner: OwnerReference | undefined,
     signal: AbortSignal,
   ): Promise<Result<void, ApiFailure>> {

@@ -13,7 +13,7 @@ import { getUid, getResourceVersion } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import {
   mergePatchContentType,
-  pickLabelsOwnersAndStatus,
+  keepOnlyFieldsNeededToReconcile,
   reconcileObjectOwnedByThisPod,
   type ApiRequestSender,
   type KubernetesObjectWriterDependencies,
@@ -70,7 +70,7 @@ export function createBgpSessionStateWriter(context: KubernetesObjectWriterDepen
   function start(nodeName: string): Informer<JsonObject> {
     const started = startInformer(
       { ...collection, labelSelector: `${labelNames.node}=${nodeName}` },
-      pickLabelsOwnersAndStatus,
+      keepOnlyFieldsNeededToReconcile,
     )
     started.listen({ changed: (key) => reconciler.add(getNameFromKey(key)), listed: enqueueAll })
     return started

@@ -9,7 +9,7 @@ import {
   podCollection,
   secretCollection,
   serviceCollection,
-  silentNodeReportCollection,
+  unresponsiveNodesReportCollection,
 } from "./collections.ts"
 import { type Informer, type InformerOptions, startInformer } from "./informer.ts"
 import { type JsonObject, getObjectAt } from "./json.ts"
@@ -138,8 +138,10 @@ export class SharedClusterWatches {
       )
     if (selection.silentNodes)
       add("silent nodes", () =>
-        this.#startListChangeFeed(silentNodeReportCollection(namespace), parseUnresponsiveNodesReport, (on, all) =>
-          on.silentNodes?.(all),
+        this.#startListChangeFeed(
+          unresponsiveNodesReportCollection(namespace),
+          parseUnresponsiveNodesReport,
+          (on, all) => on.silentNodes?.(all),
         ),
       )
     if (speakerPods)

@@ -1,7 +1,7 @@
 import type { ParsedUnresponsiveNodesReport, UnresponsiveNodesReport } from "../../config/cluster-api.ts"
 import { validateValueAgainstSchema } from "../../config/resources/check.ts"
-import { silentNodeReportSpecSchema } from "../resources/silent-node-report.ts"
-import { silentNodeReportCollection } from "./collections.ts"
+import { unresponsiveNodesReportSpecSchema } from "../resources/silent-node-report.ts"
+import { unresponsiveNodesReportCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
 import { createPerNodeCustomResourceWriter } from "./speaker-reports.ts"
 import { formatMicroTimestamp } from "./time.ts"
@@ -9,7 +9,7 @@ import type { KubernetesObjectWriterDependencies } from "./writer.ts"
 
 /** Creates the writer of this node's SilentNodeReport, which reports to the controller which nodes do not answer probes. */
 export const createUnresponsiveNodesReportWriter = (context: KubernetesObjectWriterDependencies) =>
-  createPerNodeCustomResourceWriter(silentNodeReportCollection(context.namespace), buildSpec, context, {
+  createPerNodeCustomResourceWriter(unresponsiveNodesReportCollection(context.namespace), buildSpec, context, {
     isUrgent: true,
   })
 
@@ -25,7 +25,7 @@ function buildSpec({ nodeName, silentForMs, answered, wallMs }: UnresponsiveNode
 
 /** Parses a SilentNodeReport, in which a speaker lists unresponsive nodes. Returns undefined if it violates the schema. */
 export function parseUnresponsiveNodesReport(object: JsonObject): ParsedUnresponsiveNodesReport | undefined {
-  const spec = validateValueAgainstSchema(silentNodeReportSpecSchema, object["spec"], "spec")
+  const spec = validateValueAgainstSchema(unresponsiveNodesReportSpecSchema, object["spec"], "spec")
   if (!spec.ok) return undefined
   const { node, renewTime, silent, answered } = spec.value
   const silentForMs = new Map(silent.map(({ node, forMilliseconds }) => [node, forMilliseconds]))

@@ -15,7 +15,7 @@ interface PerNodeCustomResourceWriter<Report> {
   readonly reconciler: KubernetesObjectReconciler
   /** Queues a write of the report. It replaces any report that has not been written yet. */
   report(next: Report): void
-  /** Aborts the pending writes of the speaker's custom resource, but does not delete that resource. */
+  /** Aborts the pending writes of this node's ServiceReport or SilentNodeReport. Does not delete the object. */
   forget(): void
 }
 

@@ -1,6 +1,6 @@
 import type { ClusterWatchHandlers } from "../../config/cluster-api.ts"
 import type { ApiClientLogger } from "./log.ts"
-import type { PendingWatchNotification, ClusterChangeFeed } from "./change-feeds.ts"
+import type { CallbackToDeliverWatchEvent, ClusterChangeFeed } from "./change-feeds.ts"
 
 /**
  * Subscribes to watched objects. The handlers get the current state, then a call of `synced`, and then every change. No handler
@@ -17,7 +17,7 @@ export function subscribeToChangeFeeds(
   let wasConnected: boolean | undefined
 
   // Log exceptions from a handler, so that the other handlers keep receiving watch events.
-  const notify: (notification: PendingWatchNotification) => void = (notification) => {
+  const notify: (notification: CallbackToDeliverWatchEvent) => void = (notification) => {
     if (isStopped) return
     try {
       notification(handlers)

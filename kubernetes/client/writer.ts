@@ -88,7 +88,7 @@ export async function reconcileObjectOwnedByThisPod(
  * Reduces an object to its UID, labels, owner references and status. An informer can then ignore changes to other fields, such
  * as `resourceVersion`.
  */
-export function pickLabelsOwnersAndStatus(watchedObject: JsonObject): JsonObject {
+export function keepOnlyFieldsNeededToReconcile(watchedObject: JsonObject): JsonObject {
   const { labels, ownerReferences, uid } = getObjectAt(watchedObject, "metadata")
   return { metadata: { labels, ownerReferences, uid }, status: watchedObject["status"] }
 }

@@ -9,7 +9,7 @@ import { type CustomResourceDefinition, buildCrd } from "./kind.ts"
 import { l2AdvertisementCrd } from "./l2-advertisement.ts"
 import { serviceProblemsReportCrd } from "./service-report.ts"
 import { serviceBGPStatusCrd, serviceL2StatusCrd } from "./service-status.ts"
-import { silentNodeReportCrd } from "./silent-node-report.ts"
+import { unresponsiveNodesReportCrd } from "./silent-node-report.ts"
 
 /** All CustomResourceDefinitions, MetalLB's and Troupe's, sorted by plural name. */
 export const customResourceDefinitions: readonly CustomResourceDefinition[] = [
@@ -24,5 +24,5 @@ export const customResourceDefinitions: readonly CustomResourceDefinition[] = [
   serviceBGPStatusCrd,
   serviceL2StatusCrd,
   serviceProblemsReportCrd,
-  silentNodeReportCrd,
+  unresponsiveNodesReportCrd,
 ].map(buildCrd)

@@ -16,7 +16,7 @@ const silent = objectSchema(
 )
 
 /** The schema of a SilentNodeReport's `spec`, in which a speaker lists unresponsive nodes. */
-export const silentNodeReportSpecSchema = objectSchema(
+export const unresponsiveNodesReportSpecSchema = objectSchema(
   {},
   {
     node: stringSchema("The node whose speaker wrote this report."),
@@ -37,7 +37,7 @@ export const silentNodeReportSpecSchema = objectSchema(
   ["node", "renewTime", "silent", "answered"],
 )
 
-export const silentNodeReportCrd: CrdGeneratorInput = {
+export const unresponsiveNodesReportCrd: CrdGeneratorInput = {
   group: apiGroup,
   kind: "SilentNodeReport",
   plural: "silentnodereports",
@@ -47,7 +47,7 @@ export const silentNodeReportCrd: CrdGeneratorInput = {
       description:
         "A SilentNodeReport lists the nodes that a speaker cannot reach. The controller uses these reports to detect dead nodes.",
       isStorage: true,
-      properties: { spec: silentNodeReportSpecSchema },
+      properties: { spec: unresponsiveNodesReportSpecSchema },
       required: ["spec"],
       columns: [{ name: "Renewed", path: ".spec.renewTime", type: "date" }],
     },

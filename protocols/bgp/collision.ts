@@ -14,7 +14,8 @@ export function resolveBgpConnectionCollision(
   isFirstInbound: boolean,
 ): BgpConnectionToKeepOnCollision {
   if (first.state === "established") return "first"
-  // If the peer opened both connections, it has abandoned the first one.
+  // Keep the second BGP connection if it is established, or if the first is down or abandoned.
+  // A peer that connects again has abandoned its first connection.
   if (unconnected.has(first.state) || isFirstInbound || second.state === "established") return "second"
   if (second.state !== "open-confirm" || first.state === "open-sent") return "both"
   if (first.state === "connect") return "second"

@@ -9,10 +9,7 @@ interface AddedAndRemovedPrefixes<Group extends PrefixesWithSameAttributes> {
   readonly removed: ReadonlySet<string>
 }
 
-/**
- * Finds the added and removed BGP prefixes in linear time. Returns undefined if the new prefixes are not sorted, or if
- * two groups in one list share their path attributes.
- */
+/** Finds the added and removed BGP prefixes in linear time. Returns undefined if the input is unsuitable. */
 export function diffPrefixesGroupedByPathAttributes<Group extends PrefixesWithSameAttributes>(
   before: readonly Group[],
   after: readonly Group[],
@@ -20,11 +17,13 @@ export function diffPrefixesGroupedByPathAttributes<Group extends PrefixesWithSa
 ): AddedAndRemovedPrefixes<Group> | undefined {
   const old = new Map(before.map((group) => [getPathAttributesKey(group), group]))
   const keys = new Set(after.map(getPathAttributesKey))
+  // Give up if the old or the new list contains the same path attributes twice.
   if (old.size < before.length || keys.size < after.length) return undefined
   const added: Group[] = []
   const removed = new Set<string>()
   for (const group of after) {
     const prefixes = diffSortedPrefixes(old.get(getPathAttributesKey(group))?.prefixes ?? [], group.prefixes, removed)
+    // Give up if the new prefixes are not sorted.
     if (prefixes === undefined) return undefined
     if (prefixes.length > 0) added.push({ ...group, prefixes })
   }

@@ -95,7 +95,9 @@ export function diffAdjRibOut(
   groups: readonly OutgoingRoutesWithSameAttributes[],
   sent: SentPathAttributesByPrefix,
   context: BgpUpdateEncodingParameters,
-  /** The desired routes from the previous call's result. They let this call skip the unchanged routes. */
+  /**
+   * The routes that were desired at the last comparison. If given, only the routes that changed since need comparing.
+   */
   baseline?: AdjRibOutSnapshot,
 ): AdjRibOutDiff {
   const quick = baseline === undefined ? undefined : diffFromBaseline(baseline, groups, sent, context)
@@ -116,7 +118,8 @@ function diffFromBaseline(
   for (const prefix of change.removed) touch(prefix)
   for (const { prefixes } of change.added) {
     for (const prefix of prefixes) {
-      // If two route entries have the same prefix, fall back to comparing all routes, which merges their communities.
+      // The prefix is now listed twice.
+      // Give up the incremental diff, because only the full diff merges its communities.
       if (sent.has(prefix) && !change.removed.has(prefix)) return undefined
       touch(prefix)
     }
@@ -164,8 +167,8 @@ function diffAllRoutes(
     withdraw: kept === sent.size && omitted.size === 0 ? [] : findWithdrawals(sent, wanted, omitted),
     refused,
     wanted: count,
-    // Remember the desired routes, so that the next diff can skip unchanged ones.
-    // Duplicate or refused prefixes rule out that shortcut.
+    // Save the desired routes to speed up the next diff.
+    // This works only if every prefix is unique and can be advertised.
     baseline: hasNoDuplicates && refused.length === 0 ? { groups, wanted: count } : undefined,
   })
 }
@@ -301,8 +304,8 @@ function toAttributeKey({ localPref, communities, med, prepend }: OutgoingPathAt
 }
 
 /**
- * Creates an empty group for prefixes with the same BGP path attributes.
- * Returns an `Omission` if such prefixes cannot be advertised to the peer.
+ * Starts an empty list of prefixes that share BGP path attributes.
+ * Returns an "omitted" marker if they cannot be advertised to the peer.
  */
 function createGroup(
   route: KeyedPathAttributes,

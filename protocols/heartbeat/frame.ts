@@ -14,13 +14,13 @@ import {
 } from "./message.ts"
 
 /*
- * The format of a heartbeat frame after the Ethernet header, by byte offset. Numbers are in network byte order.
+ * The format of a heartbeat frame after the Ethernet header. Numbers are in network byte order.
  *
- *    0  the text "Trh" and the protocol version
- *    4  the length without the HMAC tags
- *    6  the number of HMAC tags
- *    7  the sender's MAC address
- *   13  the fields, and then one HMAC tag per key
+ *   Bytes 0-3:   the text "Trh" and the protocol version.
+ *   Bytes 4-5:   the length without the HMAC tags.
+ *   Byte 6:      the number of HMAC tags.
+ *   Bytes 7-12:  the sender's MAC address.
+ *   From 13 on:  the fields, and then one HMAC tag per key.
  */
 
 /** The first four bytes of a heartbeat frame's payload: the text "Trh" and the protocol version. */

@@ -11,8 +11,8 @@ export const reasonsToConsiderNodeDown = [
   "released",
 ] as const
 /**
- * The precedences that decide which of two speakers keeps a Service IP that both announce.
- * Heartbeats encode a precedence by its position in this list.
+ * The states that a speaker can report for a Service IP, weakest first.
+ * If two speakers announce the IP, the stronger state wins. The list index is the wire code.
  */
 export const ipConflictPrecedencesLowToHigh = [
   // The sender does not announce the address.
@@ -21,9 +21,10 @@ export const ipConflictPrecedencesLowToHigh = [
   "stopped-announcing",
   // The sender announces the address, but the recipient ranks higher in the election.
   "ranks-below-peer",
-  // The sender announces the address and believes that it outranks the recipient, but the recipient may disagree.
+  // The heartbeat's sender announces the address and seems to beat the recipient in the election.
+  // Their gossip data may differ, though.
   "may-rank-above-peer",
-  // The sender announces the address and certainly ranks higher than the recipient.
+  // The heartbeat's sender announces the address, and beats the recipient in the election even if gossip is outdated.
   "ranks-above-peer",
 ] as const
 
@@ -51,26 +52,34 @@ export interface SpeakerHeartbeatMessage {
    * Always 0 except in replies. A change warns the recipient that its addresses may have been taken over.
    */
   readonly downCount: number
-  /** The nodes that the sender suspects are down. A reply only confirms suspects that the request listed. */
+  /** The nodes that this heartbeat's sender suspects are down. An ack lists only nodes that its ping also listed. */
   readonly suspects: readonly UnresponsiveNodeAlert[]
   /** Service addresses, and whether the sender announces each one. A heartbeat ack lists the same addresses as its ping. */
   readonly addresses: readonly ServiceIpAnnouncementStatus[]
-  /** In a reply, one of the Service IPs that the sender announces, so that the recipient can test it with ARP or NDP. */
+  /**
+   * A Service IP that the sender of a heartbeat ack announces. The recipient tests whether the IP answers ARP or NDP.
+   */
   readonly sample: Ip | undefined
 }
 
 /** A node that does not answer the sender's heartbeats. */
 export interface UnresponsiveNodeAlert {
   readonly name: string
-  /** The reason why the node is considered down. Only heartbeat replies carry it. */
+  /** The reason why the suspected node seems down. Set only when a speaker confirms another speaker's suspicion. */
   readonly cause?: NodeFailureCause
-  /** True if the node has been declared down, and is not just suspected. Only heartbeat replies carry this flag. */
+  /**
+   * True if the suspected node is already declared down. Set only when a speaker confirms another speaker's suspicion.
+   */
   readonly isConfirmed?: true
 }
 
-/** An entry in a heartbeat that says whether the sending speaker announces a Service IP, and with what precedence. */
+/**
+ * An entry in a heartbeat. It says whether the sender announces a Service IP, and how it ranks in that IP's election.
+ */
 export interface ServiceIpAnnouncementStatus {
   readonly ip: Ip
-  /** The speaker's precedence for the Service IP. If two speakers announce the IP, the higher precedence wins. */
+  /**
+   * How strong the speaker's right to the Service IP is. If two speakers announce the IP, the stronger one keeps it.
+   */
   readonly precedence: (typeof ipConflictPrecedencesLowToHigh)[number]
 }

@@ -6,7 +6,9 @@ export type MsgpackError =
   | { readonly kind: "out-of-range"; readonly field: string; readonly value: number }
   | { readonly kind: "not-utf8"; readonly field: string }
 
-/** The maximum length of a byte string that is encoded as a msgpack array of numbers. */
+/**
+ * A sender may encode bytes as a msgpack array, one number per byte. The reader rejects such arrays above this length.
+ */
 const maxArrayLength = 512
 
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true })
@@ -176,8 +178,7 @@ export class MsgpackReader {
   }
 
   #readByteArray(field: string, count: number): Uint8Array {
-    // Reject long arrays.
-    // Real memberlist nodes never send bytes as an array of numbers, so the limit cannot affect them.
+    // Limit the length of a byte array. Real memberlist nodes are not affected, because they send bytes as strings.
     if (count > maxArrayLength) return this.fail({ kind: "out-of-range", field, value: count }) ?? new Uint8Array()
     this.#expect(count)
     const values: number[] = []

@@ -13,7 +13,7 @@ import {
   decompressGossipMessage,
   prependGossipChecksum,
   compressGossipMessage,
-  encodeGossipClusterLabelHeader,
+  encodeGossipHeaderWithClusterName,
   readGossipClusterLabelHeaderLength,
   type GossipEnvelopeDecodeError,
 } from "./wrapping.ts"
@@ -59,7 +59,7 @@ export function encodeGossipPacket(message: Uint8Array, options: GossipPacketEnc
   }
   if (options.hasChecksum) bytes = prependGossipChecksum(bytes)
   if (options.encryption) bytes = encryptGossip(bytes, options.encryption, options.label)
-  return options.label.length > 0 ? Buffer.concat([encodeGossipClusterLabelHeader(options.label), bytes]) : bytes
+  return options.label.length > 0 ? Buffer.concat([encodeGossipHeaderWithClusterName(options.label), bytes]) : bytes
 }
 
 /** Decrypts, decompresses and decodes a datagram. Never throws. */

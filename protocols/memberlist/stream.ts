@@ -24,7 +24,7 @@ import type { GossipDecryptionOptions } from "./packet.ts"
 import {
   decompressGossipMessage,
   compressGossipMessage,
-  encodeGossipClusterLabelHeader,
+  encodeGossipHeaderWithClusterName,
   readGossipClusterLabelHeaderLength,
   type GossipEnvelopeDecodeError,
 } from "./wrapping.ts"
@@ -60,7 +60,7 @@ export function encodeAndCompressGossipTcpMessage(message: GossipTcpMessage, sho
 /** Encrypts an encoded gossip message if `options` has a key. Prefixes a request with the label (memberlist's cluster name). */
 export function encryptAndFrameGossipTcpMessage(packed: Uint8Array, options: GossipStreamEncodingOptions): Uint8Array {
   const { direction, label, encryption } = options
-  const header = direction === "request" ? encodeGossipClusterLabelHeader(label) : new Uint8Array()
+  const header = direction === "request" ? encodeGossipHeaderWithClusterName(label) : new Uint8Array()
   if (!encryption) return Buffer.concat([header, packed])
   const frame = encodeFrameHeader(getEncryptedLength(packed.length, encryption.version))
   // As in memberlist, the frame header and the cluster name (`label`) are AES-GCM's additional authenticated data.
@@ -95,11 +95,14 @@ const errorReplies: Partial<Record<GossipStreamDecodeError["kind"], string>> = {
 }
 
 /**
- * An incomplete TCP message is parsed again as more data arrives.
- * This limits the total bytes parsed to a multiple of its size.
+ * A TCP message is parsed again as more of it arrives. Its parsing budget is this many times its size.
+ * Normal traffic uses at most half of that.
  */
-const maxReparseFactor = 4 // Messages from normal senders are parsed at most twice.
-/** The gossip decoder may always parse this many bytes before it rejects a TCP message for arriving in too many pieces. */
+const maxReparseFactor = 4
+/**
+ * A fixed number of bytes added to each TCP message's parsing budget, so that a small message
+ * may arrive in tiny chunks.
+ */
 const reparseAllowanceBytes = 64 << 10
 /** The room for the label and encryption headers, in bytes. It is added to the size limit of a gossip message over TCP. */
 const headerBytes = 1024

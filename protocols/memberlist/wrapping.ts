@@ -98,7 +98,7 @@ export function verifyAndStripGossipChecksum(bytes: Uint8Array): Result<Uint8Arr
  * Encodes the header that carries the gossip label (memberlist's cluster name) of at most 255 bytes. An empty label has no
  * header.
  */
-export function encodeGossipClusterLabelHeader(label: Uint8Array): Uint8Array {
+export function encodeGossipHeaderWithClusterName(label: Uint8Array): Uint8Array {
   if (label.length === 0) return label
   return Buffer.concat([Uint8Array.of(memberlistMessageType.label, label.length), label])
 }

@@ -2,7 +2,8 @@ import { ndpMessageTypes } from "./iana.ts"
 
 /** Encodes the Router Advertisement through which an unnumbered BGP peer discovers this node (RFC 4861 §4.2). */
 export function encodeRouterAdvertisement(): Uint8Array {
-  // Omit this node's MAC. The peer must then send a Neighbor Solicitation, which reveals the peer's link-local address.
+  // Leave this node's MAC out of the Router Advertisement.
+  // The peer must then ask for the MAC, which reveals the peer's link-local address.
   const message = new Uint8Array(16)
   message[0] = ndpMessageTypes.routerAdvertisement
   // The router lifetime stays 0, so that no host uses this node as a default router (RFC 4861 §6.2.3).

@@ -178,7 +178,7 @@ function classifyFrame(frame: Uint8Array): Envelope {
     "neighbor-advertisement": icmpv6 === 136,
     heartbeat: etherType === 0x88b5,
     bfd: isBfd,
-    // This socket filter selects TCP packets. It never matches, because the simulator does not send TCP as frames.
+    // No simulated frame passes the filter for TCP connections, because the simulator does not send TCP as frames.
     connection: false,
     "connection-ipv6": false,
   }

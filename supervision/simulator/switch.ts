@@ -46,8 +46,7 @@ export class SimulatedSwitch {
   }
 
   /**
-   * Returns the MAC of the host that receives a packet.
-   * A packet sent to the switch's proxy ARP MAC goes to the MAC that the switch has learned for `ip`.
+   * Returns the MAC to which the switch delivers a packet. With proxy ARP, the switch looks up the real host by `ip`.
    */
   resolveDestination(ip: string, mac: string | undefined): string | undefined {
     return mac === proxyMac ? this.#table.get(ip) : mac

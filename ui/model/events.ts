@@ -56,7 +56,7 @@ function toEvent(group: Group): DashboardTimelineEvent {
   const [first] = group
   const isSingle = group.length === 1
   return omitUndefined({
-    // Use the time of the last merged entry, so that a click in the timeline shows the cluster after the event.
+    // Date a group of history entries by its last entry. A click on the event then shows the cluster after all of them.
     atMs: (group.at(-1) ?? first).atMs,
     severity:
       first.type === "taken-over" ? "warn" : good.has(first.type) ? "good" : bad.has(first.type) ? "bad" : "plain",

@@ -2,7 +2,7 @@ import { listApiResourcesToReadForDryRun } from "../../admin/manifests/cluster.t
 import { toKubernetesObjectKey, type KubernetesObjectMap } from "../../admin/manifests/objects.ts"
 import { listApiResourcesWrittenBySpeakers } from "../../admin/manifests/reported-status.ts"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
-import { metallbCollection, silentNodeReportCollection } from "../../kubernetes/client/collections.ts"
+import { metallbCollection, unresponsiveNodesReportCollection } from "../../kubernetes/client/collections.ts"
 import { type Informer, startInformer } from "../../kubernetes/client/informer.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { noOpApiClientLogger } from "../../kubernetes/client/log.ts"
@@ -30,7 +30,7 @@ export function watchClusterObjects(
   const { essential, useful } = listApiResourcesToReadForDryRun(installNamespace, "everything")
   const reports = [
     ...listApiResourcesWrittenBySpeakers(installNamespace),
-    silentNodeReportCollection(installNamespace),
+    unresponsiveNodesReportCollection(installNamespace),
     metallbCollection(installNamespace, "configurationstates", "ConfigurationState"),
   ]
   const feeds = [...essential, ...useful, ...reports].map((collection) => {

@@ -34,7 +34,9 @@ export class Layer2FailoverTracker {
         this.#set(entry.ips, { node: entry.to })
   }
 
-  /** Forgets the recorded failovers of `ips`, because their ServiceL2Status now names the announcing node. */
+  /**
+   * Stops overriding the announcing node that the UI shows for `ips`, because their ServiceL2Status is now up to date.
+   */
   onStatusWritten(ips: readonly string[]): void {
     for (const ip of ips) this.#answering.delete(ip)
   }

@@ -10,7 +10,7 @@ import {
   toProbeFailure,
   type InterfaceWithArpNdpCapability,
   type DiagnosticProbeContext,
-  sleepOnActorClock,
+  sleepOnRealOrSimulatedClock,
   convertErrnoToProbeFailure,
   toProbeSuccess,
   roundToTenthOfMs,
@@ -82,7 +82,7 @@ async function probeLink(
   { subject: { leader }, environment }: DiagnosticProbeContext,
 ): Promise<ArpNdpResolutionTestResult> {
   async function collect(target: Ip, sent: SentArpNdpRequest, waitMs = replyTimeoutMs): Promise<ArpNdpProbeOutcome> {
-    await sleepOnActorClock(environment, waitMs)
+    await sleepOnRealOrSimulatedClock(environment, waitMs)
     const replies = resolver.replies
       .filter(({ ip, to, atMs }) => ip === target && to === sent.sender && atMs >= sent.atMs)
       .map(({ mac, atMs }) => ({ mac, afterMs: roundToTenthOfMs(atMs - sent.atMs) }))
@@ -95,13 +95,11 @@ async function probeLink(
   const first = await collect(address, await resolver.request(address, undefined, true), proxyDelayMs)
   const isInSubnet = findOwnAddressInSameSubnet(link, address) !== undefined
   const common = { address, interface: link.name, ownMac: formatMac(link.mac), isInSubnet }
-  // The node that announces the address replies promptly.
-  // Ignore its late replies, which probably belong to unrelated ARP or NDP requests.
+  // Ignore slow replies from the node that announces the address. They probably answer unrelated ARP or NDP requests.
   const replies = first.replies.filter(({ mac, afterMs }) => afterMs < promptMs || !leader?.macs.includes(mac))
   if (replies.length > 0 || leader === undefined) return { ...common, byBroadcast: first }
 
-  // Retry the request.
-  // For ARP, use the sender IP 0.0.0.0, so that the reply cannot be confused with replies to the kernel's requests.
+  // Retry without a sender IP (0.0.0.0 in ARP). The reply then cannot be mistaken for a reply to the kernel's own ARP.
   const second = await request(address)
   if (second.replies.length > 0) return { ...common, byBroadcast: { requestsSent: 2, replies: second.replies } }
   const nodeAddress = findOnLinkIpOfAnnouncingNode(link, getIpFamily(address), leader)

@@ -85,7 +85,7 @@ async function probeThrough(
 
 /**
  * Probes the Service's ports on another node.
- * If a port is silent, tells that node this node's MAC address and probes again.
+ * If a port is silent, sends a gratuitous ARP and retries, because the other node may lack the MAC address to reply to.
  */
 export const probeServicePortsAtMacAddressWithRetry: typeof probeServicePortsAtMacAddress = async (
   link,
@@ -97,9 +97,10 @@ export const probeServicePortsAtMacAddressWithRetry: typeof probeServicePortsAtM
   if (!("observation" in probed)) return probed
   const isSilent = probed.observation.some(({ outcome }) => outcome === "silent")
   if (!isSilent || source === undefined || getIpFamily(source) !== "ipv4") return probed
-  // Send this node's MAC address in a gratuitous ARP.
-  // Linux drops the probed node's ARP requests if their sender IP is a Service address that this node also has.
+  // The probed node may have failed to resolve this node's MAC address. So send the MAC address in a gratuitous ARP.
   const opened = openNeighborResolver(link, "ipv4", context)
+  // Linux ignores an ARP request from one of its own IPs.
+  // The probed node may ask from a Service IP that both nodes have.
   if (opened.ok) await opened.value.request(source, undefined, true).finally(() => opened.value.close())
   const retried = await probeServicePortsAtMacAddress(link, target, context)
   if (!("observation" in retried)) return retried

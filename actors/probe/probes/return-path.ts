@@ -11,14 +11,16 @@ import {
   toProbeFailure,
   type InterfaceWithArpNdpCapability,
   type DiagnosticProbeContext,
-  sleepOnActorClock,
+  sleepOnRealOrSimulatedClock,
   convertErrnoToProbeFailure,
   toProbeSuccess,
 } from "../context.ts"
 import { removeRedundantReturnRoutes, pickExampleClientIpInPrefix } from "../sources.ts"
 
 const maxInterfaces = 8
-/** The maximum number of routes that are read. A node that imports routes by BGP may have 100,000. */
+/**
+ * The `rp_filter` test reads at most this many routes from the kernel, because a node that runs BGP may have 100,000.
+ */
 const maxRoutes = 500
 const maxSources = 100
 /** The time between two readings of the kernel's counter of packets that the reverse path filter dropped. */
@@ -41,8 +43,8 @@ export async function probeReversePathFilter({
   const routes = host.listRoutes(maxRoutes)
   if (!routes.ok) return convertErrnoToProbeFailure(routes.error)
   const names = new Map(links.map(({ index, name }) => [index, name]))
-  // Collect this node's own addresses, so that none is picked as an example client address. With kube-proxy in IPVS
-  // mode, they include every Service address.
+  // The `rp_filter` test simulates a client, so it must not use this node's own addresses as the source.
+  // With kube-proxy in IPVS mode, those include every Service address.
   const ownAddresses = new Set(links.flatMap((link) => link.addresses.map(({ address }) => address)))
   const arriving: InterfaceReversePathFilterState[] = []
   for (const link of links.filter((link) => isIngressLink(link, subject)).slice(0, maxInterfaces)) {
@@ -60,7 +62,7 @@ export async function probeReversePathFilter({
   }
   if (arriving.length === 0)
     return toProbeFailure("not-applicable", "the node's layer 2 and BGP interfaces have no IPv4 address")
-  await sleepOnActorClock(environment, watchedMs)
+  await sleepOnRealOrSimulatedClock(environment, watchedMs)
   const reversePathDrops = host.tcpCounters().get(dropCounter) ?? 0
   return toProbeSuccess({ arriving, reversePathDrops, reversePathDropsNow: reversePathDrops - before })
 }
@@ -85,7 +87,7 @@ function listSourceRoutes(
   const sources = prefixes.flatMap((prefix): RouteToClientSubnet[] => {
     const example = pickExampleClientIpInPrefix(prefix, prefixes, own)
     const accepted = example === undefined ? undefined : checkReversePath(example)
-    // Skip this client subnet if the `rp_filter` check could not be run for an example address in the subnet.
+    // Skip this route if the kernel could not be asked whether `rp_filter` accepts packets from its prefix.
     if (accepted?.ok !== true) return []
     const route = known.get(prefix.text)
     const returnInterface = route && names.get(route.interfaceIndex)

@@ -5,7 +5,7 @@ import type { ServiceOutageCauseAndFix, DiagnosisFinding } from "../../diagnosis
 import type { ServiceDiagnosisInput } from "../../input.ts"
 import { findResourceInWrongNamespace } from "../../misplaced.ts"
 import { formatList } from "../../text.ts"
-import { explainIneligibleNodes } from "./nodes.ts"
+import { explainWhyNoNodeCanAnnounce } from "./nodes.ts"
 import { listBgpAnnouncementReasons } from "./reasons.ts"
 
 /** Explains why no node announces the Service by BGP. Returns undefined if the speakers' decisions show no cause. */
@@ -45,7 +45,7 @@ export function explainNoBgpAnnouncement(
       measured: describeBgpAnnouncementReason(others),
       fix: [{ text: "Make the BGPAdvertisement's serviceSelectors match the Service's labels", run: edit }],
     }
-  return ineligible.size > 0 ? explainIneligibleNodes(input, ineligible, "bgpadvertisements") : undefined
+  return ineligible.size > 0 ? explainWhyNoNodeCanAnnounce(input, ineligible, "bgpadvertisements") : undefined
 }
 
 function explainMissingPeer(input: ServiceDiagnosisInput): ServiceOutageCauseAndFix {

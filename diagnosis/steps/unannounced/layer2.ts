@@ -7,7 +7,7 @@ import type { DiagnosisFinding } from "../../diagnosis.ts"
 import type { ServiceDiagnosisInput } from "../../input.ts"
 import { formatList } from "../../text.ts"
 import { buildMissingInterfaceFinding } from "../interfaces.ts"
-import { explainIneligibleNodes } from "./nodes.ts"
+import { explainWhyNoNodeCanAnnounce } from "./nodes.ts"
 import { listLayer2AnnouncementReasons } from "./reasons.ts"
 
 /** Detects that the layer 2 leader has none of the interfaces named in the L2Advertisements. Returns an explanation if so. */
@@ -77,7 +77,7 @@ export function explainNoLayer2Announcement(
   const dropped = new Map(
     reasons.flatMap((reason) => (reason.rule === "candidate-excluded" ? [[reason.node, reason.reason] as const] : [])),
   )
-  if (dropped.size > 0) return explainIneligibleNodes(input, dropped, "l2advertisements")
+  if (dropped.size > 0) return explainWhyNoNodeCanAnnounce(input, dropped, "l2advertisements")
   const uncovered = findReason("no-advertisement-covers-node")
   if (uncovered !== undefined)
     return {

@@ -46,7 +46,7 @@ const causeByExclusion: Readonly<Record<string, NodeCause>> = {
  * Explains why no node can announce the Service, and lists the reason for each node.
  * `advertisements` is the resource type to name in the suggested `kubectl edit` command.
  */
-export function explainIneligibleNodes(
+export function explainWhyNoNodeCanAnnounce(
   input: ServiceDiagnosisInput,
   exclusionByNode: ReadonlyMap<string, ReasonNodeCannotBeLayer2Leader>,
   advertisements: "l2advertisements" | "bgpadvertisements",

@@ -117,7 +117,9 @@ export const addressScenarios: readonly Scenario[] = [
         "new",
         'Warning LoadBalancerFailed: invalid requested loadbalancer IPs: invalid metallb.io/loadBalancerIPs: "nonsense"',
       )
-      t.deepEqual((await waitForFailure("new", /keeps 192\.0\.2\.1 meanwhile/)).addresses, ["192.0.2.1"])
+      t.deepEqual((await waitForFailure("new", /keeps 192\.0\.2\.1 until the problem is fixed/)).addresses, [
+        "192.0.2.1",
+      ])
     },
   },
   {

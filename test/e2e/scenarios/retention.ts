@@ -75,7 +75,7 @@ async function restoreAddresses(t: ExecutionContext, cluster: ScenarioCluster): 
   await restart(() => ok(`delete configmap troupe-address-retention -n ${installNamespace}`))
   t.like(await troupe("addresses", "import", "-f", backup), { code: 0, out: "Imported 50 of 50 assignments.\n" })
   const planned = await troupe("plan", "-f", cluster.file("s7.json", service("s7")))
-  t.regex(planned.out, new RegExp(`${expected["s7"]}\\b.*retained`))
+  t.regex(planned.out, new RegExp(`${expected["s7"]}\\b.*gets its previous address back`))
   await createShuffled(cluster, names)
   t.deepEqual(await assignments(cluster, 50), expected, "after the import")
 

@@ -18,7 +18,7 @@ const maxChanges = 200
 const maxDetails = 50
 
 /** Adds cluster changes to the dashboard's list, newest first. Related changes, such as those of one failover, form one item. */
-export function mergeClusterChangeLists(
+export function addChangesToDashboardEventList(
   known: readonly DetectedClusterChange[],
   added: readonly DetectedClusterChange[],
 ): readonly DetectedClusterChange[] {
@@ -86,7 +86,8 @@ function* diffService(
       text: `${ips} moved from ${from} to ${to}`,
       ...(reason !== undefined && { reason }),
     }
-  // Report a Service's new problem only if no node announces the Service in layer 2 mode.
+  // List a Service's new problem as a change, unless the Service still has a layer 2 node.
+  // A failed speaker on that node is listed separately.
   if (problem !== undefined && problem !== old?.problem && to === "")
     yield { severity: "bad", group: `Services: ${problem}`, text: `${key}: ${problem}` }
 }

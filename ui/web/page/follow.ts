@@ -1,7 +1,7 @@
 import { useEffect, useState } from "preact/hooks"
 import type { ClusterDashboardViewModel, ClusterViewModelUpdate } from "../../model/view-model.ts"
 import { requestDashboardApi, DashboardApiError, describeDashboardApiError } from "./api.ts"
-import { type DetectedClusterChange, diffViewModels, mergeClusterChangeLists } from "./changes.ts"
+import { type DetectedClusterChange, diffViewModels, addChangesToDashboardEventList } from "./changes.ts"
 
 interface DashboardState {
   readonly model?: ClusterDashboardViewModel
@@ -42,7 +42,7 @@ async function run(set: (change: (before: DashboardState) => DashboardState) => 
         if (update === undefined) return { changes, ...(before && { model: before }) }
         const model = applyUpdate(before, update)
         const added = before === undefined ? [] : diffViewModels(before, model)
-        return { model, changes: mergeClusterChangeLists(changes, added) }
+        return { model, changes: addChangesToDashboardEventList(changes, added) }
       })
     } catch (thrown) {
       set((before) => ({ ...before, lost: describeDashboardApiError(thrown) }))

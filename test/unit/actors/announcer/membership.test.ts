@@ -4,7 +4,7 @@ import {
   type GossipMembersForLayer2Election,
   initialGossipMembersForLayer2Election,
   stopWaitingForMissingGossipMembers,
-  markGossipMemberListIncomplete,
+  startWaitingForSpeakerDiscovery,
 } from "../../../../actors/announcer/members.ts"
 import type { GossipMember } from "../../../../cluster/messages.ts"
 
@@ -63,7 +63,7 @@ test("after the start-up wait, every member list is accepted", (t) => {
 })
 
 test("restarted gossip must list all previous speakers, alive or dead", (t) => {
-  const before = markGossipMemberListIncomplete(
+  const before = startWaitingForSpeakerDiscovery(
     withLatestGossipMembers(initialGossipMembersForLayer2Election, ring({ a: "alive", b: "alive" }), []),
   )
   const alone = withLatestGossipMembers(before, ring({ a: "alive" }), [])

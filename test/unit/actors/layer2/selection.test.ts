@@ -1,6 +1,6 @@
 import test from "ava"
 import type { NetworkInterface } from "../../../../common/host-network.ts"
-import { checkIfInterfaceAnnouncesIp } from "../../../../actors/layer2/answers.ts"
+import { findWhereThisNodeAnnouncesIp } from "../../../../actors/layer2/answers.ts"
 import { compileInterfaceNamePattern, decideInterfaceArpNdpSupport } from "../../../../actors/layer2/selection.ts"
 
 const linkLocal = { address: "fe80::1", prefixLength: 64, tentative: false }
@@ -117,8 +117,8 @@ test("the error for an invalid pattern names the field and the pattern", (t) => 
 })
 
 test("an interface answers only for own addresses that select it", (t) => {
-  t.is(checkIfInterfaceAnnouncesIp("eth0", { role: "own", interfaces: "all" }), "on-this-interface")
-  t.is(checkIfInterfaceAnnouncesIp("eth0", { role: "own", interfaces: ["eth0", "eth1"] }), "on-this-interface")
-  t.is(checkIfInterfaceAnnouncesIp("eth2", { role: "own", interfaces: ["eth0", "eth1"] }), "on-other-interface")
-  t.is(checkIfInterfaceAnnouncesIp("eth0", { role: "standby", interfaces: "all" }), undefined)
+  t.is(findWhereThisNodeAnnouncesIp("eth0", { role: "own", interfaces: "all" }), "on-this-interface")
+  t.is(findWhereThisNodeAnnouncesIp("eth0", { role: "own", interfaces: ["eth0", "eth1"] }), "on-this-interface")
+  t.is(findWhereThisNodeAnnouncesIp("eth2", { role: "own", interfaces: ["eth0", "eth1"] }), "on-other-interface")
+  t.is(findWhereThisNodeAnnouncesIp("eth0", { role: "standby", interfaces: "all" }), undefined)
 })

@@ -9,7 +9,7 @@ import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import {
   diffKernelRoutesAndRules,
   type RoutesImportedFromBgpPeer,
-  planKernelRoutes,
+  selectBestBgpRoutesForKernel,
   type NextHopResolver,
 } from "../../../../actors/session/kernel-plan.ts"
 import { buildEndOfRib, type BgpUpdateMessage } from "../../../../protocols/bgp/update.ts"
@@ -47,7 +47,7 @@ const onLink: NextHopResolver = (gateway) =>
     : { ok: false, error: `no way to ${gateway}` }
 
 test("the best reachable route wins, equal routes use ECMP without duplicates, and tables are separate", (t) => {
-  const plan = planKernelRoutes(
+  const plan = selectBestBgpRoutesForKernel(
     [
       from("a", route("10.0.0.0/8", "192.0.2.1"), route("10.1.0.0/16", "192.0.2.1")),
       from("b", route("10.0.0.0/8", "192.0.2.2"), route("10.1.0.0/16", "203.0.113.9", { localPref: 900 })),
@@ -73,7 +73,7 @@ test("the best reachable route wins, equal routes use ECMP without duplicates, a
 test("the fewest rules cover the addresses, up to the limit", (t) => {
   const hosts = (count: number, step: number): string[] =>
     Array.from({ length: count }, (_, i) => `10.${(i * step) >> 16}.${((i * step) >> 8) & 255}.${(i * step) & 255}/32`)
-  const rules = (...prefixes: string[]) => planKernelRoutes([], [{ table: 7, prefixes }], onLink)
+  const rules = (...prefixes: string[]) => selectBestBgpRoutesForKernel([], [{ table: 7, prefixes }], onLink)
   t.deepEqual(
     [...rules(...hosts(256, 1), "2001:db8::1/128").rules.values()],
     [
@@ -81,7 +81,11 @@ test("the fewest rules cover the addresses, up to the limit", (t) => {
       { from: "2001:db8::1/128", table: 7, priority: 17_900 },
     ],
   )
-  const pods = planKernelRoutes([], [{ table: 7, prefixes: ["192.0.2.1/32"], sources: ["10.244.1.0/24"] }], onLink)
+  const pods = selectBestBgpRoutesForKernel(
+    [],
+    [{ table: 7, prefixes: ["192.0.2.1/32"], sources: ["10.244.1.0/24"] }],
+    onLink,
+  )
   t.deepEqual(
     [...pods.rules.values()],
     [

@@ -1,6 +1,6 @@
 // Tests the witness actor on virtual time: its claims, its conflicts, and that nothing blocks on it.
 import test from "ava"
-import { findOtherNodeClaimingSameAddress } from "../../../../cluster/witness/claims.ts"
+import { findOtherNodeAnnouncingSameIp } from "../../../../cluster/witness/claims.ts"
 import type {
   AnnouncingNodeRecordInRedis,
   SplitBrainDetectorCommand,
@@ -214,13 +214,13 @@ test("a conflict needs both claims renewed for three seconds of overlap, and nam
   ]
   for (const [over, split] of rows) {
     const other = claim({ node: "bravo", ...over })
-    t.is(findOtherNodeClaimingSameAddress({ own, others: [other] }) !== undefined, split, JSON.stringify(over))
+    t.is(findOtherNodeAnnouncingSameIp({ own, others: [other] }) !== undefined, split, JSON.stringify(over))
   }
   const [older, newer] = [claim({ node: "bravo", epoch: 2 }), claim({ node: "charlie", epoch: 3 })]
-  t.is(findOtherNodeClaimingSameAddress({ own, others: [older, newer] }), newer)
-  t.is(findOtherNodeClaimingSameAddress({ own, others: [] }), undefined)
+  t.is(findOtherNodeAnnouncingSameIp({ own, others: [older, newer] }), newer)
+  t.is(findOtherNodeAnnouncingSameIp({ own, others: [] }), undefined)
   t.is(
-    findOtherNodeClaimingSameAddress({ others: [claim({ sinceMs: 9999 })] })?.node,
+    findOtherNodeAnnouncingSameIp({ others: [claim({ sinceMs: 9999 })] })?.node,
     "alpha",
     "an observer sees it at once",
   )

@@ -5,7 +5,7 @@ import { decideServiceAnnouncement } from "../../../../decisions/announcement/se
 import { bgp, endpoints, ip, l2, node, pool, service, snapshot, view } from "../../../support/announcer/objects.ts"
 import { l2Named, nothing, poolNamed } from "../../../support/configuration.ts"
 import { findPoolForServiceAddresses } from "../../../../decisions/announcement/service-pool.ts"
-import { isProtocolApplicableToAddress } from "../../../../diagnosis/text.ts"
+import { mayAddressBeAnnouncedByProtocol } from "../../../../diagnosis/text.ts"
 
 const names = ["alpha", "bravo", "charlie"]
 const pair = ["192.0.2.10", "2001:db8::5"]
@@ -55,6 +55,6 @@ test("diagnose checks each address from two pools with the protocol of its pool"
     {},
   )
   const checked = (protocol: "layer2" | "bgp") =>
-    pair.filter((one) => combined && isProtocolApplicableToAddress({ pool: combined }, one, protocol))
+    pair.filter((one) => combined && mayAddressBeAnnouncedByProtocol({ pool: combined }, one, protocol))
   t.deepEqual([checked("layer2"), checked("bgp")], [["192.0.2.10"], ["2001:db8::5"]])
 })

@@ -19,7 +19,7 @@ import {
   prependGossipChecksum,
   encodeGossipCompoundMessage,
   compressGossipMessage,
-  encodeGossipClusterLabelHeader,
+  encodeGossipHeaderWithClusterName,
   readGossipClusterLabelHeaderLength,
 } from "../../../../protocols/memberlist/wrapping.ts"
 import { body, bytes, hex, message, vectors } from "../../../support/memberlist/vectors.ts"
@@ -201,8 +201,8 @@ for (const { id, hex: wire, inner, label, error } of golden.label) {
     if (error) return void t.deepEqual(header, { ok: false, error: { kind: "bad-label-header" } })
     const text = Buffer.from(label ?? "")
     t.deepEqual(header, { ok: true, value: 2 + text.length })
-    t.is(hex(encodeGossipClusterLabelHeader(text)), wire.slice(0, 2 * (2 + text.length)))
-    if (inner !== undefined) t.is(wire, hex(encodeGossipClusterLabelHeader(text)) + inner)
+    t.is(hex(encodeGossipHeaderWithClusterName(text)), wire.slice(0, 2 * (2 + text.length)))
+    if (inner !== undefined) t.is(wire, hex(encodeGossipHeaderWithClusterName(text)) + inner)
     const rejected = decodeGossipPacket(bytes(wire), plainSecurity)
     t.deepEqual(rejected, { ok: false, error: { kind: "wrong-label" } })
   })
