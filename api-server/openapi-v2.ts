@@ -32,8 +32,8 @@ function encodePathItem(kind: ApiResourceDefinition): Buffer[] {
   // Declare that the PATCH operation accepts the query parameter `dryRun`.
   // Field 8 of an Operation holds its parameters.
   const dryRun = encodeField(8, [
-    // This ParametersItem nests a Parameter (field 1), a NonBodyParameter (2) and a QueryParameterSubSchema (3).
-    // Encode the parameter's location (protobuf field 2) and name (field 4) in a QueryParameterSubSchema message.
+    // Encode a parameter whose location (protobuf field 2) is "query" and whose name (field 4) is "dryRun".
+    // The three outer fields are wrappers: Parameter (1), NonBodyParameter (2) and QueryParameterSubSchema (3).
     encodeField(1, [encodeField(2, [encodeField(3, [encodeField(2, "query"), encodeField(4, "dryRun")])])]),
   ])
   const gvk = JSON.stringify({ group: kind.group, version: kind.version, kind: kind.kind })

@@ -3,11 +3,12 @@ import type { ConfigMapData } from "./config-map-store.ts"
 
 /**
  * The name of the ConfigMap through which the controller asks speakers whether an address is already in use.
- * It has three kinds of keys:
+ * The ConfigMap has these keys:
  *
- *     "request: ID ADDRESS NODE…"              is the controller's question.
- *     "result-N: ID free|off-link|failed|MAC"  is the answer of the Nth listed node, counted from 0.
- *     "conflicts: ADDRESS=MAC…"                is the controller's list of used addresses, which the CLI reads.
+ * - `request`: The controller asks the listed nodes to probe an address. The format is `ID ADDRESS NODE…`.
+ * - `result-N`: Node N of that list (counted from 0) answers. The format is `ID RESULT`.
+ *   The result is `free`, `off-link`, `failed`, or the MAC of the host that uses the address.
+ * - `conflicts`: The controller lists the addresses that are in use, for the CLI. The format is `ADDRESS=MAC…`.
  */
 export const addressConflictProbeConfigMapName = "troupe-address-probes"
 

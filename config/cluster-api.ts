@@ -234,8 +234,9 @@ export interface UnresponsiveNodesReport {
   /** The nodes that answered the reporting speaker's latest liveness probes. */
   readonly answered: readonly string[]
   /**
-   * The creation time of this report, in Unix milliseconds.
-   * The code that writes the report to the API server adds the report's age to each duration in it.
+   * The time at which the speaker measured how long each node had been unresponsive, in Unix milliseconds.
+   * The report may be written to the API server later.
+   * The writer then adds the delay to the measured durations, so that they are up to date.
    */
   readonly wallMs: number
 }

@@ -109,7 +109,8 @@ function readScores(
 
 /** Returns true if two L2Advertisements differ only by name, so that one of them can be ignored. */
 function isEquivalent(a: L2Advertisement, b: L2Advertisement): boolean {
-  // A node's election weight is a sum over all L2Advertisements. So a duplicate that sets weights still matters.
+  // Never treat an L2Advertisement as a duplicate if its `preferredNodeSelectors` give weights to nodes.
+  // The layer 2 election adds up a node's weights from all L2Advertisements, so ignoring one could change the winner.
   if (a.scores.size > 0 || b.scores.size > 0 || a.election?.join() !== b.election?.join()) return false
   return (
     a.nodes.symmetricDifference(b.nodes).size === 0 &&

@@ -11,7 +11,7 @@ import type { ValidatedBgpPeer, PeerRouteImportSettings, BgpPeerSessionSettings 
 type Annotations = Readonly<Record<string, string>>
 
 /** The settings that come from a BGPPeer's annotations. */
-export type BgpPeerSettingsFromAnnotations = Pick<ValidatedBgpPeer, "isPasswordUnread"> &
+export type BgpPeerSettingsFromAnnotations = Pick<ValidatedBgpPeer, "isPasswordSecretNotLoaded"> &
   Pick<BgpPeerSessionSettings, "ttlSecurityHops" | "passive" | "listenPort" | "authentication" | "import">
 
 const field = "metadata.annotations"
@@ -73,7 +73,7 @@ function readAuthentication(
   { password, passwordSecret }: BGPPeerSpec,
   secrets: readonly ParsedSecret[] | undefined,
   addError: ValidationErrorCallback,
-): Pick<BgpPeerSettingsFromAnnotations, "authentication" | "isPasswordUnread"> {
+): Pick<BgpPeerSettingsFromAnnotations, "authentication" | "isPasswordSecretNotLoaded"> {
   const secret = annotations[`${apiGroup}/tcp-ao-secret`]
   const range = { from: 0, to: 255 }
   const sendId = readIntegerAnnotation(annotations, `${apiGroup}/tcp-ao-key-id`, range, addError)
@@ -92,7 +92,7 @@ function readAuthentication(
     addError(field, `${apiGroup}/tcp-ao-secret cannot be combined with password or passwordSecret`)
   }
   const key = secrets?.find(({ name }) => name === secret)?.password
-  if (key === undefined) return { isPasswordUnread: true }
+  if (key === undefined) return { isPasswordSecretNotLoaded: true }
   if (sendId === undefined) return {}
   return { authentication: { key, algorithm, sendId, receiveId: receiveId ?? sendId } }
 }

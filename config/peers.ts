@@ -76,7 +76,7 @@ function readPeer(
     )
 
   const connectSeconds = readPeerConnectTimeSeconds(spec, addError)
-  const { isPasswordUnread, ...extras } = parseBgpPeerAnnotations(annotations, spec, secrets, addError)
+  const { isPasswordSecretNotLoaded, ...extras } = parseBgpPeerAnnotations(annotations, spec, secrets, addError)
   const password = getPassword(spec, secrets)
   if (address === undefined && device === "") return undefined
   const session: BgpPeerSessionSettings = omitUndefined({
@@ -103,7 +103,8 @@ function readPeer(
     name,
     nodeSelectors,
     session,
-    isPasswordUnread: isPasswordUnread ?? ((password === undefined && Boolean(spec.passwordSecret?.name)) || undefined),
+    isPasswordSecretNotLoaded:
+      isPasswordSecretNotLoaded ?? ((password === undefined && Boolean(spec.passwordSecret?.name)) || undefined),
     multihop: spec.ebgpMultiHop || undefined,
   })
 }

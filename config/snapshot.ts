@@ -83,7 +83,7 @@ export interface ValidatedBgpPeer {
   readonly nodeSelectors: readonly LabelSelector[]
   readonly session: BgpPeerSessionSettings
   /** Set if the password or key is in a Secret that was not read. The session must not start then. */
-  readonly isPasswordUnread?: true
+  readonly isPasswordSecretNotLoaded?: true
   /** Set if the BGPPeer has `ebgpMultiHop`. */
   readonly multihop?: true
   /** The peer's BFD profile, if it uses BFD (RFC 5882). */

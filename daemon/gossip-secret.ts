@@ -82,8 +82,9 @@ export function loadGossipSecret(
     let isSameSecret = false
     function update(): void {
       const [watched] = informer.values.values()
-      // The watched Secret (`--ml-secret-name`) may not be the one that is mounted in this Pod.
-      // Treat them as the same once the watched Secret contains this node's gossip key.
+      // Check that the watched Secret (`--ml-secret-name`) is the one that is mounted in this Pod.
+      // Otherwise, this node could switch to a gossip key from an unrelated Secret.
+      // The Secrets count as the same from the first time that the watched one contains this node's gossip key.
       isSameSecret ||= watched !== undefined && rotation.isTarget(watched)
       // Take the gossip key from the Secret watch if possible, because kubelet updates the mounted file much later.
       const key = isSameSecret ? ok(watched) : readMounted(file)

@@ -152,7 +152,8 @@ function parseQuery(
   if (!(waitSeconds >= 0 && waitSeconds <= maxWaitSeconds)) return `wait must be 0 to ${maxWaitSeconds} seconds`
   const subjects = query.getAll("subject")
   return omitUndefined({
-    // `subjects` filters the event history. All events concern this node, so asking for this node clears the filter.
+    // Return only the events about the requested subjects. An empty list selects all events. If the request names this
+    // node, select all events, because every event in this daemon's history concerns this node.
     subjects: subjects.includes(self) ? [] : subjects,
     facts: query.get("facts") === "true",
     waitMs: waitSeconds * 1000,

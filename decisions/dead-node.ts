@@ -7,8 +7,8 @@ export interface DeadNodeEvidence {
   /** The speakers' current reports of responsive and unresponsive nodes, by the name of the reporting node. */
   readonly reports: ReadonlyMap<string, NodeLivenessProbeSummary>
   /**
-   * The speakers whose report that the node is unresponsive came late and may be outdated.
-   * They must report again before they count.
+   * The speakers that first reported the node only after it had already been unresponsive for over a second.
+   * Such a report may be outdated, so it does not count toward declaring the node dead until the speaker repeats it.
    */
   readonly late: ReadonlySet<string>
   readonly nodes: ReadonlyMap<string, KubernetesNodeStatus>

@@ -7,8 +7,9 @@ export interface ServiceConditionDefinition {
   readonly type: string
   readonly reasons: readonly ServiceProblemReason[]
   /**
-   * Reasons that add detail, such as `RepliesLost`.
-   * They replace a general reason in the Service condition, but never trigger the condition.
+   * Problem reasons that explain the cause of a more general problem, as `RepliesLost` explains `NoReply`.
+   * If speakers report both kinds, the Service condition shows the detailed reason.
+   * A detailed reason alone does not mark the Service as having a problem.
    */
   readonly detailedReasons?: readonly ServiceProblemReason[]
   /** The `status` value that means that the Service has a problem, such as `False` for the condition `Reachable`. */

@@ -49,7 +49,7 @@ export function toNodeFencingRbacHelmTemplate(manifestsYaml: string): string {
     // Install it on any cluster that supports it.
     const condition = String(document.get("kind")).startsWith("ValidatingAdmissionPolicy")
       ? '.Capabilities.APIVersions.Has "admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy"'
-      : 'eq .Values.controller.deadNodes "fence"' // Grant the RBAC rules only if dead nodes' endpoints are removed.
+      : 'eq .Values.controller.deadNodes "fence"' // "fence" lets the controller mark a dead node's Pods not ready.
     return wrapInCondition(condition, print(document))
   })
   return `${header}${wrapInCondition(".Values.rbac.create", texts.join(""))}`

@@ -24,8 +24,8 @@ export function mergeDiagnosisWithItsRetry(
   const repeated = later.checks.filter((check) =>
     (["step", "address", "protocol", "port", "node"] as const).every((field) => check[field] === failure[field]),
   )
-  // A check that failed and is then inconclusive still counts as failed.
-  // The host may be silent only because it rate-limits ICMP errors.
+  // Detect a check that failed in the first diagnosis attempt and was inconclusive in the retry.
+  // Such a check still counts as failed: the probed host may have rate-limited its ICMP errors during the retry.
   const isUnconfirmed =
     repeated.some(({ result }) => result === "unknown") && !repeated.some(({ result }) => result === "failed")
   if (isUnconfirmed || later.skippedReason !== undefined) return earlier

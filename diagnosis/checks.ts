@@ -37,25 +37,22 @@ export function isDiagnosticProbeInapplicable(
 }
 
 /** Builds a check that passed. `message` states the observation. */
-export const buildPassedCheck = (subject: DiagnosticCheckTarget, message: string): ServiceDiagnosticCheck => ({
-  ...subject,
+export const buildPassedCheck = (target: DiagnosticCheckTarget, message: string): ServiceDiagnosticCheck => ({
+  ...target,
   result: "passed",
   message,
 })
 
 /** Builds the result of a diagnostic check that could not be completed. `message` states why. */
-export const buildInconclusiveCheck = (subject: DiagnosticCheckTarget, message: string): ServiceDiagnosticCheck => ({
-  ...subject,
+export const buildInconclusiveCheck = (target: DiagnosticCheckTarget, message: string): ServiceDiagnosticCheck => ({
+  ...target,
   result: "unknown",
   message,
 })
 
 /** Builds a check that failed, with the finding that explains it. */
-export const buildFailedCheck = (
-  subject: DiagnosticCheckTarget,
-  finding: DiagnosisFinding,
-): ServiceDiagnosticCheck => ({
-  ...subject,
+export const buildFailedCheck = (target: DiagnosticCheckTarget, finding: DiagnosisFinding): ServiceDiagnosticCheck => ({
+  ...target,
   result: "failed",
   message: finding.measured,
   finding,
@@ -63,27 +60,27 @@ export const buildFailedCheck = (
 
 /** Builds the result `unknown` for a diagnostic check that cannot run from inside the cluster. */
 export const buildResultForUntestableTarget = (
-  subject: DiagnosticCheckTarget,
+  target: DiagnosticCheckTarget,
   /** A sentence to append to the one-line result of `troupe diagnose`, such as "SCTP port 80 cannot be tested." */
-  summarySentence: string,
-  message: string,
+  caveatForDiagnosisSummary: string,
+  whyUntestable: string,
 ): ServiceDiagnosticCheck => ({
-  ...buildInconclusiveCheck(subject, message),
-  untestable: summarySentence,
+  ...buildInconclusiveCheck(target, whyUntestable),
+  untestable: caveatForDiagnosisSummary,
 })
 
-/** Builds a check with the result `unknown`, for a probe that `node` did not complete. */
+/** Builds a check with the result `unknown`, for a probe that `probingNode` did not complete. */
 export function buildInconclusiveCheckForUnfinishedProbe(
   input: ServiceDiagnosisInput,
-  node: string,
+  probingNode: string,
   probeName: DiagnosticProbeName,
-  subject: DiagnosticCheckTarget,
+  target: DiagnosticCheckTarget,
 ): ServiceDiagnosticCheck {
-  const answer = getProbeResult(input, node, probeName)
+  const answer = getProbeResult(input, probingNode, probeName)
   return buildInconclusiveCheck(
-    subject,
+    target,
     "observation" in answer
-      ? `the ${probeName} probe on ${node} returned an incomplete result`
-      : `the ${probeName} probe on ${node} did not complete (${answer.error.message})`,
+      ? `the ${probeName} probe on ${probingNode} returned an incomplete result`
+      : `the ${probeName} probe on ${probingNode} did not complete (${answer.error.message})`,
   )
 }

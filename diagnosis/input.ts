@@ -78,7 +78,8 @@ export type NodeBgpSession = { readonly node: string; readonly families?: readon
 export interface PastServiceInterruptionEvent {
   readonly kind: "overwritten" | "withdrawn" | "moved" | "session-lost"
   /**
-   * The node that lost the Service's address or a BGP session, or the program that overwrote the Service's status.
+   * The name of the node that stopped announcing the Service's address or lost a BGP session.
+   * For an `overwritten` event, it is instead the field manager that overwrote the Service's status.
    * Empty if unknown.
    */
   readonly by: string

@@ -253,8 +253,8 @@ export interface InterfaceReversePathFilterState {
   /** The node's routes back to IPv4 clients, longest prefix first. Redundant prefixes are left out. */
   readonly sources: readonly RouteToClientSubnet[]
   /**
-   * The number of routes back to clients that did not fit into this result.
-   * It is only a lower bound if the routing table is very large.
+   * The number of the node's routes that the return path probe left out, because it lists only a limited number.
+   * The probe reads only part of a very large routing table, so the true number can be higher.
    */
   readonly omittedSources: number
 }

@@ -15,7 +15,8 @@ export class FileDescriptorTable {
    * Returns false if the table is full. The caller must then close the descriptor.
    */
   keep(fd: number): boolean {
-    // Record `fd` in the shared table, plus 1 because 0 means unused. If the thread is terminated first, `fd` leaks.
+    // Store `fd + 1` in a free slot of the thread's table of open file descriptors. A free slot contains 0.
+    // If the thread is terminated between opening `fd` and this line, `fd` is never closed.
     return this.#replace(0, fd + 1)
   }
 

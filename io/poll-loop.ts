@@ -159,7 +159,10 @@ export class SocketPollEventLoop {
     this.#timespec[2] = (waitMs - seconds * 1000) * 1e6
   }
 
-  /** Runs the timers that are due. Returns true if all their callbacks declare that they left no asynchronous work. */
+  /**
+   * Runs the callbacks of the timers that are due.
+   * Returns false if a callback may have started asynchronous work, such as a promise, that Node's event loop must run.
+   */
   #runDue(): boolean {
     const first = this.#timers[0]
     if (first === undefined) return true
@@ -167,7 +170,8 @@ export class SocketPollEventLoop {
     let isSettled = true
     for (let next = this.#timers[0]; next !== undefined && next.atMs <= nowMs; next = this.#timers[0]) {
       this.#timers.shift()
-      // A timer callback returns "settled" if it started no asynchronous work. Polling then need not yield to Node.js.
+      // Run the timer's callback, which returns "settled" if it started no asynchronous work, such as a promise.
+      // Otherwise, this thread must pause polling its sockets, so that Node's event loop can run that work.
       if (next.run() !== "settled") isSettled = false
     }
     return isSettled

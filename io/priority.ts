@@ -97,8 +97,9 @@ export class ThreadRealTimePriorityManager {
     const isChanged = shouldBeRealTime !== this.#isRealTime && this.#setPolicy(shouldBeRealTime).ok
     if (isChanged) this.#onChange({ isRealTime: shouldBeRealTime, share })
     this.#scheduleCheck()
-    // If the thread's priority changed, the listener may have started asynchronous work.
-    // If not, return "settled" to say that none is pending.
+    // Tell the socket polling loop, which runs this timer callback, whether to give Node's event loop a turn.
+    // A priority change calls a listener that may start asynchronous work, and that work needs the event loop.
+    // Without a change, "settled" lets the loop keep polling.
     return isChanged ? undefined : "settled"
   }
 }

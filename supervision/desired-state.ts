@@ -14,7 +14,7 @@ import type { ActorRef } from "./reference.ts"
  */
 
 /** A message that updates another actor's copy of a map, such as the BGP routes. It can be sent between threads. */
-export interface VersionedMapUpdate<Settings, Key, Value> {
+export interface VersionedMapUpdate<Header, Key, Value> {
   /** The actor that sent this update. After a restart, the actor has a new `uid` and numbers its updates from 1 again. */
   readonly owner: ActorRef<VersionedMapResyncRequest>
   /** The name of the map that this update applies to, such as `bgp-routes`. One actor can own several maps. */
@@ -23,10 +23,11 @@ export interface VersionedMapUpdate<Settings, Key, Value> {
   readonly baseVersion?: number
   readonly version: number
   /**
-   * Extra data that is sent with the map entries, such as the BGP peer list with the routes.
-   * May be absent if unchanged.
+   * The settings that apply to all entries of the map that is copied between actors.
+   * For example, a map of BGP routes has the list of BGP peers as its settings.
+   * An incremental update omits the settings if they have not changed.
    */
-  readonly header?: Settings
+  readonly header?: Header
   /** The map entries that changed, or all entries in a full update. An undefined value deletes the entry. */
   readonly entries: ReadonlyMap<Key, Value | undefined>
 }
@@ -38,8 +39,8 @@ export interface VersionedMapResyncRequest {
 }
 
 /** A backup of a map that an actor publishes, such as the BGP routes. Its supervisor keeps it across restarts. */
-export interface VersionedMapSnapshot<Settings, Key, Value> {
-  readonly header: Settings
+export interface VersionedMapSnapshot<Header, Key, Value> {
+  readonly header: Header
   readonly entries: ReadonlyMap<Key, Value>
 }
 
@@ -47,11 +48,11 @@ export interface VersionedMapSnapshot<Settings, Key, Value> {
 export const versionedMapSyncCheckIntervalMs = 10_000
 
 /** A map, such as the BGP routes to advertise, that records its changes so that they can be sent to other actors. */
-export class VersionedMapPublisher<Settings, Key, Value> {
-  readonly #origin: Pick<VersionedMapUpdate<Settings, Key, Value>, "owner" | "topic">
+export class VersionedMapPublisher<Header, Key, Value> {
+  readonly #origin: Pick<VersionedMapUpdate<Header, Key, Value>, "owner" | "topic">
   #entries = new Map<Key, Value>()
   #changes = new Map<Key, Value | undefined>()
-  #header: Settings | undefined
+  #header: Header | undefined
   #version = 0
 
   constructor(owner: ActorRef<VersionedMapResyncRequest>, topic: string) {
@@ -63,9 +64,10 @@ export class VersionedMapPublisher<Settings, Key, Value> {
   }
 
   /**
-   * Extra data that is published with this map, such as the BGP peer list with a map of routes. Initially undefined.
+   * The settings that apply to all entries of the published map, such as the list of BGP peers for a map of routes.
+   * Undefined until the map is first published or restored from a backup.
    */
-  get header(): Settings | undefined {
+  get header(): Header | undefined {
     return this.#header
   }
 
@@ -88,7 +90,7 @@ export class VersionedMapPublisher<Settings, Key, Value> {
    * Returns a message with the changes since the last call, or undefined if there are none.
    * @param header The settings that all entries share. Do not mutate them afterward.
    */
-  commit(header: Settings): VersionedMapUpdate<Settings, Key, Value> | undefined {
+  commit(header: Header): VersionedMapUpdate<Header, Key, Value> | undefined {
     const entries = this.#changes
     const hasNewHeader = !isDeepStrictEqual(header, this.#header)
     if (this.isPublished && !hasNewHeader && entries.size === 0) return undefined
@@ -107,28 +109,28 @@ export class VersionedMapPublisher<Settings, Key, Value> {
   }
 
   /** Returns a message that contains all entries of this map, or undefined if the map is not initialized yet. */
-  fullUpdate(): VersionedMapUpdate<Settings, Key, Value> | undefined {
+  fullUpdate(): VersionedMapUpdate<Header, Key, Value> | undefined {
     if (this.#header === undefined) return undefined
     return { ...this.#origin, version: this.#version, header: this.#header, entries: new Map(this.#entries) }
   }
 
   /** Returns a message with only the current version number, so that actors that copy this map can detect a lost update. */
-  versionCheck(): VersionedMapUpdate<Settings, Key, Value> | undefined {
+  versionCheck(): VersionedMapUpdate<Header, Key, Value> | undefined {
     if (!this.isPublished) return undefined
     return { ...this.#origin, baseVersion: this.#version, version: this.#version, entries: new Map() }
   }
 
   /** Loads the entries from a backup after an actor restart. Call it before the first `commit`. */
-  restore({ header, entries }: VersionedMapSnapshot<Settings, Key, Value>): void {
+  restore({ header, entries }: VersionedMapSnapshot<Header, Key, Value>): void {
     this.#header = header
     this.#entries = new Map(entries)
   }
 }
 
 /** A copy of the desired state that another actor publishes. Applying that actor's updates keeps the copy current. */
-export class VersionedMapReplica<Settings, Key, Value> {
+export class VersionedMapReplica<Header, Key, Value> {
   readonly #entries = new Map<Key, Value>()
-  #header: Settings | undefined
+  #header: Header | undefined
   #ownerUid: number | undefined
   #version: number | undefined
   #isResyncing = false
@@ -138,9 +140,10 @@ export class VersionedMapReplica<Settings, Key, Value> {
   }
 
   /**
-   * Extra data that was received with this map, such as the BGP peer list with a map of routes. Initially undefined.
+   * The settings that apply to all entries of the copied map, such as the list of BGP peers for a map of routes.
+   * Undefined until the first full copy arrives from the actor that owns the map.
    */
-  get header(): Settings | undefined {
+  get header(): Header | undefined {
     return this.#header
   }
 
@@ -149,7 +152,7 @@ export class VersionedMapReplica<Settings, Key, Value> {
    * nothing was applied.
    */
   apply(
-    update: VersionedMapUpdate<Settings, Key, Value>,
+    update: VersionedMapUpdate<Header, Key, Value>,
     context: Pick<ActorContext<never>, "send">,
   ): ReadonlyMap<Key, Value | undefined> | undefined {
     const { owner, topic, baseVersion, version, header, entries } = update
@@ -177,7 +180,7 @@ export class VersionedMapReplica<Settings, Key, Value> {
   }
 
   /** Returns a backup of this map's entries and settings, or undefined if no data has arrived yet. */
-  save(): VersionedMapSnapshot<Settings, Key, Value> | undefined {
+  save(): VersionedMapSnapshot<Header, Key, Value> | undefined {
     return this.#header === undefined ? undefined : { header: this.#header, entries: new Map(this.#entries) }
   }
 }

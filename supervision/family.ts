@@ -281,7 +281,10 @@ export class ChildActorSupervisor {
   }
 }
 
-/** Each restart creates a new instance of an actor. Returns the given or the latest earlier one that has not exited. */
+/**
+ * Returns the newest instance of an actor that has not exited, searching from `cell` back through its predecessors.
+ * An actor can have several instances, because each restart creates a new one.
+ */
 function findLivePredecessor(cell: ActorInstance | undefined): ActorInstance | undefined {
   while (cell?.phase === "dead") cell = cell.predecessor
   return cell

@@ -102,8 +102,9 @@ export interface AllocatorState {
   retentionSync: IpReservationStore | undefined
   readonly probes: AddressConflictProbeScheduler | undefined
   /**
-   * The Services that wait for their previous IPAddressPool to be recreated.
-   * Defined only for a short time after a pool is added, because more pools may follow.
+   * The Services whose allocation is postponed because the IPAddressPool of their previous address is missing.
+   * A backup is restored one pool at a time, so each added pool starts a short wait for the missing pools.
+   * Undefined outside that wait.
    */
   waitingForPool: Set<ServiceKey> | undefined
   /** The Services to reconcile again because their actor crashed. Each value is the mode of the interrupted reconcile. */

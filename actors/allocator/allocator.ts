@@ -251,7 +251,7 @@ function removeService(state: AllocatorState, key: ServiceKey, context: Allocato
   const { assignment, isCertain = !entry.hasStarted } = entry.last ?? {}
   for (const [name, { ref }] of state.pools)
     if (!isCertain || assignment?.byPool.has(name)) context.send(ref, { kind: "release", key })
-  context.send(state.config.writer, { kind: "settled", key })
+  context.send(state.config.writer, { kind: "discard-pending-write", key })
   context.log.info("service deleted", { event: "serviceDeleted", service: key })
   if (assignment !== undefined && state.config.history !== undefined) {
     const atMs = context.environment.clock.wallMs()

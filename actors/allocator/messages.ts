@@ -36,7 +36,7 @@ import type { ActorContext } from "../../supervision/actor.ts"
  *                                       ▼                                              │
  *                                  services/<ns>/<name> ───────────────────────────────┘
  *                                       │
- *                                  desire, settled, event ──► writer ──► Kubernetes API
+ *               set-desired-status, discard-pending-write, event ──► writer ──► Kubernetes API
  */
 
 /** Messages to a pool actor, the only place where the pool's addresses are assigned. */
@@ -106,9 +106,9 @@ export interface ServiceReconcileResult {
 /** The messages of the actor that writes statuses and Events to the API server. */
 export type ServiceStatusWriterMessage =
   /** Sets the desired status of a Service, replacing any earlier one. */
-  | { readonly kind: "desire"; readonly service: ParsedService; readonly desired: DesiredServiceStatus }
+  | { readonly kind: "set-desired-status"; readonly service: ParsedService; readonly desired: DesiredServiceStatus }
   /** Tells the status writer to forget its pending update of a Service's status, because the update is done or obsolete. */
-  | { readonly kind: "settled"; readonly key: ServiceKey }
+  | { readonly kind: "discard-pending-write"; readonly key: ServiceKey }
   | {
       readonly kind: "pending-write"
       readonly key: ServiceKey

@@ -29,16 +29,17 @@ export const poolAllocatorActor: Actor<PoolAllocatorActorConfig, PoolState, Pool
   start({ pool, allocator }, context) {
     const addresses = new PoolAllocator(pool)
     const state: PoolState = { allocator, addresses, mayAllocate: false, lastSent: addresses.getCounters() }
-    // Tell the allocator that the actor for this IPAddressPool has started.
-    // Send a reference to the actor that expires when the actor restarts.
+    // Tell the allocator that this pool's actor has started.
+    // After a restart, the pool has forgotten which addresses are in use, so the allocator must register them again.
     context.send(allocator, { kind: "pool-actor-started", pool: pool.name, incarnation: context.self })
     return sendCounters(state, context)
   },
   receive(state, message, context) {
     switch (message.kind) {
       case "start-allocating":
-        // A restarted pool does not know which addresses are in use.
-        // So the allocator sends this message to a reference that expires when the pool restarts.
+        // The allocator has registered all addresses that are in use, so this pool may now assign the free ones. A
+        // restart loses those registrations. So the allocator addresses `start-allocating` to one run of this actor,
+        // and a restarted actor never gets an old one.
         return { ...state, mayAllocate: true }
       case "reserve":
         state.addresses.reserve(message.reservations)

@@ -90,8 +90,9 @@ export class AddressConflictProbeScheduler {
   }
 
   /**
-   * Skips the ARP or NDP conflict check for an address that a Service may release.
-   * If the address is reassigned, a speaker's last replies for it could look like a conflict.
+   * Records a Service's current address as free of conflicts, so that it gets no ARP or NDP probe if it is reassigned
+   * soon. A speaker may still answer for the address just after the Service releases it. A probe would mistake that
+   * answer for another host that uses the address.
    */
   exempt(address: Ip): void {
     this.#setResult(address, { kind: "free" })
@@ -145,7 +146,8 @@ export class AddressConflictProbeScheduler {
 
   /** Removes expired results of address conflict probes. Returns true if a removed result was a conflict. */
   expire(): boolean {
-    // Expire nothing while a Service still searches for an unused address. Otherwise, an address could be probed twice.
+    // Keep all cached probe results while a Service still searches for an unused address.
+    // If a result expired during the search, the Service could probe the same address again.
     if (this.#request !== undefined || this.#waiting.size > 0) return false
     const nowMs = this.#context.environment.clock.monotonicMs()
     const expired = [...this.#results].filter(([, { untilMs }]) => untilMs <= nowMs)

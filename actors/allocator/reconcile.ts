@@ -187,7 +187,9 @@ export function onServiceReconciled(
   // Retry the address allocation shortly if the actor that manages an IPAddressPool was unavailable.
   if (mode === "converge" && outcome.kind === "retry") {
     state.stalled.add(key)
-    // Only allocations need a retry timer. Existing addresses are marked as in use again when a pool's actor restarts.
+    // Set a timer to retry this Service's address allocation.
+    // The other reconcile mode, which registers a Service's existing addresses with a pool, needs no timer.
+    // The allocator repeats that registration whenever a pool restarts.
     context.timers.set("retry", retryMs, { kind: "retry" })
   }
   rememberExhaustedPools(state, outcome.verdict?.reasons ?? [], mayHaveChanged)

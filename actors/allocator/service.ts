@@ -110,7 +110,7 @@ async function fetchPendingWrite(
     )
   const pendingWrite = reply.value
   if (pendingWrite === undefined || isServiceStatusWritePending(pendingWrite, service)) return pendingWrite
-  context.send(writer, { kind: "settled", key })
+  context.send(writer, { kind: "discard-pending-write", key })
   return undefined
 }
 
@@ -146,8 +146,9 @@ async function adopt(
   const wanted = state.assignment ?? readAddressAssignment(observed.effective)
   const byPool = wanted && groupAddressesByPermittedPool(observed.effective, pools.definitions, wanted.addresses)
   if (wanted === undefined || !byPool?.ok) {
-    // The Service's address list is cleared below, but a pool may still hold those addresses.
-    // So the list can be trusted only if it was already empty.
+    // `isCertain` means that this actor knows every address that the pools have allocated to the Service.
+    // The actor now forgets the Service's addresses without releasing them.
+    // So it stays certain only if it had no addresses to forget.
     const isCertain = state.isCertain && state.assignment === undefined
     const next = { ...state, assignment: undefined, isCertain }
     return [next, toResult("done", next)]
@@ -215,7 +216,8 @@ const findCachedResponse = (
   request: IpAssignOrReleaseRequest,
   { exhausted }: ConfiguredAddressPools,
 ) =>
-  // Reject early only if the Service certainly has no address in the full pool. Otherwise, it could keep that address.
+  // If the requested pool is known to be full, reject the allocation request without asking the pool.
+  // Still ask if the Service may already have an address there, because even a full pool lets it keep that address.
   request.kind !== "release" && isCertain && !assignment?.byPool.has(request.pool)
     ? rejectIfPoolIsKnownToBeExhausted(exhausted, request)
     : undefined
@@ -311,8 +313,8 @@ function applyVerdict(
     decision,
     isCachedServiceVersionStale(pendingWrite, service),
   )
-  if (desired !== undefined) context.send(writer, { kind: "desire", service, desired })
-  else if (pendingWrite !== undefined) context.send(writer, { kind: "settled", key })
+  if (desired !== undefined) context.send(writer, { kind: "set-desired-status", service, desired })
+  else if (pendingWrite !== undefined) context.send(writer, { kind: "discard-pending-write", key })
   return desired !== undefined
 }
 

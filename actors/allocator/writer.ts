@@ -68,10 +68,10 @@ export const serviceStatusWriterActor: Actor<ServiceStatusWriterConfig, WriterSt
   receive(state, message, context) {
     const { entries } = state
     switch (message.kind) {
-      case "desire":
+      case "set-desired-status":
         setDesired(state, message.service, message.desired)
         break
-      case "settled": {
+      case "discard-pending-write": {
         const entry = entries.get(message.key)
         if (entry?.phase === "in-flight") entries.set(message.key, { ...withoutNext(entry), isSettled: true })
         else removeEntry(state, message.key, context)
@@ -149,7 +149,8 @@ function updateEntry(entry: Entry, service: ParsedService, desired: DesiredServi
   // Each write gives the Service a new `resourceVersion`. Collect the old ones, to recognize a stale cached Service.
   const basedOn = [...new Set([...entry.basedOn, entry.resourceVersion])]
   const baseIngresses = listPossibleIngresses(entry)
-  // The returned entry keeps its own `resourceVersion`. The cached Service may predate the controller's last write.
+  // Prepare to write the new status, still with the `resourceVersion` that `entry` holds.
+  // Do not use the version in `service`: it comes from the watch cache, which may not show the last write yet.
   return { ...withoutNext(entry), desired, basedOn, baseIngresses, isWritten: false, phase: "ready", isSettled: false }
 }
 

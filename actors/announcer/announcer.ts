@@ -427,7 +427,7 @@ function onLayer2Event(
     context.timers.set("claims", gossipUpdateDebounceMs, { kind: "claims-due" })
   }
   if (config.gossip === undefined) return
-  const { next, syncWith } = planGossipSyncOnAddressConflict(members, message, nowMs)
-  state.members = next
-  if (syncWith !== undefined) context.send(config.gossip, { kind: "sync", name: syncWith })
+  const { updatedMembers, peerToSyncWith } = planGossipSyncOnAddressConflict(members, message, nowMs)
+  state.members = updatedMembers
+  if (peerToSyncWith !== undefined) context.send(config.gossip, { kind: "sync", name: peerToSyncWith })
 }

@@ -21,10 +21,8 @@ export type CountNodesAdvertisingService = (
  * Creates a function that counts the nodes that advertise a Service by BGP. All speakers apply the same rules, so the count can
  * be computed locally.
  */
-export function createAdvertisingNodeCounter({
-  snapshot,
-  ...view
-}: ClusterStateSeenBySpeaker): CountNodesAdvertisingService {
+export function createAdvertisingNodeCounter(clusterState: ClusterStateSeenBySpeaker): CountNodesAdvertisingService {
+  const { snapshot, ...view } = clusterState
   const { nodes, speakers } = view
   const eligible = [...nodes.values()].filter(
     ({ name }) =>

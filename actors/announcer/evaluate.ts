@@ -308,8 +308,9 @@ export function storeServiceAndQueueReconcile(
 const maxBlockingStarts = 3
 
 /**
- * Counts a start of a Service's actor.
- * Returns true if the actor crashes so often that a starting speaker must announce the other Services without it.
+ * Records that the actor for one Service has started or restarted.
+ * A speaker that is starting announces nothing until every Service's actor has made its announcement decision.
+ * Returns true if this actor has now crashed so often that the speaker stops waiting for it.
  */
 export function detectServiceActorCrashLoop(
   state: AnnouncerActorState,
@@ -319,8 +320,8 @@ export function detectServiceActorCrashLoop(
   const record = state.cache.records.get(key)
   if (record === undefined) return false
   record.starts++
-  // Queue the Service instead of deciding now whether to announce it.
-  // The addresses may first need to be spread evenly over the nodes.
+  // Queue the Service, so that its new actor decides later whether this node announces it.
+  // The `spread` election policy must first distribute all addresses over the nodes, and the decision uses that result.
   queueServiceForAnnouncementReconcile(state, key, context)
   return record.starts > maxBlockingStarts && state.pending.undecided.delete(key)
 }

@@ -64,8 +64,8 @@ export function applyLayer2StatusReport(
   report: Layer2StatusReport,
   nowMs: number,
 ): ArpNdpResponderState {
-  // The responder's status lags, so address failovers are also tracked here.
-  // Forget each failover once it is old enough to appear in that status.
+  // `taken` and `yielded` list the addresses that this node just took over or gave up.
+  // They are needed only until the periodic layer 2 status report shows the same change, so drop the older entries.
   const keepRecent = (times: ReadonlyMap<Ip, number>) => new Map([...times].filter(([, atMs]) => isRecent(atMs, nowMs)))
   return {
     ...layer2,
@@ -105,7 +105,7 @@ export function findRecentIpFailovers(layer2: ArpNdpResponderState, nowMs: numbe
 }
 
 /** The inputs for deciding whether and how this node answers ARP or NDP for an address. */
-interface ArpNdpResponderEntryOptions {
+interface InputsForAnsweringArpNdp {
   readonly config: Pick<AnnouncerActorConfig, "livenessConfig">
   readonly cache: Pick<CacheOfServicesAndNodes, "records" | "byAddress">
   /** The addresses that this node withdrew to end a split brain. */
@@ -121,21 +121,21 @@ interface ArpNdpResponderEntryOptions {
  * is not the leader or a standby, and is not handing the address over.
  */
 export function buildArpNdpResponderIpEntry(
-  ip: Ip,
-  previousEntry: ArpNdpResponderIpEntry | undefined,
-  inputs: ArpNdpResponderEntryOptions,
+  serviceIp: Ip,
+  previousTableEntry: ArpNdpResponderIpEntry | undefined,
+  inputs: InputsForAnsweringArpNdp,
 ): ArpNdpResponderIpEntry | undefined {
   const { config, cache, yieldedToWitness, taken, handingOver } = inputs
   const outcomes = cache.byAddress
-    .get(ip)
+    .get(serviceIp)
     .flatMap((key) => cache.records.get(key)?.decided ?? [])
-    .filter(({ layer2Ips }) => layer2Ips.includes(ip))
+    .filter(({ layer2Ips }) => layer2Ips.includes(serviceIp))
   const announced = outcomes.flatMap(({ announcement }) =>
     announcement?.layer2?.interfacesMissing === false ? [announcement.layer2] : [],
   )
   const failoverRank = outcomes.find((outcome) => outcome.failoverRank !== undefined)?.failoverRank
   const ahead = failoverRank?.ahead.length === 0 ? undefined : failoverRank?.ahead
-  if (announced.length > 0 && !yieldedToWitness.has(ip)) {
+  if (announced.length > 0 && !yieldedToWitness.has(serviceIp)) {
     return omitUndefined({
       role: "own",
       // If several Services share the address, answer on the interfaces of all of them.
@@ -144,7 +144,7 @@ export function buildArpNdpResponderIpEntry(
       aheadWithStaleGossip: failoverRank?.aheadWithStaleGossip,
     })
   }
-  if (failoverRank !== undefined && ahead !== undefined && (failoverRank.isDistant !== true || taken.has(ip))) {
+  if (failoverRank !== undefined && ahead !== undefined && (failoverRank.isDistant !== true || taken.has(serviceIp))) {
     return omitUndefined({
       role: "standby",
       interfaces: failoverRank.interfaces,
@@ -152,16 +152,17 @@ export function buildArpNdpResponderIpEntry(
       interfacesOf: failoverRank.interfacesOf,
     })
   }
-  // Stop answering ARP and NDP at once if this node was not serving the address.
-  // Do the same without fast failover, which is needed to wait for the next node.
+  // Remove the address from this node's ARP and NDP table at once, unless a handover is needed and possible.
+  // In a handover, this node keeps answering until the next node does.
+  // That applies only if this node was answering for the address, and it requires fast failover to be configured.
   if (
-    previousEntry === undefined ||
-    (previousEntry.role === "standby" && !handingOver.has(ip)) ||
+    previousTableEntry === undefined ||
+    (previousTableEntry.role === "standby" && !handingOver.has(serviceIp)) ||
     config.livenessConfig === undefined
   )
     return undefined
   return outcomes.some(({ canHandOver }) => canHandOver)
-    ? { role: "handing-over", interfaces: previousEntry.interfaces }
+    ? { role: "handing-over", interfaces: previousTableEntry.interfaces }
     : undefined
 }
 

@@ -118,16 +118,17 @@ const syncIntervalMs = 5_000
  */
 export function planGossipSyncOnAddressConflict(
   members: KnownGossipMembers,
-  { event }: IpFailoverOrConflictMessage,
+  message: IpFailoverOrConflictMessage,
   nowMs: number,
-): { readonly next: KnownGossipMembers; readonly syncWith: string | undefined } {
-  if (event.kind !== "contested") return { next: members, syncWith: undefined }
+): { readonly updatedMembers: KnownGossipMembers; readonly peerToSyncWith: string | undefined } {
+  const { event } = message
+  if (event.kind !== "contested") return { updatedMembers: members, peerToSyncWith: undefined }
   const { by } = event
   const lastSyncMs = new Map([...members.lastSyncMs].filter(([, atMs]) => nowMs - atMs < syncIntervalMs))
   // Rate-limit the gossip state exchanges with each peer. A single exchange is enough, even if many addresses are in
   // conflict.
-  if (lastSyncMs.has(by)) return { next: members, syncWith: undefined }
-  return { next: { ...members, lastSyncMs: lastSyncMs.set(by, nowMs) }, syncWith: by }
+  if (lastSyncMs.has(by)) return { updatedMembers: members, peerToSyncWith: undefined }
+  return { updatedMembers: { ...members, lastSyncMs: lastSyncMs.set(by, nowMs) }, peerToSyncWith: by }
 }
 
 /** Maps a gossip state to alive, left or dead. A suspect counts as alive. */

@@ -210,7 +210,14 @@ export function recomputeIpsProtectedFromFailback(
 /** Sends this node's metadata to gossip if it changed. */
 export function publishGossipMetadata(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
   const { config, members, layer2, sticky, drain } = state
-  const nodeMeta = buildLocalNodeGossipMetadata(sticky, config, members, layer2.report, drain.isPublished, state.view)
+  const nodeMeta = buildLocalNodeGossipMetadata(
+    sticky.protectedIps,
+    config,
+    members,
+    layer2.report,
+    drain.isPublished,
+    state.view,
+  )
   if (
     config.gossip === undefined ||
     nodeMeta === undefined ||

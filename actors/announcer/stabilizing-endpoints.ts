@@ -47,7 +47,9 @@ export function delayNewEndpointsForKubeProxySync(
   // With `externalTrafficPolicy: Local`, a node drops requests until kube-proxy has synced its new endpoint.
   // So wait for kube-proxy, but only briefly if no older endpoint is ready.
   const waitMs = established.some(isEndpointReady) ? delayMs : shortDelayMs
-  // Find the nodes that still wait for kube-proxy. All speakers wait equally long, so they elect the same node.
+  // Find the nodes whose first endpoint is so new that kube-proxy may not forward traffic to it yet.
+  // The layer 2 election ignores these endpoints for a fixed time.
+  // That time is the same on every speaker, so all speakers still elect the same node.
   const sinceMs = new Map(
     [...listEndpointNodes(listServingEndpoints(allEndpoints)).difference(known)]
       .map((node) => [node, previousResult.stabilizing?.sinceMs.get(node) ?? nowMs] as const)

@@ -61,7 +61,7 @@ export interface IpsProtectedFromFailback {
 }
 
 /** How long a node must announce an address before the address becomes sticky (exempt from failback). */
-const claimAfterMs = 2000 // Must exceed the 1.5 s for which a gossip partition can leave two nodes announcing.
+const claimAfterMs = 2000 // This delay must outlast a false election win during a gossip partition (up to 1.5 s).
 const maxEpoch = 65_535
 
 /** Builds the gossip records that tell other speakers which addresses this node keeps when a failed node recovers. */
@@ -97,8 +97,9 @@ export function protectAnnouncedIpsFromFailback(
   // Remember the previous order of the addresses in this node's gossip metadata, to keep that order stable.
   const places = new Map(previous.claims.map(({ address }, i) => [address, i]))
   const getPlace = (address: number) => places.get(address) ?? previous.claims.length
-  // Gossip may cut off the end of this list of sticky (no failback) addresses.
-  // So put last the addresses that this node would win anyway.
+  // Sort the addresses that this node claims as sticky (no failback) by how much they need the claim.
+  // Gossip metadata has a size limit, so the end of the list may be dropped.
+  // Addresses for which this node wins the election even without a claim therefore go last.
   const inOrder = [...claims].sort(
     ([a, first], [b, second]) =>
       Number(first.isDefaultLeader) - Number(second.isDefaultLeader) || getPlace(a) - getPlace(b) || a - b,
@@ -127,7 +128,7 @@ interface FailbackProtectionInput {
  * Elections use the list only once it is gossiped, so all speakers agree.
  */
 export function computeIpsProtectedFromFailback(
-  before: IpsProtectedFromFailback | undefined,
+  previouslyProtectedIps: IpsProtectedFromFailback | undefined,
   input: FailbackProtectionInput,
   nowMs: number,
 ): IpsProtectedFromFailback {
@@ -138,8 +139,8 @@ export function computeIpsProtectedFromFailback(
     for (const { address, epoch } of nodeMeta?.claims ?? [])
       epochs.set(address, Math.max(epoch, epochs.get(address) ?? 0))
   }
-  const claims = getOwnClaims(before, nodeName, members) ?? []
-  const sinceMs = before?.sinceMs ?? new Map<Ip, number>()
+  const claims = getOwnClaims(previouslyProtectedIps, nodeName, members) ?? []
+  const sinceMs = previouslyProtectedIps?.sinceMs ?? new Map<Ip, number>()
   const held = findHeldAddresses(input, nowMs)
   return protectAnnouncedIpsFromFailback({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
 }
@@ -180,25 +181,25 @@ function findHeldAddresses(
 
 /** Builds this node's gossip metadata. Returns undefined if it publishes none, or if the inputs are not known yet. */
 export function buildLocalNodeGossipMetadata(
-  stickyPolicy: FailbackProtectionState,
+  protectedIps: IpsProtectedFromFailback | undefined,
   config: Pick<AnnouncerActorConfig, "nodeName" | "gossip" | "livenessConfig">,
-  members: FailbackProtectionInput["members"],
-  report: Layer2StatusReport | undefined,
-  isDrained: boolean,
-  view: ClusterStateSeenBySpeaker | undefined,
+  members: Pick<KnownGossipMembers, "byName" | "membership">,
+  layer2Status: Layer2StatusReport | undefined,
+  isNodeDrained: boolean,
+  clusterState: ClusterStateSeenBySpeaker | undefined,
 ): GossipNodeMeta | undefined {
-  const { protectedIps } = stickyPolicy
-  if (config.gossip === undefined || config.livenessConfig === undefined || report?.macs === undefined) return undefined
+  if (config.gossip === undefined || config.livenessConfig === undefined || layer2Status?.macs === undefined)
+    return undefined
   // After a restart, publish nothing until peers have sent back this node's old gossip metadata.
   // Otherwise, this node would lose its sticky (no failback) addresses.
   if (protectedIps === undefined && members.membership.received === undefined) return undefined
   return omitUndefined({
     version: gossipNodeMetaVersion,
-    macs: report.macs,
-    subnets: report.subnets,
-    downLinks: view && report.down && selectLinkFailuresToGossip(report.down, view),
+    macs: layer2Status.macs,
+    subnets: layer2Status.subnets,
+    downLinks: clusterState && layer2Status.down && selectLinkFailuresToGossip(layer2Status.down, clusterState),
     claims: getOwnClaims(protectedIps, config.nodeName, members),
-    drained: isDrained || undefined,
+    drained: isNodeDrained || undefined,
     isLivenessOff: !config.livenessConfig.liveness || undefined,
   })
 }

@@ -7,8 +7,8 @@ export type ReactionToSplitBrain =
   /** Both nodes report the address conflict and keep announcing. */
   | "report"
   /**
-   * The node that began announcing the duplicate address first withdraws it after a delay.
-   * Both nodes keep it if the network seems partitioned.
+   * If two nodes announce one address, the earlier announcer stops after a delay.
+   * If the network seems partitioned, both nodes keep announcing.
    */
   | "settle"
   /** If two nodes announce one address, the earlier announcer stops immediately. */

@@ -50,8 +50,9 @@ export function findSessionForBfdPacket<SessionRef>(
   // RFC 5883 §4).
   const target =
     lookupTable.byDiscriminator.get(packet.yourDiscriminator) ??
-    // After AdminDown, FRR keeps sending this node's old discriminator.
-    // Without a lookup by address, a restarted passive session would stay down.
+    // If the discriminator is unknown, find the BFD session by the packet's IP addresses. A local session gets a new
+    // discriminator when it restarts, but an FRR peer keeps sending the old one after AdminDown. A passive session
+    // never sends first, so it would stay down if these packets were dropped.
     (isInitial ? findByAddress(lookupTable, packetInfo) : undefined)
   if (target === undefined || target.multihop !== packetInfo.multihop || !matchesInterface(target, packetInfo))
     return "no-session"

@@ -37,8 +37,9 @@ interface StoredReport {
   readonly report: ParsedUnresponsiveNodesReport
   readonly atMs: number
   /**
-   * The nodes that were already unresponsive for over a second when this speaker first reported them.
-   * The speaker must confirm each one. Each value is the time at which the unconfirmed report arrived.
+   * The nodes that this speaker reported as down too late (over a second after their last response).
+   * Such a report may be outdated, so the controller counts it only after the speaker repeats it.
+   * Each value is the time at which the late report arrived.
    */
   readonly late: ReadonlyMap<string, number>
 }
@@ -79,8 +80,9 @@ interface DeadNodesState {
     }
   >
   /**
-   * When a speaker last reported that an unresponsive node had recovered.
-   * A network partition may have ended then, so older probe results are outdated.
+   * The last time at which any speaker stopped reporting a node as unresponsive.
+   * That may mean that a network partition has ended, and that other nodes are reachable again too.
+   * So the controller ignores the results of the TCP probes that it sent to nodes before this time.
    */
   lastRecoveryMs: number
   /** The time and result of this controller's last TCP probe of each unresponsive node. */
@@ -91,13 +93,14 @@ interface DeadNodesState {
 }
 
 /**
- * A speaker must report a node within this time after the node's last response.
- * A later report may be outdated, so the speaker must repeat it.
+ * The longest time that a node may have been silent when a speaker first reports it to the controller as down.
+ * After a longer silence, the report was delayed and the node may have recovered.
+ * The controller then waits for the speaker to repeat the report.
  */
 const maxPromptSilenceMs = 1_000
 /**
- * A speaker must repeat a possibly outdated report that a node is down.
- * The repeat counts only after this time, which allows for one more probe of the node.
+ * The minimum time between a speaker's late report that a node is down and the second report that confirms it.
+ * The wait gives the speaker time to probe the node again, so that the second report has new evidence.
  */
 const confirmAfterMs = 400
 /** How long a speaker's report of unresponsive nodes stays valid unless the speaker renews it. */
@@ -207,8 +210,9 @@ function storeReports(state: DeadNodesState, reports: readonly ParsedUnresponsiv
     for (const [node, forMs] of report.silentForMs) {
       const isNewAndLate = !before?.report.silentForMs.has(node) && forMs > maxPromptSilenceMs
       const sinceMs = before?.late.get(node)
-      // True if the speaker's reports of unresponsive nodes stopped arriving for a while.
-      // This report may then have been delayed, so it cannot confirm that a node is still down.
+      // True if this speaker's previous report of unresponsive nodes expired before the current one arrived.
+      // Such a gap suggests that the current report was delayed on its way to the controller.
+      // A delayed report cannot confirm that a node is still down.
       const hasGap = before !== undefined && nowMs - before.atMs >= reportTtlMs
       if (isNewAndLate || (sinceMs !== undefined && hasGap)) late.set(node, nowMs)
       else if (sinceMs !== undefined && nowMs - sinceMs < confirmAfterMs) late.set(node, sinceMs)

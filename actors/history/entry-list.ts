@@ -48,8 +48,9 @@ export class EventHistoryBuffer {
     const position = this.#dropped + this.#lines.length
     // The key that identifies what the event is about, such as `bgp default/web`.
     const subject = getSubject(entry)
-    // A daemon restart ends its BGP sessions and announcements.
-    // So mark all entries as past, except address assignments and snapshots of cluster objects (`fact`).
+    // The daemon has restarted, which ended its BGP sessions and announcements, so stop tracking their entries as
+    // ongoing. Address assignments and snapshots of cluster objects (`fact` entries) outlive a restart, so keep
+    // tracking those.
     if (entry.type === "started") this.#deactivate(/^(?!address |fact )/)
     if (entry.type === "fact" && entry.subject === "everything" && entry.value === undefined) this.#deactivate(/^fact /)
     if (subject !== undefined) {

@@ -46,8 +46,9 @@ export function reconstructPastAnnouncements(
         break
       case "announcement-ended":
         if (entry.protocol === "bgp") change(entry.ips, (address) => ({ ...address, bgp: removeName(address.bgp, by) }))
-        // The node that logged this event no longer answers ARP or NDP for the addresses.
-        // If `to` names the next node, a later handover event makes the change instead.
+        // Clear this node as the layer 2 announcer of the addresses, unless it is handing them over to another node
+        // (`to`). In a handover, the node keeps answering ARP and NDP, so it stays the announcer until the
+        // `handed-over` event.
         else if (entry.to === undefined) change(entry.ips, (address) => replaceAnnouncer(address, by))
         break
       case "taken-over":

@@ -46,8 +46,8 @@ export interface EventHistoryReplayMismatch {
     | EventHistoryEntry
     | Unchanged
     /**
-     * The rerun of the decision could not finish.
-     * It made this request to an address pool, and no response was recorded.
+     * The request to an address pool at which the replay of an address allocation got stuck. A replay contacts no real
+     * pools: it takes their responses from the event history, which has none for this request.
      */
     | IpAssignOrReleaseRequest
 }
@@ -153,7 +153,9 @@ function runWithRecordedResponses(
       break
     step = steps.next(response)
   }
-  // Return the recomputed allocation decision, or else the first pool request that has no recorded response.
+  // Return the allocation decision if the replay ran to its end.
+  // The replay stops early if it asks an address pool something that the event history has no answer for.
+  // In that case, return the unanswered request.
   return step.value
 }
 
@@ -176,8 +178,9 @@ class SnapshotStore {
   /** Returns the Service's last recorded state, or `gone` if it was deleted. Returns undefined if the history is incomplete. */
   getService(key: ServiceKey): ServiceSnapshotInEventHistory | "gone" | undefined {
     const snapshot = this.#bySubject.get(`service ${key}`) as ServiceSnapshotInEventHistory | "gone" | undefined
-    // Return the Service only if the event history also has all nodes and pools.
-    // A deleted Service (`gone`) needs neither.
+    // Replaying a decision about a Service also needs the nodes and address pools as they were at that time.
+    // So return the Service only if the event history has a complete set of those snapshots.
+    // The decision about a deleted Service (`gone`) does not depend on them.
     return this.#isComplete || snapshot === "gone" ? snapshot : undefined
   }
 

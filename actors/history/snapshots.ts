@@ -95,7 +95,8 @@ export function* snapshotInputsOfAnnouncementDecision(
   lastRecordedView: ClusterStateSeenBySpeaker | undefined,
 ): Iterable<ClusterObjectSnapshot> {
   const { service, endpoints, view, shared } = electionInput
-  // This is the first snapshot. Record the deletion of `everything`, which discards all earlier snapshots.
+  // No snapshots have been recorded in this run yet, but the event history may hold outdated ones from before a
+  // restart. Write a marker that invalidates all of those (the special subject `everything`).
   if (lastRecordedView === undefined) yield createTombstoneForDeletedObject(atMs, "everything")
   if (view !== lastRecordedView) {
     const { nodes, snapshot, hasFailoverRanks: _, election, ...others } = view
@@ -132,7 +133,8 @@ export function* snapshotInputsOfIpAllocation(
   lastRecordedPools: ReadonlyMap<string, ValidatedAddressPool> | undefined,
 ): Iterable<ClusterObjectSnapshot> {
   const { service, pools, hints, exchanges } = allocationInputs
-  // This is the first snapshot. Record the deletion of `everything`, which discards all earlier snapshots.
+  // No snapshots have been recorded in this run yet, but the event history may hold outdated ones from before a
+  // restart. Write a marker that invalidates all of those (the special subject `everything`).
   if (lastRecordedPools === undefined) yield createTombstoneForDeletedObject(atMs, "everything")
   if (pools !== lastRecordedPools) yield* recordChanges(atMs, "pool", pools, lastRecordedPools, (pool) => pool)
   const recorded = exchanges.length > maxExchanges ? undefined : exchanges

@@ -13,16 +13,16 @@ export const includesInterface = (interfaces: ArpNdpResponderIpEntry["interfaces
   interfaces === "all" || interfaces.includes(name)
 
 /**
- * Returns `on-this-interface` if this node is elected to announce the address on `interfaceName`.
+ * Returns `on-this-interface` if this node is elected to announce the address on `relativeToInterface`.
  * Returns `on-other-interface` if this node is elected, but uses only other interfaces.
  * Returns undefined if this node is not elected.
  */
 export function findWhereThisNodeAnnouncesIp(
-  interfaceName: string,
+  relativeToInterface: string,
   responderEntry: ArpNdpResponderIpEntry | undefined,
 ): WhereIpIsAnnounced {
   if (responderEntry?.role !== "own") return undefined
-  return includesInterface(responderEntry.interfaces, interfaceName) ? "on-this-interface" : "on-other-interface"
+  return includesInterface(responderEntry.interfaces, relativeToInterface) ? "on-this-interface" : "on-other-interface"
 }
 
 /**

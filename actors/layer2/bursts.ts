@@ -37,8 +37,9 @@ export function rescheduleGratuitousArpNdp(
   nowMs: number,
 ): GratuitousAnnouncementSchedule {
   const next = new Map(bursts)
-  // Schedule one gratuitous ARP or NDP packet fewer than a new address gets.
-  // The sender recognizes new addresses by that count, and sends their packets first.
+  // Restart each address's series of gratuitous ARP or NDP packets, but as if the first packet were already sent.
+  // An address with a full series left counts as new and is sent first.
+  // These repeats must not delay the addresses that really are new.
   for (const ip of ips) next.set(ip, { left: Math.max(burstsPerAddress - 1, bursts.get(ip)?.left ?? 0), dueMs: nowMs })
   return next
 }

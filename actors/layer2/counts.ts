@@ -39,7 +39,11 @@ const maxProbeSenders = 256
 
 /** Accumulates the frame counts of one interface between two calls of `take`. */
 export class ArpNdpFrameCounter {
-  /** Tells the owner to collect the new ARP and NDP frame counts. `isUrgent` asks for a shorter delay. */
+  /**
+   * A callback that schedules the next report of this network interface's ARP and NDP frame counts.
+   * It runs when there is something new to report.
+   * If `isUrgent` is true, the report is sent sooner than usual.
+   */
   readonly #onFirstCount: (isUrgent: boolean) => void
   #counts = createCounts()
   #isEmpty = true
@@ -56,8 +60,8 @@ export class ArpNdpFrameCounter {
   /** Counts an ARP or NDP probe that another speaker sent for `troupe diagnose`. */
   addProbe(request: ArpNdpProbeCountsFromOneSpeaker): void {
     const { inquiries } = this.#counts
-    // Ask for the frame counters to be published early, because `troupe diagnose` waits to see whether its ARP or NDP
-    // request arrived.
+    // On the first probe since the last report, schedule this interface's next report of frame counts early.
+    // `troupe diagnose` is waiting for those counts to learn whether its ARP or NDP probe reached this node.
     if (inquiries.size === 0) this.#onFirstCount(true)
     countProbes(inquiries, request)
   }

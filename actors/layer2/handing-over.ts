@@ -26,8 +26,8 @@ export const subscribeToIpHandoverCompletion = (
 export const markIpHandoverDoneOnInterface = (
   handOver: IpHandoverProgress | undefined,
   /**
-   * The network interface to stop waiting for.
-   * It has handed its addresses over to other nodes, or was removed or restarted.
+   * The network interface that has no address handover in progress anymore.
+   * Its addresses have moved to other nodes, or the interface was removed or restarted.
    */
   interfaceName: string,
 ): IpHandoverProgress | undefined =>

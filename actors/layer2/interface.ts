@@ -111,8 +111,9 @@ export interface Layer2InterfaceActorState {
   readonly announced: Set<Ip>
   readonly bursts: GratuitousAnnouncementSchedule
   /**
-   * The interface name to send to the parent actor once the address handovers to other nodes have finished.
-   * Absent unless the parent is waiting.
+   * This interface's name, set only while the layer 2 actor waits for the interface to hand its addresses over to other
+   * nodes. When the handovers finish, the interface replies with this name, so that the layer 2 actor knows which one
+   * is done.
    */
   readonly handingOver?: string
 }
@@ -240,8 +241,9 @@ function applyDesired(
   // Limit how long new layer 2 election results can wait before they are applied.
   if (before.waiting === undefined)
     context.timers.set("failure-detector-timed-out", failureDetectorTimeoutMs, { kind: "failure-detector-timed-out" })
-  // Send the election results to the failure detector before applying them.
-  // The detector handles handovers: this node answers for a moved address until the new node does.
+  // Send the new layer 2 election results to the failure detector, and apply them only after it replies.
+  // Its reply lists the lost addresses for which this node must keep answering until their new node does.
+  // Applying the results first would leave those addresses unanswered in the meantime.
   if (state.isWatchStarted) updateWatch(next, readsAll ? undefined : changed, context)
   return state.watch === undefined && taken !== undefined
     ? reconcile(next, { ...state.overrides, taken: taken.intersection(watched) }, [], context)

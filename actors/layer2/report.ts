@@ -1,5 +1,5 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
-import type { IpFailoverState } from "../../cluster/liveness/state.ts"
+import type { IpFailoverState, NodeNamesByHeartbeatState } from "../../cluster/liveness/state.ts"
 import { memoize } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
@@ -42,12 +42,13 @@ function describeDownLinks({ down, answering }: Layer2ThreadState): NonNullable<
   }
 }
 
-/** Returns a copy of `nodesByInterface` that has the latest heartbeat results from one network interface. */
+/** Returns a copy of `resultsByInterface` that has the latest heartbeat results from one network interface. */
 export function updateHeartbeatResultsByInterface(
-  nodesByInterface: Layer2ThreadState["monitoredNodes"],
-  { name, nodes }: NodeHeartbeatStatusOnInterface,
-): Layer2ThreadState["monitoredNodes"] {
-  const next = new Map(nodesByInterface)
+  resultsByInterface: ReadonlyMap<string, NodeNamesByHeartbeatState>,
+  latestResults: NodeHeartbeatStatusOnInterface,
+): ReadonlyMap<string, NodeNamesByHeartbeatState> {
+  const { name, nodes } = latestResults
+  const next = new Map(resultsByInterface)
   // Delete empty results, so that short-lived Pod interfaces do not pile up in the map.
   if (nodes.responsive.length === 0 && nodes.silent.length === 0) next.delete(name)
   else next.set(name, nodes)
@@ -56,7 +57,7 @@ export function updateHeartbeatResultsByInterface(
 
 /** Combines the heartbeat results of all interfaces. A node counts as unresponsive only if it answers on no interface. */
 export function mergePerInterfaceHeartbeatResults(
-  interfaces: Layer2ThreadState["monitoredNodes"],
+  interfaces: ReadonlyMap<string, NodeNamesByHeartbeatState>,
 ): NodeHeartbeatReport {
   const responsive = new Set(interfaces.values().flatMap((nodes) => nodes.responsive))
   const silent = new Set(interfaces.values().flatMap((nodes) => nodes.silent)).difference(responsive)
@@ -106,7 +107,9 @@ function findUnreachableAddresses(watchReports: Layer2ThreadState["watchReports"
     const others = [...watchReports].flatMap(([other, report]) =>
       other === name ? [] : [report.reachability.responsive],
     )
-    // Skip an unreachable address if the node that announces it replies to ARP or NDP through another local interface.
+    // List the addresses that got no ARP or NDP reply on this network interface.
+    // Leave out an address if the node that announces it replies on another of this node's interfaces.
+    // That node is then reachable, only over a different network.
     return [...reachability.addresses].filter(([, node]) => !others.some((responsive) => responsive.has(node)))
   })
   return Object.fromEntries(missing)

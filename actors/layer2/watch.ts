@@ -259,8 +259,9 @@ class NodeFailureDetectorState implements SpeakerLivenessMonitorCallbacks {
 
   countDrop(reason: string): void {
     this.#dropped.set(reason, (this.#dropped.get(reason) ?? 0) + 1)
-    // Publish the count of dropped frames without the usual delay.
-    // Unauthenticated heartbeats can wait, because another cluster may send them constantly.
+    // Schedule a report of the dropped-frame counters, normally after a short delay.
+    // Use the long delay if the dropped frame is a heartbeat that failed authentication.
+    // Another cluster on the same network may send those constantly, which would cause constant reports.
     this.#countWithin(reason === "unauthenticated-heartbeat" ? routineStatusReportDelayMs : urgentStatusReportDelayMs)
   }
 

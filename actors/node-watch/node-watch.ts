@@ -176,14 +176,15 @@ function schedule(
   context.timers.set("start-round", probeRound.inMs, { kind: "start-round" })
 }
 
-/** Moves up the next check of whether other nodes are alive, if the proposed check (`next`) would start sooner. */
+/** Schedules the given round of node liveness probes in place of the planned round, if it would start sooner. */
 function scheduleEarlier(
   state: NodeWatchState,
   next: NextNodesToProbeForLiveness,
   context: ActorContext<Message>,
 ): void {
   const { probeRound, planned } = state
-  // If a check of other nodes is running, interrupt it only to switch from probing one TCP port to probing several.
+  // A running round of node liveness probes is interrupted only to replace a routine round with a thorough one.
+  // A routine round tries one TCP port per node. A thorough round tries several, in case a firewall blocks one.
   const isEarlier =
     probeRound === undefined
       ? planned !== undefined && getNowMs(context) + next.inMs < planned.atMs

@@ -24,7 +24,7 @@ export function selectDesiredBgpPeers(
       .filter(({ nodeSelectors }) => hasNoSelectorsOrMatchesAny(nodeSelectors, labels))
       .map((peer) => (secrets === "speaker" ? dropSecretReference(peer) : dropPlainPassword(peer)))
       // Skip a peer whose password cannot be read, so that its session never starts unauthenticated.
-      .filter(({ isPasswordUnread }) => isPasswordUnread !== true)
+      .filter(({ isPasswordSecretNotLoaded }) => isPasswordSecretNotLoaded !== true)
       .map((peer) =>
         omitUndefined({
           name: peer.name,
@@ -59,7 +59,7 @@ function dropSecretReference(peer: ValidatedBgpPeer): ValidatedBgpPeer {
 /** Removes the plain-text password from a BGP peer whose FRR settings refer to a password Secret. */
 function dropPlainPassword(peer: ValidatedBgpPeer): ValidatedBgpPeer {
   if (peer.frr?.passwordSecret === undefined) return peer
-  const { isPasswordUnread: _, session, ...rest } = peer
+  const { isPasswordSecretNotLoaded: _, session, ...rest } = peer
   const { password: __, ...unsigned } = session
   return { ...rest, session: unsigned }
 }

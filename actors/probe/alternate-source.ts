@@ -20,19 +20,19 @@ const anyLinkLocal = "fe80::1" as Ip
 export async function findAlternateIpsForProbingBgpPort(
   nextHop: NextHopToBgpPeer,
   nextHopMac: Uint8Array,
-  sessionSourceIp: Ip,
+  sourceIpToAvoid: Ip,
   context: DiagnosticProbeContext,
 ): Promise<SourceAndDestinationIps | undefined> {
   const { link, peer, gateway } = nextHop
   const { host, subject } = context
   // To test whether the TCP MD5 password is at fault, connect from another IP of this node.
   // Routers require the password only from the BGP neighbor's IP.
-  const second = findSecondAddress(link, sessionSourceIp, peer, subject.addresses)
+  const second = findSecondAddress(link, sourceIpToAvoid, peer, subject.addresses)
   if (second !== undefined) return { source: second, destination: peer }
-  // The test connection must not use the BGP session's source IP, and this node has no other in the router's subnet.
-  // So use an IPv6 link-local address.
+  // Fall back to an IPv6 link-local source address, because this node has no second IP in the router's subnet.
+  // The goal is to connect without the TCP MD5 password, which the router requires from the BGP session's own IP.
   const own = findOwnAddressInSameSubnet(link, anyLinkLocal)
-  if (own === undefined || own === sessionSourceIp || gateway !== undefined) return undefined
+  if (own === undefined || own === sourceIpToAvoid || gateway !== undefined) return undefined
   const neighbors = host.neighbors(maxNeighborEntriesToRead)
   const known = neighbors.ok
     ? neighbors.value.find(

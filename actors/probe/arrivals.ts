@@ -15,34 +15,32 @@ const answerWithinMs = 500
 
 /** Reads the ARP and NDP request counters and the recent clients from the layer 2 thread. */
 export async function queryArpNdpRequestStatistics<Message>(
-  layer2: ActorRef<Layer2Command>,
-  probeNames: readonly ArpNdpStatisticName[],
-  {
-    known,
-    members,
-    nodes,
-  }: Pick<ServiceStateSeenBySpeaker, "members" | "nodes"> & { readonly known: ServiceIpsPortsAndEndpoints },
+  layer2Thread: ActorRef<Layer2Command>,
+  statisticNames: readonly ArpNdpStatisticName[],
+  service: ServiceIpsPortsAndEndpoints,
+  clusterNodes: Pick<ServiceStateSeenBySpeaker, "members" | "nodes">,
   context: ActorContext<Message>,
 ): Promise<NodeDiagnosticProbeResults["answers"]> {
-  if (probeNames.length === 0) return {}
-  if (probeNames.includes("receivedRequests")) await sleepOnRealOrSimulatedClock(context.environment, countedWithinMs)
-  const addresses = known.addresses.flatMap((text) => parseIp(text) ?? [])
+  if (statisticNames.length === 0) return {}
+  if (statisticNames.includes("receivedRequests"))
+    await sleepOnRealOrSimulatedClock(context.environment, countedWithinMs)
+  const addresses = service.addresses.flatMap((text) => parseIp(text) ?? [])
   const buildRequest = (to: ActorRef<ArpNdpStatisticsReply>): Layer2Command => ({
     kind: "get-request-counts",
     addresses,
     replyTo: to,
   })
-  const response = await context.ask<Layer2Command, ArpNdpStatisticsReply>(layer2, buildRequest, answerWithinMs)
+  const response = await context.ask<Layer2Command, ArpNdpStatisticsReply>(layer2Thread, buildRequest, answerWithinMs)
   if (!response.ok)
     return buildFailedDiagnosticProbeResults(
-      probeNames,
+      statisticNames,
       "the speaker's layer 2 thread did not return its ARP and NDP counters in time",
     )
   const { requests, requesters } = response.value
   return omitUndefined({
-    receivedRequests: probeNames.includes("receivedRequests") ? toProbeSuccess(requests) : undefined,
-    clients: probeNames.includes("clients")
-      ? toProbeSuccess(listArpNdpRequestersOutsideCluster(requesters, members, nodes))
+    receivedRequests: statisticNames.includes("receivedRequests") ? toProbeSuccess(requests) : undefined,
+    clients: statisticNames.includes("clients")
+      ? toProbeSuccess(listArpNdpRequestersOutsideCluster(requesters, clusterNodes.members, clusterNodes.nodes))
       : undefined,
   })
 }

@@ -122,7 +122,7 @@ async function runProbes(
   const others = probeNames.filter((name): name is ActiveNetworkProbeName => !isArrivalProbe(name))
   const [observed, arrived] = await Promise.all([
     observer && others.length > 0 ? observe(config, observer, others, details, context) : undefined,
-    queryArpNdpRequestStatistics(config.layer2, probeNames.filter(isArrivalProbe), details, context),
+    queryArpNdpRequestStatistics(config.layer2, probeNames.filter(isArrivalProbe), details.known, details, context),
   ])
   const answers = { ...observed, ...arrived }
   const nodes = new Map(

@@ -34,8 +34,10 @@ export function pickExampleClientIpInPrefix(
  * Removes each route to a client subnet that behaves the same as the route to its enclosing subnet. Returns the rest,
  * longest prefix first.
  */
-export function removeRedundantReturnRoutes(routes: readonly RouteToClientSubnet[]): readonly RouteToClientSubnet[] {
-  const parsed = routes.flatMap((source) => {
+export function removeRedundantReturnRoutes(
+  routesBackToClients: readonly RouteToClientSubnet[],
+): readonly RouteToClientSubnet[] {
+  const parsed = routesBackToClients.flatMap((source) => {
     const prefix = parsePrefix(source.prefix)
     return prefix === undefined ? [] : [{ source, prefix }]
   })
@@ -53,6 +55,6 @@ export function removeRedundantReturnRoutes(routes: readonly RouteToClientSubnet
  * leave through the same interface.
  */
 const hasSameResult = (a: RouteToClientSubnet, b: RouteToClientSubnet): boolean =>
-  // Routes `a` and `b` may differ in their gateway if `rp_filter` accepts both.
-  // Each node's Pod subnet has its own gateway, and listing them all would be noise.
+  // Two routes count as equal despite different gateways if `rp_filter` accepts packets from both subnets.
+  // Each node's Pod subnet has its own gateway, so the diagnosis would otherwise list one route per node.
   a.accepted === b.accepted && a.returnInterface === b.returnInterface && (a.accepted || a.gateway === b.gateway)

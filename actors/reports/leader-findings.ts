@@ -11,9 +11,9 @@ import { serviceReachableCondition } from "../../decisions/service-conditions.ts
 import type { ServiceAnnouncementSummary, SpeakerLayer2HealthSnapshot } from "./messages.ts"
 
 /** This node's ARP and NDP counters for each Service, sampled when the Service was first reported unreachable. */
-export type ArpNdpCountersAtStartOfOutage = ReadonlyMap<ServiceKey, CounterSample>
+export type ArpNdpCountersAtStartOfOutage = ReadonlyMap<ServiceKey, RequestAndReplyCounts>
 
-interface CounterSample {
+interface RequestAndReplyCounts {
   readonly atMs: number
   readonly requests: number
   readonly replies: number
@@ -50,7 +50,7 @@ export function diagnoseUnreachableServices(
 ): UnreachableServiceDiagnoses {
   const sum = (counts: Readonly<Record<string, number>>, ips: readonly string[]) =>
     ips.reduce((total, ip) => total + (counts[ip] ?? 0), 0)
-  const baselines = new Map<ServiceKey, CounterSample>()
+  const baselines = new Map<ServiceKey, RequestAndReplyCounts>()
   const findings: DetectedServiceProblem[] = []
   for (const [service, { uid, ips, conditions }] of unreachable) {
     const now = {

@@ -105,7 +105,8 @@ function buildFindingFromCondition(
   yielded: ReadonlySet<string>,
 ): Pick<DetectedServiceProblem, "reason" | "message"> | undefined {
   const present = conditions?.[serviceSplitBrainCondition.type]
-  // Treat the split brain as ongoing only while this node still leaves one of the addresses to another host.
+  // The Service's SplitBrain condition may be out of date, so check that the split brain continues.
+  // It does while this node is elected for one of the addresses, but stays silent because another host announces it.
   if (present?.status !== serviceSplitBrainCondition.status || !ips.some((ip) => yielded.has(ip))) return undefined
   return { reason: "GossipSplit", message: present.message }
 }

@@ -142,7 +142,7 @@ function recordEvents(
   wanted: DesiredServiceConditions["services"],
   before: DesiredServiceConditions["services"],
 ): void {
-  // For some condition types, the speakers record the Event instead.
+  // The controller records no Event for a condition such as SplitBrain, because the speakers record that Event.
   if (event === undefined) return
   for (const [key, { uid, condition }] of wanted) {
     const isSet = [services.get(key)?.conditions[type], before.get(key)?.condition].some(

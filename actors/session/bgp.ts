@@ -151,7 +151,8 @@ export const bgpPeerSupervisorActor: Actor<BgpPeerSupervisorConfig, BgpState, Me
       }
       case "listener-started": {
         const entry = state.listeners.get(message.id)
-        if (entry !== undefined) context.send(entry.ref, { kind: "admit", admissions: entry.admissions })
+        if (entry !== undefined)
+          context.send(entry.ref, { kind: "set-allowed-peers", allowedPeers: entry.allowedPeers })
         return state
       }
       case "peer-started":
@@ -209,15 +210,15 @@ function onImports(
 function syncKernelRoutes(state: BgpState, context: BgpContext): BgpState {
   if (state.kernel === undefined) return state
   const wanted = [...state.peers.values()].filter(({ isClosing }) => !isClosing)
-  const imports = wanted.flatMap((entry) => (entry.imports === undefined ? [] : [entry.imports]))
-  // Collect the Service prefixes advertised to each BGP peer.
-  // The kernel will use that peer's routes for packets sent from these prefixes.
-  const announced = wanted.flatMap(({ desired: { session, routes } }) => {
+  const importedRoutes = wanted.flatMap((entry) => (entry.imports === undefined ? [] : [entry.imports]))
+  // Collect the Service prefixes that are advertised to each BGP peer from which this node imports routes.
+  // A Service's replies have a source IP in these prefixes. The kernel will route them with the imported routes.
+  const sourceRoutingPolicies = wanted.flatMap(({ desired: { session, routes } }) => {
     if (session.import === undefined) return []
     const { table, sources = [] } = session.import
     return [{ table, sources, prefixes: routes.flatMap(({ prefixes }) => prefixes) }]
   })
-  context.send(state.kernel.ref, { kind: "desired", imports, announced })
+  context.send(state.kernel.ref, { kind: "desired", importedRoutes, sourceRoutingPolicies })
   return state
 }
 

@@ -70,7 +70,7 @@ export const toRoutingRuleKey = ({ from, table, priority, suppressPrefixLength }
 /** Selects, for each prefix and table, the best route with a reachable next hop (RFC 4271 §9.1.2, §9.1.2.1). */
 export function selectBestBgpRoutesForKernel(
   imports: readonly RoutesImportedFromBgpPeer[],
-  announced: readonly SourceBasedRoutingPolicy[],
+  sourceRoutingPolicies: readonly SourceBasedRoutingPolicy[],
   resolveNextHop: NextHopResolver,
 ): KernelRoutingPlan {
   const candidates = new Map<
@@ -107,7 +107,7 @@ export function selectBestBgpRoutesForKernel(
     }
     routes.set(toKernelRouteKey(route), route)
   }
-  return omitUndefined({ routes, ...planRules(announced), unreachable, unreachableError })
+  return omitUndefined({ routes, ...planRules(sourceRoutingPolicies), unreachable, unreachableError })
 }
 
 const toHopKey = ({ gateway, interfaceIndex }: NextHop): string => `${gateway} ${interfaceIndex}`
@@ -116,14 +116,14 @@ const selectDistinctHops = (hops: readonly NextHop[]): readonly NextHop[] =>
   [...new Map(hops.map((hop) => [toHopKey(hop), hop])).values()].slice(0, maxNextHops)
 
 /** Returns the policy routing rules for the given source prefixes, which are aggregated so that few rules are needed. */
-function planRules(announced: readonly SourceBasedRoutingPolicy[]): Pick<KernelRoutingPlan, "rules" | "omittedRules"> {
+function planRules(policies: readonly SourceBasedRoutingPolicy[]): Pick<KernelRoutingPlan, "rules" | "omittedRules"> {
   const rules = new Map<string, KernelRoutingRule>()
   let omittedRules = 0
   const add = (rule: KernelRoutingRule): void => {
     if (rules.size < maxRoutingRules) rules.set(toRoutingRuleKey(rule), rule)
     else omittedRules++
   }
-  for (const [table, ofTable] of Map.groupBy(announced, (source) => source.table)) {
+  for (const [table, ofTable] of Map.groupBy(policies, (source) => source.table)) {
     for (const from of aggregateCidrs(ofTable.flatMap(({ sources = [] }) => sources))) {
       // Traffic from the configured sources, typically Pods, tries the main table first, except for its default route.
       add({ from, table: mainTable, priority: mainFirstPriority, suppressPrefixLength: 0 })

@@ -31,8 +31,8 @@ export type KernelRoutesActorMessage =
   /** Sets the complete list of imported BGP routes and policy routing rules that the kernel should have. */
   | {
       readonly kind: "desired"
-      readonly imports: readonly RoutesImportedFromBgpPeer[]
-      readonly announced: readonly SourceBasedRoutingPolicy[]
+      readonly importedRoutes: readonly RoutesImportedFromBgpPeer[]
+      readonly sourceRoutingPolicies: readonly SourceBasedRoutingPolicy[]
     }
   | { readonly kind: "reconcile" }
   | { readonly kind: "more" }
@@ -45,8 +45,8 @@ interface KernelRoutesState {
   installed: { readonly routes: Map<string, KernelRoute>; readonly rules: Map<string, KernelRoutingRule> } | undefined
   desired:
     | {
-        readonly imports: readonly RoutesImportedFromBgpPeer[]
-        readonly announced: readonly SourceBasedRoutingPolicy[]
+        readonly importedRoutes: readonly RoutesImportedFromBgpPeer[]
+        readonly sourceRoutingPolicies: readonly SourceBasedRoutingPolicy[]
       }
     | undefined
   plan: KernelRoutingPlan | undefined
@@ -92,7 +92,7 @@ export const kernelRoutesActor: Actor<KernelRoutesActorConfig, KernelRoutesState
   receive(state, message, context) {
     switch (message.kind) {
       case "desired":
-        state.desired = { imports: message.imports, announced: message.announced }
+        state.desired = { importedRoutes: message.importedRoutes, sourceRoutingPolicies: message.sourceRoutingPolicies }
         scheduleReconcile(state, context)
         return state
       case "reconcile":
@@ -148,7 +148,11 @@ function reconcile(state: KernelRoutesState, context: KernelContext): void {
   const { routing } = context.environment
   const { desired, installed } = state
   if (routing === undefined || desired === undefined || installed === undefined) return
-  const plan = selectBestBgpRoutesForKernel(desired.imports, desired.announced, createResolver(routing))
+  const plan = selectBestBgpRoutesForKernel(
+    desired.importedRoutes,
+    desired.sourceRoutingPolicies,
+    createResolver(routing),
+  )
   state.plan = plan
   state.failed = 0
   state.error = undefined
@@ -223,9 +227,9 @@ function recordChange(installed: NonNullable<KernelRoutesState["installed"]>, ch
 function recordError(state: KernelRoutesState, error: string, log: KernelContext["log"]): void {
   if (state.error !== undefined) return
   state.error = error
-  const { imports = [], announced = [] } = state.desired ?? {}
+  const { importedRoutes = [], sourceRoutingPolicies = [] } = state.desired ?? {}
   // Log nothing if no BGP peer is configured to import routes.
-  if (imports.length + announced.length === 0) return
+  if (importedRoutes.length + sourceRoutingPolicies.length === 0) return
   if (state.reported?.error !== error)
     log.error("failed to install imported routes from BGP peers in the kernel", { op: "import", error })
 }

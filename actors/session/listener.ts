@@ -11,7 +11,7 @@ import type { BgpPeerActorMessage } from "./peer-state.ts"
 /*
  * This file accepts inbound BGP connections on one TCP socket, and passes each to the actor of the matching peer.
  *
- *          admit                      incoming, listening
+ *    set-allowed-peers                incoming, listening
  *   bgp ──────────► listener ────────────────────────────► peer
  *       ◄──────────    ▲
  *        listener      └── TCP: inbound connections
@@ -41,9 +41,9 @@ export interface AllowedInboundBgpPeer {
 
 export type BgpListenerMessage =
   /** Sets the complete list of peers that may connect. */
-  | { readonly kind: "admit"; readonly admissions: readonly AllowedInboundBgpPeer[] }
+  | { readonly kind: "set-allowed-peers"; readonly allowedPeers: readonly AllowedInboundBgpPeer[] }
   | {
-      readonly kind: "accepted"
+      readonly kind: "connection-accepted"
       readonly incoming: InboundBgpConnection
       readonly secure: (minimumTtl: number) => string | undefined
     }
@@ -58,7 +58,7 @@ interface ListenerState {
   readonly deviceIndex?: number | undefined
   readonly error?: string
   /** The BGP peers that may connect to this listening socket, by IP address. */
-  readonly admitted: ReadonlyMap<string, AllowedInboundBgpPeer>
+  readonly allowedByAddress: ReadonlyMap<string, AllowedInboundBgpPeer>
   /** The addresses of the peers whose TCP MD5 or TCP-AO key is installed on the listening socket. */
   readonly keyed: ReadonlySet<string>
   readonly accepted: number
@@ -79,7 +79,7 @@ export const bgpListenerActor: Actor<BgpListenerConfig, ListenerState, BgpListen
     const state = await open(
       {
         config,
-        admitted: new Map(),
+        allowedByAddress: new Map(),
         keyed: new Set(),
         accepted: 0,
         refused: 0,
@@ -91,9 +91,9 @@ export const bgpListenerActor: Actor<BgpListenerConfig, ListenerState, BgpListen
   },
   async receive(state, message, context) {
     switch (message.kind) {
-      case "admit":
-        return report(admit(state, message.admissions, context), context)
-      case "accepted":
+      case "set-allowed-peers":
+        return report(setAllowedPeers(state, message.allowedPeers, context), context)
+      case "connection-accepted":
         return report(onAccept(state, message, context), context)
       case "failed":
         return report(state.listener === undefined ? state : { ...state, error: message.error }, context)
@@ -114,7 +114,7 @@ const getDeviceIndex = ({ config: { at } }: ListenerState, { environment }: Acto
 async function reopen(state: ListenerState, context: ActorContext<BgpListenerMessage>): Promise<ListenerState> {
   state.listener?.close()
   const next = await open(state, context)
-  return report(admit(next, [...next.admitted.values()], context), context)
+  return report(setAllowedPeers(next, [...next.allowedByAddress.values()], context), context)
 }
 
 async function open(state: ListenerState, context: ActorContext<BgpListenerMessage>): Promise<ListenerState> {
@@ -131,7 +131,7 @@ async function open(state: ListenerState, context: ActorContext<BgpListenerMessa
     connection: (tcp) =>
       createInboundTcpHandlers(environment, tcp, (incoming) =>
         context.send(self, {
-          kind: "accepted",
+          kind: "connection-accepted",
           incoming,
           secure(minimumTtl) {
             const result = tcp.setMinimumTtl?.(minimumTtl)
@@ -161,21 +161,21 @@ const buildLogFields = ({ config: { at } }: ListenerState): Readonly<Record<stri
  * Sets the peers that may connect. Each peer's TCP MD5 or TCP-AO key is installed on the socket first, so that no unsigned
  * connection from that peer is accepted.
  */
-function admit(
+function setAllowedPeers(
   state: ListenerState,
-  admissions: readonly AllowedInboundBgpPeer[],
+  allowedPeers: readonly AllowedInboundBgpPeer[],
   context: ActorContext<BgpListenerMessage>,
 ): ListenerState {
   const { listener } = state
-  const admitted = new Map<string, AllowedInboundBgpPeer>()
+  const allowedByAddress = new Map<string, AllowedInboundBgpPeer>()
   const keyed = new Set<string>()
   const notify = ({ ref }: AllowedInboundBgpPeer, error: string | undefined): void =>
     context.send(ref, omitUndefined({ kind: "listening", error }))
-  for (const admission of admissions) {
-    const { address, key, name } = admission
-    const other = admitted.get(address)
+  for (const peer of allowedPeers) {
+    const { address, key, name } = peer
+    const other = allowedByAddress.get(address)
     if (other !== undefined) {
-      notify(admission, `BGPPeer ${other.name} already accepts connections from ${address} on the same port`)
+      notify(peer, `BGPPeer ${other.name} already accepts connections from ${address} on the same port`)
       continue
     }
     const needsKey = key.md5Password !== undefined || key.authentication !== undefined
@@ -184,23 +184,23 @@ function admit(
     const isKeyMissing = listener !== undefined && needsKey && keyResult?.ok !== true
     const error =
       keyResult?.ok === false ? keyResult.error.message : "TCP MD5 and TCP-AO are not supported on this host"
-    notify(admission, isKeyMissing ? `${name}: ${error}` : state.error)
-    if (!isKeyMissing) admitted.set(address, admission)
+    notify(peer, isKeyMissing ? `${name}: ${error}` : state.error)
+    if (!isKeyMissing) allowedByAddress.set(address, peer)
   }
-  for (const address of state.keyed) if (!admitted.has(address)) listener?.setKey?.(address, {})
-  return { ...state, admitted, keyed }
+  for (const address of state.keyed) if (!allowedByAddress.has(address)) listener?.setKey?.(address, {})
+  return { ...state, allowedByAddress, keyed }
 }
 
 function onAccept(
   state: ListenerState,
-  { incoming, secure }: Extract<BgpListenerMessage, { kind: "accepted" }>,
+  { incoming, secure }: Extract<BgpListenerMessage, { kind: "connection-accepted" }>,
   context: ActorContext<BgpListenerMessage>,
 ): ListenerState {
   const { address } = incoming.remote
-  const admission = state.admitted.get(address)
-  if (admission === undefined)
+  const peer = state.allowedByAddress.get(address)
+  if (peer === undefined)
     return refuse(state, incoming, `no BGPPeer on this node accepts connections from ${address}`, context)
-  const { minimumTtl, ref } = admission
+  const { minimumTtl, ref } = peer
   const ttlError = minimumTtl === undefined ? undefined : secure(minimumTtl)
   if (ttlError !== undefined) return refuse(state, incoming, ttlError, context)
   context.send(ref, { kind: "incoming", incoming })
@@ -224,7 +224,7 @@ function refuse(
 }
 
 function report(state: ListenerState, context: ActorContext<BgpListenerMessage>): ListenerState {
-  const { config, listener, error, admitted, accepted, refused } = state
+  const { config, listener, error, allowedByAddress, accepted, refused } = state
   const { address, port, device } = config.at
   context.send(config.parent, {
     kind: "listener",
@@ -233,7 +233,7 @@ function report(state: ListenerState, context: ActorContext<BgpListenerMessage>)
       address,
       port: listener?.local.port ?? port,
       vrf: device,
-      peers: admitted.size,
+      peers: allowedByAddress.size,
       accepted,
       refused,
       error,

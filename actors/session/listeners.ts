@@ -14,13 +14,13 @@ import { computeGtsmMinimumTtl } from "./transport.ts"
 
 interface RunningBgpListener {
   readonly ref: ActorRef<BgpListenerMessage>
-  readonly admissions: readonly AllowedInboundBgpPeer[]
+  readonly allowedPeers: readonly AllowedInboundBgpPeer[]
   readonly report?: BgpListenSocketStatus
 }
 /** Listener actors by ID: `listener:FAMILY:PORT[:VRF]`. */
 export type BgpListenersById = ReadonlyMap<string, RunningBgpListener>
 
-type DesiredListener = Pick<BgpListenerConfig, "id" | "at"> & { readonly admissions: AllowedInboundBgpPeer[] }
+type DesiredListener = Pick<BgpListenerConfig, "id" | "at"> & { readonly allowedPeers: AllowedInboundBgpPeer[] }
 
 /** Returns one listener for each family, port and VRF on which a peer may connect. */
 function listDesiredListeners(
@@ -37,9 +37,9 @@ function listDesiredListeners(
       ":",
     )
     const at: DesiredListener["at"] = omitUndefined({ address: wildcard, port: listenPort, device: vrf })
-    const known = byId.get(id) ?? { id, at, admissions: [] }
+    const known = byId.get(id) ?? { id, at, allowedPeers: [] }
     byId.set(id, known)
-    known.admissions.push(
+    known.allowedPeers.push(
       omitUndefined({
         name,
         address,
@@ -63,15 +63,15 @@ export function reconcileBgpListeners<M>(
   const desired = listDesiredListeners(peers, getPeerRef)
   const next = new Map<string, RunningBgpListener>()
   for (const [id, { ref }] of listeners) if (!desired.has(id)) context.stop(ref)
-  for (const [id, { at, admissions }] of desired) {
+  for (const [id, { at, allowedPeers }] of desired) {
     const known = listeners.get(id)
     const parent = context.self as ActorRef<never>
     const ref =
       known?.ref ??
       context.spawn({ id, actor: bgpListenerActor, config: { id, at, parent }, started: () => started(id) })
     // If the listener is already running, tell it which BGP peers may connect. A new listener is told after it starts.
-    if (known !== undefined) context.send(ref, { kind: "admit", admissions })
-    next.set(id, { ...known, ref, admissions })
+    if (known !== undefined) context.send(ref, { kind: "set-allowed-peers", allowedPeers })
+    next.set(id, { ...known, ref, allowedPeers })
   }
   return next
 }

@@ -26,7 +26,8 @@ export class DesiredBgpPeerTable {
     context: Pick<ActorContext<never>, "send">,
   ): readonly DesiredBgpPeer[] | undefined {
     const previous = this.#replica.apply(update, context)
-    // Nothing was applied: the message only repeats the current version number, or an earlier update was lost.
+    // The table of BGP peers and routes is unchanged, so there is no new list to return.
+    // Either the message was only a periodic sync check, or it was rejected because an earlier update is missing.
     if (previous === undefined) return undefined
     const { header = [], entries } = this.#replica
     const known = new Map(

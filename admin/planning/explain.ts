@@ -61,7 +61,7 @@ export interface ServiceIpAndAnnouncementExplanation {
     readonly rule?: string
     /** Whether each pool could give the Service an address, in the order in which the allocator tries the pools. */
     readonly pools: readonly { readonly pool: string; readonly result: string }[]
-    /** A message that says how the controller will change the Service's addresses. Absent if they are up to date. */
+    /** Messages about address changes that the controller has yet to make to the Service. Absent if none is due. */
     readonly due?: readonly string[]
   }
   readonly sharesWith: readonly ServiceKey[]
@@ -270,8 +270,9 @@ function explainAnnouncements(
     omitUndefined({ nodes, speakers, loadBalancerClass, live }),
     true,
   )
-  // An invalid configuration makes the announcing nodes hard to predict.
-  // So use the Service's status objects, unless the speakers were asked directly.
+  // If the configuration is invalid, read the announcing nodes from the status resources that the speakers write.
+  // The speakers may still run an older configuration, so a prediction could be wrong.
+  // This fallback is not needed if the running speakers were queried for their live state.
   const written = active.omitted === undefined || live !== undefined ? undefined : reported.announced.get(service.key)
   const leader = layer2?.node ?? written?.layer2[0]
   const decided = layer2 && verdicts.get(layer2.node)

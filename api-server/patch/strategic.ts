@@ -46,7 +46,8 @@ function getListRule(schema: OpenApiSchema | undefined, field: string, parent: O
     if (key !== undefined) return { key, shouldMerge: true }
     return { shouldMerge: schema["x-kubernetes-patch-strategy"] === "merge" }
   }
-  // The list field is unknown to a schema that allows no unknown fields. So it has no merge key, and is replaced whole.
+  // Replace the whole list if the parent object's schema has a fixed set of fields, and this list is not among them.
+  // Such a list has no merge key by which to match its items.
   if (parent?.properties !== undefined && parent["x-kubernetes-preserve-unknown-fields"] !== true)
     return { shouldMerge: false }
   const key = Object.hasOwn(keysByField, field) ? keysByField[field] : field === "ports" ? "containerPort" : undefined

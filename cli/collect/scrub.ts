@@ -3,11 +3,15 @@ const minLength = 6
 const maxLength = 8 * 1024
 const lineOfKey = 24
 /**
- * The length limit for redacting all copies of a string that only looks like a secret.
- * Any cluster user can create such strings, and long ones slow down redaction.
+ * The maximum length of a suspected secret that the scrubber searches for in the support archive.
+ * A string is suspected if it only looks like a secret, such as the value of an annotation named `token`.
+ * Any cluster user can create such strings, and long ones would slow down the search.
  */
 const maxUncertainLength = 512
-/** Limits how many possible secrets with the same first 6 characters are redacted. Each one slows down the search. */
+/**
+ * The maximum number of suspected secrets with the same first 6 characters that the scrubber redacts.
+ * Wherever a text contains those characters, it is compared with each of these secrets, so many would be slow.
+ */
 const maxPerPrefix = 16
 
 /**
@@ -22,7 +26,8 @@ export class SecretScrubber {
   #skipped = 0
 
   /**
-   * The number of possible secrets whose copies are not redacted, because they are too long or too many start alike.
+   * The number of suspected secrets that the scrubber does not search for, and that may therefore remain in the text.
+   * To stay fast, the scrubber skips a string that is too long, or that shares its prefix with too many others.
    */
   get skipped(): number {
     return this.#skipped

@@ -48,7 +48,8 @@ export function findHelmRelease(secrets: readonly JsonObject[], name: string): H
   const { own = [], parent = [] } = Object.groupBy(rendered, ({ file }) =>
     file.startsWith(`${directory}/`) ? "own" : "parent",
   )
-  // If MetalLB is a subchart, read its values from the parent chart. Helm mixes MetalLB's defaults into them.
+  // If MetalLB is a subchart, read the Helm values that the parent chart sets for it.
+  // Helm stores these values merged with MetalLB's defaults, so replace the defaults that differ in Troupe.
   const inherited =
     subchartPath.length === 0 ? {} : withoutChangedDefaults(getObjectAt(record, "chart", "values", ...subchartPath))
   return {

@@ -86,8 +86,9 @@ export class ArpNdpAddressConflictHandler {
     const nowMs = this.#context.host.nowMs()
     const isUnresponsive = name !== undefined && this.#detector.peers.get(name)?.cause !== undefined
     const isUrgent = isUnresponsive && (this.#ownership.getState(ip) === "taken" || !this.#isAhead(name, ip))
-    // React almost at once to an unknown host or an unresponsive speaker.
-    // The 10 ms let one response cover both packets of a gratuitous ARP (request and reply).
+    // Choose how long to wait before defending the address that another host has claimed by ARP or NDP.
+    // Wait only 10 ms if that host is unknown, or is a speaker that has stopped answering heartbeats.
+    // A gratuitous ARP is two packets (request and reply), and the 10 ms let one defense cover both.
     const delayMs = name === undefined || isUrgent ? 10 : graceMs
     dispute.claim = claim
     dispute.dueMs = Math.max(nowMs + delayMs, name === undefined ? 0 : dispute.defendedMs + minDefenceIntervalMs)
@@ -124,12 +125,13 @@ export class ArpNdpAddressConflictHandler {
   #onAnnouncement(ip: Ip, name: string): void {
     const peer = this.#detector.peers.get(name)
     const isReplaced = peer?.failure !== undefined && this.#isAhead(name, ip) && this.#ownership.isTakenOver(ip)
-    // The peer was declared down, but still announces the address.
-    // If no heartbeat has come from it recently, assume that the network drops heartbeats.
+    // This node declared the peer down and took over its address, but the peer still announces it, so it is running.
+    // If none of its heartbeats has arrived recently, assume that the network drops them, and cancel the takeover.
     if (
       isReplaced &&
       !peer.isFiltered &&
-      // A peer whose heartbeats do arrive is not receiving this node's pings. It stays down.
+      // Require that the peer has been silent for a while before blaming the network for dropping its heartbeats.
+      // If its heartbeats arrive but it answers no pings, it cannot receive packets, so it still counts as down.
       this.#context.host.nowMs() - peer.lastSeenMs > maxSpeakerStallWithoutFailoverMs
     ) {
       peer.isFiltered = true
@@ -163,7 +165,8 @@ export class ArpNdpAddressConflictHandler {
     // True if the other speaker ranks higher in the election, and none of its heartbeats has arrived.
     // Without heartbeats, rank alone settles the conflict.
     const isOutranked = this.#isAhead(by, ip) && this.#detector.peers.get(by)?.mac === undefined
-    // True if a higher-ranked speaker has left gossip, yet announces the address. So it must have just restarted.
+    // True if the other speaker ranks higher in the election and seems to have just restarted.
+    // It left gossip when it shut down. It now announces the address, so it is running again but has not yet rejoined.
     const hasRestarted = this.#isAhead(by, ip) && members.get(by)?.state === "left"
     // Announce the address again, unless the other speaker should keep it.
     // If both kept announcing, clients would switch back and forth.
@@ -178,8 +181,8 @@ export class ArpNdpAddressConflictHandler {
     host.report({ kind: "contested", ip, by, mac, defended })
     // The other speaker is evidently running. If gossip lists it as dead, gossip is partitioned (a split brain).
     if ((members.get(by)?.state ?? "dead") !== "dead") return
-    // Report no split brain if the other speaker ranks higher and has sent heartbeats.
-    // It may have restarted, and gossip may not know yet.
+    // Do not report a split brain if the other speaker ranks higher in the election and its heartbeats reach this node.
+    // Such a speaker may have just restarted and taken its address back. Gossip lists it as dead until it rejoins.
     if (this.#isAhead(by, ip) && !isOutranked) return
     counts.splits++
     host.report({ kind: "split-brain", ip, node: by, mac })

@@ -75,7 +75,10 @@ export class HeartbeatFailureDetector {
   #subjects: readonly RemoteSpeakerLivenessState[] = []
   /** The speakers that monitor this node with heartbeat pings. */
   #monitors: readonly RemoteSpeakerLivenessState[] = []
-  /** True if no monitored speaker was answering when this process stalled. Cleared by the next heartbeat reply. */
+  /**
+   * True if this process was paused, for example by CPU starvation, while no monitored speaker answered its pings.
+   * The next heartbeat reply clears the flag and makes this node announce its addresses again.
+   */
   #wasIsolatedBeforePause = false
   #nextRoundMs = Infinity
   #nextHelloMs = 0
@@ -133,13 +136,14 @@ export class HeartbeatFailureDetector {
       const isUnwatched =
         member?.state !== "alive" && hasChanged && peer.failure === undefined && !this.#isRelevant(peer)
       if (!config.liveness || isUnwatched || (member === undefined && !peer.isResponsive)) {
-        // Forget the peer, because its state would become stale. If it still runs, its next broadcast adds it again.
+        // Forget the peer, because heartbeats are turned off or gossip reports the peer as gone.
+        // Without regular pings, its state would become stale. If it still runs, its next broadcast adds it again.
         this.peers.delete(peer.name)
         this.#suspects.delete(peer)
         this.#deferred.delete(peer)
       } else if (hasChanged) {
-        // Test again whether the peer's gossip port is reachable.
-        // A new firewall rule could refuse connections, and a refused connection counts as a crash.
+        // The peer's gossip state has changed, so ignore failed TCP probes until its gossip port accepts one again.
+        // A new firewall rule may be refusing the connections, which would otherwise look like a crashed speaker.
         this.#retestPort(peer)
         if (peer.suspicion?.cause !== undefined) peer.suspicion.dueMs = this.#context.host.nowMs()
       }
@@ -154,7 +158,8 @@ export class HeartbeatFailureDetector {
    * limit has spare capacity.
    */
   probe(name: string, when: "now" | "deferred" = "now"): void {
-    // Do not ping an unknown speaker while this interface has no live speaker. Broadcasts discover the first one.
+    // Look up the speaker to ping. Start tracking a new speaker only if another one is known to be up on this LAN.
+    // Otherwise the LAN may have no other speakers at all, so wait for a discovery broadcast from one.
     const peer = this.#ring.length > 0 ? this.#getPeer(name) : this.peers.get(name)
     if (peer === undefined) return
     const pauseMs =
@@ -219,8 +224,9 @@ export class HeartbeatFailureDetector {
     // True if the peer's speaker process has crashed.
     // A refused TCP connection means that the node is up, but the process is gone.
     const hasCrashed = result === "refused" || peer.failure?.cause === "process-dead"
-    // Record that the peer's node is up. Unless its speaker has crashed, the TCP reply must come over this interface.
-    // A node that has lost its link to this LAN can still reply over another.
+    // Record that the peer's node is up, because its kernel has answered a TCP probe.
+    // Count the answer only if it came over this LAN, as a node that has lost this link can still answer over another.
+    // If the speaker has crashed, the crash explains the missing heartbeats, so an answer over any network counts.
     if (hasCrashed || host.isNeighbor(member.address)) peer.kernelSeenMs = host.nowMs()
     if (result === "accepts" && !peer.isPortOpen) {
       peer.isPortOpen = true
@@ -239,7 +245,8 @@ export class HeartbeatFailureDetector {
     this.#nextRoundMs =
       nowMs + layer2HeartbeatIntervalMs - ((nowMs + this.#options.clockOffsetMs) % layer2HeartbeatIntervalMs)
     for (const peer of this.#subjects) this.#ping(peer)
-    // A speaker that should monitor this node may not know it yet. So answer that speaker's broadcasts with a ping.
+    // Ping each speaker that should monitor this node, if it has sent a discovery broadcast since the last ping.
+    // That speaker may not have discovered this node yet, and the ping introduces this node to it.
     for (const peer of this.#monitors) if (peer.helloMs > peer.pingedMs) this.#defer(peer)
     const queried = [...this.#listener.listQueriedPeers()].flatMap((name) => this.peers.get(name) ?? [])
     for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, numberOfSpeakersMonitoringEachNode))
@@ -379,8 +386,8 @@ export class HeartbeatFailureDetector {
     if (suspicion === undefined || suspicion.confirmation !== undefined) return
     // Ask the alert's sender to confirm it. An attacker can replay an alert, but cannot answer a fresh ping.
     if (this.#subjects.includes(peer)) this.#ping(monitor)
-    // Ask for confirmation only if this node is next in line for one of the peer's addresses.
-    // If every node asked, the alert's sender would be flooded.
+    // Another speaker has broadcast an alert that the peer is down. Remember to ask that speaker for confirmation.
+    // Only the node that would take over one of the peer's addresses asks, so that the sender is not flooded.
     else if (this.#listener.isNextAfter(peer.name)) {
       suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-numberOfSpeakersMonitoringEachNode)
       this.#probePort(peer)
@@ -446,7 +453,8 @@ export class HeartbeatFailureDetector {
     if (isRetry && (isSubject || monitor !== undefined)) this.#ping(peer)
     else if (isRetry || (!isSubject && nowMs - peer.pingedMs >= evidence.silentMs / 4)) this.#defer(peer)
     if (isRetry && monitor !== undefined && !isConfirmed) this.#ping(monitor)
-    // A killed speaker's gossip port can stay open for a moment. So repeat a successful TCP probe to detect the crash.
+    // If the silent speaker's gossip port accepted the last TCP probe, probe the port again.
+    // The port can stay open for a moment after the process is killed, so only a later probe reveals the crash.
     if (suspicion.port !== "accepts" || cause !== undefined || nowMs < peer.nextPortProbeMs) return
     peer.nextPortProbeMs = nowMs + 2 * computeHeartbeatPingRetryIntervalMs(evidence.timeoutMs)
     this.#probePort(peer)
@@ -501,8 +509,8 @@ export class HeartbeatFailureDetector {
   #getTimeoutMs(peer: RemoteSpeakerLivenessState): number {
     if (peer.ackedMs === -Infinity && peer.mac !== undefined && this.#subjects.includes(peer))
       return layer2HeartbeatIntervalMs
-    // Only monitored peers are pinged often enough to measure a timeout.
-    // For any other peer, reuse one of their timeouts.
+    // A peer that this node monitors has its own timeout, which is computed from the round-trip times of regular pings.
+    // Other peers are pinged too rarely for that, so they use the timeout of a monitored peer.
     return this.#subjects.includes(peer) ? peer.timeoutMs : (this.#subjects.at(-1) ?? peer).timeoutMs
   }
 

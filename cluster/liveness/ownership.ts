@@ -170,8 +170,8 @@ export class Layer2AddressOwnershipTracker {
       replaced ??= { ...failure, from: name }
       isForwarded &&= this.#detector.forwarding.has(this.#detector.peers.get(name))
     }
-    // True if this node keeps an address that it took over.
-    // It is still a standby only because the election lags behind.
+    // True if this node has taken the address over from a failed node, but the election still lists it as a standby.
+    // The election result lags behind the failure, so this node keeps the address in the meantime.
     const isKept = watched.role === "standby" && isTakenOver(entry) && this.#context.config.liveness
     if (replaced !== undefined)
       // A node can still forward traffic after its speaker fails.
@@ -311,8 +311,9 @@ export class Layer2AddressOwnershipTracker {
         // True if this node had to give up the address, as in a drain, but no other node took it in time.
         const isOrphaned = entry.successor === undefined && this.table.get(ip)?.role === "handing-over"
         if (isOrphaned && this.#entries.size === 0)
-          // The other speakers probably still consider this node the owner.
-          // Stop answering their heartbeats, so that they take over the address.
+          // This node has given up its last address, but no other speaker has taken the address over.
+          // The others probably still think that this node announces it.
+          // Stop answering their heartbeats, so that they declare this node down and take over.
           this.#detector.mutedUntilMs = nowMs + ipHandoverTimeoutAfterLostElectionMs
         if (entry.returnsTo !== undefined) this.#reportYield(ip, entry.returnsTo, entry.successor?.mac ?? "")
         else host.report({ kind: "handed-over", ip, afterMs: nowMs - entry.sinceMs, ...entry.successor })

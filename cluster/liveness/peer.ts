@@ -18,8 +18,8 @@ export interface NodeFailureEvidence {
   /** True if this node has tested its own link with ARP or NDP requests and got no reply. */
   hasLinkTestFailed?: boolean
   /**
-   * The speakers that have broadcast an alert about this failure.
-   * Alerts can be replayed, so this node pings the senders.
+   * The other speakers that monitor the suspected speaker and have broadcast an alert that it is unresponsive.
+   * An attacker could replay an old alert, so this node pings these speakers to get a fresh confirmation.
    */
   monitors?: readonly RemoteSpeakerLivenessState[]
   /**

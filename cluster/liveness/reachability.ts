@@ -30,8 +30,8 @@ export class ArpNdpReachabilityChecker {
     | {
         readonly name: string
         /**
-         * When this node last received a Service address to test.
-         * The speaker under test picks one of its own addresses.
+         * When this speaker last named one of its Service addresses in a heartbeat reply.
+         * This node sends an ARP or NDP request for such an address, to test whether a switch drops the packets.
          */
         sampledMs: number
         requests: number
@@ -86,7 +86,9 @@ export class ArpNdpReachabilityChecker {
     subject.sampledMs = host.nowMs()
     // Find the Service address of the oldest unanswered ARP or NDP request.
     const [oldest = sample] = this.#unanswered.keys()
-    // Every second ARP or NDP request retries an unanswered address, unless several requests in a row got no reply.
+    // Choose the address for the next test ARP or NDP request.
+    // Alternate between the oldest address that got no reply and the new address that the other speaker has named.
+    // After several misses in a row, all of its addresses may be unreachable, so test only the new ones.
     const ip = subject.requests++ % 2 === 0 && subject.misses < minMisses ? oldest : sample
     const { sinceMs = host.nowMs(), misses = 0 } = this.#unanswered.get(ip) ?? {}
     if (host.resolve(ip, misses === 0 ? mac : undefined) !== "sent") return

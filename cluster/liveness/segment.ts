@@ -53,7 +53,10 @@ export class SpeakerLivenessMonitor {
     return Math.min(this.#detector.dueMs, this.#ownership.dueMs, this.#conflicts.dueMs)
   }
 
-  /** The addresses for which a failover, handover or conflict changes whether this node answers ARP and NDP. */
+  /**
+   * The sets of Service addresses that this node has taken over, has given up or is handing over.
+   * These sets override the election result when this node decides whether to answer an ARP or NDP request.
+   */
   get answering(): IpFailoverState {
     return this.#ownership.answering
   }
@@ -103,7 +106,8 @@ export class SpeakerLivenessMonitor {
       // A speaker that was out of contact may have announced this node's addresses. So announce them again when a
       // speaker joins or leaves gossip, as MetalLB does.
       const changed = before.size === 0 ? [] : members.filter(({ name, state }) => state !== before.get(name)?.state)
-      // Announce this node's addresses again, unless heartbeats can detect conflicts with every changed speaker.
+      // Announce this node's addresses again if heartbeats are unreliable for a speaker that joined or left gossip.
+      // Where heartbeats are reliable, they already reveal an address that both nodes announce.
       if (changed.some(({ name }) => !this.#detector.covers(name))) this.#reannounce()
     }
     for (const { ip } of addresses) ownership.evaluate(ip)

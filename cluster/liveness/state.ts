@@ -44,7 +44,10 @@ export interface LocalNodeRankInLayer2Election {
   readonly role: "own" | "standby" | "handing-over"
   /** The nodes that rank higher than this node in the election, highest first. The list includes failed nodes. */
   readonly ahead: readonly string[]
-  /** The higher-ranked nodes that announce the address only on other interfaces. So they may be on another LAN. */
+  /**
+   * The higher-ranked nodes whose L2Advertisements for the address do not list the name of this local interface.
+   * Those nodes announce the address on a different interface, which may be connected to another LAN.
+   */
   readonly elsewhere?: readonly string[]
   /**
    * The nodes that may wrongly believe that they outrank this node in the election, because they missed a gossip

@@ -59,7 +59,10 @@ export const nodeLivenessProbeTimeoutMs = 250
 const watchedNodes = 3
 /** When a node stops answering, a speaker probes up to this many nodes. If many are silent, the network is partitioned. */
 const maxProbed = 32
-/** While all nodes are up, each monitored node adds this much to the minimum pause between rounds of probes. */
+/**
+ * Limits the rate of routine liveness probes to one per this many milliseconds.
+ * For example, a speaker that monitors three nodes waits at least three times this long between rounds of probes.
+ */
 const perNodeMs = 250
 /** The interval between TCP probes of a node that answers layer 2 heartbeats. Such a node needs only occasional probes. */
 const withHeartbeatsEveryMs = 5_000
@@ -77,7 +80,10 @@ const newSilence = {
 /** Liveness probes slow down once a node has been unresponsive for this long. Kubernetes has noticed the failure by then. */
 const longSilentMs = 60_000
 const longSilenceIntervalMs = 15_000
-/** How often a speaker extends its liveness probes beyond the few nodes that it routinely monitors. */
+/**
+ * The interval between full rounds of liveness probes.
+ * A full round probes up to 32 nodes, whereas a routine round probes at most three.
+ */
 const fullRoundIntervalMs = 60_000
 /**
  * If a round of node probes exceeds its timeout by more than this, this process was probably paused. Missing replies are then

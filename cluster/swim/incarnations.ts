@@ -10,7 +10,10 @@ import type { GossipIncarnationTokenBucket, GossipMemberRecord } from "./state.t
  * The limit keeps the 32-bit number from wrapping to 0.
  */
 export const maxGossipIncarnationNumber = 0xffff_0000
-/** Each node's gossip state has a version number. For a node not seen before, higher numbers are rejected. */
+/**
+ * The highest incarnation number (the version of a member's gossip state) that this node accepts in gossip about a
+ * member that it has not seen before.
+ */
 const maxInitialIncarnation = 0x8000_0000
 /**
  * The maximum growth per second of a gossip member's version number.
@@ -19,8 +22,9 @@ const maxInitialIncarnation = 0x8000_0000
 const perSecond = 100
 const burst = 1000
 /**
- * Peers reject a node's gossip if its version number rises too fast.
- * So a node tries to stay this many increments below their limit.
+ * A safety margin for this node's incarnation number (the version of its gossip state).
+ * Other members accept that number only up to a limit, which grows over time.
+ * This node tries to keep its number this far below the limit, so that its messages are not rejected.
  */
 const reserve = 500
 
@@ -32,13 +36,13 @@ const computeAvailableTokens = ({ incarnationBudget }: GossipMemberRecord, nowMs
  * Returns the updated token bucket.
  */
 export function updateGossipIncarnationTokenBucket(
-  node: GossipMemberRecord | undefined,
-  incarnation: number,
+  knownMember: GossipMemberRecord | undefined,
+  newIncarnationNumber: number,
   nowMs: number,
 ): GossipIncarnationTokenBucket {
   const full: GossipIncarnationTokenBucket = { tokens: burst, atMs: nowMs }
-  if (!node || incarnation <= node.incarnation) return node?.incarnationBudget ?? full
-  const tokens = computeAvailableTokens(node, nowMs) - (incarnation - node.incarnation)
+  if (!knownMember || newIncarnationNumber <= knownMember.incarnation) return knownMember?.incarnationBudget ?? full
+  const tokens = computeAvailableTokens(knownMember, nowMs) - (newIncarnationNumber - knownMember.incarnation)
   return tokens < 0 ? full : { tokens, atMs: nowMs }
 }
 
@@ -51,12 +55,15 @@ export function computeMaxAcceptedGossipIncarnation(
   isFromTrustedSource: boolean,
   nowMs: number,
 ): number {
-  // For this node's own version number, a TCP reply from any configured peer counts as a trusted source.
+  // Check whether the gossip message is about this node.
+  // A member is trusted to report any version number for its own gossip state.
+  // But a number for this node's state comes from another speaker, so it is limited even if that speaker is trusted.
   const isSelf = memberName === ownNodeName
   if (isFromTrustedSource && !isSelf) return maxGossipIncarnationNumber
   if (!knownMember) return maxInitialIncarnation
-  // Compute how far the member's version number can plausibly have risen.
-  // Without this cap, a forged failure report could use a number too high for the member to override.
+  // Compute the highest version number that the member's gossip state can plausibly have reached.
+  // A member disproves a false report of its failure by sending a higher number than the one in the report.
+  // Without this limit, a forged report could use the maximum number, and the member could not disprove it.
   const reachable =
     knownMember.incarnation + Math.max(0, computeAvailableTokens(knownMember, nowMs) - (isSelf ? reserve : 0))
   return Math.min(

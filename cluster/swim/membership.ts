@@ -163,10 +163,12 @@ export function mergeRemoteMemberList(
 ): void {
   const { name: self, peers } = context.draft
   const isRemote = ({ address, port }: GossipIpAndPort): boolean => address === remote?.address && port === remote.port
-  // The received member list can include an entry about this node. Trust that entry only from a configured peer.
+  // Check whether this node fetched the member list from the address of a known speaker Pod.
+  // The list can include an entry about this node, and only such a speaker is trusted to supply that entry.
   const isConfiguredPeer = remote !== undefined && peers.some(isRemote)
   for (const { name, addr, port, meta, incarnation, state, vsn } of nodes) {
-    // Trust the version number of a member list entry if this node fetched the list from that same member.
+    // Decide whether to trust the entry's incarnation number (the version of the member's state), which could be
+    // forged. An entry about another member is trusted only if this node fetched the list directly from that member.
     const isVerified =
       name === self ? isConfiguredPeer : isRemote(getNodeGossipEndpoint({ addr: addr ?? new Uint8Array(), port }))
     switch (gossipMemberStatesByWireCode[state]) {
@@ -204,8 +206,9 @@ function refute(context: GossipStateMachineContext, self: GossipMemberRecord, ac
   adjustOwnGossipHealthScore(context, 1)
   storeNode(context, node)
   const { name, addr, port, meta, vsn, incarnation } = node
-  // A queued broadcast replaces any earlier one with the same key.
-  // So use the IP address as the key, as memberlist does, to keep broadcasts keyed by this node's name.
+  // Queue the alive message with this node's IP address as its key, as memberlist does.
+  // A new message replaces a queued message that has the same key, and all other messages use a node name as the key.
+  // So this message and other messages about this node do not replace each other.
   broadcast(context, formatGossipNodeAddress(addr), { kind: "alive", node: name, addr, port, meta, vsn, incarnation })
 }
 

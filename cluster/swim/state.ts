@@ -110,7 +110,11 @@ export interface GossipProtocolState extends GossipProtocolConfig {
     | "no"
     | "in-progress"
     | "done"
-    /** This node has left gossip temporarily, to reset a 32-bit protocol counter that reached its maximum. */
+    /**
+     * This node has left gossip temporarily, because the version number of its gossip state reached the maximum.
+     * The other members ignore lower numbers for as long as they remember this node.
+     * So the node waits until they have forgotten it, and then rejoins with version 1.
+     */
     | "away"
   readonly suspicions: ReadonlyMap<string, SuspectedGossipMember>
   /** When this node last received a gossip message. */
@@ -225,7 +229,10 @@ export type GossipProtocolEffect =
 
 export const gossipTableSizeLimits = {
   nodes: maxGossipMembers,
-  /** The room in the gossip member list for unexpected members. Each known speaker adds room for two more. */
+  /**
+   * The maximum size of the gossip member list while no speaker Pods are known.
+   * The maximum grows by two members for each known speaker Pod.
+   */
   unknownMembers: 1024,
   relays: 1024,
   verifications: 1024,

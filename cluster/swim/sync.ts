@@ -186,8 +186,8 @@ const ROUND_MS = 60_000
 
 export function joinMissingGossipPeers(context: GossipStateMachineContext): void {
   const { draft } = context
-  // This node has left gossip to reset a protocol counter. Postpone joining.
-  // The reset works only after the other members have forgotten this node.
+  // Postpone joining if this node has left gossip to restart the version number of its gossip state at 1.
+  // The other members accept the lower number only after they have forgotten this node.
   if (draft.leaving === "away") return setGossipProtocolTimer(context, "join", ROUND_MS)
   if (draft.leaving !== "no" || draft.round) return
   const waiting = listMissingPeers(context)

@@ -14,8 +14,9 @@ export function findOtherNodeAnnouncingSameIp({
   own,
   others,
 }: AnnouncingNodesRecordedInRedis): AnnouncingNodeRecordInRedis | undefined {
-  // Two nodes briefly announce the same address during a normal failover, so ignore short overlaps.
-  // If this node has withdrawn the address, there is no overlap to measure, so consider all other nodes.
+  // Select the other nodes that have announced the address together with this node for several seconds.
+  // A shorter overlap is normal during a failover.
+  // If this node has already withdrawn the address, select every node that still announces it.
   const rivals = own === undefined ? others : others.filter((other) => computeOverlapMs(own, other) >= splitAfterMs)
   return [...rivals].sort((a, b) => (isNewerAnnouncingNodeRecord(a, b) ? -1 : 1))[0]
 }

@@ -50,8 +50,8 @@ export interface SplitBrainDetectorRedisRequest {
 /** The nodes that currently announce one address, according to the Redis server that detects split brains. */
 export interface AnnouncingNodesRecordedInRedis {
   /**
-   * The Redis record that says that this node announces the address.
-   * Redis returns it only for a request that creates or renews the record.
+   * This node's own record in Redis, which lists it as announcing the address.
+   * Present only if the request created or renewed the record.
    */
   readonly own?: AnnouncingNodeRecordInRedis
   /** The Redis records of the other nodes that announce the address. At most 8 are returned, and none that have expired. */

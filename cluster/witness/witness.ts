@@ -118,8 +118,8 @@ function release(state: SplitBrainDetectorState): SplitBrainDetectorState {
   // Cancel the queued removal of any address that this node announces again.
   const released = new Set([...state.released].filter((ip) => !claimed.has(ip)))
   for (const ip of epochs.keys()) if (!claimed.has(ip)) released.add(ip)
-  // Redis has a record for each announced address. Limit the queue of records to delete.
-  // A record that is not deleted expires within seconds.
+  // Limit the number of withdrawn addresses whose records this node still has to delete from Redis.
+  // Dropping the oldest addresses is safe, because their records expire within seconds anyway.
   const bounded = new Set([...released].slice(-maxClaims))
   return { ...state, epochs: new Map([...epochs].filter(([ip]) => claimed.has(ip))), released: bounded }
 }

@@ -62,7 +62,9 @@ export class IncomingHttpRequestQueue {
       if (unsentBytes > 0 && unsentBytes < this.#unsentBytes) this.#drop(other)
     }
     open.unsentBytes = bytes
-    // Add the new response to the memory total last. So a single response can exceed the limit and still be sent.
+    // Add this response's size to the total size of unsent responses.
+    // Do so only after the total has been checked against the memory limit.
+    // That way, a single response that is larger than the limit can still be sent.
     this.#unsentBytes += bytes
   }
 

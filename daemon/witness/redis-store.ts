@@ -89,8 +89,9 @@ function buildScriptArguments(
   const keys = queries.flatMap(({ ip }) => [`${prefix}claims:${ip}`, `${prefix}epoch:${ip}`])
   // Encode each operation as the number that `redisAddressClaimLuaScript` expects.
   const operations = queries.map(({ operation }) => {
-    // Send this node's sequence number for the address, so that Redis can restore it after a data loss.
-    // If the node has no number yet, send 0 to get one.
+    // Redis numbers the nodes in the order in which they begin to announce an address.
+    // Send the number that this node was given, so that Redis can restore it after a data loss.
+    // If this node has no number yet, send 0 to request one.
     if (operation.kind === "claim") return operation.epoch ?? 0
     return operation.kind === "watch" ? -1 : -2
   })

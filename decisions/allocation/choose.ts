@@ -101,8 +101,8 @@ function* restoreRetained(
       const pool = findPoolContainingAddresses(pools, [address])
       const use = hints.knownUses?.get(address)
       if (pool !== undefined && isEligible(pool) && use === undefined) return true
-      // Record why the Service cannot get its former address back.
-      // Skip an address that is still in the Service's status: the step that rejected it has recorded a reason.
+      // Record why the Service cannot get its former address back, unless the address is still in its status.
+      // In that case, the earlier attempt to keep the Service's current addresses has already recorded a reason.
       if (!parseServiceStatusAddresses(service).includes(address))
         reasons.push({
           kind: "not-restored",
@@ -164,8 +164,9 @@ function* chooseFromAnyPool(
   for (const tier of [pinned, open])
     for (const families of options)
       for (const { name: pool } of tier) {
-        // Skip a pool that could complete an IPv4/IPv6 pair only with a reserved or conflicting address.
-        // Taking just the free half would not help, because a later step adds the other half.
+        // Skip ruled-out IP families, and any pool that has already offered a reserved or conflicting address.
+        // Asked for one IP family instead of two, such a pool might return a free address.
+        // But the dual-stack Service would then get its second address from the same pool, so nothing would be gained.
         if (!acceptable.includes(families) || offers.has(pool)) continue
         const response = yield { kind: "take", pool, terms, families, keep: [] }
         if (response.ok)
@@ -174,8 +175,9 @@ function* chooseFromAnyPool(
         const addresses = getFallbackAddressesOfExhaustedPool(response.error)
         if (addresses === undefined) continue
         offers.set(pool, { addresses, families })
-        // Prefer reusing another Service's former address to giving up dual-stack.
-        // The exception is an address with a known conflict, such as a node's IP.
+        // If the offered addresses have no known conflict (such as being a node's IP), stop trying worse IP family
+        // options. An offered address may still be reserved for its former Service. But taking that address is better
+        // than giving a dual-stack Service only one IP family.
         if (addresses.every(({ knownUse }) => knownUse === undefined))
           acceptable = options.slice(0, options.indexOf(families) + 1)
       }

@@ -17,8 +17,9 @@ export interface PendingServiceStatusWrite {
    */
   readonly basedOn: readonly string[]
   /**
-   * The load balancer IPs that the Service may have had before this write, with one list per possibility.
-   * A cached Service that matches a list may be stale.
+   * The lists of load balancer IPs that the Service's status may have contained before this write.
+   * There can be several lists, because each earlier write may or may not have been applied.
+   * If the cached Service still has one of these lists, the cache may not show this write yet.
    */
   readonly baseIngresses: readonly (readonly string[])[]
 }
@@ -31,8 +32,9 @@ export const getIngressIps = ({ ingress }: ParsedService): readonly string[] =>
 export function isServiceStatusWritePending(pendingWrite: PendingServiceStatusWrite, service: ParsedService): boolean {
   if (pendingWrite.uid !== service.uid) return false
   if (pendingWrite.basedOn.includes(service.resourceVersion)) return true
-  // A new `resourceVersion` may come from another client's update.
-  // So an unconfirmed write is still pending if the Service has its old addresses.
+  // Treat the write as pending if the API server has not acknowledged it and the Service still has its old addresses.
+  // The Service's new `resourceVersion` does not prove that the write was applied, because another client may have
+  // updated the Service.
   return (
     !pendingWrite.isWritten &&
     pendingWrite.baseIngresses.some((base) => isDeepStrictEqual(getIngressIps(service), base))

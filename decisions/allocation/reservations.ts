@@ -49,7 +49,7 @@ export class AddressReservationTracker {
    */
   setKnownUses(
     /**
-     * Names the origin of `uses`. For a Service's IPs, pass its `namespace/name`.
+     * Identifies the owner of the addresses to avoid. For a Service's IPs, pass the Service's `namespace/name`.
      * For the IPs of Nodes and BGPPeers, pass the word `configuration`.
      */
     source: string,
@@ -72,8 +72,8 @@ export class AddressReservationTracker {
   }
 
   /**
-   * Pools avoid addresses that a Service uses as a cluster IP or external IP.
-   * This method lifts that restriction for deleted Services, which are those missing from `services`.
+   * Forgets the cluster IPs and external IPs of deleted Services, so that pools can assign those addresses freely
+   * again. `services` lists the Services that still exist.
    */
   pruneKnownUses(services: ReadonlySet<ServiceKey>): void {
     for (const source of this.#usesBySource.keys())

@@ -64,8 +64,9 @@ export class ServiceIpReservationTable {
     const orphaned = pickFirstAddressPerIpFamily(
       previous.filter((ip) => !addresses.includes(ip) && !findPoolContainingAddresses(pools, [ip])),
     )
-    // If all pools are deleted one by one and then recreated, a Service briefly moves to another pool.
-    // Record when it moved, so that it can get its original address back for a limited time.
+    // Track when the Service moved to another pool because its original pool was deleted.
+    // For a limited time after the move, the Service can get its original address back.
+    // If the Service has no former address from a deleted pool, clear the time.
     if (orphaned.length === 0) this.#replacements.delete(key)
     else this.#replacements.set(key, { addresses, sinceMs: this.#replacements.get(key)?.sinceMs ?? nowMs })
     // If the Service lost addresses because their pool was deleted, remember them as its first choice.
@@ -94,7 +95,8 @@ export class ServiceIpReservationTable {
       // Import only the ConfigMap entries that differ from the ConfigMap's previous version.
       // Never overwrite the record of a Service that holds addresses now.
       if (isHeld || isDeepStrictEqual(base.get(key), record)) continue
-      // The imported record may belong to a deleted Service. So mark its addresses as released, which lets it expire.
+      // Copy the Service's record from the ConfigMap into this table, and mark its addresses as released.
+      // The Service may no longer exist, and a record expires only after its addresses are released.
       this.#set(key, record && { ...record, releasedAtMs: Math.min(record.releasedAtMs ?? nowMs, nowMs) })
     }
   }

@@ -30,16 +30,18 @@ export function selectLayer2LeaderCandidates(
       : electLeaderAmong([...eligible, ...drained.keys()])
   const drainReason = first === undefined ? undefined : drained.get(first)
   if (first === undefined || drainReason === undefined) return { candidates: eligible, reasons: listExclusions() }
-  // Speakers without drain support still elect the drained node, so they never take over.
-  // If no other speaker is eligible, the drained node keeps the address, provided that it can still answer.
+  // Keep the address on the drained node if that node can still answer ARP and NDP and no node would take over.
+  // No node would take over if all eligible nodes run speakers that ignore drains, such as MetalLB's.
+  // Those speakers still consider the drained node the winner of the election.
   if (incompatibleNodes.length === eligible.length && canKeepAnsweringArpNdpDuringHandover(drainReason)) {
     return {
       candidates: [first],
       reasons: [...listExclusions(first), { rule: "drain-waits", node: first, for: incompatibleNodes }],
     }
   }
-  // Speakers without drain support, such as MetalLB's, believe that the drained node has won, so they stay silent.
-  // Remove their nodes from the candidates.
+  // Exclude the nodes whose speakers ignore drains, such as MetalLB's.
+  // Those speakers still consider the drained node the winner of the election.
+  // So if one of their nodes were elected, it would not announce the address.
   const unsupported = incompatibleNodes.map(
     (node): Layer2AnnouncementReason => ({ rule: "candidate-excluded", node, reason: "drain-unsupported" }),
   )

@@ -35,8 +35,8 @@ export interface OwnPositionInLayer2FailoverOrder {
   /** Maps each node that outranks this node to the interfaces on which it may announce. No entry means all interfaces. */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
   /**
-   * The nodes that would rank above this node in the layer 2 election if they missed a gossip update.
-   * For example, they may not know that a node was drained.
+   * The nodes that may wrongly believe that they outrank this node in the layer 2 election.
+   * That happens if they miss a gossip update, such as the news that this node has taken over the address.
    */
   readonly aheadWithStaleGossip?: readonly string[]
   /**
@@ -103,11 +103,13 @@ export function computeOwnPositionInFailoverOrder(
   const canReuseElection = view.withoutDrainSupport === undefined && eligible.length === elected.length
   const order = canReuseElection ? elected : rank(precedence)
   const inElection = listAhead(order, me, speakers)
-  // A speaker that is cut off from gossip may not know that this node holds the address, and may elect itself.
-  // To find such speakers, rank the nodes again without this node's advantage as the holder.
+  // Build the election preferences as seen by a speaker that is cut off from gossip.
+  // The `sticky` election policy prefers the node that already announces the address.
+  // A cut-off speaker may not know that this node announces it, and so may elect itself.
   const withoutOwnClaim: NodePreferencesForLayer2Election = omitUndefined({
-    // Keep only the first node, which gets the address under the `spread` election policy if all nodes are up.
-    // The other entries depend on which nodes each speaker sees as alive.
+    // The `spread` election policy lists preferred nodes for the address. Keep only its first choice.
+    // All speakers agree on that choice, because it assumes that all nodes are up.
+    // The later choices depend on which nodes a speaker sees as alive, so a speaker cut off from gossip may disagree.
     spread: spread?.slice(0, 1),
     claims: claims && new Map([...claims].filter(([node]) => node !== me)),
   })

@@ -12,8 +12,8 @@ export type Layer2AnnouncementReason =
   | { readonly rule: "members-unknown" }
   | { readonly rule: "candidate-excluded"; readonly node: string; readonly reason: ReasonNodeCannotBeLayer2Leader }
   /**
-   * `node` is drained but keeps the address, because no other candidate would take over.
-   * `for` lists those candidates. Their speakers, such as MetalLB's, do not notice drains.
+   * `node` is drained, but keeps announcing the address because no other node would take over.
+   * All other eligible nodes run speakers that ignore drains, such as MetalLB's. `for` lists those nodes.
    */
   | { readonly rule: "drain-waits"; readonly node: string; readonly for: readonly string[] }
   | { readonly rule: "no-candidates" }

@@ -41,8 +41,8 @@ export function groupServicesSharingOneIp(
   const [first] = electing.map(({ ips }) => ips[0]).sort()
   if (first === undefined || electing.length < 2) return undefined
   const hasSameAddresses = new Set(electing.map(({ ips }) => ips.join())).size === 1
-  // Services with identical addresses elect the same node, so they need no joint election.
-  // The exception is `externalTrafficPolicy: Local`.
+  // Do not group Services that have identical addresses, because each Service's own election picks the same node.
+  // With `externalTrafficPolicy: Local`, the winner also depends on each Service's endpoints, so do group them.
   if (hasSameAddresses && !electing.some(({ service }) => hasLocalTrafficPolicy(service))) return undefined
   const others = new Set(electing.flatMap(({ ips }) => ips).filter((ip) => ip !== first))
   const services = electing.map(({ service }) => service.key).sort()

@@ -21,7 +21,11 @@ import { maxDeadSpeakersInFailoverOrder, maxStandbyNodesPerAddress } from "./fai
 export interface Layer2LeaderAndStandbyShortlist {
   /** The sorted names of the nodes that the layer 2 election must consider, including this speaker's own node. */
   readonly nodes: readonly string[]
-  /** The last node in line to take over the address, so the rank to beat. Absent if there is room for more standbys. */
+  /**
+   * The lowest-ranked of the standby nodes, which take over the address if the announcing node fails.
+   * Another node must outrank this node to become a standby.
+   * Absent if the address has fewer than the maximum number of standbys.
+   */
   readonly cutoff?: RankedElectionCandidate
 }
 
@@ -47,8 +51,8 @@ export function buildLayer2LeaderAndStandbyShortlist(
   input: AnnouncementDecisionInput,
 ): Layer2LeaderAndStandbyShortlist | undefined {
   const { nodes, speakers, speakerNodes, nodeName, withoutDrainSupport } = input.view
-  // Return no shortlist of candidates if a node is drained and some speakers lack drain support.
-  // The election may then skip those speakers.
+  // Make the layer 2 election rank all nodes if a node is drained and some speakers do not support `troupe drain`.
+  // The election may have to exclude those speakers' nodes, so the winner may not be among the few top-ranked nodes.
   if (nodes.size <= maxUnabridgedNodes || withoutDrainSupport !== undefined || speakers === "unknown") return undefined
   const context = buildContext(input)
   if (context === undefined) return { nodes: [] }
@@ -67,8 +71,8 @@ export function buildLayer2LeaderAndStandbyShortlist(
   }
   const cutoff = candidates[maxStandbyNodesPerAddress]
   const listed = [...candidates, ...[...dead, ...drained].filter((ranked) => isBefore(ranked, cutoff))]
-  // Find the nodes that the "no failback" and load balancing rules prefer.
-  // They can win the election whatever their hash.
+  // Find the nodes that the election policies `sticky` (no failback) and `spread` (even distribution) prefer.
+  // Such a node can win the address even if it would otherwise rank low, so the election must consider it.
   const { claims, spread = [] } = getNodePreferencesForLayer2Election(context.ips[0], context.policies)
   const names = new Set([nodeName, ...listed.map(({ node }) => node), ...(claims?.keys() ?? []), ...spread])
   return omitUndefined({ nodes: [...names].sort(), cutoff })
@@ -76,15 +80,15 @@ export function buildLayer2LeaderAndStandbyShortlist(
 
 /**
  * Returns true if `node` belongs on the shortlist of a Service's layer 2 election.
- * The node must be eligible, and must rank above the last standby (`shortlist.cutoff`).
+ * The node must be eligible, and must rank above the last standby (`topRankedNodes.cutoff`).
  */
 export function isOnLayer2ElectionShortlist(
   node: string,
-  shortlist: Layer2LeaderAndStandbyShortlist,
+  topRankedNodes: Layer2LeaderAndStandbyShortlist,
   input: AnnouncementDecisionInput,
 ): boolean {
   const context = buildContext(input)
-  if (context === undefined || !isBefore(rankNode(context, node), shortlist.cutoff)) return false
+  if (context === undefined || !isBefore(rankNode(context, node), topRankedNodes.cutoff)) return false
   const reason = findReasonLiveNodeCannotBeLayer2Leader(node, context)
   // A drained node still matters to the election: speakers that have not yet learned of the drain may elect it.
   return reason === undefined || reason === "drain-command"

@@ -12,7 +12,11 @@ export interface IpAndNodesThatMayAnnounceIt {
 
 /** The assignment of addresses to nodes under the election policy `spread`, which balances the addresses per node. */
 export interface IpToNodeAssignment {
-  /** Lists up to three distinct nodes per address: first the ideal node, then the current node, then the standby. */
+  /**
+   * The preferred nodes of each address, in order and without duplicates.
+   * The first node announces the address if all nodes are available.
+   * Then come the node that announces the address now, and the node that takes over if that node fails.
+   */
   readonly orders: ReadonlyMap<Ip, readonly string[]>
   /** The number of addresses that the election policy `spread` currently assigns to each node. */
   readonly shares: ReadonlyMap<string, number>
@@ -33,7 +37,8 @@ type Loads = Map<string, number>
 export function spreadAddressesOverNodes(entries: readonly IpAndNodesThatMayAnnounceIt[]): IpToNodeAssignment {
   // First, choose each address's ideal node: the node that announces it if all nodes are available.
   const places = new Map<Ip, string>()
-  // If all addresses allow the same nodes, the nodes' address counts differ by at most one.
+  // Distribute the addresses evenly over the nodes that the configuration allows, including dead nodes.
+  // If every node may announce every address, the number of addresses per node differs by at most one.
   layOut(entries, ({ allowed }) => allowed, new Map(), places)
 
   // Keep each address on its ideal node if that node is available.
@@ -92,15 +97,15 @@ function placeEvenly(
   nodeByAddress: Map<Ip, string>,
 ): void {
   const current = nodes.map((node) => loads.get(node) ?? 0)
-  const { full, extra } = computeEvenLoad(current, entries.length)
+  const { minLoad, extra } = computeEvenLoad(current, entries.length)
   let extraLeft = extra
   const pairs = entries.flatMap(({ ip }) => nodes.map((node) => ({ ip, node, distance: getDistance(node, ip) })))
   // Assign addresses to nodes in hash order. So adding or removing a node or an address moves only a few addresses.
   pairs.sort((a, b) => a.distance - b.distance || (a.ip < b.ip ? -1 : 1))
   for (const { ip, node } of pairs) {
     const load = loads.get(node) ?? 0
-    if (load > full || nodeByAddress.has(ip) || (load === full && extraLeft === 0)) continue
-    if (load === full) extraLeft--
+    if (load > minLoad || nodeByAddress.has(ip) || (load === minLoad && extraLeft === 0)) continue
+    if (load === minLoad) extraLeft--
     nodeByAddress.set(ip, node)
     addLoad(loads, node)
   }
@@ -114,24 +119,24 @@ function computeEvenLoad(
   loads: readonly number[],
   more: number,
 ): {
-  /** The minimum number of addresses per node after the new addresses are distributed. */
-  readonly full: number
+  /** The number of addresses that the least loaded node has after all addresses are assigned to nodes. */
+  readonly minLoad: number
   /** The number of addresses that are left over after an even split. Each goes to a different node. */
   readonly extra: number
 } {
   const sorted = loads.toSorted((a, b) => a - b)
-  let full = sorted[0] ?? 0
+  let minLoad = sorted[0] ?? 0
   let left = more
   for (let reached = 1; reached <= sorted.length; reached++) {
-    const step = (sorted[reached] ?? Number.POSITIVE_INFINITY) - full
+    const step = (sorted[reached] ?? Number.POSITIVE_INFINITY) - minLoad
     if (step * reached > left) {
       const perNode = Math.floor(left / reached)
-      return { full: full + perNode, extra: left - perNode * reached }
+      return { minLoad: minLoad + perNode, extra: left - perNode * reached }
     }
-    full += step
+    minLoad += step
     left -= step * reached
   }
-  return { full, extra: left }
+  return { minLoad, extra: left }
 }
 
 function addLoad(loads: Loads, node: string): void {

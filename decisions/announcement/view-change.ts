@@ -19,7 +19,10 @@ export interface ClusterChangesAffectingAnnouncements {
   readonly nodes: readonly string[]
   /** The changed nodes that may now win a layer 2 election, for example because their speaker came back. */
   readonly promoted: readonly string[]
-  /** The hashes of the addresses for which the "no failback" or load balancing rule may now prefer another node. */
+  /**
+   * Identifies the Service addresses whose preferred nodes may have changed. Each number is the hash of one IP address.
+   * The preferred nodes come from the election policies `sticky` (no failback) and `spread` (even distribution).
+   */
   readonly addressTags: ReadonlySet<number>
 }
 
@@ -54,8 +57,9 @@ export function findChangesAffectingAnnouncements(
     const [old, now] = [readBefore(node), readAfter(node)]
     const hasSameInputs = old.inputs === now.inputs
     if (hasSameInputs && old.isAlive === now.isAlive && old.ineligibleReason === now.ineligibleReason) continue
-    // Re-evaluate all Services if this node or many nodes changed.
-    // Do so too while any node's link is down, because its eligibility depends on the other nodes.
+    // Re-evaluate all Services if this speaker's node changed, if many nodes changed, or if any node's link is down.
+    // A node whose link is down may announce an address only if no other eligible node has a working link.
+    // So a change to one node can make another node eligible or ineligible.
     if (isOwn || after.downLinks !== undefined || nodes.push(node) > maxChangedNodes) return "all"
     if (!hasSameInputs || !old.isAlive || old.ineligibleReason !== undefined) promoted.push(node)
   }

@@ -82,8 +82,9 @@ function checkLayer2(
     const answered = segment.filter(isAnswered)
     // Collect the ARP or NDP requests for the Service address that got no reply on this network segment.
     const lost = segment.filter(
-      // If other requests got a reply, ignore a sender that cannot even resolve the announcing node's own IP.
-      // That sender's link is at fault.
+      // Count an unanswered ARP or NDP request as lost, unless the probing node's own link is at fault.
+      // That link is at fault if other probes got a reply, and the probing node cannot even resolve the announcing
+      // node's own IP.
       (attempt) => !isAnswered(attempt) && (answered.length === 0 || attempt.forNodeAddress?.replies.length),
     )
     if (lost.length === 0)

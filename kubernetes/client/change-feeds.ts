@@ -25,18 +25,18 @@ interface ChangeFeedListener {
 }
 
 /** Creates a `ClusterChangeFeed` that sends one notification for each changed object of the informer. */
-export function createInformerObjectChangeFeed<T>(
-  informer: Informer<T>,
-  toNotification: (key: string, value: T | undefined) => CallbackToDeliverWatchEvent,
+export function createInformerObjectChangeFeed<WatchedObject>(
+  informer: Informer<WatchedObject>,
+  createDeliveryCallback: (key: string, object: WatchedObject | undefined) => CallbackToDeliverWatchEvent,
 ): ClusterChangeFeed {
   const feed: ClusterChangeFeed = {
     isReady: () => informer.isListed,
     getConnections: () => [informer.connection],
-    replay: () => informer.values.entries().map(([key, value]) => toNotification(key, value)),
+    replay: () => informer.values.entries().map(([key, object]) => createDeliveryCallback(key, object)),
     listeners: new Set(),
   }
   informer.listen({
-    changed: (key, value) => notifyAll(feed, toNotification(key, value)),
+    changed: (key, object) => notifyAll(feed, createDeliveryCallback(key, object)),
     listed: () => notifyReady(feed),
     connection: () => notifyConnectionChange(feed),
   })
@@ -61,11 +61,11 @@ export function createEndpointsChangeFeed(
   const feed: ClusterChangeFeed = {
     isReady: () => informer.isListed,
     getConnections: () => [informer.connection],
-    replay: () => published.values().map(toNotification),
+    replay: () => published.values().map(createDeliveryCallback),
     listeners: new Set(),
   }
 
-  function toNotification(key: ServiceKey): CallbackToDeliverWatchEvent {
+  function createDeliveryCallback(key: ServiceKey): CallbackToDeliverWatchEvent {
     const slices = [...(slicesByService.get(key) ?? [])].sort()
     const endpoints = slices.flatMap((slice) => informer.values.get(slice)?.endpoints ?? [])
     return (on) => on.endpoints?.(key, { key, endpoints })
@@ -95,7 +95,7 @@ export function createEndpointsChangeFeed(
   function publish(key: ServiceKey): void {
     if (slicesByService.has(key)) published.add(key)
     else published.delete(key)
-    notifyAll(feed, toNotification(key))
+    notifyAll(feed, createDeliveryCallback(key))
   }
 
   services?.listen({
@@ -127,8 +127,8 @@ const burstMs = 25
  */
 export function createDebouncedChangeFeed(
   informers: readonly Informer<unknown>[],
-  toNotification: () => CallbackToDeliverWatchEvent,
-  time: ApiClientClock,
+  createDeliveryCallback: () => CallbackToDeliverWatchEvent,
+  clock: ApiClientClock,
 ): ClusterChangeFeed {
   let latest: CallbackToDeliverWatchEvent | undefined
   let cancel: (() => void) | undefined
@@ -143,14 +143,14 @@ export function createDebouncedChangeFeed(
   function flush(): void {
     cancel?.()
     cancel = undefined
-    latest = toNotification()
+    latest = createDeliveryCallback()
     notifyAll(feed, latest)
   }
 
   for (const informer of informers)
     informer.listen({
       changed() {
-        if (areAllListed() && latest !== undefined) cancel ??= time.after(burstMs, flush)
+        if (areAllListed() && latest !== undefined) cancel ??= clock.after(burstMs, flush)
       },
       listed() {
         if (!areAllListed()) return
@@ -160,7 +160,7 @@ export function createDebouncedChangeFeed(
       connection: () => notifyConnectionChange(feed),
     })
   // The informers are shared and may already have finished their initial lists. In that case, take the current state now.
-  if (areAllListed()) latest = toNotification()
+  if (areAllListed()) latest = createDeliveryCallback()
   return feed
 }
 

@@ -60,8 +60,8 @@ export class HelmValuesToCustomResourcesSyncer {
   readonly #secret: Informer<JsonObject>
   readonly #reconciler: KubernetesObjectReconciler
   /**
-   * Remembers the resourceVersions of each written resource and of the Secret that defines
-   * it, to skip needless updates.
+   * Stores two resourceVersions for each custom resource that was written from the Helm values: its own, and that of
+   * the Secret that holds those values. While both stay the same, the resource is not written again.
    */
   readonly #writtenVersions = new Map<string, string>()
   #lastReport = ""
@@ -138,7 +138,9 @@ export class HelmValuesToCustomResourcesSyncer {
   }
 
   #isGenerated({ name, object }: Resource): boolean {
-    // A user may copy a generated resource with its annotations. So the marker annotation must name this very resource.
+    // Check the annotation that marks a custom resource as created from the Helm values.
+    // Its value must include the resource's own name. Otherwise, a user's copy of such a resource would also match,
+    // and the controller would delete the copy.
     return getObjectAt(object, "metadata", "annotations")[generatedAnnotation] === `${this.#options.secretName}/${name}`
   }
 

@@ -4,7 +4,7 @@ import { ok } from "../../common/result.ts"
 import { metallbCollection, withNameFieldSelector } from "./collections.ts"
 import { type JsonObject, getObjectAt, asString, asObjectArray } from "./json.ts"
 import { getUid, getResourceVersion } from "./metadata.ts"
-import { type ReconcileResult, startReconciler } from "./reconciler.ts"
+import { type KubernetesObjectReconciler, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import {
   mergePatchContentType,
   type ApiObjectResult,
@@ -32,9 +32,19 @@ interface DesiredState {
   readonly reports: ReadonlyMap<Reporter, { readonly condition: ConfigurationCondition; readonly reported: string }>
 }
 
+interface ConfigurationStateCustomResourceWriter {
+  readonly reconciler: KubernetesObjectReconciler
+  report(report: ConfigurationStateReport): void
+  /** Ensures that the controller's ConfigurationState object exists, without writing a validation result to it. */
+  keepWithoutReport(): void
+  forget(): void
+}
+
 /** Reconciles this daemon's ConfigurationState: existence, owner, conditions and overall result. */
-export function createConfigurationStateWriter(context: KubernetesObjectWriterDependencies) {
-  const { namespace, startInformer, log, time } = context
+export function createConfigurationStateWriter(
+  dependencies: KubernetesObjectWriterDependencies,
+): ConfigurationStateCustomResourceWriter {
+  const { namespace, startInformer, log, time } = dependencies
   const collection = metallbCollection(namespace, "configurationstates", "ConfigurationState")
   const { path, resource, apiVersion, kind } = collection
   const desiredByName = new Map<string, DesiredState>()
@@ -48,7 +58,11 @@ export function createConfigurationStateWriter(context: KubernetesObjectWriterDe
       const applied = await applyConditions(name, desired, object, send)
       return applied.ok ? updateSummary(name, applied.value, send) : applied
     }
-    return reconcileObjectOwnedByThisPod(context, { collection, name, labels: desired.labels, writeStatus }, signal)
+    return reconcileObjectOwnedByThisPod(
+      dependencies,
+      { collection, name, labels: desired.labels, writeStatus },
+      signal,
+    )
   }
 
   /** Writes the conditions by server-side apply, which leaves the conditions of other field managers unchanged. */
@@ -118,7 +132,6 @@ export function createConfigurationStateWriter(context: KubernetesObjectWriterDe
       const reports = { condition, reported: formatTimestamp(time.wallMs()) }
       setDesired(component, nodeName, new Map([[source ?? component, reports]]))
     },
-    /** Ensures that the controller's ConfigurationState object exists, without writing a validation result to it. */
     keepWithoutReport(): void {
       setDesired("controller", "", new Map())
     },

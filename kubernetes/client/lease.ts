@@ -196,8 +196,8 @@ export class LeaseLeaderElector {
   async #waitForRenewal(lost: AbortSignal): Promise<void> {
     const drained = new AbortController()
     void this.#draining?.then(() => drained.abort())
-    // Stop sleeping when shutdown begins. During shutdown, stop sleeping once the leader's work has ended,
-    // so that the Lease is released at once.
+    // Choose the event that cuts short the wait for the next Lease renewal. Normally, that is the start of shutdown.
+    // If shutdown has already begun, it is the end of the leader's work, so that the Lease is then released at once.
     const early = this.#draining === undefined ? this.#stopping.signal : drained.signal
     await sleep(this.#time, this.#options.retryPeriodMs, AbortSignal.any([lost, early]))
   }

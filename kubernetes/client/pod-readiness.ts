@@ -58,9 +58,12 @@ export function createDeadNodePodReadinessUpdater(
     const early = await writeAll(urgent, change, signal)
     if (early.kind !== "done") return early
     const isReady = desired === "restored"
-    // This may write nothing if another controller replica was faster. kube-proxy still needs time to react.
+    // Update the EndpointSlices of the node's Pods that are behind LoadBalancer Services.
+    // Another controller replica may have just done so. Even if nothing is written here, kube-proxy may therefore
+    // still need time to apply the change.
     const earlySlices = await writeEndpoints(urgent, isReady, signal)
-    // Let kube-proxy remove the dead node's LoadBalancer endpoints before the node's other Pods are updated.
+    // Pause before marking the rest of the dead node's Pods as not ready.
+    // The pause lets kube-proxy first stop sending traffic to the Pods that are behind LoadBalancer Services.
     if (desired === "not-ready" && urgent.length > 0) await sleep(time, headStartMs, signal)
     if (desiredByNode.get(node) !== desired) return early
     const late = await writeAll(others, change, signal)

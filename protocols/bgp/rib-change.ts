@@ -9,7 +9,10 @@ interface AddedAndRemovedPrefixes<Group extends PrefixesWithSameAttributes> {
   readonly removed: ReadonlySet<string>
 }
 
-/** Finds the added and removed BGP prefixes in linear time. Returns undefined if the input is unsuitable. */
+/**
+ * Compares two lists of BGP prefix groups in linear time, and returns the added and removed prefixes.
+ * Returns undefined if two groups in one list have the same path attributes, or if a group in `after` is not sorted.
+ */
 export function diffPrefixesGroupedByPathAttributes<Group extends PrefixesWithSameAttributes>(
   before: readonly Group[],
   after: readonly Group[],
@@ -17,13 +20,14 @@ export function diffPrefixesGroupedByPathAttributes<Group extends PrefixesWithSa
 ): AddedAndRemovedPrefixes<Group> | undefined {
   const old = new Map(before.map((group) => [getPathAttributesKey(group), group]))
   const keys = new Set(after.map(getPathAttributesKey))
-  // Give up if the old or the new list contains the same path attributes twice.
+  // Return no diff if two groups of prefixes in the same list have the same BGP path attributes.
+  // The diff pairs each old group with a new group by these attributes, so they must be unique.
   if (old.size < before.length || keys.size < after.length) return undefined
   const added: Group[] = []
   const removed = new Set<string>()
   for (const group of after) {
     const prefixes = diffSortedPrefixes(old.get(getPathAttributesKey(group))?.prefixes ?? [], group.prefixes, removed)
-    // Give up if the new prefixes are not sorted.
+    // `prefixes` is undefined if this group's BGP prefixes are not sorted. A linear-time diff is then impossible.
     if (prefixes === undefined) return undefined
     if (prefixes.length > 0) added.push({ ...group, prefixes })
   }

@@ -13,25 +13,25 @@ export interface AdjRibOutRouteGroup extends Omit<OutgoingRoutesWithSameAttribut
 
 /**
  * Groups the routes for a peer by path attributes, and splits each group into sent and pending prefixes. Prefixes for which
- * `isSkipped` returns true are left out.
+ * `shouldOmitPrefix` returns true are left out.
  */
 export function splitRoutesIntoSentAndPending(
-  groups: readonly OutgoingRoutesWithSameAttributes[],
-  sent: SentPathAttributesByPrefix,
-  isSkipped: (prefix: string) => boolean,
+  desiredRouteGroups: readonly OutgoingRoutesWithSameAttributes[],
+  alreadySent: SentPathAttributesByPrefix,
+  shouldOmitPrefix: (prefix: string) => boolean,
 ): readonly AdjRibOutRouteGroup[] {
   const byKey = new Map<
     string,
     { sent: string[]; waiting: string[] } & Omit<OutgoingRoutesWithSameAttributes, "prefixes">
   >()
-  for (const [prefix, { key, ...attributes }] of indexAttributesByPrefix(groups)) {
-    if (isSkipped(prefix)) continue
+  for (const [prefix, { key, ...attributes }] of indexAttributesByPrefix(desiredRouteGroups)) {
+    if (shouldOmitPrefix(prefix)) continue
     let group = byKey.get(key)
     if (group === undefined) {
       const communities = [...new Set(attributes.communities)].sort()
       byKey.set(key, (group = { ...attributes, communities, sent: [], waiting: [] }))
     }
-    const previous = sent.get(prefix)
+    const previous = alreadySent.get(prefix)
     ;(previous === key || previous === needsResendMarker ? group.sent : group.waiting).push(prefix)
   }
   return [...byKey.values()]

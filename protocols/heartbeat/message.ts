@@ -21,10 +21,11 @@ export const ipConflictPrecedencesLowToHigh = [
   "stopped-announcing",
   // The sender announces the address, but the recipient ranks higher in the election.
   "ranks-below-peer",
-  // The heartbeat's sender announces the address and seems to beat the recipient in the election.
-  // Their gossip data may differ, though.
+  // The heartbeat's sender announces the address and, by its own data, outranks the recipient in the election.
+  // But the recipient may have different gossip data, and may therefore consider itself the winner.
   "may-rank-above-peer",
-  // The heartbeat's sender announces the address, and beats the recipient in the election even if gossip is outdated.
+  // The heartbeat's sender announces the address and outranks the recipient in the election for that address.
+  // The recipient would compute the same order even if it had missed recent gossip, such as news of a drained node.
   "ranks-above-peer",
 ] as const
 

@@ -25,9 +25,9 @@ export const memberlistProtocolVersionBytes: Uint8Array = Uint8Array.of(
   1, // The oldest supported version of the memberlist protocol.
   5, // The newest supported version of the memberlist protocol.
   2, // The version of the memberlist protocol in use.
-  0, // The application's oldest supported version. MetalLB leaves it at 0.
-  0, // The application's newest supported version. MetalLB leaves it at 0.
-  0, // The application's current version. MetalLB leaves it at 0.
+  0, // The oldest supported version of an application protocol on top of memberlist. MetalLB sets none, so it is 0.
+  0, // The newest supported version of an application protocol on top of memberlist. MetalLB sets none, so it is 0.
+  0, // The current version of an application protocol on top of memberlist. MetalLB sets none, so it is 0.
 )
 
 /** The size limits of gossip messages. */

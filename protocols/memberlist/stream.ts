@@ -95,13 +95,14 @@ const errorReplies: Partial<Record<GossipStreamDecodeError["kind"], string>> = {
 }
 
 /**
- * A TCP message is parsed again as more of it arrives. Its parsing budget is this many times its size.
- * Normal traffic uses at most half of that.
+ * Limits the CPU time for a gossip message that arrives in TCP chunks, each of which can cause bytes to be reparsed.
+ * The decoder rejects the message once it has parsed about this many times as many bytes as it has received.
+ * Normal traffic stays within half of this limit.
  */
 const maxReparseFactor = 4
 /**
- * A fixed number of bytes added to each TCP message's parsing budget, so that a small message
- * may arrive in tiny chunks.
+ * The number of bytes that the decoder may always parse for one gossip message, on top of its size-based limit.
+ * A message that arrives in tiny TCP chunks is parsed many times. This allowance lets a small message pass anyway.
  */
 const reparseAllowanceBytes = 64 << 10
 /** The room for the label and encryption headers, in bytes. It is added to the size limit of a gossip message over TCP. */

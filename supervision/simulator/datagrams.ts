@@ -68,7 +68,7 @@ export class SimulatedDatagramSockets {
     if (target === undefined || out?.up === false || this.#fabric.shouldDrop(from.host, target)) return
     schedule.after(undefined, this.#fabric.delayMs(from.host, target), "datagram", () => {
       const nic = this.#findNic(target, to.address)
-      if (nic?.up !== true || !this.#fabric.reaches(from.host, target, "sockets")) return
+      if (nic?.up !== true || !this.#fabric.reaches(from.host, target, "tcp-udp")) return
       const socket = this.#find(target, to, nic.name)
       if (socket === undefined) return
       schedule.enter(socket.process, () => {

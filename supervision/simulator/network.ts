@@ -22,7 +22,7 @@ export interface SimulatedHost {
 }
 
 /** A class of traffic that can be partitioned separately: UDP and TCP, or raw Ethernet frames. */
-export type SimulatedTrafficKind = "sockets" | "frames"
+export type SimulatedTrafficKind = "tcp-udp" | "raw-ethernet"
 
 /** Injects host and network failures. */
 export interface NetworkFaultInjector {
@@ -53,7 +53,10 @@ export class SimulatedNetworkTopology {
   readonly hosts = new Map<string, SimulatedHost>()
   conditions: SimulatedDelayAndLoss
   readonly #byAddress = new Map<string, SimulatedHost>()
-  readonly #cuts: Readonly<Record<SimulatedTrafficKind, Set<string>>> = { sockets: new Set(), frames: new Set() }
+  readonly #cuts: Readonly<Record<SimulatedTrafficKind, Set<string>>> = {
+    "tcp-udp": new Set(),
+    "raw-ethernet": new Set(),
+  }
   readonly #losses = new Map<string, number>()
 
   constructor(schedule: SimulationScheduler, conditions: SimulatedDelayAndLoss) {
@@ -148,7 +151,7 @@ export class SimulatedNetworkTopology {
   }
 }
 
-const planes: readonly SimulatedTrafficKind[] = ["sockets", "frames"]
+const planes: readonly SimulatedTrafficKind[] = ["tcp-udp", "raw-ethernet"]
 
 function toPairKey(a: string, b: string): string {
   return a < b ? `${a}|${b}` : `${b}|${a}`

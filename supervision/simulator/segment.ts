@@ -111,7 +111,7 @@ export class SimulatedEthernetSegments {
       if (process.isDead || nic === from || nic.segment !== from.segment || !acceptsFrame(socket, envelope)) continue
       if (this.#fabric.shouldDrop(from.host, nic.host)) continue
       schedule.after(undefined, this.#fabric.delayMs(from.host, nic.host), "frame", () => {
-        if (!nic.up || !this.#fabric.reaches(from.host, nic.host, "frames")) return
+        if (!nic.up || !this.#fabric.reaches(from.host, nic.host, "raw-ethernet")) return
         schedule.enter(process, () => {
           if (!this.#sockets.has(socket)) return
           schedule.note(nic.host.name, `frame on ${nic.name} from ${from.host.name} ${frame.length}`)
@@ -133,7 +133,7 @@ export class SimulatedEthernetSegments {
       if (this.#fabric.shouldDrop(from.host, nic.host)) continue
       this.#fabric.schedule.after(undefined, this.#fabric.delayMs(from.host, nic.host), "kernel", () => {
         const isReachable =
-          nic.up && this.#fabric.reaches(from.host, nic.host, "frames") && this.#fabric.isResponsive(nic.host)
+          nic.up && this.#fabric.reaches(from.host, nic.host, "raw-ethernet") && this.#fabric.isResponsive(nic.host)
         if (isReachable) this.#send(nic, buildArpReply(frame, nic.mac))
       })
     }
@@ -178,7 +178,8 @@ function classifyFrame(frame: Uint8Array): Envelope {
     "neighbor-advertisement": icmpv6 === 136,
     heartbeat: etherType === 0x88b5,
     bfd: isBfd,
-    // No simulated frame passes the filter for TCP connections, because the simulator does not send TCP as frames.
+    // A packet socket that captures TCP connections receives no frames in the simulator.
+    // The simulator passes TCP data directly between the two ends, without building Ethernet frames.
     connection: false,
     "connection-ipv6": false,
   }

@@ -60,7 +60,7 @@ export class SimulatedTcp {
     const delayMs = target === undefined ? retryMs : this.#fabric.delayMs(side.host, target)
     schedule.after(undefined, delayMs, "tcp", () => {
       if (side.isClosed || side.process.isDead) return
-      const canReply = target !== undefined && this.#fabric.reaches(target, side.host, "sockets")
+      const canReply = target !== undefined && this.#fabric.reaches(target, side.host, "tcp-udp")
       if (!canReply || !isDelivered(this.#fabric, side.host, target))
         return void schedule.after(undefined, retryMs, "tcp", () => this.#sendSyn(side, to))
       if (target.process.isDead) return this.#accept(side, to, target)
@@ -216,5 +216,5 @@ class Side implements TcpConnection {
 }
 
 function isDelivered(fabric: SimulatedNetworkTopology, from: SimulatedHost, to: SimulatedHost): boolean {
-  return fabric.reaches(from, to, "sockets") && !fabric.shouldDrop(from, to)
+  return fabric.reaches(from, to, "tcp-udp") && !fabric.shouldDrop(from, to)
 }

@@ -32,7 +32,7 @@ export class SimulatedUdp {
     if (target === undefined || this.#fabric.shouldDrop(from, target)) return
     schedule.after(undefined, this.#fabric.delayMs(from, target), "udp", () => {
       const socket = this.#ports.find(to)
-      if (socket === undefined || !this.#fabric.reaches(from, socket.host, "sockets")) return
+      if (socket === undefined || !this.#fabric.reaches(from, socket.host, "tcp-udp")) return
       schedule.enter(socket.host.process, () => {
         if (this.#ports.find(to) !== socket) return
         schedule.note(socket.host.name, `udp from ${from.name} ${bytes.length}`)

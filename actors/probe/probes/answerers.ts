@@ -95,11 +95,13 @@ async function probeLink(
   const first = await collect(address, await resolver.request(address, undefined, true), proxyDelayMs)
   const isInSubnet = findOwnAddressInSameSubnet(link, address) !== undefined
   const common = { address, interface: link.name, ownMac: formatMac(link.mac), isInSubnet }
-  // Ignore slow replies from the node that announces the address. They probably answer unrelated ARP or NDP requests.
+  // Ignore late ARP or NDP replies from the node that announces the address.
+  // That node answers within milliseconds, so a late reply probably belongs to another request than this probe's.
   const replies = first.replies.filter(({ mac, afterMs }) => afterMs < promptMs || !leader?.macs.includes(mac))
   if (replies.length > 0 || leader === undefined) return { ...common, byBroadcast: first }
 
-  // Retry without a sender IP (0.0.0.0 in ARP). The reply then cannot be mistaken for a reply to the kernel's own ARP.
+  // Repeat the request, for ARP with the sender IP 0.0.0.0. Replies are matched to requests by that IP.
+  // The kernel's own ARP requests use this node's real IP, so their replies cannot be counted by mistake.
   const second = await request(address)
   if (second.replies.length > 0) return { ...common, byBroadcast: { requestsSent: 2, replies: second.replies } }
   const nodeAddress = findOnLinkIpOfAnnouncingNode(link, getIpFamily(address), leader)

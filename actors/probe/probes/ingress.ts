@@ -99,8 +99,9 @@ export const probeServicePortsAtMacAddressWithRetry: typeof probeServicePortsAtM
   if (!isSilent || source === undefined || getIpFamily(source) !== "ipv4") return probed
   // The probed node may have failed to resolve this node's MAC address. So send the MAC address in a gratuitous ARP.
   const opened = openNeighborResolver(link, "ipv4", context)
-  // Linux ignores an ARP request from one of its own IPs.
-  // The probed node may ask from a Service IP that both nodes have.
+  // Broadcast this node's IP and MAC address, because the probed node's own ARP request may have gone unanswered.
+  // That request can have a Service IP as its sender, and this node may have the same IP on an interface.
+  // Linux ignores ARP requests that come from one of its own IPs.
   if (opened.ok) await opened.value.request(source, undefined, true).finally(() => opened.value.close())
   const retried = await probeServicePortsAtMacAddress(link, target, context)
   if (!("observation" in retried)) return retried

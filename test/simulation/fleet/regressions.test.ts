@@ -7,7 +7,7 @@ import { runScenario } from "../../support/simulated/run.ts"
 import type { Scenario, TimedFault } from "../../support/simulated/scenario.ts"
 import { formatFailure } from "./report.ts"
 
-const both = ["sockets", "frames"] as const
+const both = ["tcp-udp", "raw-ethernet"] as const
 /** Led by charlie, then bravo, then alpha. */
 const web = ip("192.0.2.10")
 
@@ -34,7 +34,7 @@ const regressions: readonly Regression[] = [
   {
     about: "a speaker that starts in a gossip partition knows the others from the Kubernetes API",
     faults: [
-      { kind: "split", planes: ["sockets"], groups: [["bravo"], ["alpha", "charlie"]], atMs: 16_000, forMs: 60_000 },
+      { kind: "split", planes: ["tcp-udp"], groups: [["bravo"], ["alpha", "charlie"]], atMs: 16_000, forMs: 60_000 },
       { kind: "crash", host: "bravo", atMs: 20_000, forMs: 5000 },
     ],
     twoMs: 2500,
@@ -43,7 +43,7 @@ const regressions: readonly Regression[] = [
   {
     about: "both sides of a segment partition take over the dead leader's address, and one keeps it after healing",
     faults: [
-      { kind: "split", planes: ["frames"], groups: [["alpha"], ["bravo", "charlie"]], atMs: 16_000, forMs: 8000 },
+      { kind: "split", planes: ["raw-ethernet"], groups: [["alpha"], ["bravo", "charlie"]], atMs: 16_000, forMs: 8000 },
       { kind: "crash", host: "charlie", atMs: 18_000, forMs: 14_000 },
     ],
     twoMs: 800,
@@ -81,7 +81,13 @@ const regressions: readonly Regression[] = [
     about: "after a segment partition, each address that was taken over returns to its current leader",
     addresses: [ip("192.0.2.19"), ip("192.0.2.72"), ip("192.0.2.185")],
     faults: [
-      { kind: "split", planes: ["frames"], groups: [["bravo", "charlie"], ["alpha"]], atMs: 16_608, forMs: 18_498 },
+      {
+        kind: "split",
+        planes: ["raw-ethernet"],
+        groups: [["bravo", "charlie"], ["alpha"]],
+        atMs: 16_608,
+        forMs: 18_498,
+      },
       { kind: "power-off", host: "charlie", atMs: 19_816, forMs: 3824 },
       { kind: "unavailable", host: "bravo", atMs: 20_220, forMs: 5449 },
     ],
@@ -163,7 +169,7 @@ const regressions: readonly Regression[] = [
   {
     about: "a node that is drained during a gossip partition hands over by stopping its heartbeats",
     faults: [
-      { kind: "split", planes: ["sockets"], groups: [["charlie"], ["alpha", "bravo"]], atMs: 17_000, forMs: 4000 },
+      { kind: "split", planes: ["tcp-udp"], groups: [["charlie"], ["alpha", "bravo"]], atMs: 17_000, forMs: 4000 },
       { kind: "drain-command", host: "charlie", atMs: 18_000, forMs: 20_000 },
     ],
     twoMs: 1000,
@@ -178,7 +184,7 @@ const regressions: readonly Regression[] = [
     faults: [
       {
         kind: "split",
-        planes: ["sockets"],
+        planes: ["tcp-udp"],
         groups: [["bravo"], ["charlie", "delta"], ["alpha"]],
         atMs: 22_377,
         forMs: 14_355,
@@ -230,7 +236,7 @@ const regressions: readonly Regression[] = [
       { kind: "drain-command", host: "alpha", atMs: 25_306, forMs: 3223 },
       {
         kind: "split",
-        planes: ["sockets"],
+        planes: ["tcp-udp"],
         groups: [
           ["bravo", "echo"],
           ["alpha", "charlie", "delta"],
@@ -269,7 +275,7 @@ const regressions: readonly Regression[] = [
     addresses: [ip("192.0.2.115"), ip("192.0.2.65")],
     faults: [
       { kind: "suspend", host: "charlie", atMs: 15_732, forMs: 33_040 },
-      { kind: "split", planes: ["sockets"], groups: [["alpha"], ["bravo", "charlie"]], atMs: 17_612, forMs: 8823 },
+      { kind: "split", planes: ["tcp-udp"], groups: [["alpha"], ["bravo", "charlie"]], atMs: 17_612, forMs: 8823 },
     ],
     twoMs: 1500,
     unansweredMs: 1000,

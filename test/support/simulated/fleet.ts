@@ -57,7 +57,7 @@ export class Fleet {
   apiConnected = true
   readonly #conditions = new Map<string, Condition>()
   readonly #listeners = new Map<string, Set<PacketSocketHandlers>>()
-  readonly #groups = { sockets: new Map<string, number>(), frames: new Map<string, number>() }
+  readonly #groups = { "tcp-udp": new Map<string, number>(), "raw-ethernet": new Map<string, number>() }
   readonly #losses = new Map<string, number>()
   readonly #gone = new Set<Ip>()
   /** Subjects whose latest change the speakers have missed, because the API server is unreachable. */
@@ -133,14 +133,14 @@ export class Fleet {
 
   /** Returns true if all or nearly all frames pass in both directions. */
   canCommunicate(a: string, b: string): boolean {
-    return this.isAlive(a) && this.isAlive(b) && this.reach("frames", a, b)
+    return this.isAlive(a) && this.isAlive(b) && this.reach("raw-ethernet", a, b)
   }
 
   /** Returns true if the machines and links allow communication, regardless of the speakers' state. */
-  reach(plane: "sockets" | "frames", a: string, b: string): boolean {
+  reach(plane: "tcp-udp" | "raw-ethernet", a: string, b: string): boolean {
     if (this.#groups[plane].get(a) !== this.#groups[plane].get(b)) return false
     const [one, other] = [this.condition(a), this.condition(b)]
-    const wired = plane === "frames" ? one.link && other.link : one.cable && other.cable
+    const wired = plane === "raw-ethernet" ? one.link && other.link : one.cable && other.cable
     return wired && this.lossBetween(a, b) === 0
   }
 
@@ -188,7 +188,7 @@ export class Fleet {
       case "link-down":
       case "cable-out":
         sim.network.setLink(fault.host, "eth0", false)
-        if (fault.kind === "cable-out") sim.network.partition(fault.host, undefined, "sockets")
+        if (fault.kind === "cable-out") sim.network.partition(fault.host, undefined, "tcp-udp")
         return this.#set(fault.host, { link: false, cable: fault.kind === "link-down" })
       case "unavailable":
       case "drain-taint":
@@ -306,7 +306,7 @@ export class Fleet {
     const { network } = this.it.sim
     network.heal(host)
     for (const other of this.hosts) {
-      for (const plane of ["sockets", "frames"] as const)
+      for (const plane of ["tcp-udp", "raw-ethernet"] as const)
         if (this.#groups[plane].get(host) !== this.#groups[plane].get(other)) network.partition(host, other, plane)
     }
   }

@@ -136,7 +136,7 @@ export class Invariants {
 
   /** With a MetalLB-like speaker in the ring there are no heartbeats, so gossip must be connected too. */
   #agree(a: string, b: string): boolean {
-    return this.#fleet.scenario.plainHosts.length === 0 || this.#fleet.reach("sockets", a, b)
+    return this.#fleet.scenario.plainHosts.length === 0 || this.#fleet.reach("tcp-udp", a, b)
   }
 
   #someIn(address: Ip, answering: readonly string[], nowMs: number): Violation | undefined {
@@ -195,7 +195,7 @@ export class Invariants {
       left.delete(first)
       for (const one of group) {
         for (const other of left) {
-          if (!fleet.reach("frames", one, other) && !fleet.reach("sockets", one, other)) continue
+          if (!fleet.reach("raw-ethernet", one, other) && !fleet.reach("tcp-udp", one, other)) continue
           left.delete(other)
           group.push(other)
         }

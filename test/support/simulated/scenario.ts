@@ -161,7 +161,11 @@ function severeFault(
     return { kind, host, forMs: kind === "hang" || kind === "suspend" ? Math.max(forMs, maxShortPauseMs + 1) : forMs }
   }
   if (what < 12) {
-    const planes = random.pick<readonly SimulatedTrafficKind[]>([["sockets"], ["frames"], ["sockets", "frames"]])
+    const planes = random.pick<readonly SimulatedTrafficKind[]>([
+      ["tcp-udp"],
+      ["raw-ethernet"],
+      ["tcp-udp", "raw-ethernet"],
+    ])
     const groups: string[][] = random.chance(0.8) ? [[], []] : [[], [], []]
     for (const name of names) random.pick(groups).push(name)
     return { kind: "split", planes, groups: groups.filter((group) => group.length > 0), forMs }

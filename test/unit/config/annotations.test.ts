@@ -207,5 +207,5 @@ test("a peer does not connect if the Secret with its key was not read", (t) => {
     },
   ]
   const result = compileConfiguration({ ...nothing, peers })
-  t.true(result.ok && result.value.peers[0]?.isPasswordUnread)
+  t.true(result.ok && result.value.peers[0]?.isPasswordSecretNotLoaded)
 })

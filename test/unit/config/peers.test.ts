@@ -118,7 +118,7 @@ test("a password from a Secret gives the same opaque object for the same text", 
 })
 
 test("a peer is marked if it needs a Secret and Secrets are not watched", (t) => {
-  t.like(read({ passwordSecret: { name: "s" } }), { isPasswordUnread: true })
+  t.like(read({ passwordSecret: { name: "s" } }), { isPasswordSecretNotLoaded: true })
 })
 
 test("a BFD profile is attached to its peers, and a missing one gives MetalLB's error", (t) => {

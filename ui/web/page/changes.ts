@@ -86,8 +86,8 @@ function* diffService(
       text: `${ips} moved from ${from} to ${to}`,
       ...(reason !== undefined && { reason }),
     }
-  // List a Service's new problem as a change, unless the Service still has a layer 2 node.
-  // A failed speaker on that node is listed separately.
+  // Add a Service's new problem to the dashboard's event list, unless a node is listed as its layer 2 announcer.
+  // In that case, the problem is that the node's speaker is not ready, and the node gets its own event for that.
   if (problem !== undefined && problem !== old?.problem && to === "")
     yield { severity: "bad", group: `Services: ${problem}`, text: `${key}: ${problem}` }
 }

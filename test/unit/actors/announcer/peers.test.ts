@@ -35,7 +35,7 @@ test("a session has its resolved secrets, and a fallback router ID for nodes wit
 })
 
 test("a peer whose password could not be read gets no session instead of an unsigned one", (t) => {
-  t.deepEqual(sessionsOf({ ...peer, isPasswordUnread: true }), [])
+  t.deepEqual(sessionsOf({ ...peer, isPasswordSecretNotLoaded: true }), [])
 })
 
 const desired = (name: string, more: Partial<BgpPeerSettings> = {}): DesiredBgpPeer => ({
