@@ -71,7 +71,7 @@ module.exports = {
     {
       name: "no-cycles-of-types",
       severity: "error",
-      comment: "supervision/: actor, context, children and kernel know each other by nature",
+      comment: "supervision/: actor, context, children and kernel depend on each other",
       from: { pathNot: "^(supervision|test|bench)/" },
       to: { circular: true },
     },
@@ -91,7 +91,7 @@ module.exports = {
       "ioredis-only-in-the-witness",
       "node_modules/ioredis",
       "^daemon/witness/redis-store\\.ts$",
-      "loaded only when a witness is asked for; everybody else sees a WitnessStore",
+      "The Redis client is loaded only if --witness is set. Other modules use an interface.",
     ),
     only("koffi-only-in-io", "node_modules/koffi", "^io/", "system calls live in one module"),
     only(

@@ -78,7 +78,6 @@ export async function restoreServiceIpReservationsFromBackup(
 function findConflicts(imported: IpReservationsByService, assigned: ReadonlyMap<ServiceKey, readonly Ip[]>) {
   // Map each address to the Service that currently has it, to detect conflicts with the backup that is being imported.
   const holders = new Map<Ip, ServiceKey>()
-  // Record which Service has each address now, to find conflicts with the address backup that is being imported.
   // Skip an address if the backup gives it to that same Service.
   // Any other Service with that address in the backup then shares the address, which is no conflict.
   for (const [key, addresses] of assigned)

@@ -19,7 +19,7 @@ export interface GossipConfig {
   /** The gossip timing: the name of a memberlist profile, or overrides of the LAN profile. */
   readonly profile: GossipProfileName | Partial<GossipProtocolSettings>
   /**
-   * If true, this node ignores incoming gossip until it is told to join.
+   * If true, this node ignores incoming gossip until it gets the list of speakers to join.
    * Other nodes then cannot elect it before it is ready.
    */
   readonly isSilentUntilPeers?: boolean

@@ -51,7 +51,7 @@ interface GossipState {
   /** The gossip encryption settings. `GossipTcpConnectionManager` shares this object, so a key rotation changes it in place. */
   readonly security: Omit<GossipDecryptionOptions, "keys"> & { keys: readonly Uint8Array[] }
   readonly machine: GossipProtocolState
-  /** Whether this node accepts incoming gossip. A starting speaker drops gossip until it is told which peers to join. */
+  /** Whether this node accepts incoming gossip. A starting speaker drops gossip until it gets the list of peers to join. */
   readonly inbound: { isOpen: boolean }
   readonly udp: BoundUdpSocket
   readonly listener: TcpListener

@@ -20,9 +20,7 @@ export class MulticastMemberships {
   readonly #packetFd: number
   readonly #interfaceIndex: number
   readonly #loop: Pick<SocketPollEventLoop, "descriptors">
-  /**
-   * The joined multicast groups, by MAC. For a solicited-node group, the value is the UDP socket that also joined it.
-   */
+  /** The joined multicast groups, by MAC. For a solicited-node group, the value is the UDP socket that also joined it. */
   readonly #joined = new Map<string, number | undefined>()
   /**
    * The UDP sockets that hold the multicast memberships, newest first. net.core.optmem_max limits each to a few hundred groups.

@@ -117,6 +117,6 @@ function readCpuTimeMs(): number {
 export function disableParallelGarbageCollection(): void {
   // Disable the helper threads for the young generation. `--single-threaded-gc` does not cover them if set at run time.
   v8.setFlagsFromString("--no-parallel-scavenge")
-  // Make V8 free Node's native objects on the thread that owns them, so that it never waits for a helper thread.
+  // Make V8 free Node's native objects on the thread that owns them, instead of waiting for a helper thread.
   v8.setFlagsFromString("--single-threaded-gc")
 }

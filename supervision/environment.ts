@@ -43,9 +43,7 @@ interface Clock {
 }
 
 interface Timers {
-  /**
-   * Calls `run` after the delay. As an optimization, `run` may return `"settled"` if it started no asynchronous work.
-   */
+  /** Calls `run` after the delay. As an optimization, `run` may return `"settled"` if it started no asynchronous work. */
   after(delayMs: number, run: () => unknown): CancelFunction
 }
 

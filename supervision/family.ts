@@ -9,9 +9,7 @@ import {
   type ActorSupervisorState,
 } from "./policy.ts"
 
-/**
- * A supervisor starts child actors one by one. After this time, a slow child no longer holds up independent siblings.
- */
+/** A supervisor starts child actors one by one. After this time, a slow child no longer holds up independent siblings. */
 const siblingWaitMs = 5_000
 
 interface Child extends SupervisedChildActor {
@@ -283,7 +281,7 @@ export class ChildActorSupervisor {
 
 /**
  * Returns the newest instance of an actor that has not exited, searching from `cell` back through its predecessors.
- * An actor can have several instances, because each restart creates a new one.
+ * An actor has several instances if it is removed and added again while the old instance is still stopping.
  */
 function findLivePredecessor(cell: ActorInstance | undefined): ActorInstance | undefined {
   while (cell?.phase === "dead") cell = cell.predecessor

@@ -107,9 +107,7 @@ export class AdapterForNactActorLibrary {
     )
   }
 
-  /**
-   * Creates a proxy that forwards messages to a recipient that nact cannot find, such as an actor in another thread.
-   */
+  /** Creates a proxy that forwards messages to a recipient that nact cannot find, such as an actor in another thread. */
   #createProxy(to: ActorRef<unknown>): Target {
     return {
       dispatch: (message) => this.#kernel.deliver(to, message, false),

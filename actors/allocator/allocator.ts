@@ -10,7 +10,7 @@ import {
 import { addressAssignedConditionType } from "../../decisions/allocation/condition.ts"
 import type { AllocatorInternalMessage, AllocatorMessage, AllocatorContext } from "./messages.ts"
 import { countAddressesInUse, collectAllocatorMetrics, toPoolStatus } from "./metrics.ts"
-import { areAllPoolAllocatorsRunning, applyPoolConfiguration } from "./pool-set.ts"
+import { haveAllPoolAllocatorsStarted, applyPoolConfiguration } from "./pool-set.ts"
 import { allocatedFromPoolAnnotation } from "../../decisions/allocation/request.ts"
 import { serviceIpReconcilerActor, type ServiceIpReconcilerConfig } from "./service.ts"
 import {
@@ -89,7 +89,7 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
       if (pool === undefined) return
       const isRestart = pool.incarnation !== undefined
       pool.incarnation = message.incarnation
-      state.arePoolsUp = areAllPoolAllocatorsRunning(state)
+      state.arePoolsUp = haveAllPoolAllocatorsStarted(state)
       // A restarted pool actor has lost its allocations, so register the Services' addresses with it again.
       return isRestart ? startAllocatorResync(state, new Set([message.pool])) : undefined
     }

@@ -94,9 +94,7 @@ export interface ServiceReconcileResult {
   /** `retry` means that the Service must be reconciled again, because the actor of an address pool was unavailable. */
   readonly kind: "done" | "retry"
   readonly assignment: AddressAssignmentGroupedByPool | undefined
-  /**
-   * True if all addresses allocated to the Service are known. False after a crash or a timeout during its reconcile.
-   */
+  /** True if all addresses allocated to the Service are known. False after a crash or a timeout during its reconcile. */
   readonly isCertain: boolean
   /** True if the Service released an address, a port or a sharing key that other Services may be waiting for. */
   readonly hasReleasedAddress: boolean

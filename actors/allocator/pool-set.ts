@@ -98,11 +98,11 @@ function updatePoolActors(
   }
   const refs = new Map([...state.pools].map(([name, { ref }]) => [name, ref]))
   state.directory = { definitions: wanted, refs, exhausted: new Set() }
-  state.arePoolsUp = areAllPoolAllocatorsRunning(state)
+  state.arePoolsUp = haveAllPoolAllocatorsStarted(state)
   return changed
 }
 
-export const areAllPoolAllocatorsRunning = ({ pools }: AllocatorState): boolean =>
+export const haveAllPoolAllocatorsStarted = ({ pools }: AllocatorState): boolean =>
   pools.values().every(({ incarnation }) => incarnation !== undefined)
 
 const poolMailbox = { capacity: 100_000, overflow: "drop-newest" } as const

@@ -97,9 +97,7 @@ export const announcerActor: Actor<AnnouncerActorConfig, AnnouncerActorState, An
   },
 }
 
-/**
- * Updates this node's layer 2 and BGP announcements, gossip metadata and status after the announcer handles a message.
- */
+/** Updates this node's layer 2 and BGP announcements, gossip metadata and status after the announcer handles a message. */
 function propagateChanges(
   before: AnnouncerActorState,
   state: AnnouncerActorState,

@@ -22,11 +22,11 @@ export interface NodeDrainState {
   /** True while the speaker shuts down. */
   readonly isLeaving: boolean
   /**
-   * The Services whose announcements do not yet reflect that this node was drained, undrained or told to shut down.
+   * The Services whose announcements do not yet reflect this node's drain, undrain or shutdown.
    * Undefined if no such change is in progress.
    */
   readonly waitingFor: Set<ServiceKey> | undefined
-  /** The actor that requested the speaker's shutdown. It is told how many Services move to other nodes. */
+  /** The actor that requested the speaker's shutdown. The reply counts the Services that move to other nodes. */
   readonly replyTo: ActorRef<ServicesMovedOnShutdown> | undefined
   /** When this node began to hand each address over to another node. An entry is removed when the hand-over ends or times out. */
   readonly handingOver: Map<string, number>

@@ -27,7 +27,7 @@ export interface ArpNdpResponderState {
    * restored after a crash.
    */
   readonly table: VersionedMapPublisher<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderIpEntry>
-  /** True if the layer 2 thread has started, but has not yet been told which addresses to answer ARP and NDP for. */
+  /** True if the layer 2 thread has started, but has not yet received the addresses to answer ARP and NDP for. */
   readonly isWaiting: boolean
   readonly report: Layer2StatusReport | undefined
   /**

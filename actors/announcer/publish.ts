@@ -272,7 +272,7 @@ export function sendLayer2StateToStatusReporter(
 export function publishNodeDrainState(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
   publishLayer2AddressesAndBgpRoutes(state, context)
   const { drain, cache, layer2 } = state
-  // Allow gossip to tell other speakers about this node's drain or undrain.
+  // Allow gossip to notify other speakers of this node's drain or undrain.
   // This must follow the update of this node's own announcements.
   state.drain = { ...drain, waitingFor: undefined, isPublished: drain.isDrained, replyTo: undefined }
   if (drain.replyTo !== undefined) context.send(drain.replyTo, summarizeServicesMovedOnShutdown(cache.records, layer2))

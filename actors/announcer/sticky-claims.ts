@@ -43,9 +43,7 @@ export interface IpEligibleForFailbackProtection {
   readonly isTakenOver: boolean
 }
 
-/**
- * The addresses that this node will not hand back to a node that recovers from a failure. Gossip publishes the list.
- */
+/** The addresses that this node will not hand back to a node that recovers from a failure. Gossip publishes the list. */
 export interface IpsProtectedFromFailback {
   /**
    * The addresses that this node keeps even if a preferred node returns.
@@ -54,9 +52,7 @@ export interface IpsProtectedFromFailback {
   readonly claims: readonly IpProtectedFromFailback[]
   /** For each address, the time since which this node has announced it without interruption. */
   readonly sinceMs: ReadonlyMap<Ip, number>
-  /**
-   * When the next newly announced address becomes sticky, meaning exempt from failback. Infinity if none is waiting.
-   */
+  /** When the next newly announced address becomes sticky, meaning exempt from failback. Infinity if none is waiting. */
   readonly dueMs: number
 }
 
@@ -64,7 +60,7 @@ export interface IpsProtectedFromFailback {
 const claimAfterMs = 2000 // This delay must outlast a false election win during a gossip partition (up to 1.5 s).
 const maxEpoch = 65_535
 
-/** Builds the gossip records that tell other speakers which addresses this node keeps when a failed node recovers. */
+/** Builds the gossip records of the addresses that this node keeps announcing even if a failed node recovers. */
 export function protectAnnouncedIpsFromFailback(
   previous: Omit<IpsProtectedFromFailback, "dueMs">,
   announcedAddresses: ReadonlyMap<Ip, IpEligibleForFailbackProtection>,
@@ -190,8 +186,8 @@ export function buildLocalNodeGossipMetadata(
 ): GossipNodeMeta | undefined {
   if (config.gossip === undefined || config.livenessConfig === undefined || layer2Status?.macs === undefined)
     return undefined
-  // After a restart, publish nothing until peers have sent back this node's old gossip metadata.
-  // Otherwise, this node would lose its sticky (no failback) addresses.
+  // After a restart, wait for the gossip member list, which may still hold this node's old metadata.
+  // Publishing earlier would erase this node's sticky (no failback) addresses from that metadata.
   if (protectedIps === undefined && members.membership.received === undefined) return undefined
   return omitUndefined({
     version: gossipNodeMetaVersion,

@@ -93,7 +93,7 @@ export function logIpsWithdrawnDuringSplitBrain(
 }
 
 /**
- * Builds the message that tells the split-brain detector which addresses this node announces. Returns undefined until
+ * Builds the message that sends this node's announced addresses to the split-brain detector. Returns undefined until
  * they are known.
  */
 export function buildMessageForSplitBrainDetector(

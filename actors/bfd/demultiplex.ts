@@ -50,9 +50,9 @@ export function findSessionForBfdPacket<SessionRef>(
   // RFC 5883 §4).
   const target =
     lookupTable.byDiscriminator.get(packet.yourDiscriminator) ??
-    // If the discriminator is unknown, find the BFD session by the packet's IP addresses. A local session gets a new
-    // discriminator when it restarts, but an FRR peer keeps sending the old one after AdminDown. A passive session
-    // never sends first, so it would stay down if these packets were dropped.
+    // If a Down packet's discriminator is unknown, find the BFD session by the packet's IP addresses. A local session
+    // gets a new discriminator when it restarts, but an FRR peer keeps sending the old one after AdminDown. A passive
+    // session never sends first, so it would stay down if these packets were dropped.
     (isInitial ? findByAddress(lookupTable, packetInfo) : undefined)
   if (target === undefined || target.multihop !== packetInfo.multihop || !matchesInterface(target, packetInfo))
     return "no-session"

@@ -82,9 +82,7 @@ export type Layer2InterfaceActorMessage =
   | { readonly kind: "failure-detector-timed-out" }
   | { readonly kind: "send-due-announcements" }
   | { readonly kind: "flush-frame-counts" }
-  /**
-   * Asks the actor of a network interface to notify its parent once the address handovers to other nodes have finished.
-   */
+  /** Asks the actor of a network interface to notify its parent once the address handovers to other nodes have finished. */
   | { readonly kind: "await-hand-over"; readonly name: string }
   | { readonly kind: "failed"; readonly error: Error }
 
@@ -241,7 +239,7 @@ function applyDesired(
   // Limit how long new layer 2 election results can wait before they are applied.
   if (before.waiting === undefined)
     context.timers.set("failure-detector-timed-out", failureDetectorTimeoutMs, { kind: "failure-detector-timed-out" })
-  // Send the new layer 2 election results to the failure detector, and apply them only after it replies.
+  // Send the new layer 2 election results to the failure detector, and apply them after it replies or times out.
   // Its reply lists the lost addresses for which this node must keep answering until their new node does.
   // Applying the results first would leave those addresses unanswered in the meantime.
   if (state.isWatchStarted) updateWatch(next, readsAll ? undefined : changed, context)

@@ -269,8 +269,7 @@ class NodeFailureDetectorState implements SpeakerLivenessMonitorCallbacks {
     const { environment, log } = this.#context
     this.#sockets?.close()
     this.#sockets = new NodeFailureDetectionSockets(desired, environment.packets, log, {
-      // Handle received ARP and NDP announcements (claims) and heartbeats directly, bypassing the actor's message
-      // queue.
+      // Handle received ARP and NDP announcements (claims) and heartbeats directly, bypassing the actor's message queue.
       onClaim: (claim) => this.#runSupervised(() => this.#onClaim(claim)),
       onHeartbeat: (frame) => this.#runSupervised(() => this.#onHeartbeat(frame)),
       onBatchEnd: () => this.#schedule(),

@@ -14,7 +14,7 @@ import type {
 } from "../session/messages.ts"
 
 /*
- * The `peers` actor tells the BGP and BFD threads which sessions to run and which routes to advertise:
+ * The `peers` actor sends the desired sessions and routes to the BGP and BFD threads:
  *
  *   announcer ── advertise ──►┌───────┐── peers-update, bfd-states ──► BGP thread ── bgp-report ──► peers
  *                             │ peers │── sessions ──────────────────► BFD thread ── bfd-report ──► peers

@@ -27,9 +27,7 @@ interface UnreachableServiceDiagnoses {
 
 /** How long this node observes the ARP and NDP traffic of an unreachable Service, at least, before it reports a cause. */
 const minObservationMs = 20_000
-/**
- * The extra time to observe ARP and NDP traffic, per unreachable Service. Test requests cover one address at a time.
- */
+/** The extra time to observe ARP and NDP traffic, per unreachable Service. Test requests cover one address at a time. */
 const perServiceMs = 2_000
 
 /** Returns true if this node announces the Service by layer 2, but other nodes report that the Service is unreachable. */

@@ -86,7 +86,7 @@ export class ServiceL2AndBgpStatusTracker {
     // Their ServiceL2Status depends on that.
     const dirty = header.hasLayer2Table ? drainSetToArray(this.#dirty) : [...this.#dirty]
     // Leave ServiceL2Status unchanged until this speaker has computed its layer 2 addresses.
-    // After a restart, the node may still announce the old ones.
+    // After a restart of the announcer actor, the layer 2 thread may still announce the old ones.
     const isKnown = { layer2: header.hasLayer2Table, bgp: this.peers !== undefined }
     return (["layer2", "bgp"] as const).flatMap((kind) => {
       if (!isKnown[kind]) return []

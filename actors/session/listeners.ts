@@ -69,7 +69,7 @@ export function reconcileBgpListeners<M>(
     const ref =
       known?.ref ??
       context.spawn({ id, actor: bgpListenerActor, config: { id, at, parent }, started: () => started(id) })
-    // If the listener is already running, tell it which BGP peers may connect. A new listener is told after it starts.
+    // If the listener is already running, send it the BGP peers that may connect. A new listener gets them after it starts.
     if (known !== undefined) context.send(ref, { kind: "set-allowed-peers", allowedPeers })
     next.set(id, { ...known, ref, allowedPeers })
   }

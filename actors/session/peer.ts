@@ -24,8 +24,8 @@ import { validateAndConvertBgpSettings, hasSameTcpAuthKeys, hasSameBgpPeerAddres
 import { dispatchBgpSessionEvent, dispatchEventToCollidingBgpSession, onInboundConnection } from "./collision.ts"
 
 /*
- * A peer actor runs the BGP session with one peer. Its parent sends it the desired settings and routes, and tells it
- * when to close. The actor exchanges BGP messages over a TCP connection, and reports the session's state to the parent.
+ * A peer actor runs the BGP session with one peer. Its parent sends it the desired settings and routes, and can ask it
+ * to close. The actor exchanges BGP messages over a TCP connection, and reports the session's state to the parent.
  *
  *           desired, close                       events of the session
  *   parent ───────────────► peer ◄──────────────────────────────────── connection ◄──► TCP

@@ -60,7 +60,7 @@ export async function withSelectedDaemons<T>(
     const daemons = filterByNode(node, listLabDaemons(selection.lab), formatTestLabDisplayName(selection.lab))
     return use({ daemons, missing: [], lab: selection.lab })
   }
-  // If no flag or kubeconfig file selects a cluster, use the speaker on this machine.
+  // If no flag or kubeconfig file selects a cluster, use the speaker on this machine. In a Pod, `~/.kube/config` is ignored.
   if (isLocalSpeaker(options, selection)) {
     if (node !== undefined)
       throw new UserError(`--node ${node} needs a cluster. Select one with --kubeconfig, --context or --lab.`)

@@ -88,6 +88,7 @@ export class ArpNdpAddressConflictHandler {
     const isUrgent = isUnresponsive && (this.#ownership.getState(ip) === "taken" || !this.#isAhead(name, ip))
     // Choose how long to wait before defending the address that another host has claimed by ARP or NDP.
     // Wait only 10 ms if that host is unknown, or is a speaker that has stopped answering heartbeats.
+    // If that speaker ranks higher in the election, the short wait applies only after this node has taken over.
     // A gratuitous ARP is two packets (request and reply), and the 10 ms let one defense cover both.
     const delayMs = name === undefined || isUrgent ? 10 : graceMs
     dispute.claim = claim
@@ -181,7 +182,7 @@ export class ArpNdpAddressConflictHandler {
     host.report({ kind: "contested", ip, by, mac, defended })
     // The other speaker is evidently running. If gossip lists it as dead, gossip is partitioned (a split brain).
     if ((members.get(by)?.state ?? "dead") !== "dead") return
-    // Do not report a split brain if the other speaker ranks higher in the election and its heartbeats reach this node.
+    // Do not report a split brain if the other speaker ranks higher in the election and its heartbeats have arrived.
     // Such a speaker may have just restarted and taken its address back. Gossip lists it as dead until it rejoins.
     if (this.#isAhead(by, ip) && !isOutranked) return
     counts.splits++

@@ -42,9 +42,7 @@ export interface HeartbeatFailureDetectorOptions {
    * ignored.
    */
   readonly session: number
-  /**
-   * The wall clock minus the monotonic clock. Pings follow the wall clock, so that all nodes ping at the same instant.
-   */
+  /** The wall clock minus the monotonic clock. Pings follow the wall clock, so that all nodes ping at the same instant. */
   readonly clockOffsetMs: number
 }
 
@@ -387,7 +385,8 @@ export class HeartbeatFailureDetector {
     // Ask the alert's sender to confirm it. An attacker can replay an alert, but cannot answer a fresh ping.
     if (this.#subjects.includes(peer)) this.#ping(monitor)
     // Another speaker has broadcast an alert that the peer is down. Remember to ask that speaker for confirmation.
-    // Only the node that would take over one of the peer's addresses asks, so that the sender is not flooded.
+    // A node that does not monitor the peer asks only if it would take over one of the peer's addresses.
+    // Otherwise, all nodes would flood the alert's sender.
     else if (this.#listener.isNextAfter(peer.name)) {
       suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-numberOfSpeakersMonitoringEachNode)
       this.#probePort(peer)

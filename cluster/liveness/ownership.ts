@@ -149,7 +149,8 @@ export class Layer2AddressOwnershipTracker {
   evaluateAll(): void {
     this.#previousDependencies = this.#dependencies
     this.#dependencies = new Set()
-    // Without other speakers, this node cannot take over an address. So skip the addresses for which it is a standby.
+    // Without other speakers, this node cannot take over an address.
+    // So reevaluate only the addresses for which it already has ARP or NDP state.
     for (const ip of (this.#detector.peers.size === 0 ? this.#entries : this.table).keys()) this.evaluate(ip)
     this.#previousDependencies.clear()
     for (const name of this.queries.keys()) if (!this.#isReachable(name)) this.queries.delete(name)

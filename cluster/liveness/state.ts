@@ -45,7 +45,7 @@ export interface LocalNodeRankInLayer2Election {
   /** The nodes that rank higher than this node in the election, highest first. The list includes failed nodes. */
   readonly ahead: readonly string[]
   /**
-   * The higher-ranked nodes whose L2Advertisements for the address do not list the name of this local interface.
+   * The higher-ranked nodes whose L2Advertisements for the address list interfaces, but not this interface's name.
    * Those nodes announce the address on a different interface, which may be connected to another LAN.
    */
   readonly elsewhere?: readonly string[]
@@ -86,7 +86,7 @@ export interface SpeakerLivenessMonitorCallbacks {
   receivedMs(): number
   /**
    * Schedules the next test in which another speaker sends an ARP or NDP request to this interface.
-   * Returns the time of the test. All interfaces share one rate limit.
+   * Returns the earliest time for the test. All interfaces share one rate limit.
    */
   reserveCheckMs(): number
   /** Sends gratuitous ARP or an unsolicited Neighbor Advertisement. `once` sends one, and `burst` sends a series. */

@@ -51,7 +51,10 @@ export function computeMaxAcceptedGossipIncarnation(
   ownNodeName: string,
   memberName: string,
   knownMember: GossipMemberRecord | undefined,
-  /** True if the member itself sent its version number, over a TCP connection that this node opened. */
+  /**
+   * True if the member itself sent its version number, over a TCP connection that this node opened.
+   * If the member is this node, the sender may be any known speaker.
+   */
   isFromTrustedSource: boolean,
   nowMs: number,
 ): number {

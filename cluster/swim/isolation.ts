@@ -16,7 +16,7 @@ export function recordInboundGossipTraffic(context: GossipStateMachineContext): 
   const silentMs = nowMs - draft.lastReceivedMs
   draft.lastReceivedMs = nowMs
   if (!Number.isFinite(silentMs) || silentMs <= silentIntervals * draft.settings.probeIntervalMs) return
-  // This node was probably cut off. So drop its unsent claims that other members have failed.
+  // This node was probably cut off. So drop its queued claims that other members have failed.
   // MetalLB sends them, which causes needless failovers.
   draft.queue = draft.queue.filter(({ isAccusation }) => !isAccusation)
   for (const [name, suspicion] of draft.suspicions) {

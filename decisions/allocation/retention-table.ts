@@ -14,7 +14,10 @@ import { pickFirstAddressPerIpFamily } from "./families.ts"
 import { findPoolContainingAddresses } from "./pool-index.ts"
 import { getAddressSharingConstraints } from "./request.ts"
 
-/** How long to remember a Service's old address after its pool is deleted and the Service moves to another pool. */
+/**
+ * How long to remember a Service's old address after its pool is deleted and the Service moves to another pool.
+ * If all pools are deleted one by one and then recreated, each Service should get its original address back.
+ */
 const replacementGraceMs = 60_000
 
 /** Remembers the addresses most recently assigned to each Service, by namespace and name. Times are Unix milliseconds. */
@@ -65,7 +68,7 @@ export class ServiceIpReservationTable {
       previous.filter((ip) => !addresses.includes(ip) && !findPoolContainingAddresses(pools, [ip])),
     )
     // Track when the Service moved to another pool because its original pool was deleted.
-    // For a limited time after the move, the Service can get its original address back.
+    // For a limited time after the move, the Service can get its original address back if it loses the new one.
     // If the Service has no former address from a deleted pool, clear the time.
     if (orphaned.length === 0) this.#replacements.delete(key)
     else this.#replacements.set(key, { addresses, sinceMs: this.#replacements.get(key)?.sinceMs ?? nowMs })

@@ -169,7 +169,7 @@ function canOverlap(a: BGPAdvertisement, b: BGPAdvertisement, pool: ValidatedAdd
  * values.
  */
 function findLocalPrefConflict(overlapping: readonly Pair[]): readonly [LocalPref, LocalPref] | undefined {
-  // Configuration validation skips BGPAdvertisements with Service selectors. So compare LOCAL_PREF again here.
+  // Configuration validation does not compare BGPAdvertisements that have Service selectors. So compare them here.
   const found = overlapping.find(([a, b]) => a.localPref !== b.localPref)
   if (found === undefined) return undefined
   const [a, b] = found

@@ -161,7 +161,7 @@ export function findReasonLiveNodeCannotBeLayer2Leader(
   const hasAlternative = speakers
     .values()
     .some((other) => findNodeExclusion(other, context) === undefined && !hasLostLink(other, context))
-  // If every node has lost its link to the Service's network, keep the node eligible.
+  // If every eligible node has lost its link to the Service's network, keep the node eligible.
   // It may still reach clients through a different interface.
   return hasAlternative ? "link-down" : undefined
 }

@@ -47,7 +47,7 @@ export function groupProbeResultsByIpAndBgpPeer(
       sessions.some((session) => session.peer === peer && (session.families?.includes(family) ?? true)),
     )
     // If no BGP session carries the address's IP family, return all peers.
-    // The diagnosis then reports that they have no route to the address.
+    // The diagnosis can then still report that they have no route to the address.
     return eligible.length > 0 ? eligible : peers
   }
   return listServiceAddresses(input).flatMap((address) =>

@@ -54,9 +54,7 @@ export function createEndpointsChangeFeed(
   const slicesByService = new Map<ServiceKey, Set<string>>()
   const serviceBySlice = new Map<string, ServiceKey>()
   const dirty = new Set<ServiceKey>()
-  /**
-   * The Services whose endpoints were sent to listeners. A Service is removed when its last EndpointSlice is deleted.
-   */
+  /** The Services whose endpoints were sent to listeners. A Service is removed when its last EndpointSlice is deleted. */
   const published = new Set<ServiceKey>()
   const feed: ClusterChangeFeed = {
     isReady: () => informer.isListed,

@@ -84,7 +84,7 @@ function sendHttp1(
   const { request } = url.startsWith("http:") ? http : https
   return new Promise((resolve, reject) => {
     const sent = request(url, { method, headers, agent, signal }, (response) => {
-      // Without a listener, an error on a response that nobody reads would crash the process.
+      // Without a listener, an error on an unread response would crash the process.
       response.on("error", () => undefined)
       resolve({ status: response.statusCode ?? 0, headers: response.headers, body: response })
     })

@@ -95,9 +95,7 @@ export function diffAdjRibOut(
   groups: readonly OutgoingRoutesWithSameAttributes[],
   sent: SentPathAttributesByPrefix,
   context: BgpUpdateEncodingParameters,
-  /**
-   * The routes that were desired at the last comparison. If given, only the routes that changed since need comparing.
-   */
+  /** The routes that were desired at the last comparison. If given, only the routes that changed since need comparing. */
   baseline?: AdjRibOutSnapshot,
 ): AdjRibOutDiff {
   const quick = baseline === undefined ? undefined : diffFromBaseline(baseline, groups, sent, context)

@@ -57,9 +57,7 @@ export interface SpeakerHeartbeatMessage {
   readonly suspects: readonly UnresponsiveNodeAlert[]
   /** Service addresses, and whether the sender announces each one. A heartbeat ack lists the same addresses as its ping. */
   readonly addresses: readonly ServiceIpAnnouncementStatus[]
-  /**
-   * A Service IP that the sender of a heartbeat ack announces. The recipient tests whether the IP answers ARP or NDP.
-   */
+  /** A Service IP that the sender of a heartbeat ack announces. The recipient tests whether the IP answers ARP or NDP. */
   readonly sample: Ip | undefined
 }
 
@@ -68,19 +66,13 @@ export interface UnresponsiveNodeAlert {
   readonly name: string
   /** The reason why the suspected node seems down. Set only when a speaker confirms another speaker's suspicion. */
   readonly cause?: NodeFailureCause
-  /**
-   * True if the suspected node is already declared down. Set only when a speaker confirms another speaker's suspicion.
-   */
+  /** True if the suspected node is already declared down. Set only when a speaker confirms another speaker's suspicion. */
   readonly isConfirmed?: true
 }
 
-/**
- * An entry in a heartbeat. It says whether the sender announces a Service IP, and how it ranks in that IP's election.
- */
+/** An entry in a heartbeat. It says whether the sender announces a Service IP, and how it ranks in that IP's election. */
 export interface ServiceIpAnnouncementStatus {
   readonly ip: Ip
-  /**
-   * How strong the speaker's right to the Service IP is. If two speakers announce the IP, the stronger one keeps it.
-   */
+  /** How strong the speaker's right to the Service IP is. If two speakers announce the IP, the stronger one keeps it. */
   readonly precedence: (typeof ipConflictPrecedencesLowToHigh)[number]
 }

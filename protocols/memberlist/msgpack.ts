@@ -6,9 +6,7 @@ export type MsgpackError =
   | { readonly kind: "out-of-range"; readonly field: string; readonly value: number }
   | { readonly kind: "not-utf8"; readonly field: string }
 
-/**
- * A sender may encode bytes as a msgpack array, one number per byte. The reader rejects such arrays above this length.
- */
+/** A sender may encode bytes as a msgpack array, one number per byte. The reader rejects such arrays above this length. */
 const maxArrayLength = 512
 
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true })

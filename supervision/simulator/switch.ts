@@ -45,9 +45,7 @@ export class SimulatedSwitch {
     return learned !== undefined && this.options.answers === "proxy" ? proxyMac : learned
   }
 
-  /**
-   * Returns the MAC to which the switch delivers a packet. With proxy ARP, the switch looks up the real host by `ip`.
-   */
+  /** Returns the MAC to which the switch delivers a packet. With proxy ARP, the switch looks up the real host by `ip`. */
   resolveDestination(ip: string, mac: string | undefined): string | undefined {
     return mac === proxyMac ? this.#table.get(ip) : mac
   }

@@ -34,9 +34,7 @@ export class Layer2FailoverTracker {
         this.#set(entry.ips, { node: entry.to })
   }
 
-  /**
-   * Stops overriding the announcing node that the UI shows for `ips`, because their ServiceL2Status is now up to date.
-   */
+  /** Stops overriding the announcing node that the UI shows for `ips`, because their ServiceL2Status is now up to date. */
   onStatusWritten(ips: readonly string[]): void {
     for (const ip of ips) this.#answering.delete(ip)
   }

@@ -85,7 +85,7 @@ async function probeThrough(
 
 /**
  * Probes the Service's ports on another node.
- * If a port is silent, sends a gratuitous ARP and retries, because the other node may lack the MAC address to reply to.
+ * If an IPv4 probe gets no answer, sends a gratuitous ARP and retries, because that node may lack this node's MAC address.
  */
 export const probeServicePortsAtMacAddressWithRetry: typeof probeServicePortsAtMacAddress = async (
   link,
@@ -97,7 +97,6 @@ export const probeServicePortsAtMacAddressWithRetry: typeof probeServicePortsAtM
   if (!("observation" in probed)) return probed
   const isSilent = probed.observation.some(({ outcome }) => outcome === "silent")
   if (!isSilent || source === undefined || getIpFamily(source) !== "ipv4") return probed
-  // The probed node may have failed to resolve this node's MAC address. So send the MAC address in a gratuitous ARP.
   const opened = openNeighborResolver(link, "ipv4", context)
   // Broadcast this node's IP and MAC address, because the probed node's own ARP request may have gone unanswered.
   // That request can have a Service IP as its sender, and this node may have the same IP on an interface.

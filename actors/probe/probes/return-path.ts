@@ -18,9 +18,7 @@ import {
 import { removeRedundantReturnRoutes, pickExampleClientIpInPrefix } from "../sources.ts"
 
 const maxInterfaces = 8
-/**
- * The `rp_filter` test reads at most this many routes from the kernel, because a node that runs BGP may have 100,000.
- */
+/** The `rp_filter` test reads at most this many routes from the kernel, because a node that runs BGP may have 100,000. */
 const maxRoutes = 500
 const maxSources = 100
 /** The time between two readings of the kernel's counter of packets that the reverse path filter dropped. */
