@@ -97,9 +97,7 @@ export class ThreadRealTimePriorityManager {
     const isChanged = shouldBeRealTime !== this.#isRealTime && this.#setPolicy(shouldBeRealTime).ok
     if (isChanged) this.#onChange({ isRealTime: shouldBeRealTime, share })
     this.#scheduleCheck()
-    // Tell the socket polling loop, which runs this timer callback, whether to give Node's event loop a turn.
-    // A priority change calls a listener that may start asynchronous work, and that work needs the event loop.
-    // Without a change, "settled" lets the loop keep polling.
+    // Return "settled" (no asynchronous work is pending) only if `#onChange` was not called, because it may start such work.
     return isChanged ? undefined : "settled"
   }
 }
