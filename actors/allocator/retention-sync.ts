@@ -66,7 +66,7 @@ export class IpReservationStore {
    */
   schedule(canWrite: boolean): void {
     // The caller allows writes to the ConfigMap only once all Services are reconciled.
-    // Until then, the list of their addresses is incomplete.
+    // An earlier write would save an incomplete list of addresses.
     this.#canWrite = canWrite
     if (this.#running !== undefined) return
     this.#isStale ||=

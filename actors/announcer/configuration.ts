@@ -23,7 +23,7 @@ export interface SpeakerConfigurationState {
   readonly errors: readonly string[]
   /**
    * The announced Service that made this speaker reject the newest configuration, if any.
-   * That configuration has no IPAddressPool for the Service's address.
+   * The rejected configuration has no IPAddressPool for the Service's address.
    */
   readonly refusedFor: ServiceKey | undefined
   /** The condition last written to the ConfigurationState. */

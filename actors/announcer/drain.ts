@@ -87,7 +87,7 @@ export function summarizeServicesMovedOnShutdown(
 
 /**
  * How long a draining node waits for its ARP and NDP responder to confirm that an address has moved to another node.
- * That takes at most two seconds, unless the responder crashes.
+ * The responder confirms within two seconds, unless it crashes.
  */
 const handOverWithinMs = 3000
 

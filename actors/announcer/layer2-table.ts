@@ -65,7 +65,7 @@ export function applyLayer2StatusReport(
   nowMs: number,
 ): ArpNdpResponderState {
   // `taken` and `yielded` list the addresses that this node just took over or gave up.
-  // They are needed only until the periodic layer 2 status report shows the same change, so drop the older entries.
+  // Drop older entries, because the periodic layer 2 status report already includes those changes.
   const keepRecent = (times: ReadonlyMap<Ip, number>) => new Map([...times].filter(([, atMs]) => isRecent(atMs, nowMs)))
   return {
     ...layer2,
@@ -154,7 +154,7 @@ export function buildArpNdpResponderIpEntry(
   }
   // Remove the address from this node's ARP and NDP table at once, unless a handover is needed and possible.
   // In a handover, this node keeps answering until the next node does.
-  // That applies only if this node was answering for the address, and it requires fast failover to be configured.
+  // A handover requires fast failover, and is needed only if this node was answering for the address.
   if (
     previousTableEntry === undefined ||
     (previousTableEntry.role === "standby" && !handingOver.has(serviceIp)) ||

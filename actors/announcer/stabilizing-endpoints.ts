@@ -48,8 +48,8 @@ export function delayNewEndpointsForKubeProxySync(
   // So wait for kube-proxy, but only briefly if no older endpoint is ready.
   const waitMs = established.some(isEndpointReady) ? delayMs : shortDelayMs
   // Find the nodes whose first endpoint is so new that kube-proxy may not forward traffic to it yet.
-  // The layer 2 election ignores these endpoints for a fixed time.
-  // That time is the same on every speaker, so all speakers still elect the same node.
+  // The layer 2 election ignores these endpoints for a fixed delay.
+  // The delay is the same on every speaker, so all speakers still elect the same node.
   const sinceMs = new Map(
     [...listEndpointNodes(listServingEndpoints(allEndpoints)).difference(known)]
       .map((node) => [node, previousResult.stabilizing?.sinceMs.get(node) ?? nowMs] as const)

@@ -81,7 +81,7 @@ interface DeadNodesState {
   >
   /**
    * The last time at which any speaker stopped reporting a node as unresponsive.
-   * That may mean that a network partition has ended, and that other nodes are reachable again too.
+   * A recovered node can mean that a network partition has ended, and that other nodes are reachable again too.
    * So the controller ignores the results of the TCP probes that it sent to nodes before this time.
    */
   lastRecoveryMs: number

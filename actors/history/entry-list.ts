@@ -28,7 +28,7 @@ export class EventHistoryBuffer {
   #written = 0
   /**
    * The events that describe the current state, such as the start of an ongoing BGP announcement.
-   * They are kept even when the event history is full.
+   * These events are kept even when the event history is full.
    */
   readonly #active = new Map<string, { readonly line: string; readonly atMs: number; readonly position: number }>()
 

@@ -41,7 +41,7 @@ const maxProbeSenders = 256
 export class ArpNdpFrameCounter {
   /**
    * A callback that schedules the next report of this network interface's ARP and NDP frame counts.
-   * It runs when there is something new to report.
+   * The counter calls it for the first frame, and for the first probe, after a report.
    * If `isUrgent` is true, the report is sent sooner than usual.
    */
   readonly #onFirstCount: (isUrgent: boolean) => void

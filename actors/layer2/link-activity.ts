@@ -21,7 +21,7 @@ export class InboundArpNdpActivityTracker {
     const isAnnouncement = protocol === "arp" && ip === ipFromBytes(frame.subarray(38, 42))
     if (ip === undefined || isAnnouncement || ip === "0.0.0.0" || ip === "::" || ip === this.neighbors[0]) return
     // Remember the last two ARP or NDP senders as targets for testing this node's link.
-    // One alone could be the node that failed.
+    // Two are needed, because one of the senders could be the node that failed.
     this.neighbors = [ip, ...this.neighbors.slice(0, 1)]
   }
 }

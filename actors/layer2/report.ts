@@ -109,7 +109,7 @@ function findUnreachableAddresses(watchReports: Layer2ThreadState["watchReports"
     )
     // List the addresses that got no ARP or NDP reply on this network interface.
     // Leave out an address if the node that announces it replies on another of this node's interfaces.
-    // That node is then reachable, only over a different network.
+    // The announcing node is then reachable over a different network.
     return [...reachability.addresses].filter(([, node]) => !others.some((responsive) => responsive.has(node)))
   })
   return Object.fromEntries(missing)

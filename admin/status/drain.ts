@@ -29,9 +29,7 @@ function describeNode({ node, ineligibleReason, done }: NodeDrainStatus): string
 function describe({ state, to, isOnlyCandidate }: NodeDrainProgressForService): string {
   switch (state) {
     case "announced":
-      return isOnlyCandidate
-        ? "only this node can announce the Service"
-        : `a drain would move this Service's IP to ${to ?? "other nodes"}`
+      return isOnlyCandidate ? "only this node can announce the Service" : `would move to ${to ?? "other nodes"}`
     case "handing-over":
       return `the Service is moving to ${to ?? "another node"}`
     case "moved":

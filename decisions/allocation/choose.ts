@@ -165,7 +165,7 @@ function* chooseFromAnyPool(
     for (const families of options)
       for (const { name: pool } of tier) {
         // Skip ruled-out IP families, and any pool that has already offered a reserved or conflicting address.
-        // Asked for one IP family instead of two, such a pool might return a free address.
+        // A request for one IP family instead of two might get a free address from such a pool.
         // But the dual-stack Service would then get its second address from the same pool, so nothing would be gained.
         if (!acceptable.includes(families) || offers.has(pool)) continue
         const response = yield { kind: "take", pool, terms, families, keep: [] }

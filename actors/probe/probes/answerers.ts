@@ -96,7 +96,7 @@ async function probeLink(
   const isInSubnet = findOwnAddressInSameSubnet(link, address) !== undefined
   const common = { address, interface: link.name, ownMac: formatMac(link.mac), isInSubnet }
   // Ignore late ARP or NDP replies from the node that announces the address.
-  // That node answers within milliseconds, so a late reply probably belongs to another request than this probe's.
+  // The announcing node answers within milliseconds, so a late reply probably belongs to an unrelated request.
   const replies = first.replies.filter(({ mac, afterMs }) => afterMs < promptMs || !leader?.macs.includes(mac))
   if (replies.length > 0 || leader === undefined) return { ...common, byBroadcast: first }
 

@@ -99,7 +99,7 @@ export const probeServicePortsAtMacAddressWithRetry: typeof probeServicePortsAtM
   if (!isSilent || source === undefined || getIpFamily(source) !== "ipv4") return probed
   const opened = openNeighborResolver(link, "ipv4", context)
   // Broadcast this node's IP and MAC address, because the probed node's own ARP request may have gone unanswered.
-  // That request can have a Service IP as its sender, and this node may have the same IP on an interface.
+  // The probed node can use a Service IP as the ARP sender address, and this node may have the same IP on an interface.
   // Linux ignores ARP requests that come from one of its own IPs.
   if (opened.ok) await opened.value.request(source, undefined, true).finally(() => opened.value.close())
   const retried = await probeServicePortsAtMacAddress(link, target, context)
