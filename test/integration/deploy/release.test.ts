@@ -98,7 +98,8 @@ requires(linux)("the bundled controller assigns an address, and its log names th
   t.teardown(() => controller.kill("SIGKILL"))
   const log = readText(controller.stdout)
   await until(() => addresses(api).get("a") === "10.0.0.0", 60_000)
-  controller.kill()
+  // A graceful shutdown can add a line from the actor runtime, which has no source position.
+  controller.kill("SIGKILL")
 
   const lines = (await log).trim().split("\n")
   t.true(lines.length > 2)
