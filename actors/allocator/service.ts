@@ -76,6 +76,8 @@ export const serviceIpReconcilerActor: Actor<ServiceIpReconcilerConfig, ServiceS
   async receive(before, request, context) {
     const state = request.isFirst ? { ...before, isCertain: true } : before
     const pendingWrite = state.hasPendingWrite ? await fetchPendingWrite(state, request.service, context) : undefined
+    // The controller always stops the allocator with the status writer, so this reconcile needs no result.
+    if (pendingWrite === "writer-exited") return state
     const observed = {
       service: request.service,
       pendingWrite,
@@ -91,18 +93,20 @@ export const serviceIpReconcilerActor: Actor<ServiceIpReconcilerConfig, ServiceS
 /**
  * Returns the status update that the controller has issued for a Service, if the watched Service does not show that
  * update yet.
+ * @throws {Error} if the status writer actor does not reply in time.
  */
 async function fetchPendingWrite(
   state: ServiceState,
   service: ParsedService,
   context: Self,
-): Promise<PendingServiceStatusWrite | undefined> {
+): Promise<PendingServiceStatusWrite | undefined | "writer-exited"> {
   const { key, writer } = state
   const reply = await context.ask<ServiceStatusWriterMessage, PendingServiceStatusWrite | undefined>(
     writer,
     (replyTo) => ({ kind: "pending-write", key, replyTo }),
     requestTimeoutMs,
   )
+  if (!reply.ok && reply.error.kind === "exit") return "writer-exited"
   // Without a reply, the Service's latest status is unknown. Crash this actor, so that the reconcile is retried.
   if (!reply.ok)
     throw new Error(

@@ -98,8 +98,7 @@ requires(linux)("the bundled controller assigns an address, and its log names th
   t.teardown(() => controller.kill("SIGKILL"))
   const log = readText(controller.stdout)
   await until(() => addresses(api).get("a") === "10.0.0.0", 60_000)
-  // A graceful shutdown can add a line from the actor runtime, which has no source position.
-  controller.kill("SIGKILL")
+  controller.kill()
 
   const lines = (await log).trim().split("\n")
   t.true(lines.length > 2)

@@ -1,5 +1,9 @@
 import test from "ava"
 import type { ActorTreeNode } from "../../../../supervision/introspection.ts"
+import type { ControllerCommand } from "../../../../actors/controller.ts"
+import type { ActorRef } from "../../../../supervision/reference.ts"
+import { createSimulator } from "../../../../supervision/simulator/environment.ts"
+import { createActorRef } from "../../../../supervision/system.ts"
 import { dualStack, holding, service } from "../../../support/service.ts"
 import { until } from "../../../support/supervision/harness.ts"
 import { startController } from "../../../support/allocator/running.ts"
@@ -436,4 +440,25 @@ test("an invalid Community blocks pool changes, but invalid advertisements and p
   api.configure({ communities: [] })
   await until(() => waiting() === 0)
   await system.stop()
+})
+
+test("a controller that becomes a standby at any step of a reconcile logs no error", async (t) => {
+  const controller = createActorRef<ControllerCommand>("/controller")
+  const standBy = (replyTo: ActorRef<"standing by">) => ({ kind: "stand-by", replyTo }) as const
+  for (let steps = 0; steps < 40; steps++) {
+    const simulator = createSimulator(steps)
+    const environment = simulator.environment("controller")
+    const { api, system, log } = startController(one, { environment })
+    const interrupt = async () => {
+      for (let step = 0; step < steps; step++) await new Promise<void>((resolve) => environment.immediate(resolve))
+      await system.ask(controller, standBy, 30_000)
+      await system.stop()
+    }
+    await Promise.resolve() // The watches deliver changes in a microtask.
+    await simulator.runFor(50)
+    for (const name of ["a", "b", "c"]) api.putService(service(`ns/${name}`))
+    await simulator.settle(interrupt(), { withinMs: 60_000 })
+    const problems = log.lines.filter(({ level }) => level === "warn" || level === "error")
+    t.deepEqual(problems, [], `after ${steps} steps`)
+  }
 })
