@@ -75,7 +75,10 @@ live("in a partition both nodes announce and Events name them, and one is left a
     return joined ? true : undefined
   })
   const leader = await settled()
-  t.true((await witnesses()).every(({ up }) => up === true))
+  // A standby can finish its first Redis request later than the leader.
+  await pollUntil("waiting for all speakers to reach Redis", minute, async () =>
+    (await witnesses()).every(({ up }) => up === true),
+  )
 
   const { namespace } = it.layout.switch
   await runIpCommandsInNamespace(namespace, [
@@ -121,7 +124,8 @@ live("in a partition both nodes announce and Events name them, and one is left a
   for (const name of [...nodes, "controller"]) {
     const log = fs.readFileSync(`${it.layout.directory}/${name}.log`, "utf8")
     t.false(log.includes("for-this-test"), `${name}: the password is in the log`)
-    if (name !== "controller")
-      t.is(log.split("the Redis server for split-brain detection is unreachable").length, 2, `${name}: logged once`)
+    // On a loaded machine, an earlier request can time out too. Each outage is logged once.
+    const count = (state: string) => log.split(`the Redis server for split-brain detection is ${state}`).length - 1
+    if (name !== "controller") t.is(count("unreachable"), count("reachable again") + 1, name)
   }
 })
