@@ -10,7 +10,7 @@ import { pollUntil } from "../../../lab/wait.ts"
 import { runDashboard } from "../../../ui/web/run.ts"
 import { writing } from "../../support/interop/document.ts"
 import { labTest } from "../../support/lab/support.ts"
-import { accessibilityViolations, open, screenshot, startBrowser } from "./browser.ts"
+import { accessibilityViolations, open, screenshot, startBrowser } from "../../support/browser/chromium.ts"
 
 const test = labTest("bird", "birdc", "chromium")
 

@@ -1,7 +1,7 @@
 import { fileURLToPath } from "node:url"
 import { type Browser, chromium, type Page } from "playwright-core"
 import { runProgram } from "../../../lab/run.ts"
-import { writing } from "../../support/interop/document.ts"
+import { writing } from "../interop/document.ts"
 import axe from "axe-core"
 
 /** Starts Debian's Chromium. */
