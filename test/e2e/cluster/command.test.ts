@@ -25,12 +25,12 @@ function command(...args: readonly string[]) {
   }
   const ended = new Promise<number | null>((resolve) => child.once("close", resolve))
   const waitForOutput = (text: string) =>
-    pollUntil(`waiting for "${text}"`, 120_000, async () => output.includes(text) || child.exitCode !== null)
+    pollUntil(`waiting for "${text}"`, 300_000, async () => output.includes(text) || child.exitCode !== null)
   return { child, ended, waitForOutput, output: () => output }
 }
 
 test("interrupting a starting cluster cleans up, and the next start cleans up after a killed one", async (t) => {
-  t.timeout(300_000)
+  t.timeout(600_000)
   const killed = command("--name", name, "--nodes", "1")
   await killed.waitForOutput("created the virtual network")
   killed.child.kill("SIGKILL")

@@ -106,8 +106,9 @@ async function oneByOne(
       found = (await diagnoseLab(lab, service, from))[0]
       return found?.state === "works"
     }
+    // Several faults in a row count as flapping, which is reported for up to 60 s.
     if (repair !== undefined)
-      await pollUntil(`waiting for ${fault}`, 20_000, isQuiet).catch(() =>
+      await pollUntil(`waiting for ${fault}`, 70_000, isQuiet).catch(() =>
         wrong.push(`after ${fault}: ${found?.cause}, ${found?.line}`),
       )
     t.log(`${fault}: ${Math.round(performance.now() - began)} ms`, ...wrong.slice(known))

@@ -45,7 +45,8 @@ test("each reported fault gets the right verdict in the first run", async (t) =>
   })
   t.deepEqual((await Promise.all(wrong)).flat(), [])
 
-  for (let round = 0; round < 3; round++) {
+  // Three overwrites are reported. One that arrives before the response to the controller's own write is not counted.
+  for (let round = 0; round < 5; round++) {
     await overwriteStatus(lab, "contested")
     await pollUntil("waiting for the controller to restore the address", 20_000, async () =>
       (await lab.kube.list("/api/v1/namespaces/default/services")).some((one) => getServiceIps(one).includes(last)),

@@ -36,7 +36,8 @@ live("the history records the node and time of three failovers, and survives kil
   }
   agrees(t, client, ip, leader, await history(lab, ip))
 
-  for (const { name } of lab.layout.nodes) await lab.processes.kill(name)
+  // Kill all at once. A survivor could take over, and die before it has recorded that.
+  await Promise.all(lab.layout.nodes.map(({ name }) => lab.processes.kill(name)))
   for (const { name } of lab.layout.nodes) lab.startSpeaker(name)
   await waitForSteadyState(lab)
   agrees(t, client, ip, leader, await history(lab, ip))

@@ -36,7 +36,7 @@ test("no new request is lost under load when the leader is drained and its succe
     const waitForResponseFrom = (node: string) =>
       pollUntil(`waiting for a response from ${node}`, 30_000, async () => requests.isServedBy(node))
     await waitForResponseFrom(leader)
-    await setTimeout(500)
+    await setTimeout(2_500)
 
     await sendNodeDrainOperation(getTestLabDebugSocketPath(lab.layout, leader), "drain", false)
     const drained = await pollUntil("waiting for the drain", 20_000, async () => {

@@ -28,9 +28,13 @@ test("killing any actor or thread leaves every address where it was and traffic 
     let killed = 0
     for (const process of ["controller", leader, other]) {
       for (const path of await paths(lab, process)) {
+        const { restarts } = atRouter()
         // An actor that stopped with its parent restarts soon. The test fails if one does not.
         await pollUntil(`waiting for ${path} of ${process} to be there`, 15_000, () => kill(lab, process, path))
         killed++
+        // The next kill must not hit a BGP session that is still restarting.
+        if (["/speaker", "/speaker/bgp", "/speaker/bgp/router"].includes(path))
+          await pollUntil("waiting for the graceful restart", 30_000, async () => atRouter().restarts > restarts)
         const what = `after ${path} of ${process} was killed`
         t.is(await actions.readServiceAddress(lab, "web"), web, what)
         t.is(await actions.readServiceAddress(lab, "shop"), shop, what)

@@ -1,4 +1,5 @@
 import { pool, service, type ServiceOptions, team } from "./objects.ts"
+import { waitForPoolStatus } from "./pools.ts"
 import type { Scenario } from "./scenario.ts"
 
 const manual = { autoAssign: false }
@@ -26,7 +27,8 @@ export const addressScenarios: readonly Scenario[] = [
   },
   {
     name: "pools are used by priority, then by name, and never without autoAssign",
-    async run(t, { apply, gets }) {
+    async run(t, cluster) {
+      const { apply, gets } = cluster
       const first = (name: string, address: string, priority: number) =>
         pool(name, [`${address}/32`], { serviceAllocation: { priority, namespaces: ["troupe-apps"] } })
       await apply(
@@ -37,6 +39,8 @@ export const addressScenarios: readonly Scenario[] = [
         first("z-first", "192.0.2.5", 10),
         first("x-last", "192.0.2.6", 0),
       )
+      // Services have their own watch, and could reach the controller before the last pool.
+      await waitForPoolStatus(cluster, "x-last", 0)
       const expected = ["192.0.2.5", "192.0.2.4", "192.0.2.6", "192.0.2.3", "192.0.2.2"]
       await apply(...expected.map((_, i) => service(`s${i}`)))
       const got = await Promise.all(expected.map((address, i) => gets(`s${i}`, [address])))

@@ -11,8 +11,8 @@ export const commandScenarios: readonly Scenario[] = [
     async run(t, cluster) {
       const { apply, ok, gets, waitForFailure, troupe } = cluster
       await apply(
-        pool("p", ["192.0.2.0/30"]),
         pool("q", ["198.51.100.0/30"], { serviceAllocation: { namespaces: [team] } }),
+        pool("p", ["192.0.2.0/30"]),
         service("a"),
         service("b"),
         service("c", { metallbAnnotations: { loadBalancerIPs: "192.0.2.3" } }),

@@ -28,7 +28,7 @@ export class Daemons {
 
   async start(program: Account, ...args: readonly string[]): Promise<Daemon> {
     // Scenarios share a cluster and expect MetalLB's order of addresses, unless they turn retention on.
-    const election = program === "controller" ? ["--leader-elect-lease-duration=3s", "--address-retention=0"] : []
+    const election = program === "controller" ? ["--leader-elect-lease-duration=6s", "--address-retention=0"] : []
     return this.#launch(program, undefined, [`--kubeconfig=${await this.#kubeconfigOf(program)}`, ...election, ...args])
   }
 

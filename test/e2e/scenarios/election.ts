@@ -32,7 +32,7 @@ export const electionScenarios: readonly Scenario[] = [
       cluster.daemons.adopt(standby)
       await apply(service("late"))
       await gets("late", ["192.0.2.12"])
-      t.log(`an address ${Math.round(performance.now() - killedMs)} ms after the kill, with a lease of 3 s`)
+      t.log(`an address ${Math.round(performance.now() - killedMs)} ms after the kill, with a lease of 6 s`)
       t.regex(await holder(), /^standby_/)
       t.not(await holder(), first)
       await pollUntil("waiting for the metric", timeoutMs, async () => (await leads()) === "1")

@@ -17,7 +17,8 @@ const configuration = ({ custom }: ScenarioCluster, result: "Valid" | "Invalid")
 const stale = async ({ daemons }: ScenarioCluster): Promise<string | undefined> =>
   /^metallb_k8s_client_config_stale_bool (\d)$/m.exec((await daemons.controller.debugGet("/metrics")) ?? "")?.[1]
 
-const counters = ({ custom }: ScenarioCluster, name: string, assigned: number) =>
+/** Waits until the status of a pool shows `assigned` IPv4 addresses, and returns the number of available ones. */
+export const waitForPoolStatus = ({ custom }: ScenarioCluster, name: string, assigned: number) =>
   pollUntil(`waiting for the status of pool ${name}`, timeoutMs, async () => {
     const status = getObjectAt(await custom("ipaddresspools", name), "status")
     return status["assignedIPv4"] === assigned ? status["availableIPv4"] : undefined
@@ -61,7 +62,7 @@ export const poolScenarios: readonly Scenario[] = [
       // The pool excludes this namespace, so the Service waits if there is no other pool.
       await apply(pool("p", ["192.0.2.0/32", "192.0.2.3/32"], { serviceAllocation: { namespaces: ["elsewhere"] } }))
       t.is((await waitForFailure("moves", /p: serviceAllocation excludes namespace troupe-apps/)).pool, undefined)
-      t.deepEqual((await see("stays")).addresses, [])
+      await gets("stays", [])
       await apply(pool("other", ["198.51.100.0/24"]))
       await gets("moves", ["198.51.100.0"])
       await ok(["delete", "ipaddresspool", "--all", "-n", installNamespace])
@@ -82,7 +83,8 @@ export const poolScenarios: readonly Scenario[] = [
       await waitForFailure("c", /NoAddressAvailable/)
       await apply(service("b", { spec: { type: "ClusterIP" } }))
       await gets("c", ["192.0.2.1"])
-      t.like(await see("b"), { addresses: [], pool: undefined })
+      await pollUntil("waiting for b to lose its pool", timeoutMs, async () => (await see("b")).pool === undefined)
+      t.deepEqual((await see("b")).addresses, [])
       await apply(service("d"))
       await waitForFailure("d", /NoAddressAvailable/)
       await apply(service("c", { metallbAnnotations: { "address-pool": "manual" } }))
@@ -95,9 +97,9 @@ export const poolScenarios: readonly Scenario[] = [
     async run(t, cluster) {
       const { apply, request, ok } = cluster
       await apply(pool("p", ["192.0.2.0/29"]), service("a"), service("b"))
-      t.is(await counters(cluster, "p", 2), 6)
+      t.is(await waitForPoolStatus(cluster, "p", 2), 6)
       await ok(["delete", "service", "a", "-n", "troupe-apps"])
-      t.is(await counters(cluster, "p", 1), 7)
+      t.is(await waitForPoolStatus(cluster, "p", 1), 7)
       await request({
         verb: "patch",
         path: `/apis/metallb.io/v1beta1/namespaces/${installNamespace}/ipaddresspools/p/status`,
@@ -105,7 +107,7 @@ export const poolScenarios: readonly Scenario[] = [
         contentType: "application/merge-patch+json",
         body: { status: { assignedIPv4: 99 } },
       })
-      t.is(await counters(cluster, "p", 1), 7)
+      t.is(await waitForPoolStatus(cluster, "p", 1), 7)
     },
   },
   {

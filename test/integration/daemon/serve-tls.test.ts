@@ -54,7 +54,8 @@ const url = ({ port }: HttpServer) => `https://localhost:${port}/`
 /** Writes a certificate to a file for curl's --cacert. */
 function caFile({ cert }: CertificateWithKey): string {
   const file = path.join(directory, `${cert.length}-${Buffer.from(cert).toString("base64url").slice(600, 620)}.crt`)
-  fs.writeFileSync(file, cert)
+  // Tests run concurrently, so another curl may be reading the file.
+  if (!fs.existsSync(file)) fs.writeFileSync(file, cert)
   return file
 }
 const curl = (...args: readonly string[]) =>

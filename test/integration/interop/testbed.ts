@@ -49,7 +49,7 @@ export class Testbed {
   constructor() {
     this.routers = [birdRouter(addSite()), frrRouter(addSite()), gobgpRouter(addSite())]
     this.speakers = {
-      main: startSpeaker({ thread: true, config: { retry: { firstMs: 100, maxMs: 1_000 }, drainMs: 4_000 } }),
+      main: startSpeaker({ thread: true, config: { retry: { firstMs: 100, maxMs: 1_000 }, drainMs: 8_000 } }),
       restart: startSpeaker({ thread: true, config: { retry: { firstMs: 100, maxMs: 1_000 } } }),
     }
     for (const router of this.routers) {

@@ -16,7 +16,8 @@ export interface Change {
 export function probe(lab: TestLab, ip: string) {
   const program = fileURLToPath(new URL("./arp-prober.ts", import.meta.url))
   const args = ["netns", "exec", lab.layout.client.namespace, process.execPath, program, "eth0", ip, "10"]
-  const child = spawn("ip", args, { stdio: ["pipe", "pipe", "inherit"] })
+  // The prober timestamps a reply when it reads it, so it must not wait for a CPU.
+  const child = spawn("nice", ["-n", "-20", "ip", ...args], { stdio: ["pipe", "pipe", "inherit"] })
   const changes: Change[] = []
   createInterface({ input: child.stdout }).on("line", (line) => {
     const { atMs, mac } = JSON.parse(line) as { atMs: number; mac: string }

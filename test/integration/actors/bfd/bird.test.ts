@@ -52,8 +52,8 @@ live("single-hop: the session negotiates intervals, detects link and peer loss i
   )
   t.regex(bird.query("show", "bfd", "sessions"), /192\.0\.2\.2\s+eth0\s+Up\s+\S+\s+0\.050\s+0\.150/)
 
-  const cutMs = Date.now()
   net.link("down")
+  const cutMs = Date.now()
   const cut = await net.reached(direct, isDown)
   const cutAfterMs = (cut.lastDown?.atMs ?? 0) - cutMs
   t.is(cut.lastDown?.diagnostic, "control detection time expired")
@@ -210,7 +210,10 @@ live("the session recovers from a killed thread or actor without leaking a socke
   }
   const before = await descriptors()
   net.send({ kind: "kill", path: `/speaker/bfd/${address.client}` })
-  const reached = await net.reached(direct, (it) => it.counters.sessionDownEvents > counters.sessionDownEvents)
+  const reached = await net.reached(
+    direct,
+    (it) => isDown(it) && it.counters.sessionDownEvents > counters.sessionDownEvents,
+  )
   t.is(reached.counters.sessionUpEvents, counters.sessionUpEvents, "counters outlive the actor")
   t.is(reached.counters.pathLosses, counters.pathLosses, "a local failure is not a path failure")
   await net.reached(direct, (it) => it.counters.sessionUpEvents > counters.sessionUpEvents)

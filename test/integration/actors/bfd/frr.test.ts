@@ -57,8 +57,8 @@ live("single-hop: the session comes up, detects a paused FRR, and reports its Ad
     `peer ${address.host} local-address ${address.client} interface eth0`,
     "shutdown",
   )
-  const down = await net.reached(direct, isDown)
-  t.is(down.remote?.state, "admin-down")
+  // One detection time later, the speaker forgets the peer's state and reports again.
+  const down = await net.reached(direct, (it) => isDown(it) && it.remote?.state === "admin-down")
   t.is(down.diagnostic, "the peer is administratively down")
   t.is(down.counters.sessionDownEvents, before.counters.sessionDownEvents + 1)
   t.is(down.counters.pathLosses, before.counters.pathLosses)

@@ -113,10 +113,15 @@ test("a killed session actor reconnects, and another session keeps its routes an
   speaker.want(peer("first", first.link, routes), peer("second", second.link, routes))
   const other = await speaker.reached("second", "established")
   await until("route", () => first.count() === 1)
+  // A report within 100 ms of the previous one is delayed, and a newer error could then replace the crash reason.
+  const quietMs = performance.now() + 300
+  await until("time", () => performance.now() > quietMs)
   t.true(await speaker.system.kill("/speaker/bgp/first"))
-  await until(
-    "protocol-error",
-    () => speaker.session("first")?.lastError === "the BGP session was restarted after an internal error: killed",
+  const reason = "the BGP session was restarted after an internal error: killed"
+  await until("the crash in a report", () =>
+    speaker.reports.some(({ sessions }) =>
+      sessions.some(({ name, lastError }) => name === "first" && lastError === reason),
+    ),
   )
   await until("route again", () => first.count() === 1)
   await speaker.reached("first", "established")

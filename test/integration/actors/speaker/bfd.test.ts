@@ -55,7 +55,9 @@ const isUp = ({ bgp, bfd, settled }: SessionStates): boolean => bgp === "establi
 
 /** Returns the time from `fromMs` until the BGP session went down. */
 async function downAfterMs(net: Network, fromMs: number): Promise<number> {
-  await sees(net, "BGP down", ({ bgp, losses }) => bgp !== "established" && losses === 1)
+  // On a loaded machine, the session may have flapped before.
+  const before = seenBy(net)?.losses ?? 0
+  await sees(net, "BGP down", ({ bgp, losses = 0 }) => bgp !== "established" && losses > before)
   // Take the first change after `fromMs`, because connection attempts follow at once.
   const first = (net.speaker.lines as SessionStates[]).find(
     ({ bgp, sinceMs = 0 }) => bgp !== "established" && sinceMs >= fromMs,

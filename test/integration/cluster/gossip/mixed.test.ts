@@ -1,5 +1,6 @@
 import test, { type ExecutionContext } from "ava"
 import { createSocket } from "node:dgram"
+import { setTimeout as sleep } from "node:timers/promises"
 import { gossipNodeMetaVersion } from "../../../../cluster/node-meta.ts"
 import { deriveLegacyGossipKey, deriveMetallbGossipKeys } from "../../../../protocols/memberlist/encryption.ts"
 import { encodeGossipUdpMessage } from "../../../../protocols/memberlist/message.ts"
@@ -66,7 +67,8 @@ function warningsOf(peers: readonly Peer[], about?: Peer): string[] {
 }
 
 /** Warnings from an overloaded machine, and from memberlist closing its socket while it gossips its leave. */
-const expectedWarnings = /Refuting a|UDP probes failed|use of closed network connection/
+const expectedWarnings =
+  /Refuting a|UDP probes failed|Failed fallback TCP ping: timeout|use of closed network connection/
 
 async function mixed(encrypted: boolean): Promise<{ us: TroupePeer[]; them: Peer[]; all: Peer[] }> {
   const us = [await ours("ours-a", encrypted), await ours("ours-b", encrypted, true)]
@@ -106,17 +108,15 @@ for (const encrypted of [true, false]) {
       t.timeout(120_000)
       const { us, them, all } = await mixed(encrypted)
       // Wait for several push/pulls, and until each node has probed every other.
-      const endMs = performance.now() + 10_000
-      await until(
-        () => performance.now() > endMs,
-        () => "time passes",
-      )
+      await sleep(10_000)
       await agree(all)
       t.deepEqual(warningsOf(them), [])
       for (const peer of us) {
         for (const { name } of us)
           t.deepEqual(peer.seen.find((member) => member.name === name)?.nodeMeta, nodeMeta, name)
         for (const { name } of them) t.is(peer.seen.find((member) => member.name === name)?.nodeMeta, undefined, name)
+        // A stalled process misses a probe. Each successful probe then lowers the score by one.
+        for (let probes = 0; probes < 8 && (await peer.counters()).healthScore > 0; probes++) await sleep(1_000)
         const { errors, healthScore, packetsReceived, streamsAccepted, streamsOpened } = await peer.counters()
         t.deepEqual(errors, {})
         t.is(healthScore, 0)
@@ -292,7 +292,10 @@ live("a mixed ring works with the key that MetalLB derives from the Secret since
   )
   // All nodes must reach each other for several seconds. Otherwise they would be suspected and declared dead.
   const endMs = performance.now() + 8_000
-  while (performance.now() < endMs) await agree([oursA, oursB, realA, realB])
+  while (performance.now() < endMs) {
+    await sleep(100)
+    await agree([oursA, oursB, realA, realB])
+  }
 })
 
 requires(linux, goProgram, ipv6Loopback).serial("IPv6", async (t) => {

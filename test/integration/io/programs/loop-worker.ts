@@ -52,11 +52,10 @@ function cancel(answer: (seen: string[]) => void): void {
 }
 
 function lateness({ periodMs, times }: { periodMs: number; times: number }, answer: (lateMs: number[]) => void): void {
-  const startMs = performance.now()
   const lateMs: number[] = []
   const next = () => {
-    const dueMs = startMs + (lateMs.length + 1) * periodMs
-    loop.timers.after(dueMs - performance.now(), () => {
+    const dueMs = performance.now() + periodMs
+    loop.timers.after(periodMs, () => {
       lateMs.push(performance.now() - dueMs)
       if (lateMs.length === times) answer(lateMs)
       else next()

@@ -226,8 +226,10 @@ test.serial("a killed session actor restarts with its routes, and other sessions
   t.true(first.connections[0]?.ended)
   t.is(second.connections.length, 1)
   t.false(second.connections[0]?.ended)
+  await until("the crash in a report", () =>
+    speaker.reports.some(({ sessions }) => sessions.some(({ lastError }) => lastError?.includes("by the test"))),
+  )
   await speaker.reached("a", "established")
-  t.true(speaker.reports.some(({ sessions }) => sessions.some(({ lastError }) => lastError?.includes("by the test"))))
   await speaker.system.stop()
   first.close()
   second.close()

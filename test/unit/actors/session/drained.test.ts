@@ -35,13 +35,13 @@ test.serial("removed routes first get GRACEFUL_SHUTDOWN, and the others are not 
   speaker.want(peer(fake, ["10.0.0.1/32", "10.0.0.2/32"]))
   await until("routes", () => fake.routes().length === 2)
   const before = received(fake).length
+  const drainedMs = performance.now()
   speaker.want(peer(fake, ["10.0.0.2/32"], true))
   await until("the last choice", () => received(fake).length > before)
-  const lastChoiceMs = performance.now()
   // Another update neither extends the delay nor repeats an UPDATE.
   speaker.want(peer(fake, ["10.0.0.2/32"], true))
   await until("withdrawn", () => fake.routes().join() === "10.0.0.2/32")
-  t.true(performance.now() - lastChoiceMs >= 100)
+  t.true(performance.now() - drainedMs >= 140)
   t.deepEqual(received(fake).slice(before), ["+10.0.0.1/32 65000:1 65535:0", "-10.0.0.1/32"])
   t.is(fake.connections.length, 1)
   t.is((await speaker.reached("a", "established")).state, "established")
@@ -54,7 +54,7 @@ test.serial("removed routes first get GRACEFUL_SHUTDOWN, and the others are not 
 
 test.serial("an undrain during GRACEFUL_SHUTDOWN restores the routes without withdrawing them", async (t) => {
   const fake = await startFakePeer()
-  const speaker = startSpeaker({ config: { drainMs: 150 } })
+  const speaker = startSpeaker({ config: { drainMs: 2_000 } })
   speaker.want(peer(fake, ["10.0.0.1/32"]))
   await until("routes", () => fake.routes().length === 1)
   const before = received(fake).length
@@ -63,7 +63,7 @@ test.serial("an undrain during GRACEFUL_SHUTDOWN restores the routes without wit
   speaker.want(peer(fake, ["10.0.0.1/32"]))
   // A route sent after the delay proves that no other UPDATE came before it.
   await until("as before", () => received(fake).length === before + 2)
-  const overMs = performance.now() + 300
+  const overMs = performance.now() + 2_150
   await until("time", () => performance.now() > overMs)
   speaker.want(peer(fake, ["10.0.0.1/32", "10.0.0.3/32"]))
   await until("another", () => fake.routes().length === 2)

@@ -186,6 +186,7 @@ for (const { title, answer, settings, expectedError, established } of misbehavio
     }
     t.is(speaker.session("good")?.sinceMs, up.sinceMs)
     t.is(good.connections.length, 1)
+    await until("the routes", () => good.routes().length === prefixes.length)
     t.deepEqual(good.routes(), prefixes)
     await speaker.system.stop()
     bad.close()

@@ -200,10 +200,14 @@ test("a malformed list is reported and retried", async (t) => {
 })
 
 test("an idle watch is restarted without an error, and a bookmark advances the resume version", async (t) => {
-  const { api, calls, waitForWatch } = await follow(t, undefined, 300)
-  await waitForWatch()
-  for (let version = 100; version < 777; version++) api.putUnseen("/api/v1/nodes", { metadata: { name: "other" } })
-  api.writeRaw(all, `${JSON.stringify({ type: "BOOKMARK", object: { metadata: { resourceVersion: "777" } } })}\n`)
+  const bookmark = JSON.stringify({ type: "BOOKMARK", object: { metadata: { resourceVersion: "777" } } })
+  // The bookmark is sent with the headers, so that it arrives before the idle timeout on a loaded machine too.
+  const sendBookmark = (api: FakeApi) =>
+    api.intercept(isWatch, (response) => {
+      for (let version = 100; version < 777; version++) api.putUnseen("/api/v1/nodes", { metadata: { name: "other" } })
+      response.writeHead(200).write(`${bookmark}\n`)
+    })
+  const { api, calls } = await follow(t, sendBookmark, 300)
   await until(() => api.requests.filter(isWatch).length >= 2, "a second watch")
   t.is(api.requests.filter(isWatch)[1]?.url.searchParams.get("resourceVersion"), "777")
   t.deepEqual(
