@@ -76,7 +76,7 @@ export const serviceIpReconcilerActor: Actor<ServiceIpReconcilerConfig, ServiceS
   async receive(before, request, context) {
     const state = request.isFirst ? { ...before, isCertain: true } : before
     const pendingWrite = state.hasPendingWrite ? await fetchPendingWrite(state, request.service, context) : undefined
-    // The controller always stops the allocator with the status writer, so this reconcile needs no result.
+    // If the status writer has exited, the controller is stopping the allocator too. Abandon the reconcile without a reply.
     if (pendingWrite === "writer-exited") return state
     const observed = {
       service: request.service,

@@ -45,7 +45,7 @@ test("each reported fault gets the right verdict in the first run", async (t) =>
   })
   t.deepEqual((await Promise.all(wrong)).flat(), [])
 
-  // Three overwrites are reported. One that arrives before the response to the controller's own write is not counted.
+  // `troupe diagnose` needs three recorded overwrites. The controller may not record an overwrite during its own write.
   for (let round = 0; round < 5; round++) {
     await overwriteStatus(lab, "contested")
     await pollUntil("waiting for the controller to restore the address", 20_000, async () =>

@@ -36,7 +36,7 @@ live("the history records the node and time of three failovers, and survives kil
   }
   agrees(t, client, ip, leader, await history(lab, ip))
 
-  // Kill all at once. A survivor could take over, and die before it has recorded that.
+  // Kill all speakers at once. Otherwise a standby could take over the address, and die before it records the failover.
   await Promise.all(lab.layout.nodes.map(({ name }) => lab.processes.kill(name)))
   for (const { name } of lab.layout.nodes) lab.startSpeaker(name)
   await waitForSteadyState(lab)

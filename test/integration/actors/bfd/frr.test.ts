@@ -57,7 +57,7 @@ live("single-hop: the session comes up, detects a paused FRR, and reports its Ad
     `peer ${address.host} local-address ${address.client} interface eth0`,
     "shutdown",
   )
-  // One detection time later, the speaker forgets the peer's state and reports again.
+  // Match the report that has FRR's AdminDown. The speaker clears `remote` after one Detection Time (RFC 5880 §6.8.1).
   const down = await net.reached(direct, (it) => isDown(it) && it.remote?.state === "admin-down")
   t.is(down.diagnostic, "the peer is administratively down")
   t.is(down.counters.sessionDownEvents, before.counters.sessionDownEvents + 1)
