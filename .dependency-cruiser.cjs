@@ -33,6 +33,8 @@ const allowed = {
   supervision: [],
   io: [],
 }
+/** The folders of kubernetes/client/, and those that each may import. */
+const clientLayers = { connection: [], watch: ["connection"], writers: ["watch", "connection"], lease: ["connection"] }
 const within = (folders) => `^(${folders.join("|")})/`
 const only = (name, to, from, comment) => ({
   name,
@@ -52,6 +54,12 @@ module.exports = {
         path: within([...modules, "test", "bench"]),
         pathNot: within([name, "common", ...(allowed[name] ?? modules.slice(index))]),
       },
+    })),
+    ...Object.entries(clientLayers).map(([name, below]) => ({
+      name: `import-order-of-client-${name}`,
+      severity: "error",
+      from: { path: `^kubernetes/client/${name}/` },
+      to: { path: "^kubernetes/client/", pathNot: `^kubernetes/client/(${[name, ...below].join("|")})/` },
     })),
     { name: "tests-do-not-import-benchmarks", severity: "error", from: { path: "^test/" }, to: { path: "^bench/" } },
     {

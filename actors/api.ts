@@ -1,16 +1,16 @@
 import type {
-  KubernetesWatchAndWriteApi,
-  ReceivedServiceProblemsReport,
-  ParsedUnresponsiveNodesReport,
-  KubernetesResourcesToWatch,
+  ClusterApi,
+  ReceivedServiceReport,
+  ParsedSilentNodeReport,
+  WatchSelection,
 } from "../config/cluster-api.ts"
 import type {
-  MetallbConfigResources,
+  ConfigResources,
   ServiceEndpoints,
   ParsedNode,
   ParsedService,
   ServiceKey,
-  SpeakerPodNameAndIp,
+  ParsedSpeakerPod,
 } from "../config/objects.ts"
 import type { Actor } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
@@ -19,22 +19,22 @@ import type { ActorRef } from "../supervision/reference.ts"
  * A message from the Kubernetes watch to its subscriber. It carries full state, not a diff. After every start, the watch sends
  * all objects and then `synced`. The subscriber must then drop any cached Service or Node that `synced` does not list.
  */
-export type KubernetesWatchMessage =
+export type ApiMessage =
   | { readonly kind: "service"; readonly key: ServiceKey; readonly service: ParsedService | undefined }
   | { readonly kind: "endpoints"; readonly key: ServiceKey; readonly endpoints: ServiceEndpoints }
   | { readonly kind: "node"; readonly name: string; readonly node: ParsedNode | undefined }
-  | { readonly kind: "configuration"; readonly resources: MetallbConfigResources }
-  | { readonly kind: "speaker-pods"; readonly pods: readonly SpeakerPodNameAndIp[] }
-  | { readonly kind: "service-reports"; readonly reports: readonly ReceivedServiceProblemsReport[] }
-  | { readonly kind: "silent-nodes"; readonly reports: readonly ParsedUnresponsiveNodesReport[] }
+  | { readonly kind: "configuration"; readonly resources: ConfigResources }
+  | { readonly kind: "speaker-pods"; readonly pods: readonly ParsedSpeakerPod[] }
+  | { readonly kind: "service-reports"; readonly reports: readonly ReceivedServiceReport[] }
+  | { readonly kind: "silent-nodes"; readonly reports: readonly ParsedSilentNodeReport[] }
   | { readonly kind: "synced"; readonly services: ReadonlySet<ServiceKey>; readonly nodes: ReadonlySet<string> }
   | { readonly kind: "connection"; readonly connected: boolean; readonly reason: string }
 
 /** The resources to watch, and the actor that receives them. */
-export interface KubernetesWatchActorConfig {
-  readonly api: KubernetesWatchAndWriteApi
-  readonly watched: KubernetesResourcesToWatch
-  readonly subscriber: ActorRef<KubernetesWatchMessage>
+export interface ApiConfig {
+  readonly api: ClusterApi
+  readonly watched: WatchSelection
+  readonly subscriber: ActorRef<ApiMessage>
 }
 
 interface ApiState {
@@ -42,13 +42,13 @@ interface ApiState {
 }
 
 /** Watches Kubernetes resources and forwards the events to a subscriber. After each restart, it sends all objects again. */
-export const kubernetesWatchActor: Actor<KubernetesWatchActorConfig, ApiState, never> = {
+export const apiActor: Actor<ApiConfig, ApiState, never> = {
   kind: "api",
   start({ api, watched, subscriber }, context) {
     const services = new Set<ServiceKey>()
     const nodes = new Set<string>()
     const track = <K>(set: Set<K>, key: K, exists: boolean) => (exists ? set.add(key) : set.delete(key))
-    const send = (message: KubernetesWatchMessage) => context.send(subscriber, message)
+    const send = (message: ApiMessage) => context.send(subscriber, message)
     return api.watch(watched, {
       service(key, service) {
         track(services, key, service !== undefined)

@@ -1,16 +1,16 @@
-import type { KubernetesWatchAndWriteApi } from "../config/cluster-api.ts"
+import type { ClusterApi } from "../config/cluster-api.ts"
 import type { Actor, ActorContext } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
-import { ipAllocatorActor } from "./allocator/allocator.ts"
-import { serviceStatusWriterActor } from "./allocator/writer.ts"
-import { kubernetesWatchActor } from "./api.ts"
+import { allocatorActor } from "./allocator/allocator.ts"
+import { statusWriterActor } from "./allocator/writer.ts"
+import { apiActor } from "./api.ts"
 import { serviceConditionsActor } from "./service-conditions/service-conditions.ts"
 import type { AllocatorConfig } from "./allocator/allocator-state.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 
 /** The settings of the controller's supervision tree. */
 export interface ControllerConfig extends Pick<AllocatorConfig, "history" | "retention" | "probeStore"> {
-  readonly api: KubernetesWatchAndWriteApi
+  readonly api: ClusterApi
   /** The class of the managed Services (`--lb-class`). If absent, Services without a class are managed. */
   readonly loadBalancerClass?: string
   /** The namespace of the custom resources. It is used only in error messages. */
@@ -76,7 +76,7 @@ function lead(state: ControllerState, context: Self): ControllerState {
   const { api, loadBalancerClass = "", namespace = "metallb-system", history, retention, probeStore } = state.config
   const writer = context.spawn({
     id: "writer",
-    actor: serviceStatusWriterActor,
+    actor: statusWriterActor,
     config: { api },
     mailbox: largeMailbox,
     shutdownMs: 10_000,
@@ -89,11 +89,11 @@ function lead(state: ControllerState, context: Self): ControllerState {
     retention,
     probeStore,
   })
-  const allocator = context.spawn({ id: "allocator", actor: ipAllocatorActor, config, mailbox: largeMailbox })
+  const allocator = context.spawn({ id: "allocator", actor: allocatorActor, config, mailbox: largeMailbox })
   const watched = { services: true, configuration: true }
   const watches = context.spawn({
     id: "api",
-    actor: kubernetesWatchActor,
+    actor: apiActor,
     config: { api, watched, subscriber: allocator },
   })
   const conditions = context.spawn({ id: "service-conditions", actor: serviceConditionsActor, config: { api } })

@@ -1,111 +1,90 @@
-import type { AnnouncerActorConfig } from "./announcer/wiring.ts"
-import type { GossipCommand, GossipCounters, GossipKeyring } from "../cluster/messages.ts"
-import type { KubernetesWatchAndWriteApi } from "../config/cluster-api.ts"
-import type { ValidatedLoadBalancerConfig } from "../config/snapshot.ts"
+import type { AnnouncerConfig } from "./announcer/wiring.ts"
+import type { GossipCommand, GossipCounters, Keyring } from "../cluster/messages.ts"
+import type { ClusterApi } from "../config/cluster-api.ts"
+import type { ConfigSnapshot } from "../config/snapshot.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { Actor, ActorContext, ThreadEntryPoint } from "../supervision/actor.ts"
+import type { Actor, ActorContext, ThreadEntry } from "../supervision/actor.ts"
 import type { Ip } from "../protocols/ip.ts"
-import { VersionedMapReplica } from "../supervision/desired-state.ts"
+import { DesiredStateReplica } from "../supervision/desired-state.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import { createActorRef } from "../supervision/system.ts"
-import type { RedisClientForSplitBrainDetection } from "../cluster/witness/messages.ts"
-import { splitBrainDetectorActor } from "../cluster/witness/witness.ts"
+import type { WitnessStore } from "../cluster/witness/messages.ts"
+import { witnessActor } from "../cluster/witness/witness.ts"
 import { announcerActor } from "./announcer/announcer.ts"
-import type { NodeDrainStatus, ServicesMovedOnShutdown } from "./announcer/drain-messages.ts"
-import type { ReactionToSplitBrain } from "./announcer/yield-to-witness.ts"
-import type {
-  IpHandoverCompletedMessage,
-  ArpNdpResponderIpEntry,
-  Layer2Command,
-  SettingsForAllLayer2Interfaces,
-  Layer2AddressTableUpdate,
-} from "./layer2/messages.ts"
-import type { AnnouncerInputMessage, SpeakerMetrics, SpeakerStatus, SpeakerStatusQuery } from "./announcer/messages.ts"
-import { kubernetesWatchActor } from "./api.ts"
+import type { DrainStatus, ShutdownPlan } from "./announcer/drain-messages.ts"
+import type { SplitBrainAction } from "./announcer/yield-to-witness.ts"
+import type { HandoverReply, Layer2Address, Layer2Command, Layer2Settings, Layer2Table } from "./layer2/messages.ts"
+import type { AnnouncerCommand, SpeakerMetrics, SpeakerStatus, StatusQuery } from "./announcer/messages.ts"
+import { apiActor } from "./api.ts"
 import type { BfdCommand } from "./bfd/messages.ts"
-import type {
-  BgpOrBfdThreadName,
-  StartOrStopBgpAndBfdThreadsMessage,
-  BgpPeerManagerCommand,
-  BgpPeeringStatus,
-} from "./peers/messages.ts"
-import { bgpPeerManagerActor } from "./peers/peers.ts"
-import {
-  unreachableNodeReporterActor,
-  type Layer2ThreadStartedMessage,
-  type TcpPortsForNodeLivenessProbes,
-} from "./node-watch/node-watch.ts"
-import type { RunNetworkProbesRequest, RunDiagnosticProbesCommand } from "./probe/messages.ts"
-import { diagnosticProbeActor } from "./probe/probe.ts"
-import type { ComponentThatReadsBgpPasswords } from "./peers/sessions.ts"
-import { speakerStatusReporterActor } from "./reports/reports.ts"
-import type {
-  BgpCommand,
-  DesiredBgpPeersWithoutRoutes,
-  DesiredBgpPeersUpdate,
-  AdvertisedRoutesForPrefix,
-  AdvertisedRoutesReport,
-} from "./session/messages.ts"
+import type { PeeringThreadName, ThreadDemand, PeersCommand, PeersStatus } from "./peers/messages.ts"
+import { peersActor } from "./peers/peers.ts"
+import { nodeWatchActor, type NodeWatchMessage, type NodeProbePorts } from "./node-watch/node-watch.ts"
+import type { ObserverRequest, ProbeCommand } from "./probe/messages.ts"
+import { probeActor } from "./probe/probe.ts"
+import type { PasswordReader } from "./peers/sessions.ts"
+import { reportsActor } from "./reports/reports.ts"
+import type { BgpCommand, PeerList, PeersUpdate, PrefixRoutes, RoutesReport } from "./session/messages.ts"
 
 /** The settings of the speaker's supervision tree. */
 export interface SpeakerConfig
   extends Pick<
-    AnnouncerActorConfig,
+    AnnouncerConfig,
     "nodeName" | "loadBalancerClass" | "ignoreExcludeLoadBalancer" | "livenessConfig" | "history"
   > {
-  readonly api: KubernetesWatchAndWriteApi
+  readonly api: ClusterApi
   readonly threads: {
     /** The gossip thread. Absent if gossip is off; every Node then counts as alive. */
-    readonly gossip?: ThreadEntryPoint<GossipCommand>
-    readonly layer2: ThreadEntryPoint<Layer2Command>
+    readonly gossip?: ThreadEntry<GossipCommand>
+    readonly layer2: ThreadEntry<Layer2Command>
     /** The BGP thread. It runs while this node has a BGPPeer. With an FRR backend, it always runs. */
-    readonly bgp: ThreadEntryPoint<BgpCommand>
+    readonly bgp: ThreadEntry<BgpCommand>
     /** The BFD thread. It runs while a peer uses BFD. Absent if BFD is not available. */
-    readonly bfd?: ThreadEntryPoint<BfdCommand>
+    readonly bfd?: ThreadEntry<BfdCommand>
     /** The probe thread. It runs while `troupe diagnose` probes a Service. Absent if probing is not available. */
-    readonly observer?: ThreadEntryPoint<RunNetworkProbesRequest>
+    readonly observer?: ThreadEntry<ObserverRequest>
   }
   /** The FRR backend. Absent for native BGP. */
-  readonly frr?: { readonly mode: "frr" | "frr-k8s"; readonly secrets: ComponentThatReadsBgpPasswords }
+  readonly frr?: { readonly mode: "frr" | "frr-k8s"; readonly secrets: PasswordReader }
   /** The optional external store that reveals when two nodes announce one address (split brain), and how this node reacts. */
-  readonly witness?: { readonly store: RedisClientForSplitBrainDetection; readonly onSplit: ReactionToSplitBrain }
+  readonly witness?: { readonly store: WitnessStore; readonly onSplit: SplitBrainAction }
   /** The TCP ports on which this speaker checks that other nodes are alive. Requires gossip. Absent if nodes are not checked. */
-  readonly nodeWatch?: TcpPortsForNodeLivenessProbes
+  readonly nodeWatch?: NodeProbePorts
   /** The label selector of the speaker Pods. This speaker contacts those Pods to join the gossip cluster. */
   readonly memberlistLabels?: string
 }
 
 /** The messages that the daemon sends to the speaker's root actor. */
 export type SpeakerMessage =
-  | { readonly kind: "status"; readonly query?: SpeakerStatusQuery; readonly replyTo: ActorRef<SpeakerStatus> }
+  | { readonly kind: "status"; readonly query?: StatusQuery; readonly replyTo: ActorRef<SpeakerStatus> }
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<SpeakerMetrics> }
   /** Requests the Adj-RIB-Out of a peer. */
-  | { readonly kind: "routes"; readonly name: string; readonly replyTo: ActorRef<AdvertisedRoutesReport> }
+  | { readonly kind: "routes"; readonly name: string; readonly replyTo: ActorRef<RoutesReport> }
   /** Requests gossip's counters. There is no reply if gossip is off. */
   | { readonly kind: "gossip-counters"; readonly replyTo: ActorRef<GossipCounters> }
   /** Replaces the gossip keys during a key rotation. */
-  | { readonly kind: "keyring"; readonly keyring: GossipKeyring }
+  | { readonly kind: "keyring"; readonly keyring: Keyring }
   /** Starts or ends a drain of this node. The setting is kept when child actors restart. */
   | { readonly kind: "drain"; readonly isDrained: boolean }
-  | { readonly kind: "drain-status"; readonly replyTo: ActorRef<NodeDrainStatus> }
+  | { readonly kind: "drain-status"; readonly replyTo: ActorRef<DrainStatus> }
   /** Tests from this node whether a Service is reachable, for `troupe diagnose`. */
-  | RunDiagnosticProbesCommand
+  | ProbeCommand
   /** Shuts gossip, BGP and BFD down gracefully. The sender must stop the actor system after the reply. */
   | { readonly kind: "shutdown"; readonly replyTo: ActorRef<{ readonly kind: "shut-down" }> }
 
 type Message =
   | SpeakerMessage
-  | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "split-brain-detector" }
-  | { readonly kind: "bgp-thread-started"; readonly thread: BgpOrBfdThreadName }
-  | StartOrStopBgpAndBfdThreadsMessage
+  | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
+  | { readonly kind: "bgp-thread-started"; readonly thread: PeeringThreadName }
+  | ThreadDemand
   /** Sent by a timer to stop the BGP or BFD thread after it has been unused for a while. */
-  | { readonly kind: "unneeded"; readonly thread: BgpOrBfdThreadName }
+  | { readonly kind: "unneeded"; readonly thread: PeeringThreadName }
   | { readonly kind: "announcer-started" | "peers-started" | "api-started" }
   | { readonly kind: "reports-started" }
-  | { readonly kind: "kubernetes-watcher-exited" }
-  | { readonly kind: "accepted"; readonly snapshot: ValidatedLoadBalancerConfig }
-  | Layer2AddressTableUpdate
-  | DesiredBgpPeersUpdate
+  | { readonly kind: "api-exited" }
+  | { readonly kind: "accepted"; readonly snapshot: ConfigSnapshot }
+  | Layer2Table
+  | PeersUpdate
 
 interface SpeakerState {
   readonly config: SpeakerConfig
@@ -114,20 +93,20 @@ interface SpeakerState {
   readonly bgp: ActorRef<BgpCommand>
   readonly bfd: ActorRef<BfdCommand>
   /** The state of the BGP and BFD threads. */
-  readonly bgpThreads: Readonly<Record<BgpOrBfdThreadName, "absent" | "starting" | "running">>
-  readonly peers: ActorRef<BgpPeerManagerCommand>
-  readonly announcer: ActorRef<AnnouncerInputMessage>
-  readonly probe: ActorRef<RunDiagnosticProbesCommand> | undefined
-  readonly nodeWatch: ActorRef<Layer2ThreadStartedMessage> | undefined
+  readonly bgpThreads: Readonly<Record<PeeringThreadName, "absent" | "starting" | "running">>
+  readonly peers: ActorRef<PeersCommand>
+  readonly announcer: ActorRef<AnnouncerCommand>
+  readonly probe: ActorRef<ProbeCommand> | undefined
+  readonly nodeWatch: ActorRef<NodeWatchMessage> | undefined
   readonly api: ActorRef<never> | undefined
   /** The last valid configuration. The speaker's root actor keeps it, so that it survives a restart of a child actor. */
-  readonly lastValid: ValidatedLoadBalancerConfig | undefined
+  readonly lastValid: ConfigSnapshot | undefined
   /** A backup of this node's layer 2 election results. It is restored if the actor that runs the elections restarts. */
-  readonly lastTable: VersionedMapReplica<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderIpEntry>
+  readonly lastTable: DesiredStateReplica<Layer2Settings, Ip, Layer2Address>
   /** A copy of the desired BGP peers and routes. It is sent to the `peers` actor after that actor restarts. */
-  readonly lastPeers: VersionedMapReplica<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
+  readonly lastPeers: DesiredStateReplica<PeerList, string, PrefixRoutes>
   /** The gossip encryption keys from the latest key rotation, if any. They are sent again when the gossip thread restarts. */
-  readonly keyring?: GossipKeyring
+  readonly keyring?: Keyring
   /** True if `troupe drain` drained this node. The root actor keeps this flag, so that it survives a restart of a child actor. */
   readonly isDrained: boolean
 }
@@ -161,7 +140,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
   },
   start(config, context) {
     const { threads, nodeName, api, loadBalancerClass, ignoreExcludeLoadBalancer } = config
-    const notifyStarted = (thread: "gossip" | "layer2" | "split-brain-detector") => (): Message => ({
+    const notifyStarted = (thread: "gossip" | "layer2" | "witness") => (): Message => ({
       kind: "thread-started",
       thread,
     })
@@ -174,27 +153,27 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
       config.witness &&
       context.spawn({
         id: "witness",
-        actor: splitBrainDetectorActor,
+        actor: witnessActor,
         config: { nodeName, store: config.witness.store },
-        started: notifyStarted("split-brain-detector"),
+        started: notifyStarted("witness"),
       })
     const nodeWatch =
       gossip &&
       config.nodeWatch &&
       context.spawn({
         id: "node-watch",
-        actor: unreachableNodeReporterActor,
+        actor: nodeWatchActor,
         config: { nodeName, api, gossip, layer2, ports: config.nodeWatch },
       })
     const reports = context.spawn({
       id: "reports",
-      actor: speakerStatusReporterActor,
+      actor: reportsActor,
       config: { nodeName, api },
       started: () => ({ kind: "reports-started" }),
     })
     const peers = context.spawn({
       id: "peers",
-      actor: bgpPeerManagerActor,
+      actor: peersActor,
       config: omitUndefined({
         nodeName,
         api,
@@ -235,7 +214,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
       observer &&
       context.spawn({
         id: "probe",
-        actor: diagnosticProbeActor,
+        actor: probeActor,
         config: { nodeName, announcer, peers, layer2, observer },
       })
     return {
@@ -251,8 +230,8 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
       nodeWatch,
       api: undefined,
       lastValid: undefined,
-      lastTable: new VersionedMapReplica(),
-      lastPeers: new VersionedMapReplica(),
+      lastTable: new DesiredStateReplica(),
+      lastPeers: new DesiredStateReplica(),
       isDrained: false,
     }
   },
@@ -291,9 +270,9 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         if (state.api !== undefined) context.stop(state.api)
         return { ...state, api: spawnApi(state, context) }
       case "api-started":
-        if (state.api !== undefined) context.watch(state.api, () => ({ kind: "kubernetes-watcher-exited" }))
+        if (state.api !== undefined) context.watch(state.api, () => ({ kind: "api-exited" }))
         return state
-      case "kubernetes-watcher-exited":
+      case "api-exited":
         context.send(state.announcer, message)
         return state
       case "accepted":
@@ -328,8 +307,8 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
   },
 }
 
-const noRoutes: AdvertisedRoutesReport = { kind: "routes-report", nextHops: {}, groups: [], refused: [] }
-const emptyPeersStatus: BgpPeeringStatus = { sessions: [], bfd: [] }
+const noRoutes: RoutesReport = { kind: "routes-report", nextHops: {}, groups: [], refused: [] }
+const emptyPeersStatus: PeersStatus = { sessions: [], bfd: [] }
 /** How long to wait for the BGP session states from the `peers` actor when answering a status request. */
 const peersTimeoutMs = 500
 
@@ -342,7 +321,7 @@ async function forwardWithPeersStatus(
   request: Extract<SpeakerMessage, { readonly kind: "status" | "metrics" | "drain-status" }>,
   context: ActorContext<Message>,
 ): Promise<void> {
-  const reply = await context.ask<BgpPeerManagerCommand, BgpPeeringStatus>(
+  const reply = await context.ask<PeersCommand, PeersStatus>(
     peers,
     (replyTo) => ({ kind: "status", replyTo }),
     peersTimeoutMs,
@@ -353,8 +332,8 @@ async function forwardWithPeersStatus(
 
 const withThread = (
   state: SpeakerState,
-  thread: BgpOrBfdThreadName,
-  threadState: SpeakerState["bgpThreads"][BgpOrBfdThreadName],
+  thread: PeeringThreadName,
+  threadState: SpeakerState["bgpThreads"][PeeringThreadName],
 ): SpeakerState => ({ ...state, bgpThreads: { ...state.bgpThreads, [thread]: threadState } })
 
 /** The delay before an unused BGP or BFD thread is stopped. It gives the thread time to close its sessions. */
@@ -363,7 +342,7 @@ const unneededMs = 60_000
 /** Starts and stops the BGP and BFD threads on demand, because each thread uses about 14 MB of memory. */
 function onThreadDemand(
   state: SpeakerState,
-  { hasPeers, usesBfd }: StartOrStopBgpAndBfdThreadsMessage,
+  { hasPeers, usesBfd }: ThreadDemand,
   context: ActorContext<Message>,
 ): SpeakerState {
   let next = state
@@ -381,7 +360,7 @@ function onThreadDemand(
   return next
 }
 
-function startThread(state: SpeakerState, thread: BgpOrBfdThreadName, context: ActorContext<Message>): SpeakerState {
+function startThread(state: SpeakerState, thread: PeeringThreadName, context: ActorContext<Message>): SpeakerState {
   const { bgp, bfd } = state.config.threads
   const started = (): Message => ({ kind: "bgp-thread-started", thread })
   if (thread === "bgp") context.spawnThread({ id: "bgp", entry: bgp, started })
@@ -390,7 +369,7 @@ function startThread(state: SpeakerState, thread: BgpOrBfdThreadName, context: A
   return withThread(state, thread, "starting")
 }
 
-function endThread(state: SpeakerState, thread: BgpOrBfdThreadName, context: ActorContext<Message>): SpeakerState {
+function endThread(state: SpeakerState, thread: PeeringThreadName, context: ActorContext<Message>): SpeakerState {
   context.stop(state[thread])
   context.send(state.peers, { kind: "thread-ended", thread })
   return withThread(state, thread, "absent")
@@ -411,7 +390,7 @@ function spawnApi({ config, announcer }: SpeakerState, context: ActorContext<Mes
   const labelSelector = config.memberlistLabels
   return context.spawn({
     id: "api",
-    actor: kubernetesWatchActor,
+    actor: apiActor,
     config: {
       api: config.api,
       watched: omitUndefined({
@@ -432,7 +411,7 @@ function spawnApi({ config, announcer }: SpeakerState, context: ActorContext<Mes
  * How long a stopping speaker keeps answering ARP and NDP after leaving gossip, so that other nodes can take over. Used
  * only if the speaker could not determine which nodes will take over its addresses.
  */
-const handOverMs = 250
+const handoverMs = 250
 /** The time limit for leaving gossip and closing BGP sessions. The Pod's grace period is two seconds. */
 const leaveMs = 1_200
 /** The time limit for electing the nodes that take over this node's Services at shutdown. */
@@ -457,7 +436,7 @@ async function shutDown(
     plan && handOver(state, plan, context),
   ])
   if (gossip !== undefined && plan === undefined)
-    await new Promise<void>((done) => void context.environment.timers.after(handOverMs, done))
+    await new Promise<void>((done) => void context.environment.timers.after(handoverMs, done))
   context.log.info("done", { op: "shutdown" })
   context.send(replyTo, { kind: "shut-down" })
   return state
@@ -470,17 +449,13 @@ async function shutDown(
 async function requestShutdownPlan(
   { config, gossip, layer2, announcer }: SpeakerState,
   context: ActorContext<Message>,
-): Promise<ServicesMovedOnShutdown | undefined> {
+): Promise<ShutdownPlan | undefined> {
   if (config.livenessConfig !== undefined && gossip !== undefined) {
-    const createRequest = (replyTo: ActorRef<ServicesMovedOnShutdown>): AnnouncerInputMessage => ({
+    const createRequest = (replyTo: ActorRef<ShutdownPlan>): AnnouncerCommand => ({
       kind: "leave",
       replyTo,
     })
-    const plan = await context.ask<AnnouncerInputMessage, ServicesMovedOnShutdown>(
-      announcer,
-      createRequest,
-      planTimeoutMs,
-    )
+    const plan = await context.ask<AnnouncerCommand, ShutdownPlan>(announcer, createRequest, planTimeoutMs)
     if (plan.ok) return plan.value
   }
   // Stop the announcer, so that it cannot send an update that reopens BGP sessions.
@@ -491,7 +466,7 @@ async function requestShutdownPlan(
 
 async function handOver(
   { layer2 }: SpeakerState,
-  { handOverCount, withoutSuccessor }: ServicesMovedOnShutdown,
+  { handoverCount, withoutSuccessor }: ShutdownPlan,
   context: ActorContext<Message>,
 ): Promise<void> {
   const logFields = { op: "shutdown", event: "handOver" }
@@ -503,10 +478,10 @@ async function handOver(
       service,
     })
   }
-  if (handOverCount === 0) return
+  if (handoverCount === 0) return
   const { clock } = context.environment
   const fromMs = clock.monotonicMs()
-  const done = await context.ask<Layer2Command, IpHandoverCompletedMessage>(
+  const done = await context.ask<Layer2Command, HandoverReply>(
     layer2,
     (replyTo) => ({ kind: "await-hand-over", replyTo }),
     leaveMs,
@@ -515,13 +490,13 @@ async function handOver(
   if (done.ok)
     context.log.info("other nodes have taken over this node's addresses", {
       ...logFields,
-      services: handOverCount,
+      services: handoverCount,
       durationMs,
     })
   else
     context.log.warn("timed out waiting for other nodes to take over this node's addresses", {
       ...logFields,
-      services: handOverCount,
+      services: handoverCount,
       durationMs,
     })
 }

@@ -1,22 +1,22 @@
 import { UserError } from "../common/user-error.ts"
 import {
-  type IpReservationsByService,
-  formatIpReservationsByService,
-  maxIpReservationsConfigMapBytes,
-  parseIpReservationsByService,
-  serviceIpReservationsConfigMapName,
+  type AddressRecords,
+  formatAddressRecords,
+  maxRecordBytes,
+  parseAddressRecords,
+  retentionConfigMap,
 } from "../config/address-records.ts"
 import type { ConfigMapStore } from "../config/config-map-store.ts"
 import type { ServiceKey } from "../config/objects.ts"
 import { hasSameAddresses } from "../decisions/allocation/families.ts"
-import { parseServiceStatusAddresses } from "../decisions/allocation/request.ts"
-import type { ApiServerClient } from "../kubernetes/client/cluster.ts"
-import { serviceCollection } from "../kubernetes/client/collections.ts"
-import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
-import { parseKubernetesService } from "../kubernetes/client/parse/service.ts"
-import { noOpApiClientLogger } from "../kubernetes/client/log.ts"
+import { parseCurrentAddresses } from "../decisions/allocation/request.ts"
+import type { ApiClient } from "../kubernetes/client/connection/api-client.ts"
+import { serviceCollection } from "../kubernetes/client/connection/collections.ts"
+import { openConfigMapStore } from "../kubernetes/client/writers/config-map-store.ts"
+import { parseService } from "../kubernetes/client/watch/parse/service.ts"
+import { noLog } from "../kubernetes/client/connection/log.ts"
 import type { Ip } from "../protocols/ip.ts"
-import { listApiCollection } from "./manifests/cluster.ts"
+import { listCollection } from "./manifests/cluster.ts"
 
 const maxAttempts = 5
 
@@ -25,13 +25,8 @@ const maxAttempts = 5
  * on a cluster that runs MetalLB.
  * @throws {UserError} if the cluster cannot be read.
  */
-export async function backUpServiceIpAssignments(
-  cluster: ApiServerClient,
-  namespace: string,
-): Promise<IpReservationsByService> {
-  const { records } = await readRecords(
-    openConfigMapStore(cluster, namespace, serviceIpReservationsConfigMapName, noOpApiClientLogger),
-  )
+export async function exportAddresses(cluster: ApiClient, namespace: string): Promise<AddressRecords> {
+  const { records } = await readRecords(openConfigMapStore(cluster, namespace, retentionConfigMap, noLog))
   for (const [key, addresses] of await listAssignments(cluster)) records.set(key, { addresses })
   return records
 }
@@ -41,10 +36,10 @@ export async function backUpServiceIpAssignments(
  * Returns a message for each Service skipped because of a conflict.
  * @throws {UserError} if retention is off, the records are too large, or the cluster cannot be read or written.
  */
-export async function restoreServiceIpReservationsFromBackup(
-  cluster: ApiServerClient,
+export async function importAddresses(
+  cluster: ApiClient,
   namespace: string,
-  backup: IpReservationsByService,
+  backup: AddressRecords,
   /** The current time, in Unix milliseconds. The expiry of each restored address reservation counts from this time. */
   nowMs: number,
 ): Promise<readonly string[]> {
@@ -53,7 +48,7 @@ export async function restoreServiceIpReservationsFromBackup(
   const accepted = [...backup].filter(([key]) => !conflicts.has(key) && !assigned.has(key))
   const claimed = new Set(accepted.flatMap(([, { addresses }]) => addresses))
   // The import writes only the ConfigMap of reserved addresses. It never modifies a Service.
-  const store = openConfigMapStore(cluster, namespace, serviceIpReservationsConfigMapName, noOpApiClientLogger)
+  const store = openConfigMapStore(cluster, namespace, retentionConfigMap, noLog)
   for (let attempt = 1; ; attempt++) {
     const { records, stored } = await readRecords(store)
     if (stored?.data["retention"] === "0s")
@@ -63,19 +58,19 @@ export async function restoreServiceIpReservationsFromBackup(
     for (const [key, { addresses }] of records)
       if (!assigned.has(key) && addresses.some((ip) => claimed.has(ip))) records.delete(key)
     for (const [key, { addresses }] of accepted) records.set(key, { addresses, releasedAtMs: nowMs })
-    const assignments = formatIpReservationsByService(records)
-    if (assignments.length > maxIpReservationsConfigMapBytes)
+    const assignments = formatAddressRecords(records)
+    if (assignments.length > maxRecordBytes)
       throw new UserError(
-        `Nothing was imported. The address reservations would not fit into ConfigMap ${namespace}/${serviceIpReservationsConfigMapName} (limit: ${maxIpReservationsConfigMapBytes} bytes).`,
+        `Nothing was imported. The address reservations would not fit into ConfigMap ${namespace}/${retentionConfigMap} (limit: ${maxRecordBytes} bytes).`,
       )
     const written = await store.apply({ ...stored?.data, assignments }, stored?.resourceVersion)
     if (written.ok) return [...conflicts.values()]
     if (written.error !== "conflict" || attempt === maxAttempts)
-      throw new UserError(`Cannot write ConfigMap ${namespace}/${serviceIpReservationsConfigMapName}: ${written.error}`)
+      throw new UserError(`Cannot write ConfigMap ${namespace}/${retentionConfigMap}: ${written.error}`)
   }
 }
 
-function findConflicts(imported: IpReservationsByService, assigned: ReadonlyMap<ServiceKey, readonly Ip[]>) {
+function findConflicts(imported: AddressRecords, assigned: ReadonlyMap<ServiceKey, readonly Ip[]>) {
   // Map each address to the Service that currently has it, to detect conflicts with the backup that is being imported.
   const holders = new Map<Ip, ServiceKey>()
   // Skip an address if the backup gives it to that same Service.
@@ -96,19 +91,17 @@ function findConflicts(imported: IpReservationsByService, assigned: ReadonlyMap<
 
 async function readRecords(store: ConfigMapStore) {
   const result = await store.read()
-  if (!result.ok) throw new UserError(`Cannot read ConfigMap ${serviceIpReservationsConfigMapName}: ${result.error}`)
+  if (!result.ok) throw new UserError(`Cannot read ConfigMap ${retentionConfigMap}: ${result.error}`)
   return {
     stored: result.value,
-    records: new Map(parseIpReservationsByService(result.value?.data["assignments"] ?? "").records),
+    records: new Map(parseAddressRecords(result.value?.data["assignments"] ?? "").records),
   }
 }
 
-async function listAssignments(cluster: ApiServerClient): Promise<ReadonlyMap<ServiceKey, readonly Ip[]>> {
-  const result = await listApiCollection(cluster, serviceCollection)
+async function listAssignments(cluster: ApiClient): Promise<ReadonlyMap<ServiceKey, readonly Ip[]>> {
+  const result = await listCollection(cluster, serviceCollection)
   if ("failure" in result) throw new UserError(`Cannot list Services: ${result.failure}`)
-  const all = result.objects
-    .map(parseKubernetesService)
-    .map((service) => [service.key, parseServiceStatusAddresses(service)] as const)
+  const all = result.objects.map(parseService).map((service) => [service.key, parseCurrentAddresses(service)] as const)
   // Troupe assigns at most two addresses, so a Service with more belongs to another load balancer.
   return new Map(all.filter(([, { length }]) => length === 1 || length === 2))
 }

@@ -1,19 +1,19 @@
-import type { TimestampedEventHistory, HistoryEntryWithReportingDaemon } from "../actors/history/merge.ts"
-import type { EventHistoryHttpResponse } from "../actors/history/messages.ts"
+import type { FetchedHistory, SourcedHistoryEntry } from "../actors/history/merge.ts"
+import type { History } from "../actors/history/messages.ts"
 import { UserError } from "../common/user-error.ts"
-import { fetchDaemonEventHistory, type DaemonEventHistoryQuery } from "./connect/debug-client.ts"
-import type { ControllerOrSpeakerProcess } from "./connect/daemons.ts"
-import { doesEventMentionAnyName } from "../actors/history/entry.ts"
+import { fetchHistory, type HistoryFetchOptions } from "./connect/debug-client.ts"
+import type { Daemon } from "./connect/daemons.ts"
+import { mentionsAny } from "../actors/history/entry.ts"
 
 /** The event history fetched from one daemon, with the times at which the fetch started and ended. */
-export interface EventHistoryFetchedFromDaemon extends TimestampedEventHistory {
-  readonly daemon: ControllerOrSpeakerProcess
-  readonly history: EventHistoryHttpResponse
+export interface HistoryResponse extends FetchedHistory {
+  readonly daemon: Daemon
+  readonly history: History
 }
 
 /** The event histories fetched from controllers and speakers, and an error for each daemon that did not respond. */
-export interface EventHistoryFetchResults {
-  readonly responses: readonly EventHistoryFetchedFromDaemon[]
+export interface Histories {
+  readonly responses: readonly HistoryResponse[]
   /** One error for each daemon that did not respond. */
   readonly silent: readonly string[]
 }
@@ -24,15 +24,12 @@ const batchSize = 16
 const maxNamesInUrl = 40
 
 /** Fetches the entries for `troupe history` from each daemon. Also returns an error message for each daemon that fails. */
-export async function fetchDaemonHistories(
-  daemons: readonly ControllerOrSpeakerProcess[],
-  query: DaemonEventHistoryQuery,
-): Promise<EventHistoryFetchResults> {
-  const responses: EventHistoryFetchedFromDaemon[] = []
+export async function fetchHistories(daemons: readonly Daemon[], query: HistoryFetchOptions): Promise<Histories> {
+  const responses: HistoryResponse[] = []
   const silent: string[] = []
   for (let from = 0; from < daemons.length; from += batchSize) {
     const batch = daemons.slice(from, from + batchSize)
-    for (const answer of await Promise.all(batch.map((daemon) => tryFetchDaemonEventHistory(daemon, query))))
+    for (const answer of await Promise.all(batch.map((daemon) => tryFetchHistory(daemon, query))))
       if (typeof answer === "string") silent.push(answer)
       else responses.push(answer)
   }
@@ -40,14 +37,11 @@ export async function fetchDaemonHistories(
 }
 
 /** Reads one daemon's history. Returns an error message if that fails. */
-export async function tryFetchDaemonEventHistory(
-  daemon: ControllerOrSpeakerProcess,
-  query: DaemonEventHistoryQuery,
-): Promise<EventHistoryFetchedFromDaemon | string> {
+export async function tryFetchHistory(daemon: Daemon, query: HistoryFetchOptions): Promise<HistoryResponse | string> {
   try {
-    if (query.subjects.length <= maxNamesInUrl) return { daemon, ...(await fetchDaemonEventHistory(daemon.at, query)) }
-    const all = await fetchDaemonEventHistory(daemon.at, { ...query, subjects: [] })
-    const entries = all.history.entries.filter((entry) => doesEventMentionAnyName(entry, query.subjects))
+    if (query.subjects.length <= maxNamesInUrl) return { daemon, ...(await fetchHistory(daemon.at, query)) }
+    const all = await fetchHistory(daemon.at, { ...query, subjects: [] })
+    const entries = all.history.entries.filter((entry) => mentionsAny(entry, query.subjects))
     return { daemon, ...all, history: { ...all.history, entries } }
   } catch (thrown) {
     if (!(thrown instanceof UserError)) throw thrown
@@ -56,10 +50,7 @@ export async function tryFetchDaemonEventHistory(
 }
 
 /** Returns `name` and the IP addresses of the Service with that name, as search terms for the event history. */
-export function expandServiceNameToItsAddresses(
-  name: string,
-  entries: readonly HistoryEntryWithReportingDaemon[],
-): readonly string[] {
+export function expandSubjectToAddresses(name: string, entries: readonly SourcedHistoryEntry[]): readonly string[] {
   // Collect the Service's addresses, because layer 2 events mention only the address and not the Service.
   const ips = entries.flatMap((entry) =>
     "service" in entry && isService(entry.service, name) && "ips" in entry ? entry.ips : [],
@@ -68,10 +59,9 @@ export function expandServiceNameToItsAddresses(
 }
 
 /** Keeps the history entries that are about the Service `name` or about no Service. Drops the entries of other Services. */
-export const filterHistoryByService = (
+export const filterByService = (
   name: string,
-  entries: readonly HistoryEntryWithReportingDaemon[],
-): readonly HistoryEntryWithReportingDaemon[] =>
-  entries.filter((entry) => !("service" in entry) || isService(entry.service, name))
+  entries: readonly SourcedHistoryEntry[],
+): readonly SourcedHistoryEntry[] => entries.filter((entry) => !("service" in entry) || isService(entry.service, name))
 
 const isService = (key: string, name: string): boolean => key === name || key.endsWith(`/${name}`)

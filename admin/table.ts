@@ -1,7 +1,7 @@
 import { escapeControlCharacters } from "../common/plain-text.ts"
 
 /** How a table column shrinks in a narrow terminal. */
-export interface TableColumnLayout {
+export interface ColumnLayout {
   /** The width to which the column may shrink. If it is absent, the column's cells are never shortened. */
   readonly minWidth?: number
   /** If true, the column is hidden when the table is too wide. Optional columns are hidden from right to left. */
@@ -16,7 +16,7 @@ const gap = "  "
 export function formatTable(
   rows: readonly (readonly string[])[],
   /** Shortens each row to one line of at most `width` characters. The first row must hold the column titles. */
-  fit?: { readonly width: number; readonly columns: readonly TableColumnLayout[] },
+  fit?: { readonly width: number; readonly columns: readonly ColumnLayout[] },
 ): string {
   const maxWidth = fit?.width ?? Infinity
   const columns = Array.from({ length: rows.reduce((count, row) => Math.max(count, row.length), 0) }, (_, i) => {

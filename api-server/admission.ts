@@ -1,20 +1,20 @@
-import { stringifyLosslessJson } from "../common/exact-json.ts"
-import { getApiVersion, type ApiResourceDefinition } from "./kinds/kind.ts"
+import { stringifyExactJson } from "../common/exact-json.ts"
+import { getApiVersion, type ServedKind } from "./kinds/kind.ts"
 import { decodeMetadata, validateMetadata } from "./metadata.ts"
 import {
-  type ApiErrorStatusCause,
+  type StatusCause,
   cloneJson,
-  formatJsonValue,
-  isMutableJsonObject,
-  type MutableJsonObject,
+  formatValue,
+  isJsonObject,
+  type JsonObject,
   type KubeObject,
   omit,
 } from "./object.ts"
 import { checkCelRules, hasCelRules } from "./schema/cel.ts"
-import { findJsonTypeMismatch } from "./schema/decode.ts"
-import { omitEmptyJsonFields, applySchemaDefaults, pruneUnknownFields } from "./schema/prune.ts"
+import { findTypeError } from "./schema/decode.ts"
+import { dropZeroValues, applySchemaDefaults, pruneUnknownFields } from "./schema/prune.ts"
 import { validateAgainstSchema } from "./schema/validate.ts"
-import { badRequestError, invalidValueFieldError, undecodableBodyError } from "./status.ts"
+import { badRequestError, invalidValue, undecodableError } from "./status.ts"
 
 const MAX_SHOWN = 1024
 
@@ -22,9 +22,9 @@ const MAX_SHOWN = 1024
  * Returns a copy of a request body.
  * @throws {ApiError} 400 if it is not an object of this kind.
  */
-export function decodeRequestObject(kind: ApiResourceDefinition, body: unknown): KubeObject {
+export function decodeBody(kind: ServedKind, body: unknown): KubeObject {
   const apiVersion = getApiVersion(kind)
-  if (!isMutableJsonObject(body)) {
+  if (!isJsonObject(body)) {
     throw badRequestError(
       `the object provided is unrecognized (must be of type ${kind.kind}): couldn't get version/kind; json parse error: the body is not an object`,
     )
@@ -35,11 +35,11 @@ export function decodeRequestObject(kind: ApiResourceDefinition, body: unknown):
     decoded["kind"] ??= kind.kind
   }
   if (typeof decoded["kind"] !== "string" || decoded["kind"] === "") {
-    throw badRequestError(`Object 'Kind' is missing in '${stringifyLosslessJson(body).slice(0, MAX_SHOWN)}'`)
+    throw badRequestError(`Object 'Kind' is missing in '${stringifyExactJson(body).slice(0, MAX_SHOWN)}'`)
   }
   if (decoded["apiVersion"] !== apiVersion) {
     throw badRequestError(
-      `the API version in the data (${formatJsonValue(decoded["apiVersion"] ?? "")}) does not match the expected API version (${apiVersion})`,
+      `the API version in the data (${formatValue(decoded["apiVersion"] ?? "")}) does not match the expected API version (${apiVersion})`,
     )
   }
   if (decoded["kind"] !== kind.kind) {
@@ -52,23 +52,23 @@ export function decodeRequestObject(kind: ApiResourceDefinition, body: unknown):
  * Prunes unknown fields and applies defaults. Returns the object and the paths of the unknown fields.
  * @throws {ApiError} 400 if a field has a type that kube-apiserver cannot decode.
  */
-export function pruneAndDefaultObject(
-  kind: ApiResourceDefinition,
+export function normalizeObject(
+  kind: ServedKind,
   object: KubeObject,
   { shouldApplyDefaults = true } = {},
 ): { readonly object: KubeObject; readonly unknown: string[] } {
   const metadata = decodeMetadata(object)
   const unknown: string[] = []
-  let body = pruneUnknownFields(kind.schema, { ...object, metadata: {} }, "", unknown) as MutableJsonObject
+  let body = pruneUnknownFields(kind.schema, { ...object, metadata: {} }, "", unknown) as JsonObject
   if (!kind.isCustom) {
-    const error = findJsonTypeMismatch(kind.schema, body, kind.kind)
-    if (error !== undefined) throw undecodableBodyError(kind, error)
-    if (kind.schema !== undefined) body = omitEmptyJsonFields(kind.schema, body) as MutableJsonObject
+    const error = findTypeError(kind.schema, body, kind.kind)
+    if (error !== undefined) throw undecodableError(kind, error)
+    if (kind.schema !== undefined) body = dropZeroValues(kind.schema, body) as JsonObject
     for (const half of ["spec", "status"]) {
       if (body[half] === null) delete body[half]
-      else if (body[half] !== undefined && !isMutableJsonObject(body[half])) {
+      else if (body[half] !== undefined && !isJsonObject(body[half])) {
         const problem = `json: cannot unmarshal ${typeof body[half]} into Go struct field ${kind.kind}.${half}`
-        throw undecodableBodyError(kind, problem)
+        throw undecodableError(kind, problem)
       }
     }
   }
@@ -80,19 +80,19 @@ export function pruneAndDefaultObject(
 
 /** Returns all validation errors of an object's metadata, schema and kind-specific rules. */
 export function validateObject(
-  kind: ApiResourceDefinition,
+  kind: ServedKind,
   object: KubeObject,
   old: KubeObject | undefined,
   subresource: string,
-): readonly ApiErrorStatusCause[] {
-  const out: ApiErrorStatusCause[] = validateMetadata(kind, object.metadata)
+): readonly StatusCause[] {
+  const out: StatusCause[] = validateMetadata(kind, object.metadata)
   if (kind.isCustom && kind.schema !== undefined) {
     const errors = validateAgainstSchema(kind.schema, omit(object, "metadata"), "")
     out.push(...(errors.length > 0 ? errors : checkCelRules(kind.schema, object, old, "")))
     if (errors.length > 0 && hasCelRules(kind.schema)) {
       const text =
         "some validation rules were not checked because the object was invalid; correct the existing errors to complete validation"
-      out.push(invalidValueFieldError("<nil>", "null", text))
+      out.push(invalidValue("<nil>", "null", text))
     }
   }
   out.push(...(kind.rules.validate?.(object, old, subresource) ?? []))

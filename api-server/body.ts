@@ -1,9 +1,9 @@
-import { tryParseLosslessJson, parseLosslessJson } from "../common/exact-json.ts"
+import { parseExactJson, readExactJson } from "../common/exact-json.ts"
 import type { IncomingMessage } from "node:http"
 import { parse as parseYaml } from "yaml"
-import { isMutableJsonObject } from "./object.ts"
-import { decodeKubernetesProtobuf } from "./protobuf.ts"
-import { ApiError, badRequestError, unsupportedMediaTypeError } from "./status.ts"
+import { isJsonObject } from "./object.ts"
+import { decodeProtobuf } from "./protobuf.ts"
+import { ApiError, badRequestError, mediaTypeError } from "./status.ts"
 
 const MAX_BYTES = 3 * 1024 * 1024
 const MAX_DEPTH = 200
@@ -26,12 +26,12 @@ export function readBody(request: IncomingMessage): Promise<Buffer> {
     })
     request.on("end", () => resolve(Buffer.concat(chunks)))
     request.on("error", reject)
-    request.on("close", () => reject(new ClientDisconnectedError()))
+    request.on("close", () => reject(new ConnectionLostError()))
   })
 }
 
 /** The client disconnected before its request was complete. */
-export class ClientDisconnectedError extends Error {}
+export class ConnectionLostError extends Error {}
 
 /** Returns the media type of a Content-Type header in lower case, without parameters. */
 export function parseMediaType(header: string | undefined): string {
@@ -42,18 +42,18 @@ export function parseMediaType(header: string | undefined): string {
  * Parses a JSON, YAML or protobuf body. `kindName` is used in errors.
  * @throws {ApiError} 400 or 415.
  */
-export function parseKubernetesRequestBody(bytes: Buffer, type: string, kindName: string, isCustom: boolean): unknown {
+export function parseObject(bytes: Buffer, type: string, kindName: string, isCustom: boolean): unknown {
   if (type === "" || type === "application/json") return parseJson(bytes, kindName)
-  if (type === "application/yaml" || type === "application/x-yaml") return parseServerSideApplyBody(bytes)
-  if (type === protobufType && !isCustom) return decodeKubernetesProtobuf(bytes)
-  throw unsupportedMediaTypeError(["application/json", "application/yaml", ...(isCustom ? [] : [protobufType])])
+  if (type === "application/yaml" || type === "application/x-yaml") return parseYamlText(bytes)
+  if (type === protobufType && !isCustom) return decodeProtobuf(bytes)
+  throw mediaTypeError(["application/json", "application/yaml", ...(isCustom ? [] : [protobufType])])
 }
 
 function parseJson(bytes: Buffer, kindName: string): unknown {
   const text = bytes.toString("utf8")
   let value: unknown
   try {
-    value = parseLosslessJson(text)
+    value = readExactJson(text)
   } catch (error) {
     throw badRequestError(
       `the object provided is unrecognized (must be of type ${kindName}): couldn't get version/kind; json parse error: ${formatJsonError(text, error)} (${text.slice(0, MAX_SHOWN) || "<empty>"})`,
@@ -66,11 +66,11 @@ function parseJson(bytes: Buffer, kindName: string): unknown {
  * Parses the YAML or JSON body of a server-side apply.
  * @throws {ApiError} 400 if it is invalid.
  */
-export function parseServerSideApplyBody(bytes: Buffer): unknown {
+export function parseYamlText(bytes: Buffer): unknown {
   let value: unknown
   try {
     const text = bytes.toString("utf8")
-    value = tryParseLosslessJson(text) ?? withNumbers(parseYaml(text, { maxAliasCount: 50, intAsBigInt: true }))
+    value = parseExactJson(text) ?? withNumbers(parseYaml(text, { maxAliasCount: 50, intAsBigInt: true }))
   } catch (error) {
     throw badRequestError(`error decoding YAML: ${error instanceof Error ? (error.message.split("\n")[0] ?? "") : ""}`)
   }
@@ -81,7 +81,7 @@ export function parseServerSideApplyBody(bytes: Buffer): unknown {
 function withNumbers(value: unknown): unknown {
   if (typeof value === "bigint") return Number.isSafeInteger(Number(value)) ? Number(value) : value
   if (Array.isArray(value)) return value.map(withNumbers)
-  if (!isMutableJsonObject(value)) return value
+  if (!isJsonObject(value)) return value
   return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, withNumbers(item)]))
 }
 
@@ -92,7 +92,7 @@ function withNumbers(value: unknown): unknown {
 export function parsePatch(bytes: Buffer): unknown {
   const text = bytes.toString("utf8")
   try {
-    return checkDepth(parseLosslessJson(text))
+    return checkDepth(readExactJson(text))
   } catch (error) {
     if (error instanceof ApiError) throw error
     throw badRequestError(`error decoding patch: ${formatJsonError(text, error)}`)
@@ -113,7 +113,7 @@ function checkDepth(value: unknown): unknown {
   let level: unknown[] = [value]
   for (let depth = 0; level.length > 0; depth++) {
     if (depth > MAX_DEPTH) throw badRequestError(`the object is nested more than ${MAX_DEPTH} levels deep`)
-    level = level.flatMap((item) => (Array.isArray(item) ? item : isMutableJsonObject(item) ? Object.values(item) : []))
+    level = level.flatMap((item) => (Array.isArray(item) ? item : isJsonObject(item) ? Object.values(item) : []))
   }
   return value
 }

@@ -5,7 +5,7 @@
 export type InjectedFailure = "reset" | "lost-response" | "too-many-requests" | "internal-error"
 
 /** Settings for failure injection. They can be changed while the server runs. */
-export interface FailureInjectionSettings {
+export interface FailureInjection {
   /** The delay that is injected before each response. */
   delayMs: number
   /** The fraction of requests that fail, from 0 to 1. */
@@ -17,7 +17,7 @@ export interface FailureInjectionSettings {
 }
 
 /** Returns settings that inject no failures. */
-export function createFailureInjectionSettings(): FailureInjectionSettings {
+export function createFailureInjection(): FailureInjection {
   return {
     delayMs: 0,
     errorRate: 0,
@@ -27,8 +27,8 @@ export function createFailureInjectionSettings(): FailureInjectionSettings {
 }
 
 /** Returns the failure to inject into a request, or undefined. */
-export function pickRandomFailureToInject(
-  settings: FailureInjectionSettings,
+export function drawInjectedFailure(
+  settings: FailureInjection,
   method: string,
   path: string,
 ): InjectedFailure | undefined {

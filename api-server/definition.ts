@@ -1,5 +1,5 @@
 /** The fields of a CustomResourceDefinition (`apiextensions.k8s.io/v1`) that this server uses. */
-export interface EmbeddedApiServerCrd {
+export interface Crd {
   readonly apiVersion?: string
   readonly kind?: string
   readonly metadata?: { readonly name?: string; readonly annotations?: Readonly<Record<string, string>> }
@@ -14,7 +14,7 @@ export interface EmbeddedApiServerCrd {
       readonly shortNames?: readonly string[]
       readonly categories?: readonly string[]
     }
-    readonly versions: readonly EmbeddedApiServerCrdVersion[]
+    readonly versions: readonly CrdVersion[]
     /**
      * The CRD's `spec.conversion`. The embedded API server stores it but never calls a conversion webhook. It uses the conversion
      * functions from its options instead.
@@ -24,7 +24,7 @@ export interface EmbeddedApiServerCrd {
 }
 
 /** An entry of `spec.versions` in a CustomResourceDefinition. */
-export interface EmbeddedApiServerCrdVersion {
+export interface CrdVersion {
   readonly name: string
   readonly served: boolean
   readonly storage: boolean
@@ -80,13 +80,13 @@ export interface OpenApiSchema {
   readonly "x-kubernetes-list-type"?: string | undefined
   readonly "x-kubernetes-list-map-keys"?: readonly string[] | undefined
   readonly "x-kubernetes-map-type"?: string | undefined
-  readonly "x-kubernetes-validations"?: readonly CelValidationRule[] | undefined
+  readonly "x-kubernetes-validations"?: readonly ValidationRule[] | undefined
   readonly "x-kubernetes-patch-merge-key"?: string | undefined
   readonly "x-kubernetes-patch-strategy"?: string | undefined
 }
 
 /** An entry of `x-kubernetes-validations` in a CRD schema. */
-export interface CelValidationRule {
+export interface ValidationRule {
   readonly rule: string
   readonly message?: string
   readonly messageExpression?: string

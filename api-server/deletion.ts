@@ -1,9 +1,9 @@
 import { formatTimestamp } from "../common/timestamp.ts"
-import type { ObjectChangeEvent } from "./history.ts"
-import type { ApiResourceDefinition } from "./kinds/kind.ts"
-import { isMutableJsonObject, type KubeObjectStorageKey, type KubeObject, getArrayAt, getStringAt } from "./object.ts"
+import type { StoreEvent } from "./history.ts"
+import type { ServedKind } from "./kinds/kind.ts"
+import { isJsonObject, type ObjectKey, type KubeObject, getArrayAt, getStringAt } from "./object.ts"
 import { conflictError, forbiddenError, notFoundError } from "./status.ts"
-import type { RevisionedObjectStore } from "./store.ts"
+import type { Store } from "./store.ts"
 
 export interface DeleteOptions {
   readonly uid?: string
@@ -13,21 +13,21 @@ export interface DeleteOptions {
 const permanent = new Set(["default", "kube-system", "kube-public", "kube-node-lease"])
 
 /** Implements finalizers, namespace deletion and garbage collection. Unlike in Kubernetes, deletion cascades synchronously. */
-export class CascadingObjectDeleter {
-  readonly #store: RevisionedObjectStore
+export class ObjectDeleter {
+  readonly #store: Store
   readonly #nowMs: () => number
   /** Dependent objects, by the uid of their owner. */
-  readonly #dependents = new Map<string, Map<string, KubeObjectStorageKey>>()
+  readonly #dependents = new Map<string, Map<string, ObjectKey>>()
   readonly #finishing = new Set<string>()
 
-  constructor(store: RevisionedObjectStore, nowMs: () => number) {
+  constructor(store: Store, nowMs: () => number) {
     this.#store = store
     this.#nowMs = nowMs
   }
 
   delete(
-    kind: ApiResourceDefinition,
-    key: KubeObjectStorageKey,
+    kind: ServedKind,
+    key: ObjectKey,
     options: DeleteOptions,
     isDryRun: boolean,
   ): { object: KubeObject; isRemoved: boolean } {
@@ -49,12 +49,12 @@ export class CascadingObjectDeleter {
   }
 
   /** Returns true if finalizers keep the object after its deletion. */
-  hasFinalizers(kind: ApiResourceDefinition, object: KubeObject): boolean {
+  hasFinalizers(kind: ServedKind, object: KubeObject): boolean {
     return hasFinalizers(object, isNamespace(kind))
   }
 
   /** Continues garbage collection and namespace deletion after an object has changed. Called after every write to the store. */
-  observe(event: ObjectChangeEvent): void {
+  observe(event: StoreEvent): void {
     this.#index(event.key, event.old, event.object, event.type === "DELETED")
     if (event.key.storageKey === "/namespaces" && event.type === "MODIFIED") this.finishNamespace(event.key.name)
     if (event.type !== "DELETED") return
@@ -65,7 +65,7 @@ export class CascadingObjectDeleter {
 
   /** Deletes the objects in a terminating namespace, and then the namespace itself. Finalizers can delay both steps. */
   finishNamespace(name: string): void {
-    const key: KubeObjectStorageKey = { storageKey: "/namespaces", namespace: "", name }
+    const key: ObjectKey = { storageKey: "/namespaces", namespace: "", name }
     if (this.#finishing.has(name) || this.#store.get(key)?.metadata.deletionTimestamp === undefined) return
     this.#finishing.add(name)
     for (const entry of this.#store.listKeysInNamespace(name)) {
@@ -82,7 +82,7 @@ export class CascadingObjectDeleter {
   }
 
   #removeOrMark(
-    key: KubeObjectStorageKey,
+    key: ObjectKey,
     object: KubeObject,
     isNamespaceObject: boolean,
   ): { object: KubeObject; isRemoved: boolean } {
@@ -108,7 +108,7 @@ export class CascadingObjectDeleter {
     }
   }
 
-  #index(key: KubeObjectStorageKey, old: KubeObject | undefined, object: KubeObject, isRemoved: boolean): void {
+  #index(key: ObjectKey, old: KubeObject | undefined, object: KubeObject, isRemoved: boolean): void {
     const id = `${key.storageKey} ${key.namespace}/${key.name}`
     const before = old === undefined ? [] : getOwnerUids(old)
     const now = isRemoved ? [] : getOwnerUids(object)
@@ -119,7 +119,7 @@ export class CascadingObjectDeleter {
       if (keys?.size === 0) this.#dependents.delete(owner)
     }
     for (const owner of now) {
-      const keys = this.#dependents.get(owner) ?? new Map<string, KubeObjectStorageKey>()
+      const keys = this.#dependents.get(owner) ?? new Map<string, ObjectKey>()
       keys.set(id, key)
       this.#dependents.set(owner, keys)
     }
@@ -127,10 +127,10 @@ export class CascadingObjectDeleter {
 }
 
 function getOwnerUids(object: KubeObject): string[] {
-  return (object.metadata.ownerReferences ?? []).filter(isMutableJsonObject).map((owner) => getStringAt(owner, "uid"))
+  return (object.metadata.ownerReferences ?? []).filter(isJsonObject).map((owner) => getStringAt(owner, "uid"))
 }
 
-const isNamespace = (kind: ApiResourceDefinition): boolean => kind.storageKey === "/namespaces"
+const isNamespace = (kind: ServedKind): boolean => kind.storageKey === "/namespaces"
 
 function hasFinalizers(object: KubeObject, isNamespaceObject: boolean): boolean {
   if ((object.metadata.finalizers ?? []).length > 0) return true

@@ -1,10 +1,10 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { type ApiResourceDefinition, getApiVersion } from "./kinds/kind.ts"
-import { computeStorageVersionHash } from "./names.ts"
-import type { MutableJsonObject } from "./object.ts"
-import type { ResourceKindRegistry } from "./registry.ts"
+import { type ServedKind, getApiVersion } from "./kinds/kind.ts"
+import { storageVersionHash } from "./names.ts"
+import type { JsonObject } from "./object.ts"
+import type { KindRegistry } from "./registry.ts"
 
-export const kubernetesVersionInfo: MutableJsonObject = {
+export const serverVersion: JsonObject = {
   major: "1",
   minor: "36",
   emulationMajor: "1",
@@ -46,13 +46,13 @@ const subVerbs: Readonly<Record<string, readonly string[]>> = {
   token: ["create"],
 }
 
-function getSubresourceKind(kind: ApiResourceDefinition, name: string): GroupVersionKind {
+function getSubresourceKind(kind: ServedKind, name: string): GroupVersionKind {
   if (name === "scale") return ["autoscaling", "v1", "Scale"]
   return otherKinds[`${kind.resource}/${name}`] ?? getOwnKind(kind)
 }
 
 /** Returns the group, version and kind that API discovery lists for a resource. */
-function getOwnKind(kind: ApiResourceDefinition): GroupVersionKind {
+function getOwnKind(kind: ServedKind): GroupVersionKind {
   // Like kube-apiserver, leave the group and version empty for built-in resources.
   return kind.isCustom ? [kind.group, kind.version, kind.kind] : ["", "", kind.kind]
 }
@@ -62,10 +62,10 @@ function getSubresourceVerbs(name: string): readonly string[] {
 }
 
 /** Groups the served kinds by API group and then by version. The preferred version of each API group comes first. */
-function groupKinds(registry: ResourceKindRegistry): Map<string, Map<string, ApiResourceDefinition[]>> {
-  const result = new Map<string, Map<string, ApiResourceDefinition[]>>()
+function groupKinds(registry: KindRegistry): Map<string, Map<string, ServedKind[]>> {
+  const result = new Map<string, Map<string, ServedKind[]>>()
   for (const kind of registry.kinds) {
-    const versions = result.get(kind.group) ?? new Map<string, ApiResourceDefinition[]>()
+    const versions = result.get(kind.group) ?? new Map<string, ServedKind[]>()
     result.set(kind.group, versions)
     versions.set(kind.version, [...(versions.get(kind.version) ?? []), kind])
   }
@@ -85,7 +85,7 @@ function getVersionPriority(version: string): number {
 }
 
 /** Builds the aggregated discovery document (`apidiscovery.k8s.io/v2`). */
-export function buildAggregatedDiscoveryDocument(registry: ResourceKindRegistry, isCore: boolean): MutableJsonObject {
+export function buildAggregatedDiscovery(registry: KindRegistry, isCore: boolean): JsonObject {
   const items = [...groupKinds(registry)]
     .filter(([group]) => (group === "") === isCore)
     .map(([group, versions]) => ({
@@ -99,7 +99,7 @@ export function buildAggregatedDiscoveryDocument(registry: ResourceKindRegistry,
   return { kind: "APIGroupDiscoveryList", apiVersion: "apidiscovery.k8s.io/v2", metadata: {}, items }
 }
 
-function toAggregatedResource(kind: ApiResourceDefinition): MutableJsonObject {
+function toAggregatedResource(kind: ServedKind): JsonObject {
   return omitUndefined({
     resource: kind.resource,
     responseKind: toResponseKind(getOwnKind(kind)),
@@ -119,15 +119,12 @@ function toAggregatedResource(kind: ApiResourceDefinition): MutableJsonObject {
   })
 }
 
-function toResponseKind([group, version, kind]: GroupVersionKind): MutableJsonObject {
+function toResponseKind([group, version, kind]: GroupVersionKind): JsonObject {
   return { group, version, kind }
 }
 
 /** Builds an unaggregated discovery document for older clients. Returns undefined for an unknown path. */
-export function buildLegacyDiscoveryDocument(
-  registry: ResourceKindRegistry,
-  path: readonly string[],
-): MutableJsonObject | undefined {
+export function buildLegacyDiscovery(registry: KindRegistry, path: readonly string[]): JsonObject | undefined {
   const [root, first, second] = path
   const all = groupKinds(registry)
   if (root === "api" && path.length === 1) {
@@ -148,12 +145,12 @@ export function buildLegacyDiscoveryDocument(
   return { ...buildResourceList(first, second, kinds), apiVersion: "v1" }
 }
 
-function buildApiGroup(name: string, versions: readonly string[]): MutableJsonObject {
+function buildApiGroup(name: string, versions: readonly string[]): JsonObject {
   const entries = versions.map((version) => ({ groupVersion: `${name}/${version}`, version }))
   return { name, versions: entries, preferredVersion: entries[0] }
 }
 
-function buildResourceList(group: string, version: string, kinds: readonly ApiResourceDefinition[]): MutableJsonObject {
+function buildResourceList(group: string, version: string, kinds: readonly ServedKind[]): JsonObject {
   return {
     kind: "APIResourceList",
     groupVersion: getApiVersion({ group, version }),
@@ -167,7 +164,7 @@ function buildResourceList(group: string, version: string, kinds: readonly ApiRe
         shortNames: kind.shortNames.length === 0 ? undefined : kind.shortNames,
         categories: kind.categories.length === 0 ? undefined : kind.categories,
         storageVersionHash: kind.verbs.includes("watch")
-          ? computeStorageVersionHash(kind.group, kind.version, kind.kind)
+          ? storageVersionHash(kind.group, kind.version, kind.kind)
           : undefined,
       }),
       ...kind.subresources.map((name) => {

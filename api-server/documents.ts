@@ -1,18 +1,18 @@
 import type { IncomingMessage, ServerResponse } from "node:http"
-import { buildAggregatedDiscoveryDocument, buildLegacyDiscoveryDocument, kubernetesVersionInfo } from "./discovery.ts"
-import { negotiateResponseFormat } from "./negotiate.ts"
+import { buildAggregatedDiscovery, buildLegacyDiscovery, serverVersion } from "./discovery.ts"
+import { negotiateFormat } from "./negotiate.ts"
 import { buildOpenApiV2 } from "./openapi-v2.ts"
 import { buildOpenApiDocument, buildOpenApiIndex } from "./openapi.ts"
-import type { ResourceKindRegistry } from "./registry.ts"
-import { sendResponseBody, respondJson, respondText } from "./respond.ts"
-import { UnknownUrlPathError } from "./routes.ts"
+import type { KindRegistry } from "./registry.ts"
+import { finishResponse, respondJson, respondText } from "./respond.ts"
+import { PageNotFoundError } from "./routes.ts"
 
 /**
  * Serves health, version, discovery and OpenAPI paths. Returns true if it handled the request.
- * @throws {UnknownUrlPathError} for an unknown discovery or OpenAPI path.
+ * @throws {PageNotFoundError} for an unknown discovery or OpenAPI path.
  */
 export function serveNonResourcePath(
-  registry: ResourceKindRegistry,
+  registry: KindRegistry,
   request: IncomingMessage,
   response: ServerResponse,
   path: string,
@@ -24,13 +24,13 @@ export function serveNonResourcePath(
     return true
   }
   if (path === "/version") {
-    respondJson(response, 200, kubernetesVersionInfo)
+    respondJson(response, 200, serverVersion)
     return true
   }
   if (path === "/openapi/v2") {
     const { type, bytes } = buildOpenApiV2(registry, request.headers.accept)
     response.setHeader("content-type", type)
-    sendResponseBody(response, 200, bytes)
+    finishResponse(response, 200, bytes)
     return true
   }
   if (path === "/openapi/v3") {
@@ -41,7 +41,7 @@ export function serveNonResourcePath(
   }
   if (path.startsWith("/openapi/v3/")) {
     const document = buildOpenApiDocument(registry, parts.slice(2))
-    if (document === undefined) throw new UnknownUrlPathError()
+    if (document === undefined) throw new PageNotFoundError()
     response.setHeader("cache-control", query.has("hash") ? "public, immutable" : "no-cache, private")
     respondJson(response, 200, document)
     return true
@@ -49,16 +49,16 @@ export function serveNonResourcePath(
   const isDiscoveryPath = (parts[0] === "api" && parts.length <= 2) || (parts[0] === "apis" && parts.length <= 3)
   if (!isDiscoveryPath) return false
   if (parts.length === 1 && (parts[0] === "api" || parts[0] === "apis")) {
-    const wanted = negotiateResponseFormat(request.headers.accept, true)
+    const wanted = negotiateFormat(request.headers.accept, true)
     if (wanted.as === "APIGroupDiscoveryList") {
       response.setHeader("content-type", "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList")
       response.setHeader("cache-control", "public")
-      respondJson(response, 200, buildAggregatedDiscoveryDocument(registry, parts[0] === "api"))
+      respondJson(response, 200, buildAggregatedDiscovery(registry, parts[0] === "api"))
       return true
     }
   }
-  const document = buildLegacyDiscoveryDocument(registry, parts)
-  if (document === undefined) throw new UnknownUrlPathError()
+  const document = buildLegacyDiscovery(registry, parts)
+  if (document === undefined) throw new PageNotFoundError()
   respondJson(response, 200, document)
   return true
 }

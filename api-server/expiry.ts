@@ -1,28 +1,24 @@
-import type { ObjectChangeEvent } from "./history.ts"
-import type { KubeObjectStorageKey } from "./object.ts"
-import type { RevisionedObjectStore } from "./store.ts"
+import type { StoreEvent } from "./history.ts"
+import type { ObjectKey } from "./object.ts"
+import type { Store } from "./store.ts"
 
 const EVENTS = "/events"
 
 /** Deletes Kubernetes Events that exceed the age or count limit. It runs when an Event is created. */
-export class ExpiredKubernetesEventDeleter {
-  readonly #store: RevisionedObjectStore
+export class EventExpiry {
+  readonly #store: Store
   readonly #nowMs: () => number
   readonly #limits: { readonly seconds: number; readonly count: number }
   /** The Kubernetes Events that are waiting to expire, oldest first. Some may already have been deleted. */
-  #queue: { readonly key: KubeObjectStorageKey; readonly uid: string | undefined; readonly untilMs: number }[] = []
+  #queue: { readonly key: ObjectKey; readonly uid: string | undefined; readonly untilMs: number }[] = []
 
-  constructor(
-    store: RevisionedObjectStore,
-    nowMs: () => number,
-    limits: { readonly seconds: number; readonly count: number },
-  ) {
+  constructor(store: Store, nowMs: () => number, limits: { readonly seconds: number; readonly count: number }) {
     this.#store = store
     this.#nowMs = nowMs
     this.#limits = limits
   }
 
-  observe(event: ObjectChangeEvent): void {
+  observe(event: StoreEvent): void {
     if (event.key.storageKey !== EVENTS || event.type !== "ADDED") return
     this.#enqueue(event.key, event.object.metadata.uid)
     const now = this.#nowMs()
@@ -35,7 +31,7 @@ export class ExpiredKubernetesEventDeleter {
     if (ended > 0) this.#queue = this.#queue.slice(ended)
   }
 
-  #enqueue(key: KubeObjectStorageKey, uid: string | undefined): void {
+  #enqueue(key: ObjectKey, uid: string | undefined): void {
     this.#queue.push({ key, uid, untilMs: this.#nowMs() + this.#limits.seconds * 1000 })
   }
 }

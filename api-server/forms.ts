@@ -1,26 +1,26 @@
-import { stringifyLosslessJson } from "../common/exact-json.ts"
-import type { ApiResourceDefinition } from "./kinds/kind.ts"
+import { stringifyExactJson } from "../common/exact-json.ts"
+import type { ServedKind } from "./kinds/kind.ts"
 import {
   isJsonEqual,
-  getOwnProperty,
-  isMutableJsonObject,
-  type MutableJsonObject,
+  getField,
+  isJsonObject,
+  type JsonObject,
   type KubeObject,
   type ManagedFieldsEntry,
   omit,
-  setOwnProperty,
+  setField,
 } from "./object.ts"
 
 // This file converts Kubernetes objects between their storage version and other API versions, and compares objects.
 
 /** Converts a stored object to the request's version. */
-export function toServedVersion(kind: ApiResourceDefinition, object: KubeObject): KubeObject {
+export function toServedVersion(kind: ServedKind, object: KubeObject): KubeObject {
   return kind.rules.decode?.(object) ?? object
 }
 
 /** Converts a Kubernetes object to the API version in which it is stored. */
 export function toStorageVersion(
-  kind: ApiResourceDefinition,
+  kind: ServedKind,
   object: KubeObject,
   /** Modifies the Kubernetes object in place before it is stored. Throws if the object is invalid. */
   modify: (working: KubeObject) => void,
@@ -39,18 +39,18 @@ export function toStorageVersion(
 const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 
 /** Updates an existing last-applied annotation, so that a user can return to client-side apply. */
-export function updateLastAppliedAnnotation(merged: KubeObject, applied: unknown): void {
+export function refreshLastApplied(merged: KubeObject, applied: unknown): void {
   const { annotations } = merged.metadata
   if (annotations?.[LAST_APPLIED] === undefined) return
-  merged.metadata.annotations = { ...annotations, [LAST_APPLIED]: `${stringifyLosslessJson(sortKeys(applied))}\n` }
+  merged.metadata.annotations = { ...annotations, [LAST_APPLIED]: `${stringifyExactJson(sortKeys(applied))}\n` }
 }
 
 /** Sorts all keys, as Go's JSON encoder does. */
 function sortKeys(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(sortKeys)
-  if (!isMutableJsonObject(value)) return value
-  const result: MutableJsonObject = {}
-  for (const key of Object.keys(value).sort()) setOwnProperty(result, key, sortKeys(getOwnProperty(value, key)))
+  if (!isJsonObject(value)) return value
+  const result: JsonObject = {}
+  for (const key of Object.keys(value).sort()) setField(result, key, sortKeys(getField(value, key)))
   return result
 }
 
@@ -64,7 +64,7 @@ export function withManagedFields(object: KubeObject, managedFields: readonly Ma
 }
 
 /** Increases `metadata.generation` in place if the desired state differs from that of `old`. */
-export function bumpGeneration(kind: ApiResourceDefinition, object: KubeObject, old: KubeObject): void {
+export function bumpGeneration(kind: ServedKind, object: KubeObject, old: KubeObject): void {
   if (kind.rules.hasGeneration !== true) return
   const ignored = new Set(["metadata", "apiVersion", "kind"])
   if (kind.rules.hasStatusSubresource === true) ignored.add("status")

@@ -1,58 +1,53 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { parseKubernetesRequestBody, parsePatch, parseServerSideApplyBody } from "./body.ts"
+import { parseObject, parsePatch, parseYamlText } from "./body.ts"
 import type { DeleteOptions } from "./deletion.ts"
-import { listObjects, buildListResponseBody } from "./list.ts"
-import type { NegotiatedApiResponseFormat } from "./negotiate.ts"
-import { getValueAt, isMutableJsonObject, type MutableJsonObject, type KubeObject, getStringAt } from "./object.ts"
+import { listObjects, buildListBody } from "./list.ts"
+import type { ResponseFormat } from "./negotiate.ts"
+import { getValueAt, isJsonObject, type JsonObject, type KubeObject, getStringAt } from "./object.ts"
 import { applyJsonPatch } from "./patch/json.ts"
 import { applyMergePatch } from "./patch/merge.ts"
 import { applyStrategicMergePatch } from "./patch/strategic.ts"
-import {
-  toObjectStorageKey,
-  type KubernetesObjectStoreWithValidation,
-  type ApiResourceRequestContext,
-  type CreatedOrUpdatedKubernetesObject,
-} from "./resources.ts"
-import { approveAnyAuthReview } from "./reviews.ts"
+import { toStoreKey, type ResourceStore, type RequestTarget, type ObjectWriteResult } from "./resources.ts"
+import { handleAuthReview } from "./reviews.ts"
 import {
   badRequestError,
-  forbiddenFieldError,
+  forbiddenField,
   invalidOptionsError,
   methodNotAllowedError,
-  unsupportedMediaTypeError,
+  mediaTypeError,
   buildApiStatusDetails,
 } from "./status.ts"
-import type { RevisionedObjectStore } from "./store.ts"
-import { applyScaleSubresource, toScaleSubresource, issueDummyServiceAccountToken } from "./subresources.ts"
-import { type TableIncludeObjectPolicy, toPartialObjectMetadata, buildTableResponse } from "./table.ts"
+import type { Store } from "./store.ts"
+import { applyScale, toScale, issueToken } from "./subresources.ts"
+import { type IncludeObject, toPartialObjectMetadata, buildTableResponse } from "./table.ts"
 
-export interface ApiResourceRequest {
+export interface ResourceRequest {
   readonly method: string
-  readonly target: ApiResourceRequestContext
+  readonly target: RequestTarget
   readonly query: URLSearchParams
   readonly mediaType: string
   readonly body: Buffer
-  readonly format: NegotiatedApiResponseFormat
+  readonly format: ResponseFormat
 }
 
-export interface ApiResourceResponse {
+export interface ResourceResponse {
   readonly code: number
-  readonly body: MutableJsonObject
+  readonly body: JsonObject
 }
 
 /** Handles all resource requests except watches. Its methods throw `ApiError`. */
-export class ApiServerRestVerbHandlers {
-  readonly #store: RevisionedObjectStore
-  readonly #resources: KubernetesObjectStoreWithValidation
+export class ResourceHandlers {
+  readonly #store: Store
+  readonly #resources: ResourceStore
   readonly #nowMs: () => number
 
-  constructor(store: RevisionedObjectStore, resources: KubernetesObjectStoreWithValidation, nowMs: () => number) {
+  constructor(store: Store, resources: ResourceStore, nowMs: () => number) {
     this.#store = store
     this.#resources = resources
     this.#nowMs = nowMs
   }
 
-  handle(call: ApiResourceRequest): ApiResourceResponse {
+  handle(call: ResourceRequest): ResourceResponse {
     const { kind, name, namespace, subresource } = call.target
     const isRead = call.method === "GET" || call.method === "HEAD"
     if (kind.isNamespaced && namespace === "" && !isRead) throw methodNotAllowedError()
@@ -71,7 +66,7 @@ export class ApiServerRestVerbHandlers {
       case "PUT": {
         if (name === "") throw methodNotAllowedError()
         requireVerb(call, "update")
-        const body = parseKubernetesRequestBody(call.body, call.mediaType, kind.kind, kind.isCustom)
+        const body = parseObject(call.body, call.mediaType, kind.kind, kind.isCustom)
         return this.#respondToWrite(
           call,
           this.#resources.update(call.target, () => body as KubeObject, { isReplace: true }),
@@ -90,7 +85,7 @@ export class ApiServerRestVerbHandlers {
   }
 
   /** Returns a function that renders watch events in the format that the client requested. */
-  createWatchRenderer(call: ApiResourceRequest): (object: KubeObject, isFirst: boolean) => MutableJsonObject {
+  createWatchRenderer(call: ResourceRequest): (object: KubeObject, isFirst: boolean) => JsonObject {
     const { as, version } = call.format
     // An invalid query must fail before the watch starts.
     parseIncludeObject(call.query)
@@ -100,13 +95,13 @@ export class ApiServerRestVerbHandlers {
       this.#toTable(call, [object], { resourceVersion: object.metadata.resourceVersion }, isFirst)
   }
 
-  #create(call: ApiResourceRequest): ApiResourceResponse {
+  #create(call: ResourceRequest): ResourceResponse {
     const { kind } = call.target
-    const body = parseKubernetesRequestBody(call.body, call.mediaType, kind.kind, kind.isCustom)
+    const body = parseObject(call.body, call.mediaType, kind.kind, kind.isCustom)
     if (kind.verbs.length === 1) {
-      const review = approveAnyAuthReview(
+      const review = handleAuthReview(
         kind.resource,
-        typeof body === "object" && body !== null ? (body as MutableJsonObject) : {},
+        typeof body === "object" && body !== null ? (body as JsonObject) : {},
       )
       if (review === undefined) throw methodNotAllowedError()
       return { code: 201, body: review }
@@ -114,58 +109,52 @@ export class ApiServerRestVerbHandlers {
     return this.#respond(call, 201, this.#resources.create(call.target, body))
   }
 
-  #handleScale(call: ApiResourceRequest): ApiResourceResponse {
+  #handleScale(call: ResourceRequest): ResourceResponse {
     const target = { ...call.target, subresource: "" }
-    const respond = (object: KubeObject): ApiResourceResponse => ({ code: 200, body: toScaleSubresource(object) })
+    const respond = (object: KubeObject): ResourceResponse => ({ code: 200, body: toScale(object) })
     if (call.method === "GET" || call.method === "HEAD") return respond(this.#resources.get(target))
     const isPatch = call.method === "PATCH" && call.mediaType === "application/merge-patch+json"
     if (!isPatch && call.method !== "PUT") throw methodNotAllowedError()
-    const change = isPatch
-      ? parsePatch(call.body)
-      : parseKubernetesRequestBody(call.body, call.mediaType, "Scale", false)
-    return respond(
-      this.#resources.update(target, (old) => applyScaleSubresource(old, change), { isReplace: false }).object,
-    )
+    const change = isPatch ? parsePatch(call.body) : parseObject(call.body, call.mediaType, "Scale", false)
+    return respond(this.#resources.update(target, (old) => applyScale(old, change), { isReplace: false }).object)
   }
 
-  #handleToken(call: ApiResourceRequest): ApiResourceResponse {
+  #handleToken(call: ResourceRequest): ResourceResponse {
     if (call.method !== "POST") throw methodNotAllowedError()
-    const request = parseKubernetesRequestBody(call.body, call.mediaType, "TokenRequest", false)
+    const request = parseObject(call.body, call.mediaType, "TokenRequest", false)
     const account = this.#resources.get({ ...call.target, subresource: "" })
     return {
       code: 201,
-      body: issueDummyServiceAccountToken(account, isMutableJsonObject(request) ? request : {}, this.#nowMs()),
+      body: issueToken(account, isJsonObject(request) ? request : {}, this.#nowMs()),
     }
   }
 
-  #patch(call: ApiResourceRequest): CreatedOrUpdatedKubernetesObject {
+  #patch(call: ResourceRequest): ObjectWriteResult {
     const { target } = call
     const { kind } = target
     if (call.query.has("force") && call.mediaType !== "application/apply-patch+yaml")
-      throw invalidOptionsError("PatchOptions", [
-        forbiddenFieldError("force", "may not be specified for non-apply patch"),
-      ])
-    const change = (patch: (object: KubeObject, body: unknown) => unknown): CreatedOrUpdatedKubernetesObject => {
+      throw invalidOptionsError("PatchOptions", [forbiddenField("force", "may not be specified for non-apply patch")])
+    const change = (patch: (object: KubeObject, body: unknown) => unknown): ObjectWriteResult => {
       const body = parsePatch(call.body)
       return this.#resources.update(target, (old) => patch(old, body) as KubeObject, { isReplace: false })
     }
     switch (call.mediaType) {
       case "application/merge-patch+json":
         return change((old, body) => {
-          if (!isMutableJsonObject(body)) throw badRequestError("error decoding patch: the patch is not an object")
+          if (!isJsonObject(body)) throw badRequestError("error decoding patch: the patch is not an object")
           return applyMergePatch(old, body)
         })
       case "application/json-patch+json":
         return change(applyJsonPatch)
       case "application/apply-patch+yaml":
-        return this.#resources.apply(target, parseServerSideApplyBody(call.body), call.query.get("force") === "true")
+        return this.#resources.apply(target, parseYamlText(call.body), call.query.get("force") === "true")
       case "application/strategic-merge-patch+json":
         if (!kind.isCustom) return change((old, body) => applyStrategicMergePatch(kind.schema, old, body))
         break
       default:
         break
     }
-    throw unsupportedMediaTypeError([
+    throw mediaTypeError([
       "application/json-patch+json",
       "application/merge-patch+json",
       ...(kind.isCustom ? [] : ["application/strategic-merge-patch+json"]),
@@ -173,7 +162,7 @@ export class ApiServerRestVerbHandlers {
     ])
   }
 
-  #list(call: ApiResourceRequest): ApiResourceResponse {
+  #list(call: ResourceRequest): ResourceResponse {
     const { kind, namespace } = call.target
     const result = listObjects(this.#store, kind, namespace, call.query)
     const { as, version } = call.format
@@ -187,21 +176,21 @@ export class ApiServerRestVerbHandlers {
       const apiVersion = `meta.k8s.io/${version}`
       return { code: 200, body: { kind: "PartialObjectMetadataList", apiVersion, metadata: result.metadata, items } }
     }
-    return { code: 200, body: buildListResponseBody(kind, result) }
+    return { code: 200, body: buildListBody(kind, result) }
   }
 
-  #delete(call: ApiResourceRequest): ApiResourceResponse {
+  #delete(call: ResourceRequest): ResourceResponse {
     const { target } = call
     const { kind } = target
     const options = parseDeleteOptions(call)
     const isDryRun = target.isDryRun || options.isDryRun
     const { object, isRemoved } = this.#resources.delete({ ...target, isDryRun }, options)
-    if (!isRemoved || kind.rules.shouldReturnDeletedObject === true) return this.#respond(call, 200, object)
+    if (!isRemoved || kind.rules.returnsDeleted === true) return this.#respond(call, 200, object)
     const details = buildApiStatusDetails(kind, target.name, { uid: object.metadata.uid })
     return { code: 200, body: { kind: "Status", apiVersion: "v1", metadata: {}, status: "Success", details } }
   }
 
-  #deleteCollection(call: ApiResourceRequest): ApiResourceResponse {
+  #deleteCollection(call: ResourceRequest): ResourceResponse {
     const { target } = call
     const { kind, namespace } = target
     const options = parseDeleteOptions(call)
@@ -209,49 +198,44 @@ export class ApiServerRestVerbHandlers {
     for (const { metadata } of result.items) {
       const item = { ...target, namespace: metadata.namespace ?? "", name: metadata.name ?? "" }
       // Skip the object if deleting an earlier object has already deleted this one too.
-      if (this.#store.get(toObjectStorageKey(item)) !== undefined)
+      if (this.#store.get(toStoreKey(item)) !== undefined)
         this.#resources.delete({ ...item, isDryRun: target.isDryRun || options.isDryRun }, {})
     }
-    return { code: 200, body: buildListResponseBody(kind, result) }
+    return { code: 200, body: buildListBody(kind, result) }
   }
 
-  #respondToWrite(call: ApiResourceRequest, written: CreatedOrUpdatedKubernetesObject): ApiResourceResponse {
+  #respondToWrite(call: ResourceRequest, written: ObjectWriteResult): ResourceResponse {
     return this.#respond(call, written.isCreated ? 201 : 200, written.object)
   }
 
-  #respond(call: ApiResourceRequest, code: number, object: KubeObject): ApiResourceResponse {
+  #respond(call: ResourceRequest, code: number, object: KubeObject): ResourceResponse {
     const { as, version } = call.format
     const { resourceVersion } = object.metadata
     if (as === "Table") return { code, body: this.#toTable(call, [object], { resourceVersion }) }
     return { code, body: as === "PartialObjectMetadata" ? toPartialObjectMetadata(object, version) : object }
   }
 
-  #toTable(
-    call: ApiResourceRequest,
-    rows: readonly KubeObject[],
-    metadata: MutableJsonObject,
-    hasColumns = true,
-  ): MutableJsonObject {
+  #toTable(call: ResourceRequest, rows: readonly KubeObject[], metadata: JsonObject, hasColumns = true): JsonObject {
     const { version } = call.format
     const include = parseIncludeObject(call.query)
     return buildTableResponse(call.target.kind, rows, { metadata, version, include, nowMs: this.#nowMs(), hasColumns })
   }
 }
 
-function requireVerb(call: ApiResourceRequest, verb: string): void {
+function requireVerb(call: ResourceRequest, verb: string): void {
   if (!call.target.kind.verbs.includes(verb)) throw methodNotAllowedError()
 }
 
-function parseIncludeObject(query: URLSearchParams): TableIncludeObjectPolicy {
+function parseIncludeObject(query: URLSearchParams): IncludeObject {
   const text = query.get("includeObject") ?? ""
   if (text === "" || text === "Metadata") return "Metadata"
   if (text === "None" || text === "Object") return text
   throw badRequestError(`unrecognized includeObject value: ${JSON.stringify(text)}`)
 }
 
-function parseDeleteOptions(call: ApiResourceRequest): DeleteOptions & { readonly isDryRun: boolean } {
+function parseDeleteOptions(call: ResourceRequest): DeleteOptions & { readonly isDryRun: boolean } {
   if (call.body.length === 0) return { isDryRun: false }
-  const body = parseKubernetesRequestBody(call.body, call.mediaType, "DeleteOptions", false)
+  const body = parseObject(call.body, call.mediaType, "DeleteOptions", false)
   const uid = getStringAt(body, "preconditions", "uid")
   const resourceVersion = getStringAt(body, "preconditions", "resourceVersion")
   const dryRun = getValueAt(body, "dryRun")

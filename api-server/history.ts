@@ -1,9 +1,9 @@
-import type { KubeObjectStorageKey, KubeObject } from "./object.ts"
+import type { ObjectKey, KubeObject } from "./object.ts"
 
-export interface ObjectChangeEvent {
+export interface StoreEvent {
   readonly revision: number
   readonly type: "ADDED" | "MODIFIED" | "DELETED"
-  readonly key: KubeObjectStorageKey
+  readonly key: ObjectKey
   readonly object: KubeObject
   /** The object before the change. Undefined for ADDED. */
   readonly old: KubeObject | undefined
@@ -12,10 +12,10 @@ export interface ObjectChangeEvent {
 /** Keeps recent events for watches that start at an old revision, and notifies subscribers of new ones. */
 export class WatchCache {
   readonly #limit: number
-  readonly #listeners = new Set<(event: ObjectChangeEvent) => void>()
-  readonly #undelivered: ObjectChangeEvent[] = []
+  readonly #listeners = new Set<(event: StoreEvent) => void>()
+  readonly #undelivered: StoreEvent[] = []
   #isDelivering = false
-  #events: ObjectChangeEvent[] = []
+  #events: StoreEvent[] = []
   /** The watch events up to and including this revision have been discarded. */
   #compacted = 0
 
@@ -27,7 +27,7 @@ export class WatchCache {
     return this.#compacted
   }
 
-  append(event: ObjectChangeEvent): void {
+  append(event: StoreEvent): void {
     this.#events.push(event)
     // Drop old events in batches, because dropping one event at a time would copy the array each time.
     if (this.#events.length >= this.#limit * 2) this.#cut(this.#events.length - this.#limit)
@@ -49,7 +49,7 @@ export class WatchCache {
   }
 
   /** Returns the events after `revision`, or undefined if some were compacted. */
-  listSince(revision: number): readonly ObjectChangeEvent[] | undefined {
+  listSince(revision: number): readonly StoreEvent[] | undefined {
     if (revision < this.#getOldestRevision()) return undefined
     let low = 0
     let high = this.#events.length
@@ -67,7 +67,7 @@ export class WatchCache {
     this.#compacted = Math.max(this.#compacted, revision)
   }
 
-  subscribe(listener: (event: ObjectChangeEvent) => void): () => void {
+  subscribe(listener: (event: StoreEvent) => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
   }

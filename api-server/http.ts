@@ -1,32 +1,26 @@
 import { memoize } from "../common/collections.ts"
-import { stringifyLosslessJson } from "../common/exact-json.ts"
+import { stringifyExactJson } from "../common/exact-json.ts"
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http"
 import { setTimeout as sleep } from "node:timers/promises"
 import { stringify as yamlText } from "yaml"
-import { ClientDisconnectedError, parseMediaType, readBody } from "./body.ts"
-import { type FailureInjectionSettings, pickRandomFailureToInject } from "./chaos.ts"
+import { ConnectionLostError, parseMediaType, readBody } from "./body.ts"
+import { type FailureInjection, drawInjectedFailure } from "./chaos.ts"
 import { serveNonResourcePath } from "./documents.ts"
-import type { ApiResourceRequest, ApiServerRestVerbHandlers } from "./handlers.ts"
-import { negotiateResponseFormat } from "./negotiate.ts"
-import type { MutableJsonObject } from "./object.ts"
-import type { ResourceKindRegistry } from "./registry.ts"
+import type { ResourceRequest, ResourceHandlers } from "./handlers.ts"
+import { negotiateFormat } from "./negotiate.ts"
+import type { JsonObject } from "./object.ts"
+import type { KindRegistry } from "./registry.ts"
 import { respondJson, respondText, addWarningHeaders } from "./respond.ts"
-import { UnknownUrlPathError, resolveResourcePath } from "./routes.ts"
-import {
-  ApiError,
-  badRequestError,
-  invalidOptionsError,
-  unsupportedValueFieldError,
-  tooManyRequestsError,
-} from "./status.ts"
-import type { RevisionedObjectStore } from "./store.ts"
-import { isWatchQuery, handleWatchRequest } from "./watch.ts"
+import { PageNotFoundError, resolveResourcePath } from "./routes.ts"
+import { ApiError, badRequestError, invalidOptionsError, unsupportedValue, tooManyRequestsError } from "./status.ts"
+import type { Store } from "./store.ts"
+import { isWatchQuery, serveWatch } from "./watch.ts"
 
-export interface EmbeddedApiServerHttpOptions {
-  readonly store: RevisionedObjectStore
-  readonly registry: ResourceKindRegistry
-  readonly handlers: ApiServerRestVerbHandlers
-  readonly chaos: FailureInjectionSettings
+export interface HttpOptions {
+  readonly store: Store
+  readonly registry: KindRegistry
+  readonly handlers: ResourceHandlers
+  readonly chaos: FailureInjection
   readonly bookmarkIntervalMs: number
   /** A watch is closed if its unsent data exceeds this size. */
   readonly watchBufferBytes: number
@@ -34,20 +28,20 @@ export interface EmbeddedApiServerHttpOptions {
   readonly maxWatches: number
 }
 
-export interface EmbeddedApiServerHttpStatistics {
+export interface HttpCounts {
   requests: number
   internalErrors: number
   slowWatchersClosed: number
 }
 
 /** An HTTP listener of the embedded API server. It handles routing, encodings, errors and watch streams. */
-export class EmbeddedApiServerHttpListener {
+export class ApiListener {
   readonly server: Server
-  readonly counts: EmbeddedApiServerHttpStatistics = { requests: 0, internalErrors: 0, slowWatchersClosed: 0 }
-  readonly #options: EmbeddedApiServerHttpOptions
+  readonly counts: HttpCounts = { requests: 0, internalErrors: 0, slowWatchersClosed: 0 }
+  readonly #options: HttpOptions
   readonly #watches = new Set<() => void>()
 
-  constructor(options: EmbeddedApiServerHttpOptions) {
+  constructor(options: HttpOptions) {
     this.#options = options
     this.server = createServer({ keepAliveTimeout: 60_000 }, (request, response) => {
       void this.#serve(request, response)
@@ -70,9 +64,9 @@ export class EmbeddedApiServerHttpListener {
     try {
       await this.#handle(request, response)
     } catch (error) {
-      if (response.headersSent || response.destroyed || error instanceof ClientDisconnectedError) {
+      if (response.headersSent || response.destroyed || error instanceof ConnectionLostError) {
         response.destroy()
-      } else if (error instanceof UnknownUrlPathError) {
+      } else if (error instanceof PageNotFoundError) {
         respondText(response, 404, "404 page not found\n")
       } else if (error instanceof ApiError) {
         for (const [name, value] of Object.entries(error.headers)) response.setHeader(name, value)
@@ -90,7 +84,7 @@ export class EmbeddedApiServerHttpListener {
     const method = request.method ?? "GET"
     const { path, parts, query } = parseUrl(request.url ?? "/")
     if (chaos.applies(method, path) && chaos.delayMs > 0) await sleep(chaos.delayMs)
-    const failure = pickRandomFailureToInject(chaos, method, path)
+    const failure = drawInjectedFailure(chaos, method, path)
     if (failure === "reset") {
       request.socket.resetAndDestroy()
       return
@@ -99,7 +93,7 @@ export class EmbeddedApiServerHttpListener {
     if (failure === "internal-error")
       throw new ApiError(500, "InternalError", "Internal error occurred: the test API server simulated a failure")
     if (serveNonResourcePath(this.#options.registry, request, response, path, parts, query)) return
-    if (parts[0] !== "api" && parts[0] !== "apis") throw new UnknownUrlPathError()
+    if (parts[0] !== "api" && parts[0] !== "apis") throw new PageNotFoundError()
     await this.#serveResource(request, response, method, parts, query, failure === "lost-response")
   }
 
@@ -114,12 +108,12 @@ export class EmbeddedApiServerHttpListener {
     const { registry, handlers } = this.#options
     const found = resolveResourcePath(registry, parts)
     const isWatchRequest = method === "GET" && found.name === "" && isWatchQuery(query)
-    const format = negotiateResponseFormat(request.headers.accept)
+    const format = negotiateFormat(request.headers.accept)
     const warnings: string[] = []
     const { kind } = found
     if (kind.deprecationWarning !== undefined) warnings.push(kind.deprecationWarning)
     const mediaType = parseMediaType(request.headers["content-type"])
-    const call: ApiResourceRequest = {
+    const call: ResourceRequest = {
       method,
       target: {
         ...found,
@@ -134,7 +128,7 @@ export class EmbeddedApiServerHttpListener {
       format,
     }
     if (isWatchRequest) {
-      if (!kind.verbs.includes("watch")) throw new UnknownUrlPathError()
+      if (!kind.verbs.includes("watch")) throw new PageNotFoundError()
       addWarningHeaders(response, warnings)
       this.#watch(call, response)
       return
@@ -151,7 +145,7 @@ export class EmbeddedApiServerHttpListener {
     } else respondJson(response, result.code, result.body)
   }
 
-  #watch(call: ApiResourceRequest, response: ServerResponse): void {
+  #watch(call: ResourceRequest, response: ServerResponse): void {
     const { store, handlers, bookmarkIntervalMs, watchBufferBytes, maxWatches } = this.#options
     if (this.#watches.size >= maxWatches) throw tooManyRequestsError()
     let stop: () => void = () => undefined
@@ -168,7 +162,7 @@ export class EmbeddedApiServerHttpListener {
       response.flushHeaders()
     }
     const sink = {
-      send: (event: { readonly type: string; readonly object: MutableJsonObject }) => {
+      send: (event: { readonly type: string; readonly object: JsonObject }) => {
         if (hasEnded) return
         if (response.writableLength > watchBufferBytes) {
           this.counts.slowWatchersClosed++
@@ -184,7 +178,7 @@ export class EmbeddedApiServerHttpListener {
     this.#watches.add(end)
     response.on("close", end)
     try {
-      stop = handleWatchRequest({
+      stop = serveWatch({
         store,
         kind: call.target.kind,
         namespace: call.target.namespace,
@@ -204,7 +198,7 @@ export class EmbeddedApiServerHttpListener {
 }
 
 /** Serializes an object to JSON. The result is cached, so that an object is serialized only once for all watches. */
-const serializeObject = memoize<MutableJsonObject, string>(stringifyLosslessJson)
+const serializeObject = memoize<JsonObject, string>(stringifyExactJson)
 
 function parseUrl(text: string): { path: string; parts: readonly string[]; query: URLSearchParams } {
   try {
@@ -232,7 +226,7 @@ const optionsByMethod: Readonly<Record<string, string>> = {
 function parseDryRun(method: string, query: URLSearchParams): boolean {
   const requested = query.getAll("dryRun").filter((value) => value !== "")
   if (requested.some((value) => value !== "All") && Object.hasOwn(optionsByMethod, method))
-    throw invalidOptionsError(optionsByMethod[method] ?? "", [unsupportedValueFieldError("dryRun", requested, ["All"])])
+    throw invalidOptionsError(optionsByMethod[method] ?? "", [unsupportedValue("dryRun", requested, ["All"])])
   return requested.length > 0
 }
 

@@ -1,3 +1,3 @@
-export type { EmbeddedApiServerCrd } from "./definition.ts"
+export type { Crd } from "./definition.ts"
 export type { KubeObject } from "./object.ts"
-export { type EmbeddedApiServer, type EmbeddedApiServerOptions, startEmbeddedApiServer } from "./server.ts"
+export { type EmbeddedApi, type EmbeddedApiOptions, startEmbeddedApi } from "./server.ts"

@@ -1,5 +1,5 @@
-import { addToBoundedCache } from "./cache.ts"
-import { getOwnProperty, isMutableJsonObject } from "./object.ts"
+import { addToCache } from "./cache.ts"
+import { getField, isJsonObject } from "./object.ts"
 
 type Step =
   | { readonly kind: "field"; readonly name: string }
@@ -14,7 +14,7 @@ const parsed = new Map<string, readonly Step[] | undefined>()
  * expression matches nothing.
  */
 export function evaluateJsonPath(expression: string, root: unknown): unknown[] {
-  if (!parsed.has(expression)) addToBoundedCache(parsed, expression, parse(expression))
+  if (!parsed.has(expression)) addToCache(parsed, expression, parse(expression))
   const steps = parsed.get(expression)
   return steps === undefined ? [] : follow(steps, root)
 }
@@ -28,12 +28,12 @@ function follow(steps: readonly Step[], root: unknown): unknown[] {
 function applyStep(step: Step, value: unknown): unknown[] {
   switch (step.kind) {
     case "field":
-      return isMutableJsonObject(value) ? [getOwnProperty(value, step.name)] : []
+      return isJsonObject(value) ? [getField(value, step.name)] : []
     case "index":
       return Array.isArray(value) ? [value.at(step.index)] : []
     case "all":
       if (Array.isArray(value)) return value
-      return isMutableJsonObject(value) ? Object.values(value) : []
+      return isJsonObject(value) ? Object.values(value) : []
     case "where":
       return Array.isArray(value) ? value.filter((item) => matchesFilter(step, item)) : []
     default:

@@ -1,24 +1,18 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { toServedVersion } from "./forms.ts"
-import { getApiVersion, type ApiResourceDefinition } from "./kinds/kind.ts"
-import { isMutableJsonObject, type MutableJsonObject, type KubeObject, omit, formatNamespacedName } from "./object.ts"
+import { getApiVersion, type ServedKind } from "./kinds/kind.ts"
+import { isJsonObject, type JsonObject, type KubeObject, omit, formatNamespacedName } from "./object.ts"
 import { parseFieldSelector, parseLabelSelector, type ObjectPredicate } from "./selectors.ts"
-import {
-  badRequestError,
-  resourceVersionExpiredError,
-  forbiddenFieldError,
-  invalidOptionsError,
-  resourceVersionTooLargeError,
-} from "./status.ts"
-import type { RevisionedObjectStore } from "./store.ts"
+import { badRequestError, expiredError, forbiddenField, invalidOptionsError, tooLargeVersionError } from "./status.ts"
+import type { Store } from "./store.ts"
 
-export interface ObjectListPage {
+export interface ListResult {
   readonly items: readonly KubeObject[]
-  readonly metadata: MutableJsonObject
+  readonly metadata: JsonObject
 }
 
 /** Parses the label and field selectors of a request into a predicate on stored objects. */
-export function parseLabelAndFieldSelectors(kind: ApiResourceDefinition, query: URLSearchParams): ObjectPredicate {
+export function parseSelectors(kind: ServedKind, query: URLSearchParams): ObjectPredicate {
   const labels = parseLabelSelector(query.get("labelSelector") ?? "")
   const fields = parseFieldSelector(kind, query.get("fieldSelector") ?? "")
   return (object) => labels(object) && fields(object)
@@ -43,13 +37,8 @@ export function parseResourceVersion(query: URLSearchParams): number | undefined
  * Returns a list, or one page of it. Later pages show the state at the first page's revision.
  * @throws {ApiError} 400 for an invalid query, or 410 if the revision was compacted.
  */
-export function listObjects(
-  store: RevisionedObjectStore,
-  kind: ApiResourceDefinition,
-  namespace: string,
-  query: URLSearchParams,
-): ObjectListPage {
-  const matches = parseLabelAndFieldSelectors(kind, query)
+export function listObjects(store: Store, kind: ServedKind, namespace: string, query: URLSearchParams): ListResult {
+  const matches = parseSelectors(kind, query)
   const hasSelector = (query.get("labelSelector") ?? "") !== "" || (query.get("fieldSelector") ?? "") !== ""
   const limit = parseLimit(query)
   const token = query.get("continue") ?? ""
@@ -60,7 +49,7 @@ export function listObjects(
       ? store.list(kind.storageKey, namespace)
       : store.listAt(kind.storageKey, namespace, revision)
   if (all === undefined) {
-    throw resourceVersionExpiredError(
+    throw expiredError(
       token === ""
         ? `The resourceVersion for the provided list is too old.`
         : "The provided continue parameter is too old to display a consistent list result. You must start a new list without the continue parameter.",
@@ -84,7 +73,7 @@ export function listObjects(
 }
 
 /** Builds a list response. Items of built-in kinds omit `apiVersion` and `kind`. */
-export function buildListResponseBody(kind: ApiResourceDefinition, result: ObjectListPage): MutableJsonObject {
+export function buildListBody(kind: ServedKind, result: ListResult): JsonObject {
   const items = kind.isCustom ? result.items : result.items.map((object) => omit(object, "apiVersion", "kind"))
   return { kind: kind.listKind, apiVersion: getApiVersion(kind), metadata: result.metadata, items }
 }
@@ -98,14 +87,14 @@ function parseLimit(query: URLSearchParams): number {
 }
 
 /** Returns the exact store revision that a list request asks for, or undefined for the current revision. */
-function parseExactVersion(store: RevisionedObjectStore, query: URLSearchParams): number | undefined {
+function parseExactVersion(store: Store, query: URLSearchParams): number | undefined {
   const version = parseResourceVersion(query)
   if (version === undefined && query.has("resourceVersionMatch")) {
     const text = "resourceVersionMatch is forbidden unless resourceVersion is provided"
-    throw invalidOptionsError("ListOptions", [forbiddenFieldError("resourceVersionMatch", text)])
+    throw invalidOptionsError("ListOptions", [forbiddenField("resourceVersionMatch", text)])
   }
   if (version === undefined || version === 0) return undefined
-  if (version > store.revision) throw resourceVersionTooLargeError(version, store.revision)
+  if (version > store.revision) throw tooLargeVersionError(version, store.revision)
   return query.get("resourceVersionMatch") === "Exact" ? version : undefined
 }
 
@@ -117,7 +106,7 @@ function encodeToken(revision: number, last: string): string {
 function decodeToken(text: string): { revision: number; after: string } {
   try {
     const token: unknown = JSON.parse(Buffer.from(text, "base64url").toString())
-    if (isMutableJsonObject(token) && Number.isSafeInteger(token["rv"]) && typeof token["start"] === "string") {
+    if (isJsonObject(token) && Number.isSafeInteger(token["rv"]) && typeof token["start"] === "string") {
       return { revision: Number(token["rv"]), after: token["start"].split("\u0000")[0] ?? "" }
     }
   } catch {

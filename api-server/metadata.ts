@@ -1,10 +1,10 @@
-import type { ApiResourceDefinition } from "./kinds/kind.ts"
+import type { ServedKind } from "./kinds/kind.ts"
 import { validateObjectName } from "./names.ts"
-import { type ApiErrorStatusCause, isMutableJsonObject, type KubeObject, type ObjectMetadata } from "./object.ts"
-import { findJsonTypeMismatch } from "./schema/decode.ts"
-import { omitEmptyJsonFields } from "./schema/prune.ts"
+import { type StatusCause, isJsonObject, type KubeObject, type Metadata } from "./object.ts"
+import { findTypeError } from "./schema/decode.ts"
+import { dropZeroValues } from "./schema/prune.ts"
 import { objectMetaSchema } from "./schema/shape.ts"
-import { invalidValueFieldError, requiredFieldError, undecodableBodyError } from "./status.ts"
+import { invalidValue, requiredField, undecodableError } from "./status.ts"
 
 // This file decodes and validates the `metadata` (ObjectMeta) of Kubernetes objects.
 
@@ -14,15 +14,14 @@ const MAX_ANNOTATION_BYTES = 256 * 1024
  * Returns a copy of the metadata without unknown fields.
  * @throws {ApiError} 400 if a field has the wrong type.
  */
-export function decodeMetadata(object: KubeObject): ObjectMetadata {
+export function decodeMetadata(object: KubeObject): Metadata {
   const raw: unknown = object.metadata ?? {}
   const error =
-    findJsonTypeMismatch(objectMetaSchema, raw, "ObjectMeta") ??
-    (isMutableJsonObject(raw) ? findNullEntry(raw) : undefined)
-  if (error !== undefined || !isMutableJsonObject(raw))
-    throw undecodableBodyError({ kind: object.kind, version: object.apiVersion }, `${error}`)
+    findTypeError(objectMetaSchema, raw, "ObjectMeta") ?? (isJsonObject(raw) ? findNullEntry(raw) : undefined)
+  if (error !== undefined || !isJsonObject(raw))
+    throw undecodableError({ kind: object.kind, version: object.apiVersion }, `${error}`)
   const known = Object.entries(raw).filter(([key]) => Object.hasOwn(objectMetaSchema.properties ?? {}, key))
-  const metadata = omitEmptyJsonFields(objectMetaSchema, Object.fromEntries(known)) as ObjectMetadata
+  const metadata = dropZeroValues(objectMetaSchema, Object.fromEntries(known)) as Metadata
   const managed = raw["managedFields"]
   // Keep `managedFields` if the client sent any entry, even an empty one. Sending `[{}]` is how a client clears the field.
   if (Array.isArray(managed) && managed.length > 0) metadata.managedFields ??= []
@@ -46,44 +45,42 @@ const invalidKeyMessage =
   "name part must consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is '([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]')"
 
 /** Returns the validation errors of names, labels, annotations and finalizers. */
-export function validateMetadata(kind: ApiResourceDefinition, metadata: ObjectMetadata): ApiErrorStatusCause[] {
-  const out: ApiErrorStatusCause[] = []
+export function validateMetadata(kind: ServedKind, metadata: Metadata): StatusCause[] {
+  const out: StatusCause[] = []
   const { name = "", generateName = "", labels = {}, annotations = {}, finalizers = [] } = metadata
   const generateNameError = generateName === "" ? undefined : validateObjectName(kind.rules.names, generateName, true)
-  if (generateNameError !== undefined)
-    out.push(invalidValueFieldError("metadata.generateName", generateName, generateNameError))
-  if (name === "") out.push(requiredFieldError("metadata.name", "name or generateName is required"))
+  if (generateNameError !== undefined) out.push(invalidValue("metadata.generateName", generateName, generateNameError))
+  if (name === "") out.push(requiredField("metadata.name", "name or generateName is required"))
   else if (generateNameError === undefined) {
     const error = validateObjectName(kind.rules.names, name, false)
-    if (error !== undefined) out.push(invalidValueFieldError("metadata.name", name, error))
+    if (error !== undefined) out.push(invalidValue("metadata.name", name, error))
   }
   for (const [key, value] of Object.entries(labels)) {
-    if (!isQualified(key)) out.push(invalidValueFieldError("metadata.labels", key, invalidKeyMessage))
-    const error = validateMetadataLabelValue(value)
-    if (error !== undefined) out.push(invalidValueFieldError("metadata.labels", value, error))
+    if (!isQualified(key)) out.push(invalidValue("metadata.labels", key, invalidKeyMessage))
+    const error = validateLabel(value)
+    if (error !== undefined) out.push(invalidValue("metadata.labels", value, error))
   }
   let bytes = 0
   for (const [key, value] of Object.entries(annotations)) {
     bytes += key.length + Buffer.byteLength(value)
-    if (!isQualified(key.toLowerCase()))
-      out.push(invalidValueFieldError("metadata.annotations", key, invalidKeyMessage))
+    if (!isQualified(key.toLowerCase())) out.push(invalidValue("metadata.annotations", key, invalidKeyMessage))
   }
   if (bytes > MAX_ANNOTATION_BYTES) {
     const message = `Too long: may not be more than ${MAX_ANNOTATION_BYTES} bytes`
     out.push({ reason: "FieldValueTooLong", message, field: "metadata.annotations" })
   }
   for (const finalizer of finalizers) {
-    if (!isQualified(finalizer)) out.push(invalidValueFieldError("metadata.finalizers", finalizer, invalidKeyMessage))
+    if (!isQualified(finalizer)) out.push(invalidValue("metadata.finalizers", finalizer, invalidKeyMessage))
   }
   return out
 }
 
 /** Returns the error for an invalid qualified name, such as a label key, or undefined. */
-export const validateKubernetesQualifiedName = (labelKey: string): string | undefined =>
+export const validateQualifiedName = (labelKey: string): string | undefined =>
   isQualified(labelKey) ? undefined : invalidKeyMessage
 
 /** Returns the error for an invalid label value, or undefined. */
-export function validateMetadataLabelValue(value: string): string | undefined {
+export function validateLabel(value: string): string | undefined {
   if (value.length > 63) return "must be no more than 63 characters"
   return labelValue.test(value) ? undefined : labelValueText
 }
@@ -93,7 +90,7 @@ function isQualified(key: string): boolean {
 }
 
 /** Copies the immutable metadata fields from the old object. */
-export function copyImmutableMetadata(metadata: ObjectMetadata, old: ObjectMetadata): void {
+export function copyImmutableMetadata(metadata: Metadata, old: Metadata): void {
   const fixed = [
     "uid",
     "creationTimestamp",

@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from "node:crypto"
-import type { ApiServerCreateAndUpdateHooks } from "./kinds/kind.ts"
+import type { KindRules } from "./kinds/kind.ts"
 
 // Validates and generates object names (RFC 1123 labels and subdomains, RFC 1035 labels).
 
@@ -26,7 +26,7 @@ const forms = {
 
 /** Returns the error for an invalid name, or undefined. If `isPrefix` is true, the name may end in `-`. */
 export function validateObjectName(
-  nameFormat: ApiServerCreateAndUpdateHooks["names"],
+  nameFormat: KindRules["names"],
   name: string,
   isPrefix: boolean,
 ): string | undefined {
@@ -45,12 +45,12 @@ export function validateObjectName(
 const letters = "bcdfghjklmnpqrstvwxz2456789"
 
 /** Appends five random characters to `base`, the value of `metadata.generateName`. The result has at most 63 characters. */
-export function appendRandomNameSuffix(base: string): string {
+export function generateName(base: string): string {
   const suffix = [...randomBytes(5)].map((byte) => letters[byte % letters.length]).join("")
   return `${base.slice(0, 58)}${suffix}`
 }
 
 /** Computes the `storageVersionHash` of a discovery document. */
-export function computeStorageVersionHash(group: string, version: string, kind: string): string {
+export function storageVersionHash(group: string, version: string, kind: string): string {
   return createHash("sha256").update(`${group}/${version}/${kind}`).digest().subarray(0, 8).toString("base64")
 }

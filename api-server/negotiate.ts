@@ -1,20 +1,20 @@
 import { notAcceptableError } from "./status.ts"
 
 /** The response format that was chosen from the request's Accept header. */
-export interface NegotiatedApiResponseFormat {
+export interface ResponseFormat {
   readonly as: "object" | "Table" | "PartialObjectMetadata" | "PartialObjectMetadataList" | "APIGroupDiscoveryList"
   readonly version: string
   readonly isYaml: boolean
 }
 
-const plain: NegotiatedApiResponseFormat = { as: "object", version: "", isYaml: false }
+const plain: ResponseFormat = { as: "object", version: "", isYaml: false }
 const transforms = ["Table", "PartialObjectMetadata", "PartialObjectMetadataList"] as const
 
 /**
  * Returns the first supported format in an Accept header. Responses never use protobuf.
  * @throws {ApiError} 406 if none is supported.
  */
-export function negotiateResponseFormat(accept: string | undefined, isDiscovery = false): NegotiatedApiResponseFormat {
+export function negotiateFormat(accept: string | undefined, isDiscovery = false): ResponseFormat {
   if (accept === undefined || accept.trim() === "") return plain
   for (const clause of accept.split(",").slice(0, 50)) {
     const [type = "", ...rest] = clause.split(";").map((part) => part.trim())

@@ -1,7 +1,7 @@
-import { stringifyLosslessJson } from "../common/exact-json.ts"
+import { stringifyExactJson } from "../common/exact-json.ts"
 
 /** A JSON object from the Kubernetes API. Its content is checked at run time against a schema, not by TypeScript. */
-export type MutableJsonObject = Record<string, unknown>
+export type JsonObject = Record<string, unknown>
 
 /** An entry of `metadata.managedFields`: the fields that one manager owns. */
 export interface ManagedFieldsEntry {
@@ -10,11 +10,11 @@ export interface ManagedFieldsEntry {
   apiVersion?: string
   time?: string
   fieldsType?: string
-  fieldsV1?: MutableJsonObject
+  fieldsV1?: JsonObject
   subresource?: string
 }
 
-export interface ObjectMetadata {
+export interface Metadata {
   name?: string
   generateName?: string
   namespace?: string
@@ -26,7 +26,7 @@ export interface ObjectMetadata {
   deletionGracePeriodSeconds?: number
   labels?: Record<string, string>
   annotations?: Record<string, string>
-  ownerReferences?: MutableJsonObject[]
+  ownerReferences?: JsonObject[]
   finalizers?: string[]
   managedFields?: ManagedFieldsEntry[]
 }
@@ -35,35 +35,35 @@ export interface ObjectMetadata {
 export interface KubeObject {
   apiVersion: string
   kind: string
-  metadata: ObjectMetadata
-  spec?: MutableJsonObject
-  status?: MutableJsonObject
+  metadata: Metadata
+  spec?: JsonObject
+  status?: JsonObject
   [field: string]: unknown
 }
 
 /** Returns true for a JSON object. Arrays and null are not objects. */
-export function isMutableJsonObject(value: unknown): value is MutableJsonObject {
+export function isJsonObject(value: unknown): value is JsonObject {
   return typeof value === "object" && value !== null && !Array.isArray(value)
 }
 
 /** Returns a deep copy of JSON data. Stored objects are shared between readers and must not be mutated. */
 export function cloneJson<T>(value: T): T {
   if (Array.isArray(value)) return value.map((item: unknown) => cloneJson(item)) as T
-  if (!isMutableJsonObject(value)) return value
-  const result: MutableJsonObject = {}
-  for (const [key, item] of Object.entries(value)) setOwnProperty(result, key, cloneJson(item))
+  if (!isJsonObject(value)) return value
+  const result: JsonObject = {}
+  for (const [key, item] of Object.entries(value)) setField(result, key, cloneJson(item))
   return result as T
 }
 
 /** Sets an own property. It is safe for `__proto__`. */
-export function setOwnProperty(target: MutableJsonObject, key: string, value: unknown): void {
+export function setField(target: JsonObject, key: string, value: unknown): void {
   if (key === "__proto__") {
     Object.defineProperty(target, key, { value, enumerable: true, configurable: true, writable: true })
   } else target[key] = value
 }
 
 /** Returns an own property, so that keys such as `constructor` give undefined. */
-export function getOwnProperty(target: MutableJsonObject, key: string): unknown {
+export function getField(target: JsonObject, key: string): unknown {
   return Object.hasOwn(target, key) ? target[key] : undefined
 }
 
@@ -75,7 +75,7 @@ export function isJsonEqual(a: unknown, b: unknown): boolean {
       Array.isArray(a) && Array.isArray(b) && a.length === b.length && a.every((item, i) => isJsonEqual(item, b[i]))
     )
   }
-  if (!isMutableJsonObject(a) || !isMutableJsonObject(b)) return false
+  if (!isJsonObject(a) || !isJsonObject(b)) return false
   const keysOfA = Object.keys(a).filter((key) => a[key] !== undefined)
   const keysOfB = Object.keys(b).filter((key) => b[key] !== undefined)
   return (
@@ -88,7 +88,7 @@ export function getValueAt(value: unknown, ...path: readonly (string | number)[]
   let current = value
   for (const step of path) {
     if (Array.isArray(current)) current = current[Number(step)]
-    else if (isMutableJsonObject(current)) current = getOwnProperty(current, String(step))
+    else if (isJsonObject(current)) current = getField(current, String(step))
     else return undefined
   }
   return current
@@ -107,16 +107,14 @@ export function getArrayAt(value: unknown, ...path: readonly (string | number)[]
 }
 
 /** Formats a value for messages and columns: a scalar as text, anything else as JSON. */
-export function formatJsonValue(value: unknown): string {
+export function formatValue(value: unknown): string {
   if (typeof value === "string") return value
-  return typeof value === "object" && value !== null ? stringifyLosslessJson(value) : `${value as number}`
+  return typeof value === "object" && value !== null ? stringifyExactJson(value) : `${value as number}`
 }
 
 /** Returns `namespace/name`, which is also the key by which list responses are sorted. */
-export const formatNamespacedName = ({
-  namespace = "",
-  name = "",
-}: Pick<ObjectMetadata, "namespace" | "name">): string => `${namespace}/${name}`
+export const formatNamespacedName = ({ namespace = "", name = "" }: Pick<Metadata, "namespace" | "name">): string =>
+  `${namespace}/${name}`
 
 /** Returns a shallow copy without these keys. */
 export function omit<T extends object, K extends keyof T>(object: T, ...keys: readonly K[]): Omit<T, K> {
@@ -126,14 +124,14 @@ export function omit<T extends object, K extends keyof T>(object: T, ...keys: re
 }
 
 /** The storage key of an object: `group/resource`, namespace (empty for cluster scope) and name. */
-export interface KubeObjectStorageKey {
+export interface ObjectKey {
   readonly storageKey: string
   readonly namespace: string
   readonly name: string
 }
 
 /** A field's validation error, as in `Status.details.causes`. */
-export interface ApiErrorStatusCause {
+export interface StatusCause {
   readonly reason?: string
   readonly message: string
   readonly field?: string

@@ -1,13 +1,13 @@
-import type { ApiResourceDefinition } from "./kinds/kind.ts"
-import { getApiVersionPath, openApiInfo } from "./openapi.ts"
-import type { ResourceKindRegistry } from "./registry.ts"
+import type { ServedKind } from "./kinds/kind.ts"
+import { getVersionPath, openApiInfo } from "./openapi.ts"
+import type { KindRegistry } from "./registry.ts"
 
 // This file builds a minimal OpenAPI v2 document. It declares only that PATCH supports `dryRun`, because kubectl 1.20 checks this
 // before it runs `kubectl diff`.
 
 /** Encodes the document as gnostic protobuf if the client accepts that, and as JSON otherwise. */
 export function buildOpenApiV2(
-  registry: ResourceKindRegistry,
+  registry: KindRegistry,
   accept: string | undefined,
 ): { readonly type: string; readonly bytes: Uint8Array } {
   if (accept?.includes("protobuf") !== true) {
@@ -27,8 +27,8 @@ export function buildOpenApiV2(
 }
 
 /** Encodes the OpenAPI v2 path entry of a Kubernetes kind as a protobuf NamedPathItem message. */
-function encodePathItem(kind: ApiResourceDefinition): Buffer[] {
-  const name = `/${getApiVersionPath(kind)}${kind.isNamespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}/{name}`
+function encodePathItem(kind: ServedKind): Buffer[] {
+  const name = `/${getVersionPath(kind)}${kind.isNamespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}/{name}`
   // Declare that the PATCH operation accepts the query parameter `dryRun`.
   // Field 8 of an Operation holds its parameters.
   const dryRun = encodeField(8, [

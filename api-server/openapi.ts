@@ -1,9 +1,9 @@
 import { createHash } from "node:crypto"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { OpenApiSchema } from "./definition.ts"
-import { type ApiResourceDefinition, getApiVersion } from "./kinds/kind.ts"
-import type { MutableJsonObject } from "./object.ts"
-import type { ResourceKindRegistry } from "./registry.ts"
+import { type ServedKind, getApiVersion } from "./kinds/kind.ts"
+import type { JsonObject } from "./object.ts"
+import type { KindRegistry } from "./registry.ts"
 
 // This file builds only the parts of the OpenAPI documents that kubectl reads: the `fieldValidation` parameter of PATCH, and the
 // schemas for `kubectl explain`. Patch merge keys are omitted, because kubectl has them built in.
@@ -11,13 +11,13 @@ import type { ResourceKindRegistry } from "./registry.ts"
 export const openApiInfo = { title: "Kubernetes", version: "v1.36.2" }
 
 /** Returns the path of a kind's API version, such as `apis/apps/v1`. */
-export function getApiVersionPath(kind: ApiResourceDefinition): string {
+export function getVersionPath(kind: ServedKind): string {
   return kind.group === "" ? `api/${kind.version}` : `apis/${kind.group}/${kind.version}`
 }
 
 /** Builds `/openapi/v3`, which lists the document of each API version with its hash. */
-export function buildOpenApiIndex(registry: ResourceKindRegistry): MutableJsonObject {
-  const paths = [...new Set(registry.kinds.map(getApiVersionPath))]
+export function buildOpenApiIndex(registry: KindRegistry): JsonObject {
+  const paths = [...new Set(registry.kinds.map(getVersionPath))]
   return {
     paths: Object.fromEntries(
       paths.map((path) => {
@@ -33,12 +33,9 @@ export function buildOpenApiIndex(registry: ResourceKindRegistry): MutableJsonOb
  * Builds the OpenAPI v3 document for an API path such as `["apis", "metallb.io", "v1beta1"]`. Returns undefined if the server
  * does not serve that API version.
  */
-export function buildOpenApiDocument(
-  registry: ResourceKindRegistry,
-  path: readonly string[],
-): MutableJsonObject | undefined {
+export function buildOpenApiDocument(registry: KindRegistry, path: readonly string[]): JsonObject | undefined {
   const wanted = path.join("/")
-  const kinds = registry.kinds.filter((kind) => getApiVersionPath(kind) === wanted)
+  const kinds = registry.kinds.filter((kind) => getVersionPath(kind) === wanted)
   if (kinds.length === 0) return undefined
   return {
     openapi: "3.0.0",
@@ -49,17 +46,17 @@ export function buildOpenApiDocument(
 }
 
 /** Returns a schema name, such as `io.metallb.v1beta1.IPAddressPool`. */
-function getSchemaName(kind: ApiResourceDefinition): string {
+function getSchemaName(kind: ServedKind): string {
   const group = kind.group === "" ? "io.k8s.api.core" : kind.group.split(".").reverse().join(".")
   return `${group}.${kind.version}.${kind.kind}`
 }
 
-function toGroupVersionKind(kind: ApiResourceDefinition): MutableJsonObject {
+function toGroupVersionKind(kind: ServedKind): JsonObject {
   return { group: kind.group, version: kind.version, kind: kind.kind }
 }
 
-function buildOperations(kind: ApiResourceDefinition): [string, MutableJsonObject][] {
-  const base = `/${getApiVersionPath(kind)}${kind.isNamespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}`
+function buildOperations(kind: ServedKind): [string, JsonObject][] {
+  const base = `/${getVersionPath(kind)}${kind.isNamespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}`
   const toQueryParameter = (name: string) => ({ name, in: "query", schema: { type: "string", uniqueItems: true } })
   const parameters = ["dryRun", "fieldManager", "fieldValidation"].map(toQueryParameter)
   const reference = { $ref: `#/components/schemas/${getSchemaName(kind)}` }
@@ -84,7 +81,7 @@ function buildOperations(kind: ApiResourceDefinition): [string, MutableJsonObjec
   ]
 }
 
-function buildSchema(kind: ApiResourceDefinition): MutableJsonObject {
+function buildSchema(kind: ServedKind): JsonObject {
   const schema = kind.schema ?? openSchema
   return {
     ...withoutPatchExtensions(schema),
@@ -105,7 +102,7 @@ const openSchema: OpenApiSchema = {
 }
 
 /** Returns the schema without the `x-kubernetes-patch-*` keys, which control strategic merge patches. */
-function withoutPatchExtensions(schema: OpenApiSchema): MutableJsonObject {
+function withoutPatchExtensions(schema: OpenApiSchema): JsonObject {
   const {
     properties,
     items,

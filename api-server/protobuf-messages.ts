@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs"
 
-interface ProtobufFieldSchema {
+interface ProtobufField {
   /** The JSON name of the protobuf field. Empty for an embedded message whose fields are inlined in the parent object. */
   readonly name: string
   /** The type of the protobuf field: a scalar type, `map:` followed by the value type, or the name of a message type. */
@@ -9,18 +9,18 @@ interface ProtobufFieldSchema {
   /** True if the field is omitted from JSON when it is empty. */
   readonly isOptional: boolean
 }
-export type ProtobufMessageSchema = ReadonlyMap<number, ProtobufFieldSchema>
+export type ProtobufMessage = ReadonlyMap<number, ProtobufField>
 
 interface Messages {
   /** The names of the protobuf message types, keyed by API version and kind, such as `apps/v1 Deployment`. */
   readonly kinds: ReadonlyMap<string, string>
-  readonly fields: ReadonlyMap<string, ProtobufMessageSchema>
+  readonly fields: ReadonlyMap<string, ProtobufMessage>
 }
 
 let cached: Messages | undefined
 
 /** Returns the protobuf schemas of the built-in kinds from `protobuf-messages.txt`, generated from Kubernetes' Go types. */
-export function loadProtobufMessageSchemas(): Messages {
+export function loadProtobufMessages(): Messages {
   cached ??= parse(readFileSync(new URL("./protobuf-messages.txt", import.meta.url), "utf8"))
   return cached
 }
@@ -43,7 +43,7 @@ function parse(text: string): Messages {
   }
 }
 
-function parseField(text: string): [number, ProtobufFieldSchema] {
+function parseField(text: string): [number, ProtobufField] {
   const [number, name = "", type = ""] = text.split(" ")
   return [
     Number(number),

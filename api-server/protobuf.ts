@@ -1,6 +1,6 @@
-import { badRequestError, unsupportedMediaTypeError } from "./status.ts"
-import { type MutableJsonObject, setOwnProperty } from "./object.ts"
-import { type ProtobufMessageSchema, loadProtobufMessageSchemas } from "./protobuf-messages.ts"
+import { badRequestError, mediaTypeError } from "./status.ts"
+import { type JsonObject, setField } from "./object.ts"
+import { type ProtobufMessage, loadProtobufMessages } from "./protobuf-messages.ts"
 
 // This file decodes Kubernetes' protobuf encoding, which kubectl sends for commands such as `create namespace`.
 
@@ -10,18 +10,18 @@ const MAGIC = Buffer.from("k8s\0")
  * Decodes a protobuf body to JSON.
  * @throws {ApiError} 400 if it is malformed, or 415 for an unknown kind.
  */
-export function decodeKubernetesProtobuf(bytes: Buffer): MutableJsonObject {
+export function decodeProtobuf(bytes: Buffer): JsonObject {
   if (!bytes.subarray(0, 4).equals(MAGIC)) throw badRequestError("the body is not in Kubernetes' protobuf encoding")
   // A runtime.Unknown message follows the 4-byte prefix. Field 1 has the apiVersion and kind, and field 2 the object.
   const envelope = readFields(bytes.subarray(4))
   const typeMeta = readFields(envelope.get(1))
   const apiVersion = decodeText(typeMeta.get(1))
   const kind = decodeText(typeMeta.get(2))
-  const { kinds, fields } = loadProtobufMessageSchemas()
+  const { kinds, fields } = loadProtobufMessages()
   // Clients send DeleteOptions with varying API versions.
   const name = kind === "DeleteOptions" ? "meta/v1.DeleteOptions" : (kinds.get(`${apiVersion} ${kind}`) ?? "")
   const message = fields.get(name)
-  if (message === undefined) throw unsupportedMediaTypeError(["application/json", "application/yaml"])
+  if (message === undefined) throw mediaTypeError(["application/json", "application/yaml"])
   return { apiVersion, kind, ...decodeMessage(message, envelope.get(2), 0) }
 }
 
@@ -80,24 +80,23 @@ const readFields = (bytes: WireValue): ReadonlyMap<number, WireValue> =>
 const decodeText = (bytes: WireValue): string =>
   bytes instanceof Uint8Array ? Buffer.from(bytes).toString("utf8") : ""
 
-function decodeMessage(message: ProtobufMessageSchema, bytes: WireValue, depth: number): MutableJsonObject {
+function decodeMessage(message: ProtobufMessage, bytes: WireValue, depth: number): JsonObject {
   if (depth > 20) throw badRequestError("protobuf: messages are nested too deep")
-  const result: MutableJsonObject = {}
+  const result: JsonObject = {}
   for (const { number, value } of iterateFields(bytes)) {
     const field = message.get(number)
     if (field === undefined) continue
     const { name, type, isRepeated, isOptional } = field
     if (type.startsWith("map:")) {
       const entry = decodeMapEntry(type.slice("map:".length), value, depth)
-      const map = (result[name] ??= {}) as MutableJsonObject
-      setOwnProperty(map, entry.key, entry.value)
+      const map = (result[name] ??= {}) as JsonObject
+      setField(map, entry.key, entry.value)
       continue
     }
     const decoded = decodeValue(type, value, depth)
     if (isRepeated) result[name] = [...((result[name] as unknown[] | undefined) ?? []), decoded]
     else if (name === "") Object.assign(result, decoded)
-    else if (!(isOptional && (decoded === "" || decoded === 0 || decoded === false)))
-      setOwnProperty(result, name, decoded)
+    else if (!(isOptional && (decoded === "" || decoded === 0 || decoded === false))) setField(result, name, decoded)
   }
   return result
 }
@@ -134,7 +133,7 @@ function decodeValue(type: string, value: bigint | Uint8Array, depth: number): u
     case "raw":
       return parseEmbeddedJson(decodeWrappedText(value))
     default: {
-      const message = loadProtobufMessageSchemas().fields.get(type)
+      const message = loadProtobufMessages().fields.get(type)
       if (message === undefined) throw badRequestError("protobuf: a field has the wrong wire type")
       return decodeMessage(message, value, depth + 1)
     }

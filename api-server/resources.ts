@@ -1,20 +1,20 @@
 import { formatTimestamp } from "../common/timestamp.ts"
 import { randomUUID } from "node:crypto"
-import { validateObject, decodeRequestObject, pruneAndDefaultObject } from "./admission.ts"
-import { type DeleteOptions, CascadingObjectDeleter } from "./deletion.ts"
-import { serverSideApply, updateManagedFields, type ManagedFieldsWriteContext } from "./fields/managers.ts"
+import { validateObject, decodeBody, normalizeObject } from "./admission.ts"
+import { type DeleteOptions, ObjectDeleter } from "./deletion.ts"
+import { serverSideApply, updateManagedFields, type FieldManagerWrite } from "./fields/managers.ts"
 import {
   bumpGeneration,
   toStorageVersion,
   toServedVersion,
-  updateLastAppliedAnnotation,
+  refreshLastApplied,
   isNoOpUpdate,
   withManagedFields,
 } from "./forms.ts"
-import { getApiVersion, type ApiResourceDefinition } from "./kinds/kind.ts"
+import { getApiVersion, type ServedKind } from "./kinds/kind.ts"
 import { copyImmutableMetadata } from "./metadata.ts"
-import { appendRandomNameSuffix } from "./names.ts"
-import { getValueAt, cloneJson, type KubeObjectStorageKey, type KubeObject, type ManagedFieldsEntry } from "./object.ts"
+import { generateName } from "./names.ts"
+import { getValueAt, cloneJson, type ObjectKey, type KubeObject, type ManagedFieldsEntry } from "./object.ts"
 import {
   alreadyExistsError,
   ApiError,
@@ -23,17 +23,17 @@ import {
   forbiddenError,
   invalidObjectError,
   invalidOptionsError,
-  invalidValueFieldError,
+  invalidValue,
   objectModifiedMessage,
   notFoundError,
-  requiredFieldError,
-  undecodableBodyError,
+  requiredField,
+  undecodableError,
 } from "./status.ts"
-import type { RevisionedObjectStore } from "./store.ts"
+import type { Store } from "./store.ts"
 
 /** The resource, namespace, name and subresource that an API request addresses. */
-export interface ApiResourceRequestContext {
-  readonly kind: ApiResourceDefinition
+export interface RequestTarget {
+  readonly kind: ServedKind
   readonly namespace: string
   readonly name: string
   readonly subresource: string
@@ -44,9 +44,9 @@ export interface ApiResourceRequestContext {
   readonly warnings: string[]
 }
 
-export type ObjectUpdateFunction = (old: KubeObject) => KubeObject
+export type ObjectMutation = (old: KubeObject) => KubeObject
 
-export interface CreatedOrUpdatedKubernetesObject {
+export interface ObjectWriteResult {
   readonly object: KubeObject
   readonly isCreated: boolean
 }
@@ -55,27 +55,27 @@ export interface CreatedOrUpdatedKubernetesObject {
  * Reads and writes objects with the defaulting and validation of an API server. All methods are synchronous, so concurrent
  * requests cannot interleave.
  */
-export class KubernetesObjectStoreWithValidation {
-  readonly deletion: CascadingObjectDeleter
-  readonly #store: RevisionedObjectStore
+export class ResourceStore {
+  readonly deletion: ObjectDeleter
+  readonly #store: Store
   readonly #nowMs: () => number
 
-  constructor(store: RevisionedObjectStore, nowMs: () => number) {
+  constructor(store: Store, nowMs: () => number) {
     this.#store = store
     this.#nowMs = nowMs
-    this.deletion = new CascadingObjectDeleter(store, nowMs)
+    this.deletion = new ObjectDeleter(store, nowMs)
   }
 
-  get(target: ApiResourceRequestContext): KubeObject {
-    const object = this.#store.get(toObjectStorageKey(target))
+  get(target: RequestTarget): KubeObject {
+    const object = this.#store.get(toStoreKey(target))
     if (object === undefined) throw notFoundError(target.kind, target.name)
     return toServedVersion(target.kind, object)
   }
 
-  create(target: ApiResourceRequestContext, body: unknown): KubeObject {
+  create(target: RequestTarget, body: unknown): KubeObject {
     const { kind } = target
-    const decoded = decodeRequestObject(kind, body)
-    const { object, unknown } = pruneAndDefaultObject(kind, decoded)
+    const decoded = decodeBody(kind, body)
+    const { object, unknown } = normalizeObject(kind, decoded)
     this.#reportUnknownFields(target, unknown, undefined)
     this.#checkNamespace(target, object)
     const managed = updateManagedFields(createEmptyObject(kind), object, this.#describeWrite(target))
@@ -83,19 +83,15 @@ export class KubernetesObjectStoreWithValidation {
   }
 
   /** Replaces or patches an object. `change` gets a copy of the current object, converted to the request's API version. */
-  update(
-    target: ApiResourceRequestContext,
-    change: ObjectUpdateFunction,
-    options: { readonly isReplace: boolean },
-  ): CreatedOrUpdatedKubernetesObject {
+  update(target: RequestTarget, change: ObjectMutation, options: { readonly isReplace: boolean }): ObjectWriteResult {
     const { kind } = target
-    const stored = this.#store.get(toObjectStorageKey(target))
+    const stored = this.#store.get(toStoreKey(target))
     if (stored === undefined) {
       if (!options.isReplace || kind.rules.canCreateOnUpdate !== true) throw notFoundError(kind, target.name)
       return { object: this.create({ ...target, subresource: "" }, change({} as KubeObject)), isCreated: true }
     }
     const old = toServedVersion(kind, stored)
-    const { object, unknown } = pruneAndDefaultObject(kind, decodeRequestObject(kind, change(cloneJson(old))))
+    const { object, unknown } = normalizeObject(kind, decodeBody(kind, change(cloneJson(old))))
     this.#reportUnknownFields(target, unknown, options.isReplace ? undefined : object)
     this.#checkIdentity(target, object, old, options.isReplace)
     copyImmutableMetadata(object.metadata, old.metadata)
@@ -105,25 +101,25 @@ export class KubernetesObjectStoreWithValidation {
   }
 
   /** Performs a server-side apply: creates the object, or merges it by field ownership. */
-  apply(target: ApiResourceRequestContext, body: unknown, shouldForce: boolean): CreatedOrUpdatedKubernetesObject {
+  apply(target: RequestTarget, body: unknown, shouldForce: boolean): ObjectWriteResult {
     const { kind } = target
     if (target.manager === "") {
-      throw invalidOptionsError("PatchOptions", [requiredFieldError("fieldManager", "is required for apply patch")])
+      throw invalidOptionsError("PatchOptions", [requiredField("fieldManager", "is required for apply patch")])
     }
-    const decoded = decodeRequestObject(kind, body)
+    const decoded = decodeBody(kind, body)
     if (getValueAt(decoded, "metadata", "managedFields") !== undefined)
       throw badRequestError("metadata.managedFields must be nil")
-    const checked = pruneAndDefaultObject(kind, decoded, { shouldApplyDefaults: false })
+    const checked = normalizeObject(kind, decoded, { shouldApplyDefaults: false })
     const applied = checked.object
     applied.metadata.name ??= target.name
     this.#matchUrl(target, applied)
     this.#reportUnknownFields(target, checked.unknown, applied)
-    const stored = this.#store.get(toObjectStorageKey(target))
+    const stored = this.#store.get(toStoreKey(target))
     const write = this.#describeWrite(target)
     if (stored === undefined) {
       if (target.subresource !== "") throw notFoundError(kind, target.name)
       const merged = serverSideApply(createEmptyObject(kind), applied, write, shouldForce)
-      const { object } = pruneAndDefaultObject(kind, merged)
+      const { object } = normalizeObject(kind, merged)
       this.#checkNamespace(target, object)
       return { object: this.#insert(target, object, merged.metadata.managedFields ?? []), isCreated: true }
     }
@@ -133,23 +129,20 @@ export class KubernetesObjectStoreWithValidation {
     if (requestedVersion !== undefined && requestedVersion !== old.metadata.resourceVersion)
       throw conflictError(kind, target.name, objectModifiedMessage)
     const merged = serverSideApply(base, applied, write, shouldForce)
-    if (target.manager === "kubectl") updateLastAppliedAnnotation(merged, body)
-    const { object } = pruneAndDefaultObject(kind, merged)
+    if (target.manager === "kubectl") refreshLastApplied(merged, body)
+    const { object } = normalizeObject(kind, merged)
     this.#checkIdentity(target, object, old, false)
     copyImmutableMetadata(object.metadata, old.metadata)
     const managed = merged.metadata.managedFields ?? []
     return { object: this.#replace(target, stored, old, withManagedFields(object, managed)), isCreated: false }
   }
 
-  delete(
-    target: ApiResourceRequestContext,
-    options: DeleteOptions,
-  ): { readonly object: KubeObject; readonly isRemoved: boolean } {
-    const result = this.deletion.delete(target.kind, toObjectStorageKey(target), options, target.isDryRun)
+  delete(target: RequestTarget, options: DeleteOptions): { readonly object: KubeObject; readonly isRemoved: boolean } {
+    const result = this.deletion.delete(target.kind, toStoreKey(target), options, target.isDryRun)
     return { ...result, object: toServedVersion(target.kind, result.object) }
   }
 
-  #insert(target: ApiResourceRequestContext, object: KubeObject, managed: readonly ManagedFieldsEntry[]): KubeObject {
+  #insert(target: RequestTarget, object: KubeObject, managed: readonly ManagedFieldsEntry[]): KubeObject {
     const { kind } = target
     const { metadata } = object
     if (metadata.resourceVersion !== undefined) {
@@ -172,7 +165,7 @@ export class KubernetesObjectStoreWithValidation {
       if (causes.length > 0) throw invalidObjectError(kind, metadata.name ?? "", causes)
     })
     const name = metadata.name ?? ""
-    const key: KubeObjectStorageKey = { storageKey: kind.storageKey, namespace: metadata.namespace ?? "", name }
+    const key: ObjectKey = { storageKey: kind.storageKey, namespace: metadata.namespace ?? "", name }
     if (this.#store.get(key) !== undefined) throw alreadyExistsError(kind, name)
     if (this.#store.isFull)
       throw new ApiError(
@@ -185,7 +178,7 @@ export class KubernetesObjectStoreWithValidation {
     return toServedVersion(kind, target.isDryRun ? ready : this.#store.put(key, ready))
   }
 
-  #replace(target: ApiResourceRequestContext, stored: KubeObject, old: KubeObject, object: KubeObject): KubeObject {
+  #replace(target: RequestTarget, stored: KubeObject, old: KubeObject, object: KubeObject): KubeObject {
     const { kind, name } = target
     const ready = toStorageVersion(kind, object, (working) => {
       const before = kind.isCustom ? old : stored
@@ -202,13 +195,13 @@ export class KubernetesObjectStoreWithValidation {
     if (isNoOpUpdate(ready, stored)) return toServedVersion(kind, stored)
     if (target.isDryRun) return toServedVersion(kind, ready)
     if (ready.metadata.deletionTimestamp !== undefined && !this.deletion.hasFinalizers(kind, ready)) {
-      this.#store.remove(toObjectStorageKey(target), ready)
+      this.#store.remove(toStoreKey(target), ready)
       return toServedVersion(kind, ready)
     }
-    return toServedVersion(kind, this.#store.put(toObjectStorageKey(target), ready))
+    return toServedVersion(kind, this.#store.put(toStoreKey(target), ready))
   }
 
-  #checkIdentity(target: ApiResourceRequestContext, object: KubeObject, old: KubeObject, isReplace: boolean): void {
+  #checkIdentity(target: RequestTarget, object: KubeObject, old: KubeObject, isReplace: boolean): void {
     const { kind, name } = target
     const { metadata } = object
     if (metadata.name === undefined && isReplace) {
@@ -216,21 +209,21 @@ export class KubernetesObjectStoreWithValidation {
     }
     this.#matchUrl(target, object)
     if (metadata.uid !== undefined && metadata.uid !== old.metadata.uid) {
-      const fixed = invalidValueFieldError("metadata.uid", metadata.uid, "field is immutable")
+      const fixed = invalidValue("metadata.uid", metadata.uid, "field is immutable")
       if (!isReplace) throw invalidObjectError(kind, name, [fixed, fixed])
       const message = `Precondition failed: UID in precondition: ${metadata.uid}, UID in object meta: ${old.metadata.uid}`
       throw conflictError(kind, name, message)
     }
     if (metadata.resourceVersion === undefined) {
       if (isReplace && kind.rules.needsResourceVersion === true) {
-        const cause = invalidValueFieldError("metadata.resourceVersion", 0, "must be specified for an update")
+        const cause = invalidValue("metadata.resourceVersion", 0, "must be specified for an update")
         throw invalidObjectError(kind, name, [cause], "resource")
       }
     } else if (metadata.resourceVersion !== old.metadata.resourceVersion)
       throw conflictError(kind, name, objectModifiedMessage)
   }
 
-  #matchUrl(target: ApiResourceRequestContext, object: KubeObject): void {
+  #matchUrl(target: RequestTarget, object: KubeObject): void {
     const { metadata } = object
     if (metadata.name !== undefined && metadata.name !== target.name) {
       throw badRequestError(
@@ -241,7 +234,7 @@ export class KubernetesObjectStoreWithValidation {
     this.#matchNamespace(target, object)
   }
 
-  #matchNamespace(target: ApiResourceRequestContext, object: KubeObject): void {
+  #matchNamespace(target: RequestTarget, object: KubeObject): void {
     const { metadata } = object
     if (!target.kind.isNamespaced) return
     if (metadata.namespace !== undefined && metadata.namespace !== target.namespace) {
@@ -250,7 +243,7 @@ export class KubernetesObjectStoreWithValidation {
     metadata.namespace = target.namespace
   }
 
-  #checkNamespace(target: ApiResourceRequestContext, object: KubeObject): void {
+  #checkNamespace(target: RequestTarget, object: KubeObject): void {
     const { kind, namespace } = target
     this.#matchNamespace(target, object)
     if (!kind.isNamespaced) return
@@ -273,11 +266,7 @@ export class KubernetesObjectStoreWithValidation {
   }
 
   /** Handles unknown fields according to the request's `fieldValidation`. */
-  #reportUnknownFields(
-    target: ApiResourceRequestContext,
-    unknown: readonly string[],
-    patched: KubeObject | undefined,
-  ): void {
+  #reportUnknownFields(target: RequestTarget, unknown: readonly string[], patched: KubeObject | undefined): void {
     if (unknown.length === 0 || target.fieldValidation === "Ignore") return
     const texts = unknown.map((path) => `unknown field "${path}"`)
     if (target.fieldValidation === "Warn") {
@@ -286,11 +275,11 @@ export class KubernetesObjectStoreWithValidation {
     }
     const { kind } = target
     const text = `strict decoding error: ${texts.join(", ")}`
-    if (patched !== undefined) throw invalidObjectError(kind, target.name, [invalidValueFieldError("patch", "", text)])
-    throw undecodableBodyError(kind, text)
+    if (patched !== undefined) throw invalidObjectError(kind, target.name, [invalidValue("patch", "", text)])
+    throw undecodableError(kind, text)
   }
 
-  #describeWrite(target: ApiResourceRequestContext): ManagedFieldsWriteContext {
+  #describeWrite(target: RequestTarget): FieldManagerWrite {
     const { kind, subresource } = target
     const other = kind.isCustom ? ["spec", "metadata"] : ["spec"]
     return {
@@ -304,22 +293,20 @@ export class KubernetesObjectStoreWithValidation {
   }
 
   /** Generates a name, and retries a few times if it is taken. */
-  #generateFreeName(target: ApiResourceRequestContext, base: string): string {
-    let name = appendRandomNameSuffix(base)
-    for (let i = 0; i < 7 && this.#store.get(toObjectStorageKey({ ...target, name })) !== undefined; i++)
-      name = appendRandomNameSuffix(base)
+  #generateFreeName(target: RequestTarget, base: string): string {
+    let name = generateName(base)
+    for (let i = 0; i < 7 && this.#store.get(toStoreKey({ ...target, name })) !== undefined; i++)
+      name = generateName(base)
     return name
   }
 }
 
-function createEmptyObject(kind: ApiResourceDefinition): KubeObject {
+function createEmptyObject(kind: ServedKind): KubeObject {
   return { ...cloneJson(kind.empty), apiVersion: getApiVersion(kind), kind: kind.kind, metadata: {} }
 }
 
 /** Returns the key of a request's object. The namespace of a cluster-scoped kind is ignored. */
-export function toObjectStorageKey(
-  target: Pick<ApiResourceRequestContext, "kind" | "namespace" | "name">,
-): KubeObjectStorageKey {
+export function toStoreKey(target: Pick<RequestTarget, "kind" | "namespace" | "name">): ObjectKey {
   const { kind, namespace, name } = target
   return { storageKey: kind.storageKey, namespace: kind.isNamespaced ? namespace : "", name }
 }

@@ -1,6 +1,6 @@
-import { stringifyLosslessJson } from "../common/exact-json.ts"
+import { stringifyExactJson } from "../common/exact-json.ts"
 import type { ServerResponse } from "node:http"
-import type { MutableJsonObject } from "./object.ts"
+import type { JsonObject } from "./object.ts"
 
 export function addWarningHeaders(response: ServerResponse, warnings: readonly string[]): void {
   const unique = [...new Set(warnings)].slice(0, 20)
@@ -14,18 +14,18 @@ function toHeaderText(text: string): string {
   return text.replaceAll(/[^\x20-\x7e]/g, "?").slice(0, 1000)
 }
 
-export function respondJson(response: ServerResponse, code: number, body: MutableJsonObject): void {
-  const text = stringifyLosslessJson(body)
+export function respondJson(response: ServerResponse, code: number, body: JsonObject): void {
+  const text = stringifyExactJson(body)
   if (!response.hasHeader("content-type")) response.setHeader("content-type", "application/json")
-  sendResponseBody(response, code, text)
+  finishResponse(response, code, text)
 }
 
 export function respondText(response: ServerResponse, code: number, text: string): void {
   if (!response.hasHeader("content-type")) response.setHeader("content-type", "text/plain; charset=utf-8")
-  sendResponseBody(response, code, text)
+  finishResponse(response, code, text)
 }
 
-export function sendResponseBody(response: ServerResponse, statusCode: number, body: string | Uint8Array): void {
+export function finishResponse(response: ServerResponse, statusCode: number, body: string | Uint8Array): void {
   if (!response.hasHeader("cache-control")) response.setHeader("cache-control", "no-cache, private")
   response.statusCode = statusCode
   response.setHeader("content-length", Buffer.byteLength(body))

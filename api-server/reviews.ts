@@ -1,9 +1,9 @@
-import { getValueAt, isMutableJsonObject, type MutableJsonObject } from "./object.ts"
+import { getValueAt, isJsonObject, type JsonObject } from "./object.ts"
 
 /** Responds to authentication and authorization reviews. Every action is allowed. Returns undefined for other resources. */
-export function approveAnyAuthReview(resource: string, body: MutableJsonObject): MutableJsonObject | undefined {
-  const metadata = isMutableJsonObject(body["metadata"]) ? body["metadata"] : {}
-  const respond = (status: MutableJsonObject) => ({
+export function handleAuthReview(resource: string, body: JsonObject): JsonObject | undefined {
+  const metadata = isJsonObject(body["metadata"]) ? body["metadata"] : {}
+  const respond = (status: JsonObject) => ({
     ...body,
     metadata: { creationTimestamp: null, ...metadata },
     status,

@@ -1,10 +1,10 @@
-import type { ApiResourceDefinition } from "./kinds/kind.ts"
-import type { ResourceKindRegistry } from "./registry.ts"
+import type { ServedKind } from "./kinds/kind.ts"
+import type { KindRegistry } from "./registry.ts"
 import { ApiError, methodNotAllowedError } from "./status.ts"
-import { supportedSubresources } from "./subresources.ts"
+import { servedSubresources } from "./subresources.ts"
 
-export interface ParsedResourceUrlPath {
-  readonly kind: ApiResourceDefinition
+export interface ResourcePath {
+  readonly kind: ServedKind
   readonly namespace: string
   /** The object's name. Empty for a request on the collection. */
   readonly name: string
@@ -12,14 +12,14 @@ export interface ParsedResourceUrlPath {
 }
 
 /** An unknown path. The response is plain text, as from kube-apiserver. */
-export class UnknownUrlPathError extends Error {}
+export class PageNotFoundError extends Error {}
 
 /**
  * Resolves an `/api/…` or `/apis/…` path.
- * @throws {UnknownUrlPathError} for an unknown path.
+ * @throws {PageNotFoundError} for an unknown path.
  * @throws {ApiError} for an unknown or unsupported resource of a known group.
  */
-export function resolveResourcePath(registry: ResourceKindRegistry, path: readonly string[]): ParsedResourceUrlPath {
+export function resolveResourcePath(registry: KindRegistry, path: readonly string[]): ResourcePath {
   const isCore = path[0] === "api"
   const [group, version, rest] = isCore
     ? ["", path[1] ?? "", path.slice(2)]
@@ -38,11 +38,11 @@ export function resolveResourcePath(registry: ResourceKindRegistry, path: readon
   const isMisplaced = kind !== undefined && (more.length > 0 || (!kind.isNamespaced && namespace !== ""))
   if (kind === undefined || isMisplaced) {
     const isBuiltinGroup = registry.kinds.some((known) => known.group === group && !known.isCustom)
-    if (!isBuiltinGroup || resource === "") throw new UnknownUrlPathError()
+    if (!isBuiltinGroup || resource === "") throw new PageNotFoundError()
     throw new ApiError(404, "NotFound", "the server could not find the requested resource", {})
   }
-  if (kind.isNamespaced && namespace === "" && name !== "") throw new UnknownUrlPathError()
-  if (subresource !== "" && !(supportedSubresources.has(subresource) && kind.subresources.includes(subresource))) {
+  if (kind.isNamespaced && namespace === "" && name !== "") throw new PageNotFoundError()
+  if (subresource !== "" && !(servedSubresources.has(subresource) && kind.subresources.includes(subresource))) {
     if (kind.subresources.includes(subresource)) throw methodNotAllowedError()
     throw new ApiError(404, "NotFound", "the server could not find the requested resource", {})
   }

@@ -1,6 +1,6 @@
 import type { KubeObject } from "./object.ts"
 import { badRequestError } from "./status.ts"
-import type { ApiResourceDefinition } from "./kinds/kind.ts"
+import type { ServedKind } from "./kinds/kind.ts"
 
 export type ObjectPredicate = (object: KubeObject) => boolean
 const matchAll: ObjectPredicate = () => true
@@ -55,7 +55,7 @@ function checkKey(key: string, whole: string): string {
  * Parses a field selector, such as `metadata.name=a,spec.type!=b`.
  * @throws {ApiError} 400 if the kind does not support a field.
  */
-export function parseFieldSelector(kind: ApiResourceDefinition, text: string): ObjectPredicate {
+export function parseFieldSelector(kind: ServedKind, text: string): ObjectPredicate {
   if (text.trim() === "") return matchAll
   const matches = text
     .split(/(?<!\\),/)
@@ -64,7 +64,7 @@ export function parseFieldSelector(kind: ApiResourceDefinition, text: string): O
   return (object) => matches.every((match) => match(object))
 }
 
-function parseFieldRequirement(kind: ApiResourceDefinition, part: string, whole: string): ObjectPredicate {
+function parseFieldRequirement(kind: ServedKind, part: string, whole: string): ObjectPredicate {
   const [, name, operator, text = ""] = /^([^=!]+)(==|=|!=)(.*)$/s.exec(part) ?? []
   const field = name?.trim()
   const read = field === undefined ? undefined : findFieldReader(kind, field)
@@ -79,7 +79,7 @@ function parseFieldRequirement(kind: ApiResourceDefinition, part: string, whole:
   return operator === "!=" ? (object) => read(object) !== value : (object) => read(object) === value
 }
 
-function findFieldReader(kind: ApiResourceDefinition, field: string): ((object: KubeObject) => string) | undefined {
+function findFieldReader(kind: ServedKind, field: string): ((object: KubeObject) => string) | undefined {
   if (field === "metadata.name") return (object) => object.metadata.name ?? ""
   if (field === "metadata.namespace") return (object) => object.metadata.namespace ?? ""
   const own = kind.rules.selectable

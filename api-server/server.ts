@@ -1,33 +1,33 @@
 import { once } from "node:events"
 import { unlink } from "node:fs/promises"
-import { type FailureInjectionSettings, createFailureInjectionSettings } from "./chaos.ts"
-import type { EmbeddedApiServerCrd } from "./definition.ts"
-import { ExpiredKubernetesEventDeleter } from "./expiry.ts"
-import { ApiServerRestVerbHandlers } from "./handlers.ts"
-import { EmbeddedApiServerHttpListener } from "./http.ts"
-import { ClusterIpAndNodePortAllocator } from "./kinds/allocator.ts"
+import { type FailureInjection, createFailureInjection } from "./chaos.ts"
+import type { Crd } from "./definition.ts"
+import { EventExpiry } from "./expiry.ts"
+import { ResourceHandlers } from "./handlers.ts"
+import { ApiListener } from "./http.ts"
+import { ServiceAllocator } from "./kinds/allocator.ts"
 import { createBuiltinKinds } from "./kinds/builtin.ts"
-import type { ApiVersionConverter } from "./kinds/custom.ts"
+import type { VersionConverter } from "./kinds/custom.ts"
 import { validateCrd } from "./kinds/definition-validation.ts"
-import { cloneJson, type MutableJsonObject, type KubeObject } from "./object.ts"
-import { ResourceKindRegistry } from "./registry.ts"
+import { cloneJson, type JsonObject, type KubeObject } from "./object.ts"
+import { KindRegistry } from "./registry.ts"
 import { toServedVersion } from "./forms.ts"
-import { toObjectStorageKey, KubernetesObjectStoreWithValidation, type ApiResourceRequestContext } from "./resources.ts"
+import { toStoreKey, ResourceStore, type RequestTarget } from "./resources.ts"
 import { ApiError } from "./status.ts"
-import { RevisionedObjectStore } from "./store.ts"
+import { Store } from "./store.ts"
 
-export interface EmbeddedApiServerOptions {
+export interface EmbeddedApiOptions {
   /** The TCP addresses and Unix sockets that the server listens on. For TCP, the default is 127.0.0.1 and a free port. */
   readonly listen: readonly ListenAddress[]
   /** CustomResourceDefinitions to serve from the start. */
-  readonly definitions: readonly EmbeddedApiServerCrd[]
+  readonly definitions: readonly Crd[]
   /**
    * The functions that convert objects between API versions, keyed by CRD name, such as `bgppeers.metallb.io`. If a CRD has no
    * function, conversion changes only `apiVersion`.
    */
-  readonly conversions?: Readonly<Record<string, ApiVersionConverter>>
+  readonly conversions?: Readonly<Record<string, VersionConverter>>
   /** The objects to create when the server starts, unless they exist. They are created in order, so put Namespaces first. */
-  readonly seeds?: readonly MutableJsonObject[]
+  readonly seeds?: readonly JsonObject[]
   /** The CIDRs of cluster IPs, primary family first. Two make the cluster dual-stack. Default 10.96.0.0/16. */
   readonly serviceCidrs?: readonly string[]
   readonly nodePorts?: readonly [number, number]
@@ -48,14 +48,14 @@ export interface EmbeddedApiServerOptions {
 type ListenAddress = { readonly host?: string; readonly port?: number } | { readonly socket: string }
 
 /** A running embedded API server. */
-export interface EmbeddedApiServer {
+export interface EmbeddedApi {
   /** The URL of the first TCP listener, or an empty string if there is none. */
   readonly url: string
-  readonly chaos: FailureInjectionSettings
+  readonly chaos: FailureInjection
   /** A client that reads and writes objects within this process, without HTTP. Objects are validated as for HTTP requests. */
   readonly objects: InProcessApiClient
   readonly revision: () => number
-  readonly counts: () => EmbeddedApiServerCounts
+  readonly counts: () => EmbeddedApiCounts
   /** Drops the watch history. Watches from an earlier revision get 410 Expired. */
   compact(): void
   /** Ends every open watch. */
@@ -63,7 +63,7 @@ export interface EmbeddedApiServer {
   close(): Promise<void>
 }
 
-interface EmbeddedApiServerCounts {
+interface EmbeddedApiCounts {
   readonly objects: number
   readonly watches: number
   readonly requests: number
@@ -78,27 +78,27 @@ interface InProcessApiClient {
    * Creates an object.
    * @throws {ApiError} if the server rejects the request. `put` and `delete` throw in the same way.
    */
-  create(object: MutableJsonObject): KubeObject
+  create(object: JsonObject): KubeObject
   /** Creates or replaces an object, including its status. Ignores `resourceVersion`. */
-  put(object: MutableJsonObject): KubeObject
+  put(object: JsonObject): KubeObject
   delete(apiVersion: string, kind: string, name: string, namespace?: string): void
 }
 
 const CRDS = "apiextensions.k8s.io/customresourcedefinitions"
 
 /** Starts an API server with the four system namespaces, the `kubernetes` Service, and the CRDs and objects in `options`. */
-export async function startEmbeddedApiServer(options: EmbeddedApiServerOptions): Promise<EmbeddedApiServer> {
+export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<EmbeddedApi> {
   const nowMs = options.nowMs ?? Date.now
-  const store = new RevisionedObjectStore({
+  const store = new Store({
     events: options.historyEvents ?? 10_000,
     objects: options.maxObjects ?? 200_000,
   })
   const networks = options.serviceCidrs ?? ["10.96.0.0/16"]
-  const allocator = new ClusterIpAndNodePortAllocator(networks, options.nodePorts ?? [30_000, 32_767])
-  const registry = new ResourceKindRegistry(createBuiltinKinds(allocator), options.conversions ?? {})
-  const resources = new KubernetesObjectStoreWithValidation(store, nowMs)
+  const allocator = new ServiceAllocator(networks, options.nodePorts ?? [30_000, 32_767])
+  const registry = new KindRegistry(createBuiltinKinds(allocator), options.conversions ?? {})
+  const resources = new ResourceStore(store, nowMs)
 
-  const expiry = new ExpiredKubernetesEventDeleter(store, nowMs, {
+  const expiry = new EventExpiry(store, nowMs, {
     seconds: options.eventSeconds ?? 3600,
     count: options.maxEvents ?? 10_000,
   })
@@ -113,7 +113,7 @@ export async function startEmbeddedApiServer(options: EmbeddedApiServerOptions):
 
   function syncDefinition(crdName: string, now: KubeObject | undefined): void {
     if (now !== undefined) {
-      if (validateCrd(now).length === 0) registry.define(now as unknown as EmbeddedApiServerCrd)
+      if (validateCrd(now).length === 0) registry.define(now as unknown as Crd)
       return
     }
     for (const kind of registry.remove(crdName)) {
@@ -133,8 +133,8 @@ export async function startEmbeddedApiServer(options: EmbeddedApiServerOptions):
   for (const seed of options.seeds ?? []) createIfAbsent(objects, seed)
   store.history.compact(store.revision)
 
-  const handlers = new ApiServerRestVerbHandlers(store, resources, nowMs)
-  const chaos = createFailureInjectionSettings()
+  const handlers = new ResourceHandlers(store, resources, nowMs)
+  const chaos = createFailureInjection()
   const shared = {
     store,
     registry,
@@ -146,7 +146,7 @@ export async function startEmbeddedApiServer(options: EmbeddedApiServerOptions):
   }
   const listeners = await Promise.all(
     options.listen.map(async (address) => {
-      const listener = new EmbeddedApiServerHttpListener(shared)
+      const listener = new ApiListener(shared)
       if ("socket" in address) {
         await unlink(address.socket).catch(() => undefined)
         listener.server.listen(address.socket)
@@ -155,7 +155,7 @@ export async function startEmbeddedApiServer(options: EmbeddedApiServerOptions):
       return listener
     }),
   )
-  const sum = (count: (listener: EmbeddedApiServerHttpListener) => number) =>
+  const sum = (count: (listener: ApiListener) => number) =>
     listeners.reduce((total, listener) => total + count(listener), 0)
   return {
     url: listeners.map((listener) => getUrl(listener)).find((url) => url !== "") ?? "",
@@ -185,13 +185,13 @@ export async function startEmbeddedApiServer(options: EmbeddedApiServerOptions):
   }
 }
 
-function getUrl(listener: EmbeddedApiServerHttpListener): string {
+function getUrl(listener: ApiListener): string {
   const address = listener.server.address()
   if (address === null || typeof address === "string") return ""
   return `http://${address.family === "IPv6" ? `[${address.address}]` : address.address}:${address.port}`
 }
 
-function createIfAbsent(objects: InProcessApiClient, object: MutableJsonObject): void {
+function createIfAbsent(objects: InProcessApiClient, object: JsonObject): void {
   try {
     objects.create(object)
   } catch (error) {
@@ -199,7 +199,7 @@ function createIfAbsent(objects: InProcessApiClient, object: MutableJsonObject):
   }
 }
 
-function buildKubernetesService(allocator: ClusterIpAndNodePortAllocator): MutableJsonObject {
+function buildKubernetesService(allocator: ServiceAllocator): JsonObject {
   return {
     apiVersion: "v1",
     kind: "Service",
@@ -213,41 +213,37 @@ function buildKubernetesService(allocator: ClusterIpAndNodePortAllocator): Mutab
   }
 }
 
-function toDefinitionObject(definition: EmbeddedApiServerCrd): MutableJsonObject {
+function toDefinitionObject(definition: Crd): JsonObject {
   const { plural } = definition.spec.names
   return {
-    ...(cloneJson(definition) as unknown as MutableJsonObject),
+    ...(cloneJson(definition) as unknown as JsonObject),
     apiVersion: "apiextensions.k8s.io/v1",
     kind: "CustomResourceDefinition",
     metadata: { ...definition.metadata, name: `${plural}.${definition.spec.group}` },
   }
 }
 
-function createDirectClient(
-  registry: ResourceKindRegistry,
-  resources: KubernetesObjectStoreWithValidation,
-  store: RevisionedObjectStore,
-): InProcessApiClient {
+function createDirectClient(registry: KindRegistry, resources: ResourceStore, store: Store): InProcessApiClient {
   const toTarget = (
     apiVersion: string,
     kindName: string,
     name: string,
     namespace: string,
     subresource = "",
-  ): ApiResourceRequestContext => {
+  ): RequestTarget => {
     const kind = registry.findByKind(apiVersion, kindName)
     if (kind === undefined) throw new Error(`no resource ${kindName} of ${apiVersion} is served`)
     const manager = "kube-apiserver"
     return { kind, namespace, name, subresource, manager, isDryRun: false, fieldValidation: "Warn", warnings: [] }
   }
-  const getObjectTarget = (object: MutableJsonObject, subresource = ""): ApiResourceRequestContext => {
+  const getObjectTarget = (object: JsonObject, subresource = ""): RequestTarget => {
     const { apiVersion, kind, metadata } = object as KubeObject
     return toTarget(apiVersion, kind, metadata.name ?? "", metadata.namespace ?? "", subresource)
   }
   return {
     get: (apiVersion, kindName, name, namespace = "") => {
       const resolved = toTarget(apiVersion, kindName, name, namespace)
-      const object = store.get(toObjectStorageKey(resolved))
+      const object = store.get(toStoreKey(resolved))
       return object === undefined ? undefined : cloneJson(toServedVersion(resolved.kind, object))
     },
     list: (apiVersion, kindName, namespace = "") => {
@@ -257,7 +253,7 @@ function createDirectClient(
     create: (object) => cloneJson(resources.create(getObjectTarget(object), object)),
     put: (object) => {
       const target = getObjectTarget(object)
-      const present = store.get(toObjectStorageKey(target))
+      const present = store.get(toStoreKey(target))
       const body = cloneJson(object) as KubeObject
       if (present === undefined) resources.create(target, body)
       else {

@@ -1,18 +1,18 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { ApiResourceDefinition } from "./kinds/kind.ts"
-import { type ApiErrorStatusCause, type MutableJsonObject, formatJsonValue } from "./object.ts"
+import type { ServedKind } from "./kinds/kind.ts"
+import { type StatusCause, type JsonObject, formatValue } from "./object.ts"
 
 /** An error that a handler throws to answer the client with a Status object. Any other exception is a bug. */
 export class ApiError extends Error {
   readonly code: number
-  readonly body: MutableJsonObject
+  readonly body: JsonObject
   readonly headers: Readonly<Record<string, string>>
 
   constructor(
     code: number,
     reason: string,
     message: string,
-    details?: MutableJsonObject,
+    details?: JsonObject,
     headers: Readonly<Record<string, string>> = {},
   ) {
     super(message)
@@ -32,16 +32,13 @@ export class ApiError extends Error {
 }
 
 /** Returns the resource name with its group, such as `leases.coordination.k8s.io`, or `services` for the core group. */
-function formatResourceName(kind: ApiResourceDefinition): string {
+function formatResourceName(kind: ServedKind): string {
   return kind.group === "" ? kind.resource : `${kind.resource}.${kind.group}`
 }
 
 /** Builds the `details` of a Status about one object. */
-export const buildApiStatusDetails = (
-  kind: ApiResourceDefinition,
-  name: string,
-  extraFields: MutableJsonObject = {},
-): MutableJsonObject => omitUndefined({ name, group: kind.group || undefined, kind: kind.resource, ...extraFields })
+export const buildApiStatusDetails = (kind: ServedKind, name: string, extraFields: JsonObject = {}): JsonObject =>
+  omitUndefined({ name, group: kind.group || undefined, kind: kind.resource, ...extraFields })
 
 /** Builds an API error with status 400. */
 export function badRequestError(message: string): ApiError {
@@ -49,24 +46,21 @@ export function badRequestError(message: string): ApiError {
 }
 
 /** Creates the 400 error for a body that cannot be decoded as this kind. */
-export function undecodableBodyError(
-  { kind, version }: Pick<ApiResourceDefinition, "kind" | "version">,
-  reason: string,
-): ApiError {
+export function undecodableError({ kind, version }: Pick<ServedKind, "kind" | "version">, reason: string): ApiError {
   return badRequestError(`${kind} in version "${version}" cannot be handled as a ${kind}: ${reason}`)
 }
 
-export function notFoundError(kind: ApiResourceDefinition, name: string): ApiError {
+export function notFoundError(kind: ServedKind, name: string): ApiError {
   const message = `${formatResourceName(kind)} "${name}" not found`
   return new ApiError(404, "NotFound", message, buildApiStatusDetails(kind, name))
 }
 
-export function alreadyExistsError(kind: ApiResourceDefinition, name: string): ApiError {
+export function alreadyExistsError(kind: ServedKind, name: string): ApiError {
   const message = `${formatResourceName(kind)} "${name}" already exists`
   return new ApiError(409, "AlreadyExists", message, buildApiStatusDetails(kind, name))
 }
 
-export function conflictError(kind: ApiResourceDefinition, name: string, reason: string): ApiError {
+export function conflictError(kind: ServedKind, name: string, reason: string): ApiError {
   const message = `Operation cannot be fulfilled on ${formatResourceName(kind)} "${name}": ${reason}`
   return new ApiError(409, "Conflict", message, buildApiStatusDetails(kind, name))
 }
@@ -75,10 +69,10 @@ export const objectModifiedMessage =
   "the object has been modified; please apply your changes to the latest version and try again"
 
 export function forbiddenError(
-  kind: ApiResourceDefinition,
+  kind: ServedKind,
   name: string,
   reason: string,
-  causes?: readonly ApiErrorStatusCause[],
+  causes?: readonly StatusCause[],
 ): ApiError {
   const message = `${formatResourceName(kind)} "${name}" is forbidden: ${reason}`
   return new ApiError(403, "Forbidden", message, buildApiStatusDetails(kind, name, { causes }))
@@ -86,9 +80,9 @@ export function forbiddenError(
 
 /** Creates the 422 Invalid error for an object. `identifyBy` selects whether it names the kind or the plural resource. */
 export function invalidObjectError(
-  kind: ApiResourceDefinition,
+  kind: ServedKind,
   name: string,
-  causes: readonly ApiErrorStatusCause[],
+  causes: readonly StatusCause[],
   identifyBy: "kind" | "resource" = "kind",
 ): ApiError {
   const word = identifyBy === "kind" ? kind.kind : kind.resource
@@ -98,12 +92,12 @@ export function invalidObjectError(
   const texts = causes.map((cause) => (cause.field === undefined ? cause.message : `${cause.field}: ${cause.message}`))
   const unique = [...new Set(texts)]
   const text = unique.length === 1 ? unique[0] : `[${unique.join(", ")}]`
-  const details = omitUndefined<MutableJsonObject>({ name, group: group || undefined, kind: word, causes })
+  const details = omitUndefined<JsonObject>({ name, group: group || undefined, kind: word, causes })
   return new ApiError(422, "Invalid", `${full} "${name}" is invalid: ${text}`, details)
 }
 
 /** Creates a 422 error for invalid request options, such as `PatchOptions`. */
-export function invalidOptionsError(optionsKind: string, causes: readonly ApiErrorStatusCause[]): ApiError {
+export function invalidOptionsError(optionsKind: string, causes: readonly StatusCause[]): ApiError {
   const text = causes.map((cause) => `${cause.field}: ${cause.message}`).join(", ")
   const details = { group: "meta.k8s.io", kind: optionsKind, causes }
   return new ApiError(422, "Invalid", `${optionsKind}.meta.k8s.io "" is invalid: ${text}`, details)
@@ -113,7 +107,7 @@ export function methodNotAllowedError(): ApiError {
   return new ApiError(405, "MethodNotAllowed", "the server does not allow this method on the requested resource", {})
 }
 
-export function unsupportedMediaTypeError(accepted: readonly string[]): ApiError {
+export function mediaTypeError(accepted: readonly string[]): ApiError {
   return new ApiError(
     415,
     "UnsupportedMediaType",
@@ -130,12 +124,12 @@ export function tooManyRequestsError(): ApiError {
   return new ApiError(429, "TooManyRequests", text, { retryAfterSeconds: 1 }, { "retry-after": "1" })
 }
 
-export function resourceVersionExpiredError(message: string): ApiError {
+export function expiredError(message: string): ApiError {
   return new ApiError(410, "Expired", message)
 }
 
 /** Creates the error for a requested resource version that is newer than the store's. */
-export function resourceVersionTooLargeError(requested: number, current: number): ApiError {
+export function tooLargeVersionError(requested: number, current: number): ApiError {
   return new ApiError(504, "Timeout", `Too large resource version: ${requested}, current: ${current}`, {
     causes: [{ reason: "ResourceVersionTooLarge", message: "Too large resource version" }],
     retryAfterSeconds: 1,
@@ -143,44 +137,40 @@ export function resourceVersionTooLargeError(requested: number, current: number)
 }
 
 /** Builds the validation error for a missing field, as Kubernetes' `field.Required` does. */
-export const requiredFieldError = (field: string, detail = ""): ApiErrorStatusCause => ({
+export const requiredField = (field: string, detail = ""): StatusCause => ({
   reason: "FieldValueRequired",
   message: detail === "" ? "Required value" : `Required value: ${detail}`,
   field,
 })
 
 /** Formats an invalid value as kube-apiserver does in error messages. */
-function formatInvalidFieldValue(value: unknown): string {
-  return typeof value === "string" ? JSON.stringify(value) : formatJsonValue(value)
+function formatErrorValue(value: unknown): string {
+  return typeof value === "string" ? JSON.stringify(value) : formatValue(value)
 }
 
 /** Builds the validation error for an invalid value, as Kubernetes' `field.Invalid` does. */
-export const invalidValueFieldError = (field: string, value: unknown, detail: string): ApiErrorStatusCause => ({
+export const invalidValue = (field: string, value: unknown, detail: string): StatusCause => ({
   reason: "FieldValueInvalid",
-  message: `Invalid value: ${formatInvalidFieldValue(value)}: ${detail}`,
+  message: `Invalid value: ${formatErrorValue(value)}: ${detail}`,
   field,
 })
 
 /** Builds the validation error for a value that is not in `allowed`, as Kubernetes' `field.NotSupported` does. */
-export const unsupportedValueFieldError = (
-  field: string,
-  value: unknown,
-  allowed: readonly unknown[],
-): ApiErrorStatusCause => ({
+export const unsupportedValue = (field: string, value: unknown, allowed: readonly unknown[]): StatusCause => ({
   reason: "FieldValueNotSupported",
-  message: `Unsupported value: ${formatInvalidFieldValue(value)}: supported values: ${allowed.map(formatInvalidFieldValue).join(", ")}`,
+  message: `Unsupported value: ${formatErrorValue(value)}: supported values: ${allowed.map(formatErrorValue).join(", ")}`,
   field,
 })
 
 /** Builds the validation error for a repeated list item, as Kubernetes' `field.Duplicate` does. */
-export const duplicateValueFieldError = (field: string, value: unknown): ApiErrorStatusCause => ({
+export const duplicateValue = (field: string, value: unknown): StatusCause => ({
   reason: "FieldValueDuplicate",
-  message: `Duplicate value: ${formatInvalidFieldValue(value)}`,
+  message: `Duplicate value: ${formatErrorValue(value)}`,
   field,
 })
 
 /** Builds the validation error for a field that must not be set, as Kubernetes' `field.Forbidden` does. */
-export const forbiddenFieldError = (field: string, detail: string): ApiErrorStatusCause => ({
+export const forbiddenField = (field: string, detail: string): StatusCause => ({
   reason: "FieldValueForbidden",
   message: `Forbidden: ${detail}`,
   field,

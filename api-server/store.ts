@@ -1,11 +1,11 @@
-import { WatchCache, type ObjectChangeEvent } from "./history.ts"
-import { type KubeObjectStorageKey, type KubeObject, formatNamespacedName } from "./object.ts"
+import { WatchCache, type StoreEvent } from "./history.ts"
+import { type ObjectKey, type KubeObject, formatNamespacedName } from "./object.ts"
 
 /**
  * Stores all objects under one revision counter. Each write creates one event with the next revision, which becomes the object's
  * `metadata.resourceVersion`. Stored objects are shared, and readers must not mutate them.
  */
-export class RevisionedObjectStore {
+export class Store {
   readonly history: WatchCache
   readonly #objects = new Map<string, Map<string, KubeObject>>()
   readonly #uids = new Set<string>()
@@ -30,7 +30,7 @@ export class RevisionedObjectStore {
     return this.#count >= this.#maxObjects
   }
 
-  get(key: KubeObjectStorageKey): KubeObject | undefined {
+  get(key: ObjectKey): KubeObject | undefined {
     return this.#objects.get(key.storageKey)?.get(formatNamespacedName(key))
   }
 
@@ -49,7 +49,7 @@ export class RevisionedObjectStore {
   }
 
   /** Returns the keys of all objects in a namespace. */
-  listKeysInNamespace(namespace: string): KubeObjectStorageKey[] {
+  listKeysInNamespace(namespace: string): ObjectKey[] {
     const prefix = `${namespace}/`
     return [...this.#objects].flatMap(([storageKey, paths]) =>
       [...paths.keys()]
@@ -74,7 +74,7 @@ export class RevisionedObjectStore {
   }
 
   /** Stores an object at the next revision, without validation. */
-  put(key: KubeObjectStorageKey, object: KubeObject): KubeObject {
+  put(key: ObjectKey, object: KubeObject): KubeObject {
     const old = this.get(key)
     const stored = this.#stampRevision(object)
     this.#set(key, stored)
@@ -83,7 +83,7 @@ export class RevisionedObjectStore {
   }
 
   /** Deletes an object. Returns its last state with the resourceVersion of the deletion, or undefined if it does not exist. */
-  remove(key: KubeObjectStorageKey, last?: KubeObject): KubeObject | undefined {
+  remove(key: ObjectKey, last?: KubeObject): KubeObject | undefined {
     const old = this.get(key)
     if (old === undefined) return undefined
     this.#objects.get(key.storageKey)?.delete(formatNamespacedName(key))
@@ -94,7 +94,7 @@ export class RevisionedObjectStore {
     return stored
   }
 
-  #set(key: KubeObjectStorageKey, object: KubeObject): void {
+  #set(key: ObjectKey, object: KubeObject): void {
     if (this.get(key) === undefined) this.#count++
     const objects = this.#objects.get(key.storageKey) ?? new Map<string, KubeObject>()
     this.#objects.set(key.storageKey, objects.set(formatNamespacedName(key), object))
@@ -106,7 +106,7 @@ export class RevisionedObjectStore {
     return { ...object, metadata: { ...object.metadata, resourceVersion: String(this.#revision) } }
   }
 
-  #emit(event: Omit<ObjectChangeEvent, "revision">): void {
+  #emit(event: Omit<StoreEvent, "revision">): void {
     this.history.append({ ...event, revision: this.#revision })
   }
 }

@@ -1,27 +1,27 @@
-import { stringifyLosslessJson } from "../common/exact-json.ts"
+import { stringifyExactJson } from "../common/exact-json.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { formatAge } from "./duration.ts"
 import type { AdditionalPrinterColumn } from "./definition.ts"
 import { evaluateJsonPath } from "./jsonpath.ts"
 import { nameColumn } from "./kinds/columns.ts"
-import type { TableColumn, ApiResourceDefinition } from "./kinds/kind.ts"
-import { type MutableJsonObject, type KubeObject, omit } from "./object.ts"
+import type { TableColumn, ServedKind } from "./kinds/kind.ts"
+import { type JsonObject, type KubeObject, omit } from "./object.ts"
 
-export type TableIncludeObjectPolicy = "None" | "Metadata" | "Object"
+export type IncludeObject = "None" | "Metadata" | "Object"
 
 /** Builds the `meta.k8s.io/v1` Table that kubectl prints. `metadata` is that of the list or of the single object. */
 export function buildTableResponse(
-  kind: ApiResourceDefinition,
+  kind: ServedKind,
   rows: readonly KubeObject[],
   options: {
-    readonly metadata: MutableJsonObject
+    readonly metadata: JsonObject
     readonly version: string
-    readonly include: TableIncludeObjectPolicy
+    readonly include: IncludeObject
     readonly nowMs: number
     /** True if the Table should include its column definitions. A watch sends them only with the first event. */
     readonly hasColumns: boolean
   },
-): MutableJsonObject {
+): JsonObject {
   const columns = getColumns(kind)
   const embed = (object: KubeObject) => {
     if (options.include === "None") return undefined
@@ -38,11 +38,11 @@ export function buildTableResponse(
   }
 }
 
-export function toPartialObjectMetadata(object: KubeObject, version: string): MutableJsonObject {
+export function toPartialObjectMetadata(object: KubeObject, version: string): JsonObject {
   return { kind: "PartialObjectMetadata", apiVersion: `meta.k8s.io/${version}`, metadata: object.metadata }
 }
 
-function getColumns(kind: ApiResourceDefinition): readonly TableColumn[] {
+function getColumns(kind: ServedKind): readonly TableColumn[] {
   return kind.printerColumns === undefined ? kind.columns : [nameColumn, ...kind.printerColumns.map(toTableColumn)]
 }
 
@@ -71,6 +71,6 @@ function renderCell(column: AdditionalPrinterColumn, found: readonly unknown[], 
     case "date":
       return typeof value === "string" ? formatAge(value, nowMs) : null
     default:
-      return found.map((item) => (typeof item === "string" ? item : stringifyLosslessJson(item))).join(",")
+      return found.map((item) => (typeof item === "string" ? item : stringifyExactJson(item))).join(",")
   }
 }

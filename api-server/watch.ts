@@ -1,39 +1,39 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { ObjectChangeEvent } from "./history.ts"
-import { type ApiResourceDefinition, getApiVersion } from "./kinds/kind.ts"
-import { parseLabelAndFieldSelectors, parseResourceVersion } from "./list.ts"
-import type { MutableJsonObject, KubeObject } from "./object.ts"
+import type { StoreEvent } from "./history.ts"
+import { type ServedKind, getApiVersion } from "./kinds/kind.ts"
+import { parseSelectors, parseResourceVersion } from "./list.ts"
+import type { JsonObject, KubeObject } from "./object.ts"
 import { toServedVersion } from "./forms.ts"
 import type { ObjectPredicate } from "./selectors.ts"
-import { ApiError, badRequestError, resourceVersionExpiredError, resourceVersionTooLargeError } from "./status.ts"
-import type { RevisionedObjectStore } from "./store.ts"
+import { ApiError, badRequestError, expiredError, tooLargeVersionError } from "./status.ts"
+import type { Store } from "./store.ts"
 
 /** Receives the events of a watch. Each event is one JSON line, and `close` ends the response. */
-interface WatchEventSink {
-  send(event: { readonly type: string; readonly object: MutableJsonObject }): void
+interface WatchSink {
+  send(event: { readonly type: string; readonly object: JsonObject }): void
   close(): void
 }
 
 /** Converts an object to the format that the watch client requested: the full object, a Table, or only the metadata. */
-type WatchObjectRenderer = (object: KubeObject, isFirst: boolean) => MutableJsonObject
+type WatchRenderer = (object: KubeObject, isFirst: boolean) => JsonObject
 
-export interface WatchRequestHandlerOptions {
-  readonly store: RevisionedObjectStore
-  readonly kind: ApiResourceDefinition
+export interface WatchOptions {
+  readonly store: Store
+  readonly kind: ServedKind
   readonly namespace: string
   readonly query: URLSearchParams
-  readonly render: WatchObjectRenderer
+  readonly render: WatchRenderer
   readonly bookmarkIntervalMs: number
-  readonly sink: WatchEventSink
+  readonly sink: WatchSink
 }
 
 /**
  * Starts a watch and returns a function that stops it.
  * @throws {ApiError} for an invalid request, before any event is sent.
  */
-export function handleWatchRequest(options: WatchRequestHandlerOptions): () => void {
+export function serveWatch(options: WatchOptions): () => void {
   const { store, kind, namespace, query, sink } = options
-  const matches = parseLabelAndFieldSelectors(kind, query)
+  const matches = parseSelectors(kind, query)
   const from = parseResourceVersion(query)
   const allowsBookmarks = isTrue(query.get("allowWatchBookmarks"))
   const shouldSendInitialEvents = isTrue(query.get("sendInitialEvents"))
@@ -46,7 +46,7 @@ export function handleWatchRequest(options: WatchRequestHandlerOptions): () => v
       { group: "meta.k8s.io", kind: "ListOptions" },
     )
   }
-  if (from !== undefined && from > store.revision) throw resourceVersionTooLargeError(from, store.revision)
+  if (from !== undefined && from > store.revision) throw tooLargeVersionError(from, store.revision)
   let isFirst = true
   const send = (type: string, object: KubeObject) => {
     sink.send({ type, object: options.render(toServedVersion(kind, object), isFirst) })
@@ -69,7 +69,7 @@ export function handleWatchRequest(options: WatchRequestHandlerOptions): () => v
       const oldest = store.history.compactedRevision
       sink.send({
         type: "ERROR",
-        object: resourceVersionExpiredError(`too old resource version: ${from} (${oldest})`).body,
+        object: expiredError(`too old resource version: ${from} (${oldest})`).body,
       })
       sink.close()
       return () => undefined
@@ -99,8 +99,8 @@ export function handleWatchRequest(options: WatchRequestHandlerOptions): () => v
  * ADDED or DELETED.
  */
 function relay(
-  event: ObjectChangeEvent,
-  kind: ApiResourceDefinition,
+  event: StoreEvent,
+  kind: ServedKind,
   namespace: string,
   matches: ObjectPredicate,
   send: (type: string, object: KubeObject) => void,

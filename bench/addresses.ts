@@ -9,16 +9,16 @@ import path from "node:path"
 import { createInterface, type Interface } from "node:readline"
 import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
-import { acquireTestLabLock, checkTestLabPrerequisites, tearDownTestLab } from "../lab/lock.ts"
-import { createTestLabTopology } from "../lab/layout.ts"
-import { buildTestLabNetwork, readNodeMacs } from "../lab/network.ts"
+import { lockLab, checkPrerequisites, unlockLab } from "../lab/lock.ts"
+import { createLabLayout } from "../lab/layout.ts"
+import { buildNetwork, readNodeMacs } from "../lab/network.ts"
 import type { FirstAnnouncements } from "./addresses/listener.ts"
 import { addressesLedBy } from "./addresses/plan.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
 const values = parseBenchOptions({ addresses: [1, 1000], runs: 5, requests: 20_000 })
 
-const lab = createTestLabTopology("addresses", 3)
+const lab = createLabLayout("addresses", 3)
 const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6
 const speakerProgram = fileURLToPath(new URL("./addresses/speaker.ts", import.meta.url))
 const listenerProgram = fileURLToPath(new URL("./addresses/listener.ts", import.meta.url))
@@ -145,18 +145,18 @@ async function measure(count: number, prober: string): Promise<Row> {
 /** Formats the addresses as the prober's arguments. */
 const addressesOf = (count: number): readonly string[] => [addressesLedBy("node-1", "node-2", count).join(",")]
 
-await checkTestLabPrerequisites()
-await acquireTestLabLock(lab)
+await checkPrerequisites()
+await lockLab(lab)
 const directory = mkdtempSync(path.join(tmpdir(), "troupe-addresses-"))
 const prober = path.join(directory, "prober")
 execFileSync("gcc", ["-O2", "-Wall", "-o", prober, proberSource], { stdio: "inherit" })
 const rows: Row[] = []
 try {
-  await buildTestLabNetwork(lab)
+  await buildNetwork(lab)
   for (const count of values.addresses) rows.push(await measure(count, prober))
 } finally {
   await stopAll()
-  await tearDownTestLab(lab)
+  await unlockLab(lab)
   rmSync(directory, { recursive: true })
 }
 console.log(`addresses on one node; ${values.runs} runs, load average ${loadavg()[0]?.toFixed(1)}`)

@@ -9,10 +9,10 @@
 //   live          The same with an actor for each pool and Service, an in-memory cluster, and status writes.
 //
 // The figures are medians of the rounds in CPU time, which other load on the machine disturbs less than wall time.
-import { IpAllocationTable } from "../decisions/allocation/allocation-table.ts"
+import { AllocationTable } from "../decisions/allocation/allocation-table.ts"
 import { decideAllocation } from "../decisions/allocation/decide.ts"
-import { type AddressSharingConstraints, PoolAllocator } from "../decisions/allocation/pool-allocator.ts"
-import type { ValidatedAddressPool } from "../config/snapshot.ts"
+import { type SharingConstraints, PoolAllocator } from "../decisions/allocation/pool-allocator.ts"
+import type { Pool } from "../config/snapshot.ts"
 import { startController } from "../test/support/allocator/running.ts"
 import { poolsOf } from "../test/support/pools.ts"
 import { holding, service } from "../test/support/service.ts"
@@ -28,7 +28,7 @@ const roundMs = 200
 const maxServices = 500_000
 const poolCount = 1_000
 
-const terms = (key: string): AddressSharingConstraints => ({ key, ports: ["TCP/80"], sharing: "", backend: "" })
+const terms = (key: string): SharingConstraints => ({ key, ports: ["TCP/80"], sharing: "", backend: "" })
 
 const cpuMs = (): number => {
   const { user, system } = process.threadCpuUsage()
@@ -79,11 +79,8 @@ const manyPools = (blockOf: (i: number) => string): Record<string, readonly stri
   Object.fromEntries(Array.from({ length: poolCount }, (_, i) => [poolName(i), [blockOf(i)]]))
 
 /** An allocation table of 1,000 pools with 256 addresses each. */
-function buildTable(
-  pools: ReadonlyMap<string, ValidatedAddressPool>,
-  heldIn: (i: number) => number,
-): IpAllocationTable {
-  const allocator = new IpAllocationTable(pools)
+function buildTable(pools: ReadonlyMap<string, Pool>, heldIn: (i: number) => number): AllocationTable {
+  const allocator = new AllocationTable(pools)
   for (let i = 0; i < poolCount; i++)
     for (let k = heldIn(i); k > 0; k--)
       allocator.handle({
@@ -96,7 +93,7 @@ function buildTable(
   return allocator
 }
 
-function oneDecision(allocator: IpAllocationTable, annotations: Readonly<Record<string, string>>): number {
+function oneDecision(allocator: AllocationTable, annotations: Readonly<Record<string, string>>): number {
   return perSecond((i) => {
     const facts = service(`new/${i}`, { annotations })
     const { decision } = decideAllocation(facts, allocator)

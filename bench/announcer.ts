@@ -1,8 +1,8 @@
 // Measures the CPU time of a change in the announcer and its actors. Three nodes run on virtual time, and the threads
 // only record their messages.
 // `node bin/with-node.mjs bench/announcer.ts [--services 10000] [--rounds 30]`
-import type { GossipMember } from "../cluster/messages.ts"
-import { gossipNodeMetaVersion } from "../cluster/node-meta.ts"
+import type { Member } from "../cluster/messages.ts"
+import { nodeMetaVersion } from "../cluster/node-meta.ts"
 import { node } from "../test/support/announcer/objects.ts"
 import { member, plain, put, speaker } from "../test/support/speaker/harness.ts"
 import { poolNamed } from "../test/support/configuration.ts"
@@ -12,9 +12,9 @@ import { parseBenchOptions } from "./support/arguments.ts"
 const { services, rounds } = parseBenchOptions({ services: 10_000, rounds: 30 })
 
 const addressOf = (i: number): string => `10.${100 + (i >> 16)}.${(i >> 8) & 255}.${i & 255}`
-const troupeMember = (name: string, state: GossipMember["state"] = "alive"): GossipMember => ({
+const troupeMember = (name: string, state: Member["state"] = "alive"): Member => ({
   ...member(name, state),
-  nodeMeta: { version: gossipNodeMetaVersion, macs: [`02:00:00:00:00:${name.charCodeAt(0).toString(16)}`] },
+  nodeMeta: { version: nodeMetaVersion, macs: [`02:00:00:00:00:${name.charCodeAt(0).toString(16)}`] },
 })
 
 async function cpuMs(work: () => Promise<unknown>): Promise<number> {

@@ -3,7 +3,7 @@
 import { execFileSync } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
-import type { BfdStatusReport, DesiredBfdSession } from "../actors/bfd/messages.ts"
+import type { BfdReport, DesiredBfdSession } from "../actors/bfd/messages.ts"
 import { type Program, until, Wire } from "../test/support/io/namespaces.ts"
 import { namespaces, unmet } from "../test/support/prerequisites.ts"
 import { parseNumbers } from "./support/arguments.ts"
@@ -27,8 +27,8 @@ const wanted = (from: "a" | "b", to: "a" | "b"): DesiredBfdSession[] =>
     profile,
   }))
 
-const reportOf = ({ lines }: Program): BfdStatusReport | undefined =>
-  lines.findLast((line) => (line as BfdStatusReport).kind === "bfd-report") as BfdStatusReport | undefined
+const reportOf = ({ lines }: Program): BfdReport | undefined =>
+  lines.findLast((line) => (line as BfdReport).kind === "bfd-report") as BfdReport | undefined
 const sum = (program: Program, name: "controlPacketOutput" | "controlPacketInput" | "sessionDownEvents"): number =>
   reportOf(program)?.sessions.reduce((total, { counters }) => total + counters[name], 0) ?? 0
 /** The CPU time of all threads, in seconds. */
@@ -51,7 +51,7 @@ try {
   const b = wire.watch(process.execPath, speaker.pathname)
   a.send({ kind: "sessions", sessions: wanted("a", "b") })
   b.send({ kind: "sessions", sessions: wanted("b", "a") })
-  const ready = ({ state, transmitIntervalMs }: BfdStatusReport["sessions"][number]) =>
+  const ready = ({ state, transmitIntervalMs }: BfdReport["sessions"][number]) =>
     state === "up" && transmitIntervalMs === intervalMs
   const allUp = await until(
     () =>

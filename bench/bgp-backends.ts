@@ -13,9 +13,9 @@ import { setTimeout as sleep } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import { buildFrrConfiguration } from "../actors/frr/neighbors.ts"
 import type { DesiredBgpPeer } from "../actors/session/messages.ts"
-import { startEmbeddedApiServer } from "../api-server/index.ts"
-import { createInstrumentedKubernetesClient } from "../kubernetes/client/cluster-api.ts"
-import { loadApiServerClient } from "../kubernetes/client/load.ts"
+import { startEmbeddedApi } from "../api-server/index.ts"
+import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
+import { loadApiClient } from "../kubernetes/client/connection/load.ts"
 import { toFrrConfigurationSpec } from "../protocols/frr/object.ts"
 import { renderFrrConf } from "../protocols/frr/text.ts"
 import { startFrrSidecar } from "../test/support/frr/sidecar.ts"
@@ -56,13 +56,13 @@ async function startBackend(site: Site): Promise<Backend> {
 }
 
 async function frrK8s(site: Site): Promise<Backend> {
-  const server = await startEmbeddedApiServer({ listen: [{}], definitions: [] })
+  const server = await startEmbeddedApi({ listen: [{}], definitions: [] })
   const file = `${site.shared}/kubeconfig`
   writeFileSync(file, kubeconfig(server.url))
   const { stop } = await startFrrK8s(site, file, "as-shipped")
-  const cluster = await loadApiServerClient({ kubeconfig: file })
+  const cluster = await loadApiClient({ kubeconfig: file })
   if (!cluster.ok) throw new Error(cluster.error)
-  const api = createInstrumentedKubernetesClient(cluster.value, { namespace, log: memoryLog() })
+  const api = createClusterApi(cluster.value, { namespace, log: memoryLog() })
   const host = api.frrK8s({ namespace, nodeName })
   return {
     name: "frr-k8s",

@@ -7,8 +7,8 @@
 //
 // It also measures the diff and the encoding alone, without the thread.
 import { setTimeout as sleep } from "node:timers/promises"
-import type { DesiredBgpPeer, BgpRoutesWithSameAttributes } from "../actors/session/messages.ts"
-import { diffAdjRibOut, buildBgpUpdates, type BgpUpdateEncodingParameters } from "../protocols/bgp/rib-out.ts"
+import type { DesiredBgpPeer, RouteGroup } from "../actors/session/messages.ts"
+import { diffAdjRibOut, buildUpdates, type RibOutContext } from "../protocols/bgp/rib-out.ts"
 import type { Ip } from "../protocols/ip.ts"
 import { startSpeaker, until } from "../test/support/session/system.ts"
 import { prefixes } from "./bgp/prefixes.ts"
@@ -21,13 +21,13 @@ const [count = 10_000, changes = short ? 100 : 1_000] = numbers
 const warmUp = 50
 const routes = prefixes(count)
 const more = "203.0.113.1/32"
-const group = (wanted: readonly string[]): BgpRoutesWithSameAttributes => ({
+const group = (wanted: readonly string[]): RouteGroup => ({
   localPref: 0,
   communities: ["65000:1"],
   prefixes: wanted,
 })
 /** Creates a new array for each change. */
-const setAt = (i: number): BgpRoutesWithSameAttributes => group(i % 2 === 0 ? [...routes, more].sort() : [...routes])
+const setAt = (i: number): RouteGroup => group(i % 2 === 0 ? [...routes, more].sort() : [...routes])
 
 async function onTheWire(): Promise<{ readonly tookMs: number[]; readonly octets: number }> {
   const sink = new Sink(64513)
@@ -35,7 +35,7 @@ async function onTheWire(): Promise<{ readonly tookMs: number[]; readonly octets
   const speaker = startSpeaker({ thread: true })
   const tookMs: number[] = []
   const session = { myASN: 64512, peerASN: 64513, address: "127.0.0.1", port, holdSeconds: 90 }
-  const desired = (one: BgpRoutesWithSameAttributes): DesiredBgpPeer => ({ name: "sink", session, routes: [one] })
+  const desired = (one: RouteGroup): DesiredBgpPeer => ({ name: "sink", session, routes: [one] })
   try {
     speaker.want(desired(group(routes)))
     await until("all routes", () => speaker.session("sink")?.prefixesSent === count)
@@ -59,7 +59,7 @@ async function onTheWire(): Promise<{ readonly tookMs: number[]; readonly octets
 }
 
 function alone(): number[] {
-  const context: BgpUpdateEncodingParameters = {
+  const context: RibOutContext = {
     myASN: 64512,
     peerASN: 64513,
     fourOctet: true,
@@ -73,7 +73,7 @@ function alone(): number[] {
     const wanted = [setAt(i)]
     const startMs = performance.now()
     const diff = diffAdjRibOut(wanted, sent, context, whole)
-    for (const { key, prefixes: line } of buildBgpUpdates(diff, context)) {
+    for (const { key, prefixes: line } of buildUpdates(diff, context)) {
       for (const { text } of line) {
         if (key === undefined) sent.delete(text)
         else sent.set(text, key)

@@ -14,11 +14,11 @@ import v8 from "node:v8"
 import vm from "node:vm"
 import type { AllocatorMessage, AllocatorMetrics } from "../actors/allocator/messages.ts"
 import { controllerActor } from "../actors/controller.ts"
-import { createInstrumentedKubernetesClient } from "../kubernetes/client/cluster-api.ts"
-import { loadApiServerClient } from "../kubernetes/client/load.ts"
-import { type EmbeddedApiServer, startEmbeddedApiServer } from "../api-server/index.ts"
-import { customResourceDefinitions } from "../kubernetes/resources/definitions.ts"
-import { createRealActorEnvironment } from "../supervision/real-environment.ts"
+import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
+import { loadApiClient } from "../kubernetes/client/connection/load.ts"
+import { type EmbeddedApi, startEmbeddedApi } from "../api-server/index.ts"
+import { crds } from "../kubernetes/resources/definitions.ts"
+import { createRealEnvironment } from "../supervision/real-environment.ts"
 import { createActorRef, startActorSystem } from "../supervision/system.ts"
 import { exitWithUsageError, parseBenchOptions } from "./support/arguments.ts"
 
@@ -38,7 +38,7 @@ interface Counted {
 
 async function serveApi(): Promise<void> {
   const limits = { historyEvents: 200_000, maxObjects: 200_000, maxEvents: 100_000 }
-  const api = await startEmbeddedApiServer({ listen: [{}], definitions: customResourceDefinitions, ...limits })
+  const api = await startEmbeddedApi({ listen: [{}], definitions: crds, ...limits })
   api.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
   process.on("message", (order: Order) => {
     void obey(api, order).then((counted) => process.send?.(counted))
@@ -46,7 +46,7 @@ async function serveApi(): Promise<void> {
   process.send?.(api.url)
 }
 
-async function obey(api: EmbeddedApiServer, order: Order): Promise<Counted> {
+async function obey(api: EmbeddedApi, order: Order): Promise<Counted> {
   const startMs = performance.now()
   const held: string[] = []
   switch (order.kind) {
@@ -191,10 +191,10 @@ const head = [
 
 async function start(kubeconfig: string) {
   const log = { debug: quietly, info: quietly, warn: loudly, error: loudly }
-  const cluster = await loadApiServerClient({ kubeconfig })
+  const cluster = await loadApiClient({ kubeconfig })
   if (!cluster.ok) throw new Error(cluster.error)
-  const api = createInstrumentedKubernetesClient(cluster.value, { namespace, log })
-  const system = startActorSystem({ name: "bench", environment: createRealActorEnvironment(), log })
+  const api = createClusterApi(cluster.value, { namespace, log })
+  const system = startActorSystem({ name: "bench", environment: createRealEnvironment(), log })
   system.spawn({ id: "controller", actor: controllerActor, config: { api, namespace } })
   const delay = monitorEventLoopDelay({ resolution: 1 })
   delay.enable()

@@ -5,10 +5,10 @@
 //
 //     node bin/with-node.mjs bench/dead-node-bgp.ts [--runs 3] [--seconds 60] [--peer default,hold-3s,bfd-300ms,bfd-50ms]
 import * as actions from "../lab/actions.ts"
-import { testLabInstallNamespace } from "../lab/objects.ts"
-import { prepareBirdRouterCommand } from "../lab/router.ts"
+import { systemNamespace } from "../lab/objects.ts"
+import { defineRouterProgram } from "../lab/router.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
-import { createDemoService, installHelmChartAndWait } from "../dev-cluster/troupe.ts"
+import { addClusterService, installTroupe } from "../dev-cluster/troupe.ts"
 import { lose, restore } from "./dead-node/loss.ts"
 import { Results } from "./dead-node/results.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
@@ -25,14 +25,14 @@ const results = new Results()
 
 async function setPeer(cluster: DevCluster, peer: string): Promise<void> {
   const { holdTime, bfdMs } = settings[peer] ?? {}
-  const inSystem = (name: string) => ({ name, namespace: testLabInstallNamespace })
+  const inSystem = (name: string) => ({ name, namespace: systemNamespace })
   if (bfdMs !== undefined) {
     const spec = { receiveInterval: bfdMs, transmitInterval: bfdMs }
     await cluster.apply([{ apiVersion: "metallb.io/v1beta1", kind: "BFDProfile", metadata: inSystem("fast"), spec }])
     await cluster.processes.kill("router")
-    cluster.processes.start(prepareBirdRouterCommand(cluster.layout, bfdMs))
+    cluster.processes.start(defineRouterProgram(cluster.layout, bfdMs))
   }
-  const theRouter = ["--namespace", testLabInstallNamespace, "bgppeer", "router"]
+  const theRouter = ["--namespace", systemNamespace, "bgppeer", "router"]
   const before = JSON.parse(await cluster.kubectl(["get", ...theRouter, "--output=jsonpath={.spec}"])) as object
   // `enableGracefulRestart` cannot be changed in an existing BGPPeer.
   await cluster.kubectl(["delete", ...theRouter])
@@ -42,14 +42,14 @@ async function setPeer(cluster: DevCluster, peer: string): Promise<void> {
 
 async function addWithPolicy(cluster: DevCluster, pool: string, externalTrafficPolicy: string): Promise<string> {
   const name = `${pool}-${externalTrafficPolicy.toLowerCase()}`
-  const { ipv4 } = await createDemoService(cluster, name, pool)
+  const { ipv4 } = await addClusterService(cluster, name, pool)
   await cluster.kubectl(["patch", "service", name, "--patch", JSON.stringify({ spec: { externalTrafficPolicy } })])
   return ipv4
 }
 
 /** Returns a function that performs one run. The run returns a function that restores the node. */
 async function prepare(cluster: DevCluster, peer: string) {
-  await installHelmChartAndWait(cluster, "--set", "controller.deadNodes=fence")
+  await installTroupe(cluster, "--set", "controller.deadNodes=fence")
   const web = await addWeb(cluster)
   await setPeer(cluster, peer)
   const routed = [await addWithPolicy(cluster, "routed", "Cluster"), await addWithPolicy(cluster, "routed", "Local")]
@@ -57,7 +57,7 @@ async function prepare(cluster: DevCluster, peer: string) {
   const cases = [`BGP, ${peer}, Cluster`, `BGP, ${peer}, Local`, "layer 2, Local"]
   const nodes = cluster.layout.nodes.map(({ name }) => name)
   return async () => {
-    for (const ip of routed) await actions.waitForBgpRoute(cluster, `${ip}/32`, nodes, 180_000)
+    for (const ip of routed) await actions.waitForRoute(cluster, `${ip}/32`, nodes, 180_000)
     const choose = async () => ({ node: await actions.waitForArpReply(cluster, onSegment), loses: "power" })
     const { loss, outcomes } = await lose(cluster, choose, [...routed, onSegment], options.seconds)
     for (const [i, outcome] of outcomes.entries()) results.add(cases[i] ?? "", outcome)

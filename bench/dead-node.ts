@@ -11,7 +11,7 @@
 // interrupt or a failure.
 import * as actions from "../lab/actions.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
-import { installHelmChartAndWait } from "../dev-cluster/troupe.ts"
+import { installTroupe } from "../dev-cluster/troupe.ts"
 import { lose, restore } from "./dead-node/loss.ts"
 import { Results } from "./dead-node/results.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
@@ -58,7 +58,7 @@ async function measure({ cluster, ip }: Site, { deadNodes, node, loses }: Case) 
 async function measureAll(clusters: readonly DevCluster[], deadNodes: string): Promise<void> {
   const sites = await Promise.all(
     clusters.map(async (cluster) => {
-      await installHelmChartAndWait(cluster, "--set", `controller.deadNodes=${deadNodes}`)
+      await installTroupe(cluster, "--set", `controller.deadNodes=${deadNodes}`)
       return { cluster, ip: await addWeb(cluster) }
     }),
   )

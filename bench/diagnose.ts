@@ -3,11 +3,11 @@
 import os from "node:os"
 import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
-import { runIpCommandsInNamespace, runProgram } from "../lab/run.ts"
-import { checkTestLabPrerequisites } from "../lab/lock.ts"
+import { runIpBatch, runProgram } from "../lab/run.ts"
+import { checkPrerequisites } from "../lab/lock.ts"
 import { type TestLab, startTestLab } from "../lab/lab.ts"
-import { createTestLabTopology } from "../lab/layout.ts"
-import { buildPoolWithL2Advertisement, buildTestLabServiceManifest } from "../lab/objects.ts"
+import { createLabLayout } from "../lab/layout.ts"
+import { buildLayer2Pool, buildService } from "../lab/objects.ts"
 import { getServiceIps } from "../lab/observe.ts"
 import { pollUntil } from "../lab/wait.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
@@ -19,12 +19,9 @@ const entry = fileURLToPath(new URL("../bin/troupe.mjs", import.meta.url))
 
 async function fill(lab: TestLab): Promise<void> {
   for (const [i, { namespace }] of lab.layout.nodes.entries())
-    await runIpCommandsInNamespace(namespace, [
-      `route add local ${range} dev lo`,
-      `addr add 10.20.255.${i + 1}/16 dev eth0`,
-    ])
-  for (const object of buildPoolWithL2Advertisement("many", [range])) await lab.kube.apply(object)
-  for (let i = 0; i < values.services; i++) await lab.kube.apply(buildTestLabServiceManifest(`many-${i}`))
+    await runIpBatch(namespace, [`route add local ${range} dev lo`, `addr add 10.20.255.${i + 1}/16 dev eth0`])
+  for (const object of buildLayer2Pool("many", [range])) await lab.kube.apply(object)
+  for (let i = 0; i < values.services; i++) await lab.kube.apply(buildService(`many-${i}`))
   await pollUntil("waiting for an address for every Service", 120_000, async () => {
     const services = await lab.kube.list("/api/v1/namespaces/default/services")
     return services.filter((one) => getServiceIps(one).length > 0).length === values.services
@@ -37,8 +34,8 @@ const speakersCpuSeconds = (lab: TestLab): number =>
     .flatMap(({ name }) => [...readThreadCpuTimes(lab.processes.pid(name) ?? 0).values()])
     .reduce((sum, ns) => sum + ns / 1e9, 0)
 
-await checkTestLabPrerequisites()
-const lab = await startTestLab(createTestLabTopology(values.name, 3), { report: () => undefined })
+await checkPrerequisites()
+const lab = await startTestLab(createLabLayout(values.name, 3), { report: () => undefined })
 try {
   await fill(lab)
   await setTimeout(20_000)

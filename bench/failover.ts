@@ -7,12 +7,12 @@ import { type ChildProcess, spawn } from "node:child_process"
 import fs from "node:fs"
 import os from "node:os"
 import { setTimeout } from "node:timers/promises"
-import { createTestLabService, applyTestLabMetalLbResources } from "../lab/actions.ts"
+import { addService, applyConfiguration } from "../lab/actions.ts"
 import { debugStatus } from "../test/support/lab/speaker-status.ts"
-import { checkTestLabPrerequisites } from "../lab/lock.ts"
+import { checkPrerequisites } from "../lab/lock.ts"
 import { type TestLab, startTestLab } from "../lab/lab.ts"
 import { lossyNodes } from "./failover/lossy.ts"
-import { createTestLabTopology } from "../lab/layout.ts"
+import { createLabLayout } from "../lab/layout.ts"
 import { runProgram } from "../lab/run.ts"
 import { pollUntil } from "../lab/wait.ts"
 import { monotonicMs, type Prober, probe } from "../test/support/lab/arp-watch.ts"
@@ -104,14 +104,10 @@ async function withLab(
   speakerFlags: readonly string[],
   work: (lab: TestLab, prober: Prober) => Promise<void>,
 ): Promise<void> {
-  const lab = await startTestLab(
-    createTestLabTopology(values.name, nodes),
-    { report: () => undefined },
-    { speakerFlags },
-  )
+  const lab = await startTestLab(createLabLayout(values.name, nodes), { report: () => undefined }, { speakerFlags })
   try {
-    await applyTestLabMetalLbResources(lab)
-    const prober = probe(lab, await createTestLabService(lab, "web"))
+    await applyConfiguration(lab)
+    const prober = probe(lab, await addService(lab, "web"))
     try {
       await work(lab, prober)
     } finally {
@@ -174,7 +170,7 @@ async function quiet(nodes: number, minutes: number): Promise<void> {
   })
 }
 
-await checkTestLabPrerequisites()
+await checkPrerequisites()
 if (values["quiet-minutes"] > 0) {
   for (const nodes of values.nodes) await quiet(nodes, values["quiet-minutes"])
 } else {

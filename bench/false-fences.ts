@@ -16,12 +16,12 @@ import os from "node:os"
 import { setTimeout } from "node:timers/promises"
 import { uniformInt } from "pure-rand/distribution/uniformInt"
 import { xoroshiro128plus } from "pure-rand/generator/xoroshiro128plus"
-import { testLabInstallNamespace } from "../lab/objects.ts"
+import { systemNamespace } from "../lab/objects.ts"
 import { pollUntil } from "../lab/wait.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
-import { wrapCommandToDieWithParent } from "../dev-cluster/process.ts"
-import { type HttpPollingClient, startHttpPollingClient } from "../dev-cluster/polling-client.ts"
-import { installHelmChartAndWait } from "../dev-cluster/troupe.ts"
+import { withParentDeathSignal } from "../dev-cluster/process.ts"
+import { type PollingClient, startPollingClient } from "../dev-cluster/polling-client.ts"
+import { installTroupe } from "../dev-cluster/troupe.ts"
 import {
   type SeededChoices,
   type Disturbance,
@@ -60,7 +60,7 @@ function chanceOf(seed: number): SeededChoices {
 
 /** Prints the latest logs and Events of controllers, speakers and Kubernetes, to explain a false fence. */
 async function explain(cluster: DevCluster): Promise<void> {
-  const inSystem = ["--namespace", testLabInstallNamespace]
+  const inSystem = ["--namespace", systemNamespace]
   const logs = ["--selector=app.kubernetes.io/name", "--all-containers", "--prefix", "--max-log-requests=50"]
   for (const query of [
     ["get", "events", "--sort-by=.lastTimestamp"],
@@ -72,7 +72,7 @@ async function explain(cluster: DevCluster): Promise<void> {
     console.log(await cluster.kubectl(query).catch(String))
 }
 
-async function disturb(cluster: DevCluster, client: HttpPollingClient, chance: SeededChoices): Promise<void> {
+async function disturb(cluster: DevCluster, client: PollingClient, chance: SeededChoices): Promise<void> {
   const kind = chance.of(chosen)
   const isLossy = chance.between(1, 3) === 1
   const [requestsBefore, failed, dead] = [
@@ -106,12 +106,12 @@ async function disturb(cluster: DevCluster, client: HttpPollingClient, chance: S
 }
 
 async function disturbAll(cluster: DevCluster): Promise<void> {
-  await installHelmChartAndWait(cluster, "--set", "controller.deadNodes=fence")
+  await installTroupe(cluster, "--set", "controller.deadNodes=fence")
   const fencedPods = watchFencedPods(cluster)
   const ip = await addWeb(cluster)
   for (let i = 0; i < options.busy; i++)
-    cluster.processes.start({ name: `busy-${i}`, ...wrapCommandToDieWithParent("sh", ["-c", "while :; do :; done"]) })
-  const client = startHttpPollingClient(cluster.layout.client.namespace, ip, "ephemeral")
+    cluster.processes.start({ name: `busy-${i}`, ...withParentDeathSignal("sh", ["-c", "while :; do :; done"]) })
+  const client = startPollingClient(cluster.layout.client.namespace, ip, "ephemeral")
   const chance = chanceOf(options.seed)
   console.log(`seed ${options.seed}, for ${options.minutes} minutes`)
   try {

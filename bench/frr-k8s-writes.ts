@@ -10,9 +10,9 @@ import { tmpdir } from "node:os"
 import path from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { buildFrrConfiguration } from "../actors/frr/neighbors.ts"
-import { startEmbeddedApiServer } from "../api-server/index.ts"
-import { createInstrumentedKubernetesClient } from "../kubernetes/client/cluster-api.ts"
-import { loadApiServerClient } from "../kubernetes/client/load.ts"
+import { startEmbeddedApi } from "../api-server/index.ts"
+import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
+import { loadApiClient } from "../kubernetes/client/connection/load.ts"
 import { frrK8sDefinitions } from "../test/support/frr/kinds.ts"
 import { kubeconfig, memoryLog } from "../test/support/kubernetes/client/fake-api.ts"
 import { until } from "../test/support/session/system.ts"
@@ -26,14 +26,14 @@ const all = prefixes(services)
 const namespace = "metallb-system"
 
 async function measure(arriveSeconds: number): Promise<readonly string[]> {
-  const server = await startEmbeddedApiServer({ listen: [{}], definitions: frrK8sDefinitions })
+  const server = await startEmbeddedApi({ listen: [{}], definitions: frrK8sDefinitions })
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
   const directory = mkdtempSync(path.join(tmpdir(), "troupe-bench-"))
   const file = path.join(directory, "kubeconfig")
   writeFileSync(file, kubeconfig(server.url))
-  const cluster = await loadApiServerClient({ kubeconfig: file })
+  const cluster = await loadApiClient({ kubeconfig: file })
   if (!cluster.ok) throw new Error(cluster.error)
-  const api = createInstrumentedKubernetesClient(cluster.value, { namespace, log: memoryLog() })
+  const api = createClusterApi(cluster.value, { namespace, log: memoryLog() })
   const host = api.frrK8s({ namespace, nodeName: "node-a" })
   const object = () => JSON.stringify(server.objects.list("frrk8s.metallb.io/v1beta1", "FRRConfiguration", namespace))
   const fromMs = performance.now()

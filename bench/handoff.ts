@@ -2,19 +2,13 @@
 // node is stopped, drained, tainted or marked out of service, and then returns: `node bin/with-node.mjs bench/handoff.ts
 // [--runs 5] [--nodes 3] [--rate 200] [--forget-ms 50] [--only sigterm,drain]`.
 import { setTimeout } from "node:timers/promises"
-import { sendNodeDrainOperation } from "../admin/connect/debug-client.ts"
-import {
-  createTestLabService,
-  applyTestLabMetalLbResources,
-  waitForArpReply,
-  waitForBgpRoute,
-  waitForGossipConvergence,
-} from "../lab/actions.ts"
-import { checkTestLabPrerequisites } from "../lab/lock.ts"
+import { requestDrain } from "../admin/connect/debug-client.ts"
+import { addService, applyConfiguration, waitForArpReply, waitForRoute, waitForConvergence } from "../lab/actions.ts"
+import { checkPrerequisites } from "../lab/lock.ts"
 import { getTestLabNode, type TestLab, startTestLab } from "../lab/lab.ts"
-import { getTestLabDebugSocketPath } from "../admin/connect/local-labs.ts"
-import { createTestLabTopology } from "../lab/layout.ts"
-import { buildNodeManifest as nodeObject } from "../lab/objects.ts"
+import { getDebugSocketPath } from "../admin/connect/local-labs.ts"
+import { createLabLayout } from "../lab/layout.ts"
+import { buildNode as nodeObject } from "../lab/objects.ts"
 import { pollUntil } from "../lab/wait.ts"
 import { debugStatus } from "../test/support/lab/speaker-status.ts"
 import { probe } from "../test/support/lab/arp-watch.ts"
@@ -50,10 +44,8 @@ const ways: Readonly<Record<string, Way>> = {
   },
   drain: {
     description: "troupe drain, troupe undrain",
-    leave: async (lab, node) =>
-      void (await sendNodeDrainOperation(getTestLabDebugSocketPath(lab.layout, node), "drain", false)),
-    back: async (lab, node) =>
-      void (await sendNodeDrainOperation(getTestLabDebugSocketPath(lab.layout, node), "undo", false)),
+    leave: async (lab, node) => void (await requestDrain(getDebugSocketPath(lab.layout, node), "drain", false)),
+    back: async (lab, node) => void (await requestDrain(getDebugSocketPath(lab.layout, node), "undo", false)),
   },
   taint: taint("troupe.dev/drain"),
   "out-of-service": taint("node.kubernetes.io/out-of-service"),
@@ -105,12 +97,12 @@ function row(description: string, runs: readonly Outcome[]): string {
   return `${description.padEnd(44)}${cells.map((cell) => cell.padStart(10)).join("")}  ${reasons}`.trimEnd()
 }
 
-await checkTestLabPrerequisites()
-const lab = await startTestLab(createTestLabTopology(values.name, values.nodes), { report: () => undefined })
+await checkPrerequisites()
+const lab = await startTestLab(createLabLayout(values.name, values.nodes), { report: () => undefined })
 try {
-  await applyTestLabMetalLbResources(lab)
-  const [ip, routed] = [await createTestLabService(lab, "web"), await createTestLabService(lab, "routed", "routed")]
-  await waitForGossipConvergence(lab)
+  await applyConfiguration(lab)
+  const [ip, routed] = [await addService(lab, "web"), await addService(lab, "routed", "routed")]
+  await waitForConvergence(lab)
   const leader = await waitForArpReply(lab, ip)
   const all = lab.layout.nodes.map(({ name }) => name)
   const prober = probe(lab, ip)
@@ -124,7 +116,7 @@ try {
       return true
     })
     await pollUntil(`waiting for ${leader} to answer`, 60_000, async () => (prober.now() === leader ? true : undefined))
-    if (lab.hasRouter) await waitForBgpRoute(lab, `${routed}/32`, all, 60_000)
+    if (lab.hasRouter) await waitForRoute(lab, `${routed}/32`, all, 60_000)
   }
   const perSecond = values.rate
   console.log(

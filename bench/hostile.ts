@@ -10,11 +10,11 @@ import path from "node:path"
 import tls from "node:tls"
 import { fileURLToPath } from "node:url"
 import * as actions from "../lab/actions.ts"
-import { checkTestLabPrerequisites } from "../lab/lock.ts"
+import { checkPrerequisites } from "../lab/lock.ts"
 import { type TestLab, getTestLabNode, startTestLab } from "../lab/lab.ts"
-import { getKubeconfigPath, createTestLabTopology } from "../lab/layout.ts"
-import { testLabInstallNamespace } from "../lab/objects.ts"
-import { buildCommandLineToRunCli } from "../lab/processes.ts"
+import { getKubeconfigPath, createLabLayout } from "../lab/layout.ts"
+import { systemNamespace } from "../lab/objects.ts"
+import { buildTroupeCommand } from "../lab/processes.ts"
 import { runProgram } from "../lab/run.ts"
 import { pollUntil } from "../lab/wait.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
@@ -86,14 +86,14 @@ async function speakerUnderAttack(key: "with" | "without"): Promise<void> {
   fs.writeFileSync(`${secret}/secretkey`, "MDEyMzQ1Njc4OWFiY2RlZg")
   const speakerFlags = key === "with" ? [`--ml-secret-key-path=${secret}`] : []
   const lab = await startTestLab(
-    createTestLabTopology(`hostile${process.pid}`, 2),
+    createLabLayout(`hostile${process.pid}`, 2),
     { report: console.error },
     { speakerFlags },
   )
   try {
-    await actions.applyTestLabMetalLbResources(lab)
-    await actions.waitForGossipConvergence(lab)
-    const { ipv4, ipv6 } = await actions.createDualStackTestLabService(lab, "web")
+    await actions.applyConfiguration(lab)
+    await actions.waitForConvergence(lab)
+    const { ipv4, ipv6 } = await actions.addDualStackService(lab, "web")
     const leader = await actions.waitForArpReply(lab, ipv4)
     const { address } = getTestLabNode(lab.layout, leader)
     const names = lab.layout.nodes.map(({ name }) => name)
@@ -105,7 +105,7 @@ async function speakerUnderAttack(key: "with" | "without"): Promise<void> {
       const args = [process.execPath, attacker, attack, address, "7946", `${seconds}`, ...names, ipv6]
       const command = attack === "none" ? undefined : [...inClient, ...args]
       print(attack, key, await attacked(lab.processes.pid(leader) ?? 0, command, probe))
-      await actions.waitForGossipConvergence(lab)
+      await actions.waitForConvergence(lab)
     }
     if (key === "without") await controllerUnderAttack(lab)
   } finally {
@@ -120,7 +120,7 @@ async function controllerUnderAttack(lab: TestLab): Promise<void> {
   const name = "attacked-controller"
   const flags = [
     `--kubeconfig=${getKubeconfigPath(lab.layout)}`,
-    `--namespace=${testLabInstallNamespace}`,
+    `--namespace=${systemNamespace}`,
     "--webhook-mode=onlywebhook",
     `--webhook-port=${webhook}`,
     `--health-probe-port=${health}`,
@@ -128,7 +128,7 @@ async function controllerUnderAttack(lab: TestLab): Promise<void> {
     "--leader-elect=false",
     "--exit-with-stdin=true",
   ]
-  lab.processes.start({ name, ...buildCommandLineToRunCli("controller", ...flags) })
+  lab.processes.start({ name, ...buildTroupeCommand("controller", ...flags) })
   const healthy = () => answers(() => net.connect({ host: "127.0.0.1", port: health }), "/healthz")
   const reviewed = () =>
     answers(() => tls.connect({ host: "127.0.0.1", port: webhook, rejectUnauthorized: false }), "/")
@@ -168,7 +168,7 @@ async function freePort(): Promise<number> {
   return typeof address === "object" && address !== null ? address.port : 0
 }
 
-await checkTestLabPrerequisites()
+await checkPrerequisites()
 console.log(`${seconds} s each; load average ${loadavg()[0]?.toFixed(1)}\n`)
 console.log(
   "| attack | key | memory before, MiB | growth, MiB | CPU | test requests answered |\n|---|---|---|---|---|---|",

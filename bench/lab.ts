@@ -1,29 +1,29 @@
-// Measures the time from `kubectl apply` of a Service to the first successful `curlFromTestLabClient` in a lab: `node bin/with-node.mjs
+// Measures the time from `kubectl apply` of a Service to the first successful `curl` in a lab: `node bin/with-node.mjs
 // bench/lab.ts`.
 import fs from "node:fs"
 import os from "node:os"
 import path from "node:path"
-import { curlFromTestLabClient } from "../lab/client.ts"
-import { readServiceAddress, applyTestLabMetalLbResources } from "../lab/actions.ts"
-import { checkTestLabPrerequisites } from "../lab/lock.ts"
+import { curlFromClient } from "../lab/client.ts"
+import { readServiceAddress, applyConfiguration } from "../lab/actions.ts"
+import { checkPrerequisites } from "../lab/lock.ts"
 import { startTestLab } from "../lab/lab.ts"
-import { getKubeconfigPath, createTestLabTopology } from "../lab/layout.ts"
-import { buildTestLabServiceManifest } from "../lab/objects.ts"
+import { getKubeconfigPath, createLabLayout } from "../lab/layout.ts"
+import { buildService } from "../lab/objects.ts"
 import { runProgram } from "../lab/run.ts"
 import { pollUntil } from "../lab/wait.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
 parseBenchOptions({})
 const runs = 20
-await checkTestLabPrerequisites()
-const lab = await startTestLab(createTestLabTopology("bench", 3), { report: () => undefined })
+await checkPrerequisites()
+const lab = await startTestLab(createLabLayout("bench", 3), { report: () => undefined })
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-bench-"))
 try {
-  await applyTestLabMetalLbResources(lab)
+  await applyConfiguration(lab)
   const rows: { apply: number; address: number; curl: number }[] = []
   // The first run is a warm-up and is not counted.
   for (let i = 0; i <= runs; i++) {
-    const object = buildTestLabServiceManifest(`bench-${i}`, i % 2 === 0 ? undefined : "routed")
+    const object = buildService(`bench-${i}`, i % 2 === 0 ? undefined : "routed")
     const file = path.join(directory, "service.json")
     fs.writeFileSync(file, JSON.stringify(object))
     const began = performance.now()
@@ -35,7 +35,7 @@ try {
     await pollUntil(
       "waiting for an answer",
       20_000,
-      async () => ((await curlFromTestLabClient(lab.layout, ip, 0.3)).ok ? true : undefined),
+      async () => ((await curlFromClient(lab.layout, ip, 0.3)).ok ? true : undefined),
       2,
     )
     if (i > 0) rows.push({ apply: appliedMs, address: addressMs, curl: performance.now() - began })

@@ -5,29 +5,19 @@
 //
 // `scale.ts --only memory --metallb DIRECTORY` compares the working set with MetalLB's.
 import { setTimeout } from "node:timers/promises"
-import type { KubernetesManifestJson } from "../lab/kube.ts"
-import {
-  buildDemoPoolsAndBgpPeer,
-  buildPoolWithL2Advertisement,
-  buildTestLabServiceManifest,
-  testLabInstallNamespace,
-} from "../lab/objects.ts"
+import type { LabObject } from "../lab/kube.ts"
+import { buildLabConfiguration, buildLayer2Pool, buildService, systemNamespace } from "../lab/objects.ts"
 import { getServiceIps } from "../lab/observe.ts"
 import { pollUntil } from "../lab/wait.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
-import { waitForHttpResponseFromEveryNode } from "../dev-cluster/demo.ts"
-import {
-  createDemoService,
-  buildDemoDeployment,
-  installHelmChartAndWait,
-  waitForSpeakerRollout,
-} from "../dev-cluster/troupe.ts"
+import { waitForAllBackends } from "../dev-cluster/demo.ts"
+import { addClusterService, buildDemoDeployment, installTroupe, waitForSpeakers } from "../dev-cluster/troupe.ts"
 import { describeMachine, formatMedianAndRange, printTable } from "./bgp/statistics.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 import { onCluster } from "./support/cluster.ts"
 
 const options = parseBenchOptions({ runs: 5, seconds: 90, services: 1, bgp: false })
-const inSystem = `--namespace=${testLabInstallNamespace}`
+const inSystem = `--namespace=${systemNamespace}`
 const controllers = "deployment/metallb-controller"
 /** Working sets in MiB, by role. */
 const results = new Map<string, number[]>()
@@ -51,9 +41,9 @@ async function readWorkingSets(cluster: DevCluster) {
 async function measure(cluster: DevCluster, ip: string): Promise<void> {
   for (let run = 0; run < options.runs; run++) {
     await cluster.kubectl([inSystem, "delete", "pods", "--all"], { timeoutMs: 120_000 })
-    await waitForSpeakerRollout(cluster)
+    await waitForSpeakers(cluster)
     await cluster.kubectl([inSystem, "rollout", "status", controllers], { timeoutMs: 120_000 })
-    await Promise.all([waitForHttpResponseFromEveryNode(cluster, ip), setTimeout(options.seconds * 1000)])
+    await Promise.all([waitForAllBackends(cluster, ip), setTimeout(options.seconds * 1000)])
     const lease = [inSystem, "get", "lease", "troupe-controller", "--output=jsonpath={.spec.holderIdentity}"]
     const holder = await cluster.kubectl(lease)
     for (const { role, pod, mib } of await readWorkingSets(cluster)) {
@@ -66,22 +56,22 @@ async function measure(cluster: DevCluster, ip: string): Promise<void> {
 
 /** Adds Services with addresses from the range for benchmarks (RFC 2544), because the lab's own pool is small. */
 async function addManyServices(cluster: DevCluster, count: number): Promise<void> {
-  await cluster.apply(buildPoolWithL2Advertisement("many", ["198.18.0.0/16"]))
-  const more = Array.from({ length: count }, (_, i) => buildTestLabServiceManifest(`more-${i}`, "many"))
+  await cluster.apply(buildLayer2Pool("many", ["198.18.0.0/16"]))
+  const more = Array.from({ length: count }, (_, i) => buildService(`more-${i}`, "many"))
   for (let i = 0; i < more.length; i += 100) await cluster.apply(more.slice(i, i + 100))
   await pollUntil("waiting for addresses for all", 300_000, async () => {
     const { items } = JSON.parse(await cluster.kubectl(["get", "services", "--output=json"])) as {
-      items: KubernetesManifestJson[]
+      items: LabObject[]
     }
     return items.filter((one) => getServiceIps(one).length > 0).length > count
   })
 }
 
 const isDone = await onCluster("memory", async (cluster) => {
-  await installHelmChartAndWait(cluster)
+  await installTroupe(cluster)
   await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])
-  await cluster.apply(buildDemoPoolsAndBgpPeer(cluster.layout).filter(({ kind }) => options.bgp || kind !== "BGPPeer"))
-  const { ipv4 } = await createDemoService(cluster, "web")
+  await cluster.apply(buildLabConfiguration(cluster.layout).filter(({ kind }) => options.bgp || kind !== "BGPPeer"))
+  const { ipv4 } = await addClusterService(cluster, "web")
   if (options.services > 1) await addManyServices(cluster, options.services - 1)
   await measure(cluster, ipv4)
 })

@@ -3,10 +3,10 @@
 // the first lab has finished all rounds, which takes about 40 s even with `--seconds 2`.
 import os from "node:os"
 import { setTimeout } from "node:timers/promises"
-import { checkTestLabPrerequisites } from "../lab/lock.ts"
+import { checkPrerequisites } from "../lab/lock.ts"
 import { type TestLab, startTestLab } from "../lab/lab.ts"
-import { createTestLabTopology } from "../lab/layout.ts"
-import { buildPoolWithL2Advertisement, buildTestLabServiceManifest } from "../lab/objects.ts"
+import { createLabLayout } from "../lab/layout.ts"
+import { buildLayer2Pool, buildService } from "../lab/objects.ts"
 import { getServiceIps } from "../lab/observe.ts"
 import { pollUntil } from "../lab/wait.ts"
 import { debugStatus } from "../test/support/lab/speaker-status.ts"
@@ -16,11 +16,11 @@ import { readThreadCpuTimes } from "./support/threads.ts"
 const values = parseBenchOptions({ nodes: 3, services: 200, seconds: 60, rounds: 3, liveness: "both", name: "rest" })
 
 /** 200 addresses of a documentation range that no host of the lab has. */
-const pool = buildPoolWithL2Advertisement("rest", ["198.51.100.0/24"])
+const pool = buildLayer2Pool("rest", ["198.51.100.0/24"])
 
 async function fill(lab: TestLab, liveness: boolean): Promise<void> {
   for (const object of pool) await lab.kube.apply(object)
-  for (let i = 0; i < values.services; i++) await lab.kube.apply(buildTestLabServiceManifest(`rest-${i}`))
+  for (let i = 0; i < values.services; i++) await lab.kube.apply(buildService(`rest-${i}`))
   await pollUntil("waiting for an address for every Service", 60_000, async () => {
     const services = await lab.kube.list("/api/v1/namespaces/default/services")
     return services.filter((one) => getServiceIps(one).length > 0).length === values.services ? true : undefined
@@ -63,10 +63,10 @@ async function measure(lab: TestLab): Promise<Shares> {
 const median = (numbers: readonly number[]): number =>
   [...numbers].sort((a, b) => a - b)[Math.floor(numbers.length / 2)] ?? Number.NaN
 
-await checkTestLabPrerequisites()
+await checkPrerequisites()
 for (const liveness of values.liveness === "both" ? [false, true] : [values.liveness === "on"]) {
   const lab = await startTestLab(
-    createTestLabTopology(values.name, values.nodes),
+    createLabLayout(values.name, values.nodes),
     { report: () => undefined },
     { speakerFlags: liveness ? [] : ["--layer2-liveness=false"] },
   )

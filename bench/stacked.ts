@@ -7,14 +7,10 @@
 // kube-controller-manager and Troupe's controller. Each run prints the roles that the node really had, and the controllers' log.
 import { setTimeout } from "node:timers/promises"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
-import {
-  routeKubernetesApiTrafficToReplica,
-  runShellOnHost,
-  debianPackagesForHaControlPlane,
-} from "../dev-cluster/stacked.ts"
-import { createDemoService, installHelmChartAndWait } from "../dev-cluster/troupe.ts"
+import { routeApiTraffic, runShellOnHost, stackedPackages } from "../dev-cluster/stacked.ts"
+import { addClusterService, installTroupe } from "../dev-cluster/troupe.ts"
 import { waitForArpReply } from "../lab/actions.ts"
-import type { TestLabHost } from "../lab/layout.ts"
+import type { Host } from "../lab/layout.ts"
 import { pollUntil } from "../lab/wait.ts"
 import { lose, restore } from "./dead-node/loss.ts"
 import { Results } from "./dead-node/results.ts"
@@ -34,13 +30,13 @@ async function prepare(cluster: DevCluster, role: string) {
     () => findLeaders(cluster).catch(() => undefined),
     1_000,
   )
-  const fits = (leader: keyof typeof leaders, { name }: TestLabHost) => (leaders[leader] === name) === (role === leader)
+  const fits = (leader: keyof typeof leaders, { name }: Host) => (leaders[leader] === name) === (role === leader)
   const candidates = layout.nodes.filter((node) => fits("controller", node))
   const victim = candidates.find((node) => fits("manager", node)) ?? candidates[0]
   const survivors = layout.nodes.filter((node) => node !== victim)
   if (victim === undefined || survivors[0] === undefined) throw new Error("no controller leads")
   const unpins = await Promise.all(survivors.map((node) => pinApiServer(node, role === "api-server" ? victim : node)))
-  await routeKubernetesApiTrafficToReplica(layout, layout.controlPlane, survivors[0])
+  await routeApiTraffic(layout, layout.controlPlane, survivors[0])
   if (!fits("etcd", victim)) await moveEtcdLeader(cluster, role === "etcd" ? victim : survivors[0])
   if (!fits("manager", victim)) await moveManagerAway(cluster, role === "manager" ? survivors : [victim])
   return { victim, survivors, unpins }
@@ -73,11 +69,11 @@ async function measure(cluster: DevCluster, role: string, ipByNode: ReadonlyMap<
   return () => restore(cluster, loss, ip)
 }
 
-const countUpdates = (node: TestLabHost) =>
+const countUpdates = (node: Host) =>
   runShellOnHost(node, "curl --silent 127.0.0.1:17472/metrics | grep ^metallb_k8s_client_updates_total")
 
 /** Prints an upper bound for the time that a speaker's watches were stalled: it includes the time until the EndpointSlices change. */
-async function printFirstUpdate(node: TestLabHost, countBefore: string, lost: Promise<number>): Promise<void> {
+async function printFirstUpdate(node: Host, countBefore: string, lost: Promise<number>): Promise<void> {
   const lostMs = await lost
   // Scrapes cost CPU time, so none runs while the speakers detect the failure.
   await setTimeout(1_000)
@@ -85,7 +81,7 @@ async function printFirstUpdate(node: TestLabHost, countBefore: string, lost: Pr
   console.log(`  ${Date.now() - lostMs} ms: the speaker of ${node.name} has received a watch event`)
 }
 
-async function printControllerLog(cluster: DevCluster, { name }: TestLabHost, lostMs: number): Promise<void> {
+async function printControllerLog(cluster: DevCluster, { name }: Host, lostMs: number): Promise<void> {
   const { out } = await cluster.inNode(name, "sh", ["-c", "cat /var/log/pods/*/controller/*.log"])
   for (const [, time = "", line = ""] of out.matchAll(/^(\S+) \w+ F (\{.*\})$/gm)) {
     const { msg, reason = "" } = JSON.parse(line) as { msg: string; reason?: string }
@@ -106,11 +102,11 @@ async function retry<T>(step: () => Promise<T>, attempts = 4): Promise<T> {
 }
 
 async function measureAll(cluster: DevCluster): Promise<void> {
-  await retry(() => installHelmChartAndWait(cluster, "--set", "controller.deadNodes=fence"))
+  await retry(() => installTroupe(cluster, "--set", "controller.deadNodes=fence"))
   const web = await retry(() => addWeb(cluster))
   const ipByNode = new Map([[await waitForArpReply(cluster, web), web]])
   for (let i = 0; ipByNode.size < cluster.layout.nodes.length; i++) {
-    const { ipv4 } = await createDemoService(cluster, `web-${i}`)
+    const { ipv4 } = await addClusterService(cluster, `web-${i}`)
     ipByNode.set(await waitForArpReply(cluster, ipv4), ipv4)
   }
   let restoreNode = async () => {}
@@ -121,7 +117,7 @@ async function measureAll(cluster: DevCluster): Promise<void> {
     }
 }
 
-const needs = { ...debianPackagesForHaControlPlane, etcdctl: "etcd-client" }
+const needs = { ...stackedPackages, etcdctl: "etcd-client" }
 const isDone = await onClusters({ names: ["stacked"], stacked: true, needs }, (all) => Promise.all(all.map(measureAll)))
 results.print()
 process.exit(isDone ? 0 : 1)

@@ -9,8 +9,8 @@ import { setTimeout } from "node:timers/promises"
 import { runProgram } from "../lab/run.ts"
 import { pollUntil } from "../lab/wait.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
-import { startHttpPollingClient } from "../dev-cluster/polling-client.ts"
-import { installHelmChartAndWait } from "../dev-cluster/troupe.ts"
+import { startPollingClient } from "../dev-cluster/polling-client.ts"
+import { installTroupe } from "../dev-cluster/troupe.ts"
 import { listDeadNodeEvents } from "./false-fences/deaths.ts"
 import { stopProcesses } from "./false-fences/disturbances.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
@@ -40,7 +40,7 @@ async function measure(cluster: DevCluster, ip: string, after: number, seconds: 
   await setTimeout(settledMs)
   const node = cluster.layout.nodes.at(-1)?.name ?? ""
   const before = await listDeadNodeEvents(cluster)
-  const client = startHttpPollingClient(cluster.layout.client.namespace, ip, "ephemeral")
+  const client = startPollingClient(cluster.layout.client.namespace, ip, "ephemeral")
   try {
     const answers = () => client.results.filter(({ answer }) => answer === node)
     await pollUntil(`waiting for answers of ${node}`, 30_000, async () => answers().length > 5)
@@ -66,7 +66,7 @@ async function measure(cluster: DevCluster, ip: string, after: number, seconds: 
 async function measureAll(cluster: DevCluster): Promise<void> {
   const install = (after: number) => {
     const late = `controller.extraArgs={--dead-node-after=${after}s}`
-    return installHelmChartAndWait(cluster, "--set", "controller.deadNodes=fence", "--set", late)
+    return installTroupe(cluster, "--set", "controller.deadNodes=fence", "--set", late)
   }
   await install(0)
   const ip = await addWeb(cluster)

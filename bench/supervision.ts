@@ -2,7 +2,7 @@
 // nact is the baseline where it is comparable.
 import { dispatch, query, type Ref, spawn as spawnNact, start as startNactSystem, stop as stopNact } from "nact"
 import type { Actor } from "../supervision/actor.ts"
-import { createRealActorEnvironment } from "../supervision/real-environment.ts"
+import { createRealEnvironment } from "../supervision/real-environment.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import { createActorRef, startActorSystem, type ActorSystem } from "../supervision/system.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
@@ -69,7 +69,7 @@ async function withTree<T>(
   children: number,
   use: (system: ActorSystem, all: ActorRef<number | "crash">[]) => Promise<T>,
 ) {
-  const system = startActorSystem({ name: "bench", environment: createRealActorEnvironment(), log })
+  const system = startActorSystem({ name: "bench", environment: createRealEnvironment(), log })
   counts.started = 0
   system.spawn({ id: "parent", actor: parent, config: children, mailbox: unlimited })
   await until(() => counts.started === children)
@@ -166,7 +166,7 @@ const player: Actor<undefined, undefined, Ball> = {
 const exchanges = 100_000
 /** The round-trip time in microseconds. */
 const pingPong = async () => {
-  const system = startActorSystem({ name: "bench", environment: createRealActorEnvironment(), log })
+  const system = startActorSystem({ name: "bench", environment: createRealEnvironment(), log })
   const a = system.spawn({ id: "a", actor: player, config: undefined })
   const b = system.spawn({ id: "b", actor: player, config: undefined })
   await nextIteration()
@@ -214,7 +214,7 @@ async function latencies(ask: () => Promise<unknown>): Promise<number[]> {
 }
 const quantile = (sorted: readonly number[], share: number) => sorted[Math.floor(sorted.length * share)] ?? Number.NaN
 const ask = (share: number) => async () => {
-  const system = startActorSystem({ name: "bench", environment: createRealActorEnvironment(), log })
+  const system = startActorSystem({ name: "bench", environment: createRealEnvironment(), log })
   const ref = system.spawn({ id: "a", actor: answerer, config: undefined })
   const sorted = await latencies(() => system.ask<Request, number>(ref, (replyTo) => ({ replyTo }), 1_000))
   await system.stop()
@@ -233,7 +233,7 @@ const nactAsk = (share: number) => async () => {
 
 /** Measures the delay of a 10 ms timer while all actors are busy, in milliseconds. */
 const lateness = async () => {
-  const system = startActorSystem({ name: "bench", environment: createRealActorEnvironment(), log })
+  const system = startActorSystem({ name: "bench", environment: createRealEnvironment(), log })
   const busy: Actor<undefined, undefined, "go"> = {
     kind: "busy",
     start: (_config, context) => context.send(context.self, "go") as undefined,

@@ -4,9 +4,9 @@ const getCommandPath = (command: Command): string =>
   command.parent ? `${getCommandPath(command.parent)} ${command.name()}` : command.name()
 
 /** Extends `Command` from the Commander.js library to handle help and errors as kubectl does. */
-export class CliCommand extends Command {
-  override createCommand(name?: string): CliCommand {
-    return new CliCommand(name)
+export class TroupeCommand extends Command {
+  override createCommand(name?: string): TroupeCommand {
+    return new TroupeCommand(name)
   }
 
   /** Returns the line that follows an error, such as `See 'troupe status bgp --help'.` */
@@ -39,7 +39,7 @@ export class CliCommand extends Command {
 }
 
 /** Rewrites kubectl syntax that the Commander.js parser does not accept: `-o=json`, and `-n shop` before the subcommand. */
-export function normalizeKubectlStyleArguments(args: readonly string[]): string[] {
+export function normalizeArguments(args: readonly string[]): string[] {
   const words = args.flatMap((word) => /^(-[nolf])=(.*)$/s.exec(word)?.slice(1) ?? word)
   const leading: string[] = []
   for (;;) {

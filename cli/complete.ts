@@ -1,10 +1,10 @@
 import type { Command, Option } from "commander"
-import { type CliResourceType, parseResourceType, cliResourceTypeAliases } from "../admin/connect/target.ts"
-import { normalizeKubectlStyleArguments } from "./command.ts"
-import type { ShellCompletableArgumentType } from "./live-names.ts"
+import { type ResourceType, parseResourceType, resourceTypeNames } from "../admin/connect/target.ts"
+import { normalizeArguments } from "./command.ts"
+import type { CompletionNameKind } from "./live-names.ts"
 
 /** The resource types that each command takes as arguments. The first one is the default. */
-const argumentTypes: Readonly<Record<string, readonly CliResourceType[]>> = {
+const argumentTypes: Readonly<Record<string, readonly ResourceType[]>> = {
   diagnose: ["service"],
   explain: ["service", "node"],
   history: ["service", "node", "peer"],
@@ -15,7 +15,7 @@ const argumentTypes: Readonly<Record<string, readonly CliResourceType[]>> = {
   get: ["service", "pool", "peer", "node"],
 }
 
-const optionKinds: Readonly<Record<string, ShellCompletableArgumentType>> = {
+const optionKinds: Readonly<Record<string, CompletionNameKind>> = {
   namespace: "namespace",
   troupeNamespace: "namespace",
   node: "node",
@@ -24,14 +24,14 @@ const optionKinds: Readonly<Record<string, ShellCompletableArgumentType>> = {
 }
 
 /** Returns the shell completions for the last word of a command line. If the list is empty, the shell completes file names. */
-export async function listShellCompletions(program: Command, words: readonly string[]): Promise<readonly string[]> {
+export async function listCompletions(program: Command, words: readonly string[]): Promise<readonly string[]> {
   const last = words.at(-1) ?? ""
   return (await listCandidates(parseLine(program, words.slice(0, -1)), last)).filter((word) => word.startsWith(last))
 }
 
 async function listCandidates({ command, pending, values, operands }: Line, last: string): Promise<readonly string[]> {
-  const fetchNames = async (kind: ShellCompletableArgumentType | undefined) =>
-    kind === undefined ? [] : (await import("./live-names.ts")).fetchShellCompletionNames(kind, values)
+  const fetchNames = async (kind: CompletionNameKind | undefined) =>
+    kind === undefined ? [] : (await import("./live-names.ts")).fetchCompletionNames(kind, values)
   if (pending !== undefined) return pending.argChoices ?? fetchNames(optionKinds[pending.attributeName()])
   if (last.startsWith("-"))
     return [...listOptions(command).flatMap(({ long, hidden }) => (hidden ? [] : (long ?? []))), "--help"]
@@ -41,7 +41,7 @@ async function listCandidates({ command, pending, values, operands }: Line, last
   const [prefix = ""] = last.split("/")
   if (last.includes("/") && findType(prefix) !== undefined)
     return (await fetchNames(findType(prefix))).map((name) => `${prefix}/${name}`)
-  if (command.name() === "get") return types.map((type) => cliResourceTypeAliases[type][0])
+  if (command.name() === "get") return types.map((type) => resourceTypeNames[type][0])
   return [
     ...listSubcommands(command).map((subcommand) => subcommand.name()),
     ...(types.length > 1 ? types : []),
@@ -61,7 +61,7 @@ interface Line {
 function parseLine(program: Command, words: readonly string[]): Line {
   const line: Line = { command: program, pending: undefined, values: {}, operands: [] }
   // Bash passes the = of --flag=value as a separate word.
-  for (const word of normalizeKubectlStyleArguments(words.filter((text) => text !== "=")).flatMap(
+  for (const word of normalizeArguments(words.filter((text) => text !== "=")).flatMap(
     (text) => /^(--[^=]+)=(.*)$/.exec(text)?.slice(1) ?? text,
   )) {
     if (line.pending !== undefined) {

@@ -1,29 +1,29 @@
 import { Option } from "commander"
 import { printError } from "../common/output.ts"
 import { UserError } from "../common/user-error.ts"
-import type { CliCommand } from "./command.ts"
+import type { TroupeCommand } from "./command.ts"
 
 /** The names of the options that select a cluster. They cannot be combined with --socket or --address. */
-export const clusterSelectionFlags = ["kubeconfig", "context", "lab"]
+export const clusterFlags = ["kubeconfig", "context", "lab"]
 
 /** Adds the options that select a cluster. */
-export const addKubeconfigAndContextOptions = (command: CliCommand): CliCommand =>
+export const addClusterOptions = (command: TroupeCommand): TroupeCommand =>
   command
     .option("--kubeconfig <path>", "Kubeconfig file (default: as kubectl)")
     .option("--context <name>", "Kubeconfig context")
     .option("--lab <name>", "Use a local test cluster started by troupe lab")
 
 /** Returns the option --troupe-namespace, without a default. */
-export const createInstallNamespaceCliFlag = (): Option =>
+export const namespaceOption = (): Option =>
   new Option("--troupe-namespace <name>", "Namespace in which Troupe runs (default: detected)")
 
 /**
  * Adds the options that select a cluster and Troupe's namespace. If --troupe-namespace is omitted, the namespace is detected
  * before the command runs. If the command uses no cluster, as with files or --socket, the default namespace applies.
  */
-export const addClusterAndNamespaceOptions = (command: CliCommand): CliCommand =>
-  addKubeconfigAndContextOptions(command)
-    .addOption(createInstallNamespaceCliFlag())
+export const addInstallationOptions = (command: TroupeCommand): TroupeCommand =>
+  addClusterOptions(command)
+    .addOption(namespaceOption())
     .hook("preAction", async (_, action) => {
       const { defaultInstallNamespace, findInstallNamespace } = await import("../admin/connect/troupe-namespace.ts")
       const options = action.optsWithGlobals()
@@ -40,23 +40,23 @@ export const addClusterAndNamespaceOptions = (command: CliCommand): CliCommand =
     })
 
 /** Adds the options that choose which controller or speakers the command connects to. */
-export const addDaemonSelectionOptions = (command: CliCommand): CliCommand =>
-  addClusterAndNamespaceOptions(command)
+export const addDaemonOptions = (command: TroupeCommand): TroupeCommand =>
+  addInstallationOptions(command)
     .option("--node <name>", "Connect only to the speaker on this node")
     .addOption(
       new Option("--socket <path>", "Connect directly to the debug socket of a speaker or controller").conflicts([
-        ...clusterSelectionFlags,
+        ...clusterFlags,
         "address",
       ]),
     )
     .addOption(
       new Option("--address <host:port>", "Connect directly to the health port of a speaker or controller").conflicts(
-        clusterSelectionFlags,
+        clusterFlags,
       ),
     )
 
 /** Adds -n, -A and -l. As in kubectl, -A overrides -n. */
-export const addServiceFilterOptions = (command: CliCommand): CliCommand =>
+export const addServiceOptions = (command: TroupeCommand): TroupeCommand =>
   command
     .option("-n, --namespace <name>", "Namespace of the Services")
     .option("-A, --all-namespaces", "Services in all namespaces")
@@ -69,10 +69,10 @@ export const addServiceFilterOptions = (command: CliCommand): CliCommand =>
  * Makes a cluster-wide command accept and ignore -n and -A, as kubectl does for cluster-scoped resources. If -n differs from
  * --troupe-namespace, the command warns or fails, as `onNamespaceMismatch` specifies.
  */
-export const addNamespaceFlagsForKubectlCompatibility = (
-  command: CliCommand,
+export const addClusterScopedOptions = (
+  command: TroupeCommand,
   onNamespaceMismatch: "warn" | "refuse" = "warn",
-): CliCommand =>
+): TroupeCommand =>
   command
     .addOption(new Option("-n, --namespace <name>").hideHelp())
     .addOption(new Option("-A, --all-namespaces").hideHelp())
@@ -87,31 +87,31 @@ export const addNamespaceFlagsForKubectlCompatibility = (
     })
 
 /** Adds --wait and --timeout. */
-export const addWaitAndTimeoutCliFlags = (command: CliCommand): CliCommand =>
+export const addWaitOptions = (command: TroupeCommand): TroupeCommand =>
   command.option("--wait", "Wait until all checks pass").option("--timeout <duration>", "Time limit", "5m")
 
 /** Returns the option --lb-class. */
-export const createLoadBalancerClassCliFlag = (): Option =>
+export const classOption = (): Option =>
   new Option("--lb-class <class>", "The controller's --lb-class (default: read from its Pod)")
 
 const outputs = ["text", "wide", "json", "yaml"] as const
 
 /** An output format. `wide` is `text` with more details, if the command has any. */
-export type CliOutputFormat = (typeof outputs)[number]
+export type OutputFormat = (typeof outputs)[number]
 
 /** Returns the option -o, whose default is `text`. */
-export const createOutputFormatCliFlag = (): Option =>
+export const outputOption = (): Option =>
   new Option("-o, --output <format>", "Output format").choices(outputs).default("text")
 
 /** Help text for commands that read a cluster. */
-export const clusterSelectionHelpText = `
+export const clusterSelectionHelp = `
 Uses the same cluster as kubectl. Without a kubeconfig, uses the test lab (troupe lab) on this machine.`
 
 /** Help text for commands that connect to daemons. */
-export const daemonSelectionHelpText = `
+export const daemonSelectionHelp = `
 Connects to the daemons by port forwarding (permissions: list pods, create pods/portforward). Without a kubeconfig, uses
 the test lab (troupe lab) or the speaker on this machine.`
 
 /** Help text for commands that take a Service as an argument. */
-export const serviceArgumentHelpText = `
+export const serviceNamingHelp = `
 Specify a Service as web, svc/web, service web, shop/web, or by its address.`

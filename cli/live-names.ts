@@ -1,35 +1,32 @@
 import fs from "node:fs"
 import { parse } from "yaml"
-import { type ClusterSelectionOptions, withClusterClient } from "../admin/connect/cluster.ts"
-import { listRunningTestLabs } from "../admin/connect/local-labs.ts"
-import { fetchServices, type ServiceFilterOptions, getServiceKey } from "../admin/connect/select-services.ts"
-import type { CliResourceType } from "../admin/connect/target.ts"
+import { type ClusterOptions, withCluster } from "../admin/connect/cluster.ts"
+import { listRunningLabs } from "../admin/connect/local-labs.ts"
+import { fetchServices, type ServiceScope, getServiceKey } from "../admin/connect/select-services.ts"
+import type { ResourceType } from "../admin/connect/target.ts"
 import { findInstallNamespace } from "../admin/connect/troupe-namespace.ts"
-import { listApiCollection } from "../admin/manifests/cluster.ts"
-import { namespaceCollection, nodeCollection } from "../kubernetes/client/collections.ts"
-import { getMetallbConfigApiCollections } from "../kubernetes/client/parse/configuration.ts"
-import { asArray, getObjectAt, asString } from "../kubernetes/client/json.ts"
-import { findKubeconfigOrInClusterConfig } from "../kubernetes/client/default-config.ts"
+import { listCollection } from "../admin/manifests/cluster.ts"
+import { namespaceCollection, nodeCollection } from "../kubernetes/client/connection/collections.ts"
+import { configurationCollections } from "../kubernetes/client/watch/parse/configuration.ts"
+import { asArray, getObjectAt, asString } from "../kubernetes/client/connection/json.ts"
+import { findDefaultKubeconfig } from "../kubernetes/client/connection/default-config.ts"
 
 /** The kinds of names that shell completion can list. */
-export type ShellCompletableArgumentType = CliResourceType | "namespace" | "context" | "lab"
+export type CompletionNameKind = ResourceType | "namespace" | "context" | "lab"
 
 /** Lists names for shell completion. Returns none on any error. Leaves out names that a shell would expand. */
-export async function fetchShellCompletionNames(
-  kind: ShellCompletableArgumentType,
-  options: ClusterSelectionOptions & ServiceFilterOptions,
+export async function fetchCompletionNames(
+  kind: CompletionNameKind,
+  options: ClusterOptions & ServiceScope,
 ): Promise<readonly string[]> {
   const names = await readNames(kind, options).catch(() => [])
   return names.filter((name) => /^[\w.:/@-]+$/.test(name))
 }
 
-async function readNames(
-  kind: ShellCompletableArgumentType,
-  options: ClusterSelectionOptions & ServiceFilterOptions,
-): Promise<readonly string[]> {
-  if (kind === "lab") return listRunningTestLabs()
+async function readNames(kind: CompletionNameKind, options: ClusterOptions & ServiceScope): Promise<readonly string[]> {
+  if (kind === "lab") return listRunningLabs()
   if (kind === "context") return listContextNames(options)
-  return withClusterClient(options, async (cluster) => {
+  return withCluster(options, async (cluster) => {
     if (kind === "service") {
       const current = options.namespace ?? cluster.namespace ?? "default"
       const found = await fetchServices(cluster, undefined, options).catch(() =>
@@ -41,15 +38,15 @@ async function readNames(
     }
     const collection =
       kind === "pool" || kind === "peer"
-        ? getMetallbConfigApiCollections(await findInstallNamespace(options))[`${kind}s`]
+        ? configurationCollections(await findInstallNamespace(options))[`${kind}s`]
         : { node: nodeCollection, namespace: namespaceCollection }[kind]
-    const listed = await listApiCollection(cluster, collection)
+    const listed = await listCollection(cluster, collection)
     return "failure" in listed ? [] : listed.objects.map((object) => asString(getObjectAt(object, "metadata")["name"]))
   })
 }
 
-function listContextNames({ kubeconfig }: ClusterSelectionOptions): readonly string[] {
-  const files = kubeconfig === undefined ? findKubeconfigOrInClusterConfig() : [kubeconfig]
+function listContextNames({ kubeconfig }: ClusterOptions): readonly string[] {
+  const files = kubeconfig === undefined ? findDefaultKubeconfig() : [kubeconfig]
   if (files === undefined || files === "in-cluster") return []
   return files
     .flatMap((file) => asArray(getObjectAt(parse(fs.readFileSync(file, "utf8")))["contexts"]))

@@ -1,13 +1,13 @@
 import { UsageError, UserError } from "../common/user-error.ts"
-import { listShellCompletions } from "./complete.ts"
+import { listCompletions } from "./complete.ts"
 import { exitCode } from "../common/exit-code.ts"
-import { printError, exitOnStdoutError, print } from "../common/output.ts"
-import { createCliCommandTree } from "./program.ts"
-import { normalizeKubectlStyleArguments, type CliCommand } from "./command.ts"
+import { printError, exitOnOutputError, print } from "../common/output.ts"
+import { createTroupeProgram } from "./program.ts"
+import { normalizeArguments, type TroupeCommand } from "./command.ts"
 
 const completionTimeoutMs = 5_000
 
-let running: CliCommand | undefined
+let running: TroupeCommand | undefined
 
 /** Runs the command that the arguments name, and returns its exit code. */
 async function main(args: readonly string[]): Promise<number> {
@@ -15,22 +15,22 @@ async function main(args: readonly string[]): Promise<number> {
   if (args[0] === "controller") return (await import("../daemon/programs/controller.ts")).main(args.slice(1))
   if (args[0] === "speaker") return (await import("../daemon/programs/speaker.ts")).main(args.slice(1))
 
-  exitOnStdoutError()
+  exitOnOutputError()
   let code: number = exitCode.ok
-  const program = createCliCommandTree((result) => {
+  const program = createTroupeProgram((result) => {
     code = result
   })
   // The scripts of `troupe completion` call this.
   if (args[0] === "__complete") {
     // Exit after a timeout, so that an unreachable cluster does not block tab completion in the shell.
     setTimeout(() => process.exit(), completionTimeoutMs).unref()
-    for (const word of await listShellCompletions(program, args.slice(1))) print(word)
+    for (const word of await listCompletions(program, args.slice(1))) print(word)
     return exitCode.ok
   }
   program.hook("preAction", (_, action) => {
-    running = action as CliCommand
+    running = action as TroupeCommand
   })
-  await program.parseAsync(normalizeKubectlStyleArguments(args), { from: "user" })
+  await program.parseAsync(normalizeArguments(args), { from: "user" })
   return code
 }
 

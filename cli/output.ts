@@ -1,20 +1,20 @@
 import { stringify } from "yaml"
 import { escapeControlCharacters } from "../common/plain-text.ts"
-import type { CliOutputFormat } from "./connect-options.ts"
+import type { OutputFormat } from "./connect-options.ts"
 
 /** Returns true if the output format is JSON or YAML. */
-export const isStructuredOutput = (output: CliOutputFormat): output is "json" | "yaml" =>
+export const isStructuredOutput = (output: OutputFormat): output is "json" | "yaml" =>
   output === "json" || output === "yaml"
 
 /** Prints a value as JSON or YAML, with the same fields in both. */
-export function printJsonOrYaml(format: "json" | "yaml", value: unknown): void {
+export function printStructured(format: "json" | "yaml", value: unknown): void {
   process.stdout.write(
     format === "json" ? `${escapeControlCharacters(JSON.stringify(value, null, 2))}\n` : toYaml(value),
   )
 }
 
 /** Prints one item of a stream: a line of JSON, or a YAML document. */
-export function printJsonOrYamlStreamItem(format: "json" | "yaml", value: unknown): void {
+export function printStreamItem(format: "json" | "yaml", value: unknown): void {
   process.stdout.write(
     format === "json" ? `${escapeControlCharacters(JSON.stringify(value))}\n` : `---\n${toYaml(value)}`,
   )

@@ -5,7 +5,7 @@ const PERIOD_MS = 60_000
 const MAX_KINDS = 256
 
 /** Counts errors by reason, and logs each reason at most once a minute. */
-export class GossipErrorCounter {
+export class ErrorCounter {
   readonly #log: Log
   readonly #kinds = new Map<string, { total: number; unlogged: number; loggedMs: number }>()
 

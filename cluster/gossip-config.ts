@@ -1,9 +1,9 @@
 import { type Ip, parseIp } from "../protocols/ip.ts"
-import { gossipEncryptionOverheadBytes, deriveMetallbGossipKeys } from "../protocols/memberlist/encryption.ts"
+import { encryptionOverheadBytes, deriveMetallbKeys } from "../protocols/memberlist/encryption.ts"
 import { err, ok, type Result } from "../common/result.ts"
-import { type GossipProfileName, type GossipProtocolSettings, resolveGossipProtocolSettings } from "./swim/settings.ts"
+import { type SwimProfileName, type SwimSettings, resolveSwimSettings } from "./swim/settings.ts"
 import type { GossipIpAndPort } from "./swim/state.ts"
-import type { GossipNodeMeta } from "./node-meta.ts"
+import type { NodeMeta } from "./node-meta.ts"
 
 /** The gossip actor's configuration. It must survive structured cloning. */
 export interface GossipConfig {
@@ -17,14 +17,14 @@ export interface GossipConfig {
   /** The `secretkey` of the memberlist Secret, from which the AES-256 key is derived. Absent or empty disables encryption. */
   readonly secretKey?: Uint8Array | string
   /** The gossip timing: the name of a memberlist profile, or overrides of the LAN profile. */
-  readonly profile: GossipProfileName | Partial<GossipProtocolSettings>
+  readonly profile: SwimProfileName | Partial<SwimSettings>
   /**
    * If true, this node ignores incoming gossip until it gets the list of speakers to join.
    * Other nodes then cannot elect it before it is ready.
    */
   readonly isSilentUntilPeers?: boolean
-  /** The initial `GossipNodeMeta` that this node publishes by gossip. If absent, the node publishes none, as in MetalLB. */
-  readonly nodeMeta?: GossipNodeMeta
+  /** The initial `NodeMeta` that this node publishes by gossip. If absent, the node publishes none, as in MetalLB. */
+  readonly nodeMeta?: NodeMeta
   /** The memberlist label, at most 255 bytes of UTF-8. Nodes with different labels ignore each other. */
   readonly label?: string
 }
@@ -37,9 +37,9 @@ export interface ResolvedGossipConfig {
   readonly secrets: readonly Uint8Array[]
   readonly keys: readonly Uint8Array[]
   readonly label: Uint8Array
-  readonly settings: GossipProtocolSettings
+  readonly settings: SwimSettings
   readonly overheadBytes: number
-  readonly nodeMeta: GossipNodeMeta | undefined
+  readonly nodeMeta: NodeMeta | undefined
   readonly isSilentUntilPeers: boolean
 }
 
@@ -62,16 +62,16 @@ export function resolveGossipConfig(config: GossipConfig): Result<ResolvedGossip
     return err(`the gossip setting advertise.address is required, because other nodes cannot connect to ${address}`)
 
   const secret = typeof secretKey === "string" ? Buffer.from(secretKey) : secretKey
-  const keys = secret && secret.length > 0 ? deriveMetallbGossipKeys(secret) : []
+  const keys = secret && secret.length > 0 ? deriveMetallbKeys(secret) : []
   const label = Uint8Array.from(Buffer.from(config.label ?? ""))
   if (label.length > 255)
     return err(`the gossip cluster name (memberlist label) has ${label.length} bytes, but at most 255 are allowed`)
 
-  const settings = resolveGossipProtocolSettings(profile)
+  const settings = resolveSwimSettings(profile)
   const error = validateSettings(settings)
   if (error) return err(`the gossip setting ${error}`)
   const encrypts = keys.length > 0 && settings.gossipVerifyOutgoing
-  const overheadBytes = (encrypts ? gossipEncryptionOverheadBytes : 0) + (label.length > 0 ? 2 + label.length : 0)
+  const overheadBytes = (encrypts ? encryptionOverheadBytes : 0) + (label.length > 0 ? 2 + label.length : 0)
   return ok({
     name,
     bind: { address: bind, port: bindPort },
@@ -86,7 +86,7 @@ export function resolveGossipConfig(config: GossipConfig): Result<ResolvedGossip
   })
 }
 
-function validateSettings(settings: GossipProtocolSettings): string | undefined {
+function validateSettings(settings: SwimSettings): string | undefined {
   for (const [field, value] of Object.entries(settings)) {
     if (typeof value === "boolean") continue
     if (!Number.isFinite(value) || value < 0) return `${field} must be a number of at least 0, not ${value}`
@@ -97,7 +97,7 @@ function validateSettings(settings: GossipProtocolSettings): string | undefined 
 }
 
 /** Parses `192.0.2.1`, `192.0.2.1:7946`, `2001:db8::1` or `[2001:db8::1]:7946`. Returns undefined for other text. */
-export function parseGossipEndpoint(text: string, defaultPort: number): GossipIpAndPort | undefined {
+export function parsePeer(text: string, defaultPort: number): GossipIpAndPort | undefined {
   const bare = parseIp(text)
   if (bare) return { address: bare, port: defaultPort }
   const parts = /^(?:\[(?<six>[^\]]+)\]|(?<four>[\d.]+)):(?<port>\d{1,5})$/.exec(text)?.groups

@@ -1,86 +1,75 @@
 import type { NetworkError } from "../common/host-network.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { decodeGossipPacket, encodeGossipPacket, type GossipDecryptionOptions } from "../protocols/memberlist/packet.ts"
-import { deriveMetallbGossipKeys, type GossipEncryptionParameters } from "../protocols/memberlist/encryption.ts"
+import { decodePacket, encodePacket, type PacketSecurity } from "../protocols/memberlist/packet.ts"
+import { deriveMetallbKeys, type EncryptionParameters } from "../protocols/memberlist/encryption.ts"
 import type { Actor, ActorContext } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import type { TcpListener, BoundUdpSocket } from "../supervision/environment.ts"
+import { type GossipConfig, parsePeer, type ResolvedGossipConfig, resolveGossipConfig } from "./gossip-config.ts"
 import {
-  type GossipConfig,
-  parseGossipEndpoint,
-  type ResolvedGossipConfig,
-  resolveGossipConfig,
-} from "./gossip-config.ts"
-import {
-  formatGossipNodeAddress,
-  type GossipProtocolEffect,
+  formatNodeAddress,
+  type SwimEffect,
   type GossipIpAndPort,
-  type GossipProtocolEvent,
-  createGossipProtocolState,
-  listGossipMembers,
-  type GossipProtocolState,
+  type SwimEvent,
+  initialSwimState,
+  listMembers,
+  type SwimState,
 } from "./swim/state.ts"
-import { stepGossipStateMachine } from "./swim/step.ts"
-import { KnownGossipMemberAddresses } from "./known-ring.ts"
-import type {
-  GossipCommand,
-  GossipCounters,
-  GossipEncryptionKeysMessage,
-  GossipMemberList,
-  GossipMemberPingRequest,
-} from "./messages.ts"
+import { stepSwim } from "./swim/step.ts"
+import { KnownMemberAddresses } from "./known-ring.ts"
+import type { GossipCommand, GossipCounters, GossipKeys, Members, VerifyRequest } from "./messages.ts"
 import { openGossipSockets } from "./sockets.ts"
-import { encodeGossipNodeMeta } from "./node-meta.ts"
-import { GossipEncryptionKeysByPeer } from "./peer-keys.ts"
-import { GossipTcpConnectionManager } from "./streams.ts"
-import { GossipErrorCounter } from "./error-counter.ts"
+import { encodeNodeMeta } from "./node-meta.ts"
+import { PeerEncryptionKeys } from "./peer-keys.ts"
+import { GossipStreams } from "./streams.ts"
+import { ErrorCounter } from "./error-counter.ts"
 
 /** The messages that the gossip actor receives from its own sockets and timers. */
-type GossipSocketOrTimerEvent =
+type InternalMessage =
   | { readonly kind: "datagram"; readonly bytes: Uint8Array; readonly from: GossipIpAndPort; readonly number: number }
-  | { readonly kind: "machine"; readonly event: GossipProtocolEvent }
+  | { readonly kind: "machine"; readonly event: SwimEvent }
   | { readonly kind: "stream-deadline"; readonly exchange: string }
   | { readonly kind: "error"; readonly reason: string; readonly detail: string }
   | { readonly kind: "listener-failed"; readonly error: NetworkError }
   | { readonly kind: "publish-members" }
 
-export type GossipActorMessage = GossipCommand | GossipSocketOrTimerEvent
+export type GossipMessage = GossipCommand | InternalMessage
 
 interface GossipState {
   readonly config: ResolvedGossipConfig
-  /** The gossip encryption settings. `GossipTcpConnectionManager` shares this object, so a key rotation changes it in place. */
-  readonly security: Omit<GossipDecryptionOptions, "keys"> & { keys: readonly Uint8Array[] }
-  readonly machine: GossipProtocolState
+  /** The gossip encryption settings. `GossipStreams` shares this object, so a key rotation changes it in place. */
+  readonly security: Omit<PacketSecurity, "keys"> & { keys: readonly Uint8Array[] }
+  readonly machine: SwimState
   /** Whether this node accepts incoming gossip. A starting speaker drops gossip until it gets the list of peers to join. */
   readonly inbound: { isOpen: boolean }
   readonly udp: BoundUdpSocket
   readonly listener: TcpListener
-  readonly streams: GossipTcpConnectionManager
-  readonly ring: KnownGossipMemberAddresses
-  readonly peerKeys: GossipEncryptionKeysByPeer
-  readonly errorCounter: GossipErrorCounter
+  readonly streams: GossipStreams
+  readonly ring: KnownMemberAddresses
+  readonly peerKeys: PeerEncryptionKeys
+  readonly errorCounter: ErrorCounter
   /** How many datagrams have arrived, and how many have been handled. Changed in place. */
   readonly datagrams: { received: number; read: number }
   readonly secrets: readonly Uint8Array[]
-  readonly keySubscriber: ActorRef<GossipEncryptionKeysMessage> | undefined
-  readonly subscriber: ActorRef<GossipMemberList> | undefined
+  readonly keySubscriber: ActorRef<GossipKeys> | undefined
+  readonly subscriber: ActorRef<Members> | undefined
   /** When the gossip member list was last published to `subscriber`, on the monotonic clock. */
   readonly publishedMs: number
   readonly leaveWaiters: readonly ActorRef<{ readonly kind: "left" }>[]
   /** The pending requests to check whether a member responds, by ID. */
-  readonly verifying: ReadonlyMap<string, GossipMemberPingRequest>
+  readonly verifying: ReadonlyMap<string, VerifyRequest>
   readonly lastVerifyId: number
   readonly packetsReceived: number
   readonly packetsSent: number
 }
 
-type Gossip = ActorContext<GossipActorMessage>
+type Gossip = ActorContext<GossipMessage>
 
 /** Maximum number of queued datagrams. Even thousands of members send only a few dozen per second. */
 const maxQueuedDatagrams = 256
 
 /** The actor that runs the gossip membership protocol (SWIM) with real sockets and timers. */
-export const gossipActor: Actor<GossipConfig, GossipState, GossipActorMessage> = {
+export const gossipActor: Actor<GossipConfig, GossipState, GossipMessage> = {
   kind: "gossip",
 
   async start(options, context) {
@@ -120,10 +109,10 @@ export const gossipActor: Actor<GossipConfig, GossipState, GossipActorMessage> =
         context.log.info("leaving memberlist cluster", { op: "shutdown" })
         return advance({ ...state, leaveWaiters: [...state.leaveWaiters, message.replyTo] }, { kind: "leave" }, context)
       case "node-meta":
-        return advance(state, { kind: "meta", meta: encodeGossipNodeMeta(message.nodeMeta) }, context)
+        return advance(state, { kind: "meta", meta: encodeNodeMeta(message.nodeMeta) }, context)
       case "keyring": {
-        const active = message.keyring.active.flatMap(deriveMetallbGossipKeys)
-        state.security.keys = [...active, ...message.keyring.retired.flatMap(deriveMetallbGossipKeys)]
+        const active = message.keyring.active.flatMap(deriveMetallbKeys)
+        state.security.keys = [...active, ...message.keyring.retired.flatMap(deriveMetallbKeys)]
         state.peerKeys.replace(active)
         return publishKeys({ ...state, secrets: [...message.keyring.active, ...message.keyring.retired] }, context)
       }
@@ -152,12 +141,12 @@ async function initialize(config: ResolvedGossipConfig, context: Gossip): Promis
   const { settings, keys, label } = config
   const security = { keys, label, acceptsPlaintext: !settings.gossipVerifyIncoming }
   const inbound = { isOpen: !config.isSilentUntilPeers }
-  const dispatch = (event: GossipProtocolEvent) => context.send(self, { kind: "machine", event })
-  const ring = new KnownGossipMemberAddresses()
-  const peerKeys = new GossipEncryptionKeysByPeer(keys)
-  const errorCounter = new GossipErrorCounter(log)
+  const dispatch = (event: SwimEvent) => context.send(self, { kind: "machine", event })
+  const ring = new KnownMemberAddresses()
+  const peerKeys = new PeerEncryptionKeys(keys)
+  const errorCounter = new ErrorCounter(log)
   const datagrams = { received: 0, read: 0 }
-  const streams = new GossipTcpConnectionManager({
+  const streams = new GossipStreams({
     network: environment.network,
     security,
     shouldCompress: settings.enableCompression,
@@ -205,12 +194,12 @@ async function initialize(config: ResolvedGossipConfig, context: Gossip): Promis
   const state: GossipState = {
     config,
     security,
-    machine: createGossipProtocolState({
+    machine: initialSwimState({
       name: config.name,
       advertise,
       settings,
       overheadBytes: config.overheadBytes,
-      meta: config.nodeMeta && encodeGossipNodeMeta(config.nodeMeta),
+      meta: config.nodeMeta && encodeNodeMeta(config.nodeMeta),
     }),
     inbound,
     udp,
@@ -238,12 +227,12 @@ function publishKeys(state: GossipState, context: Gossip): GossipState {
   return state
 }
 
-function verify(state: GossipState, request: GossipMemberPingRequest, context: Gossip): GossipState {
+function verify(state: GossipState, request: VerifyRequest, context: Gossip): GossipState {
   const lastVerifyId = state.lastVerifyId + 1
   const id = String(lastVerifyId)
   const verifying = new Map([...state.verifying, [id, request]])
   const { name, at, timeoutMs } = request
-  const event: GossipProtocolEvent = omitUndefined({ kind: "verify", id, node: name, at, timeoutMs })
+  const event: SwimEvent = omitUndefined({ kind: "verify", id, node: name, at, timeoutMs })
   return advance({ ...state, lastVerifyId, verifying }, event, context)
 }
 
@@ -251,7 +240,7 @@ const isUnspecified = (address: string): boolean => address === "0.0.0.0" || add
 
 function onPacket(state: GossipState, bytes: Uint8Array, from: GossipIpAndPort, context: Gossip): GossipState {
   const next = { ...state, packetsReceived: state.packetsReceived + 1 }
-  const decoded = decodeGossipPacket(bytes, {
+  const decoded = decodePacket(bytes, {
     ...state.security,
     onKeyMatched: (key) => state.peerKeys.record(from.address, key),
   })
@@ -261,8 +250,8 @@ function onPacket(state: GossipState, bytes: Uint8Array, from: GossipIpAndPort, 
   return advance(next, { kind: "packet", messages: decoded.value.messages, from }, context)
 }
 
-function advance(state: GossipState, event: GossipProtocolEvent, context: Gossip): GossipState {
-  const [machine, effects] = stepGossipStateMachine(
+function advance(state: GossipState, event: SwimEvent, context: Gossip): GossipState {
+  const [machine, effects] = stepSwim(
     state.machine,
     event,
     context.environment.clock.monotonicMs(),
@@ -275,7 +264,7 @@ function advance(state: GossipState, event: GossipProtocolEvent, context: Gossip
   return hasMembershipChanged ? schedulePublish(next, context) : next
 }
 
-function perform(state: GossipState, effect: GossipProtocolEffect, context: Gossip): GossipState {
+function perform(state: GossipState, effect: SwimEffect, context: Gossip): GossipState {
   const { streams, config } = state
   switch (effect.kind) {
     case "send": {
@@ -285,7 +274,7 @@ function perform(state: GossipState, effect: GossipProtocolEffect, context: Goss
         shouldCompress: config.settings.enableCompression,
         hasChecksum: effect.hasChecksum,
       }
-      state.udp.send(encodeGossipPacket(effect.payload, { ...options, encryption }), effect.to)
+      state.udp.send(encodePacket(effect.payload, { ...options, encryption }), effect.to)
       return { ...state, packetsSent: state.packetsSent + 1 }
     }
     case "open":
@@ -339,10 +328,10 @@ const nodeEvents = { join: "NodeJoin", leave: "NodeLeave", update: "NodeUpdate" 
 
 function logMemberEvent(
   state: GossipState,
-  { event, node }: Extract<GossipProtocolEffect, { kind: "member-event" }>,
+  { event, node }: Extract<SwimEffect, { kind: "member-event" }>,
   context: Gossip,
 ): void {
-  const address = formatGossipNodeAddress(node.addr)
+  const address = formatNodeAddress(node.addr)
   if (event === "conflict")
     return recordError(
       state,
@@ -357,10 +346,7 @@ function logMemberEvent(
   })
 }
 
-function logJoin(
-  { expected, joined, errors }: Extract<GossipProtocolEffect, { kind: "join-ended" }>,
-  context: Gossip,
-): void {
+function logJoin({ expected, joined, errors }: Extract<SwimEffect, { kind: "join-ended" }>, context: Gossip): void {
   if (joined < expected)
     context.log.error("partial join", { op: "memberDiscovery", joined, expected, error: errors.join("; ") })
   else context.log.info("memberlist join successfully", { op: "Member detection", "number of other nodes": joined })
@@ -370,14 +356,14 @@ function buildEncryptionParameters(
   { settings }: ResolvedGossipConfig,
   key: Uint8Array | undefined,
   context: Gossip,
-): GossipEncryptionParameters | undefined {
+): EncryptionParameters | undefined {
   return key && settings.gossipVerifyOutgoing ? { key, nonce: context.environment.random.bytes(12) } : undefined
 }
 
 function parsePeers(state: GossipState, addresses: readonly string[], context: Gossip): GossipIpAndPort[] {
   const peers = new Map<string, GossipIpAndPort>()
   for (const text of addresses) {
-    const peer = parseGossipEndpoint(text, state.machine.advertise.port)
+    const peer = parsePeer(text, state.machine.advertise.port)
     if (peer) peers.set(`${peer.address} ${peer.port}`, peer)
     // Do not report an empty string, which stands for a speaker Pod that has no IP address yet.
     else if (text !== "") recordError(state, "bad-peer", `the gossip peer "${text}" is not an IP address`, context)
@@ -399,7 +385,7 @@ function schedulePublish(state: GossipState, context: Gossip): GossipState {
 }
 
 function publishMembers(state: GossipState, context: Gossip): GossipState {
-  if (state.subscriber) context.send(state.subscriber, { kind: "members", members: listGossipMembers(state.machine) })
+  if (state.subscriber) context.send(state.subscriber, { kind: "members", members: listMembers(state.machine) })
   context.timers.cancel("publish-members")
   return { ...state, publishedMs: context.environment.clock.monotonicMs() }
 }

@@ -1,15 +1,15 @@
-import { getNodeGossipEndpoint, type GossipProtocolState } from "./swim/state.ts"
+import { getNodeEndpoint, type SwimState } from "./swim/state.ts"
 
 /**
  * The IP addresses of current and expected gossip members. If there are too many inbound TCP connections, those from these
  * addresses are closed last.
  */
-export class KnownGossipMemberAddresses {
-  #machine: GossipProtocolState | undefined
+export class KnownMemberAddresses {
+  #machine: SwimState | undefined
   /** The IP addresses of the gossip members and expected peers. Computed on demand, and cleared when the membership changes. */
   #addresses: ReadonlySet<string> | undefined
 
-  update(machine: GossipProtocolState, hasMembershipChanged: boolean): void {
+  update(machine: SwimState, hasMembershipChanged: boolean): void {
     this.#machine = machine
     if (hasMembershipChanged) this.#addresses = undefined
   }
@@ -26,7 +26,7 @@ export class KnownGossipMemberAddresses {
 
   #listAddresses(): ReadonlySet<string> {
     const { nodes, peers = [] } = this.#machine ?? {}
-    const members = [...(nodes?.values() ?? [])].map(getNodeGossipEndpoint)
+    const members = [...(nodes?.values() ?? [])].map(getNodeEndpoint)
     return new Set([...members, ...peers].map(({ address }) => address))
   }
 }

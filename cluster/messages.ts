@@ -1,48 +1,48 @@
 import type { Ip } from "../protocols/ip.ts"
 import type { ActorRef } from "../supervision/reference.ts"
-import type { GossipNodeMeta } from "./node-meta.ts"
+import type { NodeMeta } from "./node-meta.ts"
 
 /** Messages to the gossip actor. */
 export type GossipCommand =
   /** The nodes to join by gossip, as `192.0.2.1` or `192.0.2.1:7946`. Each node is retried until it is a member. */
   | { readonly kind: "peers"; readonly addresses: readonly string[] }
   /** Requests the member list, now and after each change. Replaces the previous subscriber. */
-  | { readonly kind: "subscribe"; readonly subscriber: ActorRef<GossipMemberList> }
+  | { readonly kind: "subscribe"; readonly subscriber: ActorRef<Members> }
   /** Broadcasts a leave message, so that other members do not suspect this node. Replies when it is sent, or after a second. */
   | { readonly kind: "leave"; readonly replyTo: ActorRef<{ readonly kind: "left" }> }
   /** Replaces this node's metadata. */
-  | { readonly kind: "node-meta"; readonly nodeMeta: GossipNodeMeta }
+  | { readonly kind: "node-meta"; readonly nodeMeta: NodeMeta }
   /** Starts a push/pull (full state exchange) with the member now. Ignored if the member is unknown. */
   | { readonly kind: "sync"; readonly name: string }
   /** Replaces the gossip encryption keys, including those that were derived from `secretKey`. */
-  | { readonly kind: "keyring"; readonly keyring: GossipKeyring }
-  | GossipMemberPingRequest
-  | GossipEncryptionKeysSubscription
+  | { readonly kind: "keyring"; readonly keyring: Keyring }
+  | VerifyRequest
+  | SubscribeKeys
   | { readonly kind: "counters"; readonly replyTo: ActorRef<GossipCounters> }
 
 /** Asks the gossip actor to send the gossip secrets to `subscriber`, now and on each change. Replaces the previous subscriber. */
-export interface GossipEncryptionKeysSubscription {
+export interface SubscribeKeys {
   readonly kind: "subscribe-keys"
-  readonly subscriber: ActorRef<GossipEncryptionKeysMessage>
+  readonly subscriber: ActorRef<GossipKeys>
 }
-/** The gossip secrets that the gossip actor sends to its subscriber, in reply to `GossipEncryptionKeysSubscription`. */
-export interface GossipEncryptionKeysMessage {
+/** The gossip secrets that the gossip actor sends to its subscriber, in reply to `SubscribeKeys`. */
+export interface GossipKeys {
   readonly kind: "keys"
   /** The raw secrets that gossip accepts. Empty if gossip is not encrypted. */
   readonly keys: readonly Uint8Array[]
 }
 
 /** Asks the gossip actor to check whether a member responds to direct and indirect pings. The member list is not changed. */
-export interface GossipMemberPingRequest {
+export interface VerifyRequest {
   readonly kind: "verify"
   readonly name: string
   /** The address to ping if the member is no longer in the gossip member list. */
   readonly at?: { readonly address: Ip; readonly port: number }
   readonly timeoutMs: number
-  readonly replyTo: ActorRef<GossipMemberPingResult>
+  readonly replyTo: ActorRef<VerifyResult>
 }
-/** Reports whether a gossip member responded to the pings that a `GossipMemberPingRequest` asked for. */
-export interface GossipMemberPingResult {
+/** Reports whether a gossip member responded to the pings that a `VerifyRequest` asked for. */
+export interface VerifyResult {
   readonly kind: "verified"
   readonly name: string
   /** Whether the member responded. It is `unknown` if the member's address is not known, or if too many checks are pending. */
@@ -50,7 +50,7 @@ export interface GossipMemberPingResult {
 }
 
 /** The gossip secrets in use during a key rotation, as raw bytes. Each of them can decrypt incoming messages. */
-export interface GossipKeyring {
+export interface Keyring {
   /**
    * The secrets for encrypting outgoing gossip. The first is the default.
    * If a member uses another secret from this list, messages to that member use it too.
@@ -74,17 +74,17 @@ export interface GossipCounters {
 }
 
 /** The complete member list, including this node. */
-export interface GossipMemberList {
+export interface Members {
   readonly kind: "members"
-  readonly members: readonly GossipMember[]
+  readonly members: readonly Member[]
 }
 
 /** A member of the gossip cluster. */
-export interface GossipMember {
+export interface Member {
   readonly name: string
   readonly address: string
   readonly port: number
   readonly state: "alive" | "suspect" | "dead" | "left"
   /** Troupe's node metadata. Absent for a member that publishes none, such as MetalLB's speaker. */
-  readonly nodeMeta?: GossipNodeMeta
+  readonly nodeMeta?: NodeMeta
 }

@@ -1,7 +1,7 @@
 import { hash } from "node:crypto"
 import { formatMac, parseMac } from "../protocols/ethernet/mac.ts"
 import { getIpFamily, ipFromBytes, ipToBytes } from "../protocols/ip.ts"
-import { getAddressLengthInBits, parsePrefix, toEnclosingPrefix } from "../protocols/prefix.ts"
+import { getAddressBits, parsePrefix, toEnclosingPrefix } from "../protocols/prefix.ts"
 
 /** The type code of each section of a node's gossip metadata. */
 const types = {
@@ -26,10 +26,10 @@ const maxSubnetBytes = 180
 const maxDown = { interfaces: 16, subnets: 8 } as const
 const ipv6From = 64
 
-type Sections = Pick<GossipNodeMeta, "subnets" | "claims" | "drained" | "isLivenessOff" | "downLinks">
+type Sections = Pick<NodeMeta, "subnets" | "claims" | "drained" | "isLivenessOff" | "downLinks">
 
 /** Encodes the optional sections of a node's gossip metadata. Omits list entries that do not fit into `budgetBytes`. */
-function encodeNodeMetaSections(
+function encodeMetaSections(
   { subnets, claims, drained, isLivenessOff, downLinks }: Sections,
   budgetBytes: number,
 ): readonly number[] {
@@ -60,7 +60,7 @@ function encodeNodeMetaSections(
     if (!subnets.complete) content[0] = 0
     add(types.subnets, content)
   }
-  if (claims !== undefined) add(types.claims, encodeStickyAddressClaims(claims, budgetBytes - bytes.length - headBytes))
+  if (claims !== undefined) add(types.claims, encodeClaims(claims, budgetBytes - bytes.length - headBytes))
   return bytes
 }
 
@@ -68,7 +68,7 @@ function encodeNodeMetaSections(
  * Decodes the type-length-value sections of the metadata that a node publishes through gossip. Returns undefined if the data is
  * truncated, or if a section of a known type is invalid.
  */
-function decodeNodeMetaSections(bytes: Uint8Array): Sections | undefined {
+function decodeMetaSections(bytes: Uint8Array): Sections | undefined {
   let sections: Sections = {}
   for (let at = 0; at < bytes.length; ) {
     const length = ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0)
@@ -87,7 +87,7 @@ function decodeNodeMetaSections(bytes: Uint8Array): Sections | undefined {
       if (downLinks === undefined) return undefined
       sections = { ...sections, downLinks }
     } else if (bytes[at] === types.claims) {
-      const claims = decodeStickyAddressClaims(content)
+      const claims = decodeClaims(content)
       if (claims === undefined) return undefined
       sections = { ...sections, claims }
     }
@@ -97,7 +97,7 @@ function decodeNodeMetaSections(bytes: Uint8Array): Sections | undefined {
   return sections
 }
 
-function decodeDownLinks(bytes: Uint8Array): DownInterfacesAndUnreachableSubnets | undefined {
+function decodeDownLinks(bytes: Uint8Array): DownLinks | undefined {
   const [length = 0] = bytes
   const subnets = decodeSubnets(bytes.subarray(1 + 2 * length))?.list
   const interfaces = Array.from({ length }, (_, i) => ((bytes[1 + 2 * i] ?? 0) << 8) | (bytes[2 + 2 * i] ?? 0))
@@ -116,7 +116,7 @@ function encodeSubnet({ interface: tag, prefix: text }: NodeMetaSubnet): readonl
   return [tag >> 8, tag & 255, code, ...ipToBytes(address).subarray(0, Math.ceil(length / 8))]
 }
 
-function decodeSubnets(bytes: Uint8Array): GossipNodeMeta["subnets"] {
+function decodeSubnets(bytes: Uint8Array): NodeMeta["subnets"] {
   const [complete] = bytes
   if (complete === undefined) return undefined
   const list: NodeMetaSubnet[] = []
@@ -127,7 +127,7 @@ function decodeSubnets(bytes: Uint8Array): GossipNodeMeta["subnets"] {
     const length = code < ipv6From ? code : code - ipv6From
     const used = Math.ceil(length / 8)
     const leading = bytes.subarray(at + 3, at + 3 + used)
-    if (length > getAddressLengthInBits(family) || leading.length < used) return undefined
+    if (length > getAddressBits(family) || leading.length < used) return undefined
     const full = new Uint8Array(family === "ipv4" ? 4 : 16)
     full.set(leading)
     const ip = ipFromBytes(full)
@@ -152,7 +152,7 @@ const maxGroupSize = 255
  * Encodes the Service addresses that this node wants to keep announcing, for its gossip metadata.
  * Uses at most `budgetBytes`.
  */
-function encodeStickyAddressClaims(claims: readonly IpProtectedFromFailback[], budgetBytes: number): readonly number[] {
+function encodeClaims(claims: readonly NodeMetaClaim[], budgetBytes: number): readonly number[] {
   const groups: { readonly epoch: number; readonly tags: number[] }[] = []
   let remainingBytes = budgetBytes
   for (const { address, epoch } of claims) {
@@ -176,8 +176,8 @@ function encodeStickyAddressClaims(claims: readonly IpProtectedFromFailback[], b
  * Decodes the list of Service addresses that a node wants to keep announcing.
  * Returns undefined if the list is truncated.
  */
-function decodeStickyAddressClaims(bytes: Uint8Array): readonly IpProtectedFromFailback[] | undefined {
-  const claims: IpProtectedFromFailback[] = []
+function decodeClaims(bytes: Uint8Array): readonly NodeMetaClaim[] | undefined {
+  const claims: NodeMetaClaim[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   for (let at = 0; at < bytes.length; ) {
     if (at + claimsHeadBytes > bytes.length) return undefined
@@ -195,27 +195,27 @@ function decodeStickyAddressClaims(bytes: Uint8Array): readonly IpProtectedFromF
  * The metadata that a Troupe speaker publishes about its node through gossip.
  * It uses memberlist's Meta field, which MetalLB leaves empty.
  */
-export interface GossipNodeMeta {
+export interface NodeMeta {
   readonly version: number
   /** The MAC addresses of the interfaces that can answer ARP or NDP, in the form `52:54:00:12:34:56`. */
   readonly macs: readonly string[]
   /** The subnets of the interfaces that can announce. Absent until they are known. */
-  readonly subnets?: NodeInterfaceSubnets
+  readonly subnets?: NodeMetaSubnets
   /**
    * The Service addresses that should stay on this node when a preferred node returns (no failback).
    * If absent, receivers keep the list that the node last sent.
    */
-  readonly claims?: readonly IpProtectedFromFailback[]
+  readonly claims?: readonly NodeMetaClaim[]
   /** True if the node is drained: it hands over its addresses and takes none over. */
   readonly drained?: true
   /** True if the node does not take part in layer 2 failure detection. */
   readonly isLivenessOff?: true
   /** The node's links that are down. Absent if all links that affect an election are up. */
-  readonly downLinks?: DownInterfacesAndUnreachableSubnets
+  readonly downLinks?: DownLinks
 }
 
 /** The links of a node that are administratively down or have no carrier. */
-export interface DownInterfacesAndUnreachableSubnets {
+export interface DownLinks {
   /**
    * The interfaces that are down and are listed in an L2Advertisement. Each is given as the hash of its name
    * (`hashInterfaceName`).
@@ -226,7 +226,7 @@ export interface DownInterfacesAndUnreachableSubnets {
 }
 
 /** The subnets of a node's interfaces. */
-export interface NodeInterfaceSubnets {
+export interface NodeMetaSubnets {
   readonly list: readonly NodeMetaSubnet[]
   /** False if the list of subnets was truncated. */
   readonly complete: boolean
@@ -241,7 +241,7 @@ interface NodeMetaSubnet {
  * A Service address that its current node keeps announcing, even after the address's preferred node recovers from a
  * failure.
  */
-export interface IpProtectedFromFailback {
+export interface NodeMetaClaim {
   /** The Service address, hashed by `hashIpAddress` to save space in the gossip metadata. */
   readonly address: number
   /**
@@ -255,11 +255,11 @@ export interface IpProtectedFromFailback {
  * The first version of the gossip metadata format whose speakers support the L2Advertisement annotation
  * `election-policy`.
  */
-export const minGossipVersionForL2ElectionPolicy = 2
+export const minPoliciesMetaVersion = 2
 /** A speaker supports node drains if its gossip metadata has at least this version. */
-export const minGossipVersionSupportingNodeDrain = 2
+export const minDrainMetaVersion = 2
 /** The version of node metadata that this speaker publishes. */
-export const gossipNodeMetaVersion = 2
+export const nodeMetaVersion = 2
 const prefix = [0x54, 0x72] as const
 const headerBytes = 3
 /** The size limit of a node's gossip metadata (the Meta field), as in memberlist. */
@@ -271,7 +271,7 @@ const maxBytes = 512
 const maxMacs = { 1: 84, 2: 16 } as const
 
 /** Encodes a node's gossip metadata in at most 512 bytes. Omits any subnets and Service addresses that exceed that size. */
-export function encodeGossipNodeMeta(meta: GossipNodeMeta): Uint8Array {
+export function encodeNodeMeta(meta: NodeMeta): Uint8Array {
   const { version } = meta
   const macs = meta.macs.slice(0, version === 1 ? maxMacs[1] : maxMacs[2]).flatMap((mac) => {
     const bytes = parseMac(mac)
@@ -279,11 +279,11 @@ export function encodeGossipNodeMeta(meta: GossipNodeMeta): Uint8Array {
   })
   // The header holds the letters `Tr`, a version byte, the MAC count (except in version 1) and the MAC addresses.
   const head = [...prefix, version, ...(version === 1 ? [] : [macs.length]), ...macs.flatMap((mac) => [...mac])]
-  return Uint8Array.from(version === 1 ? head : [...head, ...encodeNodeMetaSections(meta, maxBytes - head.length)])
+  return Uint8Array.from(version === 1 ? head : [...head, ...encodeMetaSections(meta, maxBytes - head.length)])
 }
 
-/** Decodes `GossipNodeMeta`, skipping unknown sections. Returns undefined if it is truncated or not Troupe's. Never throws. */
-export function decodeGossipNodeMeta(meta: Uint8Array | undefined): GossipNodeMeta | undefined {
+/** Decodes `NodeMeta`, skipping unknown sections. Returns undefined if it is truncated or not Troupe's. Never throws. */
+export function decodeNodeMeta(meta: Uint8Array | undefined): NodeMeta | undefined {
   const [first, second, version] = meta ?? []
   if (meta === undefined || first !== prefix[0] || second !== prefix[1] || version === undefined) return undefined
   if (version === 0) return undefined
@@ -294,7 +294,7 @@ export function decodeGossipNodeMeta(meta: Uint8Array | undefined): GossipNodeMe
   const macs: string[] = []
   for (let at = from; at < to; at += 6) macs.push(formatMac(meta.subarray(at, at + 6)))
   if (version === 1) return { version, macs }
-  const sections = decodeNodeMetaSections(meta.subarray(to))
+  const sections = decodeMetaSections(meta.subarray(to))
   return sections && { version, macs, ...sections }
 }
 

@@ -1,10 +1,10 @@
-import { maxGossipMembers } from "../protocols/memberlist/numbers.ts"
+import { maxRingSize } from "../protocols/memberlist/numbers.ts"
 
 /**
  * Tracks which gossip encryption key each peer uses. Different MetalLB versions derive different keys from the same Secret.
  * This node accepts all of those keys, and replies to each peer with the peer's key.
  */
-export class GossipEncryptionKeysByPeer {
+export class PeerEncryptionKeys {
   #keys: readonly Uint8Array[]
   readonly #byAddress = new Map<string, Uint8Array>()
   /**
@@ -36,7 +36,7 @@ export class GossipEncryptionKeysByPeer {
     // Once any peer uses that key, also use it for peers whose key is unknown.
     if (key === this.#keys[1]) this.#defaultKey = key
     if (this.#byAddress.get(address) === key) return
-    if (this.#byAddress.size >= maxGossipMembers) this.#byAddress.clear()
+    if (this.#byAddress.size >= maxRingSize) this.#byAddress.clear()
     this.#byAddress.set(address, key)
   }
 

@@ -1,11 +1,5 @@
 import type { IpAndPort } from "../common/host-network.ts"
-import type {
-  TcpListenerHandlers,
-  SocketApi,
-  TcpListener,
-  UdpHandlers,
-  BoundUdpSocket,
-} from "../supervision/environment.ts"
+import type { ListenHandlers, SocketApi, TcpListener, UdpHandlers, BoundUdpSocket } from "../supervision/environment.ts"
 
 /** The maximum number of attempts to bind port 0. The UDP port that the kernel selects may be in use for TCP. */
 const MAX_BIND_ATTEMPTS = 20
@@ -23,7 +17,7 @@ export async function openGossipSockets(
   network: SocketApi,
   bind: IpAndPort,
   onUdp: UdpHandlers,
-  onTcp: TcpListenerHandlers,
+  onTcp: ListenHandlers,
 ): Promise<GossipSockets> {
   for (let attempt = 1; ; attempt++) {
     const udp = await network.openUdp(bind, onUdp)

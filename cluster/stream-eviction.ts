@@ -2,7 +2,7 @@
  * Limits for all inbound gossip TCP connections together. When a limit is reached, an old connection is closed, so that idle
  * connections cannot lock members out.
  */
-export const inboundGossipStreamLimits = {
+export const inboundStreamLimits = {
   /** The maximum number of concurrent inbound gossip TCP connections, as in memberlist. */
   streams: 128,
   /**
@@ -14,7 +14,7 @@ export const inboundGossipStreamLimits = {
   bytes: 32 << 20,
 } as const
 
-export interface GossipStreamResourceUsage {
+export interface StreamUsage {
   readonly address: string
   readonly heldBytes: number
 }
@@ -23,7 +23,7 @@ export interface GossipStreamResourceUsage {
  * Selects the inbound gossip connection to close when a limit is reached: the oldest one from the IP address with the
  * highest usage.
  */
-export function selectGossipConnectionToEvict<G extends GossipStreamResourceUsage>(
+export function selectEviction<G extends StreamUsage>(
   /** The inbound gossip connections, oldest first. */
   streams: readonly G[],
   getUsage: (stream: G) => number,

@@ -1,40 +1,36 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { maxGossipMembers, computeGossipStreamLimits } from "../protocols/memberlist/numbers.ts"
-import type { GossipEncryptionParameters } from "../protocols/memberlist/encryption.ts"
-import type { GossipPushPullMessage, GossipTcpMessage } from "../protocols/memberlist/message.ts"
-import type { GossipDecryptionOptions } from "../protocols/memberlist/packet.ts"
+import { maxRingSize, computeStreamLimits } from "../protocols/memberlist/numbers.ts"
+import type { EncryptionParameters } from "../protocols/memberlist/encryption.ts"
+import type { PushPull, GossipTcpMessage } from "../protocols/memberlist/message.ts"
+import type { PacketSecurity } from "../protocols/memberlist/packet.ts"
 import {
-  formatGossipErrorReply,
-  encodeAndCompressGossipTcpMessage,
-  GossipStreamDecoder,
-  type GossipStreamDirection,
-  encryptAndFrameGossipTcpMessage,
+  formatErrorReply,
+  compressStream,
+  StreamDecoder,
+  type StreamDirection,
+  sealStream,
 } from "../protocols/memberlist/stream.ts"
-import type { SocketApi, TcpConnection, TcpHandlers, TcpConnectOptions } from "../supervision/environment.ts"
-import {
-  type GossipStreamResourceUsage,
-  inboundGossipStreamLimits,
-  selectGossipConnectionToEvict,
-} from "./stream-eviction.ts"
-import type { KnownGossipMemberAddresses } from "./known-ring.ts"
+import type { SocketApi, TcpConnection, TcpHandlers, TcpTarget } from "../supervision/environment.ts"
+import { type StreamUsage, inboundStreamLimits, selectEviction } from "./stream-eviction.ts"
+import type { KnownMemberAddresses } from "./known-ring.ts"
 import type { GossipIpAndPort } from "./swim/state.ts"
-import type { GossipEncryptionKeysByPeer } from "./peer-keys.ts"
+import type { PeerEncryptionKeys } from "./peer-keys.ts"
 
-export interface GossipStreamOptions {
+export interface StreamsOptions {
   readonly network: SocketApi
-  readonly security: GossipDecryptionOptions
+  readonly security: PacketSecurity
   readonly shouldCompress: boolean
   /** The source address of the gossip TCP connections that this node opens. */
   readonly sourceAddress: string | undefined
-  readonly peerKeys: GossipEncryptionKeysByPeer
+  readonly peerKeys: PeerEncryptionKeys
   /** Pairs `key` with a new nonce, to encrypt one gossip message. Returns undefined if encryption is off. */
-  readonly createEncryption: (key: Uint8Array | undefined) => GossipEncryptionParameters | undefined
+  readonly createEncryption: (key: Uint8Array | undefined) => EncryptionParameters | undefined
   readonly inboundTimeoutMs: number
-  readonly ring: KnownGossipMemberAddresses
-  readonly on: GossipStreamHandlers
+  readonly ring: KnownMemberAddresses
+  readonly on: StreamsHandlers
 }
 
-interface GossipStreamHandlers {
+interface StreamsHandlers {
   request(exchange: string, message: GossipTcpMessage): void
   /**
    * Receives the reply on a gossip TCP connection that this node opened. Each such connection gets one `reply` or `noReply` call.
@@ -59,7 +55,7 @@ interface Stream {
   hasReceived: boolean
 }
 
-interface InboundStream extends Stream, GossipStreamResourceUsage {
+interface InboundStream extends Stream, StreamUsage {
   readonly exchange: string
   heldBytes: number
   /** The number of unexpected bytes that arrived after the request was complete or was rejected. */
@@ -68,24 +64,24 @@ interface InboundStream extends Stream, GossipStreamResourceUsage {
 /** An inbound gossip connection is destroyed if more than this many unexpected bytes follow its request. */
 const maxExcessBytes = 256 << 10
 
-const isSameTable = (a: GossipPushPullMessage, b: GossipPushPullMessage): boolean =>
+const isSameTable = (a: PushPull, b: PushPull): boolean =>
   a.join === b.join && a.nodes.length === b.nodes.length && a.nodes.every((node, i) => node === b.nodes[i])
 
 /** Manages gossip's TCP streams. Each has one request, at most one reply, and a deadline. */
-export class GossipTcpConnectionManager {
-  readonly #options: GossipStreamOptions
+export class GossipStreams {
+  readonly #options: StreamsOptions
   readonly #streams = new Map<string, Stream>()
   /** The gossip TCP connections that other nodes have opened, oldest first. */
   readonly #inbound = new Map<string, InboundStream>()
   #heldBytes = 0
   /** The last push/pull message (the full member list) that this node sent, with its cached encoding. */
-  #table: { readonly message: GossipPushPullMessage; readonly packed: Uint8Array } | undefined
+  #table: { readonly message: PushPull; readonly packed: Uint8Array } | undefined
   /** True after `closeAll`. No more messages are delivered then. */
   #isClosed = false
   accepted = 0
   opened = 0
 
-  constructor(options: GossipStreamOptions) {
+  constructor(options: StreamsOptions) {
     this.#options = options
   }
 
@@ -96,7 +92,7 @@ export class GossipTcpConnectionManager {
     const exchange = `in/${++this.accepted}`
     const counts = { heldBytes: 0, excessBytes: 0 }
     const stream: InboundStream = { exchange, address, connection, isInbound: true, hasReceived: false, ...counts }
-    const decoder = new GossipStreamDecoder(this.#getSecurity(address), "request", computeGossipStreamLimits(ring.size))
+    const decoder = new StreamDecoder(this.#getSecurity(address), "request", computeStreamLimits(ring.size))
     this.#inbound.set(exchange, stream)
     this.#add(exchange, stream, inboundTimeoutMs)
     return {
@@ -115,7 +111,7 @@ export class GossipTcpConnectionManager {
         stream.hasReceived = true
         if (result.ok) return on.request(exchange, result.value)
         on.onError(`stream-${result.error.kind}`, `from ${address}`)
-        const errorText = formatGossipErrorReply(result.error)
+        const errorText = formatErrorReply(result.error)
         if (errorText === undefined) connection.end()
         else this.answer(exchange, { kind: "error", error: errorText })
       },
@@ -126,9 +122,9 @@ export class GossipTcpConnectionManager {
   #enforceLimits(address: string): void {
     const inbound = [...this.#inbound.values()]
     const fromSameAddress = inbound.filter((stream) => stream.address === address)
-    if (fromSameAddress.length >= inboundGossipStreamLimits.streamsPerAddress)
+    if (fromSameAddress.length >= inboundStreamLimits.streamsPerAddress)
       this.#evict(fromSameAddress[0], "streams-of-one-address")
-    else if (inbound.length >= inboundGossipStreamLimits.streams)
+    else if (inbound.length >= inboundStreamLimits.streams)
       this.#evict(
         this.#selectEviction(() => 1),
         "too-many-streams",
@@ -138,17 +134,15 @@ export class GossipTcpConnectionManager {
   #hold(stream: InboundStream, bytes: number): void {
     this.#heldBytes += bytes - stream.heldBytes
     stream.heldBytes = bytes
-    while (this.#heldBytes > inboundGossipStreamLimits.bytes) {
+    while (this.#heldBytes > inboundStreamLimits.bytes) {
       const largest = this.#selectEviction(({ heldBytes }) => heldBytes)
       if (largest === undefined) return
       this.#evict(largest, "streams-too-large")
     }
   }
 
-  #selectEviction(weigh: (stream: GossipStreamResourceUsage) => number): InboundStream | undefined {
-    return selectGossipConnectionToEvict([...this.#inbound.values()], weigh, (address) =>
-      this.#options.ring.has(address),
-    )
+  #selectEviction(weigh: (stream: StreamUsage) => number): InboundStream | undefined {
+    return selectEviction([...this.#inbound.values()], weigh, (address) => this.#options.ring.has(address))
   }
 
   #evict(stream: InboundStream | undefined, reason: string): void {
@@ -172,14 +166,10 @@ export class GossipTcpConnectionManager {
       // connection is destroyed when `timeoutMs` expires.
       stream.connection?.end()
     }
-    const target = omitUndefined<TcpConnectOptions>({ ...to, timeoutMs: Math.max(1, timeoutMs), sourceAddress })
+    const target = omitUndefined<TcpTarget>({ ...to, timeoutMs: Math.max(1, timeoutMs), sourceAddress })
     const connect = (attempt: 1 | 2): TcpConnection => {
       // Allow a reply as large as the largest supported member list. This is safe, because this node chose whom to connect to.
-      const decoder = new GossipStreamDecoder(
-        this.#getSecurity(to.address),
-        "reply",
-        computeGossipStreamLimits(maxGossipMembers),
-      )
+      const decoder = new StreamDecoder(this.#getSecurity(to.address), "reply", computeStreamLimits(maxRingSize))
       const key = peerKeys.getKey(to.address)
       let isReplaced = false
       return network.connectTcp(target, {
@@ -208,7 +198,7 @@ export class GossipTcpConnectionManager {
     stream.connection = connect(1)
   }
 
-  #getSecurity(address: string): GossipDecryptionOptions {
+  #getSecurity(address: string): PacketSecurity {
     const { security, peerKeys } = this.#options
     return { ...security, onKeyMatched: (key) => peerKeys.record(address, key) }
   }
@@ -243,9 +233,9 @@ export class GossipTcpConnectionManager {
     for (const { connection } of this.#streams.values()) connection?.destroy()
   }
 
-  #encode(message: GossipTcpMessage, direction: GossipStreamDirection, to: string): Uint8Array {
+  #encode(message: GossipTcpMessage, direction: StreamDirection, to: string): Uint8Array {
     const { security, createEncryption, peerKeys } = this.#options
-    return encryptAndFrameGossipTcpMessage(this.#pack(message), {
+    return sealStream(this.#pack(message), {
       direction,
       label: security.label,
       encryption: createEncryption(peerKeys.getKey(to)),
@@ -258,9 +248,9 @@ export class GossipTcpConnectionManager {
    */
   #pack(message: GossipTcpMessage): Uint8Array {
     const { shouldCompress } = this.#options
-    if (message.kind !== "push-pull") return encodeAndCompressGossipTcpMessage(message, shouldCompress)
+    if (message.kind !== "push-pull") return compressStream(message, shouldCompress)
     if (this.#table === undefined || !isSameTable(this.#table.message, message))
-      this.#table = { message, packed: encodeAndCompressGossipTcpMessage(message, shouldCompress) }
+      this.#table = { message, packed: compressStream(message, shouldCompress) }
     return this.#table.packed
   }
 

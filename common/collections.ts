@@ -13,14 +13,14 @@ export function setLruEntry<Value>(map: Map<string, Value>, key: string, value: 
 }
 
 /** Empties a set and returns its former elements. */
-export function drainSetToArray<Value>(set: Set<Value>): readonly Value[] {
+export function takeSetValues<Value>(set: Set<Value>): readonly Value[] {
   const values = [...set]
   set.clear()
   return values
 }
 
 /** Returns the index of the first element of a sorted array that is not less than `value`. */
-export function findLowerBoundIndex(sorted: readonly string[], value: string): number {
+export function lowerBound(sorted: readonly string[], value: string): number {
   let [low, high] = [0, sorted.length]
   while (low < high) {
     const middle = (low + high) >>> 1
@@ -48,7 +48,7 @@ export class SecondaryIndex<Key> {
     }
     for (const key of after) {
       const names = this.get(key)
-      const index = findLowerBoundIndex(names, name)
+      const index = lowerBound(names, name)
       if (names[index] !== name) this.#names.set(key, names.toSpliced(index, 0, name))
     }
   }

@@ -1,5 +1,5 @@
 /** Formats milliseconds as an age with at most two units: `3d4h`, `5m10s`, `42s`. */
-export function formatElapsedTime(ms: number): string {
+export function formatElapsed(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1000))
   const units = [
     [Math.floor(seconds / 86_400), "d"],

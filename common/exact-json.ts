@@ -10,7 +10,7 @@ const replaceBigInt = (_: string, member: unknown) => (typeof member === "bigint
  * Serializes like `JSON.stringify`, and writes a BigInt as a JSON number.
  * @throws {TypeError} if the value is circular.
  */
-export function stringifyLosslessJson(value: unknown): string {
+export function stringifyExactJson(value: unknown): string {
   try {
     return JSON.stringify(value)
   } catch (thrown) {
@@ -23,7 +23,7 @@ export function stringifyLosslessJson(value: unknown): string {
  * Parses like `JSON.parse`, and returns a BigInt for an unsafe integer.
  * @throws {SyntaxError} if `text` is not JSON.
  */
-export function parseLosslessJson(text: string): unknown {
+export function readExactJson(text: string): unknown {
   return /\d{16}/.test(text) ? JSON.parse(text, revive as unknown as Reviver) : JSON.parse(text)
 }
 
@@ -33,10 +33,10 @@ function revive(_: string, value: unknown, context: { readonly source?: string }
     : value
 }
 
-/** Parses like `parseLosslessJson`. Returns undefined if `text` is not JSON. */
-export function tryParseLosslessJson(text: string): unknown {
+/** Parses like `readExactJson`. Returns undefined if `text` is not JSON. */
+export function parseExactJson(text: string): unknown {
   try {
-    return parseLosslessJson(text)
+    return readExactJson(text)
   } catch {
     return undefined
   }

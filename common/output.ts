@@ -22,7 +22,7 @@ export const printError = (text: string): void => void process.stderr.write(`${s
  * Exits the process when standard output fails. A closed pipe, as after `head`, is not an error. Any other failure
  * prints a message and exits with 1.
  */
-export function exitOnStdoutError(): void {
+export function exitOnOutputError(): void {
   process.stdout.on("error", (error: NodeJS.ErrnoException) => {
     if (error.code === "EPIPE") process.exit()
     printError(`troupe: standard output cannot be written: ${describeSystemError(error)}`)

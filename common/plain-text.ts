@@ -13,7 +13,7 @@ export const truncateText = (text: string, length: number): string =>
 export const toSingleLine = (text: string): string => escapeControlCharacters(text).replace(/[\n\u2028\u2029]/g, "\\n")
 
 /** Quotes a value that a tenant controls, such as an annotation. The result is one line of limited length. */
-export const quoteUntrustedText = (text: string): string => toSingleLine(JSON.stringify(truncateText(text, 100)))
+export const quoteText = (text: string): string => toSingleLine(JSON.stringify(truncateText(text, 100)))
 
 /** Wraps text at `width` columns, and puts a prefix before each line. */
 export function wrapText(

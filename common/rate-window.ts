@@ -1,5 +1,5 @@
 /** Counts the events of the last second. Unlike a token bucket, it can enforce a limit for every one-second window. */
-export class SlidingWindowRateLimiter {
+export class RateWindow {
   readonly #timesMs: number[] = []
 
   /** Records `count` events and returns true, unless that would exceed `limit` events within one second. */

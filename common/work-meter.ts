@@ -15,7 +15,7 @@ const reconcileBounds: readonly number[] = [
 ]
 
 /** The result of a reconcile, as controller-runtime labels it. `error` and `requeue_after` are retried. */
-export type ReconcileOutcomeLabel = "success" | "error" | "requeue_after"
+export type WorkResult = "success" | "error" | "requeue_after"
 
 /** The metrics of one work queue, as client-go and controller-runtime define them. */
 export interface WorkQueueCounts {
@@ -23,7 +23,7 @@ export interface WorkQueueCounts {
   readonly depth: number
   readonly active: number
   readonly adds: number
-  readonly results: Readonly<Record<ReconcileOutcomeLabel, number>>
+  readonly results: Readonly<Record<WorkResult, number>>
   readonly queueSeconds: Histogram
   readonly workSeconds: Histogram
   /** The durations of reconciles, in the buckets of `controller_runtime_reconcile_time_seconds`. */
@@ -34,22 +34,22 @@ export interface WorkQueueCounts {
 }
 
 /** Records the metrics of a work queue. */
-export interface WorkQueueMetricsRecorder {
+export interface WorkQueueMeter {
   /** Records that `key` was queued. Has no effect if it is in the queue already. */
   add(key: string): void
   /** Updates the queue metrics when a reconcile of `key` starts. A key that was never queued counts as queued just now. */
   begin(key: string): void
-  end(key: string, result: ReconcileOutcomeLabel): void
+  end(key: string, result: WorkResult): void
   /** Stops tracking the work item `key`, whether it is queued or being reconciled. Without `key`, stops tracking all items. */
   drop(key?: string): void
   read(): WorkQueueCounts
 }
 
-/** Creates a WorkQueueMetricsRecorder that reads a monotonic clock in milliseconds. */
-export function createWorkQueueMetricsRecorder(nowMs: () => number): WorkQueueMetricsRecorder {
+/** Creates a WorkQueueMeter that reads a monotonic clock in milliseconds. */
+export function createWorkQueueMeter(nowMs: () => number): WorkQueueMeter {
   const waiting = new Map<string, number>()
   const running = new Map<string, number>()
-  const results: Record<ReconcileOutcomeLabel, number> = { success: 0, error: 0, requeue_after: 0 }
+  const results: Record<WorkResult, number> = { success: 0, error: 0, requeue_after: 0 }
   const queue = createHistogram(queueBounds)
   const work = createHistogram(queueBounds)
   const reconcile = createHistogram(reconcileBounds)

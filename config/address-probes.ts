@@ -10,10 +10,10 @@ import type { ConfigMapData } from "./config-map-store.ts"
  *   The result is `free`, `off-link`, `failed`, or the MAC of the host that uses the address.
  * - `conflicts`: The controller lists the addresses that are in use, for the CLI. The format is `ADDRESS=MAC…`.
  */
-export const addressConflictProbeConfigMapName = "troupe-address-probes"
+export const probeConfigMap = "troupe-address-probes"
 
 /** Asks the speakers on `nodes` whether a host already uses `address`. */
-export interface AddressConflictProbeRequest {
+export interface AddressProbeRequest {
   readonly id: string
   readonly address: Ip
   /**
@@ -27,7 +27,7 @@ export interface AddressConflictProbeRequest {
  * The result of probing an address with ARP or NDP. `off-link` is inconclusive: no host replied, but the probing node is outside
  * the address's subnet. `failed` means that no probe could be sent.
  */
-export type NodeAddressConflictProbeResult =
+export type AddressProbeResult =
   | { readonly kind: "free" | "off-link" | "failed" }
   | { readonly kind: "conflict"; readonly mac: string }
 
@@ -37,8 +37,8 @@ const isMac = (text: string): boolean => /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/.test(t
  * Encodes the controller's entries in the ConfigMap through which it asks speakers whether an address is already in
  * use.
  */
-export const encodeAddressConflictsAsConfigMapData = (
-  request: AddressConflictProbeRequest | undefined,
+export const encodeProbeRequest = (
+  request: AddressProbeRequest | undefined,
   conflicts: ReadonlyMap<Ip, string>,
 ): ConfigMapData => ({
   // The address that speakers should probe by ARP or NDP, in the form `ID ADDRESS NODE...`.
@@ -48,7 +48,7 @@ export const encodeAddressConflictsAsConfigMapData = (
 })
 
 /** Decodes the controller's probe request. Returns undefined if there is no valid one. */
-export function decodeAddressConflictProbeRequest(data: ConfigMapData): AddressConflictProbeRequest | undefined {
+export function decodeProbeRequest(data: ConfigMapData): AddressProbeRequest | undefined {
   const [id = "", text = "", ...nodes] = (data["request"] ?? "").split(" ")
   const address = parseIp(text)
   return address && { id, address, nodes }
@@ -58,7 +58,7 @@ export function decodeAddressConflictProbeRequest(data: ConfigMapData): AddressC
  * Returns the addresses that a recent ARP or NDP probe found to be in use, each with the MAC that replied. Skips invalid
  * entries.
  */
-export function decodeDetectedAddressConflicts(data: ConfigMapData): ReadonlyMap<Ip, string> {
+export function decodeProbeConflicts(data: ConfigMapData): ReadonlyMap<Ip, string> {
   const conflicts = new Map<Ip, string>()
   for (const pair of (data["conflicts"] ?? "").split(" ")) {
     const [text = "", mac = ""] = pair.split("=")
@@ -68,13 +68,13 @@ export function decodeDetectedAddressConflicts(data: ConfigMapData): ReadonlyMap
   return conflicts
 }
 
-const getResultKey = ({ nodes }: AddressConflictProbeRequest, node: string): string => `result-${nodes.indexOf(node)}`
+const getResultKey = ({ nodes }: AddressProbeRequest, node: string): string => `result-${nodes.indexOf(node)}`
 
 /** Encodes the result of a node's ARP or NDP probe for address conflicts as a ConfigMap entry. */
-export const encodeNodeAddressConflictProbeResult = (
-  request: AddressConflictProbeRequest,
+export const encodeProbeResult = (
+  request: AddressProbeRequest,
   node: string,
-  result: NodeAddressConflictProbeResult,
+  result: AddressProbeResult,
 ): ConfigMapData => ({
   [getResultKey(request, node)]: `${request.id} ${result.kind === "conflict" ? result.mac : result.kind}`,
 })
@@ -83,11 +83,11 @@ export const encodeNodeAddressConflictProbeResult = (
  * Decodes the result of a node's ARP or NDP probe for address conflicts. Returns undefined if the node has not reported a valid
  * result for `request`.
  */
-export function decodeNodeAddressConflictProbeResult(
+export function decodeProbeResult(
   data: ConfigMapData,
-  request: AddressConflictProbeRequest,
+  request: AddressProbeRequest,
   node: string,
-): NodeAddressConflictProbeResult | undefined {
+): AddressProbeResult | undefined {
   const [id, outcome = ""] = (data[getResultKey(request, node)] ?? "").split(" ")
   if (id !== request.id) return undefined
   if (outcome === "free" || outcome === "off-link" || outcome === "failed") return { kind: outcome }

@@ -6,13 +6,13 @@ import type { ServiceKey } from "./objects.ts"
  * The ConfigMap that records each Service's addresses, under the key `assignments`. The key `retention` says how long a released
  * address stays reserved for its Service.
  */
-export const serviceIpReservationsConfigMapName = "troupe-address-retention"
+export const retentionConfigMap = "troupe-address-retention"
 
 /** The size limit for the ConfigMap's list of Services and their addresses. Kubernetes allows at most 1 MiB per ConfigMap. */
-export const maxIpReservationsConfigMapBytes = 900_000
+export const maxRecordBytes = 900_000
 
 /** A record of the addresses that are assigned to a Service, or were last assigned to it. */
-export interface ServiceIpReservation {
+export interface AddressRecord {
   /** The addresses to give back to the Service, in order of preference. There is normally at most one per IP family. */
   readonly addresses: readonly Ip[]
   /** When the Service released the addresses, in Unix milliseconds. Absent while it holds them. */
@@ -20,27 +20,27 @@ export interface ServiceIpReservation {
 }
 
 /** The current or last addresses of each Service, by the Service's `namespace/name`. */
-export type IpReservationsByService = ReadonlyMap<ServiceKey, ServiceIpReservation>
+export type AddressRecords = ReadonlyMap<ServiceKey, AddressRecord>
 
 /** Formats a record as one line: `default/web 192.0.2.1,2001:db8::1 2026-01-01T00:00:00.000Z`. */
-export function formatServiceIpReservation(serviceKey: ServiceKey, record: ServiceIpReservation): string {
+export function formatAddressRecord(serviceKey: ServiceKey, record: AddressRecord): string {
   const { addresses, releasedAtMs } = record
   const releasedAt = releasedAtMs === undefined ? "" : ` ${new Date(releasedAtMs).toISOString()}`
   return `${serviceKey} ${addresses.join(",")}${releasedAt}\n`
 }
 
 /** Formats the current or last addresses of each Service as text: one line per Service, in sorted order. */
-export const formatIpReservationsByService = (records: IpReservationsByService): string =>
-  Array.from(records, ([key, record]) => formatServiceIpReservation(key, record))
+export const formatAddressRecords = (records: AddressRecords): string =>
+  Array.from(records, ([key, record]) => formatAddressRecord(key, record))
     .sort()
     .join("")
 
-/** Parses the output of `formatIpReservationsByService`, skipping blank lines and `#` comments. Line numbers start at 1. Never throws. */
-export function parseIpReservationsByService(text: string): {
-  records: IpReservationsByService
+/** Parses the output of `formatAddressRecords`, skipping blank lines and `#` comments. Line numbers start at 1. Never throws. */
+export function parseAddressRecords(text: string): {
+  records: AddressRecords
   invalidLines: readonly number[]
 } {
-  const records = new Map<ServiceKey, ServiceIpReservation>()
+  const records = new Map<ServiceKey, AddressRecord>()
   const invalidLines: number[] = []
   for (const [index, line] of text.split("\n").entries()) {
     const [key = "", list = "", time, ...extra] = line.trim().split(/\s+/)

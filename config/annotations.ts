@@ -1,40 +1,39 @@
 import { apiGroup } from "../common/api-group.ts"
-import type { ConfigurationKind, ValidationErrorCallback } from "./validation-error.ts"
-import { quoteStringLikeGo } from "./go-text.ts"
+import type { ConfigurationKind, AddError } from "./validation-error.ts"
+import { quoteGoString } from "./go-text.ts"
 
 /** The descriptions of Troupe's annotations, by resource kind. An unlisted annotation with Troupe's prefix is probably a typo. */
-export const annotationDescriptionsByKind: { readonly [Kind in ConfigurationKind]?: Readonly<Record<string, string>> } =
-  {
-    IPAddressPool: {
-      [`${apiGroup}/exclude`]: "Excludes these comma-separated addresses, ranges and CIDRs from new assignments.",
-      [`${apiGroup}/probe-before-assign`]: "If true, addresses that already answer ARP or NDP are not assigned.",
-    },
-    L2Advertisement: {
-      [`${apiGroup}/election-policy`]:
-        "Sets how the node that announces an address is elected: sticky (no failback), spread (balance the addresses across nodes) or subnet-aware (only nodes in the address's subnet).",
-    },
-    BGPAdvertisement: {
-      [`${apiGroup}/med`]: "Sets the MED (MULTI_EXIT_DISC) of the advertised routes.",
-      [`${apiGroup}/as-path-prepend`]: "Sets how many times the local ASN is prepended to the AS path.",
-    },
-    BGPPeer: {
-      [`${apiGroup}/ttl-security-hops`]: "Limits the number of hops to the BGP peer (TTL security, RFC 5082).",
-      [`${apiGroup}/passive`]: "If true, the speaker waits for the BGP peer to open the connection.",
-      [`${apiGroup}/listen-port`]: "Sets the TCP port on which the speaker listens for the BGP peer.",
-      [`${apiGroup}/tcp-ao-secret`]: "Names the Secret that holds the TCP-AO key (RFC 5925).",
-      [`${apiGroup}/tcp-ao-key-id`]: "Sets the TCP-AO KeyID for sent and received segments.",
-      [`${apiGroup}/tcp-ao-receive-key-id`]:
-        "Sets the TCP-AO KeyID for received segments, if it differs from the KeyID for sent segments.",
-      [`${apiGroup}/tcp-ao-algorithm`]: "Selects the TCP-AO algorithm: hmac-sha-1-96 or aes-128-cmac-96.",
-      [`${apiGroup}/import-prefixes`]:
-        "The speaker imports the BGP peer's routes that match these prefixes into a kernel routing table.",
-      [`${apiGroup}/import-maximum`]: "Limits the number of routes that are imported from the BGP peer.",
-      [`${apiGroup}/import-maximum-action`]: "Sets the action if the BGP peer sends too many routes: warn or shutdown.",
-      [`${apiGroup}/import-table`]: "Selects the kernel routing table for the routes imported from the BGP peer.",
-      [`${apiGroup}/import-sources`]:
-        "Packets from these CIDRs, such as the Pod CIDR, also use the routes imported from the BGP peer. By default, only packets from Service addresses use those routes.",
-    },
-  }
+export const troupeAnnotations: { readonly [Kind in ConfigurationKind]?: Readonly<Record<string, string>> } = {
+  IPAddressPool: {
+    [`${apiGroup}/exclude`]: "Excludes these comma-separated addresses, ranges and CIDRs from new assignments.",
+    [`${apiGroup}/probe-before-assign`]: "If true, addresses that already answer ARP or NDP are not assigned.",
+  },
+  L2Advertisement: {
+    [`${apiGroup}/election-policy`]:
+      "Sets how the node that announces an address is elected: sticky (no failback), spread (balance the addresses across nodes) or subnet-aware (only nodes in the address's subnet).",
+  },
+  BGPAdvertisement: {
+    [`${apiGroup}/med`]: "Sets the MED (MULTI_EXIT_DISC) of the advertised routes.",
+    [`${apiGroup}/as-path-prepend`]: "Sets how many times the local ASN is prepended to the AS path.",
+  },
+  BGPPeer: {
+    [`${apiGroup}/ttl-security-hops`]: "Limits the number of hops to the BGP peer (TTL security, RFC 5082).",
+    [`${apiGroup}/passive`]: "If true, the speaker waits for the BGP peer to open the connection.",
+    [`${apiGroup}/listen-port`]: "Sets the TCP port on which the speaker listens for the BGP peer.",
+    [`${apiGroup}/tcp-ao-secret`]: "Names the Secret that holds the TCP-AO key (RFC 5925).",
+    [`${apiGroup}/tcp-ao-key-id`]: "Sets the TCP-AO KeyID for sent and received segments.",
+    [`${apiGroup}/tcp-ao-receive-key-id`]:
+      "Sets the TCP-AO KeyID for received segments, if it differs from the KeyID for sent segments.",
+    [`${apiGroup}/tcp-ao-algorithm`]: "Selects the TCP-AO algorithm: hmac-sha-1-96 or aes-128-cmac-96.",
+    [`${apiGroup}/import-prefixes`]:
+      "The speaker imports the BGP peer's routes that match these prefixes into a kernel routing table.",
+    [`${apiGroup}/import-maximum`]: "Limits the number of routes that are imported from the BGP peer.",
+    [`${apiGroup}/import-maximum-action`]: "Sets the action if the BGP peer sends too many routes: warn or shutdown.",
+    [`${apiGroup}/import-table`]: "Selects the kernel routing table for the routes imported from the BGP peer.",
+    [`${apiGroup}/import-sources`]:
+      "Packets from these CIDRs, such as the Pod CIDR, also use the routes imported from the BGP peer. By default, only packets from Service addresses use those routes.",
+  },
+}
 
 const field = "metadata.annotations"
 
@@ -43,12 +42,12 @@ export function readIntegerAnnotation(
   annotations: Readonly<Record<string, string>> | undefined,
   name: string,
   { from, to }: { readonly from: number; readonly to: number },
-  addError: ValidationErrorCallback,
+  addError: AddError,
 ): number | undefined {
   const text = annotations?.[name]
   if (text === undefined) return undefined
   const value = /^(0|[1-9]\d{0,9})$/.test(text) ? Number(text) : -1
   if (value >= from && value <= to) return value
-  addError(field, `invalid ${name} ${quoteStringLikeGo(text)}: must be ${from} to ${to}`)
+  addError(field, `invalid ${name} ${quoteGoString(text)}: must be ${from} to ${to}`)
   return undefined
 }

@@ -1,7 +1,7 @@
-import type { BFDProfileSpec, ParsedCustomResource } from "./objects.ts"
-import { createValidationErrorCollector, type ValidationError } from "./validation-error.ts"
+import type { BFDProfileSpec, ParsedResource } from "./objects.ts"
+import { collectErrors, type ValidationError } from "./validation-error.ts"
 
-type BfdProfileResource = ParsedCustomResource<BFDProfileSpec>
+type BfdProfileResource = ParsedResource<BFDProfileSpec>
 
 /** FRR's limits for the BFD parameters (RFC 5880 §4.1 and §6.8.1), in the order in which MetalLB checks them. */
 const ranges = [
@@ -20,7 +20,7 @@ export function parseBfdProfiles(
   const valid = new Map<string, BFDProfileSpec>()
   const names = new Set<string>()
   for (const [index, { name, spec }] of profiles.entries()) {
-    const { addError, isValid } = createValidationErrorCollector(errors, "BFDProfile", name)
+    const { addError, isValid } = collectErrors(errors, "BFDProfile", name)
     const addProfileError = (field: string, text: string) =>
       addError(field, `parsing bfd profile #${index + 1}: ${text}`)
     if (name === "") addProfileError("name", "missing bfd profile name")

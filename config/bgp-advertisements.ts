@@ -1,11 +1,11 @@
 import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import {
-  rejectDuplicateListEntries,
-  rejectDuplicateSelectors,
+  checkDuplicates,
+  checkDuplicateSelectors,
   parseServiceSelectors,
-  selectAdvertisementNodes,
-  selectAdvertisementPools,
+  selectNodes,
+  selectPools,
 } from "./advertisements.ts"
 import {
   type CommunityAliases,
@@ -15,17 +15,13 @@ import {
   resolveCommunity,
 } from "./communities.ts"
 import { readIntegerAnnotation } from "./annotations.ts"
-import type { BGPAdvertisementSpec, ParsedNode, ParsedCustomResource } from "./objects.ts"
-import {
-  type ValidationErrorCallback,
-  createValidationErrorCollector,
-  type ValidationError,
-} from "./validation-error.ts"
-import { quoteStringLikeGo } from "./go-text.ts"
+import type { BGPAdvertisementSpec, ParsedNode, ParsedResource } from "./objects.ts"
+import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
+import { quoteGoString } from "./go-text.ts"
 import type { ParsedPool } from "./pools.ts"
 import type { BGPAdvertisement } from "./snapshot.ts"
 
-type BgpAdvertisementResource = ParsedCustomResource<BGPAdvertisementSpec>
+type BgpAdvertisementResource = ParsedResource<BGPAdvertisementSpec>
 
 /** Returns the valid BGPAdvertisements by pool name. Adds the validation errors of invalid ones to `errors`. */
 export function parseBgpAdvertisements(
@@ -37,9 +33,9 @@ export function parseBgpAdvertisements(
 ): ReadonlyMap<string, readonly BGPAdvertisement[]> {
   const attached = new Map<string, BGPAdvertisement[]>([...pools.keys()].map((name) => [name, []]))
   for (const resource of objects) {
-    const { addError, isValid } = createValidationErrorCollector(errors, "BGPAdvertisement", resource.name)
+    const { addError, isValid } = collectErrors(errors, "BGPAdvertisement", resource.name)
     const advertisement = readAdvertisement(resource, aliases, nodes, addError)
-    for (const pool of selectAdvertisementPools(resource.spec, pools, addError)) {
+    for (const pool of selectPools(resource.spec, pools, addError)) {
       const present = attached.get(pool.name) ?? []
       checkAgainstPool(advertisement, pool, present, addError)
       if (isValid()) present.push(advertisement)
@@ -55,13 +51,13 @@ function readAdvertisement(
   { name, spec, annotations }: BgpAdvertisementResource,
   aliases: CommunityAliases,
   nodes: readonly ParsedNode[],
-  addError: ValidationErrorCallback,
+  addError: AddError,
 ): BGPAdvertisement {
   const { aggregationLength = 32, aggregationLengthV6 = 128, communities = [], peers = [], localPref = 0 } = spec
-  rejectDuplicateListEntries("ipAddressPools", "ipAddressPools", spec.ipAddressPools ?? [], addError)
-  rejectDuplicateListEntries("communities", "community", communities, addError)
-  rejectDuplicateListEntries("peers", "peers", peers, addError)
-  rejectDuplicateSelectors(spec, addError)
+  checkDuplicates("ipAddressPools", "ipAddressPools", spec.ipAddressPools ?? [], addError)
+  checkDuplicates("communities", "community", communities, addError)
+  checkDuplicates("peers", "peers", peers, addError)
+  checkDuplicateSelectors(spec, addError)
   const lengths = [
     { field: "aggregationLength", value: aggregationLength, bits: 32, family: "IPv4" },
     { field: "aggregationLengthV6", value: aggregationLengthV6, bits: 128, family: "IPv6" },
@@ -77,7 +73,7 @@ function readAdvertisement(
     const community = resolveCommunity(text, aliases)
     if (community.ok) resolved.set(community.value.text, community.value)
     else {
-      const error = `${community.error}\ninvalid community ${quoteStringLikeGo(text)} in BGP advertisement`
+      const error = `${community.error}\ninvalid community ${quoteGoString(text)} in BGP advertisement`
       addError("communities", error, mayBeCommunityAlias(text) ? "referenced-object-missing" : undefined)
     }
   }
@@ -88,7 +84,7 @@ function readAdvertisement(
     { from: 1, to: maxPrepend },
     addError,
   )
-  const eligible = selectAdvertisementNodes(name, spec, nodes, addError)
+  const eligible = selectNodes(name, spec, nodes, addError)
   return omitUndefined({
     name,
     nodes: eligible,
@@ -107,7 +103,7 @@ function checkAgainstPool(
   advertisement: BGPAdvertisement,
   pool: ParsedPool,
   present: readonly BGPAdvertisement[],
-  addError: ValidationErrorCallback,
+  addError: AddError,
 ): void {
   for (const { text, blocks } of pool.entries) {
     const [first] = blocks

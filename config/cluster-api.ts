@@ -1,45 +1,45 @@
 import type {
-  MetallbConfigResources,
+  ConfigResources,
   ServiceEndpoints,
   ParsedNode,
   ServiceCondition,
   ParsedService,
   ServiceKey,
-  SpeakerPodNameAndIp,
+  ParsedSpeakerPod,
 } from "./objects.ts"
 
 /**
  * The actors' interface to Kubernetes. Watches are level-triggered: a callback gives the current state, may be late or
  * repeated, and is called for every difference after a reconnect.
  */
-export interface KubernetesWatchAndWriteApi {
+export interface ClusterApi {
   /** Watches the selected resources, and calls the handlers on each change. `synced` is called once, after the initial list. */
-  watch(selection: KubernetesResourcesToWatch, handlers: ClusterWatchHandlers): { stop(): void }
+  watch(selection: WatchSelection, handlers: ClusterHandlers): { stop(): void }
   /** Writes status and annotations in one request, conditional on `resourceVersion`. */
-  writeServiceStatus(write: ServiceStatusUpdateRequest): Promise<ServiceStatusWriteResult>
+  writeServiceStatus(write: ServiceStatusWrite): Promise<WriteOutcome>
   /** Records an Event on a Service. Repeated Events are aggregated. Never fails, but counts dropped Events. */
-  recordEvent(event: KubernetesServiceEvent): void
+  recordEvent(event: ServiceEvent): void
   /** Records an Event on a Node, like `recordEvent`. */
-  recordNodeEvent(event: KubernetesNodeEvent): void
+  recordNodeEvent(event: NodeEvent): void
   /**
    * Sets the desired status of an IPAddressPool. Failed writes are retried until a newer status replaces it or
    * `clearDesiredState` is called.
    */
-  writePoolStatus(status: IpAddressPoolStatusCounters): void
-  reportConfiguration(report: ConfigurationStateReport): void
+  writePoolStatus(status: PoolStatus): void
+  reportConfiguration(report: ConfigurationReport): void
   /**
    * Sets a node's desired ServiceL2Status or ServiceBGPStatus objects, and deletes its other objects of that kind. No objects are
    * written or deleted before the first call.
    */
-  setDesiredServiceStatuses(desired: DesiredServiceStatusObjects): void
+  setServiceStatuses(desired: DesiredServiceStatuses): void
   /** Sets the desired BGPSessionStates of a node. Any other BGPSessionState of that node is deleted. */
-  setDesiredSessionStates(desired: DesiredBgpSessionStates): void
+  setDesiredSessionStates(desired: DesiredSessionStates): void
   /** Sets the desired status condition of one type on the listed Services. Other Services are unchanged. Controller only. */
-  setDesiredServiceConditions(desired: DesiredServiceConditions): void
-  /** Reports to the controller the Service problems that a speaker has detected. A report expires after `serviceProblemsReportTtlMs`. */
-  reportServices(report: ServiceProblemsReport): void
+  setServiceConditions(desired: DesiredServiceConditions): void
+  /** Reports to the controller the Service problems that a speaker has detected. A report expires after `reportTtlMs`. */
+  reportServices(report: ServiceReport): void
   /** Reports to the controller which nodes do not respond to this speaker. */
-  reportSilentNodes(report: UnresponsiveNodesReport): void
+  reportSilentNodes(report: SilentNodeReport): void
   /**
    * Marks a node's Pods as not ready, so that Services stop sending traffic to them, or restores their readiness.
    * Controller only.
@@ -57,7 +57,7 @@ export interface KubernetesWatchAndWriteApi {
 }
 
 /** Selects the resources to watch. */
-export interface KubernetesResourcesToWatch {
+export interface WatchSelection {
   readonly services?: boolean
   readonly endpoints?: boolean
   /** If true, watches all Nodes, all Namespaces, and the custom resources in Troupe's namespace. */
@@ -74,25 +74,25 @@ export interface KubernetesResourcesToWatch {
 }
 
 /** The callbacks of a Kubernetes watch. A callback receives undefined if the object was deleted. */
-export interface ClusterWatchHandlers {
+export interface ClusterHandlers {
   service?(key: ServiceKey, service: ParsedService | undefined): void
   endpoints?(key: ServiceKey, endpoints: ServiceEndpoints): void
   node?(name: string, node: ParsedNode | undefined): void
   /** Called with all configuration resources, such as IPAddressPools and BGPPeers, and all Nodes and Namespaces. */
-  configuration?(resources: MetallbConfigResources): void
+  configuration?(resources: ConfigResources): void
   /** Receives the ServiceReports of all speakers. */
-  serviceReports?(reports: readonly ReceivedServiceProblemsReport[]): void
+  serviceReports?(reports: readonly ReceivedServiceReport[]): void
   /** Receives every speaker's report of the nodes that do not answer its probes. */
-  silentNodes?(reports: readonly ParsedUnresponsiveNodesReport[]): void
+  silentNodes?(reports: readonly ParsedSilentNodeReport[]): void
   /** Called with the complete list of speaker Pods. */
-  speakerPods?(pods: readonly SpeakerPodNameAndIp[]): void
+  speakerPods?(pods: readonly ParsedSpeakerPod[]): void
   synced(): void
   /** Called when the API connection is lost or restored. The last known state stays active meanwhile. */
   connection?(isConnected: boolean, reason: string): void
 }
 
 /** An update of a Service's status and annotations. It is applied only if the Service still has this `resourceVersion`. */
-export interface ServiceStatusUpdateRequest {
+export interface ServiceStatusWrite {
   readonly key: ServiceKey
   readonly uid: string
   readonly resourceVersion: string
@@ -105,7 +105,7 @@ export interface ServiceStatusUpdateRequest {
 }
 
 /** The result of writing a Service's status with `writeServiceStatus`. */
-export type ServiceStatusWriteResult =
+export type WriteOutcome =
   | { readonly kind: "written"; readonly resourceVersion: string }
   /** The Service has changed since `resourceVersion`. */
   | { readonly kind: "conflict" }
@@ -113,7 +113,7 @@ export type ServiceStatusWriteResult =
   | { readonly kind: "failed"; readonly message: string; readonly retryAfterMs?: number }
 
 /** A Kubernetes Event about a Service. */
-export interface KubernetesServiceEvent {
+export interface ServiceEvent {
   readonly key: ServiceKey
   readonly uid: string
   readonly type: "Normal" | "Warning"
@@ -129,12 +129,12 @@ export interface KubernetesServiceEvent {
 }
 
 /** A Kubernetes Event about a Node. */
-export interface KubernetesNodeEvent extends Pick<KubernetesServiceEvent, "type" | "reason" | "message" | "component"> {
+export interface NodeEvent extends Pick<ServiceEvent, "type" | "reason" | "message" | "component"> {
   readonly node: string
 }
 
 /** The status counters of an IPAddressPool. Each fits in an int64. */
-export interface IpAddressPoolStatusCounters {
+export interface PoolStatus {
   readonly name: string
   readonly assignedIPv4: bigint
   readonly assignedIPv6: bigint
@@ -143,7 +143,7 @@ export interface IpAddressPoolStatusCounters {
 }
 
 /** The status condition that the controller or a speaker reports in its ConfigurationState resource. */
-export interface ConfigurationStateReport {
+export interface ConfigurationReport {
   readonly component: "controller" | "speaker"
   /** The speaker's node. Absent for the controller. */
   readonly nodeName?: string
@@ -163,7 +163,7 @@ export type ConfigurationCondition =
  * The desired ServiceL2Status or ServiceBGPStatus objects of one node, one per Service.
  * An incremental update lists only the changed Services.
  */
-export interface DesiredServiceStatusObjects {
+export interface DesiredServiceStatuses {
   readonly kind: "layer2" | "bgp"
   readonly nodeName: string
   /**
@@ -185,23 +185,23 @@ export interface DesiredServiceConditions {
 }
 
 /** The problems that one speaker has detected for Services. */
-export interface ServiceProblemsReport {
+export interface ServiceReport {
   readonly nodeName: string
-  readonly findings: readonly DetectedServiceProblem[]
+  readonly findings: readonly ServiceFinding[]
 }
 
 /** A problem that a speaker has detected for one Service. */
-export interface DetectedServiceProblem {
+export interface ServiceFinding {
   readonly service: ServiceKey
   readonly uid: string
-  readonly reason: ServiceProblemReason
+  readonly reason: FindingReason
   readonly message: string
   /** How many nodes must report this problem before it appears in the Service's status conditions. The default is 1. */
   readonly nodes?: number
 }
 
 /** The reason codes of the problems that a speaker can detect for a Service. */
-export const serviceProblemReasons = [
+export const findingReasons = [
   // ARP or NDP traffic shows that two nodes announce the address, because gossip is partitioned.
   "GossipSplit",
   // The Redis server that detects split brains shows that two nodes announce the address.
@@ -217,17 +217,17 @@ export const serviceProblemReasons = [
   // The Service relies on BGP, but no session of this node carries its routes.
   "NoSession",
 ] as const
-/** The reason code of a problem that a speaker has detected for a Service. `serviceProblemReasons` describes the codes. */
-export type ServiceProblemReason = (typeof serviceProblemReasons)[number]
+/** The reason code of a problem that a speaker has detected for a Service. `findingReasons` describes the codes. */
+export type FindingReason = (typeof findingReasons)[number]
 
 /** One speaker's report of Service problems, as the controller receives it. */
-export interface ReceivedServiceProblemsReport extends ServiceProblemsReport {
+export interface ReceivedServiceReport extends ServiceReport {
   /** The time at which the speaker last wrote its report of Service problems (`renewTime`). It changes with every write. */
   readonly renewed: string
 }
 
 /** One speaker's report of which other nodes answer its liveness probes and which do not. */
-export interface UnresponsiveNodesReport {
+export interface SilentNodeReport {
   readonly nodeName: string
   /** Time since the last response, by unresponsive node. */
   readonly silentForMs: ReadonlyMap<string, number>
@@ -242,7 +242,7 @@ export interface UnresponsiveNodesReport {
 }
 
 /** A speaker's report of unresponsive nodes, as the controller reads it from a SilentNodeReport object. */
-export interface ParsedUnresponsiveNodesReport extends Omit<UnresponsiveNodesReport, "wallMs"> {
+export interface ParsedSilentNodeReport extends Omit<SilentNodeReport, "wallMs"> {
   /**
    * The time at which the speaker last wrote its report of unresponsive nodes (`renewTime`).
    * It changes with every write.
@@ -251,23 +251,23 @@ export interface ParsedUnresponsiveNodesReport extends Omit<UnresponsiveNodesRep
 }
 
 /** The maximum number of unresponsive nodes that a speaker can list in one report to the controller. */
-export const maxUnresponsiveNodesPerReport = 32
+export const maxSilentNodes = 32
 
 /** Maximum number of findings in a ServiceReport. */
-export const maxServiceProblemsPerReport = 500
+export const maxServiceFindings = 500
 
 /** How long a speaker's ServiceReport stays valid at the controller. A restarting speaker sends a new one within this time. */
-export const serviceProblemsReportTtlMs = 45_000
+export const reportTtlMs = 45_000
 
 /** The BGPSessionState objects that should exist for a node, one per BGPPeer. */
-export interface DesiredBgpSessionStates {
+export interface DesiredSessionStates {
   readonly nodeName: string
   /** The state of each session, by the name of its BGPPeer. */
-  readonly sessions: ReadonlyMap<string, BgpSessionStatus>
+  readonly sessions: ReadonlyMap<string, SessionState>
 }
 
 /** The status of a BGPSessionState. */
-export interface BgpSessionStatus {
+export interface SessionState {
   /** The peer's address, or the interface name for an unnumbered peer. */
   readonly peer: string
   readonly vrf?: string

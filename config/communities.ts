@@ -1,7 +1,7 @@
 import { err, ok, type Result } from "../common/result.ts"
-import type { CommunitySpec, ParsedCustomResource } from "./objects.ts"
-import { createValidationErrorCollector, type ValidationError } from "./validation-error.ts"
-import { quoteStringLikeGo } from "./go-text.ts"
+import type { CommunitySpec, ParsedResource } from "./objects.ts"
+import { collectErrors, type ValidationError } from "./validation-error.ts"
+import { quoteGoString } from "./go-text.ts"
 
 /** A BGP community, classic (RFC 1997) or large (RFC 8092). `text` is canonical: `65000:1`, `65000:1:2`. */
 export interface BgpCommunity {
@@ -21,7 +21,7 @@ export function parseCommunity(text: string): Result<BgpCommunity, string> {
   if (parts.length !== 4) return err(`invalid community format: ${text}`)
   if (parts[0] !== "large")
     return err(
-      `invalid community value: invalid marker for large community, expected community to be of format large:<uint32>:<uint32>:<uint32> but got ${quoteStringLikeGo(text)} instead`,
+      `invalid community value: invalid marker for large community, expected community to be of format large:<uint32>:<uint32>:<uint32> but got ${quoteGoString(text)} instead`,
     )
   const numbers = parseSections(parts.slice(1), 32, text)
   if (!numbers.ok) return numbers
@@ -35,9 +35,9 @@ function parseSections(parts: readonly string[], bits: 16 | 32, text: string): R
     const isDecimal = /^\d+$/.test(part)
     if (!isDecimal || Number(part) >= 2 ** bits) {
       const error = isDecimal ? "value out of range" : "invalid syntax"
-      const cause = `strconv.ParseUint: parsing ${quoteStringLikeGo(part)}: ${error}`
+      const cause = `strconv.ParseUint: parsing ${quoteGoString(part)}: ${error}`
       return err(
-        `invalid community value: invalid section ${quoteStringLikeGo(part)} of community ${quoteStringLikeGo(text)}, err: ${quoteStringLikeGo(cause)}`,
+        `invalid community value: invalid section ${quoteGoString(part)} of community ${quoteGoString(text)}, err: ${quoteGoString(cause)}`,
       )
     }
     numbers.push(Number(part))
@@ -54,17 +54,17 @@ export type CommunityAliases = ReadonlyMap<string, BgpCommunity>
 
 /** Returns the valid aliases of all Community objects. Adds the validation errors of invalid ones to `errors`. */
 export function parseCommunityAliases(
-  objects: readonly ParsedCustomResource<CommunitySpec>[],
+  objects: readonly ParsedResource<CommunitySpec>[],
   errors: ValidationError[],
 ): CommunityAliases {
   const aliases = new Map<string, BgpCommunity>()
   const seen = new Set<string>()
   for (const { name: object, spec } of objects) {
-    const { addError } = createValidationErrorCollector(errors, "Community", object)
+    const { addError } = collectErrors(errors, "Community", object)
     for (const { name = "", value = "" } of spec.communities ?? []) {
       const community = parseCommunity(value)
-      if (!community.ok) addError("communities", `parsing community ${quoteStringLikeGo(name)}: ${community.error}`)
-      else if (seen.has(name)) addError("communities", `duplicate definition of community ${quoteStringLikeGo(name)}`)
+      if (!community.ok) addError("communities", `parsing community ${quoteGoString(name)}: ${community.error}`)
+      else if (seen.has(name)) addError("communities", `duplicate definition of community ${quoteGoString(name)}`)
       else aliases.set(name, community.value)
       seen.add(name)
     }

@@ -4,21 +4,21 @@ import { err, ok, type Result } from "../common/result.ts"
 import { parseBfdProfiles } from "./bfd-profiles.ts"
 import { parseBgpAdvertisements } from "./bgp-advertisements.ts"
 import { parseCommunityAliases } from "./communities.ts"
-import type { BFDProfileSpec, MetallbConfigResources, LabelSelector, ParsedCustomResource } from "./objects.ts"
+import type { BFDProfileSpec, ConfigResources, LabelSelector, ParsedResource } from "./objects.ts"
 import type { ValidationError, ConfigurationKind } from "./validation-error.ts"
 import { parseL2Advertisements } from "./l2-advertisements.ts"
-import { toFrrPeerSettings } from "./frr-mode.ts"
-import { type BgpMode, findSettingsUnsupportedInBgpMode } from "./modes.ts"
-import { validateBfdEchoMode, validateBgpPeerReferences, type ObjectsReferencedByBgpPeers } from "./peer-references.ts"
-import { parseBgpPeers } from "./peers.ts"
-import { parseIpAddressPools } from "./pools.ts"
-import { validateTypesAgainstSchema } from "./resources/check.ts"
-import type { TypedOpenApiSchema } from "./resources/schema.ts"
-import { specSchemasByKind } from "./resources/specs.ts"
-import { matchesAnySelector, validateLabelSelector } from "./selector.ts"
-import type { ValidatedLoadBalancerConfig } from "./snapshot.ts"
+import { toFrrPeer } from "./frr-mode.ts"
+import { type BgpMode, validateMode } from "./modes.ts"
+import { validateEchoMode, validatePeerReferences, type PeerReferenceTargets } from "./peer-references.ts"
+import { parsePeers } from "./peers.ts"
+import { parsePools } from "./pools.ts"
+import { validateTypes } from "./resources/check.ts"
+import type { TypedSchema } from "./resources/schema.ts"
+import { specSchemas } from "./resources/specs.ts"
+import { matchesAnySelector, validateSelector } from "./selector.ts"
+import type { ConfigSnapshot } from "./snapshot.ts"
 
-export interface CompileConfigurationOptions {
+export interface CompileOptions {
   /**
    * The node that the configuration is for. BGPPeers and BGPAdvertisements that do not select it are omitted and not validated.
    */
@@ -31,15 +31,15 @@ export interface CompileConfigurationOptions {
 
 /** Validates the custom resources, and returns the configuration or all errors. Never throws. */
 export function compileConfiguration(
-  resources: MetallbConfigResources,
-  { nodeName, namespace = "metallb-system", mode = "native" }: CompileConfigurationOptions = {},
-): Result<ValidatedLoadBalancerConfig, readonly ValidationError[]> {
+  resources: ConfigResources,
+  { nodeName, namespace = "metallb-system", mode = "native" }: CompileOptions = {},
+): Result<ConfigSnapshot, readonly ValidationError[]> {
   const errors: ValidationError[] = []
   const labels = resources.nodes.find(({ name }) => name === nodeName)?.labels
   const selectForNode = <S extends { readonly nodeSelectors?: readonly LabelSelector[] }>(
-    all: readonly ParsedCustomResource<S>[],
+    all: readonly ParsedResource<S>[],
   ) => (nodeName === undefined ? all : all.filter(({ spec }) => appliesToNode(spec.nodeSelectors ?? [], labels)))
-  const sorted: MetallbConfigResources = {
+  const sorted: ConfigResources = {
     ...resources,
     pools: filterWellTyped("IPAddressPool", resources.pools, errors),
     l2Advertisements: filterWellTyped("L2Advertisement", resources.l2Advertisements, errors),
@@ -50,13 +50,13 @@ export function compileConfiguration(
   }
 
   // Keep the following checks in MetalLB's order, so that the first error is the one that MetalLB would report.
-  errors.push(...findSettingsUnsupportedInBgpMode(mode, sorted))
+  errors.push(...validateMode(mode, sorted))
   const profiles = parseBfdProfiles(sorted.bfdProfiles ?? [], errors)
   const peers = readPeersAndReferences(resources, sorted, profiles, namespace, errors)
   const aliases = parseCommunityAliases(sorted.communities, errors)
-  const pools = parseIpAddressPools(sorted.pools, resources.namespaces, errors)
+  const pools = parsePools(sorted.pools, resources.namespaces, errors)
   const l2 = parseL2Advertisements(sorted.l2Advertisements, pools, resources.nodes, errors)
-  errors.push(...findDuplicateAdvertisements(sorted.bgpAdvertisements))
+  errors.push(...findDuplicates(sorted.bgpAdvertisements))
   const bgp = parseBgpAdvertisements(sorted.bgpAdvertisements, pools, aliases, resources.nodes, errors)
 
   const finished = [...pools.values()].map(({ labels: _labels, entries: _entries, ...pool }) => ({
@@ -64,7 +64,7 @@ export function compileConfiguration(
     l2Advertisements: l2.get(pool.name) ?? [],
     bgpAdvertisements: bgp.get(pool.name) ?? [],
   }))
-  errors.push(...validateBfdEchoMode(finished, sorted.peers, profiles))
+  errors.push(...validateEchoMode(finished, sorted.peers, profiles))
   if (errors.length > 0) return err(errors)
   const isFrr = mode === "frr" || mode === "frr-k8s"
   const specs = new Map(isFrr ? sorted.peers.map(({ name, spec }) => [name, spec]) : [])
@@ -72,13 +72,13 @@ export function compileConfiguration(
     pools: new Map(finished.map((pool) => [pool.name, pool])),
     peers: peers.map((peer) => {
       const spec = specs.get(peer.name)
-      return spec === undefined ? peer : { ...peer, frr: toFrrPeerSettings(spec, profiles) }
+      return spec === undefined ? peer : { ...peer, frr: toFrrPeer(spec, profiles) }
     }),
   })
 }
 
 /** Removes the resources that address allocation does not need, so that errors in them do not block the controller. */
-export const omitSpeakerOnlyConfiguration = (resources: MetallbConfigResources): MetallbConfigResources => {
+export const omitSpeakerConfig = (resources: ConfigResources): ConfigResources => {
   const { passwordSecrets: _, bfdProfiles: __, ...rest } = resources
   return { ...rest, l2Advertisements: [], bgpAdvertisements: [], peers: [] }
 }
@@ -92,7 +92,7 @@ const appliesToNode = (
   labels: Readonly<Record<string, string>> | undefined,
 ): boolean =>
   selectors.length === 0 ||
-  selectors.some((selector) => validateLabelSelector(selector) !== undefined) ||
+  selectors.some((selector) => validateSelector(selector) !== undefined) ||
   (labels !== undefined && matchesAnySelector(selectors, labels))
 
 /**
@@ -101,15 +101,11 @@ const appliesToNode = (
  */
 function filterWellTyped<Spec>(
   kind: ConfigurationKind,
-  all: readonly ParsedCustomResource<Spec>[],
+  all: readonly ParsedResource<Spec>[],
   errors: ValidationError[],
-): readonly ParsedCustomResource<Spec>[] {
+): readonly ParsedResource<Spec>[] {
   return sortByName(all).flatMap((resource) => {
-    const spec = validateTypesAgainstSchema(
-      specSchemasByKind[kind] as TypedOpenApiSchema<Spec>,
-      resource.spec ?? {},
-      "spec",
-    )
+    const spec = validateTypes(specSchemas[kind] as TypedSchema<Spec>, resource.spec ?? {}, "spec")
     if (spec.ok) return [{ ...resource, spec: spec.value }]
     for (const { path, message } of spec.error)
       errors.push({
@@ -123,27 +119,25 @@ function filterWellTyped<Spec>(
 
 /** Validates the BGPPeers. Errors are grouped by peer. Errors about references to other objects come last. */
 function readPeersAndReferences(
-  { bfdProfiles, passwordSecrets }: MetallbConfigResources,
-  { peers }: MetallbConfigResources,
+  { bfdProfiles, passwordSecrets }: ConfigResources,
+  { peers }: ConfigResources,
   profiles: ReadonlyMap<string, BFDProfileSpec>,
   namespace: string,
   errors: ValidationError[],
 ) {
   const found: ValidationError[] = []
-  const read = parseBgpPeers(peers, namespace, found, profiles, passwordSecrets)
-  const targets: ObjectsReferencedByBgpPeers = omitUndefined({
+  const read = parsePeers(peers, namespace, found, profiles, passwordSecrets)
+  const targets: PeerReferenceTargets = omitUndefined({
     namespace,
     secrets: passwordSecrets,
     profiles: bfdProfiles && new Set(bfdProfiles.map(({ name }) => name)),
   })
-  const references = peers.flatMap((peer) => validateBgpPeerReferences(peer, targets))
+  const references = peers.flatMap((peer) => validatePeerReferences(peer, targets))
   errors.push(...[...found, ...references].toSorted((a, b) => compareText(a.object.name, b.object.name)))
   return read
 }
 
-function* findDuplicateAdvertisements(
-  advertisements: MetallbConfigResources["bgpAdvertisements"],
-): Iterable<ValidationError> {
+function* findDuplicates(advertisements: ConfigResources["bgpAdvertisements"]): Iterable<ValidationError> {
   for (const [j, later] of advertisements.entries())
     for (const [i, earlier] of advertisements.entries()) {
       if (i >= j || later.name !== earlier.name || !isDeepStrictEqual(later, earlier)) continue

@@ -4,7 +4,7 @@ import type { Result } from "../common/result.ts"
 export type ConfigMapData = Readonly<Record<string, string>>
 
 /** The content of a ConfigMap at one resource version. */
-export interface ConfigMapDataWithResourceVersion {
+export interface StoredConfigMap {
   readonly resourceVersion: string
   readonly data: ConfigMapData
 }
@@ -12,7 +12,7 @@ export interface ConfigMapDataWithResourceVersion {
 /** Access to one ConfigMap in Troupe's namespace. Errors are the API server's messages. No method rejects. */
 export interface ConfigMapStore {
   /** Reads the current content. The value is undefined if the ConfigMap does not exist. */
-  read(): Promise<Result<ConfigMapDataWithResourceVersion | undefined, string>>
+  read(): Promise<Result<StoredConfigMap | undefined, string>>
   /**
    * Sets these keys, creating the ConfigMap if necessary, and returns the new resource version. With `resourceVersion`,
    * fails with the error `conflict` if the ConfigMap has changed since.
@@ -21,5 +21,5 @@ export interface ConfigMapStore {
   /** Sets these keys in the existing ConfigMap and leaves all others unchanged. */
   patch(data: ConfigMapData): Promise<Result<string, string>>
   /** Calls `onChange` with the current content, and again after each change. Passes undefined if the ConfigMap is deleted. */
-  watch(onChange: (stored: ConfigMapDataWithResourceVersion | undefined) => void): { stop(): Promise<void> }
+  watch(onChange: (stored: StoredConfigMap | undefined) => void): { stop(): Promise<void> }
 }

@@ -1,6 +1,6 @@
 import { apiGroup } from "../common/api-group.ts"
-import type { ValidationErrorCallback } from "./validation-error.ts"
-import { quoteStringLikeGo } from "./go-text.ts"
+import type { AddError } from "./validation-error.ts"
+import { quoteGoString } from "./go-text.ts"
 
 /** The L2Advertisement annotation that lists election policies, separated by commas. */
 const electionPolicyAnnotation = `${apiGroup}/election-policy`
@@ -9,26 +9,26 @@ const electionPolicyAnnotation = `${apiGroup}/election-policy`
  * An optional rule that changes which node announces a layer 2 address.
  * By default, a hash chooses the node, as in MetalLB.
  */
-export type Layer2ElectionPolicy =
+export type ElectionPolicy =
   /** Addresses are distributed evenly over the nodes. */
   | "spread"
   /** The announcing node keeps an address for as long as the node remains eligible (no failback). */
   | "sticky"
   /** Only nodes with an interface in the address's subnet can announce the address. */
   | "subnet-aware"
-const electionPolicies: readonly Layer2ElectionPolicy[] = ["spread", "sticky", "subnet-aware"]
+const electionPolicies: readonly ElectionPolicy[] = ["spread", "sticky", "subnet-aware"]
 
 /** Parses the annotation `election-policy` into a sorted list of distinct policies. Undefined if it is absent or invalid. */
-export function parseElectionPolicyAnnotation(
+export function parseElectionPolicy(
   annotations: Readonly<Record<string, string>>,
-  addError: ValidationErrorCallback,
-): readonly Layer2ElectionPolicy[] | undefined {
+  addError: AddError,
+): readonly ElectionPolicy[] | undefined {
   const text = annotations[electionPolicyAnnotation]
   if (text === undefined) return undefined
   const named = text.split(",").map((part) => part.trim())
   const policies = electionPolicies.filter((policy) => named.includes(policy))
   if (named.every((name) => electionPolicies.some((policy) => policy === name))) return policies
   const rule = `must be one or more of ${electionPolicies.join(", ")}, separated by commas`
-  addError("metadata.annotations", `invalid ${electionPolicyAnnotation} ${quoteStringLikeGo(text)}: ${rule}`)
+  addError("metadata.annotations", `invalid ${electionPolicyAnnotation} ${quoteGoString(text)}: ${rule}`)
   return undefined
 }

@@ -2,7 +2,7 @@ import type { FrrConfiguration } from "../protocols/frr/configuration.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 
 /** Access to a speaker's FRR, through frr-k8s resources or through files shared with a sidecar. */
-export interface FrrBackendApi {
+export interface FrrHost {
   /**
    * Sets FRR's desired configuration, and reverts later changes by other programs.
    * FRR is left untouched until the first call.
@@ -20,8 +20,8 @@ export interface FrrBackendApi {
 
 /** The observed state of FRR. */
 export interface FrrStatus {
-  /** The state of each BGP session, keyed by the result of `formatFrrNeighborId`. */
-  readonly sessions: ReadonlyMap<string, FrrSessionStatus>
+  /** The state of each BGP session, keyed by the result of `formatNeighborId`. */
+  readonly sessions: ReadonlyMap<string, FrrSession>
   /** The prefixes that FRR announces. */
   readonly announced: ReadonlySet<string>
   /** The reason why FRR has not applied the configuration, if one is known. */
@@ -29,7 +29,7 @@ export interface FrrStatus {
 }
 
 /** The state of one neighbor in FRR. */
-export interface FrrSessionStatus {
+export interface FrrSession {
   readonly state: "idle" | "connect" | "active" | "open-sent" | "open-confirm" | "established"
   readonly bfd?: "up" | "down" | "init" | "admin-down"
   /** FRR's reason for the last reset. */
@@ -49,7 +49,7 @@ export interface FrrMessageCounts {
   readonly total: number
 }
 
-const states: Readonly<Record<string, FrrSessionStatus["state"]>> = {
+const states: Readonly<Record<string, FrrSession["state"]>> = {
   Connect: "connect",
   Active: "active",
   OpenSent: "open-sent",
@@ -58,7 +58,7 @@ const states: Readonly<Record<string, FrrSessionStatus["state"]>> = {
 }
 
 /** Converts FRR's BGP and BFD state names. An unknown BGP state becomes `idle`, and an unknown BFD state is omitted. */
-export function parseFrrSessionState(bgp: string, bfd: string): FrrSessionStatus {
+export function parseFrrSessionState(bgp: string, bfd: string): FrrSession {
   const path = bfd === "up" || bfd === "down" || bfd === "init" ? bfd : bfd === "shutdown" ? "admin-down" : undefined
   return omitUndefined({ state: states[bgp] ?? "idle", bfd: path })
 }

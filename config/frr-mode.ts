@@ -1,20 +1,14 @@
 import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { annotationDescriptionsByKind } from "./annotations.ts"
+import { troupeAnnotations } from "./annotations.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import { parseIp } from "../protocols/ip.ts"
-import type {
-  BFDProfileSpec,
-  BGPPeerSpec,
-  MetallbConfigResources,
-  ParsedNode,
-  ParsedCustomResource,
-} from "./objects.ts"
+import type { BFDProfileSpec, BGPPeerSpec, ConfigResources, ParsedNode, ParsedResource } from "./objects.ts"
 import type { ValidationError } from "./validation-error.ts"
-import { hasNoSelectorsOrMatchesAny } from "./selector.ts"
+import { selectorsAllow } from "./selector.ts"
 import type { FrrPeerSettings } from "./snapshot.ts"
 
-type BgpPeerResource = ParsedCustomResource<BGPPeerSpec>
+type BgpPeerResource = ParsedResource<BGPPeerSpec>
 
 /** A validation rule for a pair of BGPPeers. Peers that share one FRR instance must have compatible settings. */
 interface PairRule {
@@ -52,7 +46,7 @@ const pairRules: readonly PairRule[] = [
 ]
 
 /** Yields MetalLB's errors for BGPPeers on one node whose router IDs, peer addresses or local ASNs conflict in FRR. */
-export function* validateFrrPeers({ peers, nodes }: MetallbConfigResources): Iterable<ValidationError> {
+export function* validateFrrPeers({ peers, nodes }: ConfigResources): Iterable<ValidationError> {
   for (const [i, p] of peers.entries())
     for (const q of peers.slice(0, i)) {
       if (!haveCommonNode(p, q, nodes)) continue
@@ -64,7 +58,7 @@ export function* validateFrrPeers({ peers, nodes }: MetallbConfigResources): Ite
 }
 
 /** Warns if two BGPPeers name the same router and select a common node. The built-in speaker opens a session for each. */
-export function* findDuplicateBgpPeers({ peers, nodes }: MetallbConfigResources): Iterable<BgpBackendWarning> {
+export function* findDuplicatePeers({ peers, nodes }: ConfigResources): Iterable<BackendWarning> {
   const byRouter = Map.groupBy(peers, ({ spec }) =>
     getNeighborKey({ ...spec, peerAddress: parseIp(spec.peerAddress ?? "") ?? "" }),
   )
@@ -85,12 +79,12 @@ export function* findDuplicateBgpPeers({ peers, nodes }: MetallbConfigResources)
 /** Returns true if the node selectors of both BGPPeers match a common node, or if no nodes are known. */
 function haveCommonNode(p: BgpPeerResource, q: BgpPeerResource, nodes: readonly ParsedNode[]): boolean {
   const isSelected = ({ labels }: ParsedNode) =>
-    [p, q].every(({ spec }) => hasNoSelectorsOrMatchesAny(spec.nodeSelectors ?? [], labels))
+    [p, q].every(({ spec }) => selectorsAllow(spec.nodeSelectors ?? [], labels))
   return nodes.length === 0 || nodes.some(isSelected)
 }
 
 /** Returns a peer's FRR settings. A missing timer is derived from the other one, as in MetalLB. */
-export function toFrrPeerSettings(spec: BGPPeerSpec, profiles: ReadonlyMap<string, BFDProfileSpec>): FrrPeerSettings {
+export function toFrrPeer(spec: BGPPeerSpec, profiles: ReadonlyMap<string, BFDProfileSpec>): FrrPeerSettings {
   const { myASN, holdTime, keepaliveTime, passwordSecret: secret } = spec
   const configuredKeepaliveMs = keepaliveTime === undefined ? undefined : parseDurationMs(keepaliveTime)
   const holdMs =
@@ -119,13 +113,13 @@ const omittedByFrrK8s = ["sourceAddress", "localASN"] as const satisfies readonl
 const sidecarAnnotations = [`${apiGroup}/med`, `${apiGroup}/as-path-prepend`, `${apiGroup}/ttl-security-hops`]
 
 /** A warning about a valid setting that may not work with the BGP backend. */
-export type BgpBackendWarning = ValidationError & { readonly field: string }
+export type BackendWarning = ValidationError & { readonly field: string }
 
 /** Warns about settings of BGPPeers and BGPAdvertisements that cannot be passed to FRR. */
-export function* findUnsupportedFrrSettings(
+export function* findUnsupportedSettings(
   mode: "frr" | "frr-k8s",
-  { peers, bgpAdvertisements }: MetallbConfigResources,
-): Iterable<BgpBackendWarning> {
+  { peers, bgpAdvertisements }: ConfigResources,
+): Iterable<BackendWarning> {
   for (const { name, spec, annotations } of peers) {
     const object = { kind: "BGPPeer", name } as const
     if (mode === "frr-k8s")
@@ -142,8 +136,8 @@ function* findUnsupportedAnnotations(
   mode: "frr" | "frr-k8s",
   object: ValidationError["object"],
   annotations: Readonly<Record<string, string>> = {},
-): Iterable<BgpBackendWarning> {
-  for (const annotation of Object.keys(annotationDescriptionsByKind[object.kind] ?? {}))
+): Iterable<BackendWarning> {
+  for (const annotation of Object.keys(troupeAnnotations[object.kind] ?? {}))
     if (annotation in annotations && (mode === "frr-k8s" || !sidecarAnnotations.includes(annotation))) {
       const text = `${object.kind} ${object.name}: ${annotation} has no effect with the BGP backend ${mode}`
       yield { object, field: "metadata.annotations", text }

@@ -18,7 +18,7 @@ const namedEscapes: Readonly<Record<string, string>> = {
 }
 
 /** Formats a string like Go's `%q`: in double quotes, with non-printable characters escaped. */
-export function quoteStringLikeGo(text: string): string {
+export function quoteGoString(text: string): string {
   let quoted = '"'
   for (const character of text) quoted += namedEscapes[character] ?? escapeCharacter(character)
   return `${quoted}"`
@@ -33,7 +33,7 @@ function escapeCharacter(character: string): string {
 }
 
 /** Formats a list like Go's `%q`: `["a" "b"]`. */
-export const quoteStringListLikeGo = (texts: readonly string[]): string => `[${texts.map(quoteStringLikeGo).join(" ")}]`
+export const quoteGoList = (texts: readonly string[]): string => `[${texts.map(quoteGoString).join(" ")}]`
 
 type Expression = NonNullable<LabelSelector["matchExpressions"]>[number]
 
@@ -48,10 +48,8 @@ function formatSelectorWith(print: (text: string) => string, selector: LabelSele
 }
 
 /** Formats a label selector like Go's `%v`: `{map[foo:bar] [{key In [a b]}]}`. */
-export const formatLabelSelectorLikeGo = (selector: LabelSelector): string => formatSelectorWith(String, selector)
+export const formatSelector = (selector: LabelSelector): string => formatSelectorWith(String, selector)
 /** Formats a label selector like Go's `%q`: `{map["foo":"bar"] []}`. */
-export const quoteLabelSelectorLikeGo = (selector: LabelSelector): string =>
-  formatSelectorWith(quoteStringLikeGo, selector)
+export const quoteSelector = (selector: LabelSelector): string => formatSelectorWith(quoteGoString, selector)
 /** Formats a match expression like Go's `%q`: `{"key" "In" ["a" "b"]}`. */
-export const quoteSelectorRequirementLikeGo = (expression: Expression): string =>
-  formatExpressionWith(quoteStringLikeGo, expression)
+export const quoteExpression = (expression: Expression): string => formatExpressionWith(quoteGoString, expression)

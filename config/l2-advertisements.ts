@@ -1,26 +1,22 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import {
-  rejectDuplicateListEntries,
-  rejectDuplicateSelectors,
+  checkDuplicates,
+  checkDuplicateSelectors,
   parseServiceSelectors,
-  selectAdvertisementNodes,
-  selectAdvertisementPools,
+  selectNodes,
+  selectPools,
 } from "./advertisements.ts"
-import { parseElectionPolicyAnnotation } from "./election-policy.ts"
-import type { L2AdvertisementSpec, ParsedNode, ParsedCustomResource } from "./objects.ts"
-import {
-  type ValidationErrorCallback,
-  createValidationErrorCollector,
-  type ValidationError,
-} from "./validation-error.ts"
-import { formatLabelSelectorLikeGo } from "./go-text.ts"
+import { parseElectionPolicy } from "./election-policy.ts"
+import type { L2AdvertisementSpec, ParsedNode, ParsedResource } from "./objects.ts"
+import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
+import { formatSelector } from "./go-text.ts"
 import type { ParsedPool } from "./pools.ts"
-import { formatCanonicalLabelSelector, matchesLabelSelector, validateLabelSelector } from "./selector.ts"
+import { canonicalizeSelector, matchesSelector, validateSelector } from "./selector.ts"
 import type { L2Advertisement } from "./snapshot.ts"
 import { getIpFamily, type Ip, ipToNumber } from "../protocols/ip.ts"
 import { getPrefixBounds } from "../protocols/ip-range.ts"
 
-type L2AdvertisementResource = ParsedCustomResource<L2AdvertisementSpec>
+type L2AdvertisementResource = ParsedResource<L2AdvertisementSpec>
 
 /** Returns the valid L2Advertisements by pool name. Adds the validation errors of invalid ones to `errors`. */
 export function parseL2Advertisements(
@@ -36,9 +32,9 @@ export function parseL2Advertisements(
   // Sort by node name, so that all speakers choose the same Node if two Nodes have the same internal IP address.
   addresses.sort((a, b) => (a.node < b.node ? -1 : 1))
   for (const resource of objects) {
-    const { addError, isValid } = createValidationErrorCollector(errors, "L2Advertisement", resource.name)
+    const { addError, isValid } = collectErrors(errors, "L2Advertisement", resource.name)
     const advertisement = readAdvertisement(resource, nodes, addError)
-    const targets = selectAdvertisementPools(resource.spec, pools, addError)
+    const targets = selectPools(resource.spec, pools, addError)
     if (!isValid()) continue
     const nodeAddresses = new Map([...targets].flatMap((pool) => findNodeAddresses(pool, addresses)))
     for (const { name } of targets) {
@@ -62,11 +58,11 @@ const findNodeAddresses = ({ blocks }: ParsedPool, addresses: readonly { ip: Ip;
 function readAdvertisement(
   { name, spec, annotations = {} }: L2AdvertisementResource,
   nodes: readonly ParsedNode[],
-  addError: ValidationErrorCallback,
+  addError: AddError,
 ): L2Advertisement {
-  rejectDuplicateListEntries("ipAddressPools", "ipAddressPools", spec.ipAddressPools ?? [], addError)
-  rejectDuplicateSelectors(spec, addError)
-  const eligible = selectAdvertisementNodes(name, spec, nodes, addError)
+  checkDuplicates("ipAddressPools", "ipAddressPools", spec.ipAddressPools ?? [], addError)
+  checkDuplicateSelectors(spec, addError)
+  const eligible = selectNodes(name, spec, nodes, addError)
   const serviceSelectors = parseServiceSelectors(name, spec, addError)
   const interfaces = spec.interfaces ?? []
   return omitUndefined({
@@ -80,28 +76,23 @@ function readAdvertisement(
       nodes.filter((node) => eligible.has(node.name)),
       addError,
     ),
-    election: parseElectionPolicyAnnotation(annotations, addError),
+    election: parseElectionPolicy(annotations, addError),
   })
 }
 
 /**
  * Returns each node's preference score: the sum of the weights of the L2Advertisement's preferred node selectors that match it.
  */
-function readScores(
-  name: string,
-  spec: L2AdvertisementSpec,
-  nodes: readonly ParsedNode[],
-  addError: ValidationErrorCallback,
-) {
+function readScores(name: string, spec: L2AdvertisementSpec, nodes: readonly ParsedNode[], addError: AddError) {
   const scores = new Map<string, number>()
   for (const { weight, preference } of spec.preferredNodeSelectors ?? []) {
-    const error = validateLabelSelector(preference)
+    const error = validateSelector(preference)
     if (error !== undefined) {
-      const inner = `${error}\ninvalid preferred node selector ${formatLabelSelectorLikeGo(preference)}`
+      const inner = `${error}\ninvalid preferred node selector ${formatSelector(preference)}`
       addError("preferredNodeSelectors", `${inner}\nfailed to parse preferred node selectors for ${name}`)
     }
     for (const node of nodes)
-      if (weight !== 0 && matchesLabelSelector(preference, node.labels))
+      if (weight !== 0 && matchesSelector(preference, node.labels))
         scores.set(node.name, (scores.get(node.name) ?? 0) + weight)
   }
   return scores
@@ -117,7 +108,6 @@ function isEquivalent(a: L2Advertisement, b: L2Advertisement): boolean {
     (a.interfaces === "all" || b.interfaces === "all"
       ? a.interfaces === b.interfaces
       : new Set(a.interfaces).symmetricDifference(new Set(b.interfaces)).size === 0) &&
-    a.serviceSelectors.map(formatCanonicalLabelSelector).join("\n") ===
-      b.serviceSelectors.map(formatCanonicalLabelSelector).join("\n")
+    a.serviceSelectors.map(canonicalizeSelector).join("\n") === b.serviceSelectors.map(canonicalizeSelector).join("\n")
   )
 }

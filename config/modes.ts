@@ -1,13 +1,8 @@
 import { parseDurationMs } from "../common/duration.ts"
-import type { BGPPeerSpec, MetallbConfigResources } from "./objects.ts"
+import type { BGPPeerSpec, ConfigResources } from "./objects.ts"
 import type { ValidationError } from "./validation-error.ts"
-import {
-  findDuplicateBgpPeers,
-  validateFrrPeers,
-  type BgpBackendWarning,
-  findUnsupportedFrrSettings,
-} from "./frr-mode.ts"
-import { quoteStringLikeGo } from "./go-text.ts"
+import { findDuplicatePeers, validateFrrPeers, type BackendWarning, findUnsupportedSettings } from "./frr-mode.ts"
+import { quoteGoString } from "./go-text.ts"
 import { parseCommunity } from "./communities.ts"
 import { parseAddressRange } from "./pools.ts"
 import { matchesAnySelector } from "./selector.ts"
@@ -21,7 +16,7 @@ export const bgpModes = ["native", "frr", "frr-k8s", "metallb-native"] as const
 export type BgpMode = (typeof bgpModes)[number] | "any"
 
 /** A validation rule that returns an error for each setting that a BGP backend does not support. */
-type ModeRule = (resources: MetallbConfigResources) => Iterable<ValidationError>
+type ModeRule = (resources: ConfigResources) => Iterable<ValidationError>
 
 /** A BGPPeer field that a backend does not support. `description` is MetalLB's error wording, such as "vrf set". */
 interface RefusedField {
@@ -57,14 +52,14 @@ const rules: Readonly<Record<BgpMode, readonly ModeRule[]>> = {
 }
 
 /** Returns the errors for settings that this BGP backend does not support. */
-export const findSettingsUnsupportedInBgpMode = (mode: BgpMode, resources: MetallbConfigResources): ValidationError[] =>
+export const validateMode = (mode: BgpMode, resources: ConfigResources): ValidationError[] =>
   rules[mode].flatMap((rule) => [...rule(resources)])
 
 /** Returns warnings about valid settings that may not work with the BGP backend `mode`. */
-export const findBgpModeWarnings = (mode: BgpMode, resources: MetallbConfigResources): readonly BgpBackendWarning[] =>
+export const findModeWarnings = (mode: BgpMode, resources: ConfigResources): readonly BackendWarning[] =>
   mode === "frr" || mode === "frr-k8s"
-    ? [...findUnsupportedFrrSettings(mode, resources)]
-    : [...findDuplicateBgpPeers(resources)]
+    ? [...findUnsupportedSettings(mode, resources)]
+    : [...findDuplicatePeers(resources)]
 
 function rejectFields(fields: readonly RefusedField[]): ModeRule {
   return function* ({ peers }) {
@@ -79,13 +74,13 @@ function rejectFields(fields: readonly RefusedField[]): ModeRule {
   }
 }
 
-function* rejectBfdProfiles({ bfdProfiles = [] }: MetallbConfigResources): Iterable<ValidationError> {
+function* rejectBfdProfiles({ bfdProfiles = [] }: ConfigResources): Iterable<ValidationError> {
   const [first] = bfdProfiles
   if (first !== undefined) yield { object: { kind: "BFDProfile", name: first.name }, text: "bfd profiles section set" }
 }
 
 /** Rejects IPv6 pools that a BGPAdvertisement selects, because MetalLB's native BGP mode does not support IPv6. */
-function* rejectIpv6Pools({ pools, bgpAdvertisements }: MetallbConfigResources): Iterable<ValidationError> {
+function* rejectIpv6Pools({ pools, bgpAdvertisements }: ConfigResources): Iterable<ValidationError> {
   const selected = pools.filter(({ name, labels }) =>
     bgpAdvertisements.some(({ spec: { ipAddressPools = [], ipAddressPoolSelectors = [] } }) => {
       if (ipAddressPools.length + ipAddressPoolSelectors.length === 0) return true
@@ -97,16 +92,13 @@ function* rejectIpv6Pools({ pools, bgpAdvertisements }: MetallbConfigResources):
       const blocks = parseAddressRange(entry)
       const block = blocks.ok ? blocks.value.find(({ family }) => family === "ipv6") : undefined
       if (block === undefined) continue
-      const text = `pool ${quoteStringLikeGo(name)} has ipv6 CIDR ${block.text}, native bgp mode does not support ipv6`
+      const text = `pool ${quoteGoString(name)} has ipv6 CIDR ${block.text}, native bgp mode does not support ipv6`
       yield { object: { kind: "IPAddressPool", name }, field: "addresses", text }
     }
 }
 
 /** Rejects large communities. Malformed communities are reported elsewhere. */
-function* rejectLargeCommunities({
-  bgpAdvertisements,
-  communities,
-}: MetallbConfigResources): Iterable<ValidationError> {
+function* rejectLargeCommunities({ bgpAdvertisements, communities }: ConfigResources): Iterable<ValidationError> {
   const isLarge = (text: string) => text.startsWith("large:") && parseCommunity(text).ok
   const only = "native BGP mode only supports legacy communities"
   for (const { name, spec } of bgpAdvertisements)
@@ -114,12 +106,12 @@ function* rejectLargeCommunities({
       yield {
         object: { kind: "BGPAdvertisement", name },
         field: "communities",
-        text: `${only}, BGP advertisement ${quoteStringLikeGo(name)} has non legacy community ${quoteStringLikeGo(text)}`,
+        text: `${only}, BGP advertisement ${quoteGoString(name)} has non legacy community ${quoteGoString(text)}`,
       }
   for (const { name, spec } of communities)
     for (const { name: alias = "", value = "" } of spec.communities ?? []) {
       if (!isLarge(value)) continue
-      const text = `${only}, BGP community CR ${quoteStringLikeGo(name)} has non legacy community {${quoteStringLikeGo(alias)} ${quoteStringLikeGo(value)}}`
+      const text = `${only}, BGP community CR ${quoteGoString(name)} has non legacy community {${quoteGoString(alias)} ${quoteGoString(value)}}`
       yield { object: { kind: "Community", name }, field: "communities", text }
     }
 }

@@ -8,5 +8,5 @@ export const hasNotReadyTaint = ({ taints = [] }: ParsedNode): boolean =>
   taints.some(({ key }) => notReadyTaints.has(key))
 
 /** Returns true if the node has the taint that `kubectl cordon` causes. */
-export const isNodeCordoned = ({ taints = [] }: ParsedNode): boolean =>
+export const isCordoned = ({ taints = [] }: ParsedNode): boolean =>
   taints.some(({ key }) => key === "node.kubernetes.io/unschedulable")

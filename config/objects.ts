@@ -6,7 +6,7 @@ import type { communitySchema } from "./resources/community.ts"
 import type { labelSelectorSchema } from "./resources/fields.ts"
 import type { ipAddressPoolSchema } from "./resources/ip-address-pool.ts"
 import type { l2AdvertisementSchema } from "./resources/l2-advertisement.ts"
-import type { SchemaValueType } from "./resources/schema.ts"
+import type { TypeOf } from "./resources/schema.ts"
 import type { SecretText } from "./secret-text.ts"
 
 // This file defines the fields of Kubernetes objects that Troupe uses. `kubernetes/client/parse/` extracts them.
@@ -96,13 +96,13 @@ export interface ParsedNamespace {
 }
 
 /** A speaker Pod that matches the label selector in the flag `--ml-labels`. */
-export interface SpeakerPodNameAndIp {
+export interface ParsedSpeakerPod {
   readonly name: string
   readonly podIP: string
 }
 
 /** A custom resource that has passed only the schema validation of its CRD. */
-export interface ParsedCustomResource<Spec = Readonly<Record<string, unknown>>> {
+export interface ParsedResource<Spec = Readonly<Record<string, unknown>>> {
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
   /** The object's annotations that have Troupe's prefix. Absent if there are none. */
@@ -111,19 +111,19 @@ export interface ParsedCustomResource<Spec = Readonly<Record<string, unknown>>> 
 }
 
 /** A Kubernetes label selector. This type and the specs below are derived from the schemas in `resources/`. */
-export type LabelSelector = SchemaValueType<ReturnType<typeof labelSelectorSchema>>
+export type LabelSelector = TypeOf<ReturnType<typeof labelSelectorSchema>>
 /** The `spec` of an IPAddressPool. */
-export type IPAddressPoolSpec = SchemaValueType<typeof ipAddressPoolSchema>
+export type IPAddressPoolSpec = TypeOf<typeof ipAddressPoolSchema>
 /** The `spec` of an L2Advertisement. */
-export type L2AdvertisementSpec = SchemaValueType<typeof l2AdvertisementSchema>
+export type L2AdvertisementSpec = TypeOf<typeof l2AdvertisementSchema>
 /** The `spec` of a BGPAdvertisement. */
-export type BGPAdvertisementSpec = SchemaValueType<typeof bgpAdvertisementSchema>
+export type BGPAdvertisementSpec = TypeOf<typeof bgpAdvertisementSchema>
 /** The `spec` of a BGPPeer in version v1beta2. Durations use Go's syntax, such as `1m30s`. */
-export type BGPPeerSpec = SchemaValueType<typeof bgpPeerSchema>
+export type BGPPeerSpec = TypeOf<typeof bgpPeerSchema>
 /** The `spec` of a Community. */
-export type CommunitySpec = SchemaValueType<typeof communitySchema>
+export type CommunitySpec = TypeOf<typeof communitySchema>
 /** The `spec` of a BFDProfile. Intervals are in milliseconds. Absent fields have FRR's defaults. */
-export type BFDProfileSpec = SchemaValueType<typeof bfdProfileSchema>
+export type BFDProfileSpec = TypeOf<typeof bfdProfileSchema>
 
 /** A Secret in Troupe's namespace. Its content is read only if `type` is `kubernetes.io/basic-auth`. */
 export interface ParsedSecret {
@@ -134,13 +134,13 @@ export interface ParsedSecret {
 }
 
 /** The input of `compileConfiguration`. The lists can be in any order. */
-export interface MetallbConfigResources {
-  readonly pools: readonly ParsedCustomResource<IPAddressPoolSpec>[]
-  readonly l2Advertisements: readonly ParsedCustomResource<L2AdvertisementSpec>[]
-  readonly bgpAdvertisements: readonly ParsedCustomResource<BGPAdvertisementSpec>[]
-  readonly peers: readonly ParsedCustomResource<BGPPeerSpec>[]
-  readonly communities: readonly ParsedCustomResource<CommunitySpec>[]
-  readonly bfdProfiles?: readonly ParsedCustomResource<BFDProfileSpec>[]
+export interface ConfigResources {
+  readonly pools: readonly ParsedResource<IPAddressPoolSpec>[]
+  readonly l2Advertisements: readonly ParsedResource<L2AdvertisementSpec>[]
+  readonly bgpAdvertisements: readonly ParsedResource<BGPAdvertisementSpec>[]
+  readonly peers: readonly ParsedResource<BGPPeerSpec>[]
+  readonly communities: readonly ParsedResource<CommunitySpec>[]
+  readonly bfdProfiles?: readonly ParsedResource<BFDProfileSpec>[]
   /** All Secrets of the installation's namespace. Absent if they are not watched. */
   readonly passwordSecrets?: readonly ParsedSecret[]
   readonly nodes: readonly ParsedNode[]

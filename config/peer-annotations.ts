@@ -4,15 +4,15 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import { parsePrefix } from "../protocols/prefix.ts"
 import { readIntegerAnnotation } from "./annotations.ts"
 import type { BGPPeerSpec, ParsedSecret } from "./objects.ts"
-import type { ValidationErrorCallback } from "./validation-error.ts"
-import { quoteStringLikeGo } from "./go-text.ts"
-import type { ValidatedBgpPeer, PeerRouteImportSettings, BgpPeerSessionSettings } from "./snapshot.ts"
+import type { AddError } from "./validation-error.ts"
+import { quoteGoString } from "./go-text.ts"
+import type { Peer, PeerImportSettings, PeerSession } from "./snapshot.ts"
 
 type Annotations = Readonly<Record<string, string>>
 
 /** The settings that come from a BGPPeer's annotations. */
-export type BgpPeerSettingsFromAnnotations = Pick<ValidatedBgpPeer, "isPasswordSecretNotLoaded"> &
-  Pick<BgpPeerSessionSettings, "ttlSecurityHops" | "passive" | "listenPort" | "authentication" | "import">
+export type PeerAnnotationSettings = Pick<Peer, "isPasswordUnread"> &
+  Pick<PeerSession, "ttlSecurityHops" | "passive" | "listenPort" | "authentication" | "import">
 
 const field = "metadata.annotations"
 const bgpPort = 179
@@ -21,12 +21,12 @@ const bgpPort = 179
  * Parses Troupe's annotations of a BGPPeer, and adds an error for each invalid annotation. `secrets` is undefined if the
  * Kubernetes Secrets were not read.
  */
-export function parseBgpPeerAnnotations(
+export function parsePeerAnnotations(
   annotations: Annotations = {},
   spec: BGPPeerSpec,
   secrets: readonly ParsedSecret[] | undefined,
-  addError: ValidationErrorCallback,
-): BgpPeerSettingsFromAnnotations {
+  addError: AddError,
+): PeerAnnotationSettings {
   return omitUndefined({
     ttlSecurityHops: readIntegerAnnotation(
       annotations,
@@ -43,8 +43,8 @@ export function parseBgpPeerAnnotations(
 function readListening(
   annotations: Annotations,
   { interface: device }: BGPPeerSpec,
-  addError: ValidationErrorCallback,
-): Pick<BgpPeerSessionSettings, "passive" | "listenPort"> {
+  addError: AddError,
+): Pick<PeerSession, "passive" | "listenPort"> {
   const isPassive = readBoolean(annotations, `${apiGroup}/passive`, addError)
   const port = readIntegerAnnotation(annotations, `${apiGroup}/listen-port`, { from: 1, to: 65_535 }, addError)
   const isListening = isPassive || port !== undefined
@@ -57,10 +57,10 @@ function readListening(
   return omitUndefined({ passive: isPassive || undefined, listenPort: isListening ? (port ?? bgpPort) : undefined })
 }
 
-function readBoolean(annotations: Annotations, name: string, addError: ValidationErrorCallback): boolean {
+function readBoolean(annotations: Annotations, name: string, addError: AddError): boolean {
   const text = annotations[name]
   if (text !== undefined && text !== "true" && text !== "false") {
-    addError(field, `invalid ${name} ${quoteStringLikeGo(text)}: must be "true" or "false"`)
+    addError(field, `invalid ${name} ${quoteGoString(text)}: must be "true" or "false"`)
   }
   return text === "true"
 }
@@ -72,8 +72,8 @@ function readAuthentication(
   annotations: Annotations,
   { password, passwordSecret }: BGPPeerSpec,
   secrets: readonly ParsedSecret[] | undefined,
-  addError: ValidationErrorCallback,
-): Pick<BgpPeerSettingsFromAnnotations, "authentication" | "isPasswordSecretNotLoaded"> {
+  addError: AddError,
+): Pick<PeerAnnotationSettings, "authentication" | "isPasswordUnread"> {
   const secret = annotations[`${apiGroup}/tcp-ao-secret`]
   const range = { from: 0, to: 255 }
   const sendId = readIntegerAnnotation(annotations, `${apiGroup}/tcp-ao-key-id`, range, addError)
@@ -92,7 +92,7 @@ function readAuthentication(
     addError(field, `${apiGroup}/tcp-ao-secret cannot be combined with password or passwordSecret`)
   }
   const key = secrets?.find(({ name }) => name === secret)?.password
-  if (key === undefined) return { isPasswordSecretNotLoaded: true }
+  if (key === undefined) return { isPasswordUnread: true }
   if (sendId === undefined) return {}
   return { authentication: { key, algorithm, sendId, receiveId: receiveId ?? sendId } }
 }
@@ -102,12 +102,12 @@ function readEnum<T extends string>(
   values: readonly [T, ...T[]],
   annotations: Annotations,
   name: string,
-  addError: ValidationErrorCallback,
+  addError: AddError,
 ): T {
   const text = annotations[name]
   const found = values.find((value) => value === text)
   if (text !== undefined && found === undefined) {
-    addError(field, `invalid ${name} ${quoteStringLikeGo(text)}: must be ${values.join(" or ")}`)
+    addError(field, `invalid ${name} ${quoteGoString(text)}: must be ${values.join(" or ")}`)
   }
   return found ?? values[0]
 }
@@ -127,8 +127,8 @@ const hostTables: ReadonlySet<number> = new Set([253, 254, 255])
 function readImport(
   annotations: Annotations,
   { vrf }: BGPPeerSpec,
-  addError: ValidationErrorCallback,
-): PeerRouteImportSettings | undefined {
+  addError: AddError,
+): PeerImportSettings | undefined {
   const text = annotations[`${apiGroup}/import-prefixes`]
   const maximum = readIntegerAnnotation(
     annotations,
@@ -150,10 +150,7 @@ function readImport(
   if (vrf) addError(field, `${apiGroup}/import-prefixes cannot be combined with vrf`)
   const prefixes = text.split(/[\s,]+(?![^{]*\})/).filter((part) => part !== "")
   if (prefixes.length === 0 || prefixes.length > maxPrefixes) {
-    addError(
-      field,
-      `invalid ${apiGroup}/import-prefixes ${quoteStringLikeGo(text)}: must be 1 to ${maxPrefixes} prefixes`,
-    )
+    addError(field, `invalid ${apiGroup}/import-prefixes ${quoteGoString(text)}: must be 1 to ${maxPrefixes} prefixes`)
   }
   for (const prefix of prefixes) {
     const parsed = parsePrefixFilter(prefix)
@@ -169,14 +166,11 @@ function readImport(
 }
 
 /** Parses the comma-separated prefixes of the `import-sources` annotation. They must be in canonical CIDR notation. */
-function readSources(text: string | undefined, addError: ValidationErrorCallback): readonly string[] | undefined {
+function readSources(text: string | undefined, addError: AddError): readonly string[] | undefined {
   if (text === undefined) return undefined
   const parts = text.split(/[\s,]+/).filter((part) => part !== "")
   if (parts.length === 0 || parts.length > maxSources) {
-    addError(
-      field,
-      `invalid ${apiGroup}/import-sources ${quoteStringLikeGo(text)}: must be 1 to ${maxSources} prefixes`,
-    )
+    addError(field, `invalid ${apiGroup}/import-sources ${quoteGoString(text)}: must be 1 to ${maxSources} prefixes`)
   }
   return parts.flatMap((part) => {
     const prefix = parsePrefix(part)

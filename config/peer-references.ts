@@ -1,14 +1,14 @@
 import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { BFDProfileSpec, BGPPeerSpec, ParsedCustomResource, ParsedSecret } from "./objects.ts"
-import type { ValidatedAddressPool } from "./snapshot.ts"
+import type { BFDProfileSpec, BGPPeerSpec, ParsedResource, ParsedSecret } from "./objects.ts"
+import type { Pool } from "./snapshot.ts"
 import type { ValidationError } from "./validation-error.ts"
-import { quoteStringLikeGo } from "./go-text.ts"
+import { quoteGoString } from "./go-text.ts"
 
-type BgpPeerResource = ParsedCustomResource<BGPPeerSpec>
+type BgpPeerResource = ParsedResource<BGPPeerSpec>
 
 /** The objects that a BGPPeer can refer to. */
-export interface ObjectsReferencedByBgpPeers {
+export interface PeerReferenceTargets {
   readonly namespace: string
   /** The Secrets of the namespace. If the list is absent, references to Secrets are not checked. */
   readonly secrets?: readonly ParsedSecret[]
@@ -20,10 +20,7 @@ export interface ObjectsReferencedByBgpPeers {
 type SecretError = Pick<ValidationError, "text" | "isTransient">
 
 /** Validates a peer's references to Secrets and to its BFD profile. MetalLB checks these last. */
-export function validateBgpPeerReferences(
-  peer: BgpPeerResource,
-  targets: ObjectsReferencedByBgpPeers,
-): ValidationError[] {
+export function validatePeerReferences(peer: BgpPeerResource, targets: PeerReferenceTargets): ValidationError[] {
   const object = { kind: "BGPPeer", name: peer.name } as const
   const errors: ValidationError[] = []
   const secret = validatePasswordSecret(peer, targets)
@@ -47,12 +44,12 @@ export function validateBgpPeerReferences(
 /** Validates the Secret with the TCP-AO key. */
 function validateKeySecret(
   { annotations }: BgpPeerResource,
-  { namespace, secrets }: ObjectsReferencedByBgpPeers,
+  { namespace, secrets }: PeerReferenceTargets,
 ): SecretError | undefined {
   const annotation = `${apiGroup}/tcp-ao-secret`
   const secretName = annotations?.[annotation] ?? ""
   if (secretName === "" || secrets === undefined) return undefined
-  const location = quoteStringLikeGo(`${namespace}/${secretName}`)
+  const location = quoteGoString(`${namespace}/${secretName}`)
   const secret = secrets.find((candidate) => candidate.name === secretName)
   if (secret === undefined)
     return { text: `the Secret ${location} named in ${annotation} does not exist`, isTransient: true }
@@ -66,7 +63,7 @@ function validateKeySecret(
 
 function validatePasswordSecret(
   { name, spec }: BgpPeerResource,
-  { namespace, secrets }: ObjectsReferencedByBgpPeers,
+  { namespace, secrets }: PeerReferenceTargets,
 ): SecretError | undefined {
   const secretName = spec.passwordSecret?.name ?? ""
   // Skip the check if `password` is set too, because a separate error reports that combination.
@@ -74,10 +71,10 @@ function validatePasswordSecret(
   const secret = secrets.find((candidate) => candidate.name === secretName)
   if (secret === undefined)
     return {
-      text: `secret ref not found for peer config ${quoteStringLikeGo(namespace)}/${quoteStringLikeGo(name)}`,
+      text: `secret ref not found for peer config ${quoteGoString(namespace)}/${quoteGoString(name)}`,
       isTransient: true,
     }
-  const location = `${quoteStringLikeGo(namespace)}/${quoteStringLikeGo(secretName)}`
+  const location = `${quoteGoString(namespace)}/${quoteGoString(secretName)}`
   if (secret.type !== "kubernetes.io/basic-auth")
     return { text: `secret type mismatch on ${location}, type "kubernetes.io/basic-auth" is expected ` }
   if (secret.password === undefined) return { text: `password not specified in the secret ${location}` }
@@ -85,8 +82,8 @@ function validatePasswordSecret(
 }
 
 /** Rejects BFD echo mode for BGP peers to which a pool with IPv6 addresses is advertised, as MetalLB does. */
-export function validateBfdEchoMode(
-  pools: Iterable<ValidatedAddressPool>,
+export function validateEchoMode(
+  pools: Iterable<Pool>,
   peers: readonly BgpPeerResource[],
   profiles: ReadonlyMap<string, BFDProfileSpec>,
 ): ValidationError[] {

@@ -1,36 +1,31 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../protocols/ip.ts"
 import { describeInvalidSelector } from "./advertisements.ts"
-import type { BFDProfileSpec, BGPPeerSpec, ParsedCustomResource, ParsedSecret } from "./objects.ts"
-import {
-  type ValidationErrorCallback,
-  createValidationErrorCollector,
-  type ValidationError,
-} from "./validation-error.ts"
-import { quoteStringLikeGo } from "./go-text.ts"
-import { parseBgpPeerAnnotations } from "./peer-annotations.ts"
-import { readPeerConnectTimeSeconds, parseBgpPeerTimers } from "./peer-timers.ts"
+import type { BFDProfileSpec, BGPPeerSpec, ParsedResource, ParsedSecret } from "./objects.ts"
+import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
+import { quoteGoString } from "./go-text.ts"
+import { parsePeerAnnotations } from "./peer-annotations.ts"
+import { readConnectSeconds, parsePeerTimers } from "./peer-timers.ts"
 import type { SecretText } from "./secret-text.ts"
 import { findDuplicateSelector } from "./selector.ts"
-import type { ValidatedBgpPeer, BgpPeerSessionSettings } from "./snapshot.ts"
+import type { Peer, PeerSession } from "./snapshot.ts"
 
-type BgpPeerResource = ParsedCustomResource<BGPPeerSpec>
+type BgpPeerResource = ParsedResource<BGPPeerSpec>
 
 /**
  * Returns the valid BGPPeers. Adds the errors of invalid ones to `errors`. `peer-references.ts` checks references to other
  * objects.
  */
-export function parseBgpPeers(
+export function parsePeers(
   peers: readonly BgpPeerResource[],
   namespace: string,
   errors: ValidationError[],
   profiles: ReadonlyMap<string, BFDProfileSpec>,
   secrets?: readonly ParsedSecret[],
-): ValidatedBgpPeer[] {
+): Peer[] {
   return peers.flatMap((resource) => {
-    const { addError, isValid } = createValidationErrorCollector(errors, "BGPPeer", resource.name)
-    const addPeerError: ValidationErrorCallback = (field, text) =>
-      addError(field, `parsing peer ${resource.name} ${text}`)
+    const { addError, isValid } = collectErrors(errors, "BGPPeer", resource.name)
+    const addPeerError: AddError = (field, text) => addError(field, `parsing peer ${resource.name} ${text}`)
     const peer = readPeer(resource, namespace, addPeerError, secrets)
     const { bfdProfile } = resource.spec
     if (!isValid() || peer === undefined) return []
@@ -46,9 +41,9 @@ export function parseBgpPeers(
 function readPeer(
   { name, spec, annotations }: BgpPeerResource,
   namespace: string,
-  addError: ValidationErrorCallback,
+  addError: AddError,
   secrets: readonly ParsedSecret[] | undefined,
-): ValidatedBgpPeer | undefined {
+): Peer | undefined {
   const { myASN, peerASN = 0, dynamicASN = "", peerAddress = "", interface: device = "", nodeSelectors = [] } = spec
   if (myASN === 0) addError("myASN", "missing local ASN")
   if (peerASN === 0 && dynamicASN === "") addError("peerASN", "missing peer ASN and dynamicASN")
@@ -58,11 +53,11 @@ function readPeer(
     addError("ebgpMultiHop", "invalid ebgp-multihop parameter set for an ibgp peer")
   if (peerAddress === "" && device === "") addError("peerAddress", "peer has no Address or Interface specified")
   if (peerAddress !== "" && device !== "") addError("interface", "peer has both Address and Interface specified")
-  const timers = parseBgpPeerTimers(spec, (field, text) => addError(field, `invalid BGPPeer timers: ${text}`))
+  const timers = parsePeerTimers(spec, (field, text) => addError(field, `invalid BGPPeer timers: ${text}`))
   const readIp = (field: "peerAddress" | "routerID" | "sourceAddress", label: string): Ip | undefined => {
     const text = spec[field] ?? ""
     const parsed = parseIp(text)
-    if (text !== "" && parsed === undefined) addError(field, `invalid ${label} ${quoteStringLikeGo(text)}`)
+    if (text !== "" && parsed === undefined) addError(field, `invalid ${label} ${quoteGoString(text)}`)
     return parsed
   }
   const address = readIp("peerAddress", "BGPPeer address")
@@ -72,14 +67,14 @@ function readPeer(
   if (spec.password && spec.passwordSecret?.name)
     addError(
       "passwordSecret",
-      `can not have both password and secret ref set in peer config ${quoteStringLikeGo(namespace)}/${quoteStringLikeGo(name)}`,
+      `can not have both password and secret ref set in peer config ${quoteGoString(namespace)}/${quoteGoString(name)}`,
     )
 
-  const connectSeconds = readPeerConnectTimeSeconds(spec, addError)
-  const { isPasswordSecretNotLoaded, ...extras } = parseBgpPeerAnnotations(annotations, spec, secrets, addError)
+  const connectSeconds = readConnectSeconds(spec, addError)
+  const { isPasswordUnread, ...extras } = parsePeerAnnotations(annotations, spec, secrets, addError)
   const password = getPassword(spec, secrets)
   if (address === undefined && device === "") return undefined
-  const session: BgpPeerSessionSettings = omitUndefined({
+  const session: PeerSession = omitUndefined({
     // `localASN` replaces `myASN` in the OPEN and in AS paths, like FRR's `local-as … no-prepend replace-as`.
     myASN: spec.localASN || myASN,
     peerASN: isDynamic(dynamicASN) ? dynamicASN : peerASN,
@@ -103,8 +98,7 @@ function readPeer(
     name,
     nodeSelectors,
     session,
-    isPasswordSecretNotLoaded:
-      isPasswordSecretNotLoaded ?? ((password === undefined && Boolean(spec.passwordSecret?.name)) || undefined),
+    isPasswordUnread: isPasswordUnread ?? ((password === undefined && Boolean(spec.passwordSecret?.name)) || undefined),
     multihop: spec.ebgpMultiHop || undefined,
   })
 }
@@ -114,11 +108,7 @@ const restartSeconds = 120
 
 const isDynamic = (text: string): text is "internal" | "external" => text === "internal" || text === "external"
 
-function checkNodeSelectors(
-  name: string,
-  selectors: NonNullable<BGPPeerSpec["nodeSelectors"]>,
-  addError: ValidationErrorCallback,
-) {
+function checkNodeSelectors(name: string, selectors: NonNullable<BGPPeerSpec["nodeSelectors"]>, addError: AddError) {
   const duplicate = findDuplicateSelector(selectors, "nodeSelectors")
   if (duplicate !== undefined) addError("nodeSelectors", duplicate)
   for (const selector of selectors) {

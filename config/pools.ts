@@ -3,30 +3,26 @@ import { parseIp } from "../protocols/ip.ts"
 import { getPrefixBounds, rangeToPrefixes } from "../protocols/ip-range.ts"
 import { parsePrefix, type Prefix } from "../protocols/prefix.ts"
 import { err, ok, type Result } from "../common/result.ts"
-import type { IPAddressPoolSpec, LabelSelector, ParsedNamespace, ParsedCustomResource } from "./objects.ts"
-import {
-  type ValidationErrorCallback,
-  createValidationErrorCollector,
-  type ValidationError,
-} from "./validation-error.ts"
-import { quoteStringLikeGo, formatLabelSelectorLikeGo } from "./go-text.ts"
-import { findDuplicate, matchesAnySelector, findDuplicateSelector, validateLabelSelector } from "./selector.ts"
-import type { ValidatedAddressPool, PoolServiceAllocationPolicy } from "./snapshot.ts"
+import type { IPAddressPoolSpec, LabelSelector, ParsedNamespace, ParsedResource } from "./objects.ts"
+import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
+import { quoteGoString, formatSelector } from "./go-text.ts"
+import { findDuplicate, matchesAnySelector, findDuplicateSelector, validateSelector } from "./selector.ts"
+import type { Pool, PoolServiceAllocation } from "./snapshot.ts"
 import { apiGroup } from "../common/api-group.ts"
 
 /**
  * A parsed IPAddressPool, not yet linked to its advertisements. `entries` holds the CIDR blocks of each item in
  * `spec.addresses`.
  */
-export interface ParsedPool extends Omit<ValidatedAddressPool, "l2Advertisements" | "bgpAdvertisements"> {
+export interface ParsedPool extends Omit<Pool, "l2Advertisements" | "bgpAdvertisements"> {
   readonly labels: Readonly<Record<string, string>>
   readonly entries: readonly { readonly text: string; readonly blocks: readonly Prefix[] }[]
 }
 
-type PoolResource = ParsedCustomResource<IPAddressPoolSpec>
+type PoolResource = ParsedResource<IPAddressPoolSpec>
 
 /** Returns the valid IPAddressPools in name order. Adds the validation errors of invalid ones to `errors`. */
-export function parseIpAddressPools(
+export function parsePools(
   pools: readonly PoolResource[],
   namespaces: readonly ParsedNamespace[],
   errors: ValidationError[],
@@ -34,11 +30,11 @@ export function parseIpAddressPools(
   const drafts = new Map<string, ParsedPool>()
   const taken: ClaimedBlock[] = []
   for (const resource of pools) {
-    const { addError, isValid } = createValidationErrorCollector(errors, "IPAddressPool", resource.name)
+    const { addError, isValid } = collectErrors(errors, "IPAddressPool", resource.name)
     const draft = readPool(resource, namespaces, (field, text) =>
       addError(field, `parsing address pool ${resource.name}: ${text}`),
     )
-    if (drafts.has(resource.name)) addError("name", `duplicate definition of pool ${quoteStringLikeGo(resource.name)}`)
+    if (drafts.has(resource.name)) addError("name", `duplicate definition of pool ${quoteGoString(resource.name)}`)
     for (const block of draft.blocks) claimBlock(block, resource.name, taken, addError)
     if (isValid()) drafts.set(resource.name, draft)
   }
@@ -48,14 +44,14 @@ export function parseIpAddressPools(
 function readPool(
   { name, labels, annotations = {}, spec }: PoolResource,
   namespaces: readonly ParsedNamespace[],
-  addError: ValidationErrorCallback,
+  addError: AddError,
 ): ParsedPool {
   if (name === "") addError("name", "missing pool name")
   if (spec.addresses.length === 0) addError("addresses", "pool has no prefixes defined")
   const entries = spec.addresses.flatMap((text) => {
     const blocks = parseAddressRange(text)
     if (blocks.ok) return [{ text, blocks: blocks.value }]
-    addError("addresses", `invalid CIDR ${quoteStringLikeGo(text)} in pool ${quoteStringLikeGo(name)}: ${blocks.error}`)
+    addError("addresses", `invalid CIDR ${quoteGoString(text)} in pool ${quoteGoString(name)}: ${blocks.error}`)
     return []
   })
   return omitUndefined({
@@ -75,7 +71,7 @@ const excludeAnnotation = `${apiGroup}/exclude`
 const probeAnnotation = `${apiGroup}/probe-before-assign`
 const maxExcludedBlocks = 1_000
 
-function readExcluded(list: string, addError: ValidationErrorCallback): readonly Prefix[] | undefined {
+function readExcluded(list: string, addError: AddError): readonly Prefix[] | undefined {
   const excluded = list.split(/[,\n]/).flatMap((entry) => {
     const text = entry.trim()
     if (text === "") return []
@@ -83,7 +79,7 @@ function readExcluded(list: string, addError: ValidationErrorCallback): readonly
     if (blocks.ok) return blocks.value
     addError(
       "metadata.annotations",
-      `invalid ${excludeAnnotation} entry ${quoteStringLikeGo(text)}: must be an address, a range or a CIDR`,
+      `invalid ${excludeAnnotation} entry ${quoteGoString(text)}: must be an address, a range or a CIDR`,
     )
     return []
   })
@@ -93,13 +89,13 @@ function readExcluded(list: string, addError: ValidationErrorCallback): readonly
 }
 
 /** Returns true if the pool enables `troupe.dev/probe-before-assign`. */
-export const shouldProbeIpBeforeAssigning = ({ annotations }: PoolResource): boolean =>
+export const hasProbeAnnotation = ({ annotations }: PoolResource): boolean =>
   readProbeSetting(annotations?.[probeAnnotation], () => undefined) ?? false
 
-function readProbeSetting(text: string | undefined, addError: ValidationErrorCallback): true | undefined {
+function readProbeSetting(text: string | undefined, addError: AddError): true | undefined {
   if (text === "true" || text === "") return true
   if (text !== undefined && text !== "false")
-    addError("metadata.annotations", `invalid ${probeAnnotation} ${quoteStringLikeGo(text)}: must be true or false`)
+    addError("metadata.annotations", `invalid ${probeAnnotation} ${quoteGoString(text)}: must be true or false`)
   return undefined
 }
 
@@ -108,28 +104,26 @@ export function parseAddressRange(text: string): Result<readonly Prefix[], strin
   const dash = text.indexOf("-")
   if (dash < 0) {
     const prefix = parsePrefix(text)
-    return prefix ? ok([prefix]) : err(`invalid CIDR ${quoteStringLikeGo(text)}`)
+    return prefix ? ok([prefix]) : err(`invalid CIDR ${quoteGoString(text)}`)
   }
-  const fail = (problem: string) => err(`invalid IP range ${quoteStringLikeGo(text)}: ${problem}`)
+  const fail = (problem: string) => err(`invalid IP range ${quoteGoString(text)}: ${problem}`)
   const [from, to] = [text.slice(0, dash), text.slice(dash + 1)]
   const start = parseIp(from.trim())
-  if (start === undefined) return fail(`invalid start IP ${quoteStringLikeGo(from)}`)
+  if (start === undefined) return fail(`invalid start IP ${quoteGoString(from)}`)
   const end = parseIp(to.trim())
-  if (end === undefined) return fail(`invalid end IP ${quoteStringLikeGo(to)}`)
+  if (end === undefined) return fail(`invalid end IP ${quoteGoString(to)}`)
   if (start.includes(":") !== end.includes(":"))
-    return fail(`start IP ${quoteStringLikeGo(start)} and end IP ${quoteStringLikeGo(end)} are of different families`)
+    return fail(`start IP ${quoteGoString(start)} and end IP ${quoteGoString(end)} are of different families`)
   const blocks = rangeToPrefixes(start, end)
-  return blocks
-    ? ok(blocks)
-    : fail(`start IP ${quoteStringLikeGo(start)} is after the end IP ${quoteStringLikeGo(end)}`)
+  return blocks ? ok(blocks) : fail(`start IP ${quoteGoString(start)} is after the end IP ${quoteGoString(end)}`)
 }
 
 function readAllocation(
   pool: string,
   spec: IPAddressPoolSpec["serviceAllocation"],
   namespaces: readonly ParsedNamespace[],
-  addError: ValidationErrorCallback,
-): PoolServiceAllocationPolicy | undefined {
+  addError: AddError,
+): PoolServiceAllocation | undefined {
   if (spec === undefined) return undefined
   const { namespaces: named = [], namespaceSelectors = [], serviceSelectors = [] } = spec
   const toFieldPath = (name: string) => `serviceAllocation.${name}`
@@ -139,11 +133,11 @@ function readAllocation(
     const duplicate = findDuplicateSelector(selectors, name)
     if (duplicate !== undefined) addError(toFieldPath(name), duplicate)
     for (const selector of selectors) {
-      const error = validateLabelSelector(selector)
+      const error = validateSelector(selector)
       if (error === undefined) continue
       addError(
         toFieldPath(name),
-        `${error}\ninvalid ${problem} label selector ${formatLabelSelectorLikeGo(selector)} in ip pool ${pool}`,
+        `${error}\ninvalid ${problem} label selector ${formatSelector(selector)} in ip pool ${pool}`,
       )
     }
   }
@@ -169,13 +163,13 @@ interface ClaimedBlock {
 }
 
 /** Adds a CIDR block to `taken`, and records an error if it overlaps a block that any pool already uses. */
-function claimBlock(block: Prefix, pool: string, taken: ClaimedBlock[], addError: ValidationErrorCallback): void {
+function claimBlock(block: Prefix, pool: string, taken: ClaimedBlock[], addError: AddError): void {
   const { first, last } = getPrefixBounds(block)
   const other = taken.find((t) => t.block.family === block.family && t.first <= last && first <= t.last)
   if (other !== undefined)
     addError(
       "addresses",
-      `CIDR ${quoteStringLikeGo(block.text)} in pool ${quoteStringLikeGo(pool)} overlaps with already defined CIDR ${quoteStringLikeGo(other.block.text)}`,
+      `CIDR ${quoteGoString(block.text)} in pool ${quoteGoString(pool)} overlaps with already defined CIDR ${quoteGoString(other.block.text)}`,
       other.pool === pool ? undefined : { other: other.pool },
     )
   taken.push({ pool, block, first, last })

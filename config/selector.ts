@@ -1,5 +1,5 @@
 import type { LabelSelector } from "./objects.ts"
-import { quoteSelectorRequirementLikeGo, quoteStringLikeGo, quoteLabelSelectorLikeGo } from "./go-text.ts"
+import { quoteExpression, quoteGoString, quoteSelector } from "./go-text.ts"
 import { validateLabelKey, validateLabelValue } from "./label-syntax.ts"
 
 /**
@@ -11,7 +11,7 @@ type Labels = Readonly<Record<string, string>>
 type Expression = NonNullable<LabelSelector["matchExpressions"]>[number]
 
 /** Returns true if the labels satisfy all terms of the selector. */
-export function matchesLabelSelector(selector: LabelSelector, labels: Labels): boolean {
+export function matchesSelector(selector: LabelSelector, labels: Labels): boolean {
   for (const [key, value] of Object.entries(selector.matchLabels ?? {}))
     if (getLabel(labels, key) !== value) return false
   return (selector.matchExpressions ?? []).every((expression) => matchesExpression(expression, labels))
@@ -19,7 +19,7 @@ export function matchesLabelSelector(selector: LabelSelector, labels: Labels): b
 
 /** Returns true if any selector matches. An empty list matches nothing. */
 export const matchesAnySelector = (selectors: readonly LabelSelector[], labels: Labels): boolean =>
-  selectors.some((selector) => matchesLabelSelector(selector, labels))
+  selectors.some((selector) => matchesSelector(selector, labels))
 
 function matchesExpression({ key, operator, values = [] }: Expression, labels: Labels): boolean {
   const value = getLabel(labels, key)
@@ -52,14 +52,14 @@ const getLabel = (labels: Labels, key: string): string | undefined =>
   Object.hasOwn(labels, key) ? labels[key] : undefined
 
 /** Returns Kubernetes' error message for an invalid selector, or undefined if it is valid. */
-export function validateLabelSelector(selector: LabelSelector): string | undefined {
+export function validateSelector(selector: LabelSelector): string | undefined {
   for (const [key, value] of Object.entries(selector.matchLabels ?? {}).sort(compareKeys)) {
     const error = validateRequirement(key, "=", [value])
     if (error !== undefined) return error
   }
   for (const { key, operator, values } of selector.matchExpressions ?? []) {
     if (!["In", "NotIn", "Exists", "DoesNotExist"].includes(operator))
-      return `${quoteStringLikeGo(operator)} is not a valid label selector operator`
+      return `${quoteGoString(operator)} is not a valid label selector operator`
     const error = validateRequirement(key, operator, values ?? [])
     if (error !== undefined) return error
   }
@@ -69,7 +69,7 @@ export function validateLabelSelector(selector: LabelSelector): string | undefin
 function validateRequirement(key: string, operator: string, values: readonly string[]): string | undefined {
   const errors: string[] = []
   const keyError = validateLabelKey(key)
-  if (keyError !== undefined) errors.push(`key: Invalid value: ${quoteStringLikeGo(key)}: ${keyError}`)
+  if (keyError !== undefined) errors.push(`key: Invalid value: ${quoteGoString(key)}: ${keyError}`)
   const list = JSON.stringify(values)
   if ((operator === "In" || operator === "NotIn") && values.length === 0)
     errors.push(`values: Invalid value: ${list}: for 'in', 'notin' operators, values set can't be empty`)
@@ -78,7 +78,7 @@ function validateRequirement(key: string, operator: string, values: readonly str
   for (const [index, value] of values.entries()) {
     const valueError = validateLabelValue(value)
     if (valueError !== undefined)
-      errors.push(`values[${index}][${key}]: Invalid value: ${quoteStringLikeGo(value)}: ${valueError}`)
+      errors.push(`values[${index}][${key}]: Invalid value: ${quoteGoString(value)}: ${valueError}`)
   }
   return errors.length > 1 ? `[${errors.join(", ")}]` : errors[0]
 }
@@ -94,12 +94,12 @@ export function findDuplicateSelector(selectors: readonly LabelSelector[], field
     for (const { values = [] } of expressions) {
       const value = findDuplicate(values)
       if (value !== undefined)
-        return `duplicate definition of match expression value in label selector ${quoteStringLikeGo(value)}`
+        return `duplicate definition of match expression value in label selector ${quoteGoString(value)}`
     }
-    const expression = findDuplicate(expressions.map(quoteSelectorRequirementLikeGo))
+    const expression = findDuplicate(expressions.map(quoteExpression))
     if (expression !== undefined) return `duplicate definition of match expressions ${expression}`
   }
-  const selector = findDuplicate(sorted.map(quoteLabelSelectorLikeGo))
+  const selector = findDuplicate(sorted.map(quoteSelector))
   return selector === undefined ? undefined : `duplicate definition of ${field} ${selector}`
 }
 
@@ -118,7 +118,7 @@ const withSortedValues = (selector: LabelSelector): LabelSelector => ({
 })
 
 /** Formats a selector in Kubernetes' canonical form, for comparison: `a=b,c in (d,e),!f`. */
-export function formatCanonicalLabelSelector(selector: LabelSelector): string {
+export function canonicalizeSelector(selector: LabelSelector): string {
   const requirements: [string, string][] = Object.entries(selector.matchLabels ?? {}).map(([k, v]) => [k, `${k}=${v}`])
   for (const { key, operator, values = [] } of selector.matchExpressions ?? []) {
     const set = `(${[...values].sort().join(",")})`
@@ -136,5 +136,5 @@ const compareKeys = ([a]: readonly [string, unknown], [b]: readonly [string, unk
   a < b ? -1 : a > b ? 1 : 0
 
 /** Returns true if any selector matches, or if the list is empty. */
-export const hasNoSelectorsOrMatchesAny = (selectors: readonly LabelSelector[], labels: Labels): boolean =>
+export const selectorsAllow = (selectors: readonly LabelSelector[], labels: Labels): boolean =>
   selectors.length === 0 || matchesAnySelector(selectors, labels)

@@ -1,19 +1,19 @@
 import type { IpFamily, Ip } from "../protocols/ip.ts"
 import type { Prefix } from "../protocols/prefix.ts"
-import type { Layer2ElectionPolicy } from "./election-policy.ts"
+import type { ElectionPolicy } from "./election-policy.ts"
 import type { BFDProfileSpec, LabelSelector } from "./objects.ts"
 import type { SecretText } from "./secret-text.ts"
 
 /** A validated, immutable configuration. */
-export interface ValidatedLoadBalancerConfig {
+export interface ConfigSnapshot {
   /** The pools by name, in name order. */
-  readonly pools: ReadonlyMap<string, ValidatedAddressPool>
+  readonly pools: ReadonlyMap<string, Pool>
   /** The BGP peers, in name order. */
-  readonly peers: readonly ValidatedBgpPeer[]
+  readonly peers: readonly Peer[]
 }
 
 /** A validated IPAddressPool with the advertisements that select it. */
-export interface ValidatedAddressPool {
+export interface Pool {
   readonly name: string
   /** The pool's addresses as CIDR blocks, in declaration order. A range is split into blocks in ascending order. */
   readonly blocks: readonly Prefix[]
@@ -24,14 +24,14 @@ export interface ValidatedAddressPool {
   /** Set if a speaker must probe each address before it is assigned, as `troupe.dev/probe-before-assign` requests. */
   readonly probeBeforeAssign?: true
   /** Restricts which Services can use the pool (`spec.serviceAllocation`). If absent, every Service can use it. */
-  readonly allocation?: PoolServiceAllocationPolicy
+  readonly allocation?: PoolServiceAllocation
   /** The L2Advertisements that select the pool, in name order. */
   readonly l2Advertisements: readonly L2Advertisement[]
   readonly bgpAdvertisements: readonly BGPAdvertisement[]
 }
 
 /** A pool's resolved `serviceAllocation`. */
-export interface PoolServiceAllocationPolicy {
+export interface PoolServiceAllocation {
   readonly priority: number
   /** The namespaces that are listed by name or matched by `namespaceSelectors`. */
   readonly namespaces: ReadonlySet<string>
@@ -50,7 +50,7 @@ export interface L2Advertisement {
   /** The sum of each node's weights from `preferredNodeSelectors`. A node that is not listed has the score 0. */
   readonly scores: ReadonlyMap<string, number>
   /** The election policies from `troupe.dev/election-policy`. If absent, MetalLB's election applies. */
-  readonly election?: readonly Layer2ElectionPolicy[]
+  readonly election?: readonly ElectionPolicy[]
 }
 
 /** A validated BGPAdvertisement with resolved node selectors and community aliases. */
@@ -77,13 +77,13 @@ export interface BGPAdvertisement {
 }
 
 /** A validated BGPPeer. */
-export interface ValidatedBgpPeer {
+export interface Peer {
   readonly name: string
   /** Selects the nodes that open this session. An empty list selects all. */
   readonly nodeSelectors: readonly LabelSelector[]
-  readonly session: BgpPeerSessionSettings
+  readonly session: PeerSession
   /** Set if the password or key is in a Secret that was not read. The session must not start then. */
-  readonly isPasswordSecretNotLoaded?: true
+  readonly isPasswordUnread?: true
   /** Set if the BGPPeer has `ebgpMultiHop`. */
   readonly multihop?: true
   /** The peer's BFD profile, if it uses BFD (RFC 5882). */
@@ -107,7 +107,7 @@ export interface FrrPeerSettings {
 }
 
 /** The settings of the BGP session. A change of any of these restarts it. */
-export interface BgpPeerSessionSettings {
+export interface PeerSession {
   /** The local ASN as this peer sees it. */
   readonly myASN: number
   /** The AS number that the peer must have. `internal` accepts only the local ASN, and `external` any other. */
@@ -142,7 +142,7 @@ export interface BgpPeerSessionSettings {
   /** The local port on which the speaker accepts BGP connections from this peer. If absent, the speaker accepts none. */
   readonly listenPort?: number
   /** Imports the peer's routes into a kernel routing table. */
-  readonly import?: PeerRouteImportSettings
+  readonly import?: PeerImportSettings
 }
 
 /** A TCP-AO master key tuple (RFC 5925 §3.1). */
@@ -155,7 +155,7 @@ interface PeerTcpAoSettings {
 }
 
 /** The route import settings of a peer. */
-export interface PeerRouteImportSettings {
+export interface PeerImportSettings {
   /** The prefix ranges that may be imported. Each is valid input for `parsePrefixFilter`. */
   readonly prefixes: readonly string[]
   /** The maximum number of prefixes to import from the peer, for IPv4 and IPv6 together. */

@@ -24,7 +24,7 @@ interface ConflictWithOtherObject {
 }
 
 /** Records a validation error for one object, without stopping the validation. */
-export type ValidationErrorCallback = (
+export type AddError = (
   field: string,
   message: string,
   cause?: "referenced-object-missing" | ConflictWithOtherObject,
@@ -34,11 +34,11 @@ export type ValidationErrorCallback = (
  * Returns `addError`, which appends a validation error for one object to `errors`, and `isValid`, which is true if none was
  * added.
  */
-export function createValidationErrorCollector(
+export function collectErrors(
   errors: ValidationError[],
   kind: ConfigurationKind,
   name: string,
-): { addError: ValidationErrorCallback; isValid: () => boolean } {
+): { addError: AddError; isValid: () => boolean } {
   const before = errors.length
   return {
     addError: (field, text, cause) =>

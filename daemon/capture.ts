@@ -1,12 +1,12 @@
-import { packetCaptureSupervisorActor } from "../actors/capture/capture.ts"
-import type { FetchCapturedFramesRequest, CapturedFrames } from "../actors/capture/messages.ts"
-import { createSharedListOfOpenFileDescriptors } from "../io/descriptors.ts"
+import { captureActor } from "../actors/capture/capture.ts"
+import type { CaptureCommand, CapturedFrames } from "../actors/capture/messages.ts"
+import { createDescriptorTable } from "../io/descriptors.ts"
 import { parseIp } from "../protocols/ip.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import type { ActorSystem } from "../supervision/system.ts"
 import type { LogLevel } from "./logging.ts"
-import type { PacketCaptureThreadConfig } from "./threads/capture.ts"
-import { getWorkerScriptUrl } from "./threads/thread.ts"
+import type { CaptureThreadConfig } from "./threads/capture.ts"
+import { getThreadModule } from "./threads/thread.ts"
 import { type HttpHandler, jsonResponse, textResponse } from "./http/serve.ts"
 
 const disabledReply: CapturedFrames = {
@@ -22,20 +22,18 @@ const replyTimeoutMs = 4_000
 
 interface CaptureOptions {
   readonly isAllowed: boolean
-  readonly gossip: PacketCaptureThreadConfig["gossip"]
+  readonly gossip: CaptureThreadConfig["gossip"]
   readonly logLevel: LogLevel
 }
 
 /** Serves `POST /debug/capture?id=TEXT&address=IP`, which returns the frames captured since the last request with this ID. */
-export function createPacketCaptureHandler(
+export function createCaptureHandler(
   system: ActorSystem,
   { isAllowed, gossip, logLevel }: CaptureOptions,
 ): HttpHandler {
-  const config: PacketCaptureThreadConfig = { gossip, logLevel, descriptors: createSharedListOfOpenFileDescriptors() }
-  const thread = { kind: "module", url: getWorkerScriptUrl("capture"), config } as const
-  const actor = isAllowed
-    ? system.spawn({ id: "capture", actor: packetCaptureSupervisorActor, config: { thread } })
-    : undefined
+  const config: CaptureThreadConfig = { gossip, logLevel, descriptors: createDescriptorTable() }
+  const thread = { kind: "module", url: getThreadModule("capture"), config } as const
+  const actor = isAllowed ? system.spawn({ id: "capture", actor: captureActor, config: { thread } }) : undefined
   return async ({ method, path, query }) => {
     if (path !== "/debug/capture") return undefined
     if (method !== "POST") return textResponse("use POST", 405)
@@ -48,13 +46,13 @@ export function createPacketCaptureHandler(
         400,
       )
     if (address === undefined) return textResponse("the parameter `address` must be an IP address", 400)
-    const createRequest = (replyTo: ActorRef<CapturedFrames>): FetchCapturedFramesRequest => ({
+    const createRequest = (replyTo: ActorRef<CapturedFrames>): CaptureCommand => ({
       kind: "capture",
       id,
       address,
       replyTo,
     })
-    const reply = await system.ask<FetchCapturedFramesRequest, CapturedFrames>(actor, createRequest, replyTimeoutMs)
+    const reply = await system.ask<CaptureCommand, CapturedFrames>(actor, createRequest, replyTimeoutMs)
     return reply.ok
       ? jsonResponse(reply.value)
       : textResponse("the speaker timed out while reading its captured packets", 503)

@@ -2,45 +2,45 @@ import fs from "node:fs"
 import pkg from "../package.json" with { type: "json" }
 import type { Log } from "../supervision/actor.ts"
 import { UserError } from "../common/user-error.ts"
-import { type CommandLineFlag, type ParsedCommandLineFlags, formatFlagHelp, parseFlags } from "./flags/parse.ts"
+import { type Flag, type FlagValues, formatFlagHelp, parseFlags } from "./flags/parse.ts"
 import { type TlsSettings, parseTlsSettings } from "./flags/tls.ts"
 import { isLogLevel, createJsonLogger, type LogLevel } from "./logging.ts"
-import { setFatalErrorLogger } from "./fatal.ts"
+import { setFatalLog } from "./fatal.ts"
 import { createHealthHandler } from "./http/health.ts"
-import { HttpListenerSet } from "./http/ports.ts"
-import { runHttpHandlers, type HttpHandler, serveHttp } from "./http/serve.ts"
-import { waitForShutdownSignal, type ShutdownCause } from "./signals.ts"
+import { HttpPorts } from "./http/ports.ts"
+import { runHandlers, type HttpHandler, serveHttp } from "./http/serve.ts"
+import { waitForSignal, type ShutdownCause } from "./signals.ts"
 import type { SpeakerConfig } from "../actors/speaker.ts"
-import type { ActorEnvironment } from "../supervision/environment.ts"
+import type { Environment } from "../supervision/environment.ts"
 
 /** The parsed flags, the logger and the HTTP ports. The controller and the speaker both set these up first. */
-export interface DaemonStartupContext {
-  readonly flags: ParsedCommandLineFlags
+export interface DaemonContext {
+  readonly flags: FlagValues
   readonly log: Log
   readonly logLevel: LogLevel
   /** TLS settings of the metrics and webhook ports. */
   readonly tls: TlsSettings
   /** The namespace in which Troupe is installed. */
   readonly namespace: string
-  readonly ports: HttpListenerSet
+  readonly ports: HttpPorts
   /** Replaces the handlers of the health port. */
   readonly setHealthHandlers: (handlers: readonly HttpHandler[]) => void
   /** Resolves when a shutdown is requested. */
   readonly shutdownRequested: Promise<ShutdownCause>
   /** The simulated host that the speaker runs on. It is set only by `troupe lab` with a simulated network. */
   readonly simulation?: {
-    readonly environment: ActorEnvironment
+    readonly environment: Environment
     /** Makes the speaker's actors run in the current thread instead of in worker threads. */
     readonly inlineThreads: (threads: SpeakerConfig["threads"]) => SpeakerConfig["threads"]
   }
 }
 
 /** The role, description and flags of the controller or the speaker. They are available before its main code is loaded. */
-export interface DaemonCommandLineSpec {
+export interface DaemonDefinition {
   readonly role: "controller" | "speaker"
   /** The first line of the output of `--help`. */
   readonly description: string
-  readonly flags: readonly CommandLineFlag[]
+  readonly flags: readonly Flag[]
   readonly healthHost: string
 }
 
@@ -52,9 +52,9 @@ const namespaceFile = "/var/run/secrets/kubernetes.io/serviceaccount/namespace"
  * @throws {UserError} if a flag is invalid.
  */
 export function initializeDaemon(
-  { role, description, flags: definitions, healthHost }: DaemonCommandLineSpec,
+  { role, description, flags: definitions, healthHost }: DaemonDefinition,
   args: readonly string[],
-): DaemonStartupContext | undefined {
+): DaemonContext | undefined {
   if (args.some((arg) => /^--?(h|help)$/.test(arg))) {
     console.log(`${description}\n\nFlags (-x and --x are the same):\n${formatFlagHelp(definitions)}`)
     return undefined
@@ -67,11 +67,11 @@ export function initializeDaemon(
     throw new UserError(`failed to initialize logging: failed to parse log level: ${logLevel}`)
   }
   const log = createJsonLogger(logLevel)
-  setFatalErrorLogger(log)
+  setFatalLog(log)
   log.info(`Troupe ${role} starting ${pkg.version}`, { version: pkg.version, node: process.version })
   const tls = readTlsSettings(flags, log)
   const namespace = resolveNamespace(flags.text("namespace"))
-  const ports = new HttpListenerSet(log)
+  const ports = new HttpPorts(log)
   const setHealthHandlers = openHealthPort({ host: healthHost, port: flags.number("health-probe-port") }, ports)
   return {
     flags,
@@ -81,7 +81,7 @@ export function initializeDaemon(
     namespace,
     ports,
     setHealthHandlers,
-    shutdownRequested: waitForShutdownSignal(log, flags),
+    shutdownRequested: waitForSignal(log, flags),
   }
 }
 
@@ -92,16 +92,16 @@ export function initializeDaemon(
  */
 function openHealthPort(
   at: { readonly host: string; readonly port: number },
-  ports: HttpListenerSet,
-): DaemonStartupContext["setHealthHandlers"] {
+  ports: HttpPorts,
+): DaemonContext["setHealthHandlers"] {
   let handlers: readonly HttpHandler[] = [createHealthHandler(() => "the daemon is starting")]
-  if (at.port !== 0) ports.keepOpen("health", () => serveHttp(at, [(request) => runHttpHandlers(handlers, request)]))
+  if (at.port !== 0) ports.keepOpen("health", () => serveHttp(at, [(request) => runHandlers(handlers, request)]))
   return (next) => {
     handlers = next
   }
 }
 
-function readTlsSettings(flags: ParsedCommandLineFlags, log: Log): TlsSettings {
+function readTlsSettings(flags: FlagValues, log: Log): TlsSettings {
   const names = ["tls-cipher-suites", "tls-curve-preferences", "tls-min-version"] as const
   const settings = parseTlsSettings(flags.text(names[0]), flags.text(names[1]), flags.text(names[2]))
   if (!settings.ok) throw new UserError(`failed to parse TLS configuration: ${settings.error}`)

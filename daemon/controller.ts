@@ -1,41 +1,41 @@
 import type {
   AllocatorMessage,
   AllocatorMetrics,
-  ServiceStatusWriterMessage,
-  ServiceStatusWriterMetrics,
+  StatusWriterMessage,
+  StatusWriterMetrics,
 } from "../actors/allocator/messages.ts"
 import { type ControllerCommand, controllerActor } from "../actors/controller.ts"
-import { deadNodeDetectorActor } from "../actors/dead-nodes/dead-nodes.ts"
-import type { DeadNodeDetectionStatusRequest, DeadNodeDetectionStatus } from "../actors/dead-nodes/messages.ts"
-import { createTokenAuthorizer } from "../kubernetes/client/access.ts"
-import { HelmValuesToCustomResourcesSyncer } from "../kubernetes/client/chart-resources.ts"
-import { systemClock } from "../kubernetes/client/time.ts"
-import { createInstrumentedKubernetesClient } from "../kubernetes/client/cluster-api.ts"
-import { createRealActorEnvironment } from "../supervision/real-environment.ts"
+import { deadNodesActor } from "../actors/dead-nodes/dead-nodes.ts"
+import type { DeadNodesCommand, DeadNodesStatus } from "../actors/dead-nodes/messages.ts"
+import { createAccessCheck } from "../kubernetes/client/connection/access.ts"
+import { ChartResourceWatcher } from "../kubernetes/client/writers/chart-resources.ts"
+import { systemClock } from "../kubernetes/client/connection/time.ts"
+import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
+import { createRealEnvironment } from "../supervision/real-environment.ts"
 import { createActorRef, startActorSystem } from "../supervision/system.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { UserError } from "../common/user-error.ts"
-import type { DaemonStartupContext } from "./context.ts"
+import type { DaemonContext } from "./context.ts"
 import {
-  type ControllerLeaderMetrics,
-  exportControllerK8sClientMetrics,
+  type LeaderMetrics,
+  exportControllerClient,
   exportAllocatorMetrics,
-  listControllerQueueMetrics,
-  exportLeaderElectionMetrics,
+  listControllerQueues,
+  exportLeaderMetrics,
 } from "./metrics/controller.ts"
-import { startEventHistory } from "./history.ts"
-import { ensureGossipKeySecret } from "./gossip-key.ts"
-import { exportDeadNodeMetrics, parseDeadNodeDetectionFlags } from "./dead-nodes.ts"
-import { restrictWritesToLeader, createControllerLeadership } from "./leadership.ts"
-import { exportCommonDaemonMetrics, exportKubernetesEventMetrics, collectPrometheusMetrics } from "./metrics/metrics.ts"
-import { runDaemonUntilStopped, connectToCluster } from "./run.ts"
+import { startHistory } from "./history.ts"
+import { ensureGossipKey } from "./gossip-key.ts"
+import { exportDeadNodeMetrics, readDeadNodeOptions } from "./dead-nodes.ts"
+import { restrictToLeader, createLeadership } from "./leadership.ts"
+import { exportCommonMetrics, exportEventMetrics, scrape } from "./metrics/metrics.ts"
+import { runUntilStopped, connectToCluster } from "./run.ts"
 import { jsonResponse } from "./http/serve.ts"
 import { startWebhooks, readWebhookMode } from "./webhooks.ts"
 import { exportWorkQueueMetrics, toWorkQueueMetrics } from "./metrics/work.ts"
 import { parseDurationMs } from "../common/duration.ts"
-import { addressConflictProbeConfigMapName } from "../config/address-probes.ts"
-import { serviceIpReservationsConfigMapName } from "../config/address-records.ts"
-import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
+import { probeConfigMap } from "../config/address-probes.ts"
+import { retentionConfigMap } from "../config/address-records.ts"
+import { openConfigMapStore } from "../kubernetes/client/writers/config-map-store.ts"
 import { queryActor } from "./query-actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 
@@ -51,43 +51,43 @@ const standByWithinMs = 20_000
  * Runs the controller until it stops, and returns the exit code.
  * @throws {UserError} if a flag or the kubeconfig is invalid.
  */
-export async function runController(context: DaemonStartupContext): Promise<number> {
+export async function runController(context: DaemonContext): Promise<number> {
   const { flags, log, namespace } = context
   const mode = readWebhookMode(flags)
-  const deadNodes = parseDeadNodeDetectionFlags(flags)
+  const deadNodes = readDeadNodeOptions(flags)
   const retentionMs = parseRetentionMs(flags.text("address-retention"))
   const cluster = await connectToCluster(context)
-  const gossipKey = ensureGossipKeySecret(cluster, context)
-  const api = createInstrumentedKubernetesClient(cluster, { namespace, podName: flags.text("pod-name"), log })
+  const gossipKey = ensureGossipKey(cluster, context)
+  const api = createClusterApi(cluster, { namespace, podName: flags.text("pod-name"), log })
   setInterval(() => api.checkConnection(), apiHealthCheckMs).unref()
   const system = startActorSystem({
     name: "controller",
-    environment: createRealActorEnvironment(),
+    environment: createRealEnvironment(),
     log,
     crashed: (...crash) => history.recordCrash(...crash),
   })
-  const history = startEventHistory(system, context, {
+  const history = startHistory(system, context, {
     component: "controller",
     name: flags.text("pod-name") || "controller",
   })
   const isAllocator = mode !== "onlywebhook"
-  const leadership = createControllerLeadership(cluster, context)
+  const leadership = createLeadership(cluster, context)
   let isSynced = false
   if (isAllocator) {
     // Standby controllers watch too, so that their cache is already filled when they become the leader.
     api.watch({ services: true, configuration: true }, { synced: () => (isSynced = true) })
     const isLeader = () => leadership.role() === "leader"
-    system.spawn({ id: "dead-nodes", actor: deadNodeDetectorActor, config: { api, ...deadNodes, isLeader } })
+    system.spawn({ id: "dead-nodes", actor: deadNodesActor, config: { api, ...deadNodes, isLeader } })
     const retention = {
       durationMs: retentionMs,
-      store: openConfigMapStore(cluster, namespace, serviceIpReservationsConfigMapName, log),
+      store: openConfigMapStore(cluster, namespace, retentionConfigMap, log),
     }
-    const probeStore = openConfigMapStore(cluster, namespace, addressConflictProbeConfigMapName, log)
+    const probeStore = openConfigMapStore(cluster, namespace, probeConfigMap, log)
     const controller = system.spawn({
       id: "controller",
       actor: controllerActor,
       config: omitUndefined({
-        api: restrictWritesToLeader(api, leadership.isLeading),
+        api: restrictToLeader(api, leadership.isLeading),
         namespace,
         isLeader,
         history: history.ref,
@@ -119,7 +119,7 @@ export async function runController(context: DaemonStartupContext): Promise<numb
   const chartResources =
     secretName === ""
       ? undefined
-      : new HelmValuesToCustomResourcesSyncer({
+      : new ChartResourceWatcher({
           cluster,
           namespace,
           secretName,
@@ -128,28 +128,25 @@ export async function runController(context: DaemonStartupContext): Promise<numb
           time: systemClock,
         })
   const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
-  const writer = createActorRef<ServiceStatusWriterMessage>("/controller/writer")
+  const writer = createActorRef<StatusWriterMessage>("/controller/writer")
   const requestMetrics = <Reply>(replyTo: ActorRef<Reply>) => ({ kind: "metrics", replyTo }) as const
   const readAllocatorMetrics = async () =>
     isAllocator ? queryActor(system, allocator, requestMetrics<AllocatorMetrics>) : undefined
-  const readLeaderMetrics = async (): Promise<ControllerLeaderMetrics | undefined> => {
+  const readLeaderMetrics = async (): Promise<LeaderMetrics | undefined> => {
     const allocatorMetrics = await readAllocatorMetrics()
-    const writerMetrics =
-      allocatorMetrics && (await queryActor(system, writer, requestMetrics<ServiceStatusWriterMetrics>))
+    const writerMetrics = allocatorMetrics && (await queryActor(system, writer, requestMetrics<StatusWriterMetrics>))
     return allocatorMetrics && writerMetrics && { allocator: allocatorMetrics, writer: writerMetrics }
   }
   const readDeadNodes = async (node?: string) => {
     if (!isAllocator) return undefined
-    return queryActor<DeadNodeDetectionStatusRequest, DeadNodeDetectionStatus>(
-      system,
-      createActorRef("/dead-nodes"),
-      (replyTo) => omitUndefined({ kind: "status", replyTo, node }),
+    return queryActor<DeadNodesCommand, DeadNodesStatus>(system, createActorRef("/dead-nodes"), (replyTo) =>
+      omitUndefined({ kind: "status", replyTo, node }),
     )
   }
 
   let isReady = false
   try {
-    return await runDaemonUntilStopped({
+    return await runUntilStopped({
       context,
       system,
       getNotReadyReason: async () => {
@@ -164,26 +161,26 @@ export async function runController(context: DaemonStartupContext): Promise<numb
       },
       getReadyText: () => (isAllocator && leadership.role() === "standby" ? "standby" : "ok"),
       metrics: () =>
-        collectPrometheusMetrics(async (to) => {
-          exportCommonDaemonMetrics(to, system, cluster)
+        scrape(async (to) => {
+          exportCommonMetrics(to, system, cluster)
           context.ports.exportMetrics(to)
           await history.exportMetrics(to)
           const leaderState = await readLeaderMetrics()
-          exportControllerK8sClientMetrics(to, leaderState)
+          exportControllerClient(to, leaderState)
           if (leaderState) exportAllocatorMetrics(to, leaderState.allocator)
           const writes = api.writeCounts()
           exportWorkQueueMetrics(to, [
-            ...(leaderState ? listControllerQueueMetrics(leaderState) : []),
+            ...(leaderState ? listControllerQueues(leaderState) : []),
             toWorkQueueMetrics("PoolStatusController", writes.ipaddresspools),
             toWorkQueueMetrics("ConfigurationStateController", writes.configurationstates),
             ...(webhooks?.listWorkQueues() ?? []),
           ])
-          exportKubernetesEventMetrics(to, api.eventCounts())
-          if (isAllocator) exportLeaderElectionMetrics(to, leadership)
+          exportEventMetrics(to, api.eventCounts())
+          if (isAllocator) exportLeaderMetrics(to, leadership)
           exportDeadNodeMetrics(to, await readDeadNodes())
           webhooks?.exportMetrics(to)
         }),
-      access: createTokenAuthorizer({ cluster, nonResourceURL: "/metrics" }),
+      access: createAccessCheck({ cluster, nonResourceURL: "/metrics" }),
       handlers: [
         async ({ path, query }) =>
           path === "/debug/dead-nodes"

@@ -1,17 +1,15 @@
-import type { DeadNodeDetectorConfig } from "../actors/dead-nodes/dead-nodes.ts"
-import type { DeadNodeDetectionStatus } from "../actors/dead-nodes/messages.ts"
+import type { DeadNodesConfig } from "../actors/dead-nodes/dead-nodes.ts"
+import type { DeadNodesStatus } from "../actors/dead-nodes/messages.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import { UserError } from "../common/user-error.ts"
-import type { ParsedCommandLineFlags } from "./flags/parse.ts"
-import { type MetricsExporter, toUnlabeledMetricSample } from "./metrics/exporter.ts"
+import type { FlagValues } from "./flags/parse.ts"
+import { type MetricsExporter, toSingleSample } from "./metrics/exporter.ts"
 
 /**
  * Parses the `--dead-node-*` flags.
  * @throws {UserError} if one is invalid.
  */
-export function parseDeadNodeDetectionFlags(
-  flags: ParsedCommandLineFlags,
-): Pick<DeadNodeDetectorConfig, "shouldFence" | "limits"> {
+export function readDeadNodeOptions(flags: FlagValues): Pick<DeadNodesConfig, "shouldFence" | "limits"> {
   const mode = flags.text("dead-node-endpoints")
   if (mode !== "report" && mode !== "fence")
     throw new UserError(
@@ -25,25 +23,25 @@ export function parseDeadNodeDetectionFlags(
 }
 
 /** Exports the metrics about nodes that the controller considers dead. Does nothing if `status` is undefined. */
-export function exportDeadNodeMetrics(exporter: MetricsExporter, status: DeadNodeDetectionStatus | undefined): void {
+export function exportDeadNodeMetrics(exporter: MetricsExporter, status: DeadNodesStatus | undefined): void {
   if (status === undefined) return
   const dead = status.nodes.filter(({ dead }) => dead).length
   exporter.gauge(
     "troupe_dead_nodes",
     "Nodes that the controller currently considers dead, based on reports from the speakers",
     [],
-    toUnlabeledMetricSample(dead),
+    toSingleSample(dead),
   )
   exporter.counter(
     "troupe_node_deaths_total",
     "Times that the controller declared a node dead",
     [],
-    toUnlabeledMetricSample(status.deaths),
+    toSingleSample(status.deaths),
   )
   exporter.counter(
     "troupe_node_returns_total",
     "Times that a node recovered after it was declared dead",
     [],
-    toUnlabeledMetricSample(status.returns),
+    toSingleSample(status.returns),
   )
 }

@@ -1,9 +1,9 @@
-import type { NodeDrainStatus } from "../actors/announcer/drain-messages.ts"
-import { type HttpHandlerResponse, type HttpHandler, jsonResponse, textResponse } from "./http/serve.ts"
+import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
+import { type HandlerResponse, type HttpHandler, jsonResponse, textResponse } from "./http/serve.ts"
 
-export interface NodeDrainApi {
+export interface Drainable {
   /** Returns the drain status of this node, or undefined if the speaker does not reply in time. */
-  readonly status: () => Promise<NodeDrainStatus | undefined>
+  readonly status: () => Promise<DrainStatus | undefined>
   readonly drain: (isDrained: boolean) => void
 }
 
@@ -12,7 +12,7 @@ export interface NodeDrainApi {
  * Every method returns the drain status. POST fails if an address would be left unannounced, unless `force=true`.
  */
 export const createDrainHandler =
-  ({ status, drain }: NodeDrainApi): HttpHandler =>
+  ({ status, drain }: Drainable): HttpHandler =>
   async ({ method, path, query }) => {
     if (path !== "/debug/drain") return undefined
     if (method !== "GET" && method !== "POST" && method !== "DELETE")
@@ -30,18 +30,18 @@ export const createDrainHandler =
 
 /** Serves `GET /debug/drain`, which reports whether this node is drained of its Service addresses. */
 export const createDrainStatusHandler =
-  (status: NodeDrainApi["status"]): HttpHandler =>
+  (status: Drainable["status"]): HttpHandler =>
   async ({ method, path }) => {
     if (path !== "/debug/drain" || method !== "GET") return undefined
     const current = await status()
     return current === undefined ? timeoutResponse : jsonResponse(current)
   }
 
-const timeoutResponse: HttpHandlerResponse = textResponse("the speaker did not answer in time", 503)
+const timeoutResponse: HandlerResponse = textResponse("the speaker did not answer in time", 503)
 
 const maxListed = 5
 
-function describeRefusal(stranded: NodeDrainStatus["services"]): string {
+function describeRefusal(stranded: DrainStatus["services"]): string {
   const names = stranded.slice(0, maxListed).map(({ service, protocol }) => `${service} (${protocol})`)
   const more = stranded.length > maxListed ? ` and ${stranded.length - maxListed} more` : ""
   return `no other node can announce ${names.join(", ")}${more}. Use --force to drain anyway.`

@@ -4,7 +4,7 @@ import { UserError } from "../common/user-error.ts"
 let log: Log | undefined
 
 /** Sets the logger to which fatal startup errors are written. */
-export function setFatalErrorLogger(logger: Log): void {
+export function setFatalLog(logger: Log): void {
   log = logger
 }
 
@@ -19,7 +19,7 @@ const messages = [
  * Waits for the daemon's exit code. If the daemon fails with a UserError, logs that error.
  * @throws any error with which `daemonExitCode` rejects, including a UserError.
  */
-export async function awaitDaemonAndLogFatalError(daemonExitCode: Promise<number>): Promise<number> {
+export async function logFatalError(daemonExitCode: Promise<number>): Promise<number> {
   try {
     return await daemonExitCode
   } catch (error) {

@@ -1,13 +1,13 @@
-import type { ApiServerClient } from "../kubernetes/client/cluster.ts"
-import { ensureMemberlistSecret } from "../kubernetes/client/memberlist-secret.ts"
-import type { DaemonStartupContext } from "./context.ts"
+import type { ApiClient } from "../kubernetes/client/connection/api-client.ts"
+import { ensureMemberlistSecret } from "../kubernetes/client/writers/memberlist-secret.ts"
+import type { DaemonContext } from "./context.ts"
 
 const retryMs = 10_000
 
 /** Creates the Secret named by `--ml-secret-name` if it is missing. Failures are logged and retried in the background. */
-export function ensureGossipKeySecret(
-  cluster: ApiServerClient,
-  { flags, namespace, log }: Pick<DaemonStartupContext, "flags" | "namespace" | "log">,
+export function ensureGossipKey(
+  cluster: ApiClient,
+  { flags, namespace, log }: Pick<DaemonContext, "flags" | "namespace" | "log">,
 ): { readonly stop: () => void } {
   const name = flags.text("ml-secret-name")
   const deployment = flags.text("deployment")

@@ -1,13 +1,13 @@
 import fs from "node:fs"
-import type { GossipKeyring } from "../cluster/messages.ts"
-import type { ApiServerClient } from "../kubernetes/client/cluster.ts"
-import { secretCollection } from "../kubernetes/client/collections.ts"
-import { startInformer } from "../kubernetes/client/informer.ts"
-import { systemClock as time } from "../kubernetes/client/time.ts"
-import { getObjectAt, asString } from "../kubernetes/client/json.ts"
+import type { Keyring } from "../cluster/messages.ts"
+import type { ApiClient } from "../kubernetes/client/connection/api-client.ts"
+import { secretCollection } from "../kubernetes/client/connection/collections.ts"
+import { startInformer } from "../kubernetes/client/watch/informer.ts"
+import { systemClock as time } from "../kubernetes/client/connection/time.ts"
+import { getObjectAt, asString } from "../kubernetes/client/connection/json.ts"
 import { err, ok, type Result } from "../common/result.ts"
-import type { DaemonStartupContext } from "./context.ts"
-import { GossipKeyRotation } from "./keyring.ts"
+import type { DaemonContext } from "./context.ts"
+import { KeyRotation } from "./keyring.ts"
 
 const retryMs = 2_000
 const filePollMs = 10_000
@@ -23,7 +23,7 @@ export interface GossipSecret {
   /** Returns the reason why the gossip encryption key is not available yet, or undefined once it is. */
   readonly getWaitReason: () => string | undefined
   /** Starts watching the gossip key for changes, and calls `onChange` at each step of a key rotation. */
-  readonly follow: (onChange: (keyring: GossipKeyring) => void) => void
+  readonly follow: (onChange: (keyring: Keyring) => void) => void
   readonly stop: () => void
 }
 
@@ -32,8 +32,8 @@ export interface GossipSecret {
  * a new Secret up to a minute late. Returns undefined if gossip is not encrypted.
  */
 export function loadGossipSecret(
-  cluster: ApiServerClient,
-  { flags, namespace, log }: Pick<DaemonStartupContext, "flags" | "namespace" | "log">,
+  cluster: ApiClient,
+  { flags, namespace, log }: Pick<DaemonContext, "flags" | "namespace" | "log">,
 ): GossipSecret | undefined {
   const directory = flags.text("ml-secret-key-path")
   if (directory === "") return undefined
@@ -71,9 +71,9 @@ export function loadGossipSecret(
   }
 
   /** Watches the gossip encryption key, and starts a key rotation whenever the key changes. */
-  function follow(initial: Uint8Array, onChange: (keyring: GossipKeyring) => void): void {
+  function follow(initial: Uint8Array, onChange: (keyring: Keyring) => void): void {
     if (initial.length === 0 || stopped.signal.aborted) return
-    const rotation = new GossipKeyRotation(initial, time, (keyring, step) => {
+    const rotation = new KeyRotation(initial, time, (keyring, step) => {
       log.info(rotationMessages[step], { op: "gossipKey" })
       onChange(keyring)
     })

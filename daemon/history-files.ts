@@ -1,6 +1,6 @@
 import fs from "node:fs/promises"
 import path from "node:path"
-import type { EventHistoryFileStore } from "../actors/history/history.ts"
+import type { HistoryFiles } from "../actors/history/history.ts"
 import type { Log } from "../supervision/actor.ts"
 import { describeSystemError } from "../common/output.ts"
 
@@ -13,7 +13,7 @@ const maxReadBytes = 256 * 1024 * 1024
  * Writes the event history to disk, in a current file and one rotated file. Writes never block. If the disk is full or too slow,
  * entries are dropped and counted.
  */
-export class EventHistoryFileWriter implements EventHistoryFileStore {
+export class HistoryFileWriter implements HistoryFiles {
   readonly #file: string
   readonly #maxBytes: number
   readonly #log: Log

@@ -1,38 +1,28 @@
 import os from "node:os"
-import { computeMaxEventHistoryCharacters } from "../actors/history/entry-list.ts"
-import {
-  type EventHistoryConfig,
-  eventHistoryActor,
-  eventHistoryMailboxLimits,
-  eventHistoryActorRef,
-} from "../actors/history/history.ts"
-import type {
-  EventHistoryActorCommand,
-  EventHistoryMetrics,
-  EventHistoryResultPage,
-  EventHistoryPageQuery,
-} from "../actors/history/messages.ts"
+import { computeBudgetChars } from "../actors/history/entry-list.ts"
+import { type HistoryConfig, historyActor, historyMailbox, historyRef } from "../actors/history/history.ts"
+import type { HistoryCommand, HistoryMetrics, HistoryPage, HistoryQuery } from "../actors/history/messages.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { parsePrefix } from "../protocols/prefix.ts"
 import pkg from "../package.json" with { type: "json" }
 import type { ActorRef } from "../supervision/reference.ts"
 import type { ActorSystem } from "../supervision/system.ts"
 import { UserError } from "../common/user-error.ts"
-import type { DaemonStartupContext } from "./context.ts"
+import type { DaemonContext } from "./context.ts"
 import type { MetricsExporter } from "./metrics/exporter.ts"
-import { EventHistoryFileWriter } from "./history-files.ts"
-import { type HttpHandlerResponse, type HttpHandler, textResponse } from "./http/serve.ts"
-import { exportEventHistoryMetrics } from "./metrics/components.ts"
-import { queryActor, actorReplyTimeoutMs } from "./query-actor.ts"
+import { HistoryFileWriter } from "./history-files.ts"
+import { type HandlerResponse, type HttpHandler, textResponse } from "./http/serve.ts"
+import { exportHistoryMetrics } from "./metrics/components.ts"
+import { queryActor, replyTimeoutMs } from "./query-actor.ts"
 
 const maxWaitSeconds = 20
 /** How long to wait for the shutdown to be recorded in the event history. It is short, to fit in the termination grace period. */
 const stoppingWithinMs = 200
 
 /** The daemon's access to its history, the record of past events that `troupe history` shows. */
-export interface DaemonEventHistory {
+export interface DaemonHistory {
   /** The history actor. Absent if the history is disabled. */
-  readonly ref?: ActorRef<EventHistoryActorCommand>
+  readonly ref?: ActorRef<HistoryCommand>
   readonly handler: HttpHandler
   readonly exportMetrics: (exporter: MetricsExporter) => Promise<void>
   /** Records the crash of an actor. */
@@ -51,11 +41,11 @@ interface Self {
  * Starts the actor that records this daemon's event history, which is served at `/debug/history`.
  * @throws {UserError} if `--history-entries` is too large.
  */
-export function startEventHistory(
+export function startHistory(
   system: ActorSystem,
-  { flags, log }: Pick<DaemonStartupContext, "flags" | "log">,
+  { flags, log }: Pick<DaemonContext, "flags" | "log">,
   { component, name }: Self,
-): DaemonEventHistory {
+): DaemonHistory {
   const maxEntries = flags.number("history-entries")
   if (maxEntries > 1_000_000) throw new UserError(`--history-entries must be at most 1000000, got ${maxEntries}`)
   if (maxEntries === 0) {
@@ -72,24 +62,24 @@ export function startEventHistory(
   const files =
     directory === ""
       ? undefined
-      : new EventHistoryFileWriter(`${directory}/${component}.jsonl`, computeMaxEventHistoryCharacters(maxEntries), log)
-  const config = omitUndefined<EventHistoryConfig>({ maxEntries, files })
-  system.spawn({ id: "history", actor: eventHistoryActor, config, mailbox: eventHistoryMailboxLimits })
+      : new HistoryFileWriter(`${directory}/${component}.jsonl`, computeBudgetChars(maxEntries), log)
+  const config = omitUndefined<HistoryConfig>({ maxEntries, files })
+  system.spawn({ id: "history", actor: historyActor, config, mailbox: historyMailbox })
   // Record the process start here. If the history actor recorded it, each restart of the actor would add a duplicate.
   const started = { atMs: Date.now(), type: "started", version: pkg.version } as const
-  system.send(eventHistoryActorRef, { kind: "entry", entry: started })
+  system.send(historyRef, { kind: "entry", entry: started })
 
-  async function respond(parameters: URLSearchParams): Promise<HttpHandlerResponse> {
+  async function respond(parameters: URLSearchParams): Promise<HandlerResponse> {
     const parsed = parseQuery(parameters, name)
     if (typeof parsed === "string") return textResponse(parsed, 400)
     const { waitMs, ...query } = parsed
-    const createRequest = (replyTo: ActorRef<EventHistoryResultPage>): EventHistoryActorCommand => ({
+    const createRequest = (replyTo: ActorRef<HistoryPage>): HistoryCommand => ({
       kind: "read",
       query,
       waitMs,
       replyTo,
     })
-    const page = await queryActor(system, eventHistoryActorRef, createRequest, waitMs + actorReplyTimeoutMs)
+    const page = await queryActor(system, historyRef, createRequest, waitMs + replyTimeoutMs)
     if (page === undefined) return textResponse("timed out reading the event history", 503)
     const { lines, ...rest } = page
     const header = JSON.stringify({ component, name, nowMs: Date.now(), subnets: listSubnets(), ...rest })
@@ -98,27 +88,27 @@ export function startEventHistory(
   }
 
   return {
-    ref: eventHistoryActorRef,
+    ref: historyRef,
     handler: ({ path, query }) => (path === "/debug/history" ? respond(query) : undefined),
     async exportMetrics(exporter) {
-      const createRequest = (replyTo: ActorRef<EventHistoryMetrics>): EventHistoryActorCommand => ({
+      const createRequest = (replyTo: ActorRef<HistoryMetrics>): HistoryCommand => ({
         kind: "metrics",
         replyTo,
       })
-      const counts = await queryActor(system, eventHistoryActorRef, createRequest)
-      if (counts !== undefined) exportEventHistoryMetrics(exporter, counts)
+      const counts = await queryActor(system, historyRef, createRequest)
+      if (counts !== undefined) exportHistoryMetrics(exporter, counts)
     },
     recordCrash(actor, reason) {
       const entry = { atMs: Date.now(), type: "actor-crashed", actor, reason } as const
-      system.send(eventHistoryActorRef, { kind: "entry", entry })
+      system.send(historyRef, { kind: "entry", entry })
     },
     async recordShutdown() {
-      const createRequest = (replyTo: ActorRef<"written">): EventHistoryActorCommand => ({
+      const createRequest = (replyTo: ActorRef<"written">): HistoryCommand => ({
         kind: "stopping",
         atMs: Date.now(),
         replyTo,
       })
-      await queryActor(system, eventHistoryActorRef, createRequest, stoppingWithinMs)
+      await queryActor(system, historyRef, createRequest, stoppingWithinMs)
     },
   }
 }
@@ -139,10 +129,7 @@ function listSubnets(): readonly string[] {
 }
 
 /** Parses the URL parameters of a request for this daemon's event history. Returns an error message if one is invalid. */
-function parseQuery(
-  query: URLSearchParams,
-  self: string,
-): (EventHistoryPageQuery & { readonly waitMs: number }) | string {
+function parseQuery(query: URLSearchParams, self: string): (HistoryQuery & { readonly waitMs: number }) | string {
   const [since, after, wait] = ["since", "after", "wait"].map((name) => query.get(name) ?? undefined)
   if (since !== undefined && !/^\d{1,15}$/.test(since))
     return "the parameter `since` must be a time in Unix milliseconds"

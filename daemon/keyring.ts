@@ -1,5 +1,5 @@
-import type { GossipKeyring } from "../cluster/messages.ts"
-import type { ApiClientClock } from "../kubernetes/client/time.ts"
+import type { Keyring } from "../cluster/messages.ts"
+import type { ApiClientClock } from "../kubernetes/client/connection/time.ts"
 
 /**
  * The delay before a speaker starts to encrypt with a new gossip key. By then every speaker has that key, even a speaker that
@@ -13,17 +13,17 @@ const maxKeys = 4
 type RotationStep = "installed" | "primary" | "complete"
 
 /** Rotates the gossip key in memberlist's three steps: install the new key, make it the primary key, remove the old key. */
-export class GossipKeyRotation {
+export class KeyRotation {
   readonly #time: Pick<ApiClientClock, "after">
-  readonly #onChange: (keyring: GossipKeyring, step: RotationStep) => void
+  readonly #onChange: (keyring: Keyring, step: RotationStep) => void
   #target: Uint8Array
-  #keyring: GossipKeyring
+  #keyring: Keyring
   #timers: readonly (() => void)[] = []
 
   constructor(
     initial: Uint8Array,
     time: Pick<ApiClientClock, "after">,
-    onChange: (keyring: GossipKeyring, step: RotationStep) => void,
+    onChange: (keyring: Keyring, step: RotationStep) => void,
   ) {
     this.#target = initial
     this.#keyring = { active: [initial], retired: [] }
@@ -54,7 +54,7 @@ export class GossipKeyRotation {
     for (const cancel of this.#timers) cancel()
   }
 
-  #publish(keyring: GossipKeyring, step: RotationStep): void {
+  #publish(keyring: Keyring, step: RotationStep): void {
     this.#keyring = keyring
     this.#onChange(keyring, step)
   }

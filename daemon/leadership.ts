@@ -1,14 +1,14 @@
 import { randomBytes } from "node:crypto"
 import os from "node:os"
-import type { KubernetesWatchAndWriteApi } from "../config/cluster-api.ts"
+import type { ClusterApi } from "../config/cluster-api.ts"
 import { parseDurationMs } from "../common/duration.ts"
-import type { ApiServerClient } from "../kubernetes/client/cluster.ts"
-import { type LeaseLeaderElector, startLeaderElection } from "../kubernetes/client/lease.ts"
-import { checkLeasePermission } from "../kubernetes/client/lease-access.ts"
-import { sleep, systemClock } from "../kubernetes/client/time.ts"
+import type { ApiClient } from "../kubernetes/client/connection/api-client.ts"
+import { type Election, startLeaderElection } from "../kubernetes/client/lease/election.ts"
+import { checkLeasePermission } from "../kubernetes/client/lease/access.ts"
+import { sleep, systemClock } from "../kubernetes/client/connection/time.ts"
 import type { Log } from "../supervision/actor.ts"
 import { UserError } from "../common/user-error.ts"
-import type { DaemonStartupContext } from "./context.ts"
+import type { DaemonContext } from "./context.ts"
 
 const leaseName = "troupe-controller"
 const accessRetryMs = 2_000
@@ -16,7 +16,7 @@ const accessRetryMs = 2_000
 const maxAccessRetryMs = 60_000
 
 /** Runs leader election for this controller, and reports whether it is the leader or a standby. */
-export interface ControllerLeaderElection {
+export interface Leadership {
   readonly role: () => "leader" | "standby"
   /** Returns the Lease's name, or undefined without leader election. */
   readonly lease: () => string | undefined
@@ -42,17 +42,17 @@ interface LeadershipHandlers {
  * Sets up leader election among the controllers, with the Lease `troupe-controller`.
  * @throws {UserError} if the lease duration is invalid.
  */
-export function createControllerLeadership(
-  cluster: ApiServerClient,
-  { flags, namespace, log }: Pick<DaemonStartupContext, "flags" | "namespace" | "log">,
-): ControllerLeaderElection {
+export function createLeadership(
+  cluster: ApiClient,
+  { flags, namespace, log }: Pick<DaemonContext, "flags" | "namespace" | "log">,
+): Leadership {
   const isElectionEnabled = flags.boolean("leader-elect")
   const leaseDurationMs = parseLeaseDurationMs(flags.text("leader-elect-lease-duration"))
   const identity = `${flags.text("pod-name") || os.hostname()}_${randomBytes(4).toString("hex")}`
   const stopping = new AbortController()
   let role: "leader" | "standby" = "standby"
   let isStandalone = false
-  let election: LeaseLeaderElector | undefined
+  let election: Election | undefined
   let campaigning: Promise<void> | undefined
   let endWork: () => Promise<void> = async () => undefined
 
@@ -130,10 +130,7 @@ export function createControllerLeadership(
 }
 
 /** Wraps the Kubernetes API client, so that the controller's writes are not sent while it is not the leader. */
-export function restrictWritesToLeader(
-  api: KubernetesWatchAndWriteApi,
-  isLeader: () => boolean,
-): KubernetesWatchAndWriteApi {
+export function restrictToLeader(api: ClusterApi, isLeader: () => boolean): ClusterApi {
   return {
     watch: (wanted, on) => api.watch(wanted, on),
     writeServiceStatus: async (write) =>
@@ -150,10 +147,10 @@ export function restrictWritesToLeader(
     reportConfiguration(report) {
       if (isLeader()) api.reportConfiguration(report)
     },
-    setDesiredServiceStatuses: (desired) => api.setDesiredServiceStatuses(desired),
+    setServiceStatuses: (desired) => api.setServiceStatuses(desired),
     setDesiredSessionStates: (desired) => api.setDesiredSessionStates(desired),
-    setDesiredServiceConditions(desired) {
-      if (isLeader()) api.setDesiredServiceConditions(desired)
+    setServiceConditions(desired) {
+      if (isLeader()) api.setServiceConditions(desired)
     },
     reportServices: (report) => api.reportServices(report),
     reportSilentNodes: (report) => api.reportSilentNodes(report),
@@ -167,7 +164,7 @@ export function restrictWritesToLeader(
 }
 
 /** Checks access to the Lease. Retries until the API server responds. */
-async function checkLeaseAccess(cluster: ApiServerClient, namespace: string, signal: AbortSignal, log: Log) {
+async function checkLeaseAccess(cluster: ApiClient, namespace: string, signal: AbortSignal, log: Log) {
   for (let hasLogged = false; ; hasLogged = true) {
     const response = await checkLeasePermission(cluster, { namespace, name: leaseName }, signal)
     if (response.ok) return response.value
@@ -182,7 +179,7 @@ async function checkLeaseAccess(cluster: ApiServerClient, namespace: string, sig
 }
 
 /** Waits until RBAC allows this controller to use the leader election Lease. Returns false if `signal` aborts first. */
-async function waitForLeaseAccess(cluster: ApiServerClient, namespace: string, signal: AbortSignal, log: Log) {
+async function waitForLeaseAccess(cluster: ApiClient, namespace: string, signal: AbortSignal, log: Log) {
   // Never give up, because a denial can be temporary.
   // Without leader election, two controllers could assign the same address.
   for (let waitMs = accessRetryMs; !signal.aborted; waitMs = Math.min(2 * waitMs, maxAccessRetryMs)) {

@@ -4,18 +4,17 @@ import fs from "node:fs"
  * The name of the file that maps the positions of log calls in the bundled program to source files and lines. It is generated
  * with `deploy/image/log-call-sites.ts`.
  */
-export const logCallSitesFileName = "log-call-sites.json"
+export const callSitesFile = "log-call-sites.json"
 
 /** Returns true for the source files of the logger and the actor runtime. They are skipped when finding a log line's `caller`. */
-export const isLoggingInfrastructureFile = (file: string): boolean =>
-  /\/daemon\/log(ging|-caller)\.ts|\/supervision\//.test(file)
+export const isLogWrapper = (file: string): boolean => /\/daemon\/log(ging|-caller)\.ts|\/supervision\//.test(file)
 
 const bundledCallSites = import.meta.url.endsWith(".ts")
   ? undefined
-  : (JSON.parse(fs.readFileSync(new URL(logCallSitesFileName, import.meta.url), "utf8")) as Record<string, string>)
+  : (JSON.parse(fs.readFileSync(new URL(callSitesFile, import.meta.url), "utf8")) as Record<string, string>)
 
 /** Returns the source position of the current log call, as in `announcer.ts:120`, or "troupe" if the actor runtime logs. */
-export function findLogCallerFileAndLine(): string {
+export function findLogCaller(): string {
   const limit = Error.stackTraceLimit
   Error.stackTraceLimit = 8
   const stack = new Error().stack ?? ""
@@ -23,7 +22,7 @@ export function findLogCallerFileAndLine(): string {
   for (const frame of stack.split("\n")) {
     const [, line, column] = /([^/\\]+\.(?:ts|mjs):\d+):(\d+)\)?$/.exec(frame) ?? []
     const source = bundledCallSites ? bundledCallSites[`${line}:${column}`] : line
-    if (source !== undefined && !isLoggingInfrastructureFile(frame)) return source
+    if (source !== undefined && !isLogWrapper(frame)) return source
   }
   return "troupe"
 }

@@ -1,7 +1,7 @@
 import fs from "node:fs"
 import { escapeControlCharacters, truncateText } from "../common/plain-text.ts"
 import type { Log } from "../supervision/actor.ts"
-import { findLogCallerFileAndLine } from "./log-caller.ts"
+import { findLogCaller } from "./log-caller.ts"
 
 /** The rank of each log level. A message is logged if its rank is at least that of the configured level. */
 const levels = { all: 0, debug: 0, info: 1, warn: 2, error: 3, none: 4 } as const
@@ -23,7 +23,7 @@ export function createJsonLogger(level: LogLevel, fd = 1): Log {
     (at: "debug" | "info" | "warn" | "error"): Log["info"] =>
     (message, fields) => {
       if (levels[at] < levels[level]) return
-      const head = { level: at, ts: new Date().toISOString(), caller: findLogCallerFileAndLine() }
+      const head = { level: at, ts: new Date().toISOString(), caller: findLogCaller() }
       write(fd, escapeControlCharacters(`${stringifyLine({ ...head, ...fields, msg: message })}\n`))
     }
   const isDebugEnabled = levels.debug >= levels[level]

@@ -1,13 +1,11 @@
-import { type GossipProtocolSettings, resolveGossipProtocolSettings } from "../cluster/swim/settings.ts"
+import { type SwimSettings, resolveSwimSettings } from "../cluster/swim/settings.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import { err, ok, type Result } from "../common/result.ts"
 
-export const memberlistConfigPath = "/etc/metallb/memberlist/config.json"
+export const memberlistFile = "/etc/metallb/memberlist/config.json"
 
 /** Maps the keys of MetalLB's memberlist file to gossip settings. `HandoffQueueDepth` and `QueueCheckInterval` are ignored. */
-const keys: Readonly<
-  Record<string, { readonly field: keyof GossipProtocolSettings | undefined; readonly kind: Kind }>
-> = {
+const keys: Readonly<Record<string, { readonly field: keyof SwimSettings | undefined; readonly kind: Kind }>> = {
   TCPTimeout: { field: "tcpTimeoutMs", kind: "duration" },
   PushPullInterval: { field: "pushPullIntervalMs", kind: "duration" },
   ProbeTimeout: { field: "probeTimeoutMs", kind: "duration" },
@@ -34,7 +32,7 @@ type Kind = "duration" | "number" | "boolean"
  * Parses MetalLB's memberlist configuration file, which overrides the default gossip settings.
  * Keys are case-insensitive.
  */
-export function parseMemberlistSettings(text: string): Result<GossipProtocolSettings, string> {
+export function parseMemberlistSettings(text: string): Result<SwimSettings, string> {
   let parsed: unknown
   try {
     parsed = JSON.parse(text)
@@ -44,7 +42,7 @@ export function parseMemberlistSettings(text: string): Result<GossipProtocolSett
   if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed))
     return err("the file must contain a JSON object")
   const byName = new Map(Object.entries(parsed).map(([key, value]) => [key.toLowerCase(), value as unknown]))
-  const settings: Record<string, number | boolean> = { ...resolveGossipProtocolSettings("lan") }
+  const settings: Record<string, number | boolean> = { ...resolveSwimSettings("lan") }
   for (const [key, { field, kind }] of Object.entries(keys)) {
     const value = byName.get(key.toLowerCase())
     // This file is MetalLB's memberlist configuration. MetalLB reads a missing number as 0, which can disable gossip.
@@ -54,7 +52,7 @@ export function parseMemberlistSettings(text: string): Result<GossipProtocolSett
     if (read === undefined) return err(`${key} is ${JSON.stringify(value)}: ${typeErrors[kind]}`)
     if (field !== undefined) settings[field] = read
   }
-  return ok(settings as unknown as GossipProtocolSettings)
+  return ok(settings as unknown as SwimSettings)
 }
 
 const typeErrors: Readonly<Record<Kind, string>> = {

@@ -9,7 +9,7 @@ export const estimateSpeakerMemoryMib = (serviceCount: number): number => (servi
  * Returns a warning if the speaker Pod's memory limit is too low. With such a limit, the speaker is not OOM-killed but becomes
  * very slow, because the kernel keeps evicting its code from memory.
  */
-export function getLowMemoryLimitWarning(limitBytes: number): string | undefined {
+export function checkMemoryLimit(limitBytes: number): string | undefined {
   // 0 means that the limit is unknown.
   if (limitBytes === 0 || limitBytes >= minMib * mib) return undefined
   return (

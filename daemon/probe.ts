@@ -1,16 +1,16 @@
-import type { RunDiagnosticProbesReply } from "../actors/probe/messages.ts"
+import type { ProbeReply } from "../actors/probe/messages.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { DiagnosticProbeRequestOptions, DiagnosticProbeName } from "../diagnosis/observations.ts"
+import type { ProbeTargets, ProbeName } from "../diagnosis/observations.ts"
 import type { MetricsExporter } from "./metrics/exporter.ts"
-import { type HttpHandler, jsonResponse, textResponse, type HttpHandlerResponse } from "./http/serve.ts"
-import { exportDiagnosticProbeMetrics } from "./metrics/components.ts"
-import { SlidingWindowRateLimiter } from "../common/rate-window.ts"
+import { type HttpHandler, jsonResponse, textResponse, type HandlerResponse } from "./http/serve.ts"
+import { exportProbeMetrics } from "./metrics/components.ts"
+import { RateWindow } from "../common/rate-window.ts"
 
 type RunProbes = (
   service: string,
-  probes: readonly DiagnosticProbeName[],
-  targets: DiagnosticProbeRequestOptions,
-) => Promise<RunDiagnosticProbesReply | undefined>
+  probes: readonly ProbeName[],
+  targets: ProbeTargets,
+) => Promise<ProbeReply | undefined>
 
 const maxPerSecond = 10
 
@@ -26,17 +26,17 @@ const probeNames = Object.keys({
   returnPath: 0,
   endpoints: 0,
   sessions: 0,
-} satisfies Record<DiagnosticProbeName, 0>) as readonly DiagnosticProbeName[]
-const isProbeName = (name: string): name is DiagnosticProbeName => probeNames.some((known) => known === name)
+} satisfies Record<ProbeName, 0>) as readonly ProbeName[]
+const isProbeName = (name: string): name is ProbeName => probeNames.some((known) => known === name)
 
 type Outcome = "answered" | "late" | "malformed" | "too-many" | "unknown-service"
 
 /** Serves `POST /debug/probe?service=NAMESPACE/NAME&probes=PROBE,PROBE`. All clients share one rate limit. */
-export class DiagnosticProbeHttpHandler {
+export class ProbeEndpoint {
   readonly #runProbes: RunProbes
   readonly #nowMs: () => number
   readonly #counts = new Map<Outcome, number>()
-  readonly #admitted = new SlidingWindowRateLimiter()
+  readonly #admitted = new RateWindow()
 
   constructor(runProbes: RunProbes, nowMs: () => number = () => performance.now()) {
     this.#runProbes = runProbes
@@ -60,7 +60,7 @@ export class DiagnosticProbeHttpHandler {
     if (!this.#admitted.tryAdd(this.#nowMs(), maxPerSecond)) {
       return this.#refuse("too-many", 429, `this speaker accepts at most ${maxPerSecond} probe requests per second`)
     }
-    const targets: DiagnosticProbeRequestOptions = omitUndefined({
+    const targets: ProbeTargets = omitUndefined({
       leader: query.get("leader") ?? undefined,
       interfaces: query.get("interfaces")?.split(","),
       nextHop: query.get("nextHop") ?? undefined,
@@ -75,13 +75,13 @@ export class DiagnosticProbeHttpHandler {
   }
 
   metrics(exporter: MetricsExporter): void {
-    exportDiagnosticProbeMetrics(
+    exportProbeMetrics(
       exporter,
       [...this.#counts].map(([outcome, count]) => [[outcome], count]),
     )
   }
 
-  #refuse(outcome: Outcome, status: number, message: string): HttpHandlerResponse {
+  #refuse(outcome: Outcome, status: number, message: string): HandlerResponse {
     this.#count(outcome)
     return textResponse(message, status)
   }

@@ -1,32 +1,32 @@
 import fs from "node:fs"
-import { startReleasingUnusedMemory } from "../io/unused-memory.ts"
-import type { TokenAuthorizer } from "../kubernetes/client/access.ts"
+import { releaseUnusedMemory } from "../io/unused-memory.ts"
+import type { AccessCheck } from "../kubernetes/client/connection/access.ts"
 import type { ActorSystem } from "../supervision/system.ts"
 import { UserError } from "../common/user-error.ts"
-import type { DaemonStartupContext } from "./context.ts"
-import { createActorTreeHandler, createKillActorHandler } from "./http/debug.ts"
+import type { DaemonContext } from "./context.ts"
+import { createActorsHandler, createKillHandler } from "./http/debug.ts"
 import { createHealthHandler } from "./http/health.ts"
 import { createMetricsHandler, startMetricsServer } from "./http/metrics-port.ts"
 import { parseProfilingAddress, startProfiling } from "./http/profiling.ts"
 import { type HttpHandler, serveHttp } from "./http/serve.ts"
 import type { ShutdownCause } from "./signals.ts"
-import type { ApiServerClient } from "../kubernetes/client/cluster.ts"
-import { loadApiServerClient } from "../kubernetes/client/load.ts"
+import type { ApiClient } from "../kubernetes/client/connection/api-client.ts"
+import { loadApiClient } from "../kubernetes/client/connection/load.ts"
 
 /**
  * Creates the Kubernetes client from `--kubeconfig`.
  * @throws {UserError} if the kubeconfig is invalid.
  */
-export async function connectToCluster({ flags }: DaemonStartupContext): Promise<ApiServerClient> {
+export async function connectToCluster({ flags }: DaemonContext): Promise<ApiClient> {
   const kubeconfig = flags.text("kubeconfig")
-  const cluster = await loadApiServerClient(kubeconfig === "" ? {} : { kubeconfig })
+  const cluster = await loadApiClient(kubeconfig === "" ? {} : { kubeconfig })
   if (!cluster.ok) throw new UserError(`failed to create k8s client: ${cluster.error}`)
   return cluster.value
 }
 
 /** The options for running a daemon until shutdown. The controller and the speaker each supply their own. */
 export interface DaemonRunOptions {
-  readonly context: DaemonStartupContext
+  readonly context: DaemonContext
   readonly system: ActorSystem
   /** Returns the reason why `/readyz` fails, or undefined if the daemon is ready. */
   readonly getNotReadyReason: () => string | undefined | Promise<string | undefined>
@@ -34,7 +34,7 @@ export interface DaemonRunOptions {
   readonly getReadyText?: () => string
   readonly metrics: () => Promise<string>
   /** Authorizes requests to the metrics port. */
-  readonly access: TokenAuthorizer
+  readonly access: AccessCheck
   /** HTTP handlers that are served on the debug Unix socket, and to loopback clients on the health port. */
   readonly handlers: readonly HttpHandler[]
   /** HTTP handlers that authorize debug requests on the health port, because any local user can connect to that port. */
@@ -49,10 +49,10 @@ export interface DaemonRunOptions {
  * Opens the daemon's metrics, debug and profiling ports. Then runs until a termination signal arrives or the actor system fails.
  * Returns the exit code.
  */
-export async function runDaemonUntilStopped(options: DaemonRunOptions): Promise<number> {
+export async function runUntilStopped(options: DaemonRunOptions): Promise<number> {
   const { context, system } = options
   const { log } = context
-  if (process.platform === "linux" && context.simulation === undefined) startReleasingUnusedMemory()
+  if (process.platform === "linux" && context.simulation === undefined) releaseUnusedMemory()
   try {
     openPorts(options)
     const shutdown = await Promise.race([context.shutdownRequested, waitForFailure(system)])
@@ -75,7 +75,7 @@ export async function runDaemonUntilStopped(options: DaemonRunOptions): Promise<
 function openPorts({ context, system, ...daemon }: DaemonRunOptions): void {
   const { flags, log, tls, ports } = context
   const health = createHealthHandler(daemon.getNotReadyReason, daemon.getReadyText)
-  const debugHandlers = [...daemon.handlers, createActorTreeHandler(system)]
+  const debugHandlers = [...daemon.handlers, createActorsHandler(system)]
   const metrics = createMetricsHandler(daemon.metrics)
   context.setHealthHandlers([
     health,
@@ -95,10 +95,7 @@ function openPorts({ context, system, ...daemon }: DaemonRunOptions): void {
   }
   const socket = flags.text("debug-socket")
   if (socket !== "") {
-    const mutatingHandlers = [
-      ...(daemon.socketHandlers ?? []),
-      createKillActorHandler(system, flags.boolean("debug-kill")),
-    ]
+    const mutatingHandlers = [...(daemon.socketHandlers ?? []), createKillHandler(system, flags.boolean("debug-kill"))]
     ports.keepOpen("debug", () => serveHttp({ socket }, [health, ...debugHandlers, metrics, ...mutatingHandlers]))
   }
   const pprofAddress = flags.text("pprof-bind-address")

@@ -1,9 +1,9 @@
 import fs from "node:fs"
 import { parse } from "yaml"
-import { compileInterfaceNamePattern } from "../actors/layer2/selection.ts"
-import type { GossipProtocolSettings } from "../cluster/swim/settings.ts"
+import { compileInterfacePattern } from "../actors/layer2/selection.ts"
+import type { SwimSettings } from "../cluster/swim/settings.ts"
 import { UserError } from "../common/user-error.ts"
-import { memberlistConfigPath, parseMemberlistSettings } from "./memberlist-file.ts"
+import { memberlistFile, parseMemberlistSettings } from "./memberlist-file.ts"
 
 const excludedInterfacesFile = "/etc/metallb/excludel2.yaml"
 
@@ -28,7 +28,7 @@ export function readExcludedInterfaces(file = excludedInterfacesFile): string | 
   if (!Array.isArray(list) || !list.every((pattern) => typeof pattern === "string"))
     throw createError("the value must be a list of strings")
   const pattern = list.length === 0 ? undefined : list.map((pattern) => `(${pattern})`).join("|")
-  const compiled = compileInterfaceNamePattern("excludeInterfaces", pattern)
+  const compiled = compileInterfacePattern("excludeInterfaces", pattern)
   if (!compiled.ok) throw createError(compiled.error.message)
   return pattern
 }
@@ -37,7 +37,7 @@ export function readExcludedInterfaces(file = excludedInterfacesFile): string | 
  * Reads MetalLB's memberlist file, which overrides `--ml-wan-config`. Returns undefined if it is missing.
  * @throws {UserError} if the file is invalid.
  */
-export function readMemberlistSettings(file = memberlistConfigPath): GossipProtocolSettings | undefined {
+export function readMemberlistSettings(file = memberlistFile): SwimSettings | undefined {
   const text = readIfExists(file)
   if (text === undefined) return undefined
   const settings = parseMemberlistSettings(text.toString("utf8"))

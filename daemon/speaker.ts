@@ -1,56 +1,56 @@
-import { minArpNdpRateLimitPerSecond } from "../actors/layer2/node-resources.ts"
-import { compileInterfaceNamePattern, type InterfaceNamePatternField } from "../actors/layer2/selection.ts"
-import type { NodeDrainStatus } from "../actors/announcer/drain-messages.ts"
-import type { SpeakerMetrics, SpeakerStatus, SpeakerStatusQuery } from "../actors/announcer/messages.ts"
-import type { RunDiagnosticProbesReply } from "../actors/probe/messages.ts"
-import type { AdvertisedRoutesReport } from "../actors/session/messages.ts"
+import { minPacketsPerSecond } from "../actors/layer2/node-resources.ts"
+import { compileInterfacePattern, type InterfacePattern } from "../actors/layer2/selection.ts"
+import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
+import type { SpeakerMetrics, SpeakerStatus, StatusQuery } from "../actors/announcer/messages.ts"
+import type { ProbeReply } from "../actors/probe/messages.ts"
+import type { RoutesReport } from "../actors/session/messages.ts"
 import { type SpeakerConfig, type SpeakerMessage, speakerActor } from "../actors/speaker.ts"
 import type { GossipCounters } from "../cluster/messages.ts"
 import { resolveGossipConfig } from "../cluster/gossip-config.ts"
-import { gossipNodeMetaVersion } from "../cluster/node-meta.ts"
-import { createSharedListOfOpenFileDescriptors } from "../io/descriptors.ts"
-import { disableParallelGarbageCollection } from "../io/priority.ts"
-import { createTokenAuthorizer } from "../kubernetes/client/access.ts"
-import { createInstrumentedKubernetesClient } from "../kubernetes/client/cluster-api.ts"
+import { nodeMetaVersion } from "../cluster/node-meta.ts"
+import { createDescriptorTable } from "../io/descriptors.ts"
+import { disableParallelGc } from "../io/priority.ts"
+import { createAccessCheck } from "../kubernetes/client/connection/access.ts"
+import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { createRealActorEnvironment } from "../supervision/real-environment.ts"
+import { createRealEnvironment } from "../supervision/real-environment.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import { createActorRef, startActorSystem } from "../supervision/system.ts"
-import type { FrrBackendApi } from "../config/frr-host.ts"
-import { systemClock } from "../kubernetes/client/time.ts"
+import type { FrrHost } from "../config/frr-host.ts"
+import { systemClock } from "../kubernetes/client/connection/time.ts"
 import { UserError } from "../common/user-error.ts"
-import type { ParsedCommandLineFlags } from "./flags/parse.ts"
-import type { DiagnosticProbeThreadConfig } from "./threads/probe.ts"
+import type { FlagValues } from "./flags/parse.ts"
+import type { ProbeThreadConfig } from "./threads/probe.ts"
 import type { BfdThreadConfig } from "./threads/bfd.ts"
 import type { BgpThreadConfig } from "./threads/bgp.ts"
 import type { GossipThreadConfig } from "./threads/gossip.ts"
 import type { Layer2ThreadConfig } from "./threads/layer2.ts"
-import { createFrrReadinessCheck } from "./frr/readiness.ts"
-import { createThreadPriorityDowngradeCounter, readThreadPriorityDowngradeCount } from "./threads/real-time.ts"
-import { getWorkerScriptUrl } from "./threads/thread.ts"
+import { createFrrReadiness } from "./frr/readiness.ts"
+import { createStepDownCounter, readStepDowns } from "./threads/real-time.ts"
+import { getThreadModule } from "./threads/thread.ts"
 import type { LogLevel } from "./logging.ts"
-import type { DaemonStartupContext } from "./context.ts"
-import { selectBgpBackend, connectFrrSidecar, createFrrActorEntryPoint } from "./bgp-backend.ts"
-import { getLowMemoryLimitWarning } from "./memory-limit.ts"
-import { exportCommonDaemonMetrics, exportKubernetesEventMetrics, collectPrometheusMetrics } from "./metrics/metrics.ts"
+import type { DaemonContext } from "./context.ts"
+import { selectBgpBackend, connectFrrSidecar, createFrrEntry } from "./bgp-backend.ts"
+import { checkMemoryLimit } from "./memory-limit.ts"
+import { exportCommonMetrics, exportEventMetrics, scrape } from "./metrics/metrics.ts"
 import { createDrainHandler, createDrainStatusHandler } from "./drain.ts"
-import { DiagnosticProbeHttpHandler } from "./probe.ts"
-import { configureSplitBrainDetection } from "./witness/open.ts"
-import { runDaemonUntilStopped, connectToCluster } from "./run.ts"
+import { ProbeEndpoint } from "./probe.ts"
+import { openWitness } from "./witness/open.ts"
+import { runUntilStopped, connectToCluster } from "./run.ts"
 import { jsonResponse, textResponse } from "./http/serve.ts"
-import { createDebugTokenAuthHandler } from "./http/debug-access.ts"
-import { createPacketCaptureHandler } from "./capture.ts"
-import { startEventHistory } from "./history.ts"
+import { requireDebugToken } from "./http/debug-access.ts"
+import { createCaptureHandler } from "./capture.ts"
+import { startHistory } from "./history.ts"
 import { loadGossipSecret } from "./gossip-secret.ts"
 import { readExcludedInterfaces, readMemberlistSettings } from "./speaker-files.ts"
-import { exportSpeakerMetrics, listSpeakerWorkQueueMetrics } from "./metrics/speaker.ts"
+import { exportSpeakerMetrics, listSpeakerQueues } from "./metrics/speaker.ts"
 import { exportWorkQueueMetrics, toWorkQueueMetrics } from "./metrics/work.ts"
-import { addressConflictProbeActor } from "../actors/address-probe/address-probe.ts"
-import { addressConflictProbeConfigMapName } from "../config/address-probes.ts"
-import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
-import type { AddressConflictDetectorThreadConfig } from "./threads/address-probe.ts"
-import { addressConflictDetectorActor } from "../actors/address-probe/conflict-detector.ts"
-import { exportThreadPriorityMetrics, exportGossipMetrics } from "./metrics/components.ts"
+import { addressProbeActor } from "../actors/address-probe/address-probe.ts"
+import { probeConfigMap } from "../config/address-probes.ts"
+import { openConfigMapStore } from "../kubernetes/client/writers/config-map-store.ts"
+import type { AddressProbeThreadConfig } from "./threads/address-probe.ts"
+import { conflictDetectorActor } from "../actors/address-probe/conflict-detector.ts"
+import { exportRealtimeMetrics, exportGossipMetrics } from "./metrics/components.ts"
 import { queryActor } from "./query-actor.ts"
 
 /**
@@ -62,20 +62,20 @@ const apiHealthCheckMs = 2_000
 const probedWithinMs = 29_000
 
 /** Counts how often each time-critical thread has lost its real-time priority. */
-const stepDowns = { layer2: createThreadPriorityDowngradeCounter(), bfd: createThreadPriorityDowngradeCounter() }
+const stepDowns = { layer2: createStepDownCounter(), bfd: createStepDownCounter() }
 
 /**
  * Runs the speaker until it stops, and returns the exit code.
  * @throws {UserError} if a flag or the kubeconfig is invalid.
  */
-export async function runSpeaker(context: DaemonStartupContext): Promise<number> {
+export async function runSpeaker(context: DaemonContext): Promise<number> {
   const { flags, log, namespace } = context
   const nodeName = flags.text("node-name")
   if (nodeName === "") throw new UserError("must specify --node-name or METALLB_NODE_NAME")
-  const memoryWarning = getLowMemoryLimitWarning(process.constrainedMemory())
+  const memoryWarning = checkMemoryLimit(process.constrainedMemory())
   if (memoryWarning !== undefined) log.error(memoryWarning, { op: "startup" })
   const backend = selectBgpBackend(process.env["METALLB_BGP_TYPE"], flags, namespace)
-  disableParallelGarbageCollection()
+  disableParallelGc()
   const threads = configureThreads(flags, context.logLevel)
   const gossip = configureGossip(flags, nodeName, context.logLevel)
   if (!gossip) {
@@ -83,12 +83,12 @@ export async function runSpeaker(context: DaemonStartupContext): Promise<number>
     log.info("when memberlist is disabled, the speaker pods must run on all nodes")
   }
   const cluster = await connectToCluster(context)
-  const witness = configureSplitBrainDetection(flags, process.env)
+  const witness = openWitness(flags, process.env)
   // The gossip key may not be available yet. Only the gossip thread waits for it; the rest of the speaker starts now.
   const secret = gossip && loadGossipSecret(cluster, context)
   const gossipWithKey = secret === undefined ? gossip : secret.key.then((secretKey) => ({ ...gossip, secretKey }))
   const sidecar = backend.kind === "frr" ? connectFrrSidecar(flags, context.logLevel, log) : undefined
-  const api = createInstrumentedKubernetesClient(
+  const api = createClusterApi(
     cluster,
     omitUndefined({
       namespace,
@@ -107,12 +107,12 @@ export async function runSpeaker(context: DaemonStartupContext): Promise<number>
     api.frrK8s({ namespace: frrK8sNamespace, nodeName }).desire(undefined)
   const system = startActorSystem({
     name: "speaker",
-    environment: context.simulation?.environment ?? createRealActorEnvironment(),
+    environment: context.simulation?.environment ?? createRealEnvironment(),
     log,
     crashed: (...crash) => history.recordCrash(...crash),
   })
-  const history = startEventHistory(system, context, { component: "speaker", name: nodeName })
-  const captureHandler = createPacketCaptureHandler(system, {
+  const history = startHistory(system, context, { component: "speaker", name: nodeName })
+  const captureHandler = createCaptureHandler(system, {
     isAllowed: flags.boolean("capture"),
     gossip: gossip && { address: gossip.bindAddress, port: gossip.bindPort },
     logLevel: context.logLevel,
@@ -139,11 +139,11 @@ export async function runSpeaker(context: DaemonStartupContext): Promise<number>
   })
   const entries = context.simulation?.inlineThreads(config.threads) ?? config.threads
   system.spawn({ id: "speaker", actor: speakerActor, config: { ...config, threads: entries } })
-  const store = openConfigMapStore(cluster, namespace, addressConflictProbeConfigMapName, log)
+  const store = openConfigMapStore(cluster, namespace, probeConfigMap, log)
   const detector = context.simulation
-    ? ({ kind: "inline", actor: addressConflictDetectorActor, config: {} } as const)
+    ? ({ kind: "inline", actor: conflictDetectorActor, config: {} } as const)
     : configureDetectorThread(context.logLevel)
-  system.spawn({ id: "address-probe", actor: addressConflictProbeActor, config: { nodeName, api, store, detector } })
+  system.spawn({ id: "address-probe", actor: addressProbeActor, config: { nodeName, api, store, detector } })
   const speaker = createActorRef<SpeakerMessage>("/speaker")
   const querySpeaker = <Reply>(createRequest: (replyTo: ActorRef<Reply>) => SpeakerMessage, timeoutMs?: number) =>
     queryActor(system, speaker, createRequest, timeoutMs)
@@ -151,7 +151,7 @@ export async function runSpeaker(context: DaemonStartupContext): Promise<number>
   let isSynced = false
   let isConfigured = false
   let hasJoinedGossip = false
-  const queryStatus = async (query: SpeakerStatusQuery = { services: "none" }) => {
+  const queryStatus = async (query: StatusQuery = { services: "none" }) => {
     const reply = await querySpeaker<SpeakerStatus>((replyTo) => ({ kind: "status", query, replyTo }))
     isSynced ||= reply?.synced ?? false
     isConfigured ||= reply?.configuration.loaded ?? false
@@ -159,16 +159,16 @@ export async function runSpeaker(context: DaemonStartupContext): Promise<number>
     hasJoinedGossip ||= gossipStatus === "off" || (gossipStatus !== "unknown" && gossipStatus.settled)
     return reply
   }
-  const frrReadiness = frr && createFrrReadinessCheck(systemClock)
-  const queryDrainStatus = () => querySpeaker<NodeDrainStatus>((replyTo) => ({ kind: "drain-status", replyTo }))
-  const probeEndpoint = new DiagnosticProbeHttpHandler((service, probeNames, targets) =>
-    querySpeaker<RunDiagnosticProbesReply>(
+  const frrReadiness = frr && createFrrReadiness(systemClock)
+  const queryDrainStatus = () => querySpeaker<DrainStatus>((replyTo) => ({ kind: "drain-status", replyTo }))
+  const probeEndpoint = new ProbeEndpoint((service, probeNames, targets) =>
+    querySpeaker<ProbeReply>(
       (replyTo) => ({ kind: "run-probes", service, probeNames, targets, replyTo }),
       probedWithinMs,
     ),
   )
   try {
-    return await runDaemonUntilStopped({
+    return await runUntilStopped({
       context,
       system,
       getNotReadyReason: async () => {
@@ -184,8 +184,8 @@ export async function runSpeaker(context: DaemonStartupContext): Promise<number>
         return current && frrReadiness?.getWaitReason(current.sessions)
       },
       metrics: () =>
-        collectPrometheusMetrics(async (to) => {
-          exportCommonDaemonMetrics(to, system, cluster)
+        scrape(async (to) => {
+          exportCommonMetrics(to, system, cluster)
           context.ports.exportMetrics(to)
           probeEndpoint.metrics(to)
           await history.exportMetrics(to)
@@ -197,28 +197,28 @@ export async function runSpeaker(context: DaemonStartupContext): Promise<number>
               await querySpeaker<GossipCounters>((replyTo) => ({ kind: "gossip-counters", replyTo })),
             )
           }
-          exportThreadPriorityMetrics(
+          exportRealtimeMetrics(
             to,
-            Object.entries(stepDowns).map(([thread, counter]) => [[thread], readThreadPriorityDowngradeCount(counter)]),
+            Object.entries(stepDowns).map(([thread, counter]) => [[thread], readStepDowns(counter)]),
           )
           const writes = api.writeCounts()
           exportWorkQueueMetrics(to, [
-            ...(metrics ? listSpeakerWorkQueueMetrics(metrics) : []),
+            ...(metrics ? listSpeakerQueues(metrics) : []),
             toWorkQueueMetrics("servicel2status", writes.servicel2statuses),
             toWorkQueueMetrics("servicebgpstatus", writes.servicebgpstatuses),
             toWorkQueueMetrics("ConfigurationStateController", writes.configurationstates),
           ])
-          exportKubernetesEventMetrics(to, api.eventCounts())
+          exportEventMetrics(to, api.eventCounts())
         }),
-      access: createTokenAuthorizer({ cluster, nonResourceURL: "/metrics" }),
-      guards: [createDebugTokenAuthHandler(cluster, namespace)],
+      access: createAccessCheck({ cluster, nonResourceURL: "/metrics" }),
+      guards: [requireDebugToken(cluster, namespace)],
       handlers: [
         async ({ path, query }) =>
           path === "/debug/status" ? jsonResponse((await queryStatus(parseStatusQuery(query))) ?? null) : undefined,
         async ({ path, query }) => {
           if (path !== "/debug/bgp/routes") return undefined
           const name = query.get("peer") ?? ""
-          const routes = await querySpeaker<AdvertisedRoutesReport>((replyTo) => ({ kind: "routes", name, replyTo }))
+          const routes = await querySpeaker<RoutesReport>((replyTo) => ({ kind: "routes", name, replyTo }))
           return jsonResponse(routes ?? null)
         },
         createDrainStatusHandler(queryDrainStatus),
@@ -256,7 +256,7 @@ const kubeletPort = 10_250
  * Returns the TCP ports to probe to check that another node is alive.
  * A closed port works too, because a TCP reset is an answer.
  */
-const getProbePorts = (flags: ParsedCommandLineFlags, gossipPort = 7946) => ({
+const getProbePorts = (flags: FlagValues, gossipPort = 7946) => ({
   /** The TCP port that this speaker probes periodically to check that another node is up. */
   routine: flags.number("health-probe-port") || 17_472,
   /** Extra TCP ports to try when a node does not answer. */
@@ -270,47 +270,47 @@ function parseConflictPolicy(text: string): "defend" | "cease" {
   )
 }
 
-const createThreadEntry = (name: Parameters<typeof getWorkerScriptUrl>[0], config: unknown) =>
-  ({ kind: "module", url: getWorkerScriptUrl(name), config }) as const
+const createThreadEntry = (name: Parameters<typeof getThreadModule>[0], config: unknown) =>
+  ({ kind: "module", url: getThreadModule(name), config }) as const
 
 const configureDetectorThread = (logLevel: LogLevel) =>
   createThreadEntry(
     "address-probe",
-    omitUndefined<AddressConflictDetectorThreadConfig>({
+    omitUndefined<AddressProbeThreadConfig>({
       logLevel,
-      descriptors: createSharedListOfOpenFileDescriptors(),
+      descriptors: createDescriptorTable(),
       excludeInterfaces: readExcludedInterfaces(),
     }),
   )
 
 /** Returns the definitions of the BGP and BFD threads. In FRR mode there is no BFD thread, because FRR runs BFD itself. */
 function configureBgpThreads(
-  frr: FrrBackendApi | undefined,
+  frr: FrrHost | undefined,
   logLevel: LogLevel,
 ): Pick<SpeakerConfig["threads"], "bgp" | "bfd"> {
-  if (frr !== undefined) return { bgp: createFrrActorEntryPoint(frr) }
+  if (frr !== undefined) return { bgp: createFrrEntry(frr) }
   const bgp: BgpThreadConfig = { logLevel }
   const bfd: BfdThreadConfig = {
     logLevel,
-    descriptors: createSharedListOfOpenFileDescriptors(),
+    descriptors: createDescriptorTable(),
     stepDowns: stepDowns.bfd,
   }
   return { bgp: createThreadEntry("bgp", bgp), bfd: createThreadEntry("bfd", bfd) }
 }
 
 function configureThreads(
-  flags: ParsedCommandLineFlags,
+  flags: FlagValues,
   logLevel: LogLevel,
 ): Omit<SpeakerConfig["threads"], "gossip" | "bgp" | "bfd"> {
   const excludeInterfaces = readExcludedInterfaces()
   const packetLimit = flags.number("layer2-max-packets-per-second")
-  if (packetLimit !== 0 && packetLimit < minArpNdpRateLimitPerSecond)
+  if (packetLimit !== 0 && packetLimit < minPacketsPerSecond)
     throw new UserError(
-      `--layer2-max-packets-per-second must be 0 or at least ${minArpNdpRateLimitPerSecond}, not ${packetLimit}`,
+      `--layer2-max-packets-per-second must be 0 or at least ${minPacketsPerSecond}, not ${packetLimit}`,
     )
   const layer2: Layer2ThreadConfig = omitUndefined({
     logLevel,
-    descriptors: createSharedListOfOpenFileDescriptors(),
+    descriptors: createDescriptorTable(),
     stepDowns: stepDowns.layer2,
     excludeInterfaces,
     repeatSeconds: flags.number("layer2-repeat-seconds") || undefined,
@@ -318,28 +318,24 @@ function configureThreads(
     promiscuousInterfaces: readInterfacePattern(flags, "layer2-promiscuous", "promiscuousInterfaces"),
     allMulticastInterfaces: readInterfacePattern(flags, "layer2-allmulti", "allMulticastInterfaces"),
   })
-  const observer: DiagnosticProbeThreadConfig = omitUndefined({
+  const observer: ProbeThreadConfig = omitUndefined({
     logLevel,
-    descriptors: createSharedListOfOpenFileDescriptors(),
+    descriptors: createDescriptorTable(),
     excludeInterfaces,
   })
   return { layer2: createThreadEntry("layer2", layer2), observer: createThreadEntry("probe", observer) }
 }
 
 /** Reads and validates a flag that holds a regular expression for interface names. An empty value matches no interface. */
-function readInterfacePattern(flags: ParsedCommandLineFlags, flag: string, field: InterfaceNamePatternField): string {
+function readInterfacePattern(flags: FlagValues, flag: string, field: InterfacePattern): string {
   const pattern = flags.text(flag)
-  const compiled = compileInterfaceNamePattern(field, pattern)
+  const compiled = compileInterfacePattern(field, pattern)
   if (!compiled.ok) throw new UserError(`${flag}: ${compiled.error.message}`)
   return pattern
 }
 
 /** Builds the gossip thread's configuration from the flags. Returns undefined if gossip is disabled. */
-function configureGossip(
-  flags: ParsedCommandLineFlags,
-  nodeName: string,
-  logLevel: LogLevel,
-): GossipThreadConfig | undefined {
+function configureGossip(flags: FlagValues, nodeName: string, logLevel: LogLevel): GossipThreadConfig | undefined {
   const bindAddress = flags.text("ml-bindaddr")
   if (bindAddress === "" || flags.text("ml-labels") === "") return undefined
   const port = flags.text("ml-bindport")
@@ -354,7 +350,7 @@ function configureGossip(
     profile: readMemberlistSettings() ?? (flags.boolean("ml-wan-config") ? "wan" : "lan"),
     isSilentUntilPeers: true,
     nodeMeta: omitUndefined({
-      version: gossipNodeMetaVersion,
+      version: nodeMetaVersion,
       macs: [],
       isLivenessOff: flags.boolean("layer2-liveness") ? undefined : true,
     }),
@@ -364,7 +360,7 @@ function configureGossip(
   return config
 }
 
-const parseStatusQuery = (query: URLSearchParams): SpeakerStatusQuery =>
+const parseStatusQuery = (query: URLSearchParams): StatusQuery =>
   omitUndefined({
     service: query.get("service") ?? undefined,
     services: (["none", "announced", "all"] as const).find((choice) => choice === query.get("services")),

@@ -1,19 +1,19 @@
 import { UserError } from "../common/user-error.ts"
 import { exitCode } from "../common/exit-code.ts"
 import { printError } from "../common/output.ts"
-import { type DaemonStartupContext, initializeDaemon, type DaemonCommandLineSpec } from "./context.ts"
-import { awaitDaemonAndLogFatalError } from "./fatal.ts"
+import { type DaemonContext, initializeDaemon, type DaemonDefinition } from "./context.ts"
+import { logFatalError } from "./fatal.ts"
 
-export interface RunnableDaemon extends DaemonCommandLineSpec {
+export interface DaemonProgram extends DaemonDefinition {
   /** Runs until shutdown, and returns the exit code. */
-  readonly run: (context: DaemonStartupContext) => Promise<number>
+  readonly run: (context: DaemonContext) => Promise<number>
 }
 
 /** Runs the controller or the speaker, and then exits the process. The health port opens before most code is loaded. */
-export async function startDaemon(program: RunnableDaemon, args: readonly string[]): Promise<never> {
+export async function startDaemon(program: DaemonProgram, args: readonly string[]): Promise<never> {
   try {
     // Exit without waiting for open handles to close, because the Pod's termination grace period is short.
-    process.exit(await awaitDaemonAndLogFatalError(runDaemon(program, args)))
+    process.exit(await logFatalError(runDaemon(program, args)))
   } catch (error) {
     if (!(error instanceof UserError)) throw error
     printError(`troupe: ${error.message}`)
@@ -21,7 +21,7 @@ export async function startDaemon(program: RunnableDaemon, args: readonly string
   }
 }
 
-async function runDaemon({ run, ...daemon }: RunnableDaemon, args: readonly string[]): Promise<number> {
+async function runDaemon({ run, ...daemon }: DaemonProgram, args: readonly string[]): Promise<number> {
   const context = initializeDaemon(daemon, args)
   if (context === undefined) return exitCode.ok
   const { ports, log, flags } = context

@@ -1,19 +1,19 @@
 import { setTimeout } from "node:timers/promises"
-import type { CertificateWithKey } from "../kubernetes/certificates/certificates.ts"
-import { startCertificateRotation } from "../kubernetes/certificates/rotation.ts"
-import type { ApiServerClient } from "../kubernetes/client/cluster.ts"
+import type { KeyPair } from "../kubernetes/certificates/certificates.ts"
+import { rotateCertificates } from "../kubernetes/certificates/rotation.ts"
+import type { ApiClient } from "../kubernetes/client/connection/api-client.ts"
 import { createWebhookHandler } from "../kubernetes/webhooks/handler.ts"
 import type { Log } from "../supervision/actor.ts"
 import { UserError } from "../common/user-error.ts"
-import type { ParsedCommandLineFlags } from "./flags/parse.ts"
-import type { DaemonStartupContext } from "./context.ts"
+import type { FlagValues } from "./flags/parse.ts"
+import type { DaemonContext } from "./context.ts"
 import { watchCertificateFiles } from "./http/certificate-files.ts"
 import type { MetricsExporter } from "./metrics/exporter.ts"
-import type { RetryingHttpListener } from "./http/ports.ts"
-import { type HttpRequestHead, serveHttp } from "./http/serve.ts"
-import { type WebhookHandlersWithMetrics, wrapWebhooksWithMetrics } from "./metrics/webhook.ts"
+import type { HttpPort } from "./http/ports.ts"
+import { type RequestHead, serveHttp } from "./http/serve.ts"
+import { type InstrumentedWebhooks, instrumentWebhooks } from "./metrics/webhook.ts"
 import { type WorkQueueMetrics, toWorkQueueMetrics } from "./metrics/work.ts"
-import { exportWebhookOutcomeMetrics } from "./metrics/components.ts"
+import { exportWebhookMetrics } from "./metrics/components.ts"
 
 export type WebhookMode = "enabled" | "disabled" | "onlywebhook"
 
@@ -21,7 +21,7 @@ export type WebhookMode = "enabled" | "disabled" | "onlywebhook"
  * Parses `--webhook-mode`.
  * @throws {UserError} if it is invalid.
  */
-export function readWebhookMode(flags: ParsedCommandLineFlags): WebhookMode {
+export function readWebhookMode(flags: FlagValues): WebhookMode {
   const mode = flags.text("webhook-mode")
   if (mode !== "enabled" && mode !== "disabled" && mode !== "onlywebhook") {
     throw new UserError(`invalid webhookmode value ${JSON.stringify(mode)}: must be enabled, disabled or onlywebhook`)
@@ -55,8 +55,8 @@ const bodyBudgetBytes = 2 * bodyLimitBytes
  */
 export function startWebhooks(
   mode: WebhookMode,
-  cluster: ApiServerClient,
-  context: Pick<DaemonStartupContext, "flags" | "namespace" | "tls" | "ports" | "log">,
+  cluster: ApiClient,
+  context: Pick<DaemonContext, "flags" | "namespace" | "tls" | "ports" | "log">,
 ): WebhookServer | undefined {
   const { flags, namespace, log } = context
   if (mode === "disabled") {
@@ -71,12 +71,12 @@ export function startWebhooks(
   const bgpType = process.env["METALLB_BGP_TYPE"]
   const bgpMode = bgpType === "frr" || bgpType === "frr-k8s" ? bgpType : "native"
   const handlers = createWebhookHandler({ cluster, namespace, mode: bgpMode, log })
-  const toWebhookHead = ({ method, path, header }: HttpRequestHead) => ({
+  const toWebhookHead = ({ method, path, header }: RequestHead) => ({
     method,
     path,
     contentType: header("content-type"),
   })
-  const instrumented = wrapWebhooksWithMetrics(
+  const instrumented = instrumentWebhooks(
     (request) => handlers.handle({ ...toWebhookHead(request), body: request.body }),
     (head) => handlers.refuseByHead(toWebhookHead(head)),
   )
@@ -88,7 +88,7 @@ export function startWebhooks(
   return {
     exportMetrics(exporter) {
       instrumented.exportMetrics(exporter)
-      exportWebhookOutcomeMetrics(
+      exportWebhookMetrics(
         exporter,
         handlers.counts().map(({ path, outcome, count }) => [[path, outcome], count]),
       )
@@ -100,14 +100,14 @@ export function startWebhooks(
 }
 
 function startRotation(
-  cluster: ApiServerClient,
-  flags: ParsedCommandLineFlags,
+  cluster: ApiClient,
+  flags: FlagValues,
   namespace: string,
-  use: (pair: CertificateWithKey) => void,
+  use: (pair: KeyPair) => void,
   log: Log,
 ) {
   log.info("setting up cert rotation", { op: "startup", action: "setting up cert rotation" })
-  return startCertificateRotation({
+  return rotateCertificates({
     cluster,
     namespace,
     secretName: flags.text("webhook-secret"),
@@ -119,13 +119,13 @@ function startRotation(
 
 /** Returns a function that sets the webhook server's certificate. The first call also opens the webhook port. */
 function createWebhookPort(
-  { flags, tls: settings, ports, log }: Pick<DaemonStartupContext, "flags" | "tls" | "ports" | "log">,
-  { handler, refuse }: WebhookHandlersWithMetrics,
-): (pair: CertificateWithKey) => void {
+  { flags, tls: settings, ports, log }: Pick<DaemonContext, "flags" | "tls" | "ports" | "log">,
+  { handler, refuse }: InstrumentedWebhooks,
+): (pair: KeyPair) => void {
   const bodies = { limitBytes: bodyLimitBytes, budgetBytes: bodyBudgetBytes, refuse }
   const at = { host: "0.0.0.0", port: flags.number("webhook-port"), bodies }
-  let newest: CertificateWithKey
-  let port: RetryingHttpListener | undefined
+  let newest: KeyPair
+  let port: HttpPort | undefined
   const open = () =>
     serveHttp({ ...at, tls: { settings, pair: newest, http2: flags.boolean("webhook-http2") } }, [handler])
   return (pair) => {

@@ -1,17 +1,17 @@
-import type { NodeLivenessProbeSummary } from "../cluster/node-watch/watch.ts"
-import type { DecisionWithReasons } from "./verdict.ts"
+import type { NodeSilence } from "../cluster/node-watch/watch.ts"
+import type { Verdict } from "./verdict.ts"
 
 /** Everything that the controller considers when it decides whether to declare a node dead. */
 export interface DeadNodeEvidence {
   readonly node: string
   /** The speakers' current reports of responsive and unresponsive nodes, by the name of the reporting node. */
-  readonly reports: ReadonlyMap<string, NodeLivenessProbeSummary>
+  readonly reports: ReadonlyMap<string, NodeSilence>
   /**
    * The speakers that first reported the node only after it had already been unresponsive for over a second.
    * Such a report may be outdated, so it does not count toward declaring the node dead until the speaker repeats it.
    */
   readonly late: ReadonlySet<string>
-  readonly nodes: ReadonlyMap<string, KubernetesNodeStatus>
+  readonly nodes: ReadonlyMap<string, DeadNodeCandidate>
   /** The nodes that currently count as dead, which may include this one. */
   readonly dead: ReadonlySet<string>
   /** Whether the node answers the controller's own TCP probe. An answer overrides the speakers' reports, which may be stale. */
@@ -20,18 +20,18 @@ export interface DeadNodeEvidence {
   readonly isLeaseRenewed: boolean
   /** How long this controller has been connected to the API server without a gap. */
   readonly connectedForMs: number
-  readonly limits: DeadNodeDetectionSafetyLimits
+  readonly limits: DeadNodeLimits
 }
 
 /** The state of a Node according to Kubernetes, as far as it affects whether the node is declared dead. */
-export interface KubernetesNodeStatus {
+export interface DeadNodeCandidate {
   /** True if Kubernetes has marked the node as not ready or unreachable. */
   readonly isNotReady: boolean
   readonly isCordoned: boolean
 }
 
 /** The configured limits on declaring nodes dead: a minimum delay, and a maximum number of dead nodes. */
-export interface DeadNodeDetectionSafetyLimits {
+export interface DeadNodeLimits {
   /** How long a node must stay unresponsive before it is declared dead. The time counts from detection by the speakers. */
   readonly afterMs: number
   /**
@@ -42,7 +42,7 @@ export interface DeadNodeDetectionSafetyLimits {
 }
 
 /** One reason why the controller does or does not declare a node dead. */
-export type NodeLivenessEvidence =
+export type DeadNodeReason =
   | { readonly rule: "unresponsive-to-speakers"; readonly to: readonly string[]; readonly forMs: number }
   | { readonly rule: "responds-to-speaker"; readonly to: string }
   | { readonly rule: "responds-to-controller" }
@@ -59,7 +59,7 @@ export type NodeLivenessEvidence =
   | { readonly rule: "too-many-dead"; readonly dead: readonly string[]; readonly max: number }
 
 /** Whether a node is dead, with the reasons. The last reason is the deciding one. */
-export type DeadNodeVerdict = DecisionWithReasons<"dead" | "not-dead", NodeLivenessEvidence>
+export type DeadNodeVerdict = Verdict<"dead" | "not-dead", DeadNodeReason>
 
 /**
  * How long the controller waits after reconnecting to the API server before it declares a node dead. This gives the speakers'
@@ -71,9 +71,9 @@ const minConnectedMs = 10_000
  * Decides whether a node is dead. Any sign of life wins, because wrongly declaring a node dead removes healthy Pods. Missing a
  * dead node costs less, because Kubernetes detects it anyway after about 40 s.
  */
-export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVerdict {
+export function decideDeadNode(evidence: DeadNodeEvidence): DeadNodeVerdict {
   const { node, nodes, dead, limits } = evidence
-  const decideNotDead = (...reasons: readonly NodeLivenessEvidence[]): DeadNodeVerdict => ({
+  const decideNotDead = (...reasons: readonly DeadNodeReason[]): DeadNodeVerdict => ({
     decision: "not-dead",
     reasons,
   })
@@ -93,7 +93,7 @@ export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVer
     return forMs === undefined ? [] : [{ to, forMs }]
   })
   const forMs = Math.min(...silences.map(({ forMs }) => forMs))
-  const silent: NodeLivenessEvidence = {
+  const silent: DeadNodeReason = {
     rule: "unresponsive-to-speakers",
     to: silences.map(({ to }) => to).toSorted(),
     forMs,
@@ -122,7 +122,7 @@ export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVer
 }
 
 /** Describes why a node is or is not declared dead, for logs, Events and `troupe explain node`. */
-export function describeNodeLivenessEvidence(reason: NodeLivenessEvidence): string {
+export function describeDeadNodeReason(reason: DeadNodeReason): string {
   switch (reason.rule) {
     case "unresponsive-to-speakers":
       return `the node has not answered reachability probes from ${reason.to.length === 1 ? "node" : "nodes"} ${reason.to.join(", ")} for ${(reason.forMs / 1000).toFixed(1)} s`

@@ -1,17 +1,17 @@
 import { apiGroup } from "../common/api-group.ts"
-import type { ServiceProblemReason, DetectedServiceProblem } from "../config/cluster-api.ts"
+import type { FindingReason, ServiceFinding } from "../config/cluster-api.ts"
 import type { ServiceCondition } from "../config/objects.ts"
 
 /** Defines a Service condition that the controller sets when a speaker reports one of the problems listed in `reasons`. */
-export interface ServiceConditionDefinition {
+export interface ConditionDefinition {
   readonly type: string
-  readonly reasons: readonly ServiceProblemReason[]
+  readonly reasons: readonly FindingReason[]
   /**
    * Problem reasons that explain the cause of a more general problem, as `RepliesLost` explains `NoReply`.
    * If speakers report both kinds, the Service condition shows the detailed reason.
    * A detailed reason alone does not mark the Service as having a problem.
    */
-  readonly detailedReasons?: readonly ServiceProblemReason[]
+  readonly detailedReasons?: readonly FindingReason[]
   /** The `status` value that means that the Service has a problem, such as `False` for the condition `Reachable`. */
   readonly status: ServiceCondition["status"]
   /**
@@ -24,7 +24,7 @@ export interface ServiceConditionDefinition {
 }
 
 /** The Service status condition `SplitBrain`. It is true while two nodes announce the same address of the Service. */
-export const serviceSplitBrainCondition: ServiceConditionDefinition = {
+export const splitBrainCondition: ConditionDefinition = {
   type: `${apiGroup}/SplitBrain`,
   reasons: ["GossipSplit", "BothAnnounce"],
   status: "True",
@@ -36,7 +36,7 @@ export const serviceSplitBrainCondition: ServiceConditionDefinition = {
 }
 
 /** The Service condition `Reachable`, which says whether other nodes or routers can reach the Service's addresses. */
-export const serviceReachableCondition: ServiceConditionDefinition = {
+export const reachableCondition: ConditionDefinition = {
   type: `${apiGroup}/Reachable`,
   reasons: ["NoReply", "NoSession"],
   detailedReasons: ["RequestsLost", "RepliesLost", "NotAnswering"],
@@ -50,7 +50,7 @@ export const serviceReachableCondition: ServiceConditionDefinition = {
 }
 
 /** A problem with a Service, as reported by one speaker. */
-export interface ServiceProblemReportedBySpeaker extends Pick<DetectedServiceProblem, "reason" | "message" | "nodes"> {
+export interface SpeakerFinding extends Pick<ServiceFinding, "reason" | "message" | "nodes"> {
   /**
    * True if the speaker reported the problem after the controller started.
    * Only such reports can set a Service condition to a problem state.
@@ -59,10 +59,10 @@ export interface ServiceProblemReportedBySpeaker extends Pick<DetectedServicePro
 }
 
 /** Computes a Service condition from the speakers' problem reports. Returns undefined if no update is needed. */
-export function decideServiceCondition(
-  definition: ServiceConditionDefinition,
+export function decideCondition(
+  definition: ConditionDefinition,
   currentCondition: ServiceCondition | undefined,
-  reportedProblems: readonly ServiceProblemReportedBySpeaker[],
+  reportedProblems: readonly SpeakerFinding[],
 ): ServiceCondition | undefined {
   const { status, resolved, reasons, detailedReasons = [] } = definition
   const isCurrent = currentCondition?.status === status

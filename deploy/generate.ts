@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from "node:fs"
-import { generateManifestsAndChartFiles } from "./generated.ts"
+import { generateFiles } from "./generated.ts"
 
 // The entry point of `npm run generate`. A test checks that the generated files are up to date.
-for (const [file, text] of generateManifestsAndChartFiles()) {
+for (const [file, text] of generateFiles()) {
   const path = new URL(file, import.meta.url)
   mkdirSync(new URL(".", path), { recursive: true })
   writeFileSync(path, text)

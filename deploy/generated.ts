@@ -1,46 +1,43 @@
-import { buildGrafanaDashboard } from "./grafana/dashboard.ts"
+import { buildDashboard } from "./grafana/dashboard.ts"
 import { readFileSync } from "node:fs"
 import { stringify } from "yaml"
-import { customResourceDefinitions } from "../kubernetes/resources/definitions.ts"
+import { crds } from "../kubernetes/resources/definitions.ts"
 import { formatCrdYaml } from "../kubernetes/resources/yaml.ts"
 import {
-  toCrdHelmTemplate,
-  templatizeExcludeInterfacesConfigMap,
-  toNodeFencingRbacHelmTemplate,
-  toRbacHelmTemplate,
-  toWebhooksHelmTemplate,
+  toCrdTemplate,
+  toExcludeTemplate,
+  toFenceRbacTemplate,
+  toRolesTemplate,
+  toWebhooksTemplate,
 } from "./chart-templates.ts"
 import pkg from "../package.json" with { type: "json" }
-import { placeholderImageRepository } from "./image/repository.ts"
-import { renderHelmValuesDocsPage } from "./values-page.ts"
-import { extractAllowedHelmKeysFromSchema, buildHelmValuesSchema } from "./values-schema.ts"
-import { renderMetricsDocsPage } from "./metrics-page.ts"
+import { placeholderRepository } from "./image/repository.ts"
+import { renderValuesPage } from "./values-page.ts"
+import { buildValueKeyTree, buildValuesSchema } from "./values-schema.ts"
+import { renderMetricsPage } from "./metrics-page.ts"
 
 /** Returns the text of every generated file, by its path relative to `deploy/`. */
-export function generateManifestsAndChartFiles(): ReadonlyMap<string, string> {
+export function generateFiles(): ReadonlyMap<string, string> {
   const files = new Map<string, string>()
   const readSource = (file: string) => readFileSync(new URL(file, import.meta.url), "utf8")
-  for (const definition of customResourceDefinitions) {
+  for (const definition of crds) {
     const { plural } = definition.spec.names
     files.set(getDefinitionPath(plural), formatCrdYaml(definition))
-    files.set(`chart/templates/definitions/${plural}.yaml`, toCrdHelmTemplate(formatCrdYaml(definition)))
+    files.set(`chart/templates/definitions/${plural}.yaml`, toCrdTemplate(formatCrdYaml(definition)))
   }
   files.set("kustomization.yaml", renderKustomization())
-  files.set("chart/files/dashboard.json", `${JSON.stringify(buildGrafanaDashboard(), null, 2)}\n`)
+  files.set("chart/files/dashboard.json", `${JSON.stringify(buildDashboard(), null, 2)}\n`)
   files.set("chart/files/frr-reloader.sh", readSource("../daemon/frr/frr-reloader.sh"))
   files.set("chart/Chart.yaml", renderChartYaml())
-  const schema = buildHelmValuesSchema(readSource("chart/values.yaml"))
+  const schema = buildValuesSchema(readSource("chart/values.yaml"))
   files.set("chart/values.schema.json", `${JSON.stringify(schema, null, 2)}\n`)
-  files.set("chart/files/known-keys.json", `${JSON.stringify(extractAllowedHelmKeysFromSchema(schema), null, 2)}\n`)
-  files.set("../docs/metrics.md", renderMetricsDocsPage())
-  files.set("../docs/values.md", renderHelmValuesDocsPage(readSource("chart/values.yaml")))
-  files.set("chart/templates/roles.yaml", toRbacHelmTemplate(readSource("rbac.yaml")))
-  files.set("chart/templates/fence-dead-nodes.yaml", toNodeFencingRbacHelmTemplate(readSource("fence-dead-nodes.yaml")))
-  files.set("chart/templates/webhooks.yaml", toWebhooksHelmTemplate(readSource("webhooks.yaml")))
-  files.set(
-    "chart/templates/exclude-interfaces.yaml",
-    templatizeExcludeInterfacesConfigMap(readSource("exclude-interfaces.yaml")),
-  )
+  files.set("chart/files/known-keys.json", `${JSON.stringify(buildValueKeyTree(schema), null, 2)}\n`)
+  files.set("../docs/metrics.md", renderMetricsPage())
+  files.set("../docs/values.md", renderValuesPage(readSource("chart/values.yaml")))
+  files.set("chart/templates/roles.yaml", toRolesTemplate(readSource("rbac.yaml")))
+  files.set("chart/templates/fence-dead-nodes.yaml", toFenceRbacTemplate(readSource("fence-dead-nodes.yaml")))
+  files.set("chart/templates/webhooks.yaml", toWebhooksTemplate(readSource("webhooks.yaml")))
+  files.set("chart/templates/exclude-interfaces.yaml", toExcludeTemplate(readSource("exclude-interfaces.yaml")))
   return files
 }
 
@@ -49,7 +46,7 @@ const getDefinitionPath = (plural: string) => `crds/${plural}.yaml`
 function renderKustomization(): string {
   const resources = [
     "namespace.yaml",
-    ...customResourceDefinitions.map(({ spec }) => getDefinitionPath(spec.names.plural)),
+    ...crds.map(({ spec }) => getDefinitionPath(spec.names.plural)),
     "rbac.yaml",
     "exclude-interfaces.yaml",
     "webhooks.yaml",
@@ -62,7 +59,7 @@ function renderKustomization(): string {
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 images:
-  - name: ${placeholderImageRepository}
+  - name: ${placeholderRepository}
     newTag: ${pkg.version}
 resources:
 ${resources.map((file) => `  - ${file}\n`).join("")}`

@@ -1,21 +1,17 @@
 import { exportDeadNodeMetrics } from "../daemon/dead-nodes.ts"
-import { HttpListenerSet } from "../daemon/http/ports.ts"
+import { HttpPorts } from "../daemon/http/ports.ts"
 import {
-  exportEventHistoryMetrics,
-  exportDiagnosticProbeMetrics,
-  exportThreadPriorityMetrics,
-  exportWebhookOutcomeMetrics,
+  exportHistoryMetrics,
+  exportProbeMetrics,
+  exportRealtimeMetrics,
+  exportWebhookMetrics,
   exportGossipMetrics,
 } from "../daemon/metrics/components.ts"
-import { exportAllocatorMetrics, exportLeaderElectionMetrics } from "../daemon/metrics/controller.ts"
+import { exportAllocatorMetrics, exportLeaderMetrics } from "../daemon/metrics/controller.ts"
 import type { MetricsExporter } from "../daemon/metrics/exporter.ts"
-import {
-  exportK8sClientMetrics,
-  exportCommonDaemonMetrics,
-  exportKubernetesEventMetrics,
-} from "../daemon/metrics/metrics.ts"
+import { exportClientMetrics, exportCommonMetrics, exportEventMetrics } from "../daemon/metrics/metrics.ts"
 import { exportSpeakerMetrics } from "../daemon/metrics/speaker.ts"
-import { wrapWebhooksWithMetrics } from "../daemon/metrics/webhook.ts"
+import { instrumentWebhooks } from "../daemon/metrics/webhook.ts"
 import { exportWorkQueueMetrics } from "../daemon/metrics/work.ts"
 
 /**
@@ -31,35 +27,20 @@ const stub = new Proxy(() => {}, {
 }) as never
 
 function exportShared(to: MetricsExporter): void {
-  exportCommonDaemonMetrics(to, stub, { server: "https://kubernetes", counters: () => [] })
-  for (const exportTo of [
-    exportK8sClientMetrics,
-    exportKubernetesEventMetrics,
-    exportEventHistoryMetrics,
-    exportWorkQueueMetrics,
-  ])
+  exportCommonMetrics(to, stub, { server: "https://kubernetes", counters: () => [] })
+  for (const exportTo of [exportClientMetrics, exportEventMetrics, exportHistoryMetrics, exportWorkQueueMetrics])
     exportTo(to, stub)
-  new HttpListenerSet(stub).exportMetrics(to)
+  new HttpPorts(stub).exportMetrics(to)
 }
 
 function exportController(to: MetricsExporter): void {
-  for (const exportTo of [
-    exportAllocatorMetrics,
-    exportLeaderElectionMetrics,
-    exportDeadNodeMetrics,
-    exportWebhookOutcomeMetrics,
-  ])
+  for (const exportTo of [exportAllocatorMetrics, exportLeaderMetrics, exportDeadNodeMetrics, exportWebhookMetrics])
     exportTo(to, stub)
-  wrapWebhooksWithMetrics(stub, stub).exportMetrics(to)
+  instrumentWebhooks(stub, stub).exportMetrics(to)
 }
 
 function exportSpeaker(to: MetricsExporter): void {
-  for (const exportTo of [
-    exportSpeakerMetrics,
-    exportGossipMetrics,
-    exportDiagnosticProbeMetrics,
-    exportThreadPriorityMetrics,
-  ])
+  for (const exportTo of [exportSpeakerMetrics, exportGossipMetrics, exportProbeMetrics, exportRealtimeMetrics])
     exportTo(to, stub)
 }
 
@@ -76,7 +57,7 @@ const formatTable = (rows: ReadonlySet<string>) =>
   ["| Metric | Type | Labels | Description |", "|---|---|---|---|", ...[...rows].toSorted()].join("\n")
 
 /** Returns `docs/metrics.md`, generated from the daemons' own exporters. */
-export function renderMetricsDocsPage(): string {
+export function renderMetricsPage(): string {
   const shared = collectRows(exportShared)
   return `# Metrics
 

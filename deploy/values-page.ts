@@ -1,5 +1,5 @@
 import { parse } from "yaml"
-import { buildHelmValuesSchema } from "./values-schema.ts"
+import { buildValuesSchema } from "./values-schema.ts"
 
 interface Node {
   readonly description?: string
@@ -7,8 +7,8 @@ interface Node {
 }
 
 /** Generates docs/values.md from the defaults and comments in `values.yaml`. */
-export function renderHelmValuesDocsPage(valuesYaml: string): string {
-  const { properties = {} } = buildHelmValuesSchema(valuesYaml) as Node
+export function renderValuesPage(valuesYaml: string): string {
+  const { properties = {} } = buildValuesSchema(valuesYaml) as Node
   const values = parse(valuesYaml) as Readonly<Record<string, unknown>>
   const sections: string[] = []
   const single: string[] = []

@@ -1,7 +1,7 @@
 import { isMap, isScalar, isSeq, parseDocument, type YAMLMap } from "yaml"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { TypedOpenApiSchema as CrdSchema } from "../config/resources/schema.ts"
-import { specSchemasByKind } from "../config/resources/specs.ts"
+import type { TypedSchema as CrdSchema } from "../config/resources/schema.ts"
+import { specSchemas } from "../config/resources/specs.ts"
 
 type Schema = Readonly<Record<string, unknown>>
 
@@ -9,7 +9,7 @@ type Schema = Readonly<Record<string, unknown>>
  * Builds the JSON schema of the Helm chart's values from the keys, types and comments in `values.yaml`.
  * @throws {Error} if the file is not a YAML map, or a key has no value.
  */
-export function buildHelmValuesSchema(valuesYaml: string): Schema {
+export function buildValuesSchema(valuesYaml: string): Schema {
   const root = parseDocument(valuesYaml).contents
   if (!isMap(root)) throw new Error("values.yaml is not a map")
   const { properties } = buildObjectSchema(root, [], { global: anything })
@@ -26,13 +26,10 @@ export function buildHelmValuesSchema(valuesYaml: string): Schema {
  * Lists the valid Helm value keys, as in `{ image: { tag: true } }`.
  * The chart needs this list because templates cannot read the schema.
  */
-export function extractAllowedHelmKeysFromSchema({ properties }: Schema): unknown {
+export function buildValueKeyTree({ properties }: Schema): unknown {
   if (properties === undefined) return true
   return Object.fromEntries(
-    Object.entries(properties as Record<string, Schema>).map(([key, inner]) => [
-      key,
-      extractAllowedHelmKeysFromSchema(inner),
-    ]),
+    Object.entries(properties as Record<string, Schema>).map(([key, inner]) => [key, buildValueKeyTree(inner)]),
   )
 }
 
@@ -93,12 +90,12 @@ const constraints: Readonly<Record<string, Schema>> = {
     ...nullable("array"),
     items: { type: "string", pattern: "^[0-9a-fA-F.:]+(/[0-9]+| *- *[0-9a-fA-F.:]+)$" },
   },
-  ipAddressPools: buildResourceListSchema(specSchemasByKind.IPAddressPool),
-  l2Advertisements: buildResourceListSchema(specSchemasByKind.L2Advertisement),
-  bgpAdvertisements: buildResourceListSchema(specSchemasByKind.BGPAdvertisement),
-  bgpPeers: buildResourceListSchema(specSchemasByKind.BGPPeer),
-  bfdProfiles: buildResourceListSchema(specSchemasByKind.BFDProfile),
-  communities: buildResourceListSchema(specSchemasByKind.Community),
+  ipAddressPools: buildResourceListSchema(specSchemas.IPAddressPool),
+  l2Advertisements: buildResourceListSchema(specSchemas.L2Advertisement),
+  bgpAdvertisements: buildResourceListSchema(specSchemas.BGPAdvertisement),
+  bgpPeers: buildResourceListSchema(specSchemas.BGPPeer),
+  bfdProfiles: buildResourceListSchema(specSchemas.BFDProfile),
+  communities: buildResourceListSchema(specSchemas.Community),
   logLevel: oneOf("all", "debug", "info", "warn", "error", "none", ""),
   pullPolicy: oneOf("Always", "IfNotPresent", "Never", ""),
   "tls.minVersion": oneOf("VersionTLS10", "VersionTLS11", "VersionTLS12", "VersionTLS13", ""),

@@ -1,6 +1,6 @@
 import { UserError } from "../common/user-error.ts"
 import { runProgram } from "../lab/run.ts"
-import { getDevClusterBinaryPath } from "./programs/build.ts"
+import { getProgramPath } from "./programs/build.ts"
 
 interface CommandOptions {
   readonly input?: string
@@ -11,7 +11,7 @@ interface CommandOptions {
  * Runs kubectl and Helm as cluster administrator. Each method returns the standard output.
  * @throws {UserError} with the error output if the program fails.
  */
-export interface ClusterAdminClient {
+export interface AdminClient {
   kubectl(args: readonly string[], options?: CommandOptions): Promise<string>
   helm(args: readonly string[], options?: CommandOptions): Promise<string>
   /** Runs `kubectl apply` with these objects. */
@@ -36,19 +36,19 @@ async function describePods(kubeconfig: string, namespace: string): Promise<stri
   return `${await kubectl("get", "pods", "--output=wide")}\n${await kubectl("logs", ...last)}`
 }
 
-/** Creates a `ClusterAdminClient` for the kubeconfig at this path. */
-export function createClusterAdminClient(kubeconfig: string): ClusterAdminClient {
+/** Creates a `AdminClient` for the kubeconfig at this path. */
+export function createAdminClient(kubeconfig: string): AdminClient {
   const run = async (command: string, args: readonly string[], options: CommandOptions = {}): Promise<string> => {
     const result = await runProgram(command, [`--kubeconfig=${kubeconfig}`, ...args], { timeoutMs: 60_000, ...options })
     if (result.code !== 0) throw new UserError(`${command.split("/").at(-1)} ${args.join(" ")}: ${result.error.trim()}`)
     return result.out
   }
-  const kubectl: ClusterAdminClient["kubectl"] = (args, options) => run("kubectl", args, options)
+  const kubectl: AdminClient["kubectl"] = (args, options) => run("kubectl", args, options)
   return {
     kubectl,
     async helm(args, options) {
       try {
-        return await run(await getDevClusterBinaryPath("helm"), args, options)
+        return await run(await getProgramPath("helm"), args, options)
       } catch (error) {
         const namespace = args[args.indexOf("--namespace") + 1]
         if (!(error instanceof UserError) || !args.includes("--wait") || namespace === undefined) throw error
@@ -64,7 +64,7 @@ export function createClusterAdminClient(kubeconfig: string): ClusterAdminClient
 }
 
 /** Waits for a command. Returns true if it succeeds, and false if it rejects with a UserError. Other errors are rethrown. */
-export async function didCommandSucceed(command: Promise<unknown>): Promise<boolean> {
+export async function succeeds(command: Promise<unknown>): Promise<boolean> {
   try {
     await command
     return true

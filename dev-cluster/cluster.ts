@@ -1,34 +1,34 @@
 import path from "node:path"
-import { acquireTestLabLock, tearDownTestLab } from "../lab/lock.ts"
+import { lockLab, unlockLab } from "../lab/lock.ts"
 import { getKubeconfigPath } from "../lab/layout.ts"
 import { readNodeMacs } from "../lab/network.ts"
-import { type ProcessSupervisor, type SupervisedProgram, createProcessSupervisor } from "../lab/processes.ts"
-import { prepareBirdRouterCommand } from "../lab/router.ts"
-import { type ProgramRunResult, runProgram, createCleanupFunction } from "../lab/run.ts"
-import { awaitUnlessAborted, pollUntil } from "../lab/wait.ts"
-import { getDevClusterBinaryPath, areDevClusterBinariesBuilt } from "./programs/build.ts"
-import { type ClusterAdminClient, createClusterAdminClient, didCommandSucceed } from "./administrator.ts"
+import { type ProcessSupervisor, type Program, createProcessSupervisor } from "../lab/processes.ts"
+import { defineRouterProgram } from "../lab/router.ts"
+import { type RunResult, runProgram, createCleanup } from "../lab/run.ts"
+import { abortable, pollUntil } from "../lab/wait.ts"
+import { getProgramPath, areProgramsBuilt } from "./programs/build.ts"
+import { type AdminClient, createAdminClient, succeeds } from "./administrator.ts"
 import { kubeProxyRoleBinding, startControlPlane } from "./control-plane.ts"
-import { startTcpProxyIntoNetworkNamespace } from "./proxy.ts"
-import { writeImageArchives } from "./images.ts"
-import { type DevClusterTopology, createDevClusterTopology, type DevClusterNode } from "./layout.ts"
+import { startNamespaceProxy } from "./proxy.ts"
+import { writeImages } from "./images.ts"
+import { type ClusterLayout, createClusterLayout, type NodeHost } from "./layout.ts"
 import { buildClusterNetwork } from "./network.ts"
-import { prepareDevClusterNodeBootCommand, removeNodeCgroups } from "./node.ts"
+import { defineNodeProgram, removeNodeCgroups } from "./node.ts"
 import { findFirstChildPid } from "./process.ts"
-import { resetHostNetworkState, routeKubernetesApiTrafficToReplica } from "./stacked.ts"
+import { resetNetworkState, routeApiTraffic } from "./stacked.ts"
 
 /** A running Kubernetes cluster, with a client host and a router. */
-export interface DevCluster extends ClusterAdminClient {
-  readonly layout: DevClusterTopology
+export interface DevCluster extends AdminClient {
+  readonly layout: ClusterLayout
   /** The path of the administrator's kubeconfig. It works from outside the cluster's network namespaces. */
   readonly kubeconfig: string
   readonly processes: ProcessSupervisor
   /** Node names by MAC address. */
   readonly macs: ReadonlyMap<string, string>
   /** Runs a program inside a node, as a shell on that machine would. */
-  inNode(node: string, command: string, args: readonly string[]): Promise<ProgramRunResult>
+  inNode(node: string, command: string, args: readonly string[]): Promise<RunResult>
   /** Returns the Kubernetes control plane components, such as etcd and kube-apiserver, that run on a host. */
-  listControlPlanePrograms(host: string): readonly SupervisedProgram[]
+  listControlPlanePrograms(host: string): readonly Program[]
   /** Simulates a power loss: cuts the link, then kills all processes of the node. */
   powerOff(node: string): Promise<void>
   /** Starts a powered-off node again. The node loses all its files, except for etcd's data. */
@@ -46,7 +46,7 @@ export interface DevClusterOptions {
   readonly frr?: boolean
   /** Receives progress messages. */
   readonly onProgress?: (line: string) => void
-  /** Aborts the startup. `startDevCluster` then cleans up, and throws the error "interrupted". */
+  /** Aborts the startup. `startCluster` then cleans up, and throws the error "interrupted". */
   readonly stopped?: AbortSignal
 }
 
@@ -54,20 +54,20 @@ export interface DevClusterOptions {
  * Starts a cluster and waits until its nodes are Ready.
  * @throws {UserError} if a step fails, after cleaning up.
  */
-export async function startDevCluster(options: DevClusterOptions = {}): Promise<DevCluster> {
+export async function startCluster(options: DevClusterOptions = {}): Promise<DevCluster> {
   const { name = "cluster", nodes = 3, stacked = false, onProgress = () => undefined } = options
-  const awaitUnlessStopped = <T>(work: Promise<T>): Promise<T> => awaitUnlessAborted(options.stopped, work)
-  if (!areDevClusterBinariesBuilt()) onProgress("building Kubernetes (first run only, about ten minutes) …")
-  const programs = path.dirname(await awaitUnlessStopped(getDevClusterBinaryPath("kubelet")))
-  const layout = createDevClusterTopology(name, nodes)
-  await acquireTestLabLock(layout)
+  const awaitUnlessStopped = <T>(work: Promise<T>): Promise<T> => abortable(options.stopped, work)
+  if (!areProgramsBuilt()) onProgress("building Kubernetes (first run only, about ten minutes) …")
+  const programs = path.dirname(await awaitUnlessStopped(getProgramPath("kubelet")))
+  const layout = createClusterLayout(name, nodes)
+  await lockLab(layout)
   const undo: (() => Promise<void> | void)[] = [
     async () => {
-      await tearDownTestLab(layout)
+      await unlockLab(layout)
       removeNodeCgroups(layout)
     },
   ]
-  const stop = createCleanupFunction(undo)
+  const stop = createCleanup(undo)
   try {
     removeNodeCgroups(layout)
     await buildClusterNetwork(layout)
@@ -77,28 +77,22 @@ export async function startDevCluster(options: DevClusterOptions = {}): Promise<
       exited: (name, exitStatus) => onProgress(`${name} exited (${exitStatus}) and is being restarted`),
     })
     undo.push(() => processes.stopAll())
-    const proxy = await startTcpProxyIntoNetworkNamespace(layout.controlPlane.namespace)
+    const proxy = await startNamespaceProxy(layout.controlPlane.namespace)
     undo.push(() => proxy.close())
     const controlPlane = await startControlPlane(layout, processes, proxy.port, stacked)
     proxy.open(controlPlane.server)
-    processes.start(prepareBirdRouterCommand(layout))
+    processes.start(defineRouterProgram(layout))
 
     const images = `${layout.directory}/images`
-    await awaitUnlessStopped(writeImageArchives(images, { hasFrr: options.frr === true }))
+    await awaitUnlessStopped(writeImages(images, { hasFrr: options.frr === true }))
     onProgress("built the images for Troupe and for the pause container")
-    const boot = (host: DevClusterNode) =>
-      processes.start(prepareDevClusterNodeBootCommand(layout, host, programs, images))
+    const boot = (host: NodeHost) => processes.start(defineNodeProgram(layout, host, programs, images))
     layout.nodes.forEach(boot)
 
     const kubeconfig = getKubeconfigPath(layout)
-    const admin = createClusterAdminClient(kubeconfig)
+    const admin = createAdminClient(kubeconfig)
     await awaitUnlessStopped(
-      pollUntil(
-        "waiting for the API server",
-        120_000,
-        () => didCommandSucceed(admin.kubectl(["get", "--raw=/readyz"])),
-        500,
-      ),
+      pollUntil("waiting for the API server", 120_000, () => succeeds(admin.kubectl(["get", "--raw=/readyz"])), 500),
     )
     onProgress("the API server is now accepting requests")
     controlPlane.startControllers()
@@ -109,7 +103,7 @@ export async function startDevCluster(options: DevClusterOptions = {}): Promise<
       pollUntil(
         `waiting for ${host} to be Ready`,
         180_000,
-        () => didCommandSucceed(admin.kubectl(["wait", "--for=condition=Ready", `node/${host}`, "--timeout=5s"])),
+        () => succeeds(admin.kubectl(["wait", "--for=condition=Ready", `node/${host}`, "--timeout=5s"])),
         500,
       )
     const readLeaseRenewTime = (host: string): Promise<string> =>
@@ -137,12 +131,12 @@ export async function startDevCluster(options: DevClusterOptions = {}): Promise<
         const survivor = layout.nodes.find(({ name }) => processes.isRunning(`${name}-kube-apiserver`))
         if (survivor === undefined) return
         for (const client of [layout.controlPlane, ...layout.nodes.slice(3)])
-          await routeKubernetesApiTrafficToReplica(layout, client, survivor)
+          await routeApiTraffic(layout, client, survivor)
       },
       async powerOn(host) {
         const bootedMs = Date.now()
         const hosts = layout.nodes.filter(({ name }) => name === host)
-        if (stacked) await Promise.all(hosts.map(resetHostNetworkState))
+        if (stacked) await Promise.all(hosts.map(resetNetworkState))
         await runProgram("ip", ["-n", layout.switch.namespace, "link", "set", host, "up"])
         for (const program of controlPlane.listPrograms(host)) processes.start(program)
         hosts.forEach(boot)

@@ -2,23 +2,17 @@ import path from "node:path"
 import { Command } from "commander"
 import { UserError } from "../common/user-error.ts"
 import { waitForArpReply, type DualStackAddresses } from "../lab/actions.ts"
-import { runScriptedTestLabScenario } from "../lab/command.ts"
-import { isTestLabName } from "../admin/connect/local-labs.ts"
-import { testLabInstallNamespace } from "../lab/objects.ts"
-import { awaitUnlessAborted } from "../lab/wait.ts"
-import { parseKeyPresses } from "../ui/terminal/terminal.ts"
-import { getDevClusterBinaryPath } from "./programs/build.ts"
-import { type DevCluster, startDevCluster } from "./cluster.ts"
+import { runScript } from "../lab/command.ts"
+import { isLabName } from "../admin/connect/local-labs.ts"
+import { systemNamespace } from "../lab/objects.ts"
+import { abortable } from "../lab/wait.ts"
+import { parseKeys } from "../ui/terminal/terminal.ts"
+import { getProgramPath } from "./programs/build.ts"
+import { type DevCluster, startCluster } from "./cluster.ts"
 import { runClusterDemo } from "./demo.ts"
-import { findMissingDevClusterRequirements } from "./requirements.ts"
-import { debianPackagesForHaControlPlane } from "./stacked.ts"
-import {
-  createDemoService,
-  buildDemoDeployment,
-  applyDemoPoolsAndBgpPeer,
-  installHelmChartAndWait,
-  speakerDaemonSetRef,
-} from "./troupe.ts"
+import { findMissingRequirements } from "./requirements.ts"
+import { stackedPackages } from "./stacked.ts"
+import { addClusterService, buildDemoDeployment, configureCluster, installTroupe, speakerDaemonSet } from "./troupe.ts"
 
 interface Options {
   readonly name: string
@@ -31,7 +25,7 @@ interface Options {
 
 /** Runs `npm run cluster`, always cleans up, and returns the exit code. */
 async function runClusterCommand({ name, nodes, stacked = false, script, troupe }: Options): Promise<number> {
-  if (!isTestLabName(name))
+  if (!isLabName(name))
     throw new UserError(`--name must start with a letter and have at most 31 lowercase letters, digits and dashes`)
   if (!/^[1-9]$/.test(nodes)) throw new UserError("--nodes must be a number from 1 to 9.")
   if (stacked && Number(nodes) < 3)
@@ -41,7 +35,7 @@ async function runClusterCommand({ name, nodes, stacked = false, script, troupe 
   }
   if (script !== undefined && !troupe)
     throw new UserError("--script needs Troupe in the cluster, but --no-troupe skips its installation.")
-  const missing = await findMissingDevClusterRequirements(stacked ? debianPackagesForHaControlPlane : {})
+  const missing = await findMissingRequirements(stacked ? stackedPackages : {})
   if (missing !== undefined) throw new UserError(`the cluster ${missing}`)
 
   const stopped = new AbortController()
@@ -50,7 +44,7 @@ async function runClusterCommand({ name, nodes, stacked = false, script, troupe 
   const report = (line: string) =>
     console.log(`${((performance.now() - startMs) / 1000).toFixed(2).padStart(7)} s  ${line}`)
   try {
-    const cluster = await startDevCluster({
+    const cluster = await startCluster({
       name,
       nodes: Number(nodes),
       stacked,
@@ -63,7 +57,7 @@ async function runClusterCommand({ name, nodes, stacked = false, script, troupe 
         await provision(cluster, report)
         await runClusterDemo(cluster, console.log)
       }
-      return await runScriptedTestLabScenario(scenario, console.log, cluster.layout.directory, stopped.signal)
+      return await runScript(scenario, console.log, cluster.layout.directory, stopped.signal)
     } finally {
       report("stopping the cluster …")
       await cluster.stop()
@@ -76,10 +70,10 @@ async function runClusterCommand({ name, nodes, stacked = false, script, troupe 
 }
 
 async function provision(cluster: DevCluster, report: (line: string) => void): Promise<void> {
-  await installHelmChartAndWait(cluster)
+  await installTroupe(cluster)
   report("Troupe is installed: a controller, and a speaker on each node")
   await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])
-  await applyDemoPoolsAndBgpPeer(cluster)
+  await configureCluster(cluster)
   await cluster.kubectl(["rollout", "status", "deployment/hello", "--timeout=60s"], { timeoutMs: 60_000 })
   report("created the demo's IPAddressPools and BGPPeer, and a demo web server on each node")
 }
@@ -93,9 +87,9 @@ async function runInteractively(
 ): Promise<number> {
   const boots = { b: () => boot(cluster) }
   if (shouldInstall) {
-    const web = await awaitUnlessAborted(
+    const web = await abortable(
       stopped.signal,
-      provision(cluster, report).then(() => createDemoService(cluster, "web")),
+      provision(cluster, report).then(() => addClusterService(cluster, "web")),
     )
     console.log(formatHints(cluster, web))
     if (process.stdin.isTTY) {
@@ -126,7 +120,7 @@ function listenToKeys(keys: Keys, report: (line: string) => void, quit: () => vo
       )
   process.stdin.setRawMode(true).resume()
   process.stdin.on("data", (data) => {
-    for (const key of parseKeyPresses(String(data))) {
+    for (const key of parseKeys(String(data))) {
       if (key === "q" || key === "interrupt") return quit()
       const action = keys[key]
       if (action) last = last.then(() => reportResult(action()))
@@ -153,7 +147,7 @@ function formatHints({ layout, kubeconfig }: DevCluster, { ipv4, ipv6 }: DualSta
 export KUBECONFIG=${kubeconfig}
 
 look around     kubectl get nodes,pods,services -A -o wide
-ask a speaker   kubectl -n ${testLabInstallNamespace} exec ${speakerDaemonSetRef} -- /troupe status
+ask a speaker   kubectl -n ${systemNamespace} exec ${speakerDaemonSet} -- /troupe status
 be the client   ${client} curl http://${ipv4}/
                 ${client} curl -g http://[${ipv6}]/
 ask the router  birdc -s ${layout.directory}/bird.ctl show route
@@ -168,9 +162,9 @@ keys  o  power off the node that announces ${ipv4}
 async function formatInstallHints({ layout, kubeconfig }: DevCluster): Promise<string> {
   return `
 export KUBECONFIG=${kubeconfig}
-export PATH=$PATH:${path.dirname(await getDevClusterBinaryPath("helm"))}
+export PATH=$PATH:${path.dirname(await getProgramPath("helm"))}
 
-install Troupe  helm install metallb deploy/chart --namespace ${testLabInstallNamespace} --create-namespace --wait
+install Troupe  helm install metallb deploy/chart --namespace ${systemNamespace} --create-namespace --wait
 for your pool   ${layout.subnets.layer2} and ${layout.subnets.layer2v6} are free
 add a Service   kubectl expose deployment hello --type=LoadBalancer --port=80
 be the client   ip netns exec ${layout.client.namespace} curl http://ADDRESS/

@@ -1,30 +1,28 @@
 import { UserError } from "../common/user-error.ts"
 import * as actions from "../lab/actions.ts"
-import { type DemoStepRunner, createDemoStepRunner, demonstrateServiceCreation } from "../lab/demo.ts"
-import { curlFromTestLabClient } from "../lab/client.ts"
+import { type StepRunner, createStepRunner, runServiceStep } from "../lab/demo.ts"
+import { curlFromClient } from "../lab/client.ts"
 import { pollUntil } from "../lab/wait.ts"
 import type { DevCluster } from "./cluster.ts"
-import { type HttpPollingClient, startHttpPollingClient } from "./polling-client.ts"
-import { createDemoService, restartSpeakers } from "./troupe.ts"
+import { type PollingClient, startPollingClient } from "./polling-client.ts"
+import { addClusterService, restartSpeakers } from "./troupe.ts"
 
 /**
  * Runs the demo scenario: dual-stack Services by layer 2 and BGP, a rolling restart without failed requests, and a power loss.
  * @throws {UserError} at the first step that fails.
  */
 export async function runClusterDemo(cluster: DevCluster, report: (line: string) => void): Promise<void> {
-  const step = createDemoStepRunner(report)
+  const step = createStepRunner(report)
   const nodes = cluster.layout.nodes.map(({ name }) => name)
-  const web = await demonstrateServiceCreation(step, cluster, createDemoService, "web")
+  const web = await runServiceStep(step, cluster, addClusterService, "web")
   for (const ip of [web.ipv4, web.ipv6]) {
-    await step(`check that the Pod on each node answers HTTP requests to ${ip}`, () =>
-      waitForHttpResponseFromEveryNode(cluster, ip),
-    )
+    await step(`check that the Pod on each node answers HTTP requests to ${ip}`, () => waitForAllBackends(cluster, ip))
   }
-  const shop = await demonstrateServiceCreation(step, cluster, createDemoService, "shop", "routed")
+  const shop = await runServiceStep(step, cluster, addClusterService, "shop", "routed")
   for (const ip of [shop.ipv4, shop.ipv6]) {
     const prefix = `${ip}/${ip.includes(":") ? 128 : 32}`
     await step(`check that the router has a BGP route to ${prefix} through every node`, () =>
-      actions.waitForBgpRoute(cluster, prefix, nodes),
+      actions.waitForRoute(cluster, prefix, nodes),
     )
     await step(`check that ${ip} answers an HTTP request sent through the demo's BGP router`, () =>
       actions.waitForHttpResponse(cluster, ip),
@@ -38,18 +36,18 @@ export async function runClusterDemo(cluster: DevCluster, report: (line: string)
  * Sends HTTP requests to `ip` until the demo web server on each node has responded, and returns the node names.
  * @throws {UserError} after 60 s.
  */
-export function waitForHttpResponseFromEveryNode(cluster: DevCluster, ip: string): Promise<string> {
+export function waitForAllBackends(cluster: DevCluster, ip: string): Promise<string> {
   const nodes = cluster.layout.nodes.map(({ name }) => name)
   const responders = new Set<string>()
   return pollUntil(`waiting for the Pods on ${nodes.join(", ")} to answer HTTP requests to ${ip}`, 60_000, async () => {
-    const { ok, text } = await curlFromTestLabClient(cluster.layout, ip, 1)
+    const { ok, text } = await curlFromClient(cluster.layout, ip, 1)
     if (ok) responders.add(text)
     return nodes.every((name) => responders.has(name)) && nodes.join(", ")
   })
 }
 
-async function runRollingRestart(cluster: DevCluster, step: DemoStepRunner, ips: readonly string[]): Promise<void> {
-  const clients = ips.map((ip) => startHttpPollingClient(cluster.layout.client.namespace, ip))
+async function runRollingRestart(cluster: DevCluster, step: StepRunner, ips: readonly string[]): Promise<void> {
+  const clients = ips.map((ip) => startPollingClient(cluster.layout.client.namespace, ip))
   try {
     await step("check that no HTTP request fails while the speakers restart", async () => {
       await restartSpeakers(cluster)
@@ -60,14 +58,14 @@ async function runRollingRestart(cluster: DevCluster, step: DemoStepRunner, ips:
   }
 }
 
-function assertNoFailures(client: HttpPollingClient): string {
+function assertNoFailures(client: PollingClient): string {
   const [first] = client.failed()
   if (first !== undefined) throw new UserError(`${client.summary()}: ${first.error}`)
   if (client.results.length === 0) throw new UserError("the demo's HTTP client completed no requests to the Service")
   return client.summary()
 }
 
-async function runPowerLoss(cluster: DevCluster, step: DemoStepRunner, ip: string): Promise<void> {
+async function runPowerLoss(cluster: DevCluster, step: StepRunner, ip: string): Promise<void> {
   const leader = await step(`find the node that answers ARP requests for ${ip}`, () =>
     actions.waitForArpReply(cluster, ip),
   )

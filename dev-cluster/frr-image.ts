@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process"
 import fs from "node:fs"
 import { buildLayerTar } from "../deploy/image/layer.ts"
-import { type SinglePlatformOciImage, writeOciArchive } from "../deploy/image/oci.ts"
+import { type PlatformImage, writeArchive } from "../deploy/image/oci.ts"
 
 /** The FRR image that Troupe's Helm chart refers to. */
 export const frrImage = "quay.io/frrouting/frr:10.5.3"
@@ -13,7 +13,7 @@ const daemons = ["watchfrr", "zebra", "staticd", "bgpd", "bfdd"].map((daemon) =>
 const scripts = ["frrcommon.sh", "watchfrr.sh", "frr-reload.py"].map((script) => `/usr/lib/frr/${script}`)
 
 /** Builds a substitute for FRR's image from this machine's Debian packages, with the same paths. */
-export async function writeFrrImage(file: string, platform: SinglePlatformOciImage["platform"]): Promise<void> {
+export async function writeFrrImage(file: string, platform: PlatformImage["platform"]): Promise<void> {
   const programs = tools.split(" ").map((tool) => `/usr/bin/${tool}`)
   const libraries = new Set(
     execFileSync("ldd", [...programs, ...daemons], { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] }).match(
@@ -49,7 +49,7 @@ export async function writeFrrImage(file: string, platform: SinglePlatformOciIma
     { description: "This image layer contains the FRR routing daemons and their dependencies.", tar },
     { description: "This image layer contains the scripts that start FRR.", tar: start },
   ]
-  await writeOciArchive(file, frrImage, [
+  await writeArchive(file, frrImage, [
     { platform, layers, entrypoint: ["/sbin/tini", "--"], environment: ["PATH=/usr/bin"] },
   ])
 }

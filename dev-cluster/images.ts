@@ -1,23 +1,23 @@
 import fs from "node:fs"
-import { buildContainerImage, supportedImagePlatforms } from "../deploy/image/image.ts"
+import { buildImage, platforms } from "../deploy/image/image.ts"
 import { buildLayerTar } from "../deploy/image/layer.ts"
-import { writeOciArchive } from "../deploy/image/oci.ts"
-import { getDevClusterBinaryPath } from "./programs/build.ts"
+import { writeArchive } from "../deploy/image/oci.ts"
+import { getProgramPath } from "./programs/build.ts"
 import { writeFrrImage } from "./frr-image.ts"
 
 /**
  * Writes the image archives that nodes import, because there is no registry.
  * @throws {Error} if this machine's architecture is not supported.
  */
-export async function writeImageArchives(directory: string, { hasFrr }: { readonly hasFrr: boolean }): Promise<void> {
+export async function writeImages(directory: string, { hasFrr }: { readonly hasFrr: boolean }): Promise<void> {
   fs.mkdirSync(directory, { recursive: true })
   const architecture = process.arch === "arm64" ? "arm64" : "amd64"
-  const platform = supportedImagePlatforms.find((known) => known.architecture === architecture)
+  const platform = platforms.find((known) => known.architecture === architecture)
   if (platform === undefined) throw new Error(`Troupe's image cannot be built for ${architecture}`)
-  await buildContainerImage(`${directory}/troupe.tar`, [platform])
+  await buildImage(`${directory}/troupe.tar`, [platform])
   if (hasFrr) await writeFrrImage(`${directory}/frr.tar`, platform)
-  const pause = { path: "pause", content: fs.readFileSync(await getDevClusterBinaryPath("pause")), isExecutable: true }
-  await writeOciArchive(`${directory}/pause.tar`, "troupe.invalid/pause:1", [
+  const pause = { path: "pause", content: fs.readFileSync(await getProgramPath("pause")), isExecutable: true }
+  await writeArchive(`${directory}/pause.tar`, "troupe.invalid/pause:1", [
     {
       platform,
       layers: [{ description: "pause", tar: await buildLayerTar([pause]) }],

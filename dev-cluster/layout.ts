@@ -1,17 +1,17 @@
-import { type TestLabHost, listTestLabHosts, type TestLabTopology, createTestLabTopology } from "../lab/layout.ts"
+import { type Host, listLabHosts, type LabLayout, createLabLayout } from "../lab/layout.ts"
 
 /** The hosts and addresses of the development cluster. Adds a control plane host and Pod CIDRs to the virtual test network. */
-export interface DevClusterTopology extends TestLabTopology {
-  readonly controlPlane: TestLabHost
-  readonly nodes: readonly DevClusterNode[]
+export interface ClusterLayout extends LabLayout {
+  readonly controlPlane: Host
+  readonly nodes: readonly NodeHost[]
 }
 
-export interface DevClusterNode extends TestLabHost {
+export interface NodeHost extends Host {
   readonly podCidrs: { readonly ipv4: string; readonly ipv6: string }
 }
 
-export function createDevClusterTopology(name: string, nodes: number): DevClusterTopology {
-  const lab = createTestLabTopology(name, nodes)
+export function createClusterLayout(name: string, nodes: number): ClusterLayout {
+  const lab = createLabLayout(name, nodes)
   return {
     ...lab,
     controlPlane: {
@@ -27,7 +27,7 @@ export function createDevClusterTopology(name: string, nodes: number): DevCluste
   }
 }
 
-export const listClusterHosts = (cluster: DevClusterTopology): readonly TestLabHost[] => [
-  ...listTestLabHosts(cluster),
+export const listClusterHosts = (cluster: ClusterLayout): readonly Host[] => [
+  ...listLabHosts(cluster),
   cluster.controlPlane,
 ]

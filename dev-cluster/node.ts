@@ -1,22 +1,22 @@
 import fs from "node:fs"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
-import type { SupervisedProgram } from "../lab/processes.ts"
-import type { DevClusterTopology, DevClusterNode } from "./layout.ts"
-import { wrapCommandToDieWithParent } from "./process.ts"
+import type { Program } from "../lab/processes.ts"
+import type { ClusterLayout, NodeHost } from "./layout.ts"
+import { withParentDeathSignal } from "./process.ts"
 
 const script = fileURLToPath(new URL("./node/node.sh", import.meta.url))
 
 /** Returns the name of a node's cgroup. */
-export const getNodeCgroupPath = (cluster: DevClusterTopology, node: string): string => `troupe-${cluster.name}-${node}`
+export const getCgroupPath = (cluster: ClusterLayout, node: string): string => `troupe-${cluster.name}-${node}`
 
 /** Writes the CNI configuration of a dev cluster node, and returns the command that boots the node. */
-export function prepareDevClusterNodeBootCommand(
-  cluster: DevClusterTopology,
-  host: DevClusterNode,
+export function defineNodeProgram(
+  cluster: ClusterLayout,
+  host: NodeHost,
   binariesDirectory: string,
   imageDirectory: string,
-): SupervisedProgram {
+): Program {
   const directory = `${cluster.directory}/${host.name}`
   fs.mkdirSync(`${directory}/cni`, { recursive: true })
   fs.writeFileSync(`${directory}/cni/bridge.conflist`, JSON.stringify(buildCniConfig(host), null, 2))
@@ -24,18 +24,18 @@ export function prepareDevClusterNodeBootCommand(
     NAME: host.name,
     ADDRESSES: `${host.address},${host.address6}`,
     NAMESPACE: host.namespace,
-    CGROUP: getNodeCgroupPath(cluster, host.name),
+    CGROUP: getCgroupPath(cluster, host.name),
     DIRECTORY: cluster.directory,
     PROGRAMS: binariesDirectory,
     IMAGES: imageDirectory,
   }
   const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`)
   // The returned command boots the dev cluster node. To stop everything on that node, kill the command's process.
-  return { name: host.name, ...wrapCommandToDieWithParent("env", [...variables, script]) }
+  return { name: host.name, ...withParentDeathSignal("env", [...variables, script]) }
 }
 
 /** CNI configuration with one bridge per node. `network.ts` adds the routes between nodes. */
-const buildCniConfig = ({ podCidrs }: DevClusterNode) => ({
+const buildCniConfig = ({ podCidrs }: NodeHost) => ({
   cniVersion: "0.4.0",
   name: "pods",
   plugins: [
@@ -56,8 +56,8 @@ const buildCniConfig = ({ podCidrs }: DevClusterNode) => ({
 })
 
 /** Removes the cgroups of all nodes, also of a cluster that was killed. They must be empty of processes. */
-export function removeNodeCgroups(cluster: DevClusterTopology): void {
-  const prefix = getNodeCgroupPath(cluster, "node-")
+export function removeNodeCgroups(cluster: ClusterLayout): void {
+  const prefix = getCgroupPath(cluster, "node-")
   const search = (directory: string, isNodeCgroup: boolean): void => {
     try {
       for (const entry of fs.readdirSync(directory, { withFileTypes: true })) {

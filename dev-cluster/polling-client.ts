@@ -3,7 +3,7 @@ import { text } from "node:stream/consumers"
 import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { forkInNetworkNamespace, killAndWait } from "./process.ts"
+import { forkInNamespace, killAndWait } from "./process.ts"
 
 /** One request: when it was sent, and how it ended. */
 export interface HttpPollResult {
@@ -19,7 +19,7 @@ export interface HttpPollResult {
 
 type AttemptResult = Pick<HttpPollResult, "answer" | "error" | "sourcePort">
 
-export interface HttpPollingClient {
+export interface PollingClient {
   /** All completed requests, in order of completion. */
   readonly results: readonly HttpPollResult[]
   failed(): readonly HttpPollResult[]
@@ -47,17 +47,17 @@ let clientCount = 0
 const allocateSourcePorts = (): number => 10_000 + (clientCount++ % 10) * portsPerClient
 
 /** Starts an HTTP client in a network namespace. The client sends ten requests a second, each on a new connection. */
-export function startHttpPollingClient(
+export function startPollingClient(
   networkNamespace: string,
   serviceIp: string,
   /** `sequential` avoids recently used source ports. `ephemeral` lets the kernel choose them, as for an ordinary client. */
   sourcePorts: "sequential" | "ephemeral" = "sequential",
-): HttpPollingClient {
+): PollingClient {
   const results: HttpPollResult[] = []
   // Give the client its own range of source ports.
   // A reused port can match a node's stale conntrack entry, so that the connection hangs after a failover.
   const args = sourcePorts === "sequential" ? [serviceIp, String(allocateSourcePorts())] : [serviceIp]
-  const child = forkInNetworkNamespace(networkNamespace, fileURLToPath(import.meta.url), args)
+  const child = forkInNamespace(networkNamespace, fileURLToPath(import.meta.url), args)
   child.on("message", ({ ms, ...result }: Omit<HttpPollResult, "atMs"> & { ms: number }) => {
     results.push({ atMs: performance.now() - ms, ...result })
   })
@@ -77,10 +77,7 @@ export function startHttpPollingClient(
  * Returns true if an HTTP request reuses the source port of an earlier failed request.
  * Conntrack may then send it to the same dead Pod.
  */
-export function mayMatchStaleConntrackEntry(
-  httpRequest: HttpPollResult,
-  failedRequests: readonly HttpPollResult[],
-): boolean {
+export function mayHitConntrack(httpRequest: HttpPollResult, failedRequests: readonly HttpPollResult[]): boolean {
   const { sourcePort, atMs } = httpRequest
   return (
     sourcePort !== undefined && failedRequests.some((other) => other.sourcePort === sourcePort && other.atMs < atMs)

@@ -1,12 +1,9 @@
 import { type ChildProcess, fork } from "node:child_process"
 import fs from "node:fs"
-import type { SupervisedProgram } from "../lab/processes.ts"
+import type { Program } from "../lab/processes.ts"
 
 /** Wraps a command so that the kernel kills it when this process ends. Needs `setpriv` of util-linux. */
-export const wrapCommandToDieWithParent = (
-  command: string,
-  args: readonly string[],
-): Pick<SupervisedProgram, "command" | "args"> => ({
+export const withParentDeathSignal = (command: string, args: readonly string[]): Pick<Program, "command" | "args"> => ({
   command: "setpriv",
   args: ["--pdeathsig", "KILL", command, ...args],
 })
@@ -22,7 +19,7 @@ export function findFirstChildPid(parentPid: number | undefined): number | undef
 }
 
 /** Forks a module in a network namespace, with an IPC channel. */
-export const forkInNetworkNamespace = (namespace: string, module: string, args: readonly string[] = []): ChildProcess =>
+export const forkInNamespace = (namespace: string, module: string, args: readonly string[] = []): ChildProcess =>
   fork(module, [...args], {
     execPath: "ip",
     execArgv: ["netns", "exec", namespace, process.execPath],

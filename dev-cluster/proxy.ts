@@ -1,10 +1,10 @@
 import { connect, createServer, type Server } from "node:net"
 import { pipeline } from "node:stream"
 import { fileURLToPath } from "node:url"
-import { forkInNetworkNamespace, killAndWait } from "./process.ts"
+import { forkInNamespace, killAndWait } from "./process.ts"
 
 /** A TCP proxy that listens on the host's 127.0.0.1. A child process forwards the connections inside a network namespace. */
-export interface TcpProxyIntoNetworkNamespace {
+export interface NamespaceProxy {
   /** The listening port on 127.0.0.1. */
   readonly port: number
   /** Starts forwarding the proxy's TCP connections to the given host and port inside the network namespace. */
@@ -12,7 +12,7 @@ export interface TcpProxyIntoNetworkNamespace {
   close(): Promise<void>
 }
 
-export async function startTcpProxyIntoNetworkNamespace(namespace: string): Promise<TcpProxyIntoNetworkNamespace> {
+export async function startNamespaceProxy(namespace: string): Promise<NamespaceProxy> {
   const server = createServer()
   await new Promise<void>((resolve, reject) => {
     server.on("error", reject)
@@ -20,7 +20,7 @@ export async function startTcpProxyIntoNetworkNamespace(namespace: string): Prom
   })
   const address = server.address()
   const port = typeof address === "object" && address !== null ? address.port : 0
-  const child = forkInNetworkNamespace(namespace, fileURLToPath(import.meta.url))
+  const child = forkInNamespace(namespace, fileURLToPath(import.meta.url))
   return {
     port,
     open(to) {

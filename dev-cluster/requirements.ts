@@ -1,6 +1,6 @@
 import fs from "node:fs"
-import { isProgramInstalled } from "../lab/run.ts"
-import { findMissingGoBuildPrerequisite } from "./programs/build.ts"
+import { isInstalled } from "../lab/run.ts"
+import { findMissingPrerequisite } from "./programs/build.ts"
 
 /** The programs and files that the development cluster needs, with the Debian package that provides each. */
 const packages = {
@@ -20,16 +20,16 @@ const packages = {
  * Returns what this machine lacks to run the development cluster, such as "needs root", or undefined. `extraPrograms` lists
  * additional required programs with their Debian packages.
  */
-export async function findMissingDevClusterRequirements(
+export async function findMissingRequirements(
   extraPrograms: Readonly<Record<string, string>> = {},
 ): Promise<string | undefined> {
   if (process.platform !== "linux") return "needs Linux"
   if (process.getuid?.() !== 0) return "needs root"
   const missing: string[] = []
   for (const [requirement, inPackage] of Object.entries({ ...packages, ...extraPrograms })) {
-    const exists = requirement.startsWith("/") ? fs.existsSync(requirement) : await isProgramInstalled(requirement)
+    const exists = requirement.startsWith("/") ? fs.existsSync(requirement) : await isInstalled(requirement)
     if (!exists) missing.push(inPackage)
   }
   if (missing.length > 0) return `needs the Debian packages ${missing.join(" ")}`
-  return findMissingGoBuildPrerequisite()
+  return findMissingPrerequisite()
 }

@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs"
 import { parseAllDocuments } from "yaml"
-import { type JsonObject, asArray, getObjectAt, asString, asStringArray } from "../kubernetes/client/json.ts"
+import { type JsonObject, asArray, getObjectAt, asString, asStringArray } from "../kubernetes/client/connection/json.ts"
 
 /** A rule of `deploy/rbac.yaml` with its subjects and scope. */
-export interface GrantedRbacRule {
+export interface GrantedRule {
   /** Name of the Role or ClusterRole. */
   readonly role: string
   readonly accounts: readonly string[]
@@ -13,7 +13,7 @@ export interface GrantedRbacRule {
 }
 
 /** The RBAC attributes of an API request. */
-export interface KubernetesApiCall {
+export interface ApiCall {
   readonly account: string
   readonly verb: string
   readonly group: string
@@ -30,7 +30,7 @@ const file = new URL("../deploy/rbac.yaml", import.meta.url)
  * Returns all rules that `deploy/rbac.yaml` grants.
  * @throws {Error} if a binding names an unknown role.
  */
-export function readRbacRulesFromManifests(): readonly GrantedRbacRule[] {
+export function readGrantedRules(): readonly GrantedRule[] {
   const objects = parseAllDocuments(readFileSync(file, "utf8")).map((document) => getObjectAt(document.toJS()))
   const toKey = (kind: unknown, name: unknown, namespace: string) => `${asString(kind)} ${asString(name)} ${namespace}`
   const roles = new Map(objects.map((object) => [toKey(object["kind"], getName(object), getNamespace(object)), object]))
@@ -54,7 +54,7 @@ const getName = (object: JsonObject): string => asString(getObjectAt(object, "me
 const getNamespace = (object: JsonObject): string => asString(getObjectAt(object, "metadata")["namespace"])
 
 /** Returns true if an RBAC rule authorizes a Kubernetes API call. */
-export function isApiCallAllowed({ accounts, namespace, rule }: GrantedRbacRule, call: KubernetesApiCall): boolean {
+export function isCallAllowed({ accounts, namespace, rule }: GrantedRule, call: ApiCall): boolean {
   const names = asStringArray(rule["resourceNames"])
   const has = (field: string, wanted: string) =>
     asStringArray(rule[field]).some((value) => value === "*" || value === wanted)

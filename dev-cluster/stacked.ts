@@ -2,20 +2,20 @@
 // shared certificate and a load balancer for the API servers.
 import fs from "node:fs"
 import { UserError } from "../common/user-error.ts"
-import type { TestLabHost } from "../lab/layout.ts"
+import type { Host } from "../lab/layout.ts"
 import { runProgram } from "../lab/run.ts"
-import type { DevClusterTopology } from "./layout.ts"
+import type { ClusterLayout } from "./layout.ts"
 
-export const apiServerPort = 6443
+export const apiPort = 6443
 
 /** Maps programs to their Debian packages. These programs are needed only if the control plane runs on the nodes. */
-export const debianPackagesForHaControlPlane = { conntrack: "conntrack", openssl: "openssl" }
+export const stackedPackages = { conntrack: "conntrack", openssl: "openssl" }
 
 /**
  * Runs a shell script in a host's network namespace, and returns its output.
  * @throws {UserError} if the script's last command fails.
  */
-export async function runShellOnHost({ name, namespace }: TestLabHost, script: string): Promise<string> {
+export async function runShellOnHost({ name, namespace }: Host, script: string): Promise<string> {
   // Put /usr/sbin first on the PATH. Under npm, an unrelated program named `nft` would otherwise hide the nftables tool.
   const args = ["netns", "exec", namespace, "sh", "-c", `PATH=/usr/sbin:$PATH; ${script}`]
   const { code, out, error } = await runProgram("ip", args, { timeoutMs: 30_000 })
@@ -24,18 +24,14 @@ export async function runShellOnHost({ name, namespace }: TestLabHost, script: s
 }
 
 /** Acts as the control plane's load balancer: redirects new API connections from `sourceHost` to `apiServerHost`. */
-export async function routeKubernetesApiTrafficToReplica(
-  cluster: DevClusterTopology,
-  sourceHost: TestLabHost,
-  apiServerHost: TestLabHost,
-): Promise<void> {
-  const rule = `ip daddr ${cluster.controlPlane.address} tcp dport ${apiServerPort} dnat to ${apiServerHost.address}`
+export async function routeApiTraffic(cluster: ClusterLayout, sourceHost: Host, apiServerHost: Host): Promise<void> {
+  const rule = `ip daddr ${cluster.controlPlane.address} tcp dport ${apiPort} dnat to ${apiServerHost.address}`
   const table = `table ip balancer { chain out { type nat hook output priority -110; ${rule}; }; }`
   await runShellOnHost(sourceHost, `nft 'add table ip balancer; flush table ip balancer; ${table}'`)
 }
 
 /** Clears a node's sockets, conntrack entries and kube-proxy rules, as a reboot would. Killing processes leaves these behind. */
-export async function resetHostNetworkState(host: TestLabHost): Promise<void> {
+export async function resetNetworkState(host: Host): Promise<void> {
   await runShellOnHost(
     host,
     "ss --kill --tcp; nft delete table ip kube-proxy; nft delete table ip6 kube-proxy; conntrack --flush",
@@ -43,8 +39,8 @@ export async function resetHostNetworkState(host: TestLabHost): Promise<void> {
 }
 
 /** Returns the etcd flags for `host` in the etcd cluster formed by `members`. The timers keep their defaults. */
-export function buildEtcdArguments(host: TestLabHost, members: readonly TestLabHost[]): readonly string[] {
-  const peerUrl = ({ address }: TestLabHost) => `http://${address}:2380`
+export function buildEtcdArguments(host: Host, members: readonly Host[]): readonly string[] {
+  const peerUrl = ({ address }: Host) => `http://${address}:2380`
   return [
     `--name=${host.name}`,
     // Keep an etcd member that rejoins from forcing a leader election. Before etcd 3.5, this is off by default.
@@ -61,7 +57,7 @@ export function buildEtcdArguments(host: TestLabHost, members: readonly TestLabH
  * Writes one self-signed certificate for all API servers into their `--cert-dir`.
  * @throws {UserError} if openssl fails.
  */
-export async function writeSharedApiServerCertificate(directory: string, hosts: readonly TestLabHost[]): Promise<void> {
+export async function writeSharedCertificate(directory: string, hosts: readonly Host[]): Promise<void> {
   fs.mkdirSync(directory)
   const names = ["DNS:localhost", "IP:10.96.0.1", ...hosts.map(({ address }) => `IP:${address}`)]
   const request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 365 -subj /CN=kube-apiserver"

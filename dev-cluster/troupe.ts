@@ -1,55 +1,52 @@
 import { fileURLToPath } from "node:url"
 import { getImageName } from "../deploy/image/image.ts"
-import { buildDemoPoolsAndBgpPeer, buildTestLabServiceManifest, testLabInstallNamespace } from "../lab/objects.ts"
+import { buildLabConfiguration, buildService, systemNamespace } from "../lab/objects.ts"
 import { getServiceIps } from "../lab/observe.ts"
 import { pollUntil } from "../lab/wait.ts"
-import type { KubernetesManifestJson } from "../lab/kube.ts"
-import type { ClusterAdminClient } from "./administrator.ts"
+import type { LabObject } from "../lab/kube.ts"
+import type { AdminClient } from "./administrator.ts"
 import type { DevCluster } from "./cluster.ts"
 import type { DualStackAddresses } from "../lab/actions.ts"
 
 const chart = fileURLToPath(new URL("../deploy/chart", import.meta.url))
 const release = "metallb"
 /** The speakers' DaemonSet, as a kubectl argument. */
-export const speakerDaemonSetRef = `daemonset/${release}-speaker`
-const inSystem = ["--namespace", testLabInstallNamespace]
+export const speakerDaemonSet = `daemonset/${release}-speaker`
+const inSystem = ["--namespace", systemNamespace]
 const rolloutMs = 180_000
 
 /** Installs Troupe as a user does, and waits until it is ready. */
-export async function installHelmChartAndWait(
-  cluster: ClusterAdminClient,
-  ...options: readonly string[]
-): Promise<void> {
+export async function installTroupe(cluster: AdminClient, ...options: readonly string[]): Promise<void> {
   await cluster.helm(
     ["upgrade", "--install", release, chart, ...inSystem, "--create-namespace", "--wait", ...options],
     { timeoutMs: rolloutMs },
   )
   // Helm may return before the last speaker is ready, because a rolling update allows one unavailable Pod.
-  await waitForSpeakerRollout(cluster)
+  await waitForSpeakers(cluster)
 }
 
 /** Replaces the speakers one after the other, and waits for the last. */
-export async function restartSpeakers(cluster: ClusterAdminClient): Promise<void> {
-  await cluster.kubectl([...inSystem, "rollout", "restart", speakerDaemonSetRef])
-  await waitForSpeakerRollout(cluster)
+export async function restartSpeakers(cluster: AdminClient): Promise<void> {
+  await cluster.kubectl([...inSystem, "rollout", "restart", speakerDaemonSet])
+  await waitForSpeakers(cluster)
 }
 
 /** Waits until the rollout of the speakers is complete. */
-export async function waitForSpeakerRollout(cluster: ClusterAdminClient): Promise<void> {
-  await cluster.kubectl([...inSystem, "rollout", "status", speakerDaemonSetRef], { timeoutMs: rolloutMs })
+export async function waitForSpeakers(cluster: AdminClient): Promise<void> {
+  await cluster.kubectl([...inSystem, "rollout", "status", speakerDaemonSet], { timeoutMs: rolloutMs })
 }
 
 /** Runs `troupe` in a speaker's Pod, and returns its output. */
-export const runCliInSpeakerPod = (cluster: ClusterAdminClient, ...args: readonly string[]): Promise<string> =>
-  cluster.kubectl([...inSystem, "exec", speakerDaemonSetRef, "--", "/troupe", ...args])
+export const runTroupe = (cluster: AdminClient, ...args: readonly string[]): Promise<string> =>
+  cluster.kubectl([...inSystem, "exec", speakerDaemonSet, "--", "/troupe", ...args])
 
 /** Applies the demo address pools, advertisements and BGP peer to the development cluster. */
-export async function applyDemoPoolsAndBgpPeer(cluster: DevCluster): Promise<void> {
-  await cluster.apply(buildDemoPoolsAndBgpPeer(cluster.layout))
+export async function configureCluster(cluster: DevCluster): Promise<void> {
+  await cluster.apply(buildLabConfiguration(cluster.layout))
 }
 
 /** Returns a Deployment of web servers, one per node, that respond with their node's name. */
-export function buildDemoDeployment(replicas: number): KubernetesManifestJson {
+export function buildDemoDeployment(replicas: number): LabObject {
   const script = `require("node:http").createServer((_, answer) => answer.end(process.env.NODE)).listen(80, "::")`
   const labels = { app: "hello" }
   return {
@@ -91,10 +88,10 @@ export function buildDemoDeployment(replicas: number): KubernetesManifestJson {
 }
 
 /** Creates a dual-stack LoadBalancer Service for the demo web servers, and waits until it has both addresses. */
-export async function createDemoService(cluster: DevCluster, name: string, pool?: string): Promise<DualStackAddresses> {
-  await cluster.apply([buildTestLabServiceManifest(name, pool, true)])
+export async function addClusterService(cluster: DevCluster, name: string, pool?: string): Promise<DualStackAddresses> {
+  await cluster.apply([buildService(name, pool, true)])
   return pollUntil(`waiting for an IPv4 and an IPv6 address for Service ${name}`, 30_000, async () => {
-    const found = JSON.parse(await cluster.kubectl(["get", "service", name, "--output=json"])) as KubernetesManifestJson
+    const found = JSON.parse(await cluster.kubectl(["get", "service", name, "--output=json"])) as LabObject
     const [ipv4, ipv6] = getServiceIps(found)
     return ipv4 !== undefined && ipv6 !== undefined && { ipv4, ipv6 }
   })

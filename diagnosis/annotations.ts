@@ -1,10 +1,10 @@
-import { quoteUntrustedText } from "../common/plain-text.ts"
+import { quoteText } from "../common/plain-text.ts"
 import type { ParsedService } from "../config/objects.ts"
-import { deprecatedAnnotationPrefix } from "../decisions/allocation/request.ts"
+import { legacyAnnotationPrefix } from "../decisions/allocation/request.ts"
 
 const names = ["loadBalancerIPs", "address-pool", "allow-shared-ip", "ip-allocated-from-pool"]
 const supported = new Set(
-  ["metallb.io", deprecatedAnnotationPrefix].flatMap((prefix) => names.map((name) => `${prefix}/${name}`)),
+  ["metallb.io", legacyAnnotationPrefix].flatMap((prefix) => names.map((name) => `${prefix}/${name}`)),
 )
 
 /** Returns warnings for a Service's misspelled MetalLB annotations, and for annotations that were mistakenly set as labels. */
@@ -17,8 +17,8 @@ export function findAnnotationWarnings({ annotations, labels }: ParsedService): 
   return [
     ...misspelt
       .slice(0, 5)
-      .map((key) => `the annotation ${quoteUntrustedText(key)} is unknown and has no effect${suggestAnnotation(key)}`),
-    ...misplaced.map((key) => `the label ${quoteUntrustedText(key)} has no effect. It must be an annotation`),
+      .map((key) => `the annotation ${quoteText(key)} is unknown and has no effect${suggestAnnotation(key)}`),
+    ...misplaced.map((key) => `the label ${quoteText(key)} has no effect. It must be an annotation`),
   ]
 }
 

@@ -1,12 +1,12 @@
-import type { ServiceReachabilityDiagnosis } from "./diagnosis.ts"
+import type { Diagnosis } from "./diagnosis.ts"
 
 const maxAttempts = 3
 
 /** Returns true if the diagnosis need not be repeated, for example because it passed, or failed twice in the same way. */
-export function isDiagnosisConclusive(attempts: readonly ServiceReachabilityDiagnosis[]): boolean {
+export function isDiagnosisConclusive(attempts: readonly Diagnosis[]): boolean {
   const [last, previous] = [attempts.at(-1), attempts.at(-2)]
   if (last?.state === "works" || last?.state === "unmanaged" || attempts.length >= maxAttempts) return true
-  const formatOutcome = (attempt: ServiceReachabilityDiagnosis | undefined) =>
+  const formatOutcome = (attempt: Diagnosis | undefined) =>
     `${attempt?.state} ${attempt?.steps.map(({ result }) => result).join()}`
   return formatOutcome(last) === formatOutcome(previous)
 }
@@ -15,10 +15,7 @@ export function isDiagnosisConclusive(attempts: readonly ServiceReachabilityDiag
  * Merges two consecutive attempts to diagnose a Service.
  * If the second shows that a failure is gone, the failure becomes a warning.
  */
-export function mergeDiagnosisWithItsRetry(
-  earlier: ServiceReachabilityDiagnosis,
-  later: ServiceReachabilityDiagnosis,
-): ServiceReachabilityDiagnosis {
+export function combineAttempts(earlier: Diagnosis, later: Diagnosis): Diagnosis {
   const failure = earlier.checks.find(({ result }) => result === "failed")
   if (failure === undefined) return later
   const repeated = later.checks.filter((check) =>

@@ -1,13 +1,13 @@
-import type { DiagnosisFinding, ServiceDiagnosticCheck, DiagnosticCheckTarget } from "./diagnosis.ts"
-import type { ServiceDiagnosisInput } from "./input.ts"
-import type { ResultTypeOfEachDiagnosticProbe, DiagnosticProbeResult, DiagnosticProbeName } from "./observations.ts"
+import type { DiagnosisFinding, ServiceCheck, CheckSubject } from "./diagnosis.ts"
+import type { DiagnosisInput } from "./input.ts"
+import type { ObservationByProbe, ProbeResult, ProbeName } from "./observations.ts"
 
 /** Returns the result of one diagnostic probe on a node, or an error that says why the result is missing. */
-function getProbeResult<Name extends DiagnosticProbeName>(
-  { network }: ServiceDiagnosisInput,
+function getProbeResult<Name extends ProbeName>(
+  { network }: DiagnosisInput,
   node: string,
   probeName: Name,
-): DiagnosticProbeResult<ResultTypeOfEachDiagnosticProbe[Name]> {
+): ProbeResult<ObservationByProbe[Name]> {
   const toFailure = (message: string) => ({ error: { reason: "failed", message } }) as const
   if (network.kind === "skipped") return toFailure(network.reason)
   const observed = network.observations.find(
@@ -17,41 +17,37 @@ function getProbeResult<Name extends DiagnosticProbeName>(
 }
 
 /** Returns the data that a diagnostic probe collected on a node, or undefined if the probe could not run. */
-export function getDataCollectedByDiagnosticProbe<Name extends DiagnosticProbeName>(
-  input: ServiceDiagnosisInput,
+export function getObservation<Name extends ProbeName>(
+  input: DiagnosisInput,
   node: string,
   probeName: Name,
-): ResultTypeOfEachDiagnosticProbe[Name] | undefined {
+): ObservationByProbe[Name] | undefined {
   const answer = getProbeResult(input, node, probeName)
   return "observation" in answer ? answer.observation : undefined
 }
 
 /** Returns true if the node's speaker reported that the diagnostic test `probeName` does not apply to the Service. */
-export function isDiagnosticProbeInapplicable(
-  input: ServiceDiagnosisInput,
-  node: string,
-  probeName: DiagnosticProbeName,
-): boolean {
+export function isProbeInapplicable(input: DiagnosisInput, node: string, probeName: ProbeName): boolean {
   const answer = getProbeResult(input, node, probeName)
   return !("observation" in answer) && answer.error.reason === "not-applicable"
 }
 
 /** Builds a check that passed. `message` states the observation. */
-export const buildPassedCheck = (target: DiagnosticCheckTarget, message: string): ServiceDiagnosticCheck => ({
+export const buildPassedCheck = (target: CheckSubject, message: string): ServiceCheck => ({
   ...target,
   result: "passed",
   message,
 })
 
 /** Builds the result of a diagnostic check that could not be completed. `message` states why. */
-export const buildInconclusiveCheck = (target: DiagnosticCheckTarget, message: string): ServiceDiagnosticCheck => ({
+export const buildUnknownCheck = (target: CheckSubject, message: string): ServiceCheck => ({
   ...target,
   result: "unknown",
   message,
 })
 
 /** Builds a check that failed, with the finding that explains it. */
-export const buildFailedCheck = (target: DiagnosticCheckTarget, finding: DiagnosisFinding): ServiceDiagnosticCheck => ({
+export const buildFailedCheck = (target: CheckSubject, finding: DiagnosisFinding): ServiceCheck => ({
   ...target,
   result: "failed",
   message: finding.measured,
@@ -59,25 +55,25 @@ export const buildFailedCheck = (target: DiagnosticCheckTarget, finding: Diagnos
 })
 
 /** Builds the result `unknown` for a diagnostic check that cannot run from inside the cluster. */
-export const buildResultForUntestableTarget = (
-  target: DiagnosticCheckTarget,
+export const buildUntestableCheck = (
+  target: CheckSubject,
   /** A sentence to append to the one-line result of `troupe diagnose`, such as "SCTP port 80 cannot be tested." */
-  caveatForDiagnosisSummary: string,
+  caveat: string,
   whyUntestable: string,
-): ServiceDiagnosticCheck => ({
-  ...buildInconclusiveCheck(target, whyUntestable),
-  untestable: caveatForDiagnosisSummary,
+): ServiceCheck => ({
+  ...buildUnknownCheck(target, whyUntestable),
+  untestable: caveat,
 })
 
 /** Builds a check with the result `unknown`, for a probe that `probingNode` did not complete. */
-export function buildInconclusiveCheckForUnfinishedProbe(
-  input: ServiceDiagnosisInput,
+export function buildUnprobedCheck(
+  input: DiagnosisInput,
   probingNode: string,
-  probeName: DiagnosticProbeName,
-  target: DiagnosticCheckTarget,
-): ServiceDiagnosticCheck {
+  probeName: ProbeName,
+  target: CheckSubject,
+): ServiceCheck {
   const answer = getProbeResult(input, probingNode, probeName)
-  return buildInconclusiveCheck(
+  return buildUnknownCheck(
     target,
     "observation" in answer
       ? `the ${probeName} probe on ${probingNode} returned an incomplete result`

@@ -1,10 +1,10 @@
-import { formatElapsedTime } from "../common/elapsed.ts"
-import type { ServiceDiagnosisInput } from "./input.ts"
-import type { HostThatSentArpNdpRequest } from "./observations.ts"
-import { getDataCollectedByDiagnosticProbe } from "./checks.ts"
+import { formatElapsed } from "../common/elapsed.ts"
+import type { DiagnosisInput } from "./input.ts"
+import type { ObservedClient } from "./observations.ts"
+import { getObservation } from "./checks.ts"
 
 /** A client of a Service. `troupe diagnose` checks that the nodes can route replies back to this client. */
-export interface ServiceClientToDiagnose {
+export interface DiagnosedClient {
   readonly address: string
   /** The client's IP address for use in messages, such as "192.0.2.7 (this client sent an ARP request 5s ago)". */
   readonly description: string
@@ -14,8 +14,8 @@ export interface ServiceClientToDiagnose {
 const maxAgeMs = 10 * 60_000
 
 /** Lists the hosts outside the cluster that recently sent ARP or NDP requests for the Service, the latest first. */
-export const listRecentArpNdpRequestSenders = (input: ServiceDiagnosisInput): readonly HostThatSentArpNdpRequest[] =>
-  (getDataCollectedByDiagnosticProbe(input, input.announced.layer2?.node ?? "", "clients") ?? []).filter(
+export const listRecentClients = (input: DiagnosisInput): readonly ObservedClient[] =>
+  (getObservation(input, input.announced.layer2?.node ?? "", "clients") ?? []).filter(
     ({ lastAgoMs }) => lastAgoMs < maxAgeMs,
   )
 
@@ -23,14 +23,13 @@ export const listRecentArpNdpRequestSenders = (input: ServiceDiagnosisInput): re
  * Selects the client for which `troupe diagnose` checks the route back from the nodes.
  * An address given with `--from` takes precedence.
  */
-export function selectClientForReturnPathCheck(input: ServiceDiagnosisInput): ServiceClientToDiagnose | undefined {
+export function selectClient(input: DiagnosisInput): DiagnosedClient | undefined {
   if (input.client !== undefined) return { address: input.client, description: input.client }
-  const arriving =
-    getDataCollectedByDiagnosticProbe(input, input.announced.layer2?.node ?? "", "returnPath")?.arriving ?? []
+  const arriving = getObservation(input, input.announced.layer2?.node ?? "", "returnPath")?.arriving ?? []
   const routers = new Set(arriving.flatMap(({ sources }) => sources.map(({ gateway }) => gateway)))
   // Assume that the client is the last host, other than a router, that sent an ARP request for the Service.
-  const last = listRecentArpNdpRequestSenders(input).find(({ client }) => !client.includes(":") && !routers.has(client))
+  const last = listRecentClients(input).find(({ client }) => !client.includes(":") && !routers.has(client))
   if (last === undefined) return undefined
-  const description = `${last.client} (this client sent an ARP request ${formatElapsedTime(last.lastAgoMs)} ago)`
+  const description = `${last.client} (this client sent an ARP request ${formatElapsed(last.lastAgoMs)} ago)`
   return { address: last.client, description }
 }

@@ -1,45 +1,38 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { quoteUntrustedText, toSingleLine } from "../common/plain-text.ts"
+import { quoteText, toSingleLine } from "../common/plain-text.ts"
 import {
-  type TroubleshootingAdvice,
-  type ServiceReachabilityDiagnosis,
+  type Advice,
+  type Diagnosis,
   type DiagnosisFinding,
-  type ServiceDiagnosticCheck,
-  type ServiceTroubleshootingStep,
-  type DiagnosisStepName,
-  diagnosisStepNames,
+  type ServiceCheck,
+  type DiagnosisStep,
+  type StepName,
+  stepNames,
 } from "./diagnosis.ts"
-import { formatServiceFailureSummary } from "./summary-line.ts"
-import { checkAnnouncementFlapping } from "./flapping.ts"
-import type { ServiceDiagnosisInput } from "./input.ts"
-import { planDiagnosisProbes, type DiagnosisProbePlan } from "./plan.ts"
-import { isDiagnosticProbeInapplicable, getDataCollectedByDiagnosticProbe, buildInconclusiveCheck } from "./checks.ts"
-import { checkAddressAssignment } from "./steps/address.ts"
-import { checkServiceAnnounced } from "./steps/announced.ts"
-import { checkEndpointConnectivity } from "./steps/endpoints.ts"
-import { checkArpNdpResolution, checkServiceReachableCondition } from "./steps/resolution.ts"
-import { checkServicePortsReachable, checkLoadBalancerSourceRanges } from "./steps/ingress.ts"
-import { checkRouteBackToClient } from "./steps/return-path.ts"
-import { checkRoutesOnRouters } from "./steps/routes.ts"
-import { summarizeDiagnosticChecks, type DiagnosticCheckSummary } from "./summary.ts"
-import { collectDiagnosisWarnings } from "./warnings.ts"
-import {
-  listServiceAddresses,
-  formatList,
-  pluralize,
-  formatPorts,
-  deduplicate,
-  selectSingularOrPlural,
-} from "./text.ts"
+import { formatSummaryLine } from "./summary-line.ts"
+import { checkFlapping } from "./flapping.ts"
+import type { DiagnosisInput } from "./input.ts"
+import { planProbes, type ProbePlan } from "./plan.ts"
+import { isProbeInapplicable, getObservation, buildUnknownCheck } from "./checks.ts"
+import { checkAddress } from "./steps/address.ts"
+import { checkAnnounced } from "./steps/announced.ts"
+import { checkEndpoints } from "./steps/endpoints.ts"
+import { checkResolution, checkSpeakerReports } from "./steps/resolution.ts"
+import { checkIngress, checkSourceRanges } from "./steps/ingress.ts"
+import { checkReturnPath } from "./steps/return-path.ts"
+import { checkRoutes } from "./steps/routes.ts"
+import { summarizeChecks, type CheckSummary } from "./summary.ts"
+import { collectWarnings } from "./warnings.ts"
+import { listServiceAddresses, formatList, pluralize, formatPorts, deduplicate, inflect } from "./text.ts"
 
-type StepCheck = ServiceDiagnosticCheck & { readonly step: DiagnosisStepName }
+type StepCheck = ServiceCheck & { readonly step: StepName }
 
 const emptyFields = { steps: [], checks: [], evidence: [], candidates: [], fix: [], commands: [], warnings: [] }
 
 /** Checks one Service and finds the cause of the first failure. No text of the result contains a line break. */
-export function diagnoseServiceReachability(input: ServiceDiagnosisInput): ServiceReachabilityDiagnosis {
+export function diagnose(input: DiagnosisInput): Diagnosis {
   const { service, allocation, network } = input
-  const reportUnmanaged = (field: string, value: string): ServiceReachabilityDiagnosis => ({
+  const reportUnmanaged = (field: string, value: string): Diagnosis => ({
     ...emptyFields,
     service: service.key,
     state: "unmanaged",
@@ -49,25 +42,24 @@ export function diagnoseServiceReachability(input: ServiceDiagnosisInput): Servi
   if (allocation.kind === "other-class")
     return reportUnmanaged(
       "loadBalancerClass",
-      allocation.serviceClass === "" ? "not set" : quoteUntrustedText(allocation.serviceClass),
+      allocation.serviceClass === "" ? "not set" : quoteText(allocation.serviceClass),
     )
 
-  const plan = planDiagnosisProbes(input)
+  const plan = planProbes(input)
   const checks = runChecks(input, plan).map((check) => ({ ...check, message: toSingleLine(check.message) }))
-  const summary = summarizeDiagnosticChecks(checks)
+  const summary = summarizeChecks(checks)
   const common = {
     ...emptyFields,
     service: service.key,
     state: summary.state,
-    steps: diagnosisStepNames.map((step) => summarizeStep(step, checks)),
+    steps: stepNames.map((step) => summarizeStep(step, checks)),
     checks: checks.map((check): StepCheck => omitUndefined({ ...check, finding: undefined })),
-    warnings: collectDiagnosisWarnings(input).map(toSingleLine),
+    warnings: collectWarnings(input).map(toSingleLine),
   }
   const failedAt = checks.findIndex(({ result }) => result === "failed")
   const finding = checks[failedAt]?.finding
   if (finding !== undefined) {
-    const isComplete =
-      summarizeDiagnosticChecks(checks.slice(0, failedAt)).unknown.length === 0 && hasAllAnswers(input, plan)
+    const isComplete = summarizeChecks(checks.slice(0, failedAt)).unknown.length === 0 && hasAllAnswers(input, plan)
     return { ...common, ...toCauseFields(finding, isComplete) }
   }
   return omitUndefined({
@@ -81,52 +73,48 @@ export function diagnoseServiceReachability(input: ServiceDiagnosisInput): Servi
  * Runs a Service's diagnostic checks, and lists root causes before their symptoms. For example, a dead endpoint or a wrong return
  * path also makes the checks of incoming traffic fail.
  */
-function runChecks(input: ServiceDiagnosisInput, plan: DiagnosisProbePlan): readonly StepCheck[] {
+function runChecks(input: DiagnosisInput, plan: ProbePlan): readonly StepCheck[] {
   const checks: StepCheck[] = []
-  const add = (step: DiagnosisStepName, more: readonly ServiceDiagnosticCheck[]) =>
+  const add = (step: StepName, more: readonly ServiceCheck[]) =>
     checks.push(...more.map((check) => ({ step, ...check })))
   const hasFailed = () => checks.some(({ result }) => result === "failed")
-  add("address", checkAddressAssignment(input))
+  add("address", checkAddress(input))
   if (hasFailed()) return checks
-  add("announced", [...checkServiceAnnounced(input, plan), ...checkAnnouncementFlapping(input)])
+  add("announced", [...checkAnnounced(input, plan), ...checkFlapping(input)])
   if (hasFailed()) return checks
-  add("ingress", checkLoadBalancerSourceRanges(input))
+  add("ingress", checkSourceRanges(input))
   if (input.network.kind === "skipped") {
-    add("found", checkServiceReachableCondition(input))
-    const skipped = buildInconclusiveCheck({}, `the network was not probed (${input.network.reason})`)
+    add("found", checkSpeakerReports(input))
+    const skipped = buildUnknownCheck({}, `the network was not probed (${input.network.reason})`)
     for (const step of ["found", "ingress", "endpoints", "return-path"] as const) add(step, [skipped])
     return checks
   }
-  add("found", [...checkArpNdpResolution(input, plan), ...checkRoutesOnRouters(input, plan)])
+  add("found", [...checkResolution(input, plan), ...checkRoutes(input, plan)])
   const isFound = !hasFailed()
-  if (isFound) add("return-path", checkRouteBackToClient(input, plan))
-  add("endpoints", checkEndpointConnectivity(input, plan))
-  if (isFound) add("ingress", checkServicePortsReachable(input, plan))
+  if (isFound) add("return-path", checkReturnPath(input, plan))
+  add("endpoints", checkEndpoints(input, plan))
+  if (isFound) add("ingress", checkIngress(input, plan))
   add(
     "announced",
-    input.missingHistories.map((name) => buildInconclusiveCheck({}, `the event history of ${name} could not be read`)),
+    input.missingHistories.map((name) => buildUnknownCheck({}, `the event history of ${name} could not be read`)),
   )
   return checks
 }
 
-const hasAllAnswers = (input: ServiceDiagnosisInput, { probeNames }: DiagnosisProbePlan): boolean =>
+const hasAllAnswers = (input: DiagnosisInput, { probeNames }: ProbePlan): boolean =>
   input.network.kind === "skipped" ||
   [...probeNames].every(([node, names]) =>
-    names.every(
-      (name) =>
-        getDataCollectedByDiagnosticProbe(input, node, name) !== undefined ||
-        isDiagnosticProbeInapplicable(input, node, name),
-    ),
+    names.every((name) => getObservation(input, node, name) !== undefined || isProbeInapplicable(input, node, name)),
   )
 
 /** Builds the fields of a diagnosis that explain the first failed check: its cause, the evidence and the fix. */
 function toCauseFields(finding: DiagnosisFinding, isComplete: boolean) {
   const { cause, certainty = "certain", evidence = [], candidates = [], fix, commands = [] } = finding
   const caveat = isComplete ? [] : ["Some diagnostic checks did not complete, so the reported cause may be wrong."]
-  const sanitize = ({ text, run }: TroubleshootingAdvice): TroubleshootingAdvice =>
+  const sanitize = ({ text, run }: Advice): Advice =>
     omitUndefined({ text: text && toSingleLine(text), run: run && toSingleLine(run) })
   return {
-    line: toSingleLine(formatServiceFailureSummary(finding)),
+    line: toSingleLine(formatSummaryLine(finding)),
     cause,
     reason: toSingleLine(finding.reason),
     // If an earlier check or a network probe did not finish, the diagnosis may have missed the real cause.
@@ -140,10 +128,10 @@ function toCauseFields(finding: DiagnosisFinding, isComplete: boolean) {
 
 const maxMessages = 4
 
-function summarizeStep(step: DiagnosisStepName, all: readonly StepCheck[]): ServiceTroubleshootingStep {
+function summarizeStep(step: StepName, all: readonly StepCheck[]): DiagnosisStep {
   const checks = all.filter((check) => check.step === step)
   if (checks.length === 0) return { step, result: "unknown", text: "skipped because an earlier check failed" }
-  const { state, failed, unknown } = summarizeDiagnosticChecks(checks)
+  const { state, failed, unknown } = summarizeChecks(checks)
   const messages =
     [failed, unknown].find((list) => list.length > 0) ?? deduplicate(checks.map(({ message }) => message))
   const more = messages.length > maxMessages ? [`${messages.length - maxMessages} more`] : []
@@ -154,16 +142,16 @@ function summarizeStep(step: DiagnosisStepName, all: readonly StepCheck[]): Serv
 }
 
 function formatOutcomeLine(
-  input: ServiceDiagnosisInput,
-  { announcers }: DiagnosisProbePlan,
+  input: DiagnosisInput,
+  { announcers }: ProbePlan,
   checks: readonly StepCheck[],
-  summary: DiagnosticCheckSummary,
+  summary: CheckSummary,
   warnings: number,
 ): string {
   const { key, ports } = input.service
   if (summary.state !== "works")
     return `${key} was not fully tested for reachability because ${formatList(summary.unknown, 2)}`
-  const announces = `${formatList(announcers)} ${selectSingularOrPlural(announcers, "announces", "announce")} ${formatList(listServiceAddresses(input))}`
+  const announces = `${formatList(announcers)} ${inflect(announcers, "announces", "announce")} ${formatList(listServiceAddresses(input))}`
   const open = ports.filter(({ protocol, port }) =>
     checks.some(
       (check) =>
@@ -178,7 +166,7 @@ function formatOutcomeLine(
         : `${key} passed all checks that could be run, with ${warningCount}`
     return [`${verdict}: ${announces}.`, ...summary.untestable].join(" ")
   }
-  const accepts = `${formatPorts(open)} ${selectSingularOrPlural(open, "accepts", "accept")} connections`
+  const accepts = `${formatPorts(open)} ${inflect(open, "accepts", "accept")} connections`
   const verdict = warnings === 0 ? `${key} works` : `${key} works now, with ${warningCount}`
   return [`${verdict}: ${announces}, and ${accepts}.`, ...summary.untestable].join(" ")
 }

@@ -1,10 +1,10 @@
 import type { ServiceKey } from "../config/objects.ts"
-import type { DiagnosticCheckOutcome, DiagnosticCheckStatus, DiagnosticCheckSummary } from "./summary.ts"
+import type { CheckOutcome, CheckResult, CheckSummary } from "./summary.ts"
 
 /** The diagnosis of one Service. This is the JSON output of `troupe diagnose`. */
-export interface ServiceReachabilityDiagnosis {
+export interface Diagnosis {
   readonly service: ServiceKey
-  readonly state: DiagnosticCheckSummary["state"] | "unmanaged"
+  readonly state: CheckSummary["state"] | "unmanaged"
   /** A one-line summary of the Service's diagnosis. */
   readonly line: string
   /** A code for the cause of the Service's failure. Set if the Service is `broken`, as are `reason` and `certainty`. */
@@ -14,30 +14,30 @@ export interface ServiceReachabilityDiagnosis {
   /** How certain the cause is. `probable` means that another cause would give the same observations. */
   readonly certainty?: "certain" | "probable"
   /** The check results, grouped into steps that follow a client's packet from address assignment to the return path. */
-  readonly steps: readonly ServiceTroubleshootingStep[]
-  readonly checks: readonly (DiagnosticCheckOutcome & DiagnosticCheckTarget & { readonly step: DiagnosisStepName })[]
+  readonly steps: readonly DiagnosisStep[]
+  readonly checks: readonly (CheckOutcome & CheckSubject & { readonly step: StepName })[]
   /** Further observations that support the diagnosis, as complete sentences. */
   readonly evidence: readonly string[]
   /** Possible explanations that the probes cannot distinguish, each with an optional command that helps to confirm it. */
-  readonly candidates: readonly TroubleshootingAdvice[]
-  readonly fix: readonly TroubleshootingAdvice[]
+  readonly candidates: readonly Advice[]
+  readonly fix: readonly Advice[]
   /** Shell commands that the user can run to investigate the Service's failure, each with an optional description. */
-  readonly commands: readonly TroubleshootingAdvice[]
+  readonly commands: readonly Advice[]
   /** Past problems, and current problems that do not break this Service. */
   readonly warnings: readonly string[]
   readonly skippedReason?: string
 }
 
 /** Advice in a diagnosis: a sentence without its final period, a command that the user can run, or both. */
-export interface TroubleshootingAdvice {
+export interface Advice {
   readonly text?: string
   readonly run?: string
 }
 
 /** The combined result of the checks in one step of a diagnosis, such as `address` or `endpoints`. */
-export interface ServiceTroubleshootingStep {
-  readonly step: DiagnosisStepName
-  readonly result: DiagnosticCheckStatus
+export interface DiagnosisStep {
+  readonly step: StepName
+  readonly result: CheckResult
   readonly text: string
 }
 
@@ -45,12 +45,12 @@ export interface ServiceTroubleshootingStep {
  * The steps of a diagnosis, from the assignment of the Service's address to the route back to the client.
  * The step `found` checks that clients can find the announcing node by ARP, NDP or a router's route.
  */
-export const diagnosisStepNames = ["address", "announced", "found", "ingress", "endpoints", "return-path"] as const
+export const stepNames = ["address", "announced", "found", "ingress", "endpoints", "return-path"] as const
 /** The name of one step of a diagnosis, such as `address` or `endpoints`. */
-export type DiagnosisStepName = (typeof diagnosisStepNames)[number]
+export type StepName = (typeof stepNames)[number]
 
 /** The address, port and node that a diagnostic check tested. An absent field means all addresses, ports or nodes. */
-export interface DiagnosticCheckTarget {
+export interface CheckSubject {
   readonly address?: string
   readonly protocol?: string
   readonly port?: number
@@ -58,15 +58,15 @@ export interface DiagnosticCheckTarget {
 }
 
 /** The result of one diagnostic check, with the address, port and node that it applies to. */
-export interface ServiceDiagnosticCheck extends DiagnosticCheckOutcome, DiagnosticCheckTarget {
+export interface ServiceCheck extends CheckOutcome, CheckSubject {
   /** The explanation of the failure. It is set only if the check failed. */
   readonly finding?: DiagnosisFinding
 }
 
 /** The explanation of a failed check. */
 export interface DiagnosisFinding
-  extends Pick<ServiceReachabilityDiagnosis, "certainty" | "fix">,
-    Partial<Pick<ServiceReachabilityDiagnosis, "evidence" | "candidates" | "commands">> {
+  extends Pick<Diagnosis, "certainty" | "fix">,
+    Partial<Pick<Diagnosis, "evidence" | "candidates" | "commands">> {
   readonly cause: DiagnosisCause
   /** How the failure affects clients, as a statement about the Service, such as `default/web does not answer at 192.0.2.200`. */
   readonly effect: string
@@ -77,7 +77,7 @@ export interface DiagnosisFinding
 }
 
 /** The cause of a failed diagnostic check, with the evidence and the suggested fix. */
-export type ServiceOutageCauseAndFix = Omit<DiagnosisFinding, "effect" | "measured">
+export type CauseExplanation = Omit<DiagnosisFinding, "effect" | "measured">
 
 /** The cause of a Service's failure, as a stable identifier for scripts and alerts. `docs/diagnose.md` lists all causes. */
 export type DiagnosisCause = (typeof diagnosisCauses)[number]

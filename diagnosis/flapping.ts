@@ -1,31 +1,29 @@
-import { formatElapsedTime } from "../common/elapsed.ts"
-import { quoteUntrustedText } from "../common/plain-text.ts"
-import type { DiagnosisFinding, ServiceDiagnosticCheck } from "./diagnosis.ts"
-import type { PastServiceInterruptionEvent, ServiceDiagnosisInput } from "./input.ts"
+import { formatElapsed } from "../common/elapsed.ts"
+import { quoteText } from "../common/plain-text.ts"
+import type { DiagnosisFinding, ServiceCheck } from "./diagnosis.ts"
+import type { Disruption, DiagnosisInput } from "./input.ts"
 import { buildFailedCheck } from "./checks.ts"
 import { listServiceAddresses, formatList, pluralize } from "./text.ts"
 
 /** The period in which a Service's past disruptions are counted to detect flapping. */
-export const serviceFlapDetectionWindowMs = 5 * 60_000
+export const flappingWindowMs = 5 * 60_000
 /** Number of disruptions that count as flapping. A normal failover or rollout causes one or two. */
 const minRepeats = 3
 /** Returns the extra time for which a flapping Service must stay quiet before it counts as stable again. */
-const getGraceMs = (kind: PastServiceInterruptionEvent["kind"]): number =>
+const getGraceMs = (kind: Disruption["kind"]): number =>
   // Another controller overwrites a Service's status at irregular intervals.
   // So only a longer pause shows that the overwriting has stopped.
   kind === "overwritten" ? 30_000 : 5_000
 
 /** A series of identical disruptions of a Service, for example one node withdrawing the address again and again. */
-interface Series extends PastServiceInterruptionEvent {
+interface Series extends Disruption {
   readonly count: number
   /** True if the Service is still flapping: the disruption has occurred at least `minRepeats` times, and the last was recent. */
   readonly isOngoing: boolean
 }
 
-function groupIntoSeries({ disruptions }: ServiceDiagnosisInput): readonly Series[] {
-  const recent = disruptions
-    .filter(({ agoMs }) => agoMs < serviceFlapDetectionWindowMs)
-    .toSorted((a, b) => a.agoMs - b.agoMs)
+function groupIntoSeries({ disruptions }: DiagnosisInput): readonly Series[] {
+  const recent = disruptions.filter(({ agoMs }) => agoMs < flappingWindowMs).toSorted((a, b) => a.agoMs - b.agoMs)
   return [...Map.groupBy(recent, ({ kind, by, reason }) => `${kind} ${by} ${reason}`).values()].flatMap((all) => {
     const [last, earlier] = [all[0], all[minRepeats - 1]]
     if (last === undefined) return []
@@ -36,13 +34,11 @@ function groupIntoSeries({ disruptions }: ServiceDiagnosisInput): readonly Serie
 }
 
 const describeFieldManager = (manager: string): string =>
-  manager === "" ? "another program" : `another program (${quoteUntrustedText(manager)})`
+  manager === "" ? "another program" : `another program (${quoteText(manager)})`
 
 function describe({ kind, by, reason, count, agoMs }: Series): string {
   const when =
-    count === 1
-      ? `${formatElapsedTime(agoMs)} ago`
-      : `${pluralize(count, "time")}, last ${formatElapsedTime(agoMs)} ago`
+    count === 1 ? `${formatElapsed(agoMs)} ago` : `${pluralize(count, "time")}, last ${formatElapsed(agoMs)} ago`
   const description = {
     overwritten: `${describeFieldManager(by)} overwrote the address`,
     withdrawn: `${by} stopped announcing the address`,
@@ -53,7 +49,7 @@ function describe({ kind, by, reason, count, agoMs }: Series): string {
 }
 
 /** Finds another controller that keeps writing `status.loadBalancer`. */
-export function findOtherControllerWritingServiceStatus(input: ServiceDiagnosisInput): DiagnosisFinding | undefined {
+export function findStatusConflict(input: DiagnosisInput): DiagnosisFinding | undefined {
   const { service, pool } = input
   const series = groupIntoSeries(input).find(({ kind, isOngoing }) => kind === "overwritten" && isOngoing)
   const manager =
@@ -78,7 +74,7 @@ export function findOtherControllerWritingServiceStatus(input: ServiceDiagnosisI
 }
 
 /** Fails if the Service's announcement is repeatedly withdrawn or moved, even if it is announced right now. */
-export const checkAnnouncementFlapping = (input: ServiceDiagnosisInput): readonly ServiceDiagnosticCheck[] =>
+export const checkFlapping = (input: DiagnosisInput): readonly ServiceCheck[] =>
   groupIntoSeries(input)
     .filter(({ kind, isOngoing }) => isOngoing && (kind === "withdrawn" || kind === "moved"))
     .map((series) =>
@@ -107,7 +103,7 @@ export const checkAnnouncementFlapping = (input: ServiceDiagnosisInput): readonl
     )
 
 /** Returns up to three warnings about a Service's recent disruptions, such as lost BGP sessions or withdrawals. */
-export const listServiceDisruptionWarnings = (input: ServiceDiagnosisInput): readonly string[] =>
+export const listDisruptionWarnings = (input: DiagnosisInput): readonly string[] =>
   groupIntoSeries(input)
     // Skip a single failover, because it is normal. Skip ongoing flapping, because it is already reported as an error.
     .filter(({ kind, count, isOngoing }) => kind === "session-lost" || (!isOngoing && (kind !== "moved" || count > 1)))

@@ -1,28 +1,28 @@
-import type { AllocationDecisionWithReasons } from "../decisions/allocation/outcome.ts"
-import type { AnnouncementDecisionWithReasons } from "../decisions/announcement/service.ts"
+import type { AllocationVerdict } from "../decisions/allocation/outcome.ts"
+import type { ServiceVerdict } from "../decisions/announcement/service.ts"
 import type { EndpointSliceEntry, ParsedNode, ParsedService } from "../config/objects.ts"
-import type { ValidatedAddressPool } from "../config/snapshot.ts"
+import type { Pool } from "../config/snapshot.ts"
 import type { IpFamily, Ip } from "../protocols/ip.ts"
-import type { NodeDiagnosticProbeResults, ServicePort, ObservedBgpSession } from "./observations.ts"
+import type { Observations, ServicePort, ObservedBgpSession } from "./observations.ts"
 
 /** The state and probe results from which one Service is diagnosed. */
-export interface ServiceDiagnosisInput {
+export interface DiagnosisInput {
   readonly service: ParsedService
   readonly endpoints: readonly EndpointSliceEntry[]
   /** Pod names by endpoint address. */
   readonly pods: ReadonlyMap<string, string>
   readonly installNamespace: string
-  readonly allocation: PredictedIpAllocationForService
-  readonly announced: NodesAnnouncingService
+  readonly allocation: AllocationState
+  readonly announced: ServiceAnnouncers
   /** The pool of the Service's addresses, if any. */
-  readonly pool?: ValidatedAddressPool
+  readonly pool?: Pool
   /** The BGP sessions of the announcing nodes. Absent if their state is unknown. */
-  readonly sessions?: readonly NodeBgpSession[]
+  readonly sessions?: readonly NodeSession[]
   /** Validation errors of the current configuration. Empty if it is valid. */
   readonly configurationErrors: readonly string[]
   readonly controller: "runs" | "does-not-run" | "not-known"
   readonly nodes: ReadonlyMap<string, ParsedNode>
-  readonly pools: readonly ValidatedAddressPool[]
+  readonly pools: readonly Pool[]
   /** The Service's `spec.loadBalancerSourceRanges`. */
   readonly sourceRanges: readonly string[]
   /** The Service ports that have at least one endpoint in an EndpointSlice. */
@@ -39,10 +39,10 @@ export interface ServiceDiagnosisInput {
   readonly gossipPartitions: readonly (readonly [string, string])[]
   /** The error of each speaker that did not respond, by node. */
   readonly silentSpeakers: ReadonlyMap<string, string>
-  readonly disruptions: readonly PastServiceInterruptionEvent[]
+  readonly disruptions: readonly Disruption[]
   /** The running daemons whose history could not be read. */
   readonly missingHistories: readonly string[]
-  readonly network: NetworkProbeResults
+  readonly network: NetworkEvidence
   /** The time of the snapshot, in Unix milliseconds. */
   readonly nowMs: number
   /** A client's address, as given by `--from`. */
@@ -50,32 +50,32 @@ export interface ServiceDiagnosisInput {
 }
 
 /** The addresses that the controller would allocate to a Service, or the reason why it would not process the Service. */
-export type PredictedIpAllocationForService =
+export type AllocationState =
   /** The allocation decision that the controller would make for the Service now. */
-  | { readonly kind: "decided"; readonly verdict: AllocationDecisionWithReasons }
+  | { readonly kind: "decided"; readonly verdict: AllocationVerdict }
   | { readonly kind: "other-class"; readonly serviceClass: string }
   /** The pool configuration is invalid. Each error message names its object. */
   | { readonly kind: "no-valid-pools"; readonly errors: readonly string[] }
 
 /** The nodes that announce one Service, and the reasons why each node does or does not announce it. */
-export interface NodesAnnouncingService {
+export interface ServiceAnnouncers {
   /** The node that answers ARP and NDP. */
   readonly layer2?: { readonly node: string; readonly interfaces: "all" | readonly string[] }
   /** The advertised routes, sorted by node. */
   readonly bgp: readonly { readonly node: string; readonly prefix: string; readonly peers: readonly string[] }[]
   /** By node name, whether and why the node announces the Service. Nodes without a speaker or a configuration are omitted. */
-  readonly verdicts: ReadonlyMap<string, AnnouncementDecisionWithReasons>
+  readonly verdicts: ReadonlyMap<string, ServiceVerdict>
 }
 
 /** One BGP session of a node. Some fields are optional, because they are unknown if the source is a BGPSessionState object. */
-export type NodeBgpSession = { readonly node: string; readonly families?: readonly IpFamily[] } & Pick<
+export type NodeSession = { readonly node: string; readonly families?: readonly IpFamily[] } & Pick<
   ObservedBgpSession,
   "peer" | "address" | "state"
 > &
   Partial<ObservedBgpSession>
 
 /** A recent event from the daemons' history that affected clients of the Service. */
-export interface PastServiceInterruptionEvent {
+export interface Disruption {
   readonly kind: "overwritten" | "withdrawn" | "moved" | "session-lost"
   /**
    * The name of the node that stopped announcing the Service's address or lost a BGP session.
@@ -88,7 +88,7 @@ export interface PastServiceInterruptionEvent {
 }
 
 /** The results of the probes, or the reason why none were run. */
-export type NetworkProbeResults =
-  | { readonly kind: "probed"; readonly observations: readonly NodeDiagnosticProbeResults[] }
+export type NetworkEvidence =
+  | { readonly kind: "probed"; readonly observations: readonly Observations[] }
   /** Nothing was probed, and `reason` says why. */
   | { readonly kind: "skipped"; readonly reason: string }

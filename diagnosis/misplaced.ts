@@ -1,15 +1,15 @@
-import type { ServiceOutageCauseAndFix } from "./diagnosis.ts"
-import type { ServiceDiagnosisInput } from "./input.ts"
+import type { CauseExplanation } from "./diagnosis.ts"
+import type { DiagnosisInput } from "./input.ts"
 
 /**
  * Looks for a resource that Troupe ignores because it is in the wrong namespace.
  * Returns that mistake as the cause of an outage, or undefined if no resource matches `kinds` and `name`.
  */
-export function findResourceInWrongNamespace(
-  { misplaced, installNamespace }: ServiceDiagnosisInput,
+export function findMisplacedResource(
+  { misplaced, installNamespace }: DiagnosisInput,
   kinds: readonly string[],
   name?: string,
-): ServiceOutageCauseAndFix | undefined {
+): CauseExplanation | undefined {
   const found = misplaced.find((resource) => kinds.includes(resource.kind) && resource.name === (name ?? resource.name))
   return (
     found && {

@@ -1,7 +1,7 @@
 /** Defines the JSON response of a speaker's `POST /debug/probe?service=NAMESPACE/NAME&probes=PROBE,PROBE`. */
 
 /** The results of the diagnostic probes that one speaker ran concurrently for one request. */
-export interface NodeDiagnosticProbeResults {
+export interface Observations {
   readonly service: string
   /** The name of the node that ran the probes. */
   readonly node: string
@@ -10,7 +10,7 @@ export interface NodeDiagnosticProbeResults {
   readonly durationMs: number
   /** The result of each requested probe, by probe name. */
   readonly answers: {
-    readonly [Name in DiagnosticProbeName]?: DiagnosticProbeResult<ResultTypeOfEachDiagnosticProbe[Name]>
+    readonly [Name in ProbeName]?: ProbeResult<ObservationByProbe[Name]>
   }
 }
 
@@ -18,7 +18,7 @@ export interface NodeDiagnosticProbeResults {
  * Options for the network tests of `troupe diagnose`.
  * They contain no addresses, so that a caller cannot make a speaker probe arbitrary targets.
  */
-export interface DiagnosticProbeRequestOptions {
+export interface ProbeTargets {
   /** The node that should answer ARP and NDP. If absent, the probing speaker uses the layer 2 leader that it computed itself. */
   readonly leader?: string
   /** The interfaces on which the `leader` node answers ARP and NDP. The default is all interfaces. */
@@ -35,22 +35,20 @@ export interface ServicePort {
 }
 
 /** The name of a probe that a speaker can run. */
-export type DiagnosticProbeName = keyof ResultTypeOfEachDiagnosticProbe
+export type ProbeName = keyof ObservationByProbe
 
 /** The data that a diagnostic probe collected, or the error that prevented it from running. */
-export type DiagnosticProbeResult<Observation> =
-  | { readonly observation: Observation }
-  | { readonly error: DiagnosticProbeError }
+export type ProbeResult<Observation> = { readonly observation: Observation } | { readonly error: ProbeError }
 
 /** The error that kept a diagnostic probe from producing a result. */
-export interface DiagnosticProbeError {
-  readonly reason: DiagnosticProbeErrorReason
+export interface ProbeError {
+  readonly reason: ProbeErrorReason
   /** A description for users, without a final period. */
   readonly message: string
 }
 
 /** The reason why a diagnostic probe produced no result. */
-export type DiagnosticProbeErrorReason =
+export type ProbeErrorReason =
   /** The probe does not apply to this Service or node. */
   | "not-applicable"
   /** The node lacks something that the probe needs, such as a source address or the BGP peer's address. */
@@ -65,25 +63,25 @@ export type DiagnosticProbeErrorReason =
   | "no-neighbor"
 
 /** Maps the name of each diagnostic probe to the type of the data that it collects. */
-export interface ResultTypeOfEachDiagnosticProbe {
+export interface ObservationByProbe {
   /** The settings and neighbor cache entries of the interfaces that may carry the Service's traffic. */
   readonly interfaces: NodeLinkLayerState
   /** The hosts that answer ARP or NDP for the Service's addresses. */
-  readonly answerers: readonly ArpNdpResolutionTestResult[]
+  readonly answerers: readonly ResolutionObservation[]
   /** The ARP and NDP request counters of the announcing node. */
-  readonly receivedRequests: readonly ArpNdpCountersForAddress[]
+  readonly receivedRequests: readonly RequestCounters[]
   /** The hosts that recently resolved the Service's addresses. Only the announcing node records them. */
-  readonly clients: readonly HostThatSentArpNdpRequest[]
+  readonly clients: readonly ObservedClient[]
   /** Whether the Service's ports respond on each host that answers ARP or NDP for the Service. */
   readonly ingress: readonly PortProbeResult[]
   /** Whether the Service's ports respond on a node that announces the Service by BGP. This probe bypasses the router. */
   readonly nextHop: readonly PortProbeResult[]
   /** The results of probing the Service's ports through each BGP peer. */
-  readonly routers: readonly PortProbeResultThroughRouter[]
+  readonly routers: readonly RouterObservation[]
   /** For each client prefix, how this node routes replies and whether `rp_filter` accepts the client's packets. */
-  readonly returnPath: ReversePathFilterProbeResult
+  readonly returnPath: ReturnPathObservation
   /** Whether the Service's endpoints accept connections from this node. */
-  readonly endpoints: EndpointConnectionTestResults
+  readonly endpoints: EndpointsObservation
   /** The state of the node's BGP sessions, with the results of test connections to the peers whose session is down. */
   readonly sessions: BgpSessionsProbeResult
 }
@@ -94,13 +92,13 @@ export interface NodeLinkLayerState {
    * The node's interfaces that may carry the Service's traffic. An interface is listed if it can answer ARP or NDP, is
    * in the subnet of a Service address, or is named in the Service's L2Advertisements.
    */
-  readonly interfaces: readonly NodeInterfaceStateAndSettings[]
+  readonly interfaces: readonly ObservedInterface[]
   /** The ARP and NDP neighbor cache entries of the interfaces in `interfaces`. At most 1,000 are listed. */
-  readonly neighbors: readonly ObservedNeighborCacheEntry[]
+  readonly neighbors: readonly ObservedNeighbor[]
 }
 
 /** The state and settings of one network interface of a node. */
-export interface NodeInterfaceStateAndSettings {
+export interface ObservedInterface {
   readonly name: string
   /** The interface's MAC. It is empty if there is none, as on `lo`. */
   readonly mac: string
@@ -125,7 +123,7 @@ export interface NodeInterfaceStateAndSettings {
 }
 
 /** An entry of the kernel's ARP or NDP cache. */
-export interface ObservedNeighborCacheEntry {
+export interface ObservedNeighbor {
   readonly address: string
   readonly interface: string
   /** The neighbor's MAC. It is empty if the entry is unresolved. */
@@ -134,7 +132,7 @@ export interface ObservedNeighborCacheEntry {
 }
 
 /** The result of resolving one Service address on one interface. */
-export interface ArpNdpResolutionTestResult {
+export interface ResolutionObservation {
   readonly address: string
   readonly interface: string
   /** The MAC of the probing interface. */
@@ -159,11 +157,11 @@ export interface ArpNdpResolutionTestResult {
 export interface ArpNdpProbeOutcome {
   readonly requestsSent: number
   /** The ARP replies or Neighbor Advertisements, in order of arrival. */
-  readonly replies: readonly ObservedArpNdpReply[]
+  readonly replies: readonly ObservedReply[]
 }
 
 /** An ARP reply or a Neighbor Advertisement. */
-export interface ObservedArpNdpReply {
+export interface ObservedReply {
   readonly mac: string
   /** The node that has this MAC, if gossip knows it. */
   readonly node?: string
@@ -172,16 +170,16 @@ export interface ObservedArpNdpReply {
 }
 
 /** The numbers of ARP or NDP requests and replies for one Service address since the layer 2 thread started. */
-export interface ArpNdpCountersForAddress {
+export interface RequestCounters {
   readonly address: string
   readonly requestsReceived: number
   readonly repliesSent: number
   /** Counts the ARP and NDP probes (`troupe diagnose`) that this node received from other speakers, by sender and interface. */
-  readonly probes: readonly ReceivedNeighborProbeCounters[]
+  readonly probes: readonly ProbeCounters[]
 }
 
 /** How many ARP or NDP requests the announcing node received from one probing node on one interface, and how many it answered. */
-interface ReceivedNeighborProbeCounters {
+interface ProbeCounters {
   /** The MAC of the probing node. */
   readonly mac: string
   readonly interface: string
@@ -192,7 +190,7 @@ interface ReceivedNeighborProbeCounters {
 }
 
 /** A host that sent an ARP or NDP request for a Service address. It may be a router. */
-export interface HostThatSentArpNdpRequest {
+export interface ObservedClient {
   /** The Service address. */
   readonly address: string
   readonly client: string
@@ -200,7 +198,7 @@ export interface HostThatSentArpNdpRequest {
 }
 
 /** The result of one connection attempt. */
-export interface ConnectionProbeResult {
+export interface ConnectionAttempt {
   readonly outcome:
     | "accepted"
     | "refused"
@@ -215,14 +213,14 @@ export interface ConnectionProbeResult {
 }
 
 /** The result of probing one Service port with a SYN or an empty UDP datagram. No TCP connection is completed. */
-export interface PortProbeResult extends Omit<ConnectionProbeResult, "outcome">, ServicePort {
+export interface PortProbeResult extends Omit<ConnectionAttempt, "outcome">, ServicePort {
   readonly address: string
   readonly source?: string
   readonly interface: string
   readonly mac: string
   /** The result of the port probe. */
   readonly outcome:
-    | ConnectionProbeResult["outcome"]
+    | ConnectionAttempt["outcome"]
     /** The test packet was routed back to the node that sent it, so no reply is possible. */
     | "looped-back"
     /** No test packet was sent, because the interface has no source address of the right IP family. */
@@ -230,16 +228,16 @@ export interface PortProbeResult extends Omit<ConnectionProbeResult, "outcome">,
 }
 
 /** A port probe that was sent through a router that has a BGP session with this node. */
-export interface PortProbeResultThroughRouter extends PortProbeResult {
+export interface RouterObservation extends PortProbeResult {
   /** The name of the BGPPeer. */
   readonly peer: string
   readonly router: string
 }
 
 /** A node's routes back to clients and its `rp_filter` drops, as reported by the `returnPath` probe. */
-export interface ReversePathFilterProbeResult {
+export interface ReturnPathObservation {
   /** One entry for each interface on which the Service's traffic can arrive. */
-  readonly arriving: readonly InterfaceReversePathFilterState[]
+  readonly arriving: readonly IngressInterface[]
   /** Packets that this node dropped because of `rp_filter`, since it started (TcpExtIPReversePathFilter). */
   readonly reversePathDrops: number
   /** The number of packets that `rp_filter` dropped while `troupe diagnose` was checking the return path. */
@@ -247,11 +245,11 @@ export interface ReversePathFilterProbeResult {
 }
 
 /** An interface on which client traffic can arrive, with the return route for each source prefix. */
-export interface InterfaceReversePathFilterState {
+export interface IngressInterface {
   readonly interface: string
   readonly rpFilter: number
   /** The node's routes back to IPv4 clients, longest prefix first. Redundant prefixes are left out. */
-  readonly sources: readonly RouteToClientSubnet[]
+  readonly sources: readonly SourceRoute[]
   /**
    * The number of the node's routes that the return path probe left out, because it lists only a limited number.
    * The probe reads only part of a very large routing table, so the true number can be higher.
@@ -260,7 +258,7 @@ export interface InterfaceReversePathFilterState {
 }
 
 /** A node's route back to the clients in one prefix, and whether their packets pass the node's reverse path filter. */
-export interface RouteToClientSubnet {
+export interface SourceRoute {
   /**
    * A destination prefix from the node's routing table.
    * `0.0.0.0/0` covers the clients that match no more specific route.
@@ -274,14 +272,14 @@ export interface RouteToClientSubnet {
 }
 
 /** The results of TCP connections from one node to a Service's endpoints, as reported by the `endpoints` probe. */
-export interface EndpointConnectionTestResults {
-  readonly endpoints: readonly EndpointConnectionResult[]
+export interface EndpointsObservation {
+  readonly endpoints: readonly ObservedEndpoint[]
   /** The number of endpoint ports that were not probed, because there are more than the limit. */
   readonly omitted: number
 }
 
 /** The result of connecting to one TCP port of an endpoint. */
-export interface EndpointConnectionResult extends ConnectionProbeResult {
+export interface ObservedEndpoint extends ConnectionAttempt {
   readonly address: string
   readonly port: number
   readonly node?: string
@@ -321,12 +319,12 @@ export interface ObservedBgpSession {
  */
 export interface BgpPortProbeResults {
   /** The result of connecting from the node's address to the peer's BGP port, without TCP MD5 or TCP-AO. */
-  readonly unsigned: DiagnosticProbeResult<ConnectionProbeResult>
+  readonly unsigned: ProbeResult<ConnectionAttempt>
   /**
    * The result of connecting to the peer's BGP port from another address of this node.
    * It shows how the peer treats a source that is not a configured BGP neighbor.
    */
-  readonly fromOtherAddress: DiagnosticProbeResult<ConnectionProbeResult & { readonly from: string }>
+  readonly fromOtherAddress: ProbeResult<ConnectionAttempt & { readonly from: string }>
   /** The result of connecting to a closed port of the peer. It shows whether the peer is reachable at all. */
-  readonly toClosedPort: DiagnosticProbeResult<ConnectionProbeResult & { readonly port: number }>
+  readonly toClosedPort: ProbeResult<ConnectionAttempt & { readonly port: number }>
 }

@@ -1,10 +1,10 @@
-import type { ServiceDiagnosisInput } from "./input.ts"
-import type { DiagnosticProbeName } from "./observations.ts"
-import { listLayer2LeaderAndStandbys } from "./steps/unannounced/reasons.ts"
+import type { DiagnosisInput } from "./input.ts"
+import type { ProbeName } from "./observations.ts"
+import { listCandidates } from "./steps/unannounced/reasons.ts"
 import { deduplicate } from "./text.ts"
 
 /** Which nodes run which probes to diagnose one Service. `troupe diagnose` runs these probes and then checks their results. */
-export interface DiagnosisProbePlan {
+export interface ProbePlan {
   /** The node that answers ARP and NDP. */
   readonly leader: string | undefined
   /** The nodes that probe the Service's addresses with ARP and NDP requests. */
@@ -14,7 +14,7 @@ export interface DiagnosisProbePlan {
   /** All nodes that announce the Service, and therefore receive its client traffic. */
   readonly announcers: readonly string[]
   /** By node name, the probes that the node's speaker runs. */
-  readonly probeNames: ReadonlyMap<string, readonly DiagnosticProbeName[]>
+  readonly probeNames: ReadonlyMap<string, readonly ProbeName[]>
 }
 
 /**
@@ -25,11 +25,11 @@ const resolverCount = 2
 const maxEndpointNodes = 3
 
 /** Selects the nodes that probe a Service, and the probes that each of them runs. */
-export function planDiagnosisProbes(input: ServiceDiagnosisInput): DiagnosisProbePlan {
+export function planProbes(input: DiagnosisInput): ProbePlan {
   const { announced, endpoints, sessions = [], silentSpeakers } = input
   const speakers = input.speakers.filter((node) => !silentSpeakers.has(node))
-  const probeNames = new Map<string, readonly DiagnosticProbeName[]>()
-  const add = (node: string, ...more: readonly DiagnosticProbeName[]) =>
+  const probeNames = new Map<string, readonly ProbeName[]>()
+  const add = (node: string, ...more: readonly ProbeName[]) =>
     probeNames.set(node, deduplicate([...(probeNames.get(node) ?? []), ...more]))
 
   const down = sessions.filter(({ state }) => state !== "established")
@@ -70,12 +70,12 @@ export function planDiagnosisProbes(input: ServiceDiagnosisInput): DiagnosisProb
  * are on the address's network segment. Their order differs for each address, which spreads the load.
  */
 function selectResolvers(
-  { announced, pool }: ServiceDiagnosisInput,
+  { announced, pool }: DiagnosisInput,
   leader: string,
   speakers: readonly string[],
 ): readonly string[] {
   const selected = pool?.l2Advertisements.flatMap(({ nodes }) => [...nodes]) ?? []
-  return deduplicate([...listLayer2LeaderAndStandbys(announced.verdicts.get(leader)), ...selected, ...speakers])
+  return deduplicate([...listCandidates(announced.verdicts.get(leader)), ...selected, ...speakers])
     .filter((node) => node !== leader && speakers.includes(node))
     .slice(0, resolverCount)
 }

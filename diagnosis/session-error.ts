@@ -1,17 +1,17 @@
-import { ceaseSubcode, bgpErrorCode, bgpNotificationCodeNames, bgpOpenErrorSubcode } from "../protocols/bgp/iana.ts"
+import { ceaseSubcode, errorCode, notificationNames, openSubcode } from "../protocols/bgp/iana.ts"
 import type { DiagnosisCause } from "./diagnosis.ts"
-import type { ServiceFailureSummary } from "./summary-line.ts"
-import { describeUnreachableAddresses } from "./text.ts"
+import type { FailureSummary } from "./summary-line.ts"
+import { describeUnreachable } from "./text.ts"
 
 /** The cause of a failed BGP session. `reason` is a statement such as "the hold timer expired", or empty if unknown. */
-export interface BgpSessionDownCause<Known extends DiagnosisCause = DiagnosisCause> {
+export interface SessionCause<Known extends DiagnosisCause = DiagnosisCause> {
   readonly cause: Known
   readonly certainty?: "probable"
   readonly reason: string
 }
 
 /** The causes of a BGP session failure that can be derived from its last error alone, without a test connection. */
-export type BgpSessionErrorCause = Extract<
+export type SessionErrorCause = Extract<
   DiagnosisCause,
   | "bgp-wrong-as"
   | "bgp-shut-down-by-router"
@@ -31,61 +31,55 @@ interface FailedSession {
 }
 
 /** Builds the summary line for a Service whose BGP session is down. The cause is derived from the session's last error. */
-export const summarizeBgpSessionDown = (
+export const summarizeSessionDown = (
   service: string,
   addresses: readonly string[],
   session: FailedSession,
-): ServiceFailureSummary => ({
-  effect: describeUnreachableAddresses(service, addresses),
-  reason: describeBgpSessionDown(session, classifyBgpNotification(session) ?? classifyBgpConnectionError(session)),
+): FailureSummary => ({
+  effect: describeUnreachable(service, addresses),
+  reason: describeSessionDown(session, classifyNotification(session) ?? classifyLastAttempt(session)),
 })
 
 /** Formats the clause "the BGP session to PEER is down", followed by the cause if it is known. */
-export const describeBgpSessionDown = (
+export const describeSessionDown = (
   { peer, address }: Pick<FailedSession, "peer" | "address">,
-  { reason, certainty }: BgpSessionDownCause,
+  { reason, certainty }: SessionCause,
 ): string => {
   const down = `the BGP session to ${address === "" || address === peer ? peer : `${peer} (${address})`} is down`
   if (reason === "") return down
   return certainty === "probable" ? `${down}, probably because ${reason}` : `${down}, because ${reason}`
 }
 
-const getSubcodeName = (code: number, subcode: number): string =>
-  bgpNotificationCodeNames[code]?.subcodes[subcode] ?? ""
+const getSubcodeName = (code: number, subcode: number): string => notificationNames[code]?.subcodes[subcode] ?? ""
 
 /** Returns why a BGP session is down, judging by the NOTIFICATION in its last error, or undefined if none is recognized. */
-export function classifyBgpNotification({
+export function classifyNotification({
   lastError = "",
-}: Pick<FailedSession, "lastError">): BgpSessionDownCause<BgpSessionErrorCause> | undefined {
+}: Pick<FailedSession, "lastError">): SessionCause<SessionErrorCause> | undefined {
   const hasSubcode = (code: number, ...subcodes: readonly number[]): boolean =>
     subcodes.some((subcode) => lastError.includes(getSubcodeName(code, subcode)))
-  const { open, cease, holdTimer } = bgpErrorCode
-  if (hasSubcode(open, bgpOpenErrorSubcode.badPeerAs))
+  const { open, cease, holdTimer } = errorCode
+  if (hasSubcode(open, openSubcode.badPeerAs))
     return { cause: "bgp-wrong-as", reason: "the AS numbers of the BGPPeer and the router do not match" }
   if (hasSubcode(cease, ceaseSubcode.administrativeShutdown, ceaseSubcode.administrativeReset))
     return { cause: "bgp-shut-down-by-router", reason: "the router has shut down the session" }
   if (hasSubcode(cease, ceaseSubcode.peerDeconfigured, ceaseSubcode.connectionRejected))
     return { cause: "bgp-refused-by-router", reason: "the router rejects the node as a neighbor" }
   if (
-    hasSubcode(
-      open,
-      bgpOpenErrorSubcode.badIdentifier,
-      bgpOpenErrorSubcode.unacceptableHoldTime,
-      bgpOpenErrorSubcode.unsupportedCapability,
-    ) ||
-    hasSubcode(open, bgpOpenErrorSubcode.unsupportedVersion, bgpOpenErrorSubcode.unsupportedParameter)
+    hasSubcode(open, openSubcode.badIdentifier, openSubcode.unacceptableHoldTime, openSubcode.unsupportedCapability) ||
+    hasSubcode(open, openSubcode.unsupportedVersion, openSubcode.unsupportedParameter)
   )
     return { cause: "bgp-not-agreed", reason: "the router or the speaker rejected the other's OPEN message" }
-  if (lastError.includes(bgpNotificationCodeNames[holdTimer]?.name ?? "-"))
+  if (lastError.includes(notificationNames[holdTimer]?.name ?? "-"))
     return { cause: "bgp-hold-timer", reason: "the hold timer expired" }
   return undefined
 }
 
 /** Determines why a BGP session is down from the error of its last connection attempt. */
-export function classifyBgpConnectionError({
+export function classifyLastAttempt({
   port = 179,
   lastError = "",
-}: Pick<FailedSession, "port" | "lastError">): BgpSessionDownCause<BgpSessionErrorCause> {
+}: Pick<FailedSession, "port" | "lastError">): SessionCause<SessionErrorCause> {
   if (/refused/i.test(lastError)) return { cause: "bgp-port-closed", reason: `connections to port ${port} are refused` }
   if (/closed the connection|reset/i.test(lastError))
     return {

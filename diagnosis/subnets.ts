@@ -1,8 +1,8 @@
 import { parseIp } from "../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../protocols/prefix.ts"
-import type { ServiceDiagnosisInput } from "./input.ts"
-import type { NodeInterfaceStateAndSettings } from "./observations.ts"
-import { getDataCollectedByDiagnosticProbe } from "./checks.ts"
+import type { DiagnosisInput } from "./input.ts"
+import type { ObservedInterface } from "./observations.ts"
+import { getObservation } from "./checks.ts"
 
 /** Returns the first subnet in `cidrs` that contains the address. */
 export function findSubnet(address: string, cidrs: readonly string[]): Prefix | undefined {
@@ -11,21 +11,18 @@ export function findSubnet(address: string, cidrs: readonly string[]): Prefix | 
 }
 
 /** Returns true if two addresses or prefixes are both IPv4 or both IPv6. */
-export const isSameIpFamily = (a: string, b: string): boolean => a.includes(":") === b.includes(":")
+export const isSameFamily = (a: string, b: string): boolean => a.includes(":") === b.includes(":")
 
 /** Returns the interfaces that a node reported. The list is empty if it did not report any. */
-export const listNodeInterfaces = (
-  input: ServiceDiagnosisInput,
-  node: string,
-): readonly NodeInterfaceStateAndSettings[] =>
-  getDataCollectedByDiagnosticProbe(input, node, "interfaces")?.interfaces ?? []
+export const listNodeInterfaces = (input: DiagnosisInput, node: string): readonly ObservedInterface[] =>
+  getObservation(input, node, "interfaces")?.interfaces ?? []
 
 /** Returns the node's interfaces in the subnet of the address. Ignores /32 and /128 addresses, as on `kube-ipvs0`. */
-export const findInterfacesInSubnet = (
-  input: ServiceDiagnosisInput,
+export const findAttachedInterfaces = (
+  input: DiagnosisInput,
   node: string,
   address: string,
-): readonly NodeInterfaceStateAndSettings[] =>
+): readonly ObservedInterface[] =>
   listNodeInterfaces(input, node).filter(
     ({ addresses }) =>
       findSubnet(
@@ -35,7 +32,7 @@ export const findInterfacesInSubnet = (
   )
 
 /** Returns the node's directly connected subnet that contains the address, or undefined if there is none. */
-export function findAttachedSubnet(input: ServiceDiagnosisInput, node: string, address: string): Prefix | undefined {
-  const cidrs = findInterfacesInSubnet(input, node, address).flatMap(({ addresses }) => addresses)
+export function findAttachedSubnet(input: DiagnosisInput, node: string, address: string): Prefix | undefined {
+  const cidrs = findAttachedInterfaces(input, node, address).flatMap(({ addresses }) => addresses)
   return findSubnet(address, cidrs)
 }

@@ -1,11 +1,11 @@
 import { exitCode } from "../common/exit-code.ts"
 
 /** The result of one check. `unknown` means that the check applies but could not be completed. */
-export type DiagnosticCheckStatus = "passed" | "failed" | "unknown" | "not-applicable"
+export type CheckResult = "passed" | "failed" | "unknown" | "not-applicable"
 
 /** The result of one diagnostic check, for example whether a BGP session is established. */
-export interface DiagnosticCheckOutcome {
-  readonly result: DiagnosticCheckStatus
+export interface CheckOutcome {
+  readonly result: CheckResult
   /** The check's observation, or the reason why it could not run, as one statement without a final period. */
   readonly message: string
   /**
@@ -16,7 +16,7 @@ export interface DiagnosticCheckOutcome {
 }
 
 /** The overall result of a set of diagnostic checks, with their deduplicated messages. */
-export interface DiagnosticCheckSummary {
+export interface CheckSummary {
   readonly state: "works" | "broken" | "unknown"
   /** The command's exit code: 0 for `works`, 2 for `broken`, and 1 for `unknown`. */
   readonly exitCode: number
@@ -31,10 +31,8 @@ export interface DiagnosticCheckSummary {
 const exitCodes = { works: exitCode.ok, broken: exitCode.failed, unknown: exitCode.unknown }
 
 /** Combines the results of diagnostic checks into one overall state: `works`, `broken` or `unknown`. */
-export function summarizeDiagnosticChecks(checks: readonly DiagnosticCheckOutcome[]): DiagnosticCheckSummary {
-  const listMessages = (outcomes: readonly DiagnosticCheckOutcome[]) => [
-    ...new Set(outcomes.map(({ message }) => message)),
-  ]
+export function summarizeChecks(checks: readonly CheckOutcome[]): CheckSummary {
+  const listMessages = (outcomes: readonly CheckOutcome[]) => [...new Set(outcomes.map(({ message }) => message))]
   const open = checks.filter(({ result }) => result === "unknown")
   const failed = listMessages(checks.filter(({ result }) => result === "failed"))
   // A check that cannot run from inside the cluster does not affect the overall state.

@@ -1,5 +1,5 @@
-import type { ServiceDiagnosisInput } from "./input.ts"
-import type { AddressPoolOfService } from "../decisions/announcement/service-pool.ts"
+import type { DiagnosisInput } from "./input.ts"
+import type { ServicePool } from "../decisions/announcement/service-pool.ts"
 
 /** Joins names as `a, b and c`. A long list ends with "and N more". */
 export function formatList(names: readonly string[], maxNames = 4): string {
@@ -9,15 +9,15 @@ export function formatList(names: readonly string[], maxNames = 4): string {
 }
 
 /** Returns the addresses in the Service's status, without hostname entries. */
-export const listServiceAddresses = ({ service }: Pick<ServiceDiagnosisInput, "service">): readonly string[] =>
+export const listServiceAddresses = ({ service }: Pick<DiagnosisInput, "service">): readonly string[] =>
   service.ingress.flatMap(({ ip }) => (ip === "" ? [] : [ip]))
 
 /**
  * Returns whether the diagnosis should check `protocol` (layer 2 or BGP) for one address of a Service.
  * A dual-stack Service with two pools may use layer 2 for one address and BGP for the other.
  */
-export function mayAddressBeAnnouncedByProtocol(
-  { pool }: { readonly pool?: AddressPoolOfService },
+export function usesProtocol(
+  { pool }: { readonly pool?: ServicePool },
   address: string,
   protocol: "layer2" | "bgp",
 ): boolean {
@@ -33,26 +33,26 @@ export const pluralize = (count: number, singular: string, plural = `${singular}
   `${count} ${count === 1 ? singular : plural}`
 
 /** Selects the singular or plural form for a list. */
-export const selectSingularOrPlural = (names: readonly unknown[], singular: string, plural: string): string =>
+export const inflect = (names: readonly unknown[], singular: string, plural: string): string =>
   names.length === 1 ? singular : plural
 
 /** Formats ports as `TCP ports 80 and 443 and UDP port 53`. */
-export const formatPorts = (ports: ServiceDiagnosisInput["service"]["ports"]): string =>
+export const formatPorts = (ports: DiagnosisInput["service"]["ports"]): string =>
   [...Map.groupBy(ports, ({ protocol }) => protocol)]
     .map(
       ([protocol, all]) =>
-        `${protocol} ${selectSingularOrPlural(all, "port", "ports")} ${formatList(all.map(({ port }) => String(port)))}`,
+        `${protocol} ${inflect(all, "port", "ports")} ${formatList(all.map(({ port }) => String(port)))}`,
     )
     .join(" and ")
 
 /** Adds a final period, and capitalizes the first word if it is a common one such as "the". Object names are left unchanged. */
-export const capitalizeAndAddPeriod = (text: string): string =>
+export const toSentence = (text: string): string =>
   text
     .replace(/^(the|an?|another|no|gossip|pool|cannot) /, (word) => word.charAt(0).toUpperCase() + word.slice(1))
     .replace(/(?<![.?])$/, ".")
 
 /** Returns the statement "SERVICE does not answer at ADDRESSES", which starts the summary line of a diagnosis. */
-export const describeUnreachableAddresses = (service: string, addresses: readonly string[]): string =>
+export const describeUnreachable = (service: string, addresses: readonly string[]): string =>
   `${service} does not answer at ${formatList(addresses)}`
 
 /** Returns the sysctl key of an interface setting. A dot in the interface name becomes a slash. */

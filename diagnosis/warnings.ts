@@ -1,13 +1,13 @@
 import { findAnnotationWarnings } from "./annotations.ts"
-import { listServiceDisruptionWarnings } from "./flapping.ts"
-import type { ServiceDiagnosisInput } from "./input.ts"
-import { explainNoBgpAnnouncement } from "./steps/unannounced/bgp.ts"
-import { listServiceAddresses, formatList, pluralize, selectSingularOrPlural } from "./text.ts"
+import { listDisruptionWarnings } from "./flapping.ts"
+import type { DiagnosisInput } from "./input.ts"
+import { explainNoBgp } from "./steps/unannounced/bgp.ts"
+import { listServiceAddresses, formatList, pluralize, inflect } from "./text.ts"
 
 /** Lists the problems that do not break the Service at this moment. */
-export const collectDiagnosisWarnings = (input: ServiceDiagnosisInput): readonly string[] => [
+export const collectWarnings = (input: DiagnosisInput): readonly string[] => [
   ...findAnnotationWarnings(input.service),
-  ...listServiceDisruptionWarnings(input),
+  ...listDisruptionWarnings(input),
   ...listNodeAddressWarnings(input),
   ...listUnusedBgpWarnings(input),
   ...listSessionWarnings(input),
@@ -20,7 +20,7 @@ function listClusterWarnings({
   silentSpeakers,
   speakers,
   controller,
-}: ServiceDiagnosisInput): readonly string[] {
+}: DiagnosisInput): readonly string[] {
   const warnings: string[] = []
   const [first, ...others] = configurationErrors
   const more = others.length === 0 ? "" : `, and ${pluralize(others.length, "more error")}`
@@ -29,19 +29,17 @@ function listClusterWarnings({
   if (gossipPartitions.length > 0) warnings.push(describeGossipPartitions(gossipPartitions))
   const silent = [...silentSpeakers.keys()]
   if (silent.length > 0 && silent.length < speakers.length)
-    warnings.push(
-      `the ${selectSingularOrPlural(silent, "speaker", "speakers")} on ${formatList(silent)} did not respond`,
-    )
+    warnings.push(`the ${inflect(silent, "speaker", "speakers")} on ${formatList(silent)} did not respond`)
   if (controller === "does-not-run")
     warnings.push("no controller is running, so no addresses can be assigned or changed")
   return warnings
 }
 
 /** Formats the warning about pairs of running speakers that cannot reach each other by gossip. */
-export const describeGossipPartitions = (partitions: ServiceDiagnosisInput["gossipPartitions"]): string =>
+export const describeGossipPartitions = (partitions: DiagnosisInput["gossipPartitions"]): string =>
   `running speakers cannot reach each other by gossip (${formatList(partitions.map((pair) => pair.join(" to ")))}). Check TCP and UDP port 7946 and the gossip key`
 
-function listSessionWarnings({ sessions = [] }: ServiceDiagnosisInput): readonly string[] {
+function listSessionWarnings({ sessions = [] }: DiagnosisInput): readonly string[] {
   const down = sessions.filter(({ state }) => state !== "established")
   // If all BGP sessions are down, the diagnosis reports a failure, so no warning is needed.
   if (down.length === sessions.length) return []
@@ -51,16 +49,16 @@ function listSessionWarnings({ sessions = [] }: ServiceDiagnosisInput): readonly
   )
 }
 
-function listNodeAddressWarnings(input: ServiceDiagnosisInput): readonly string[] {
+function listNodeAddressWarnings(input: DiagnosisInput): readonly string[] {
   const leader = input.nodes.get(input.announced.layer2?.node ?? "")
   const own = leader?.internalIPs.filter((ip) => listServiceAddresses(input).includes(ip)) ?? []
   return own.map((ip) => `${ip} cannot fail over because it is also the node IP of ${leader?.name}`)
 }
 
-function listUnusedBgpWarnings(input: ServiceDiagnosisInput): readonly string[] {
+function listUnusedBgpWarnings(input: DiagnosisInput): readonly string[] {
   const { layer2, bgp, verdicts } = input.announced
   if (layer2 === undefined || bgp.length > 0 || !input.pool?.bgpAdvertisements.length) return []
-  const finding = explainNoBgpAnnouncement(input, [...verdicts.values()])
+  const finding = explainNoBgp(input, [...verdicts.values()])
   const isIntended = finding === undefined || finding.cause === "advertisement-for-other-services"
   return isIntended ? [] : [`the address is not announced by BGP because ${finding.reason}`]
 }

@@ -5,7 +5,7 @@ import { getCapabilities, setCapabilities } from "./system-calls.ts"
 const version = 0x20080522
 
 /** Activates the Linux capabilities that the calling thread is permitted to use, such as NET_RAW. */
-export function enablePermittedCapabilities(): SyscallResult<void> {
+export function usePermittedCapabilities(): SyscallResult<void> {
   const header = Buffer.alloc(8)
   header.writeUInt32LE(version, 0)
   // Two `__user_cap_data_struct` entries, each with 32 bits of the effective, permitted and inheritable capability sets.

@@ -1,6 +1,6 @@
 import type { PacketCaptureFilter } from "../common/host-network.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { parseIpAddressBytes } from "./ip-address.ts"
+import { parseAddressBytes } from "./ip-address.ts"
 import { assembleBpf, type BpfInstruction } from "./packet-filters.ts"
 
 /** A BPF instruction whose jump targets are labels. If a branch has no label, execution continues with the next instruction. */
@@ -29,7 +29,7 @@ const bfdPorts = [3784, 3785, 4784]
 
 /** Compiles a capture filter to classic BPF. Returns undefined if the address is invalid. */
 export function compileCaptureFilter({ address, gossip }: PacketCaptureFilter): Buffer | undefined {
-  const bytes = parseIpAddressBytes(address)
+  const bytes = parseAddressBytes(address)
   if (bytes === undefined) return undefined
   return resolveLabels(bytes.length === 4 ? buildIpv4Program(bytes, gossip) : buildIpv6Program(bytes, gossip))
 }
@@ -74,7 +74,7 @@ function acceptGossip(
   gossip: PacketCaptureFilter["gossip"],
   otherwise: string,
 ): readonly LabeledInstruction[] {
-  const bytes = gossip && parseIpAddressBytes(gossip.address)
+  const bytes = gossip && parseAddressBytes(gossip.address)
   if (gossip === undefined || bytes?.length !== layout.addressBytes) return []
   return [
     layout.source.port,

@@ -1,8 +1,8 @@
 import fs from "node:fs"
-import { closeFileDescriptor } from "./system-calls.ts"
+import { closeDescriptor } from "./system-calls.ts"
 
 /** Records a worker thread's open file descriptors in shared memory, so that they can be closed after the thread dies. */
-export class FileDescriptorTable {
+export class DescriptorTable {
   /** Each slot stores `fd + 1` for an open file descriptor, so that 0 can mark a free slot. */
   readonly #slots: Int32Array
 
@@ -22,7 +22,7 @@ export class FileDescriptorTable {
 
   /** Stops tracking a file descriptor and then closes it. The order matters, because the kernel may reuse the number at once. */
   close(fd: number): void {
-    if (this.#replace(fd + 1, 0)) closeFileDescriptor(fd)
+    if (this.#replace(fd + 1, 0)) closeDescriptor(fd)
   }
 
   /** Like `close`, but on libuv's thread pool. Closing a packet socket blocks for an RCU grace period (tens of milliseconds). */
@@ -37,18 +37,18 @@ export class FileDescriptorTable {
 }
 
 /** Allocates the shared memory in which a worker thread records its open file descriptors. */
-export function createSharedListOfOpenFileDescriptors(maxOpenDescriptors = 8192): SharedArrayBuffer {
+export function createDescriptorTable(maxOpenDescriptors = 8192): SharedArrayBuffer {
   return new SharedArrayBuffer(maxOpenDescriptors * Int32Array.BYTES_PER_ELEMENT)
 }
 
 /** Closes the file descriptors of an exited thread, and returns how many it closed. Call it only after the `exit` event. */
-export function closeLeakedFileDescriptors(descriptorTable: SharedArrayBuffer): number {
+export function closeLeakedDescriptors(descriptorTable: SharedArrayBuffer): number {
   const slots = new Int32Array(descriptorTable)
   let closed = 0
   for (let slot = 0; slot < slots.length; slot++) {
     const fd = Atomics.exchange(slots, slot, 0) - 1
     if (fd < 0) continue
-    closeFileDescriptor(fd)
+    closeDescriptor(fd)
     closed++
   }
   return closed

@@ -1,19 +1,15 @@
 import { readFileSync } from "node:fs"
 import type { HostNetworkConfigReader } from "../common/host-network.ts"
-import { errno, addressFamily, netlinkMessageType } from "./linux.ts"
-import { listKernelNeighbors } from "./neighbors.ts"
-import { queryNetlink, dumpNetlink, enableNetlinkStrictChecking, withNetlinkSocket } from "./netlink-socket.ts"
-import {
-  encodeRouteLookupForReceivedPacket,
-  decodeNetlinkUnicastRoute,
-  encodeRouteDumpRequest,
-} from "./netlink-routes.ts"
-import { type SyscallResult, toSyscallFailureWithStrerrorMessage } from "./outcome.ts"
+import { errno, addressFamily, netlinkType } from "./linux.ts"
+import { listNeighbors } from "./neighbors.ts"
+import { queryNetlink, dumpNetlink, enableStrictChecking, withNetlinkSocket } from "./netlink-socket.ts"
+import { encodeInputRouteLookup, decodeUnicastRoute, encodeRouteDump } from "./netlink-routes.ts"
+import { type SyscallResult, syscallError } from "./outcome.ts"
 import { createKernelRoutingApi } from "./routing.ts"
-import { readKernelTcpCounters } from "./tcp-counters.ts"
+import { readTcpCounters } from "./tcp-counters.ts"
 
 /** Reads the host's network configuration. Needs no capability. */
-export const hostNetworkConfigReader: HostNetworkConfigReader = {
+export const hostNetworkReader: HostNetworkConfigReader = {
   settings(interfaceName) {
     try {
       const readEffective = (name: string) => Math.max(readSysctl("all", name), readSysctl(interfaceName, name))
@@ -31,23 +27,23 @@ export const hostNetworkConfigReader: HostNetworkConfigReader = {
       return { ok: false, error: { code, message } }
     }
   },
-  neighbors: (limit) => listKernelNeighbors(undefined, limit),
+  neighbors: (limit) => listNeighbors(undefined, limit),
   /** Lists IPv4 unicast routes of all tables. */
   listRoutes: (limit) =>
     withNetlinkSocket((fd) => {
-      enableNetlinkStrictChecking(fd)
+      enableStrictChecking(fd)
       return dumpNetlink(
         fd,
-        encodeRouteDumpRequest(addressFamily.ipv4, anyProtocol),
-        netlinkMessageType.newRoute,
-        decodeNetlinkUnicastRoute,
+        encodeRouteDump(addressFamily.ipv4, anyProtocol),
+        netlinkType.newRoute,
+        decodeUnicastRoute,
         "routes",
         limit,
       )
     }),
   accepts,
   reach: (address, vrf) => createKernelRoutingApi(anyProtocol).reach(address, vrf),
-  tcpCounters: readKernelTcpCounters,
+  tcpCounters: readTcpCounters,
 }
 
 const anyProtocol = 0
@@ -62,9 +58,9 @@ const readSysctl = (interfaceName: string, name: string): number =>
  */
 function accepts(from: string, to: string, interfaceIndex: number): SyscallResult<boolean> {
   const operation = `cannot check whether the kernel's reverse path filter accepts packets from ${from}`
-  const request = encodeRouteLookupForReceivedPacket(from, to, interfaceIndex)
-  if (request === undefined) return toSyscallFailureWithStrerrorMessage(operation, errno.invalid)
-  const response = withNetlinkSocket((fd) => queryNetlink(fd, request, netlinkMessageType.newRoute, operation))
+  const request = encodeInputRouteLookup(from, to, interfaceIndex)
+  if (request === undefined) return syscallError(operation, errno.invalid)
+  const response = withNetlinkSocket((fd) => queryNetlink(fd, request, netlinkType.newRoute, operation))
   if (response.ok) return { ok: true, value: true }
   // If the reverse path filter rejects the packet, the lookup fails with EINVAL since Linux 6.14, and with EXDEV before.
   return ["EINVAL", "EXDEV"].includes(response.error.code) ? { ok: true, value: false } : response

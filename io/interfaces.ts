@@ -1,21 +1,21 @@
-import { setOrDelete, drainSetToArray } from "../common/collections.ts"
-import type { FileDescriptorTable } from "./descriptors.ts"
-import { addressFamily, rtnetlinkSocketProtocol, netlinkMessageType, socketTypeNumbers } from "./linux.ts"
+import { setOrDelete, takeSetValues } from "../common/collections.ts"
+import type { DescriptorTable } from "./descriptors.ts"
+import { addressFamily, netlinkRoute, netlinkType, socketType } from "./linux.ts"
 import {
-  decodeNetlinkAddress,
-  decodeNetlinkLink,
-  encodeNetlinkDumpRequest,
-  encodeNetlinkRequestForInterface,
-  type InterfaceIpAddress,
+  decodeAddress,
+  decodeLink,
+  encodeDumpRequest,
+  encodeLinkRequest,
+  type LinkAddress,
   type NetlinkLink,
 } from "./netlink.ts"
-import { bindNetlink, dumpNetlink, enableNetlinkStrictChecking } from "./netlink-socket.ts"
+import { bindNetlink, dumpNetlink, enableStrictChecking } from "./netlink-socket.ts"
 import { toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import { openSocket } from "./socket.ts"
 
 /** A network interface with its IP addresses. */
-export interface NetlinkInterfaceWithAddresses extends NetlinkLink {
-  readonly addresses: readonly InterfaceIpAddress[]
+export interface NetlinkInterface extends NetlinkLink {
+  readonly addresses: readonly LinkAddress[]
 }
 
 /**
@@ -23,36 +23,25 @@ export interface NetlinkInterfaceWithAddresses extends NetlinkLink {
  * link, if it exists.
  */
 export function listInterfaces(
-  descriptors: FileDescriptorTable,
+  descriptors: DescriptorTable,
   index?: number,
-): SyscallResult<readonly NetlinkInterfaceWithAddresses[]> {
-  const opened = openSocket(
-    descriptors,
-    addressFamily.netlink,
-    socketTypeNumbers.raw | socketTypeNumbers.closeOnExec,
-    rtnetlinkSocketProtocol,
-  )
+): SyscallResult<readonly NetlinkInterface[]> {
+  const opened = openSocket(descriptors, addressFamily.netlink, socketType.raw | socketType.closeOnExec, netlinkRoute)
   if (!opened.ok) return opened
   const fd = opened.value
   try {
     const bound = bindNetlink(fd, 0)
     if (bound < 0) return toSyscallFailure("cannot bind a netlink socket", bound)
-    enableNetlinkStrictChecking(fd)
-    const encodeRequest = (type: Parameters<typeof encodeNetlinkDumpRequest>[0]): Uint8Array =>
-      index === undefined ? encodeNetlinkDumpRequest(type) : encodeNetlinkRequestForInterface(type, index)
-    const links = dumpNetlink(
-      fd,
-      encodeRequest(netlinkMessageType.getLink),
-      netlinkMessageType.newLink,
-      decodeNetlinkLink,
-      "interfaces",
-    )
+    enableStrictChecking(fd)
+    const encodeRequest = (type: Parameters<typeof encodeDumpRequest>[0]): Uint8Array =>
+      index === undefined ? encodeDumpRequest(type) : encodeLinkRequest(type, index)
+    const links = dumpNetlink(fd, encodeRequest(netlinkType.getLink), netlinkType.newLink, decodeLink, "interfaces")
     if (!links.ok) return links.error.code === "ENODEV" ? { ok: true, value: [] } : links
     const addresses = dumpNetlink(
       fd,
-      encodeRequest(netlinkMessageType.getAddress),
-      netlinkMessageType.newAddress,
-      decodeNetlinkAddress,
+      encodeRequest(netlinkType.getAddress),
+      netlinkType.newAddress,
+      decodeAddress,
       "interfaces",
     )
     if (!addresses.ok) return addresses
@@ -73,12 +62,12 @@ const maxAgeMs = 60_000
  * interface, the same object is returned.
  */
 export class InterfaceCache {
-  readonly #descriptors: FileDescriptorTable
+  readonly #descriptors: DescriptorTable
   readonly #stale = new Set<number>()
-  #links = new Map<number, NetlinkInterfaceWithAddresses>()
+  #links = new Map<number, NetlinkInterface>()
   #expiresMs = 0
 
-  constructor(descriptors: FileDescriptorTable) {
+  constructor(descriptors: DescriptorTable) {
     this.#descriptors = descriptors
   }
 
@@ -88,8 +77,8 @@ export class InterfaceCache {
     else this.#stale.add(index)
   }
 
-  list(): SyscallResult<readonly NetlinkInterfaceWithAddresses[]> {
-    const stale = drainSetToArray(this.#stale)
+  list(): SyscallResult<readonly NetlinkInterface[]> {
+    const stale = takeSetValues(this.#stale)
     if (performance.now() < this.#expiresMs && stale.every((index) => this.#read(index)))
       return { ok: true, value: [...this.#links.values()] }
     const all = listInterfaces(this.#descriptors)

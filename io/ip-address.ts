@@ -2,7 +2,7 @@ import { SocketAddress } from "node:net"
 import { addressFamily } from "./linux.ts"
 
 /** Parses an IP address into 4 or 16 bytes. Returns undefined if it is invalid or has a zone. */
-export function parseIpAddressBytes(text: string): Uint8Array | undefined {
+export function parseAddressBytes(text: string): Uint8Array | undefined {
   const octets = text.split(".")
   if (!text.includes(":")) {
     const bytes = Uint8Array.from(octets, Number)
@@ -15,7 +15,7 @@ export function parseIpAddressBytes(text: string): Uint8Array | undefined {
 }
 
 /** Formats 4 or 16 bytes as a canonical IP address. */
-export function formatIpAddressBytes(bytes: Uint8Array): string {
+export function formatAddress(bytes: Uint8Array): string {
   if (bytes.length === 4) return bytes.join(".")
   const groups: string[] = []
   for (let i = 0; i < bytes.length; i += 2) groups.push((((bytes[i] ?? 0) << 8) | (bytes[i + 1] ?? 0)).toString(16))
@@ -41,7 +41,7 @@ function parseCanonicalIpv6(address: string): Uint8Array {
  * bound to. Returns undefined if the address or port is invalid.
  */
 export function encodeSocketAddress(address: string, port: number): Uint8Array | undefined {
-  const ip = parseIpAddressBytes(address)
+  const ip = parseAddressBytes(address)
   if (ip === undefined || !Number.isInteger(port) || port < 0 || port > 0xffff) return undefined
   const bytes = Buffer.alloc(ip.length === 4 ? 16 : 28)
   bytes.writeUInt16LE(ip.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6, 0)

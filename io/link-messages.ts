@@ -1,24 +1,16 @@
 import { networkInterfaces } from "node:os"
 import { encodeSocketAddress } from "./ip-address.ts"
-import {
-  errno,
-  addressFamily,
-  ipv6SocketOptionNumbers,
-  socketOptionLevels,
-  socketMessageFlags,
-  socketProtocolNumbers,
-  socketTypeNumbers,
-} from "./linux.ts"
-import { syscallSuccess, type SyscallResult, toSyscallFailureWithStrerrorMessage } from "./outcome.ts"
-import { bind, closeFileDescriptor, getInterfaceIndexByName, socket, sendToSocketAddress } from "./system-calls.ts"
-import { toNoSuchInterfaceFailure, setIntegerSocketOption, setTcpOptions } from "./tcp-options.ts"
+import { errno, addressFamily, ipv6Option, socketLevel, messageFlag, socketProtocol, socketType } from "./linux.ts"
+import { syscallSuccess, type SyscallResult, syscallError } from "./outcome.ts"
+import { bind, closeDescriptor, getInterfaceIndex, socket, sendToAddress } from "./system-calls.ts"
+import { toNoSuchInterfaceFailure, setIntegerOption, setTcpOptions } from "./tcp-options.ts"
 
 /**
  * Sends an ICMPv6 message to ff02::1 on `device`. The source is link-local, as Router Advertisements require (RFC 4861
  * §6.1.2). Needs CAP_NET_RAW.
  */
-export function sendIcmpv6ToAllNodes(device: string, message: Uint8Array): SyscallResult<void> {
-  const index = getInterfaceIndexByName(device)
+export function sendToAllNodes(device: string, message: Uint8Array): SyscallResult<void> {
+  const index = getInterfaceIndex(device)
   if (index <= 0) return toNoSuchInterfaceFailure(device)
   const source = networkInterfaces()[device]?.find(({ address }) => address.startsWith("fe80:"))
   if (source === undefined) {
@@ -45,27 +37,27 @@ export function withIcmpv6Socket(
 ): SyscallResult<void> {
   const fd = socket(
     addressFamily.ipv6,
-    socketTypeNumbers.raw | socketTypeNumbers.nonBlocking | socketTypeNumbers.closeOnExec,
-    socketProtocolNumbers.icmpv6,
+    socketType.raw | socketType.nonBlocking | socketType.closeOnExec,
+    socketProtocol.icmpv6,
   )
-  if (fd < 0) return toSyscallFailureWithStrerrorMessage("cannot open an ICMPv6 socket", fd)
+  if (fd < 0) return syscallError("cannot open an ICMPv6 socket", fd)
   try {
     const bound = setTcpOptions(fd, { device }, "::")
     if (!bound.ok) return bound
     // A hop limit of 255 proves that the message comes from this link (RFC 4861 §6.1).
-    const hops = setIntegerSocketOption(
+    const hops = setIntegerOption(
       fd,
-      socketOptionLevels.ipv6,
-      ipv6SocketOptionNumbers.multicastHops,
+      socketLevel.ipv6,
+      ipv6Option.multicastHops,
       255,
       "cannot set the hop limit of an ICMPv6 socket",
     )
     if (!hops.ok) return hops
     // This host must not receive its own Router Advertisements.
-    const loop = setIntegerSocketOption(
+    const loop = setIntegerOption(
       fd,
-      socketOptionLevels.ipv6,
-      ipv6SocketOptionNumbers.multicastLoop,
+      socketLevel.ipv6,
+      ipv6Option.multicastLoop,
       0,
       "cannot disable multicast loopback on an ICMPv6 socket",
     )
@@ -75,25 +67,20 @@ export function withIcmpv6Socket(
         const at = encodeScopedAddress(address, index)
         const result = at === undefined ? errno.invalid : bind(fd, at, at.length)
         return result < 0
-          ? toSyscallFailureWithStrerrorMessage(
-              `cannot bind an ICMPv6 socket to ${address} on interface "${device}"`,
-              result,
-            )
+          ? syscallError(`cannot bind an ICMPv6 socket to ${address} on interface "${device}"`, result)
           : syscallSuccess
       },
       send(bytes, to) {
         const at = encodeScopedAddress(to, index)
         const result =
-          at === undefined
-            ? errno.invalid
-            : sendToSocketAddress(fd, bytes, bytes.length, socketMessageFlags.noSignal, at, at.length)
+          at === undefined ? errno.invalid : sendToAddress(fd, bytes, bytes.length, messageFlag.noSignal, at, at.length)
         return result < 0
-          ? toSyscallFailureWithStrerrorMessage(`cannot send ICMPv6 to ${to} on interface "${device}"`, result)
+          ? syscallError(`cannot send ICMPv6 to ${to} on interface "${device}"`, result)
           : syscallSuccess
       },
     })
   } finally {
-    closeFileDescriptor(fd)
+    closeDescriptor(fd)
   }
 }
 

@@ -1,21 +1,13 @@
 import type { CancelFunction } from "../common/host-network.ts"
-import {
-  errno,
-  addressFamily,
-  socketMessageFlags,
-  netlinkMulticastGroups,
-  rtnetlinkSocketProtocol,
-  netlinkMessageType,
-  socketTypeNumbers,
-} from "./linux.ts"
+import { errno, addressFamily, messageFlag, netlinkGroup, netlinkRoute, netlinkType, socketType } from "./linux.ts"
 import { bindNetlink } from "./netlink-socket.ts"
-import { readDeletedLinkIndex, readNetlinkInterfaceIndex, splitNetlinkMessages } from "./netlink.ts"
+import { readDeletedLinkIndex, readLinkIndex, splitNetlinkMessages } from "./netlink.ts"
 import { toSyscallFailure, type SyscallResult } from "./outcome.ts"
-import type { SocketPollEventLoop } from "./poll-loop.ts"
+import type { PollLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
 import { receiveFromSocket } from "./system-calls.ts"
 
-export interface LinkEventHandlers {
+export interface LinkEvents {
   /**
    * Called after interfaces or their addresses have changed, at most once per iteration of the poll loop. It does not say what
    * changed, because the kernel can drop netlink events (ENOBUFS).
@@ -32,15 +24,12 @@ export interface LinkEventHandlers {
 
 const bufferLength = 65536
 const maxDatagramsPerRead = 64
-const groups = netlinkMulticastGroups.link | netlinkMulticastGroups.ipv4Address | netlinkMulticastGroups.ipv6Address
+const groups = netlinkGroup.link | netlinkGroup.ipv4Address | netlinkGroup.ipv6Address
 
 /** Subscribes to link and address events of this network namespace. */
-export function watchInterfaceChanges(
-  loop: SocketPollEventLoop,
-  handlers: LinkEventHandlers,
-): SyscallResult<CancelFunction> {
-  const type = socketTypeNumbers.raw | socketTypeNumbers.nonBlocking | socketTypeNumbers.closeOnExec
-  const opened = openSocket(loop.descriptors, addressFamily.netlink, type, rtnetlinkSocketProtocol)
+export function monitorLinks(loop: PollLoop, handlers: LinkEvents): SyscallResult<CancelFunction> {
+  const type = socketType.raw | socketType.nonBlocking | socketType.closeOnExec
+  const opened = openSocket(loop.descriptors, addressFamily.netlink, type, netlinkRoute)
   if (!opened.ok) return opened
   const fd = opened.value
   const bound = bindNetlink(fd, groups)
@@ -63,18 +52,18 @@ export function watchInterfaceChanges(
 }
 
 /** Reads pending events and returns the indexes of deleted interfaces. */
-function drain(fd: number, buffer: Uint8Array, handlers: LinkEventHandlers): number[] {
+function drain(fd: number, buffer: Uint8Array, handlers: LinkEvents): number[] {
   const removed: number[] = []
   for (let i = 0; i < maxDatagramsPerRead; i++) {
-    const length = receiveFromSocket(fd, buffer, buffer.length, socketMessageFlags.doNotWait)
+    const length = receiveFromSocket(fd, buffer, buffer.length, messageFlag.doNotWait)
     if (length === errno.again) break
     if (length < 0) {
       handlers.touched(undefined)
       continue
     }
     for (const { type, body } of splitNetlinkMessages(buffer.subarray(0, length))) {
-      handlers.touched(readNetlinkInterfaceIndex(body))
-      const index = type === netlinkMessageType.delLink ? readDeletedLinkIndex(body) : undefined
+      handlers.touched(readLinkIndex(body))
+      const index = type === netlinkType.delLink ? readDeletedLinkIndex(body) : undefined
       if (index !== undefined) removed.push(index)
     }
   }

@@ -1,18 +1,18 @@
 import { withIcmpv6Socket } from "./link-messages.ts"
-import { listKernelNeighbors } from "./neighbors.ts"
+import { listNeighbors } from "./neighbors.ts"
 import type { SyscallResult } from "./outcome.ts"
-import { getInterfaceIndexByName } from "./system-calls.ts"
+import { getInterfaceIndex } from "./system-calls.ts"
 import { toNoSuchInterfaceFailure } from "./tcp-options.ts"
 
 /**
  * Returns the link-local address of the most recently confirmed router on an interface. The kernel's neighbor table marks each
  * sender of Router Advertisements as a router (RFC 4861 §6.3.4), even if the kernel otherwise ignores the advertisements.
  */
-export function findRouterLinkLocalAddress(device: string): SyscallResult<string> {
-  const index = getInterfaceIndexByName(device)
+export function discoverRouter(device: string): SyscallResult<string> {
+  const index = getInterfaceIndex(device)
   if (index <= 0) return toNoSuchInterfaceFailure(device)
   const solicited = solicit(device, index)
-  const found = listKernelNeighbors("ipv6")
+  const found = listNeighbors("ipv6")
   if (!found.ok) return found
   const [router] = found.value
     .filter(({ interfaceIndex, isRouter }) => interfaceIndex === index && isRouter)

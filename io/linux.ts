@@ -1,18 +1,18 @@
 /** Address families. All constants in this file come from the kernel's headers, and are the same on x86-64 and arm64. */
 export const addressFamily = { ipv4: 2, ipv6: 10, netlink: 16, packet: 17 } as const
-export const socketTypeNumbers = { stream: 1, datagram: 2, raw: 3, nonBlocking: 0x800, closeOnExec: 0x80000 } as const
-export const socketOptionLevels = { ip: 0, socket: 1, tcp: 6, ipv6: 41, packet: 263, netlink: 270 } as const
-export const socketOptionNumbers = {
+export const socketType = { stream: 1, datagram: 2, raw: 3, nonBlocking: 0x800, closeOnExec: 0x80000 } as const
+export const socketLevel = { ip: 0, socket: 1, tcp: 6, ipv6: 41, packet: 263, netlink: 270 } as const
+export const socketOption = {
   reuseAddress: 2,
   receiveBuffer: 8,
   priority: 12,
   bindToDevice: 25,
   attachFilter: 26,
 } as const
-export const packetSocketOptionNumbers = { addMembership: 1, dropMembership: 2 } as const
-export const packetMembershipType = { multicast: 0, promiscuous: 1, "all-multicast": 2 } as const
-export const ipv4SocketOption = { typeOfService: 1, ttl: 2, packetInfo: 8, receiveTtl: 12, minimumTtl: 21 } as const
-export const ipv6SocketOptionNumbers = {
+export const packetOption = { addMembership: 1, dropMembership: 2 } as const
+export const packetMembership = { multicast: 0, promiscuous: 1, "all-multicast": 2 } as const
+export const ipv4Option = { typeOfService: 1, ttl: 2, packetInfo: 8, receiveTtl: 12, minimumTtl: 21 } as const
+export const ipv6Option = {
   unicastHops: 16,
   multicastHops: 18,
   multicastLoop: 19,
@@ -26,19 +26,19 @@ export const ipv6SocketOptionNumbers = {
   trafficClass: 67,
   minimumHopCount: 73,
 } as const
-export const tcpSocketOptionNumbers = {
+export const tcpOption = {
   md5Signature: 14,
   addAuthenticationKey: 38,
   removeAuthenticationKey: 39,
 } as const
-export const socketMessageFlags = { doNotWait: 0x40, noSignal: 0x4000 } as const
-export const socketProtocolNumbers = { icmpv6: 58 } as const
+export const messageFlag = { doNotWait: 0x40, noSignal: 0x4000 } as const
+export const socketProtocol = { icmpv6: 58 } as const
 /** The EtherTypes to which packet sockets bind. `all` (ETH_P_ALL) also matches outgoing frames. */
 export const etherType = { all: 0x0003, ipv4: 0x0800, arp: 0x0806, ipv6: 0x86dd, heartbeat: 0x88b5 } as const
-export const linuxThreadSchedulingPolicies = { ordinary: 0, roundRobin: 2 } as const
+export const schedulingPolicy = { ordinary: 0, roundRobin: 2 } as const
 /** The resource number of RLIMIT_RTTIME, which limits the CPU time of a real-time thread. See getrlimit(2). */
-export const rlimitRtTimeResourceNumber = 15
-export const pollEventFlags = { in: 1 } as const
+export const rlimitRttime = 15
+export const pollEvent = { in: 1 } as const
 
 /** Negated error numbers, as the functions of `system-calls.ts` return them. */
 export const errno = {
@@ -56,10 +56,10 @@ export const errno = {
   noProtocolOption: -92,
 } as const
 
-export const rtnetlinkSocketProtocol = 0
-export const netlinkSocketOptionNumbers = { strictCheck: 12 } as const
-export const netlinkMulticastGroups = { link: 1, ipv4Address: 0x10, ipv6Address: 0x100 } as const
-export const netlinkMessageFlags = {
+export const netlinkRoute = 0
+export const netlinkOption = { strictCheck: 12 } as const
+export const netlinkGroup = { link: 1, ipv4Address: 0x10, ipv6Address: 0x100 } as const
+export const netlinkFlag = {
   request: 1,
   dump: 0x300,
   dumpInterrupted: 0x10,
@@ -67,7 +67,7 @@ export const netlinkMessageFlags = {
   exclusive: 0x200,
   create: 0x400,
 } as const
-export const netlinkMessageType = {
+export const netlinkType = {
   error: 2,
   done: 3,
   newLink: 16,
@@ -84,9 +84,9 @@ export const netlinkMessageType = {
   delRule: 33,
   getRule: 34,
 } as const
-export const netlinkLinkAttribute = { address: 1, name: 3, master: 10 } as const
-export const netlinkAddressAttribute = { address: 1, local: 2, flags: 8 } as const
-export const netlinkRouteAttribute = {
+export const linkAttribute = { address: 1, name: 3, master: 10 } as const
+export const addressAttribute = { address: 1, local: 2, flags: 8 } as const
+export const routeAttribute = {
   destination: 1,
   source: 2,
   inInterface: 3,
@@ -97,18 +97,18 @@ export const netlinkRouteAttribute = {
   table: 15,
   via: 18,
 } as const
-export const kernelRouteTypes = { unicast: 1, local: 2 } as const
-export const routingRuleAttribute = {
+export const routeType = { unicast: 1, local: 2 } as const
+export const ruleAttribute = {
   source: 2,
   priority: 6,
   suppressPrefixLength: 14,
   table: 15,
   protocol: 21,
 } as const
-export const routingRuleActionNumbers = { toTable: 1 } as const
-export const netlinkNeighborAttribute = { destination: 1, linkLayerAddress: 2, cacheInfo: 3 } as const
-export const netlinkNeighborFlag = { router: 0x80 } as const
-export const netlinkNeighborState = {
+export const ruleAction = { toTable: 1 } as const
+export const neighborAttribute = { destination: 1, linkLayerAddress: 2, cacheInfo: 3 } as const
+export const neighborFlag = { router: 0x80 } as const
+export const neighborState = {
   incomplete: 1,
   reachable: 2,
   stale: 4,
@@ -118,5 +118,5 @@ export const netlinkNeighborState = {
   noarp: 0x40,
   permanent: 0x80,
 } as const
-export const networkInterfaceFlags = { up: 1, broadcast: 2, loopback: 8, noArp: 0x80, lowerUp: 0x10000 } as const
-export const netlinkAddressFlag = { dadFailed: 8, tentative: 0x40 } as const
+export const linkFlag = { up: 1, broadcast: 2, loopback: 8, noArp: 0x80, lowerUp: 0x10000 } as const
+export const addressFlag = { dadFailed: 8, tentative: 0x40 } as const

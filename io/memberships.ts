@@ -1,14 +1,6 @@
-import {
-  errno,
-  addressFamily,
-  ipv6SocketOptionNumbers,
-  socketOptionLevels,
-  packetMembershipType,
-  packetSocketOptionNumbers,
-  socketTypeNumbers,
-} from "./linux.ts"
+import { errno, addressFamily, ipv6Option, socketLevel, packetMembership, packetOption, socketType } from "./linux.ts"
 import { syscallSuccess, toSyscallFailure, type SyscallResult } from "./outcome.ts"
-import type { SocketPollEventLoop } from "./poll-loop.ts"
+import type { PollLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
 import { setsockopt } from "./system-calls.ts"
 
@@ -19,7 +11,7 @@ import { setsockopt } from "./system-calls.ts"
 export class MulticastMemberships {
   readonly #packetFd: number
   readonly #interfaceIndex: number
-  readonly #loop: Pick<SocketPollEventLoop, "descriptors">
+  readonly #loop: Pick<PollLoop, "descriptors">
   /** The joined multicast groups, by MAC. For a solicited-node group, the value is the UDP socket that also joined it. */
   readonly #joined = new Map<string, number | undefined>()
   /**
@@ -27,7 +19,7 @@ export class MulticastMemberships {
    */
   #udpFds: readonly number[] = []
 
-  constructor(packetFd: number, interfaceIndex: number, loop: Pick<SocketPollEventLoop, "descriptors">) {
+  constructor(packetFd: number, interfaceIndex: number, loop: Pick<PollLoop, "descriptors">) {
     this.#packetFd = packetFd
     this.#interfaceIndex = interfaceIndex
     this.#loop = loop
@@ -36,11 +28,11 @@ export class MulticastMemberships {
   join(mac: Uint8Array): SyscallResult<void> {
     const key = mac.join(":")
     if (this.#joined.has(key)) return syscallSuccess
-    const added = this.#setLinkLayer(packetSocketOptionNumbers.addMembership, mac)
+    const added = this.#setLinkLayer(packetOption.addMembership, mac)
     if (added < 0) return toSyscallFailure("cannot join an Ethernet multicast group", added)
     const listened = this.#listen(mac)
     if (!listened.ok) {
-      this.#setLinkLayer(packetSocketOptionNumbers.dropMembership, mac)
+      this.#setLinkLayer(packetOption.dropMembership, mac)
       return listened
     }
     this.#joined.set(key, listened.value)
@@ -51,8 +43,8 @@ export class MulticastMemberships {
     const key = mac.join(":")
     const udpFd = this.#joined.get(key)
     if (!this.#joined.delete(key)) return
-    this.#setLinkLayer(packetSocketOptionNumbers.dropMembership, mac)
-    if (udpFd !== undefined) this.#setGroup(udpFd, ipv6SocketOptionNumbers.leaveGroup, mac)
+    this.#setLinkLayer(packetOption.dropMembership, mac)
+    if (udpFd !== undefined) this.#setGroup(udpFd, ipv6Option.leaveGroup, mac)
   }
 
   /** Leaves the IPv6 groups by closing the UDP sockets. The packet socket's Ethernet multicast groups are not affected. */
@@ -69,18 +61,18 @@ export class MulticastMemberships {
   #listen(mac: Uint8Array): SyscallResult<number | undefined> {
     if (!isSolicitedNode(mac)) return { ok: true, value: undefined }
     for (const fd of this.#udpFds) {
-      const result = this.#setGroup(fd, ipv6SocketOptionNumbers.joinGroup, mac)
+      const result = this.#setGroup(fd, ipv6Option.joinGroup, mac)
       if (result >= 0) return { ok: true, value: fd }
       if (result !== errno.noMemory) return toSyscallFailure("cannot join an IPv6 multicast group", result)
     }
     const opened = openSocket(
       this.#loop.descriptors,
       addressFamily.ipv6,
-      socketTypeNumbers.datagram | socketTypeNumbers.closeOnExec,
+      socketType.datagram | socketType.closeOnExec,
       0,
     )
     if (!opened.ok) return opened
-    const result = this.#setGroup(opened.value, ipv6SocketOptionNumbers.joinGroup, mac)
+    const result = this.#setGroup(opened.value, ipv6Option.joinGroup, mac)
     if (result < 0) {
       this.#loop.descriptors.close(opened.value)
       return toSyscallFailure("cannot join an IPv6 multicast group", result)
@@ -90,8 +82,8 @@ export class MulticastMemberships {
   }
 
   #setLinkLayer(option: number, mac: Uint8Array): number {
-    const request = encodePacketMembershipRequest(this.#interfaceIndex, "multicast", mac)
-    return setsockopt(this.#packetFd, socketOptionLevels.packet, option, request, request.length)
+    const request = encodeMembershipRequest(this.#interfaceIndex, "multicast", mac)
+    return setsockopt(this.#packetFd, socketLevel.packet, option, request, request.length)
   }
 
   /** Joins or leaves a solicited-node group (ff02::1:ffXX:XXXX), whose last three bytes are those of `mac`. */
@@ -100,19 +92,19 @@ export class MulticastMemberships {
     request.set([0xff, 0x02, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1], 0)
     request.set(mac.subarray(2, 6), 12)
     request.writeInt32LE(this.#interfaceIndex, 16)
-    return setsockopt(udpFd, socketOptionLevels.ipv6, option, request, request.length)
+    return setsockopt(udpFd, socketLevel.ipv6, option, request, request.length)
   }
 }
 
 /** Encodes a struct packet_mreq: interface, type, address length and address. */
-export function encodePacketMembershipRequest(
+export function encodeMembershipRequest(
   interfaceIndex: number,
-  type: keyof typeof packetMembershipType,
+  type: keyof typeof packetMembership,
   mac: Uint8Array = new Uint8Array(),
 ): Buffer {
   const request = Buffer.alloc(16)
   request.writeInt32LE(interfaceIndex, 0)
-  request.writeUInt16LE(packetMembershipType[type], 4)
+  request.writeUInt16LE(packetMembership[type], 4)
   request.writeUInt16LE(mac.length, 6)
   request.set(mac.subarray(0, 8), 8)
   return request

@@ -1,12 +1,5 @@
-import { formatIpAddressBytes } from "./ip-address.ts"
-import {
-  addressFamily,
-  netlinkNeighborAttribute,
-  netlinkNeighborFlag,
-  netlinkNeighborState,
-  netlinkMessageFlags,
-  netlinkMessageType,
-} from "./linux.ts"
+import { formatAddress } from "./ip-address.ts"
+import { addressFamily, neighborAttribute, neighborFlag, neighborState, netlinkFlag, netlinkType } from "./linux.ts"
 import { decodeNetlinkAttributes } from "./netlink.ts"
 import { dumpNetlink, withNetlinkSocket } from "./netlink-socket.ts"
 import type { SyscallResult } from "./outcome.ts"
@@ -17,7 +10,7 @@ export interface KernelNeighbor {
   readonly interfaceIndex: number
   /** The neighbor's MAC: six bytes, or empty if the entry is unresolved or the link has no MAC addresses. */
   readonly mac: Uint8Array
-  readonly state: keyof typeof netlinkNeighborState
+  readonly state: keyof typeof neighborState
   readonly isRouter: boolean
   /** The time since the neighbor's reachability was last confirmed, in clock ticks. */
   readonly age: number
@@ -27,17 +20,17 @@ const headerLength = 16
 const neighborLength = 12
 
 /** Lists neighbor entries of one address family, or of both. */
-export function listKernelNeighbors(
+export function listNeighbors(
   family: "ipv4" | "ipv6" | undefined,
   limit?: number,
 ): SyscallResult<readonly KernelNeighbor[]> {
   const request = Buffer.alloc(headerLength + neighborLength)
   request.writeUInt32LE(request.length, 0)
-  request.writeUInt16LE(netlinkMessageType.getNeighbor, 4)
-  request.writeUInt16LE(netlinkMessageFlags.request | netlinkMessageFlags.dump, 6)
+  request.writeUInt16LE(netlinkType.getNeighbor, 4)
+  request.writeUInt16LE(netlinkFlag.request | netlinkFlag.dump, 6)
   request.writeUInt8(family === undefined ? 0 : addressFamily[family], headerLength)
   return withNetlinkSocket((fd) =>
-    dumpNetlink(fd, request, netlinkMessageType.newNeighbor, decodeNeighbor, "neighbors", limit),
+    dumpNetlink(fd, request, netlinkType.newNeighbor, decodeNeighbor, "neighbors", limit),
   )
 }
 
@@ -45,21 +38,21 @@ export function listKernelNeighbors(
 function decodeNeighbor(body: DataView): KernelNeighbor | undefined {
   if (body.byteLength < neighborLength) return undefined
   const attributes = decodeNetlinkAttributes(body, neighborLength)
-  const destination = attributes.get(netlinkNeighborAttribute.destination)
+  const destination = attributes.get(neighborAttribute.destination)
   if (destination?.length !== 4 && destination?.length !== 16) return undefined
   const flags = body.getUint16(8, true)
-  const state = states.find((name) => (flags & netlinkNeighborState[name]) !== 0)
-  const mac = attributes.get(netlinkNeighborAttribute.linkLayerAddress)
-  const info = attributes.get(netlinkNeighborAttribute.cacheInfo)
+  const state = states.find((name) => (flags & neighborState[name]) !== 0)
+  const mac = attributes.get(neighborAttribute.linkLayerAddress)
+  const info = attributes.get(neighborAttribute.cacheInfo)
   return {
-    address: formatIpAddressBytes(destination),
+    address: formatAddress(destination),
     interfaceIndex: body.getInt32(4, true),
     mac: mac?.length === 6 ? mac.slice() : new Uint8Array(0),
     // A neighbor entry without a state flag (NUD_NONE) has not been resolved yet, so report it as incomplete.
     state: state ?? "incomplete",
-    isRouter: (body.getUint8(10) & netlinkNeighborFlag.router) !== 0,
+    isRouter: (body.getUint8(10) & neighborFlag.router) !== 0,
     age: info === undefined || info.length < 4 ? 0 : Buffer.from(info).readUInt32LE(0),
   }
 }
 
-const states = Object.keys(netlinkNeighborState) as (keyof typeof netlinkNeighborState)[]
+const states = Object.keys(neighborState) as (keyof typeof neighborState)[]

@@ -1,14 +1,14 @@
 import type { HostRoutingTableEntry, KernelNextHop, KernelRoute, KernelRoutingRule } from "../common/host-network.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { parseIpAddressBytes, formatIpAddressBytes } from "./ip-address.ts"
+import { parseAddressBytes, formatAddress } from "./ip-address.ts"
 import {
   addressFamily,
-  netlinkMessageFlags,
-  netlinkMessageType,
-  netlinkRouteAttribute,
-  kernelRouteTypes,
-  routingRuleActionNumbers,
-  routingRuleAttribute,
+  netlinkFlag,
+  netlinkType,
+  routeAttribute,
+  routeType,
+  ruleAction,
+  ruleAttribute,
 } from "./linux.ts"
 import { decodeNetlinkAttributes } from "./netlink.ts"
 
@@ -21,7 +21,7 @@ const hopLength = 8
 const compatibleTable = 256
 
 /** Encodes a netlink request to add or replace a route, or to delete it, without NLM_F_ACK. Undefined for an invalid route. */
-export function encodeNetlinkRouteChange(
+export function encodeRouteRequest(
   action: "set" | "remove",
   { table, prefix, metric, nextHops }: KernelRoute,
   protocol: number,
@@ -35,24 +35,24 @@ export function encodeNetlinkRouteChange(
   body.writeUInt8(to.length, 1)
   body.writeUInt8(table < compatibleTable ? table : 0, 4)
   body.writeUInt8(protocol, 5)
-  body.writeUInt8(action === "set" ? kernelRouteTypes.unicast : 0, 7)
+  body.writeUInt8(action === "set" ? routeType.unicast : 0, 7)
   const attributes = [
-    ...(to.length === 0 ? [] : [encodeAttribute(netlinkRouteAttribute.destination, to.bytes)]),
-    encodeAttribute(netlinkRouteAttribute.table, encodeNumber(table)),
-    encodeAttribute(netlinkRouteAttribute.priority, encodeNumber(metric)),
+    ...(to.length === 0 ? [] : [encodeAttribute(routeAttribute.destination, to.bytes)]),
+    encodeAttribute(routeAttribute.table, encodeNumber(table)),
+    encodeAttribute(routeAttribute.priority, encodeNumber(metric)),
     ...(action === "remove" ? [] : encodeNextHops(nextHops, hops)),
   ]
-  const flags = netlinkMessageFlags.create | netlinkMessageFlags.replace
+  const flags = netlinkFlag.create | netlinkFlag.replace
   return action === "set"
-    ? encodeMessage(netlinkMessageType.newRoute, flags, [body, ...attributes])
-    : encodeMessage(netlinkMessageType.delRoute, 0, [body, ...attributes])
+    ? encodeMessage(netlinkType.newRoute, flags, [body, ...attributes])
+    : encodeMessage(netlinkType.delRoute, 0, [body, ...attributes])
 }
 
 function encodeNextHops(nextHops: readonly KernelNextHop[], hops: readonly Buffer[]): readonly Buffer[] {
   const [first] = nextHops
   const [only] = hops
   if (hops.length === 1 && only !== undefined && first !== undefined) {
-    return [only, encodeAttribute(netlinkRouteAttribute.outInterface, encodeNumber(first.interfaceIndex))]
+    return [only, encodeAttribute(routeAttribute.outInterface, encodeNumber(first.interfaceIndex))]
   }
   const entries = hops.map((hop, i) => {
     const head = Buffer.alloc(hopLength)
@@ -60,22 +60,22 @@ function encodeNextHops(nextHops: readonly KernelNextHop[], hops: readonly Buffe
     head.writeInt32LE(nextHops[i]?.interfaceIndex ?? 0, 4)
     return Buffer.concat([head, hop])
   })
-  return [encodeAttribute(netlinkRouteAttribute.multipath, Buffer.concat(entries))]
+  return [encodeAttribute(routeAttribute.multipath, Buffer.concat(entries))]
 }
 
 function encodeGateway({ gateway }: KernelNextHop, routeFamily: number): Buffer | undefined {
-  const bytes = parseIpAddressBytes(gateway)
+  const bytes = parseAddressBytes(gateway)
   if (bytes === undefined) return undefined
   const hopFamily = bytes.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6
-  if (hopFamily === routeFamily) return encodeAttribute(netlinkRouteAttribute.gateway, bytes)
+  if (hopFamily === routeFamily) return encodeAttribute(routeAttribute.gateway, bytes)
   const via = Buffer.alloc(2 + bytes.length)
   via.writeUInt16LE(hopFamily, 0)
   via.set(bytes, 2)
-  return encodeAttribute(netlinkRouteAttribute.via, via)
+  return encodeAttribute(routeAttribute.via, via)
 }
 
 /** Encodes RTM_NEWRULE or RTM_DELRULE. Returns undefined if the prefix is invalid. */
-export function encodeNetlinkRoutingRuleChange(
+export function encodeRuleRequest(
   action: "set" | "remove",
   { from, table, priority, suppressPrefixLength }: KernelRoutingRule,
   protocol: number,
@@ -86,100 +86,100 @@ export function encodeNetlinkRoutingRuleChange(
   body.writeUInt8(source.family, 0)
   body.writeUInt8(source.length, 2)
   body.writeUInt8(table < compatibleTable ? table : 0, 4)
-  body.writeUInt8(routingRuleActionNumbers.toTable, 7)
+  body.writeUInt8(ruleAction.toTable, 7)
   const parts = [
     body,
-    ...(source.length === 0 ? [] : [encodeAttribute(routingRuleAttribute.source, source.bytes)]),
-    encodeAttribute(routingRuleAttribute.priority, encodeNumber(priority)),
-    encodeAttribute(routingRuleAttribute.table, encodeNumber(table)),
-    encodeAttribute(routingRuleAttribute.protocol, Uint8Array.of(protocol)),
+    ...(source.length === 0 ? [] : [encodeAttribute(ruleAttribute.source, source.bytes)]),
+    encodeAttribute(ruleAttribute.priority, encodeNumber(priority)),
+    encodeAttribute(ruleAttribute.table, encodeNumber(table)),
+    encodeAttribute(ruleAttribute.protocol, Uint8Array.of(protocol)),
     ...(suppressPrefixLength === undefined
       ? []
-      : [encodeAttribute(routingRuleAttribute.suppressPrefixLength, encodeNumber(suppressPrefixLength))]),
+      : [encodeAttribute(ruleAttribute.suppressPrefixLength, encodeNumber(suppressPrefixLength))]),
   ]
   return action === "set"
-    ? encodeMessage(netlinkMessageType.newRule, netlinkMessageFlags.create | netlinkMessageFlags.exclusive, parts)
-    : encodeMessage(netlinkMessageType.delRule, 0, parts)
+    ? encodeMessage(netlinkType.newRule, netlinkFlag.create | netlinkFlag.exclusive, parts)
+    : encodeMessage(netlinkType.delRule, 0, parts)
 }
 
 /** Encodes a dump request for the routes of one family and protocol. Kernels before 4.20 ignore the protocol. */
-export function encodeRouteDumpRequest(family: number, protocol: number): Uint8Array {
+export function encodeRouteDump(family: number, protocol: number): Uint8Array {
   const body = Buffer.alloc(bodyLength)
   body.writeUInt8(family, 0)
   body.writeUInt8(protocol, 5)
-  return encodeMessage(netlinkMessageType.getRoute, netlinkMessageFlags.dump, [body])
+  return encodeMessage(netlinkType.getRoute, netlinkFlag.dump, [body])
 }
 
-export function encodeRoutingRuleDumpRequest(family: number): Uint8Array {
+export function encodeRuleDump(family: number): Uint8Array {
   const body = Buffer.alloc(bodyLength)
   body.writeUInt8(family, 0)
-  return encodeMessage(netlinkMessageType.getRule, netlinkMessageFlags.dump, [body])
+  return encodeMessage(netlinkType.getRule, netlinkFlag.dump, [body])
 }
 
 /** Encodes a route lookup. Returns undefined if the address is invalid. */
-export function encodeNetlinkRouteLookup(address: string, interfaceIndex: number | undefined): Uint8Array | undefined {
-  const bytes = parseIpAddressBytes(address)
+export function encodeRouteLookup(address: string, interfaceIndex: number | undefined): Uint8Array | undefined {
+  const bytes = parseAddressBytes(address)
   if (bytes === undefined) return undefined
   const body = Buffer.alloc(bodyLength)
   body.writeUInt8(bytes.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6, 0)
   body.writeUInt8(bytes.length * 8, 1)
-  const parts = [body, encodeAttribute(netlinkRouteAttribute.destination, bytes)]
+  const parts = [body, encodeAttribute(routeAttribute.destination, bytes)]
   if (interfaceIndex !== undefined)
-    parts.push(encodeAttribute(netlinkRouteAttribute.outInterface, encodeNumber(interfaceIndex)))
-  return encodeMessage(netlinkMessageType.getRoute, 0, parts)
+    parts.push(encodeAttribute(routeAttribute.outInterface, encodeNumber(interfaceIndex)))
+  return encodeMessage(netlinkType.getRoute, 0, parts)
 }
 
 /** Encodes a route lookup for an incoming packet. Returns undefined unless both addresses are valid and of one family. */
-export function encodeRouteLookupForReceivedPacket(
+export function encodeInputRouteLookup(
   packetSourceIp: string,
-  packetDestinationIp: string,
-  ingressInterfaceIndex: number,
+  destinationIp: string,
+  inputIndex: number,
 ): Uint8Array | undefined {
-  const [source, destination] = [parseIpAddressBytes(packetSourceIp), parseIpAddressBytes(packetDestinationIp)]
+  const [source, destination] = [parseAddressBytes(packetSourceIp), parseAddressBytes(destinationIp)]
   if (source === undefined || source.length !== destination?.length) return undefined
   const body = Buffer.alloc(bodyLength)
   body.writeUInt8(source.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6, 0)
   body.writeUInt8(source.length * 8, 1)
   body.writeUInt8(source.length * 8, 2)
-  return encodeMessage(netlinkMessageType.getRoute, 0, [
+  return encodeMessage(netlinkType.getRoute, 0, [
     body,
-    encodeAttribute(netlinkRouteAttribute.destination, destination),
-    encodeAttribute(netlinkRouteAttribute.source, source),
-    encodeAttribute(netlinkRouteAttribute.inInterface, encodeNumber(ingressInterfaceIndex)),
+    encodeAttribute(routeAttribute.destination, destination),
+    encodeAttribute(routeAttribute.source, source),
+    encodeAttribute(routeAttribute.inInterface, encodeNumber(inputIndex)),
   ])
 }
 
 /** Decodes a unicast route. Returns undefined for other types, such as local routes. */
-export function decodeNetlinkUnicastRoute(body: DataView): HostRoutingTableEntry | undefined {
-  const route = decodeNetlinkRoute(body)
-  if (route?.type !== kernelRouteTypes.unicast) return undefined
+export function decodeUnicastRoute(body: DataView): HostRoutingTableEntry | undefined {
+  const route = decodeRoute(body)
+  if (route?.type !== routeType.unicast) return undefined
   const [hop] = route.nextHops
-  const interfaceIndex = hop?.interfaceIndex ?? readRouteOutputInterface(body)
+  const interfaceIndex = hop?.interfaceIndex ?? readOutputInterface(body)
   if (interfaceIndex === undefined) return undefined
   return omitUndefined({ prefix: route.prefix, interfaceIndex, gateway: hop?.gateway })
 }
 
-export interface DecodedKernelRoute extends KernelRoute {
+export interface DecodedRoute extends KernelRoute {
   readonly protocol: number
   readonly type: number
 }
 
 /** Decodes an rtmsg. Keeps only next hops that have a gateway. Returns undefined if it is truncated or not an IP route. */
-export function decodeNetlinkRoute(body: DataView): DecodedKernelRoute | undefined {
+export function decodeRoute(body: DataView): DecodedRoute | undefined {
   if (body.byteLength < bodyLength) return undefined
   const family = body.getUint8(0)
   if (family !== addressFamily.ipv4 && family !== addressFamily.ipv6) return undefined
   const attributes = decodeNetlinkAttributes(body, bodyLength)
-  const prefix = formatPrefix(family, body.getUint8(1), attributes.get(netlinkRouteAttribute.destination))
+  const prefix = formatPrefix(family, body.getUint8(1), attributes.get(routeAttribute.destination))
   if (prefix === undefined) return undefined
-  const multipath = attributes.get(netlinkRouteAttribute.multipath)
+  const multipath = attributes.get(routeAttribute.multipath)
   const gateway = decodeGateway(attributes)
-  const interfaceIndex = decodeNumber(attributes.get(netlinkRouteAttribute.outInterface))
+  const interfaceIndex = decodeNumber(attributes.get(routeAttribute.outInterface))
   const single = gateway === undefined || interfaceIndex === undefined ? [] : [{ gateway, interfaceIndex }]
   return {
-    table: decodeNumber(attributes.get(netlinkRouteAttribute.table)) ?? body.getUint8(4),
+    table: decodeNumber(attributes.get(routeAttribute.table)) ?? body.getUint8(4),
     prefix,
-    metric: decodeNumber(attributes.get(netlinkRouteAttribute.priority)) ?? 0,
+    metric: decodeNumber(attributes.get(routeAttribute.priority)) ?? 0,
     nextHops: multipath === undefined ? single : decodeMultipath(multipath),
     protocol: body.getUint8(5),
     type: body.getUint8(7),
@@ -187,10 +187,10 @@ export function decodeNetlinkRoute(body: DataView): DecodedKernelRoute | undefin
 }
 
 /** Returns the index of a route's output interface (RTA_OIF), or undefined if the route has none. */
-export const readRouteOutputInterface = (body: DataView): number | undefined =>
+export const readOutputInterface = (body: DataView): number | undefined =>
   body.byteLength < bodyLength
     ? undefined
-    : decodeNumber(decodeNetlinkAttributes(body, bodyLength).get(netlinkRouteAttribute.outInterface))
+    : decodeNumber(decodeNetlinkAttributes(body, bodyLength).get(routeAttribute.outInterface))
 
 function decodeMultipath(bytes: Uint8Array): readonly KernelNextHop[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
@@ -207,25 +207,23 @@ function decodeMultipath(bytes: Uint8Array): readonly KernelNextHop[] {
 }
 
 function decodeGateway(attributes: ReadonlyMap<number, Uint8Array>): string | undefined {
-  const plain = attributes.get(netlinkRouteAttribute.gateway)
-  const bytes = plain ?? attributes.get(netlinkRouteAttribute.via)?.subarray(2)
-  return bytes?.length === 4 || bytes?.length === 16 ? formatIpAddressBytes(bytes) : undefined
+  const plain = attributes.get(routeAttribute.gateway)
+  const bytes = plain ?? attributes.get(routeAttribute.via)?.subarray(2)
+  return bytes?.length === 4 || bytes?.length === 16 ? formatAddress(bytes) : undefined
 }
 
 /** Decodes a fib_rule_hdr. Returns undefined unless the rule selects a table. */
-export function decodeNetlinkRoutingRule(
-  body: DataView,
-): (KernelRoutingRule & { readonly protocol: number }) | undefined {
-  if (body.byteLength < bodyLength || body.getUint8(7) !== routingRuleActionNumbers.toTable) return undefined
+export function decodeRule(body: DataView): (KernelRoutingRule & { readonly protocol: number }) | undefined {
+  if (body.byteLength < bodyLength || body.getUint8(7) !== ruleAction.toTable) return undefined
   const attributes = decodeNetlinkAttributes(body, bodyLength)
-  const from = formatPrefix(body.getUint8(0), body.getUint8(2), attributes.get(routingRuleAttribute.source))
+  const from = formatPrefix(body.getUint8(0), body.getUint8(2), attributes.get(ruleAttribute.source))
   if (from === undefined) return undefined
-  const suppress = decodeNumber(attributes.get(routingRuleAttribute.suppressPrefixLength))
+  const suppress = decodeNumber(attributes.get(ruleAttribute.suppressPrefixLength))
   return omitUndefined({
     from,
-    table: decodeNumber(attributes.get(routingRuleAttribute.table)) ?? body.getUint8(4),
-    priority: decodeNumber(attributes.get(routingRuleAttribute.priority)) ?? 0,
-    protocol: attributes.get(routingRuleAttribute.protocol)?.[0] ?? 0,
+    table: decodeNumber(attributes.get(ruleAttribute.table)) ?? body.getUint8(4),
+    priority: decodeNumber(attributes.get(ruleAttribute.priority)) ?? 0,
+    protocol: attributes.get(ruleAttribute.protocol)?.[0] ?? 0,
     // The kernel reports an unset value as 0xffffffff.
     suppressPrefixLength: suppress === 0xffff_ffff ? undefined : suppress,
   })
@@ -234,12 +232,12 @@ export function decodeNetlinkRoutingRule(
 function formatPrefix(family: number, length: number, bytes: Uint8Array | undefined): string | undefined {
   const octets = family === addressFamily.ipv4 ? 4 : family === addressFamily.ipv6 ? 16 : 0
   if (octets === 0 || length > octets * 8 || (bytes !== undefined && bytes.length !== octets)) return undefined
-  return `${formatIpAddressBytes(bytes ?? new Uint8Array(octets))}/${length}`
+  return `${formatAddress(bytes ?? new Uint8Array(octets))}/${length}`
 }
 
 function parsePrefixBytes(text: string): { family: number; length: number; bytes: Uint8Array } | undefined {
   const [address = "", bits = ""] = text.split("/")
-  const bytes = parseIpAddressBytes(address)
+  const bytes = parseAddressBytes(address)
   const length = /^\d{1,3}$/.test(bits) ? Number(bits) : Number.POSITIVE_INFINITY
   if (bytes === undefined || length > bytes.length * 8) return undefined
   return { family: bytes.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6, length, bytes }
@@ -266,17 +264,17 @@ function encodeMessage(type: number, flags: number, parts: readonly Uint8Array[]
   const bytes = Buffer.concat([Buffer.alloc(headerLength), ...parts])
   bytes.writeUInt32LE(bytes.length, 0)
   bytes.writeUInt16LE(type, 4)
-  bytes.writeUInt16LE(netlinkMessageFlags.request | flags, 6)
+  bytes.writeUInt16LE(netlinkFlag.request | flags, 6)
   bytes.writeUInt32LE(1, 8)
   return bytes
 }
 
 /** Sets the sequence number of a request in place, and returns the request. */
-export function setNetlinkSequenceNumber(request: Uint8Array, sequenceNumber: number): Uint8Array {
+export function setSequenceNumber(request: Uint8Array, sequenceNumber: number): Uint8Array {
   new DataView(request.buffer, request.byteOffset).setUint32(8, sequenceNumber, true)
   return request
 }
 
 /** Returns the sequence number of the request that an NLMSG_ERROR refers to. */
-export const readNetlinkErrorSequenceNumber = (body: DataView): number =>
+export const readFailedSequenceNumber = (body: DataView): number =>
   body.byteLength < 16 ? 0 : body.getUint32(12, true)

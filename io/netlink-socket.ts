@@ -1,17 +1,17 @@
 import {
   errno,
   addressFamily,
-  socketOptionLevels,
-  socketMessageFlags,
-  netlinkMessageFlags,
-  netlinkSocketOptionNumbers,
-  rtnetlinkSocketProtocol,
-  netlinkMessageType,
-  socketTypeNumbers,
+  socketLevel,
+  messageFlag,
+  netlinkFlag,
+  netlinkOption,
+  netlinkRoute,
+  netlinkType,
+  socketType,
 } from "./linux.ts"
 import { readNetlinkError, splitNetlinkMessages, type NetlinkMessage } from "./netlink.ts"
-import { type SyscallResult, toSyscallFailureWithStrerrorMessage } from "./outcome.ts"
-import { bind, closeFileDescriptor, receiveFromSocket, setsockopt, socket, sendOnSocket } from "./system-calls.ts"
+import { type SyscallResult, syscallError } from "./outcome.ts"
+import { bind, closeDescriptor, receiveFromSocket, setsockopt, socket, sendOnSocket } from "./system-calls.ts"
 
 /** The size of the receive buffer. It is large enough for any datagram of a netlink dump. */
 export const netlinkBufferBytes = 65_536
@@ -21,17 +21,13 @@ const attempts = 5
 
 /** Opens an rtnetlink socket, calls `use` synchronously, and closes the socket. */
 export function withNetlinkSocket<T>(use: (fd: number) => SyscallResult<T>): SyscallResult<T> {
-  const fd = socket(
-    addressFamily.netlink,
-    socketTypeNumbers.raw | socketTypeNumbers.closeOnExec,
-    rtnetlinkSocketProtocol,
-  )
-  if (fd < 0) return toSyscallFailureWithStrerrorMessage("cannot open a netlink socket", fd)
+  const fd = socket(addressFamily.netlink, socketType.raw | socketType.closeOnExec, netlinkRoute)
+  if (fd < 0) return syscallError("cannot open a netlink socket", fd)
   try {
     const bound = bindNetlink(fd, 0)
-    return bound < 0 ? toSyscallFailureWithStrerrorMessage("cannot bind a netlink socket", bound) : use(fd)
+    return bound < 0 ? syscallError("cannot bind a netlink socket", bound) : use(fd)
   } finally {
-    closeFileDescriptor(fd)
+    closeDescriptor(fd)
   }
 }
 
@@ -44,8 +40,8 @@ export function bindNetlink(fd: number, groups: number): number {
 }
 
 /** Enables NETLINK_GET_STRICT_CHK, so that the kernel applies the filters in dump requests. Old kernels ignore this option. */
-export function enableNetlinkStrictChecking(fd: number): void {
-  setsockopt(fd, socketOptionLevels.netlink, netlinkSocketOptionNumbers.strictCheck, Uint8Array.of(1, 0, 0, 0), 4)
+export function enableStrictChecking(fd: number): void {
+  setsockopt(fd, socketLevel.netlink, netlinkOption.strictCheck, Uint8Array.of(1, 0, 0, 0), 4)
 }
 
 /**
@@ -60,23 +56,19 @@ export function dumpNetlink<T>(
   subject = "routes",
   limit = Number.POSITIVE_INFINITY,
 ): SyscallResult<T[]> {
-  const isDump = (Buffer.from(request).readUInt16LE(6) & netlinkMessageFlags.dump) !== 0
+  const isDump = (Buffer.from(request).readUInt16LE(6) & netlinkFlag.dump) !== 0
   for (let attempt = 1; ; attempt++) {
-    const sent = sendOnSocket(fd, request, request.length, socketMessageFlags.noSignal)
-    if (sent < 0) return toSyscallFailureWithStrerrorMessage(`cannot request ${subject}`, sent)
+    const sent = sendOnSocket(fd, request, request.length, messageFlag.noSignal)
+    if (sent < 0) return syscallError(`cannot request ${subject}`, sent)
     let left = limit
-    const found = readResponse(
-      fd,
-      (message) => !isDump || message.type === netlinkMessageType.done || --left <= 0,
-      subject,
-    )
+    const found = readResponse(fd, (message) => !isDump || message.type === netlinkType.done || --left <= 0, subject)
     if (!found.ok) return found
-    const wasInterrupted = found.value.some(({ flags }) => (flags & netlinkMessageFlags.dumpInterrupted) !== 0)
+    const wasInterrupted = found.value.some(({ flags }) => (flags & netlinkFlag.dumpInterrupted) !== 0)
     if (wasInterrupted && attempt < attempts && left > 0) continue
-    const failed = found.value.find((message) => message.type === netlinkMessageType.error)
+    const failed = found.value.find((message) => message.type === netlinkType.error)
     // ENOENT means that the address family or table does not exist.
     if (failed !== undefined && readNetlinkError(failed.body) !== errno.noEntry) {
-      return toSyscallFailureWithStrerrorMessage(`cannot read ${subject}`, readNetlinkError(failed.body))
+      return syscallError(`cannot read ${subject}`, readNetlinkError(failed.body))
     }
     const values = found.value.filter((message) => message.type === type).map(({ body }) => decode(body))
     return { ok: true, value: values.filter((value) => value !== undefined) }
@@ -90,16 +82,13 @@ export function queryNetlink(
   type: number,
   operation: string,
 ): SyscallResult<DataView> {
-  const sent = sendOnSocket(fd, request, request.length, socketMessageFlags.noSignal)
-  if (sent < 0) return toSyscallFailureWithStrerrorMessage(operation, sent)
+  const sent = sendOnSocket(fd, request, request.length, messageFlag.noSignal)
+  if (sent < 0) return syscallError(operation, sent)
   const answered = readResponse(fd, (message) => message.type === type, "an answer")
   if (!answered.ok) return answered
   const [answer] = answered.value
   if (answer?.type === type) return { ok: true, value: answer.body }
-  return toSyscallFailureWithStrerrorMessage(
-    operation,
-    answer === undefined ? errno.noEntry : readNetlinkError(answer.body),
-  )
+  return syscallError(operation, answer === undefined ? errno.noEntry : readNetlinkError(answer.body))
 }
 
 /** Reads all parts of a response. It never blocks, because the kernel builds each part during the read. */
@@ -110,12 +99,12 @@ function readResponse(
 ): SyscallResult<NetlinkMessage[]> {
   const all: NetlinkMessage[] = []
   for (;;) {
-    const length = receiveFromSocket(fd, buffer, netlinkBufferBytes, socketMessageFlags.doNotWait)
+    const length = receiveFromSocket(fd, buffer, netlinkBufferBytes, messageFlag.doNotWait)
     if (length === errno.intr) continue
-    if (length < 0) return toSyscallFailureWithStrerrorMessage(`cannot read ${subject}`, length)
+    if (length < 0) return syscallError(`cannot read ${subject}`, length)
     for (const message of splitNetlinkMessages(buffer.slice(0, length))) {
       all.push(message)
-      if (isLast(message) || message.type === netlinkMessageType.error) return { ok: true, value: all }
+      if (isLast(message) || message.type === netlinkType.error) return { ok: true, value: all }
     }
   }
 }

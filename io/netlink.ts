@@ -1,13 +1,6 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { stringifyIp } from "ip-bigint"
-import {
-  netlinkAddressAttribute,
-  netlinkAddressFlag,
-  netlinkLinkAttribute,
-  networkInterfaceFlags,
-  netlinkMessageFlags,
-  netlinkMessageType,
-} from "./linux.ts"
+import { addressAttribute, addressFlag, linkAttribute, linkFlag, netlinkFlag, netlinkType } from "./linux.ts"
 
 /** An rtnetlink message (RFC 3549 §3). All numbers are in host byte order. */
 export interface NetlinkMessage {
@@ -23,31 +16,26 @@ const addressLength = 8
 const align = (length: number): number => (length + 3) & ~3
 
 /** Encodes a dump request for all links or addresses. */
-export function encodeNetlinkDumpRequest(
-  type: typeof netlinkMessageType.getLink | typeof netlinkMessageType.getAddress,
-): Uint8Array {
-  const length = headerLength + (type === netlinkMessageType.getLink ? linkLength : addressLength)
+export function encodeDumpRequest(type: typeof netlinkType.getLink | typeof netlinkType.getAddress): Uint8Array {
+  const length = headerLength + (type === netlinkType.getLink ? linkLength : addressLength)
   const bytes = Buffer.alloc(length)
   bytes.writeUInt32LE(length, 0)
   bytes.writeUInt16LE(type, 4)
-  bytes.writeUInt16LE(netlinkMessageFlags.request | netlinkMessageFlags.dump, 6)
+  bytes.writeUInt16LE(netlinkFlag.request | netlinkFlag.dump, 6)
   bytes.writeUInt32LE(1, 8)
   return bytes
 }
 
 /** Requests one link, or the addresses of one link. Kernels before 4.20 return the addresses of all links. */
-export function encodeNetlinkRequestForInterface(
-  type: Parameters<typeof encodeNetlinkDumpRequest>[0],
-  index: number,
-): Uint8Array {
-  const bytes = Buffer.from(encodeNetlinkDumpRequest(type))
-  if (type === netlinkMessageType.getLink) bytes.writeUInt16LE(netlinkMessageFlags.request, 6)
+export function encodeLinkRequest(type: Parameters<typeof encodeDumpRequest>[0], index: number): Uint8Array {
+  const bytes = Buffer.from(encodeDumpRequest(type))
+  if (type === netlinkType.getLink) bytes.writeUInt16LE(netlinkFlag.request, 6)
   bytes.writeInt32LE(index, headerLength + 4)
   return bytes
 }
 
 /** Returns the interface index of an ifinfomsg or ifaddrmsg. */
-export const readNetlinkInterfaceIndex = (body: DataView): number | undefined =>
+export const readLinkIndex = (body: DataView): number | undefined =>
   body.byteLength < addressLength ? undefined : body.getInt32(4, true)
 
 /** Splits a datagram into messages. Stops at the first invalid length. */
@@ -83,22 +71,22 @@ export interface NetlinkLink {
 }
 
 /** Decodes an ifinfomsg. Returns undefined if it is truncated or has no name. */
-export function decodeNetlinkLink(body: DataView): NetlinkLink | undefined {
+export function decodeLink(body: DataView): NetlinkLink | undefined {
   if (body.byteLength < linkLength) return undefined
   const attributes = decodeNetlinkAttributes(body, linkLength)
-  const name = attributes.get(netlinkLinkAttribute.name)
+  const name = attributes.get(linkAttribute.name)
   if (name === undefined) return undefined
   const flags = body.getUint32(8, true)
-  const mac = attributes.get(netlinkLinkAttribute.address)
-  const master = attributes.get(netlinkLinkAttribute.master)
+  const mac = attributes.get(linkAttribute.address)
+  const master = attributes.get(linkAttribute.master)
   return omitUndefined({
     index: body.getInt32(4, true),
     name: Buffer.from(name).toString("utf8").replace(/\0.*$/s, ""),
     mac: mac?.length === 6 ? mac.slice() : new Uint8Array(0),
-    up: (flags & networkInterfaceFlags.up) !== 0 && (flags & networkInterfaceFlags.lowerUp) !== 0,
-    broadcast: (flags & networkInterfaceFlags.broadcast) !== 0,
-    noArp: (flags & networkInterfaceFlags.noArp) !== 0,
-    loopback: (flags & networkInterfaceFlags.loopback) !== 0,
+    up: (flags & linkFlag.up) !== 0 && (flags & linkFlag.lowerUp) !== 0,
+    broadcast: (flags & linkFlag.broadcast) !== 0,
+    noArp: (flags & linkFlag.noArp) !== 0,
+    loopback: (flags & linkFlag.loopback) !== 0,
     hasMaster: master !== undefined,
     masterIndex: master?.length === 4 ? Buffer.from(master).readInt32LE() : undefined,
   })
@@ -109,7 +97,7 @@ export function readDeletedLinkIndex(body: DataView): number | undefined {
   return body.byteLength < linkLength || body.getUint8(0) !== 0 ? undefined : body.getInt32(4, true)
 }
 
-export interface InterfaceIpAddress {
+export interface LinkAddress {
   readonly index: number
   readonly address: string
   readonly prefixLength: number
@@ -118,20 +106,18 @@ export interface InterfaceIpAddress {
 }
 
 /** Decodes an ifaddrmsg. On a point-to-point link, IFA_ADDRESS is the peer and IFA_LOCAL is the local address. */
-export function decodeNetlinkAddress(body: DataView): InterfaceIpAddress | undefined {
+export function decodeAddress(body: DataView): LinkAddress | undefined {
   if (body.byteLength < addressLength) return undefined
   const attributes = decodeNetlinkAttributes(body, addressLength)
-  const address = formatLinkAddress(
-    attributes.get(netlinkAddressAttribute.local) ?? attributes.get(netlinkAddressAttribute.address),
-  )
+  const address = formatLinkAddress(attributes.get(addressAttribute.local) ?? attributes.get(addressAttribute.address))
   if (address === undefined) return undefined
-  const wide = attributes.get(netlinkAddressAttribute.flags)
+  const wide = attributes.get(addressAttribute.flags)
   const flags = wide?.length === 4 ? Buffer.from(wide).readUInt32LE(0) : body.getUint8(2)
   return {
     index: body.getUint32(4, true),
     address,
     prefixLength: body.getUint8(1),
-    tentative: (flags & (netlinkAddressFlag.tentative | netlinkAddressFlag.dadFailed)) !== 0,
+    tentative: (flags & (addressFlag.tentative | addressFlag.dadFailed)) !== 0,
   }
 }
 

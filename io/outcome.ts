@@ -14,16 +14,16 @@ export const syscallSuccess: SyscallResult<void> = { ok: true, value: undefined 
 
 /** Converts a negative errno to a failed result. The message ends with the errno name. */
 export function toSyscallFailure(operation: string, result: number): SyscallFailure {
-  return err(convertErrnoToNetworkError(operation, result))
+  return err(toSystemError(operation, result))
 }
 
-export function convertErrnoToNetworkError(operation: string, result: number): NetworkError {
+export function toSystemError(operation: string, result: number): NetworkError {
   const code = getSystemErrorName(result)
   return { code, message: `${operation}: ${getSystemErrorMessage(result)} (${code})` }
 }
 
 /** Like `toSyscallFailure`, but without the errno name in the message. */
-export function toSyscallFailureWithStrerrorMessage(messagePrefix: string, negativeErrno: number): SyscallFailure {
+export function syscallError(messagePrefix: string, negativeErrno: number): SyscallFailure {
   return err({
     code: getSystemErrorName(negativeErrno),
     message: `${messagePrefix}: ${getSystemErrorMessage(negativeErrno)}`,

@@ -6,13 +6,13 @@ import type {
   PacketSocketHandlers,
 } from "../common/host-network.ts"
 import { InterfaceCache, listInterfaces } from "./interfaces.ts"
-import { watchInterfaceChanges } from "./link-monitor.ts"
+import { monitorLinks } from "./link-monitor.ts"
 import { syscallSuccess, type SyscallResult } from "./outcome.ts"
 import { openPacketSocket, type AfPacketSocket } from "./packet-socket.ts"
-import type { SocketPollEventLoop } from "./poll-loop.ts"
+import type { PollLoop } from "./poll-loop.ts"
 
 /** Creates the API that opens packet sockets and lists interfaces on the thread that runs `loop`. */
-export function createPacketSocketApi(loop: SocketPollEventLoop): PacketSocketApi {
+export function createPacketSocketApi(loop: PollLoop): PacketSocketApi {
   const watchers = new Set<() => void>()
   const sockets = new Set<AfPacketSocket>()
   const cache = new InterfaceCache(loop.descriptors)
@@ -24,7 +24,7 @@ export function createPacketSocketApi(loop: SocketPollEventLoop): PacketSocketAp
    */
   const ensureMonitor = (): SyscallResult<void> => {
     if (stopMonitor !== undefined) return syscallSuccess
-    const monitor = watchInterfaceChanges(loop, {
+    const monitor = monitorLinks(loop, {
       changed: () => {
         for (const changed of watchers) changed()
       },

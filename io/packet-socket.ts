@@ -4,24 +4,18 @@ import {
   errno,
   etherType,
   addressFamily,
-  socketOptionLevels,
-  socketMessageFlags,
-  packetSocketOptionNumbers,
-  socketOptionNumbers,
-  socketTypeNumbers,
+  socketLevel,
+  messageFlag,
+  packetOption,
+  socketOption,
+  socketType,
 } from "./linux.ts"
-import { MulticastMemberships, encodePacketMembershipRequest } from "./memberships.ts"
-import {
-  syscallSuccess,
-  toSyscallFailure,
-  type SyscallFailure,
-  type SyscallResult,
-  convertErrnoToNetworkError,
-} from "./outcome.ts"
+import { MulticastMemberships, encodeMembershipRequest } from "./memberships.ts"
+import { syscallSuccess, toSyscallFailure, type SyscallFailure, type SyscallResult, toSystemError } from "./outcome.ts"
 import { buildBpfFilterProgram } from "./packet-filters.ts"
-import type { SocketPollEventLoop } from "./poll-loop.ts"
+import type { PollLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
-import { getBufferMemoryAddress, bind, receiveFromSocket, setsockopt, sendOnSocket } from "./system-calls.ts"
+import { getBufferAddress, bind, receiveFromSocket, setsockopt, sendOnSocket } from "./system-calls.ts"
 
 /** The length at which received frames are truncated. */
 const maxFrameBytes = 2048
@@ -32,7 +26,7 @@ const maxFramesPerRead = 256
 export class AfPacketSocket {
   readonly interfaceIndex: number
   readonly #fd: number
-  readonly #loop: SocketPollEventLoop
+  readonly #loop: PollLoop
   readonly #handlers: PacketSocketHandlers
   readonly #memberships: MulticastMemberships
   readonly #unwatch: () => void
@@ -45,7 +39,7 @@ export class AfPacketSocket {
   constructor(
     fd: number,
     interfaceIndex: number,
-    loop: SocketPollEventLoop,
+    loop: PollLoop,
     handlers: PacketSocketHandlers,
     onClosed: (socket: AfPacketSocket) => void,
   ) {
@@ -66,12 +60,7 @@ export class AfPacketSocket {
     // Copy the frame into a reused buffer. Passing a small array to a system call would make V8 allocate off-heap memory each
     // time.
     this.#out.set(frame)
-    const sent = sendOnSocket(
-      this.#fd,
-      this.#out,
-      frame.length,
-      socketMessageFlags.doNotWait | socketMessageFlags.noSignal,
-    )
+    const sent = sendOnSocket(this.#fd, this.#out, frame.length, messageFlag.doNotWait | messageFlag.noSignal)
     return sent < 0 ? toSyscallFailure("cannot send an Ethernet frame on a packet socket", sent) : syscallSuccess
   }
 
@@ -99,16 +88,16 @@ export class AfPacketSocket {
   onInterfaceRemoved(): void {
     if (!this.#isOpen) return
     this.close()
-    this.#handlers.error(convertErrnoToNetworkError(`interface ${this.interfaceIndex}`, errno.noDevice))
+    this.#handlers.error(toSystemError(`interface ${this.interfaceIndex}`, errno.noDevice))
   }
 
   /** Reads pending frames. Also called for POLLERR, because only a read clears the error. */
   #read(): void {
     for (let i = 0; i < maxFramesPerRead && this.#isOpen; i++) {
-      const length = receiveFromSocket(this.#fd, this.#in, maxFrameBytes, socketMessageFlags.doNotWait)
+      const length = receiveFromSocket(this.#fd, this.#in, maxFrameBytes, messageFlag.doNotWait)
       if (length === errno.again) break
       if (length >= 0) this.#handlers.frame(this.#in.subarray(0, length))
-      else if (length !== errno.intr) this.#handlers.error(convertErrnoToNetworkError("cannot receive frames", length))
+      else if (length !== errno.intr) this.#handlers.error(toSystemError("cannot receive frames", length))
     }
     this.#handlers.allRead?.()
   }
@@ -116,17 +105,17 @@ export class AfPacketSocket {
 
 /** Opens a packet socket, which receives nothing until its filter is attached. Needs CAP_NET_RAW. `onClosed` is called once. */
 export function openPacketSocket(
-  loop: SocketPollEventLoop,
+  loop: PollLoop,
   filter: PacketSocketFilter | PacketCaptureFilter,
   handlers: PacketSocketHandlers,
   onClosed: (socket: AfPacketSocket) => void,
 ): SyscallResult<AfPacketSocket> {
-  const type = socketTypeNumbers.raw | socketTypeNumbers.nonBlocking | socketTypeNumbers.closeOnExec
+  const type = socketType.raw | socketType.nonBlocking | socketType.closeOnExec
   const opened = openSocket(loop.descriptors, addressFamily.packet, type, 0)
   if (!opened.ok) return opened
   const fd = opened.value
   // Request 1 MiB. The kernel caps it at net.core.rmem_max.
-  setsockopt(fd, socketOptionLevels.socket, socketOptionNumbers.receiveBuffer, Uint8Array.of(0, 0, 0x10, 0), 4)
+  setsockopt(fd, socketLevel.socket, socketOption.receiveBuffer, Uint8Array.of(0, 0, 0x10, 0), 4)
   const failed =
     "frames" in filter
       ? (attachFilter(fd, buildBpfFilterProgram(filter.frames, filter.interfaceIndex)) ??
@@ -143,28 +132,16 @@ function attachFilter(fd: number, program: Buffer | undefined): SyscallFailure |
   if (program === undefined) return toSyscallFailure("cannot attach the BPF filter to a packet socket", errno.invalid)
   const descriptor = Buffer.alloc(16)
   descriptor.writeUInt16LE(program.length / 8, 0)
-  descriptor.writeBigUInt64LE(getBufferMemoryAddress(program), 8)
-  const result = setsockopt(
-    fd,
-    socketOptionLevels.socket,
-    socketOptionNumbers.attachFilter,
-    descriptor,
-    descriptor.length,
-  )
+  descriptor.writeBigUInt64LE(getBufferAddress(program), 8)
+  const result = setsockopt(fd, socketLevel.socket, socketOption.attachFilter, descriptor, descriptor.length)
   return result < 0 ? toSyscallFailure("cannot attach the BPF filter to a packet socket", result) : undefined
 }
 
 /** Enables promiscuous or all-multicast mode on the interface. The kernel withdraws the request when the socket is closed. */
 function setReceiveMode(fd: number, { interfaceIndex, receive }: PacketSocketFilter): SyscallFailure | undefined {
   if (receive === undefined) return undefined
-  const request = encodePacketMembershipRequest(interfaceIndex, receive)
-  const result = setsockopt(
-    fd,
-    socketOptionLevels.packet,
-    packetSocketOptionNumbers.addMembership,
-    request,
-    request.length,
-  )
+  const request = encodeMembershipRequest(interfaceIndex, receive)
+  const result = setsockopt(fd, socketLevel.packet, packetOption.addMembership, request, request.length)
   return result < 0
     ? toSyscallFailure(`cannot enable ${receive} mode on the network interface with index ${interfaceIndex}`, result)
     : undefined

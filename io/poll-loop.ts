@@ -1,13 +1,9 @@
 import type { CancelFunction } from "../common/host-network.ts"
-import {
-  FileDescriptorTable,
-  createSharedListOfOpenFileDescriptors,
-  closeLeakedFileDescriptors,
-} from "./descriptors.ts"
-import { errno, pollEventFlags } from "./linux.ts"
-import { convertErrnoToNetworkError } from "./outcome.ts"
+import { DescriptorTable, createDescriptorTable, closeLeakedDescriptors } from "./descriptors.ts"
+import { errno, pollEvent } from "./linux.ts"
+import { toSystemError } from "./outcome.ts"
 import { EpollSet } from "./poll-set.ts"
-import { getEventLoopFileDescriptor, poll } from "./system-calls.ts"
+import { getEventLoopDescriptor, poll } from "./system-calls.ts"
 
 interface Entry {
   readonly fd: number
@@ -34,8 +30,8 @@ const maxPolled = 24
  * A worker thread's event loop for sockets that Node.js cannot poll.
  * It blocks in `ppoll`, which delays `setTimeout` and `setImmediate`.
  */
-export class SocketPollEventLoop {
-  readonly descriptors: FileDescriptorTable
+export class PollLoop {
+  readonly descriptors: DescriptorTable
   #entries: readonly Entry[] = []
   #pollEntries = new Uint8Array(entryLength)
   #events = new Int16Array(this.#pollEntries.buffer)
@@ -43,13 +39,13 @@ export class SocketPollEventLoop {
   /** The timeout of `ppoll`, viewed as a struct timespec. */
   readonly #timespec = new Uint32Array(this.#timeout.buffer)
   /** The file descriptor of Node's event loop. It becomes readable when the thread gets a message or is terminated. */
-  readonly #wake = getEventLoopFileDescriptor()
+  readonly #wake = getEventLoopDescriptor()
   readonly #timers: Timer[] = []
   #immediates: { run: (() => void) | undefined }[] = []
   #overflow: EpollSet | undefined
   #isRunning = false
 
-  constructor(descriptors: FileDescriptorTable) {
+  constructor(descriptors: DescriptorTable) {
     this.descriptors = descriptors
     this.#layOut()
   }
@@ -137,7 +133,7 @@ export class SocketPollEventLoop {
     const events = this.#events
     const ready = poll(this.#pollEntries, entries.length + 1, this.#timeout, null)
     if (ready < 0 && ready !== errno.intr)
-      throw new Error(convertErrnoToNetworkError("cannot poll the network sockets for incoming packets", ready).message)
+      throw new Error(toSystemError("cannot poll the network sockets for incoming packets", ready).message)
     const wasWoken = events[entryShorts - 1] !== 0
     if (ready > 0) {
       for (let i = 0; i < entries.length; i++) {
@@ -190,7 +186,7 @@ export class SocketPollEventLoop {
     const entries = new DataView(new ArrayBuffer(fds.length * entryLength))
     for (const [i, fd] of fds.entries()) {
       entries.setInt32(i * entryLength, fd, true)
-      entries.setInt16(i * entryLength + 4, pollEventFlags.in, true)
+      entries.setInt16(i * entryLength + 4, pollEvent.in, true)
     }
     this.#pollEntries = new Uint8Array(entries.buffer)
     this.#events = new Int16Array(entries.buffer)
@@ -198,16 +194,16 @@ export class SocketPollEventLoop {
 }
 
 /** Creates and starts the socket polling loop of the current worker thread. */
-export function createSocketPollEventLoop(
+export function createPollLoop(
   /**
    * Shared memory that records the thread's open file descriptors.
    * If it is omitted, a terminated thread leaks its sockets.
    */
-  descriptors: SharedArrayBuffer = createSharedListOfOpenFileDescriptors(),
-): SocketPollEventLoop {
+  descriptors: SharedArrayBuffer = createDescriptorTable(),
+): PollLoop {
   // If this thread replaces a terminated one, close the descriptors that the old thread left open.
-  closeLeakedFileDescriptors(descriptors)
-  const loop = new SocketPollEventLoop(new FileDescriptorTable(descriptors))
+  closeLeakedDescriptors(descriptors)
+  const loop = new PollLoop(new DescriptorTable(descriptors))
   loop.start()
   return loop
 }

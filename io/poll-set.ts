@@ -1,6 +1,6 @@
-import type { FileDescriptorTable } from "./descriptors.ts"
-import { pollEventFlags, socketTypeNumbers } from "./linux.ts"
-import { closeFileDescriptor, epollControl, epollCreate, epollWait } from "./system-calls.ts"
+import type { DescriptorTable } from "./descriptors.ts"
+import { pollEvent, socketType } from "./linux.ts"
+import { closeDescriptor, epollControl, epollCreate, epollWait } from "./system-calls.ts"
 
 /** The size of struct epoll_event and the offset of its data, in 32-bit words. The struct is packed on x86-64 only. */
 const [eventWords, dataWord] = process.arch === "x64" ? [3, 1] : [4, 2]
@@ -21,18 +21,18 @@ export class EpollSet {
   }
 
   /** Creates an epoll set. Returns undefined if the kernel refuses, or if no more file descriptors can be tracked. */
-  static open(descriptors: FileDescriptorTable): EpollSet | undefined {
-    const fd = epollCreate(socketTypeNumbers.closeOnExec)
+  static open(descriptors: DescriptorTable): EpollSet | undefined {
+    const fd = epollCreate(socketType.closeOnExec)
     if (fd < 0) return undefined
     if (descriptors.keep(fd)) return new EpollSet(fd)
-    closeFileDescriptor(fd)
+    closeDescriptor(fd)
     return undefined
   }
 
   /** Adds a descriptor to the epoll set. Returns a function that removes it, or undefined if `epoll_ctl` fails. */
   add(fd: number, ready: () => void): (() => void) | undefined {
     const event = new Int32Array(eventWords)
-    event[0] = pollEventFlags.in
+    event[0] = pollEvent.in
     event[dataWord] = fd
     if (epollControl(this.fd, operation.add, fd, event) < 0) return undefined
     this.#handlers.set(fd, ready)

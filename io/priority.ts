@@ -1,9 +1,9 @@
 import v8 from "node:v8"
 import type { CancelFunction } from "../common/host-network.ts"
-import { rlimitRtTimeResourceNumber, linuxThreadSchedulingPolicies } from "./linux.ts"
+import { rlimitRttime, schedulingPolicy } from "./linux.ts"
 import { syscallSuccess, toSyscallFailure, type SyscallResult } from "./outcome.ts"
-import type { SocketPollEventLoop } from "./poll-loop.ts"
-import { setResourceLimit, setThreadSchedulingPolicy } from "./system-calls.ts"
+import type { PollLoop } from "./poll-loop.ts"
+import { setLimit, setScheduler } from "./system-calls.ts"
 
 /** The share of a core that the thread may use in one second. If it uses more, it loses real-time priority. */
 const maxCpuShare = 0.1
@@ -16,7 +16,7 @@ const lowLoadSeconds = 10
  */
 const maxRunSeconds = 10
 
-export interface ThreadPriorityChange {
+export interface PriorityChange {
   readonly isRealTime: boolean
   /** The share of a core that the thread used in the last second. */
   readonly share: number
@@ -26,9 +26,9 @@ export interface ThreadPriorityChange {
  * Gives the calling thread real-time priority.
  * The thread loses that priority while it uses too much CPU, so that it cannot starve the node.
  */
-export class ThreadRealTimePriorityManager {
-  readonly #timers: SocketPollEventLoop["timers"]
-  readonly #onChange: (change: ThreadPriorityChange) => void
+export class ThreadPriority {
+  readonly #timers: PollLoop["timers"]
+  readonly #onChange: (change: PriorityChange) => void
   #cancelCheck: CancelFunction | undefined
   #isRealTime = false
   #usedMs = 0
@@ -36,9 +36,9 @@ export class ThreadRealTimePriorityManager {
   #lowLoadSeconds = 0
 
   constructor(
-    timers: SocketPollEventLoop["timers"],
+    timers: PollLoop["timers"],
     /** Called when the thread loses or regains real-time priority because of its CPU use. */
-    onChange: (change: ThreadPriorityChange) => void,
+    onChange: (change: PriorityChange) => void,
   ) {
     this.#timers = timers
     this.#onChange = onChange
@@ -65,13 +65,11 @@ export class ThreadRealTimePriorityManager {
   #setPolicy(isRealTime: boolean): SyscallResult<void> {
     if (isRealTime) {
       const seconds = new BigUint64Array(2).fill(BigInt(maxRunSeconds) * 1_000_000n)
-      const limited = setResourceLimit(rlimitRtTimeResourceNumber, new Uint8Array(seconds.buffer))
+      const limited = setLimit(rlimitRttime, new Uint8Array(seconds.buffer))
       if (limited < 0) return toSyscallFailure("cannot set the CPU time limit for real-time threads", limited)
     }
-    const [policy, priority] = isRealTime
-      ? [linuxThreadSchedulingPolicies.roundRobin, 1]
-      : [linuxThreadSchedulingPolicies.ordinary, 0]
-    const result = setThreadSchedulingPolicy(0, policy, Uint8Array.of(priority, 0, 0, 0))
+    const [policy, priority] = isRealTime ? [schedulingPolicy.roundRobin, 1] : [schedulingPolicy.ordinary, 0]
+    const result = setScheduler(0, policy, Uint8Array.of(priority, 0, 0, 0))
     if (result < 0)
       return toSyscallFailure(
         isRealTime
@@ -112,7 +110,7 @@ function readCpuTimeMs(): number {
  * Disables V8's helper threads for garbage collection. They have ordinary priority, so a real-time thread that waits
  * for them on a busy node would suffer priority inversion. Call it before starting real-time threads.
  */
-export function disableParallelGarbageCollection(): void {
+export function disableParallelGc(): void {
   // Disable the helper threads for the young generation. `--single-threaded-gc` does not cover them if set at run time.
   v8.setFlagsFromString("--no-parallel-scavenge")
   // Make V8 free Node's native objects on the thread that owns them, instead of waiting for a helper thread.

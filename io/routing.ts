@@ -5,29 +5,29 @@ import type {
   RouteLookupResult,
   RoutingChange,
 } from "../common/host-network.ts"
-import { errno, addressFamily, socketMessageFlags, netlinkMessageType, kernelRouteTypes } from "./linux.ts"
+import { errno, addressFamily, messageFlag, netlinkType, routeType } from "./linux.ts"
 import { readNetlinkError, splitNetlinkMessages } from "./netlink.ts"
 import {
-  decodeNetlinkRoute,
-  decodeNetlinkRoutingRule,
-  readNetlinkErrorSequenceNumber,
-  encodeNetlinkRouteLookup,
-  setNetlinkSequenceNumber,
-  readRouteOutputInterface,
-  encodeRouteDumpRequest,
-  encodeNetlinkRouteChange,
-  encodeRoutingRuleDumpRequest,
-  encodeNetlinkRoutingRuleChange,
+  decodeRoute,
+  decodeRule,
+  readFailedSequenceNumber,
+  encodeRouteLookup,
+  setSequenceNumber,
+  readOutputInterface,
+  encodeRouteDump,
+  encodeRouteRequest,
+  encodeRuleDump,
+  encodeRuleRequest,
 } from "./netlink-routes.ts"
 import {
   queryNetlink,
   netlinkBufferBytes,
   dumpNetlink,
-  enableNetlinkStrictChecking,
+  enableStrictChecking,
   withNetlinkSocket,
 } from "./netlink-socket.ts"
-import { syscallSuccess, type SyscallResult, toSyscallFailureWithStrerrorMessage } from "./outcome.ts"
-import { getInterfaceIndexByName, receiveFromSocket, sendOnSocket } from "./system-calls.ts"
+import { syscallSuccess, type SyscallResult, syscallError } from "./outcome.ts"
+import { getInterfaceIndex, receiveFromSocket, sendOnSocket } from "./system-calls.ts"
 
 /** Creates a synchronous API for kernel routes and rules. `protocol` tags the ones it adds, like `proto` in `ip route`. */
 export const createKernelRoutingApi = (protocol: number): KernelRoutingApi => ({
@@ -41,23 +41,13 @@ const batchSize = 128
 
 function listOwned(protocol: number): ReturnType<KernelRoutingApi["listOwned"]> {
   return withNetlinkSocket((fd) => {
-    enableNetlinkStrictChecking(fd)
+    enableStrictChecking(fd)
     const routes: KernelRoute[] = []
     const rules: KernelRoutingRule[] = []
     for (const family of [addressFamily.ipv4, addressFamily.ipv6]) {
-      const familyRoutes = dumpNetlink(
-        fd,
-        encodeRouteDumpRequest(family, protocol),
-        netlinkMessageType.newRoute,
-        decodeNetlinkRoute,
-      )
+      const familyRoutes = dumpNetlink(fd, encodeRouteDump(family, protocol), netlinkType.newRoute, decodeRoute)
       if (!familyRoutes.ok) return familyRoutes
-      const familyRules = dumpNetlink(
-        fd,
-        encodeRoutingRuleDumpRequest(family),
-        netlinkMessageType.newRule,
-        decodeNetlinkRoutingRule,
-      )
+      const familyRules = dumpNetlink(fd, encodeRuleDump(family), netlinkType.newRule, decodeRule)
       if (!familyRules.ok) return familyRules
       for (const { protocol: owner, type: _, ...route } of familyRoutes.value)
         if (owner === protocol) routes.push(route)
@@ -85,20 +75,18 @@ function applyBatch(
 ): SyscallResult<readonly SyscallResult<void>[]> {
   const requests = batch.map((change, i) => {
     const request = encodeChange(change, protocol)
-    return request === undefined ? undefined : setNetlinkSequenceNumber(request, i)
+    return request === undefined ? undefined : setSequenceNumber(request, i)
   })
   const bytes = Buffer.concat(requests.filter((request) => request !== undefined))
-  const sent = bytes.length === 0 ? 0 : sendOnSocket(fd, bytes, bytes.length, socketMessageFlags.noSignal)
-  if (sent < 0) return toSyscallFailureWithStrerrorMessage("cannot change routes", sent)
+  const sent = bytes.length === 0 ? 0 : sendOnSocket(fd, bytes, bytes.length, messageFlag.noSignal)
+  if (sent < 0) return syscallError("cannot change routes", sent)
   const failed = readFailures(fd)
   if (!failed.ok) return failed
   const outcomes = batch.map((change, i) => {
     const result = requests[i] === undefined ? errno.invalid : (failed.value.get(i) ?? 0)
     const alreadyAppliedCodes = change.kind === "set-rule" ? [errno.exists] : [errno.noProcess, errno.noEntry]
     const isHarmless = change.kind !== "set-route" && alreadyAppliedCodes.some((code) => code === result)
-    return result === 0 || isHarmless
-      ? syscallSuccess
-      : toSyscallFailureWithStrerrorMessage(describeChange(change), result)
+    return result === 0 || isHarmless ? syscallSuccess : syscallError(describeChange(change), result)
   })
   return { ok: true, value: outcomes }
 }
@@ -108,12 +96,12 @@ function readFailures(fd: number): SyscallResult<ReadonlyMap<number, number>> {
   const found = new Map<number, number>()
   const buffer = new Uint8Array(netlinkBufferBytes)
   for (;;) {
-    const length = receiveFromSocket(fd, buffer, netlinkBufferBytes, socketMessageFlags.doNotWait)
+    const length = receiveFromSocket(fd, buffer, netlinkBufferBytes, messageFlag.doNotWait)
     if (length === errno.intr) continue
     if (length === errno.again) return { ok: true, value: found }
-    if (length < 0) return toSyscallFailureWithStrerrorMessage("cannot change routes", length)
+    if (length < 0) return syscallError("cannot change routes", length)
     for (const { type, body } of splitNetlinkMessages(buffer.subarray(0, length))) {
-      if (type === netlinkMessageType.error) found.set(readNetlinkErrorSequenceNumber(body), readNetlinkError(body))
+      if (type === netlinkType.error) found.set(readFailedSequenceNumber(body), readNetlinkError(body))
     }
   }
 }
@@ -121,13 +109,13 @@ function readFailures(fd: number): SyscallResult<ReadonlyMap<number, number>> {
 function encodeChange(change: RoutingChange, protocol: number): Uint8Array | undefined {
   switch (change.kind) {
     case "set-route":
-      return encodeNetlinkRouteChange("set", change.route, protocol)
+      return encodeRouteRequest("set", change.route, protocol)
     case "remove-route":
-      return encodeNetlinkRouteChange("remove", change.route, protocol)
+      return encodeRouteRequest("remove", change.route, protocol)
     case "set-rule":
-      return encodeNetlinkRoutingRuleChange("set", change.rule, protocol)
+      return encodeRuleRequest("set", change.rule, protocol)
     case "remove-rule":
-      return encodeNetlinkRoutingRuleChange("remove", change.rule, protocol)
+      return encodeRuleRequest("remove", change.rule, protocol)
   }
 }
 
@@ -139,26 +127,25 @@ function describeChange(change: RoutingChange): string {
 }
 
 function reach(address: string, device?: string): SyscallResult<RouteLookupResult> {
-  const index = device === undefined ? undefined : getInterfaceIndexByName(device)
+  const index = device === undefined ? undefined : getInterfaceIndex(device)
   const operation = `cannot look up the route to ${address}`
-  if (index !== undefined && index <= 0)
-    return toSyscallFailureWithStrerrorMessage(`${operation} by "${device}"`, errno.noDevice)
-  const request = encodeNetlinkRouteLookup(address, index)
-  if (request === undefined) return toSyscallFailureWithStrerrorMessage(operation, errno.invalid)
+  if (index !== undefined && index <= 0) return syscallError(`${operation} by "${device}"`, errno.noDevice)
+  const request = encodeRouteLookup(address, index)
+  if (request === undefined) return syscallError(operation, errno.invalid)
   return withNetlinkSocket((fd) => {
-    const answer = queryNetlink(fd, request, netlinkMessageType.newRoute, operation)
+    const answer = queryNetlink(fd, request, netlinkType.newRoute, operation)
     return answer.ok ? decodeLookupResult(answer.value, address) : answer
   })
 }
 
 function decodeLookupResult(body: DataView, address: string): SyscallResult<RouteLookupResult> {
-  const route = decodeNetlinkRoute(body)
+  const route = decodeRoute(body)
   const [hop] = route?.nextHops ?? []
-  const out = readRouteOutputInterface(body)
-  if (route?.type === kernelRouteTypes.local) {
+  const out = readOutputInterface(body)
+  if (route?.type === routeType.local) {
     return { ok: false, error: { code: "EADDRINUSE", message: `${address} is an address of this host` } }
   }
-  if (route?.type !== kernelRouteTypes.unicast || (hop === undefined && out === undefined)) {
+  if (route?.type !== routeType.unicast || (hop === undefined && out === undefined)) {
     return { ok: false, error: { code: "EHOSTUNREACH", message: `there is no route to ${address}` } }
   }
   return { ok: true, value: hop === undefined ? { interfaceIndex: out ?? 0 } : hop }

@@ -1,14 +1,14 @@
-import type { FileDescriptorTable } from "./descriptors.ts"
+import type { DescriptorTable } from "./descriptors.ts"
 import { errno } from "./linux.ts"
 import { toSyscallFailure, type SyscallResult } from "./outcome.ts"
-import { closeFileDescriptor, socket } from "./system-calls.ts"
+import { closeDescriptor, socket } from "./system-calls.ts"
 
 /**
  * Opens a socket and records it in `descriptors`, so that it does not leak if the thread dies.
  * Close it with `descriptors.close`.
  */
 export function openSocket(
-  descriptors: FileDescriptorTable,
+  descriptors: DescriptorTable,
   family: number,
   type: number,
   protocol: number,
@@ -16,7 +16,7 @@ export function openSocket(
   const fd = socket(family, type, protocol)
   if (fd < 0) return toSyscallFailure("cannot open a socket", fd)
   if (descriptors.keep(fd)) return { ok: true, value: fd }
-  closeFileDescriptor(fd)
+  closeDescriptor(fd)
   return toSyscallFailure(
     "cannot open a socket because the worker thread's file descriptor table is full",
     errno.tooManyFiles,

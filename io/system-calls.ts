@@ -37,7 +37,7 @@ export const receiveFromSocket = bindFunction<[fd: number, bytes: Uint8Array, le
 export const sendOnSocket = bindFunction<[fd: number, bytes: Uint8Array, length: number, flags: number]>(
   "intptr_t send(int fd, const void *bytes, size_t length, int flags)",
 )
-export const sendToSocketAddress = bindFunction<
+export const sendToAddress = bindFunction<
   [fd: number, bytes: Uint8Array, length: number, flags: number, address: Uint8Array, addressLength: number]
 >("intptr_t sendto(int fd, const void *bytes, size_t length, int flags, const void *address, uint32_t addressLength)")
 /** recvmsg(2). `message` is a struct msghdr. */
@@ -45,10 +45,10 @@ export const receiveMessage = bindFunction<[fd: number, message: Uint8Array, fla
   "intptr_t recvmsg(int fd, void *message, int flags)",
 )
 /** Returns the index of an interface, or 0 if it does not exist. */
-export const getInterfaceIndexByName = bindFunction<[name: string]>("unsigned int if_nametoindex(const char *name)")
-export const closeFileDescriptor = bindFunction<[fd: number]>("int close(int fd)")
+export const getInterfaceIndex = bindFunction<[name: string]>("unsigned int if_nametoindex(const char *name)")
+export const closeDescriptor = bindFunction<[fd: number]>("int close(int fd)")
 /** sched_setscheduler(2). Thread 0 is the calling thread. */
-export const setThreadSchedulingPolicy = bindFunction<[thread: number, policy: number, parameters: Uint8Array]>(
+export const setScheduler = bindFunction<[thread: number, policy: number, parameters: Uint8Array]>(
   "int sched_setscheduler(int thread, int policy, const void *parameters)",
 )
 /** capget(2). A pid of 0 in `header` selects the calling thread. */
@@ -59,7 +59,7 @@ export const setCapabilities = bindFunction<[header: Uint8Array, data: Uint8Arra
   "int capset(void *header, const void *data)",
 )
 /** setrlimit(2). `limit` is a struct rlimit. */
-export const setResourceLimit = bindFunction<[resource: number, limit: Uint8Array]>(
+export const setLimit = bindFunction<[resource: number, limit: Uint8Array]>(
   "int setrlimit(int resource, const void *limit)",
 )
 
@@ -85,13 +85,13 @@ export const poll = bindFunction<[entries: Uint8Array, count: number, timeout: U
 )
 
 /** Returns the memory address of a buffer. The caller must keep the buffer alive while the kernel uses the address. */
-export const getBufferMemoryAddress = (bytes: Uint8Array): bigint => koffi.address(bytes)
+export const getBufferAddress = (bytes: Uint8Array): bigint => koffi.address(bytes)
 
 /**
  * Returns libuv's backend descriptor, which is readable when this thread's event loop has work.
  * @throws {Error} if the thread has no event loop.
  */
-export function getEventLoopFileDescriptor(): number {
+export function getEventLoopDescriptor(): number {
   const loop: unknown[] = [null]
   const environment = (koffi as unknown as { node: { env: unknown } }).node.env
   const find = self.func("int napi_get_uv_event_loop(void *env, _Out_ void **loop)") as Call<[unknown, unknown[]]>

@@ -1,19 +1,19 @@
 import { readFileSync } from "node:fs"
 
 /** The kernel's `TcpExt` counters by name. They cover the whole network namespace. */
-export type KernelTcpCounters = ReadonlyMap<string, number>
+export type TcpCounters = ReadonlyMap<string, number>
 
 /** Reads the kernel's `TcpExt` counters for this thread's network namespace. Returns an empty map on failure. */
-export function readKernelTcpCounters(): KernelTcpCounters {
+export function readTcpCounters(): TcpCounters {
   try {
-    return parseTcpExtCounters(readFileSync("/proc/thread-self/net/netstat", "utf8"))
+    return parseTcpExt(readFileSync("/proc/thread-self/net/netstat", "utf8"))
   } catch {
     return new Map()
   }
 }
 
 /** Parses the `TcpExt` lines of /proc/net/netstat. */
-export function parseTcpExtCounters(netstat: string): KernelTcpCounters {
+export function parseTcpExt(netstat: string): TcpCounters {
   const [names = [], values = []] = netstat
     .split("\n")
     .filter((line) => line.startsWith("TcpExt: "))
@@ -54,10 +54,10 @@ const meanings = {
  * Explains a connection timeout by checking which of the kernel's TCP drop counters rose. The kernel silently drops segments with
  * a wrong or missing signature (RFC 2385 §2, RFC 5925 §7.3). Returns undefined if the socket has no security option.
  */
-export function explainTcpConnectTimeout(
+export function explainConnectTimeout(
   { signed, minimumTtl }: SecurityOptions,
-  countersBefore: KernelTcpCounters,
-  countersNow: KernelTcpCounters,
+  countersBefore: TcpCounters,
+  countersNow: TcpCounters,
 ): string | undefined {
   const relevant = [
     ...(signed === undefined ? [] : meanings[signed]),

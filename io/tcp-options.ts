@@ -1,22 +1,10 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { encodeSocketAddress } from "./ip-address.ts"
-import {
-  errno,
-  ipv4SocketOption,
-  ipv6SocketOptionNumbers,
-  socketOptionLevels,
-  socketOptionNumbers,
-  tcpSocketOptionNumbers,
-} from "./linux.ts"
-import {
-  syscallSuccess,
-  type SyscallResult,
-  toSyscallFailureWithStrerrorMessage,
-  type SyscallFailure,
-} from "./outcome.ts"
+import { errno, ipv4Option, ipv6Option, socketLevel, socketOption, tcpOption } from "./linux.ts"
+import { syscallSuccess, type SyscallResult, syscallError, type SyscallFailure } from "./outcome.ts"
 import { bind, setsockopt } from "./system-calls.ts"
 
-/** Options to set before a TCP socket connects or listens. `TcpConnectOptions` in `supervision/environment.ts` documents them. */
+/** Options to set before a TCP socket connects or listens. `TcpTarget` in `supervision/environment.ts` documents them. */
 export interface TcpOptions {
   readonly md5Password?: string
   readonly authentication?: TcpAoKey
@@ -44,18 +32,18 @@ export function setTcpOptions(
 ): SyscallResult<void> {
   const isIpv6 = peer.includes(":")
   const [atLevel, hops, minimum] = isIpv6
-    ? [socketOptionLevels.ipv6, ipv6SocketOptionNumbers.unicastHops, ipv6SocketOptionNumbers.minimumHopCount]
-    : [socketOptionLevels.ip, ipv4SocketOption.ttl, ipv4SocketOption.minimumTtl]
+    ? [socketLevel.ipv6, ipv6Option.unicastHops, ipv6Option.minimumHopCount]
+    : [socketLevel.ip, ipv4Option.ttl, ipv4Option.minimumTtl]
   const steps: readonly (() => SyscallResult<void>)[] = [
     () => (device === undefined ? syscallSuccess : bindToDevice(fd, device)),
     () =>
       ttl === undefined
         ? syscallSuccess
-        : setIntegerSocketOption(fd, atLevel, hops, ttl, "cannot set the outgoing TTL of a socket"),
+        : setIntegerOption(fd, atLevel, hops, ttl, "cannot set the outgoing TTL of a socket"),
     () =>
       minimumTtl === undefined
         ? syscallSuccess
-        : setIntegerSocketOption(fd, atLevel, minimum, minimumTtl, "cannot set the minimum TTL of a socket"),
+        : setIntegerOption(fd, atLevel, minimum, minimumTtl, "cannot set the minimum TTL of a socket"),
     () => (md5Password === undefined ? syscallSuccess : setTcpMd5Key(fd, peer, md5Password)),
     () => (authentication === undefined ? syscallSuccess : addAuthenticationKey(fd, peer, authentication)),
   ]
@@ -66,7 +54,7 @@ export function setTcpOptions(
   return syscallSuccess
 }
 
-export function setIntegerSocketOption(
+export function setIntegerOption(
   fd: number,
   level: number,
   option: number,
@@ -75,19 +63,17 @@ export function setIntegerSocketOption(
 ): SyscallResult<void> {
   const bytes = new Uint8Array(Int32Array.of(value).buffer)
   const result = setsockopt(fd, level, option, bytes, bytes.length)
-  return result < 0 ? toSyscallFailureWithStrerrorMessage(errorPrefix, result) : syscallSuccess
+  return result < 0 ? syscallError(errorPrefix, result) : syscallSuccess
 }
 
 function bindToDevice(fd: number, name: string): SyscallResult<void> {
   const bytes = new TextEncoder().encode(`${name}\0`)
   const isNameValid = bytes.length <= maxInterfaceNameBytes + 1
   const result = isNameValid
-    ? setsockopt(fd, socketOptionLevels.socket, socketOptionNumbers.bindToDevice, bytes, bytes.length)
+    ? setsockopt(fd, socketLevel.socket, socketOption.bindToDevice, bytes, bytes.length)
     : errno.noDevice
   if (result !== errno.noDevice)
-    return result < 0
-      ? toSyscallFailureWithStrerrorMessage(`cannot bind to network device "${name}"`, result)
-      : syscallSuccess
+    return result < 0 ? syscallError(`cannot bind to network device "${name}"`, result) : syscallSuccess
   return toNoSuchInterfaceFailure(name)
 }
 
@@ -99,25 +85,17 @@ export const toNoSuchInterfaceFailure = (name: string): SyscallFailure => ({
 export function bindSocket(fd: number, address: string, port: number): SyscallResult<void> {
   const bytes = encodeSocketAddress(address, port)
   const result = bytes === undefined ? errno.invalid : bind(fd, bytes, bytes.length)
-  return result < 0
-    ? toSyscallFailureWithStrerrorMessage(`cannot bind to ${address} port ${port}`, result)
-    : syscallSuccess
+  return result < 0 ? syscallError(`cannot bind to ${address} port ${port}`, result) : syscallSuccess
 }
 
 /** Sets the TCP MD5 key for a peer (RFC 2385). An empty password removes it. */
 function setTcpMd5Key(fd: number, peer: string, password: string): SyscallResult<void> {
   const signature = encodeTcpMd5Key(peer, password)
   if (signature === undefined) return toKeyLengthFailure("a TCP MD5 password")
-  const result = setsockopt(
-    fd,
-    socketOptionLevels.tcp,
-    tcpSocketOptionNumbers.md5Signature,
-    signature,
-    signature.length,
-  )
+  const result = setsockopt(fd, socketLevel.tcp, tcpOption.md5Signature, signature, signature.length)
   signature.fill(0)
   if (result !== errno.noProtocolOption)
-    return result < 0 ? toSyscallFailureWithStrerrorMessage("cannot set a TCP MD5 password", result) : syscallSuccess
+    return result < 0 ? syscallError("cannot set a TCP MD5 password", result) : syscallSuccess
   return toUnsupportedFailure("this kernel has no TCP MD5 signatures (CONFIG_TCP_MD5SIG)")
 }
 
@@ -155,17 +133,9 @@ type PeerKey = Pick<TcpOptions, "md5Password" | "authentication">
 function removeAuthenticationKey(fd: number, peer: string, key: TcpAoKey): SyscallResult<void> {
   const request = encodeTcpAoKeyRemoval(peer, key)
   const description = "cannot remove a TCP-AO key"
-  if (request === undefined) return toSyscallFailureWithStrerrorMessage(description, errno.invalid)
-  const result = setsockopt(
-    fd,
-    socketOptionLevels.tcp,
-    tcpSocketOptionNumbers.removeAuthenticationKey,
-    request,
-    request.length,
-  )
-  return result < 0 && result !== errno.noEntry
-    ? toSyscallFailureWithStrerrorMessage(description, result)
-    : syscallSuccess
+  if (request === undefined) return syscallError(description, errno.invalid)
+  const result = setsockopt(fd, socketLevel.tcp, tcpOption.removeAuthenticationKey, request, request.length)
+  return result < 0 && result !== errno.noEntry ? syscallError(description, result) : syscallSuccess
 }
 
 /** Adds a TCP-AO key (RFC 5925). On a connecting socket, it becomes the current key in both directions. */
@@ -177,16 +147,10 @@ function addAuthenticationKey(
 ): SyscallResult<void> {
   const request = encodeTcpAoKey(peer, key, use)
   if (request === undefined) return toKeyLengthFailure("a TCP-AO key")
-  const result = setsockopt(
-    fd,
-    socketOptionLevels.tcp,
-    tcpSocketOptionNumbers.addAuthenticationKey,
-    request,
-    request.length,
-  )
+  const result = setsockopt(fd, socketLevel.tcp, tcpOption.addAuthenticationKey, request, request.length)
   request.fill(0)
   if (result !== errno.noProtocolOption)
-    return result < 0 ? toSyscallFailureWithStrerrorMessage("cannot set a TCP-AO key", result) : syscallSuccess
+    return result < 0 ? syscallError("cannot set a TCP-AO key", result) : syscallSuccess
   return toUnsupportedFailure("this kernel has no TCP-AO (Linux 6.7 or later with CONFIG_TCP_AO)")
 }
 

@@ -1,26 +1,13 @@
 import net from "node:net"
-import { findRouterLinkLocalAddress } from "./link-routers.ts"
-import {
-  errno,
-  addressFamily,
-  ipv6SocketOptionNumbers,
-  socketOptionLevels,
-  socketOptionNumbers,
-  socketTypeNumbers,
-} from "./linux.ts"
-import { syscallSuccess, type SyscallResult, toSyscallFailureWithStrerrorMessage } from "./outcome.ts"
-import { closeFileDescriptor, getInterfaceIndexByName, listen, socket } from "./system-calls.ts"
-import { explainTcpConnectTimeout, readKernelTcpCounters } from "./tcp-counters.ts"
-import {
-  bindSocket,
-  createTcpAuthKeySetter,
-  setIntegerSocketOption,
-  setTcpOptions,
-  type TcpOptions,
-} from "./tcp-options.ts"
+import { discoverRouter } from "./link-routers.ts"
+import { errno, addressFamily, ipv6Option, socketLevel, socketOption, socketType } from "./linux.ts"
+import { syscallSuccess, type SyscallResult, syscallError } from "./outcome.ts"
+import { closeDescriptor, getInterfaceIndex, listen, socket } from "./system-calls.ts"
+import { explainConnectTimeout, readTcpCounters } from "./tcp-counters.ts"
+import { bindSocket, createTcpAuthKeySetter, setIntegerOption, setTcpOptions, type TcpOptions } from "./tcp-options.ts"
 
 /** The remote end and the options of an outbound TCP connection. */
-export interface TcpDestinationAndOptions extends TcpOptions {
+export interface TcpDestination extends TcpOptions {
   readonly address: string
   readonly port: number
   readonly sourceAddress?: string
@@ -29,7 +16,7 @@ export interface TcpDestinationAndOptions extends TcpOptions {
 }
 
 /** A TCP socket whose options are set, ready to connect. */
-export interface TcpSocketReadyToConnect {
+export interface PreparedTcp {
   /** The unconnected socket. Node.js owns and closes its file descriptor. */
   readonly socket: net.Socket
   /** The address to connect to. An IPv6 link-local address includes its zone, as in `fe80::1%eth0`. */
@@ -39,7 +26,7 @@ export interface TcpSocketReadyToConnect {
 }
 
 /** Creates a TCP socket with the options that must be set before connecting. Node's own event loop then handles the socket. */
-export function createUnconnectedTcpSocket(target: TcpDestinationAndOptions): SyscallResult<TcpSocketReadyToConnect> {
+export function prepareTcp(target: TcpDestination): SyscallResult<PreparedTcp> {
   const host = resolveHost(target)
   if (!host.ok) return host
   const zoned = withZone(host.value, target.device)
@@ -51,18 +38,18 @@ export function createUnconnectedTcpSocket(target: TcpDestinationAndOptions): Sy
   const bound =
     ready.ok && target.sourceAddress !== undefined ? bindSource(fd, host.value, target.sourceAddress) : ready
   if (!bound.ok) {
-    closeFileDescriptor(fd)
+    closeDescriptor(fd)
     return bound
   }
   const signed = target.md5Password !== undefined ? "md5" : target.authentication !== undefined ? "ao" : undefined
   const securityOptions = { signed, minimumTtl: target.minimumTtl } as const
-  const before = readKernelTcpCounters()
+  const before = readTcpCounters()
   return {
     ok: true,
     value: {
       socket: new net.Socket({ fd, readable: true, writable: true, allowHalfOpen: true }),
       host: zoned.value,
-      explain: () => explainTcpConnectTimeout(securityOptions, before, readKernelTcpCounters()),
+      explain: () => explainConnectTimeout(securityOptions, before, readTcpCounters()),
     },
   }
 }
@@ -77,8 +64,8 @@ function withZone(host: string, device: string | undefined): SyscallResult<strin
 }
 
 /** Returns the address to connect to. A link-local address requires a device. */
-function resolveHost({ address, device, unnumbered }: TcpDestinationAndOptions): SyscallResult<string> {
-  if (unnumbered === true && device !== undefined) return findRouterLinkLocalAddress(device)
+function resolveHost({ address, device, unnumbered }: TcpDestination): SyscallResult<string> {
+  if (unnumbered === true && device !== undefined) return discoverRouter(device)
   if (!isLinkLocal(address) || device !== undefined) return { ok: true, value: address }
   const message = `the link-local address ${address} needs an interface`
   return { ok: false, error: { code: "EINVAL", message } }
@@ -88,8 +75,8 @@ function resolveHost({ address, device, unnumbered }: TcpDestinationAndOptions):
  * Opens TCP sockets with options that Node lacks, such as TCP MD5 keys. If the kernel does not support an option, each
  * connection that needs it fails with an error.
  */
-export const syscallBasedTcpSocketFactory = {
-  prepare: createUnconnectedTcpSocket,
+export const tcpWithOptions = {
+  prepare: prepareTcp,
   prepareListener: listenTcpWithOptions,
   supportsTcpMd5: true,
   /** True if the kernel supports TCP-AO. */
@@ -98,18 +85,18 @@ export const syscallBasedTcpSocketFactory = {
   },
   supportsTcpRouting: true,
   supportsTcpListening: true,
-  interfaceIndex: getInterfaceIndexByName,
+  interfaceIndex: getInterfaceIndex,
 } as const
 
 function isTcpAoSupported(): boolean {
   const key = { key: "probe", algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 1 } as const
-  const probed = createUnconnectedTcpSocket({ address: "127.0.0.1", port: 1, authentication: key })
+  const probed = prepareTcp({ address: "127.0.0.1", port: 1, authentication: key })
   if (probed.ok) probed.value.socket.destroy()
   return probed.ok || probed.error.code !== "ENOPROTOOPT"
 }
 
 /** A listening TCP socket that supports a TCP MD5 or TCP-AO key and TTL security for each peer. */
-export interface TcpListenerWithPeerAuthentication {
+export interface KeyedListener {
   readonly port: number
   readonly server: net.Server
   /** Sets the TCP MD5 or TCP-AO key for future connections from `peer`. An empty object removes the key. */
@@ -125,13 +112,13 @@ interface ListenAt extends Pick<TcpOptions, "device" | "ttl" | "minimumTtl"> {
 }
 
 /** Opens a listening TCP socket. Accepted connections inherit the socket options and their peer's TCP MD5 or TCP-AO key. */
-export function listenTcpWithOptions(options: ListenAt): Promise<SyscallResult<TcpListenerWithPeerAuthentication>> {
+export function listenTcpWithOptions(options: ListenAt): Promise<SyscallResult<KeyedListener>> {
   const opened = openStream(options.address)
   if (!opened.ok) return Promise.resolve(opened)
   const fd = opened.value
   const ready = startListening(fd, options)
   if (!ready.ok) {
-    closeFileDescriptor(fd)
+    closeDescriptor(fd)
     return Promise.resolve(ready)
   }
   return new Promise((resolve) => {
@@ -144,10 +131,10 @@ export function listenTcpWithOptions(options: ListenAt): Promise<SyscallResult<T
       const local = server.address()
       const port = local === null || typeof local === "string" ? options.port : local.port
       const setPeerKey = createTcpAuthKeySetter(fd)
-      const setKey: TcpListenerWithPeerAuthentication["setKey"] = (peer, key) =>
+      const setKey: KeyedListener["setKey"] = (peer, key) =>
         isOpen
           ? setPeerKey(peer, key)
-          : toSyscallFailureWithStrerrorMessage("cannot set the TCP authentication key of a peer", errno.badDescriptor)
+          : syscallError("cannot set the TCP authentication key of a peer", errno.badDescriptor)
       resolve({ ok: true, value: { port, server, setKey, setMinimumTtl } })
     })
   })
@@ -155,8 +142,7 @@ export function listenTcpWithOptions(options: ListenAt): Promise<SyscallResult<T
 
 function setMinimumTtl(socket: net.Socket, minimumTtl: number): SyscallResult<void> {
   const fd = getDescriptor(socket)
-  if (fd === undefined)
-    return toSyscallFailureWithStrerrorMessage("cannot set the minimum TTL of a TCP socket", errno.badDescriptor)
+  if (fd === undefined) return syscallError("cannot set the minimum TTL of a TCP socket", errno.badDescriptor)
   return setTcpOptions(fd, { minimumTtl }, socket.localAddress ?? "")
 }
 
@@ -168,36 +154,28 @@ function getDescriptor(socket: net.Socket): number | undefined {
 
 function startListening(fd: number, options: ListenAt): SyscallResult<void> {
   // Without SO_REUSEADDR, connections in TIME_WAIT would block the port after a restart.
-  const reusable = setIntegerSocketOption(
+  const reusable = setIntegerOption(
     fd,
-    socketOptionLevels.socket,
-    socketOptionNumbers.reuseAddress,
+    socketLevel.socket,
+    socketOption.reuseAddress,
     1,
     "cannot set SO_REUSEADDR on a TCP socket",
   )
   const single =
     reusable.ok && options.onlyIpv6 === true
-      ? setIntegerSocketOption(
-          fd,
-          socketOptionLevels.ipv6,
-          ipv6SocketOptionNumbers.only,
-          1,
-          "cannot restrict a TCP socket to IPv6",
-        )
+      ? setIntegerOption(fd, socketLevel.ipv6, ipv6Option.only, 1, "cannot restrict a TCP socket to IPv6")
       : reusable
   const ready = single.ok ? setTcpOptions(fd, options, options.address) : single
   const bound = ready.ok ? bindSocket(fd, options.address, options.port) : ready
   if (!bound.ok) return bound
   const result = listen(fd, 128)
-  return result < 0
-    ? toSyscallFailureWithStrerrorMessage(`cannot listen on ${options.address} port ${options.port}`, result)
-    : syscallSuccess
+  return result < 0 ? syscallError(`cannot listen on ${options.address} port ${options.port}`, result) : syscallSuccess
 }
 
 function openStream(address: string): SyscallResult<number> {
-  const type = socketTypeNumbers.stream | socketTypeNumbers.nonBlocking | socketTypeNumbers.closeOnExec
+  const type = socketType.stream | socketType.nonBlocking | socketType.closeOnExec
   const fd = socket(address.includes(":") ? addressFamily.ipv6 : addressFamily.ipv4, type, 0)
-  return fd < 0 ? toSyscallFailureWithStrerrorMessage("cannot open a TCP socket", fd) : { ok: true, value: fd }
+  return fd < 0 ? syscallError("cannot open a TCP socket", fd) : { ok: true, value: fd }
 }
 
 function bindSource(fd: number, address: string, source: string): SyscallResult<void> {

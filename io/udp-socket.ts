@@ -5,30 +5,24 @@ import type {
   DatagramSocketApi,
   IpAndPort,
 } from "../common/host-network.ts"
-import { encodeSocketAddress, formatIpAddressBytes } from "./ip-address.ts"
+import { encodeSocketAddress, formatAddress } from "./ip-address.ts"
 import {
   errno,
   addressFamily,
-  ipv4SocketOption,
-  ipv6SocketOptionNumbers,
-  socketOptionLevels,
-  socketMessageFlags,
-  socketOptionNumbers,
-  socketTypeNumbers,
+  ipv4Option,
+  ipv6Option,
+  socketLevel,
+  messageFlag,
+  socketOption,
+  socketType,
 } from "./linux.ts"
-import {
-  syscallSuccess,
-  toSyscallFailure,
-  type SyscallFailure,
-  type SyscallResult,
-  convertErrnoToNetworkError,
-} from "./outcome.ts"
-import type { SocketPollEventLoop } from "./poll-loop.ts"
+import { syscallSuccess, toSyscallFailure, type SyscallFailure, type SyscallResult, toSystemError } from "./outcome.ts"
+import type { PollLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
-import { getBufferMemoryAddress, bind, receiveMessage, setsockopt, sendToSocketAddress } from "./system-calls.ts"
+import { getBufferAddress, bind, receiveMessage, setsockopt, sendToAddress } from "./system-calls.ts"
 
 /** Creates the API that opens UDP sockets on the thread that runs `loop`. */
-export const createDatagramSocketApi = (loop: SocketPollEventLoop): DatagramSocketApi => ({
+export const createDatagramSocketApi = (loop: PollLoop): DatagramSocketApi => ({
   open: (options, handlers) => openUdpSocket(loop, options, handlers),
 })
 
@@ -50,7 +44,7 @@ type Version = 4 | 6
 export class UdpSocket {
   readonly #fd: number
   readonly #version: Version
-  readonly #loop: SocketPollEventLoop
+  readonly #loop: PollLoop
   readonly #handlers: DatagramHandlers
   readonly #unwatch: () => void
   readonly #incoming: ReceiveBuffer
@@ -60,7 +54,7 @@ export class UdpSocket {
   #isOpen = true
 
   /** Do not call this directly. Use `createDatagramSocketApi`. */
-  constructor(fd: number, version: Version, loop: SocketPollEventLoop, handlers: DatagramHandlers) {
+  constructor(fd: number, version: Version, loop: PollLoop, handlers: DatagramHandlers) {
     this.#fd = fd
     this.#version = version
     this.#loop = loop
@@ -76,8 +70,8 @@ export class UdpSocket {
     if (address === undefined) return toSyscallFailure(`cannot send a datagram to ${to.address}`, errno.invalid)
     if (this.#version === 6) new DataView(address.buffer, address.byteOffset).setUint32(scopeIdAt, scopeId, true)
     this.#out.set(bytes)
-    const flags = socketMessageFlags.doNotWait | socketMessageFlags.noSignal
-    const sent = sendToSocketAddress(this.#fd, this.#out, bytes.length, flags, address, address.length)
+    const flags = messageFlag.doNotWait | messageFlag.noSignal
+    const sent = sendToAddress(this.#fd, this.#out, bytes.length, flags, address, address.length)
     return sent < 0 ? toSyscallFailure(`cannot send a datagram to ${to.address}`, sent) : syscallSuccess
   }
 
@@ -107,14 +101,13 @@ export class UdpSocket {
           this.#incoming.getSource(),
           this.#incoming.getMetadata(),
         )
-      else if (length !== errno.intr)
-        this.#handlers.error(convertErrnoToNetworkError("cannot receive datagrams", length))
+      else if (length !== errno.intr) this.#handlers.error(toSystemError("cannot receive datagrams", length))
     }
   }
 }
 
 function openUdpSocket(
-  loop: SocketPollEventLoop,
+  loop: PollLoop,
   options: DatagramBindOptions,
   handlers: DatagramHandlers,
 ): SyscallResult<UdpSocket> {
@@ -122,7 +115,7 @@ function openUdpSocket(
   if (address === undefined)
     return toSyscallFailure(`cannot bind to ${options.address} port ${options.port}`, errno.invalid)
   const version = getIpVersion(options.address)
-  const type = socketTypeNumbers.datagram | socketTypeNumbers.nonBlocking | socketTypeNumbers.closeOnExec
+  const type = socketType.datagram | socketType.nonBlocking | socketType.closeOnExec
   const opened = openSocket(loop.descriptors, version === 6 ? addressFamily.ipv6 : addressFamily.ipv4, type, 0)
   if (!opened.ok) return opened
   const fd = opened.value
@@ -139,21 +132,21 @@ function openUdpSocket(
 const getIpVersion = (address: string): Version => (address.includes(":") ? 6 : 4)
 
 function setOptions(fd: number, version: Version, ttl: number): SyscallFailure | undefined {
-  const common = [[socketOptionLevels.socket, socketOptionNumbers.priority, highPriority]] as const
+  const common = [[socketLevel.socket, socketOption.priority, highPriority]] as const
   const own =
     version === 4
       ? ([
-          [socketOptionLevels.ip, ipv4SocketOption.typeOfService, internetworkControl],
-          [socketOptionLevels.ip, ipv4SocketOption.ttl, ttl],
-          [socketOptionLevels.ip, ipv4SocketOption.receiveTtl, 1],
-          [socketOptionLevels.ip, ipv4SocketOption.packetInfo, 1],
+          [socketLevel.ip, ipv4Option.typeOfService, internetworkControl],
+          [socketLevel.ip, ipv4Option.ttl, ttl],
+          [socketLevel.ip, ipv4Option.receiveTtl, 1],
+          [socketLevel.ip, ipv4Option.packetInfo, 1],
         ] as const)
       : ([
-          [socketOptionLevels.ipv6, ipv6SocketOptionNumbers.only, 1],
-          [socketOptionLevels.ipv6, ipv6SocketOptionNumbers.trafficClass, internetworkControl],
-          [socketOptionLevels.ipv6, ipv6SocketOptionNumbers.unicastHops, ttl],
-          [socketOptionLevels.ipv6, ipv6SocketOptionNumbers.receiveHopLimit, 1],
-          [socketOptionLevels.ipv6, ipv6SocketOptionNumbers.receivePacketInfo, 1],
+          [socketLevel.ipv6, ipv6Option.only, 1],
+          [socketLevel.ipv6, ipv6Option.trafficClass, internetworkControl],
+          [socketLevel.ipv6, ipv6Option.unicastHops, ttl],
+          [socketLevel.ipv6, ipv6Option.receiveHopLimit, 1],
+          [socketLevel.ipv6, ipv6Option.receivePacketInfo, 1],
         ] as const)
   // Set IP_TOS first, because it overwrites SO_PRIORITY.
   for (const [level, option, value] of [...own, ...common]) {
@@ -167,14 +160,14 @@ function setOptions(fd: number, version: Version, ttl: number): SyscallFailure |
 function sharePort(fd: number, shared: true | undefined): SyscallFailure | undefined {
   if (shared === undefined) return undefined
   const bytes = new Uint8Array(Int32Array.of(1).buffer)
-  const result = setsockopt(fd, socketOptionLevels.socket, socketOptionNumbers.reuseAddress, bytes, bytes.length)
+  const result = setsockopt(fd, socketLevel.socket, socketOption.reuseAddress, bytes, bytes.length)
   return result < 0 ? toSyscallFailure("cannot set SO_REUSEADDR on a UDP socket", result) : undefined
 }
 
 function bindToDevice(fd: number, name: string | undefined): SyscallFailure | undefined {
   if (name === undefined) return undefined
   const bytes = new TextEncoder().encode(`${name}\0`)
-  const result = setsockopt(fd, socketOptionLevels.socket, socketOptionNumbers.bindToDevice, bytes, bytes.length)
+  const result = setsockopt(fd, socketLevel.socket, socketOption.bindToDevice, bytes, bytes.length)
   return result < 0 ? toSyscallFailure(`cannot bind to interface ${name}`, result) : undefined
 }
 
@@ -199,7 +192,7 @@ class ReceiveBuffer {
 
   constructor(version: Version) {
     this.#version = version
-    const base = getBufferMemoryAddress(this.#memory)
+    const base = getBufferAddress(this.#memory)
     this.#memory.writeBigUInt64LE(base + BigInt(dataAt), iovecAt)
     this.#memory.writeBigUInt64LE(BigInt(maxDatagramBytes), iovecAt + 8)
     this.#header.writeBigUInt64LE(base + BigInt(nameAt), 0)
@@ -212,7 +205,7 @@ class ReceiveBuffer {
     // Reset `msg_namelen` and `msg_controllen`, which each `recvmsg` call overwrites.
     this.#header.writeUInt32LE(iovecAt - nameAt, 8)
     this.#header.writeBigUInt64LE(BigInt(controlLength), 40)
-    return receiveMessage(fd, this.#header, socketMessageFlags.doNotWait)
+    return receiveMessage(fd, this.#header, messageFlag.doNotWait)
   }
 
   getPayload(length: number): Uint8Array {
@@ -244,15 +237,15 @@ class ReceiveBuffer {
   }
 
   #readAddress(offset: number): string {
-    return formatIpAddressBytes(this.#memory.subarray(offset, offset + (this.#version === 4 ? 4 : 16)))
+    return formatAddress(this.#memory.subarray(offset, offset + (this.#version === 4 ? 4 : 16)))
   }
 }
 
 const ttlOption = {
-  4: `${socketOptionLevels.ip} ${ipv4SocketOption.ttl}`,
-  6: `${socketOptionLevels.ipv6} ${ipv6SocketOptionNumbers.hopLimit}`,
+  4: `${socketLevel.ip} ${ipv4Option.ttl}`,
+  6: `${socketLevel.ipv6} ${ipv6Option.hopLimit}`,
 } as const
 const infoOption = {
-  4: `${socketOptionLevels.ip} ${ipv4SocketOption.packetInfo}`,
-  6: `${socketOptionLevels.ipv6} ${ipv6SocketOptionNumbers.packetInfo}`,
+  4: `${socketLevel.ip} ${ipv4Option.packetInfo}`,
+  6: `${socketLevel.ipv6} ${ipv6Option.packetInfo}`,
 } as const

@@ -17,7 +17,7 @@ const MADV_COLD = 20
  * Every 30 seconds, releases the C library's free memory and unmaps the pages of the Node.js executable. See docs/sizing.md for
  * the savings. Also sets V8's flag `--optimize-for-size` after startup.
  */
-export function startReleasingUnusedMemory(): void {
+export function releaseUnusedMemory(): void {
   setTimeout(() => setFlagsFromString("--optimize-for-size"), optimizeForSizeDelayMs).unref()
   if (process.platform !== "linux") return
   const pages = listMappedPages(process.execPath)

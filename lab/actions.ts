@@ -1,36 +1,35 @@
 import type { SpeakerStatus } from "../actors/announcer/messages.ts"
 import { fetchSpeakerStatus } from "../admin/connect/debug-client.ts"
-import { type TestLabHttpClient, createNetnsTestLabClient } from "./client.ts"
+import { type LabClient, createNamespaceClient } from "./client.ts"
 import type { TestLab } from "./lab.ts"
-import { getTestLabDebugSocketPath } from "../admin/connect/local-labs.ts"
-import { buildDemoPoolsAndBgpPeer, buildTestLabServiceManifest } from "./objects.ts"
+import { getDebugSocketPath } from "../admin/connect/local-labs.ts"
+import { buildLabConfiguration, buildService } from "./objects.ts"
 import { getServiceIps } from "./observe.ts"
-import { readKernelNextHops, readTestLabRouterBgpRoutes } from "./router.ts"
+import { readKernelNextHops, readRouterRoutes } from "./router.ts"
 import { pollUntil } from "./wait.ts"
 
 // This file has the lab operations that the demo, the keyboard shortcuts and the tests use. The `waitFor…` functions throw a
 // UserError on timeout.
 
 /** The network of a lab or a development cluster. */
-export type TestLabOrDevCluster = Pick<TestLab, "layout" | "macs"> & Partial<Pick<TestLab, "network">>
+export type LabSegment = Pick<TestLab, "layout" | "macs"> & Partial<Pick<TestLab, "network">>
 
-const getClient = ({ network, layout }: TestLabOrDevCluster): TestLabHttpClient =>
-  network?.client ?? createNetnsTestLabClient(layout)
+const getClient = ({ network, layout }: LabSegment): LabClient => network?.client ?? createNamespaceClient(layout)
 
 /** Applies the lab's pools, advertisements and BGP peer. */
-export async function applyTestLabMetalLbResources(lab: TestLab): Promise<void> {
-  for (const object of buildDemoPoolsAndBgpPeer(lab.layout, lab.hasRouter)) await lab.kube.apply(object)
+export async function applyConfiguration(lab: TestLab): Promise<void> {
+  for (const object of buildLabConfiguration(lab.layout, lab.hasRouter)) await lab.kube.apply(object)
 }
 
 /**
  * Waits until every running speaker has all other speakers in its gossip member list. Until then, speakers may disagree about
  * which node announces an address.
  */
-export function waitForGossipConvergence(lab: TestLab): Promise<string> {
+export function waitForConvergence(lab: TestLab): Promise<string> {
   const names = lab.layout.nodes.map(({ name }) => name).filter((name) => lab.processes.isRunning(name))
   return pollUntil("waiting for gossip to converge", 30_000, async () => {
     for (const name of names) {
-      const status = await fetchSpeakerStatus(getTestLabDebugSocketPath(lab.layout, name)).catch(() => undefined)
+      const status = await fetchSpeakerStatus(getDebugSocketPath(lab.layout, name)).catch(() => undefined)
       if (!status || typeof status.gossip === "string" || !status.gossip.settled) return undefined
       if (!names.every((other) => hasMember(status, other))) return undefined
     }
@@ -42,18 +41,14 @@ const hasMember = ({ gossip }: SpeakerStatus, name: string): boolean =>
   typeof gossip !== "string" && gossip.speakers.includes(name)
 
 /** Creates a Service and waits for its address. */
-export async function createTestLabService(lab: TestLab, name: string, pool?: string): Promise<string> {
-  await lab.kube.apply(buildTestLabServiceManifest(name, pool))
+export async function addService(lab: TestLab, name: string, pool?: string): Promise<string> {
+  await lab.kube.apply(buildService(name, pool))
   return pollUntil(`waiting for an address for Service ${name}`, 30_000, () => readServiceAddress(lab, name))
 }
 
 /** Creates a dual-stack Service and waits for both addresses. */
-export async function createDualStackTestLabService(
-  lab: TestLab,
-  name: string,
-  pool?: string,
-): Promise<DualStackAddresses> {
-  await lab.kube.apply(buildTestLabServiceManifest(name, pool, true))
+export async function addDualStackService(lab: TestLab, name: string, pool?: string): Promise<DualStackAddresses> {
+  await lab.kube.apply(buildService(name, pool, true))
   return pollUntil(`waiting for an IPv4 and an IPv6 address for Service ${name}`, 30_000, async () => {
     const [ipv4, ipv6] = await readServiceAddresses(lab, name)
     return ipv4 !== undefined && ipv6 !== undefined && { ipv4, ipv6 }
@@ -77,7 +72,7 @@ async function readServiceAddresses(lab: TestLab, name: string): Promise<readonl
 }
 
 /** Waits until an HTTP request from the lab's client to `ip` succeeds, and returns the response body. */
-export function waitForHttpResponse(lab: TestLabOrDevCluster, ip: string, limitMs = 30_000): Promise<string> {
+export function waitForHttpResponse(lab: LabSegment, ip: string, limitMs = 30_000): Promise<string> {
   return pollUntil(`waiting for an HTTP response from ${ip}`, limitMs, async () => {
     const fetched = await getClient(lab).request(ip, 0.5)
     return fetched.ok ? fetched.text : undefined
@@ -86,7 +81,7 @@ export function waitForHttpResponse(lab: TestLabOrDevCluster, ip: string, limitM
 
 /** Resolves the address by ARP or NDP until a node other than `not` replies, and returns that node. */
 export function waitForArpReply(
-  lab: TestLabOrDevCluster,
+  lab: LabSegment,
   ip: string,
   options: { readonly not?: string; readonly limitMs?: number } = {},
 ): Promise<string> {
@@ -108,15 +103,15 @@ export function waitForArpReply(
 }
 
 /** Waits until `node` answers the ARP or NDP requests for `ip`. */
-export function waitForArpReplyFromNode(lab: TestLabOrDevCluster, ip: string, node: string): Promise<string> {
+export function waitForNodeReply(lab: LabSegment, ip: string, node: string): Promise<string> {
   return pollUntil(`waiting for ${node} to answer ARP or NDP requests for ${ip}`, 15_000, async () =>
     (await waitForArpReply(lab, ip, { limitMs: 10_000 })) === node ? node : undefined,
   )
 }
 
 /** Waits until BIRD has exactly these nodes as next hops for the prefix. */
-export function waitForBgpRoute(
-  lab: TestLabOrDevCluster,
+export function waitForRoute(
+  lab: LabSegment,
   prefix: string,
   nodes: readonly string[],
   limitMs = 30_000,
@@ -126,14 +121,14 @@ export function waitForBgpRoute(
     `waiting for the router to learn a route to ${prefix} via ${nodes.join(", ")}`,
     limitMs,
     async () => {
-      const route = (await readTestLabRouterBgpRoutes(lab.layout)).find((candidate) => candidate.prefix === prefix)
+      const route = (await readRouterRoutes(lab.layout)).find((candidate) => candidate.prefix === prefix)
       return route?.nextHops.join(" ") === wanted ? nodes.join(", ") : undefined
     },
   )
 }
 
 /** Waits until the router's kernel has an ECMP route over exactly these nodes. */
-export function waitForEcmpRoute(lab: TestLabOrDevCluster, prefix: string, nodes: readonly string[]): Promise<string> {
+export function waitForEcmpRoute(lab: LabSegment, prefix: string, nodes: readonly string[]): Promise<string> {
   const wanted = formatNextHops(lab, prefix, nodes)
   return pollUntil(
     `waiting for the router's kernel to have an ECMP route to ${prefix} via ${nodes.join(", ")}`,
@@ -142,7 +137,7 @@ export function waitForEcmpRoute(lab: TestLabOrDevCluster, prefix: string, nodes
   )
 }
 
-function formatNextHops(lab: TestLabOrDevCluster, prefix: string, nodes: readonly string[]): string {
+function formatNextHops(lab: LabSegment, prefix: string, nodes: readonly string[]): string {
   const hosts = lab.layout.nodes.filter(({ name }) => nodes.includes(name))
   return hosts
     .map(({ address, address6 }) => (prefix.includes(":") ? address6 : address))

@@ -1,7 +1,7 @@
-import type { TestLabTopology } from "./layout.ts"
+import type { LabLayout } from "./layout.ts"
 import { runProgram } from "./run.ts"
 
-export interface TestLabHttpRequestResult {
+export interface ClientResponse {
   readonly ok: boolean
   /** The response body if the request succeeded. Otherwise the error message. */
   readonly text: string
@@ -9,8 +9,8 @@ export interface TestLabHttpRequestResult {
 }
 
 /** The lab's client machine, which sends HTTP requests to Service addresses. */
-export interface TestLabHttpClient {
-  request(ip: string, timeoutSeconds: number): Promise<TestLabHttpRequestResult>
+export interface LabClient {
+  request(ip: string, timeoutSeconds: number): Promise<ClientResponse>
   /** Returns the MAC address in the neighbor cache, or undefined if there is no entry. */
   getLearnedMac(ip: string): Promise<string | undefined>
   /** Deletes `ip` from the client's neighbor cache, so that the next HTTP request must resolve it by ARP or NDP. */
@@ -18,8 +18,8 @@ export interface TestLabHttpClient {
 }
 
 /** Returns a lab client that sends its HTTP requests with curl, from the client host's network namespace. */
-export const createNetnsTestLabClient = (lab: TestLabTopology): TestLabHttpClient => ({
-  request: (ip, timeoutSeconds) => curlFromTestLabClient(lab, ip, timeoutSeconds),
+export const createNamespaceClient = (lab: LabLayout): LabClient => ({
+  request: (ip, timeoutSeconds) => curlFromClient(lab, ip, timeoutSeconds),
   async getLearnedMac(ip) {
     const { out } = await runProgram("ip", ["-n", lab.client.namespace, "neigh", "show", ip, "dev", "eth0"])
     return /lladdr ([0-9a-f:]{17}) (?!FAILED|INCOMPLETE)/.exec(out)?.[1]
@@ -30,11 +30,7 @@ export const createNetnsTestLabClient = (lab: TestLabTopology): TestLabHttpClien
 })
 
 /** Sends an HTTP request to `ip` with curl, from the network namespace of the lab's client. */
-export async function curlFromTestLabClient(
-  lab: TestLabTopology,
-  ip: string,
-  timeoutSeconds = 2,
-): Promise<TestLabHttpRequestResult> {
+export async function curlFromClient(lab: LabLayout, ip: string, timeoutSeconds = 2): Promise<ClientResponse> {
   const startMs = performance.now()
   const result = await runProgram("ip", [
     "netns",

@@ -1,21 +1,21 @@
 import { setTimeout } from "node:timers/promises"
 import { UserError } from "../common/user-error.ts"
-import { detectNetworkNamespaceAccess, restartThisProcessInUserNamespace } from "./privileges.ts"
-import { runTestLabDemo } from "./demo.ts"
+import { detectNamespaceAccess, restartInUserNamespace } from "./privileges.ts"
+import { runLabDemo } from "./demo.ts"
 import { runDashboard } from "../ui/web/run.ts"
 import { createFaultInjector } from "./experiments.ts"
 import { isFrrInstalled } from "./frr.ts"
-import { runInteractiveTestLab } from "./interact.ts"
+import { runInteractiveLab } from "./interact.ts"
 import { type TestLab, startTestLab } from "./lab.ts"
-import { isTestLabName } from "../admin/connect/local-labs.ts"
-import { createTestLabTopology } from "./layout.ts"
-import { testLabInstallNamespace } from "./objects.ts"
+import { isLabName } from "../admin/connect/local-labs.ts"
+import { createLabLayout } from "./layout.ts"
+import { systemNamespace } from "./objects.ts"
 import { runProgram } from "./run.ts"
-import { awaitUnlessAborted } from "./wait.ts"
+import { abortable } from "./wait.ts"
 
 type Reporter = (line: string) => void
 
-export interface TestLabOptions {
+export interface LabOptions {
   readonly name: string
   readonly nodes: number
   readonly bgp: string
@@ -28,8 +28,8 @@ export interface TestLabOptions {
  * Runs `troupe lab`, cleans up, and returns the exit code.
  * @throws {UserError} if an option is invalid or a prerequisite is missing.
  */
-export async function runTestLabCommand(options: TestLabOptions): Promise<number> {
-  if (!isTestLabName(options.name))
+export async function runLabCommand(options: LabOptions): Promise<number> {
+  if (!isLabName(options.name))
     throw new UserError(`--name "${options.name}" is invalid. Use lowercase letters, digits and dashes.`)
   if (!(options.nodes >= 1 && options.nodes <= 9)) throw new UserError("--nodes must be a number from 1 to 9.")
   if (options.script !== undefined && options.script !== "demo") {
@@ -44,7 +44,7 @@ export async function runTestLabCommand(options: TestLabOptions): Promise<number
   // Debian installs BIRD outside the PATH of ordinary users.
   if (process.getuid?.() !== 0) process.env["PATH"] += ":/usr/sbin:/sbin"
   const advice = await prepareNetwork(options)
-  const plan = createTestLabTopology(options.name, options.nodes)
+  const plan = createLabLayout(options.name, options.nodes)
   const stopped = new AbortController()
   const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const
   for (const signal of signals) process.on(signal, () => stopped.abort())
@@ -60,18 +60,13 @@ export async function runTestLabCommand(options: TestLabOptions): Promise<number
   try {
     for (const notice of notices) report(notice)
     if (options.script === "demo")
-      return await runScriptedTestLabScenario(
-        () => runTestLabDemo(lab, report),
-        report,
-        lab.layout.directory,
-        stopped.signal,
-      )
+      return await runScript(() => runLabDemo(lab, report), report, lab.layout.directory, stopped.signal)
     return await runWithPage(lab, (page) => {
       report(page)
       const listen = (listener: Reporter) => {
         reporter = listener
       }
-      return runInteractiveTestLab(lab, { banner: [...notices, page], listen }, stopped.signal)
+      return runInteractiveLab(lab, { banner: [...notices, page], listen }, stopped.signal)
     })
   } finally {
     reporter = console.log
@@ -83,14 +78,14 @@ export async function runTestLabCommand(options: TestLabOptions): Promise<number
  * Gets permission to create network namespaces for the test lab (`troupe lab`).
  * Returns undefined on success, or else advice for the user.
  */
-async function prepareNetwork({ network, bgp }: TestLabOptions): Promise<string | undefined> {
+async function prepareNetwork({ network, bgp }: LabOptions): Promise<string | undefined> {
   const access =
     network === "simulated"
       ? ({ kind: "unavailable", advice: "omit --network simulated" } as const)
-      : await detectNetworkNamespaceAccess()
+      : await detectNamespaceAccess()
   if (bgp === "frr" && access.kind !== "direct")
     throw new UserError("--bgp frr needs root privileges and cannot use a simulated network.")
-  if (access.kind === "user-namespace") restartThisProcessInUserNamespace()
+  if (access.kind === "user-namespace") restartInUserNamespace()
   if (access.kind !== "unavailable") return undefined
   if (network === "real")
     throw new UserError(
@@ -105,7 +100,7 @@ async function runWithPage<T>(lab: TestLab, use: (line: string) => Promise<T>): 
   const closed = new AbortController()
   const options = {
     lab: lab.layout.name,
-    troupeNamespace: testLabInstallNamespace,
+    troupeNamespace: systemNamespace,
     port: 0,
     experiments: createFaultInjector(lab),
   }
@@ -124,7 +119,7 @@ async function runWithPage<T>(lab: TestLab, use: (line: string) => Promise<T>): 
 }
 
 /** Runs a scenario and returns the exit code. On failure, prints the end of each log in `directory`. */
-export async function runScriptedTestLabScenario(
+export async function runScript(
   scenario: () => Promise<void>,
   report: (line: string) => void,
   directory: string,
@@ -132,7 +127,7 @@ export async function runScriptedTestLabScenario(
 ): Promise<number> {
   const startMs = performance.now()
   try {
-    await awaitUnlessAborted(stopped, scenario())
+    await abortable(stopped, scenario())
     report(`all steps passed (${((performance.now() - startMs) / 1000).toFixed(1)} s)`)
     return 0
   } catch (error) {

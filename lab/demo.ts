@@ -2,16 +2,16 @@ import { UserError } from "../common/user-error.ts"
 import { killActor } from "../admin/connect/debug-client.ts"
 import * as actions from "./actions.ts"
 import type { TestLab } from "./lab.ts"
-import { getTestLabDebugSocketPath } from "../admin/connect/local-labs.ts"
-import { buildTestLabServiceManifest } from "./objects.ts"
+import { getDebugSocketPath } from "../admin/connect/local-labs.ts"
+import { buildService } from "./objects.ts"
 import { watchRouterLog } from "./router-log.ts"
 import { pollUntil } from "./wait.ts"
 
 /** Runs one step of a scenario, prints its result, and returns it. */
-export type DemoStepRunner = (description: string, run: () => Promise<string>) => Promise<string>
+export type StepRunner = (description: string, run: () => Promise<string>) => Promise<string>
 
 /** Returns a function that runs a step and prints its result and duration. */
-export function createDemoStepRunner(report: (line: string) => void): DemoStepRunner {
+export function createStepRunner(report: (line: string) => void): StepRunner {
   const startMs = performance.now()
   return async (description, run) => {
     const from = performance.now()
@@ -29,21 +29,21 @@ export function createDemoStepRunner(report: (line: string) => void): DemoStepRu
  * and checks the failover.
  * @throws {UserError} at the first step that fails.
  */
-export async function runTestLabDemo(lab: TestLab, report: (line: string) => void): Promise<void> {
-  const step = createDemoStepRunner(report)
+export async function runLabDemo(lab: TestLab, report: (line: string) => void): Promise<void> {
+  const step = createStepRunner(report)
   const verb = lab.network.kind === "real" ? "curl" : "resolve"
   await step(lab.hasRouter ? "create the layer 2 and BGP pools" : "create a layer 2 pool", async () => {
-    await actions.applyTestLabMetalLbResources(lab)
+    await actions.applyConfiguration(lab)
     return "applied"
   })
-  await step("gossip has converged", () => actions.waitForGossipConvergence(lab))
-  const web = await demonstrateServiceCreation(step, lab, actions.createDualStackTestLabService, "web")
+  await step("gossip has converged", () => actions.waitForConvergence(lab))
+  const web = await runServiceStep(step, lab, actions.addDualStackService, "web")
   await runRequestSteps(lab, step, web, (ip) => `${verb} ${ip} from the client`)
   const leader = await step(`ARP responder for ${web.ipv4}`, () => actions.waitForArpReply(lab, web.ipv4))
   await step(`NDP responder for ${web.ipv6}`, () => actions.waitForArpReply(lab, web.ipv6))
   await step(`crash the speaker's ARP and NDP thread on ${leader}`, async () => {
-    await killActor(getTestLabDebugSocketPath(lab.layout, leader), "/speaker/layer2")
-    return `${await actions.waitForArpReplyFromNode(lab, web.ipv4, leader)} answers again`
+    await killActor(getDebugSocketPath(lab.layout, leader), "/speaker/layer2")
+    return `${await actions.waitForNodeReply(lab, web.ipv4, leader)} answers again`
   })
   const router = lab.hasRouter ? await runBgpSteps(lab, step, leader) : undefined
 
@@ -78,8 +78,8 @@ export async function runTestLabDemo(lab: TestLab, report: (line: string) => voi
 }
 
 /** Runs a demo step that creates a dual-stack Service. Returns the addresses that the Service was assigned. */
-export async function demonstrateServiceCreation<Target>(
-  step: DemoStepRunner,
+export async function runServiceStep<Target>(
+  step: StepRunner,
   target: Target,
   addService: (target: Target, name: string, pool?: string) => Promise<actions.DualStackAddresses>,
   name: string,
@@ -95,7 +95,7 @@ export async function demonstrateServiceCreation<Target>(
 
 async function runRequestSteps(
   lab: TestLab,
-  step: DemoStepRunner,
+  step: StepRunner,
   { ipv4, ipv6 }: actions.DualStackAddresses,
   describeStep: (ip: string) => string,
 ): Promise<void> {
@@ -103,12 +103,11 @@ async function runRequestSteps(
 }
 
 /** Runs the BGP part of the demo. The router's log must show that graceful restart keeps the routes through each crash. */
-async function runBgpSteps(lab: TestLab, step: DemoStepRunner, victim: string) {
+async function runBgpSteps(lab: TestLab, step: StepRunner, victim: string) {
   const names = lab.layout.nodes.map(({ name }) => name)
-  const shop = await demonstrateServiceCreation(step, lab, actions.createDualStackTestLabService, "shop", "routed")
+  const shop = await runServiceStep(step, lab, actions.addDualStackService, "shop", "routed")
   const prefixes = [`${shop.ipv4}/32`, `${shop.ipv6}/128`]
-  for (const prefix of prefixes)
-    await step(`the router has ${prefix}`, () => actions.waitForBgpRoute(lab, prefix, names))
+  for (const prefix of prefixes) await step(`the router has ${prefix}`, () => actions.waitForRoute(lab, prefix, names))
   for (const prefix of prefixes) {
     await step(`the router's kernel has an ECMP route to ${prefix}`, () => actions.waitForEcmpRoute(lab, prefix, names))
   }
@@ -143,7 +142,7 @@ async function runBgpSteps(lab: TestLab, step: DemoStepRunner, victim: string) {
   ] as const
   for (const [at, [description, path]] of crashes.slice(1 - restartsPerCrash).entries()) {
     await step(description, async () => {
-      await killActor(getTestLabDebugSocketPath(lab.layout, victim), path)
+      await killActor(getDebugSocketPath(lab.layout, victim), path)
       return waitForGracefulRestarts((at + 1) * restartsPerCrash)
     })
   }
@@ -159,11 +158,11 @@ async function runBgpSteps(lab: TestLab, step: DemoStepRunner, victim: string) {
       )
       for (const prefix of prefixes)
         await step(`check that the router still routes ${prefix} to the nodes`, () =>
-          actions.waitForBgpRoute(lab, prefix, names),
+          actions.waitForRoute(lab, prefix, names),
         )
       // This step also proves that the router logs route changes. The earlier checks rely on that log.
       await step('delete the Service "shop" and check that its BGP routes are withdrawn', async () => {
-        await lab.kube.remove(buildTestLabServiceManifest("shop"))
+        await lab.kube.remove(buildService("shop"))
         return pollUntil("waiting for the router to remove the BGP routes of the deleted Service", 30_000, async () => {
           const removed = readEvents().changes.filter((change) => change.includes("> removed "))
           return removed.length === names.length * prefixes.length && `${removed.length} routes removed`

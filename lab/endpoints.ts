@@ -1,13 +1,9 @@
-import type { KubeClient, KubernetesManifestJson } from "./kube.ts"
-import type { TestLabHost } from "./layout.ts"
+import type { KubeClient, LabObject } from "./kube.ts"
+import type { Host } from "./layout.ts"
 import { buildEndpointSlice } from "./objects.ts"
 
 /** Runs a minimal EndpointSlice controller: each Service with a selector gets an endpoint on every node. */
-export function startEndpointSliceController(
-  kube: KubeClient,
-  nodes: readonly TestLabHost[],
-  signal: AbortSignal,
-): void {
+export function startEndpointController(kube: KubeClient, nodes: readonly Host[], signal: AbortSignal): void {
   const written = new Set<string>()
   kube.watch(
     "/api/v1/services",
@@ -26,10 +22,10 @@ export function startEndpointSliceController(
   )
 }
 
-const getIpFamilies = (service: KubernetesManifestJson): readonly ("IPv4" | "IPv6")[] =>
+const getIpFamilies = (service: LabObject): readonly ("IPv4" | "IPv6")[] =>
   (service["spec"] as { ipFamilies?: ("IPv4" | "IPv6")[] }).ipFamilies ?? ["IPv4"]
 
-function hasSelector(service: KubernetesManifestJson): boolean {
+function hasSelector(service: LabObject): boolean {
   const { selector } = service["spec"] as { selector?: Record<string, string> }
   return selector !== undefined && Object.keys(selector).length > 0
 }

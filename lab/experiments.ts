@@ -1,10 +1,10 @@
 import { UserError } from "../common/user-error.ts"
 import type { FaultInjector } from "../ui/web/content.ts"
-import type { LabFaultInjectionAction } from "../ui/model/view-model.ts"
+import type { InjectableFault } from "../ui/model/view-model.ts"
 import { waitForArpReply } from "./actions.ts"
 import type { TestLab } from "./lab.ts"
-import { testLabInstallNamespace } from "./objects.ts"
-import { isInTestLabNodeSubnet, getServiceIps } from "./observe.ts"
+import { systemNamespace } from "./objects.ts"
+import { isOnLabSegment, getServiceIps } from "./observe.ts"
 
 /** How long to wait for another node to take over a layer 2 address after an injected fault. */
 const failoverTimeoutMs = 15_000
@@ -14,7 +14,7 @@ export function createFaultInjector(lab: TestLab): FaultInjector {
   const cut = { link: new Set<string>(), gossip: new Set<string>() }
   const { nodes } = lab.layout
 
-  async function change({ target, node, isBroken }: LabFaultInjectionAction): Promise<void> {
+  async function change({ target, node, isBroken }: InjectableFault): Promise<void> {
     const host = nodes.find(({ name }) => name === node)
     if (host === undefined) throw new UserError(`The test lab has no node named ${node}.`)
     if (target === "speaker") {
@@ -32,7 +32,7 @@ export function createFaultInjector(lab: TestLab): FaultInjector {
   async function findAnnouncedAddress(node: string): Promise<string | undefined> {
     const [services, statuses] = await Promise.all([
       lab.kube.list("/api/v1/services"),
-      lab.kube.list(`/apis/metallb.io/v1beta1/namespaces/${testLabInstallNamespace}/servicel2statuses`),
+      lab.kube.list(`/apis/metallb.io/v1beta1/namespaces/${systemNamespace}/servicel2statuses`),
     ])
     const held = statuses.flatMap(({ status }) => {
       const { node: holder, serviceName } = (status ?? {}) as { readonly node?: string; readonly serviceName?: string }
@@ -41,7 +41,7 @@ export function createFaultInjector(lab: TestLab): FaultInjector {
     return services
       .filter(({ metadata }) => held.includes(metadata.name))
       .flatMap(getServiceIps)
-      .find(isInTestLabNodeSubnet)
+      .find(isOnLabSegment)
   }
 
   return {
@@ -66,7 +66,7 @@ export function createFaultInjector(lab: TestLab): FaultInjector {
   }
 }
 
-const descriptions: Readonly<Record<LabFaultInjectionAction["target"], (node: string, isBroken: boolean) => string>> = {
+const descriptions: Readonly<Record<InjectableFault["target"], (node: string, isBroken: boolean) => string>> = {
   speaker: (node, isBroken) => `The speaker on ${node} ${isBroken ? "was killed" : "is restarting"}`,
   link: (node, isBroken) => `The link of ${node} ${isBroken ? "was cut" : "is up again"}`,
   gossip: (node, isBroken) => `Gossip with ${node} ${isBroken ? "was cut" : "works again"}`,

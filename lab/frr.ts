@@ -1,27 +1,24 @@
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
-import type { TestLabHost, TestLabTopology } from "./layout.ts"
-import type { SupervisedProgram } from "./processes.ts"
-import { isProgramInstalled, runProgram } from "./run.ts"
+import type { Host, LabLayout } from "./layout.ts"
+import type { Program } from "./processes.ts"
+import { isInstalled, runProgram } from "./run.ts"
 
 const daemons = "/usr/lib/frr"
 const reloader = fileURLToPath(new URL("../daemon/frr/frr-reloader.sh", import.meta.url))
 
 /** Returns true if Debian's packages `frr` and `frr-pythontools` are installed. */
 export const isFrrInstalled = async (): Promise<boolean> =>
-  fs.existsSync(`${daemons}/frr-reload.py`) && fs.existsSync(`${daemons}/bgpd`) && (await isProgramInstalled("vtysh"))
+  fs.existsSync(`${daemons}/frr-reload.py`) && fs.existsSync(`${daemons}/bgpd`) && (await isInstalled("vtysh"))
 
 /** Returns a node's two FRR directories: one for FRR alone, and one that FRR's reloader shares with the speaker. */
-const getFrrDirectories = (lab: TestLabTopology, node: string) => ({
+const getFrrDirectories = (lab: LabLayout, node: string) => ({
   frrDirectory: `${lab.directory}/${node}-frr`,
   sharedDirectory: `${lab.directory}/${node}-frr-reloader`,
 })
 
 /** Prepares FRR's files for a lab node. Returns the commands that run zebra, bgpd and FRR's configuration reloader there. */
-export async function prepareFrrDaemonCommands(
-  lab: TestLabTopology,
-  { name, namespace }: TestLabHost,
-): Promise<readonly SupervisedProgram[]> {
+export async function defineFrrPrograms(lab: LabLayout, { name, namespace }: Host): Promise<readonly Program[]> {
   const { frrDirectory, sharedDirectory } = getFrrDirectories(lab, name)
   for (const directory of [frrDirectory, sharedDirectory]) fs.mkdirSync(directory, { recursive: true })
   for (const file of ["zebra.conf", "bgpd.conf", "frr.conf"]) fs.writeFileSync(`${frrDirectory}/${file}`, "")
@@ -36,7 +33,7 @@ export async function prepareFrrDaemonCommands(
     `${frrDirectory}/${daemon}.pid`,
   ]
   const sockets = ["--vty_socket", frrDirectory, "-z", `${frrDirectory}/zserv`, "-A", "127.0.0.1", "-P", "0"]
-  const defineDaemon = (daemon: "zebra" | "bgpd", ...more: readonly string[]): SupervisedProgram => ({
+  const defineDaemon = (daemon: "zebra" | "bgpd", ...more: readonly string[]): Program => ({
     name: `${name}-${daemon}`,
     namespace,
     command: `${daemons}/${daemon}`,
@@ -46,15 +43,15 @@ export async function prepareFrrDaemonCommands(
     defineDaemon("zebra"),
     // Port 0 stops bgpd from accepting incoming BGP connections, as in MetalLB's Pods.
     defineDaemon("bgpd", "-p", "0"),
-    { name: `${name}-reloader`, ...buildFrrReloaderCommand(sharedDirectory, frrDirectory) },
+    { name: `${name}-reloader`, ...defineFrrReloader(sharedDirectory, frrDirectory) },
   ]
 }
 
 /** Returns the command for FRR's reloader, which loads `frr.conf` from `sharedDirectory` into the FRR in `frrDirectory`. */
-export const buildFrrReloaderCommand = (
+export const defineFrrReloader = (
   sharedDirectory: string,
   frrDirectory: string,
-): Pick<SupervisedProgram, "command" | "args"> => ({
+): Pick<Program, "command" | "args"> => ({
   command: "env",
   args: [
     `SHARED_VOLUME=${sharedDirectory}`,
@@ -64,7 +61,7 @@ export const buildFrrReloaderCommand = (
 })
 
 /** Returns the speaker's command with the environment variables that make it use FRR for BGP. */
-export function enableFrrModeForSpeaker(lab: TestLabTopology, speaker: SupervisedProgram): SupervisedProgram {
+export function withFrrMode(lab: LabLayout, speaker: Program): Program {
   const { frrDirectory, sharedDirectory } = getFrrDirectories(lab, speaker.name)
   const variables = [
     "METALLB_BGP_TYPE=frr",

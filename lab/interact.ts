@@ -1,33 +1,33 @@
 import { setTimeout } from "node:timers/promises"
 import { fetchActorTree, killActor } from "../admin/connect/debug-client.ts"
 import type { ActorTreeNode } from "../supervision/introspection.ts"
-import { type KeyboardShortcut, type TerminalUiBannerAndShortcuts, runTerminalUi } from "../ui/terminal/run.ts"
+import { type KeyboardShortcut, type LabScreenExtension, runTop } from "../ui/terminal/run.ts"
 import * as actions from "./actions.ts"
 import type { TestLab } from "./lab.ts"
-import { getTestLabDebugSocketPath } from "../admin/connect/local-labs.ts"
-import { buildTestLabServiceManifest, testLabInstallNamespace } from "./objects.ts"
-import { type ObservedTestLabState, observeTestLabState } from "./observe.ts"
-import { listSuggestedTestLabCommands } from "./view.ts"
+import { getDebugSocketPath } from "../admin/connect/local-labs.ts"
+import { buildService, systemNamespace } from "./objects.ts"
+import { type LabState, readLabState } from "./observe.ts"
+import { listLabHints } from "./view.ts"
 
 /**
  * Shows the `troupe top` screen with extra keyboard shortcuts that control the local test cluster. Without a terminal, prints
  * changes as text instead. Returns the exit code.
  */
-export async function runInteractiveTestLab(
+export async function runInteractiveLab(
   lab: TestLab,
-  screen: Pick<TerminalUiBannerAndShortcuts, "banner" | "listen">,
+  screen: Pick<LabScreenExtension, "banner" | "listen">,
   stopped: AbortSignal,
 ): Promise<number> {
-  await actions.applyTestLabMetalLbResources(lab)
-  await lab.kube.apply(buildTestLabServiceManifest("web", undefined, true))
-  if (lab.hasRouter) await lab.kube.apply(buildTestLabServiceManifest("shop", "routed", true))
+  await actions.applyConfiguration(lab)
+  await lab.kube.apply(buildService("web", undefined, true))
+  if (lab.hasRouter) await lab.kube.apply(buildService("shop", "routed", true))
   if (process.stdout.isTTY && process.stdin.isTTY) {
-    const options = { lab: lab.layout.name, troupeNamespace: testLabInstallNamespace }
-    const observeLab = async () => toScreenContent(lab, await observeTestLabState(lab))
-    await runTerminalUi(options, stopped, {
+    const options = { lab: lab.layout.name, troupeNamespace: systemNamespace }
+    const observeLab = async () => toScreenContent(lab, await readLabState(lab))
+    await runTop(options, stopped, {
       observe: observeLab,
       keys: defineKeys(lab, []),
-      hints: [...keyHelp, "", ...listSuggestedTestLabCommands(lab)],
+      hints: [...keyHelp, "", ...listLabHints(lab)],
       ...screen,
     })
   } else await printChanges(lab, stopped)
@@ -36,7 +36,7 @@ export async function runInteractiveTestLab(
 }
 
 /** Converts the lab client's HTTP results and the router's BGP routes to the form that the terminal UI shows. */
-function toScreenContent(lab: TestLab, { services, routes }: ObservedTestLabState) {
+function toScreenContent(lab: TestLab, { services, routes }: LabState) {
   const answers = services.flatMap(({ ip, answer = "no answer", ok }) =>
     ip === undefined ? [] : [[ip, { text: answer, ok }] as const],
   )
@@ -50,10 +50,10 @@ const getNodeName = (lab: TestLab, address: string): string =>
   lab.layout.nodes.find((node) => node.address === address || node.address6 === address)?.name ?? address
 
 async function printChanges(lab: TestLab, stopped: AbortSignal): Promise<void> {
-  for (const line of listSuggestedTestLabCommands(lab)) console.log(line)
+  for (const line of listLabHints(lab)) console.log(line)
   let previous = ""
   while (!stopped.aborted) {
-    const observed = await observeTestLabState(lab).catch(() => undefined)
+    const observed = await readLabState(lab).catch(() => undefined)
     if (observed !== undefined) {
       const services = observed.services.map(
         ({ name, ip, arp, answer, ok }) => `${name} ${ip ?? "pending"} ${arp ?? ""} ${ok ? answer : "no answer"}`,
@@ -106,7 +106,7 @@ function defineKeys(lab: TestLab, added: string[]): Readonly<Record<string, Keyb
         const nodes = lab.layout.nodes.filter(({ name }) => lab.processes.isRunning(name))
         const node = pick(nodes)
         if (!node) return "no speaker is running"
-        const socket = getTestLabDebugSocketPath(lab.layout, node.name)
+        const socket = getDebugSocketPath(lab.layout, node.name)
         const path = pick(listActorPaths((await fetchActorTree(socket)).tree)) ?? "/speaker"
         await killActor(socket, path)
         return `Crashed the component ${path} on ${node.name}. It restarts by itself.`
@@ -117,7 +117,7 @@ function defineKeys(lab: TestLab, added: string[]): Readonly<Record<string, Keyb
       async act() {
         const name = `extra-${added.length + 1}`
         added.push(name)
-        return `Service ${name} got the address ${await actions.createTestLabService(lab, name)}`
+        return `Service ${name} got the address ${await actions.addService(lab, name)}`
       },
     },
     d: {
@@ -126,7 +126,7 @@ function defineKeys(lab: TestLab, added: string[]): Readonly<Record<string, Keyb
         const name = added.pop()
         if (name === undefined)
           return "Only Services that you added can be deleted, and there are none. Press s to add one."
-        await lab.kube.remove(buildTestLabServiceManifest(name))
+        await lab.kube.remove(buildService(name))
         return `deleted Service ${name}`
       },
     },

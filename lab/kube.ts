@@ -3,7 +3,7 @@ import { UserError } from "../common/user-error.ts"
 import { setTimeout } from "node:timers/promises"
 
 /** A Kubernetes object as JSON. */
-export interface KubernetesManifestJson {
+export interface LabObject {
   readonly apiVersion: string
   readonly kind: string
   readonly metadata: {
@@ -20,15 +20,15 @@ export interface KubernetesManifestJson {
 export interface KubeClient {
   readonly url: string
   /** Creates the object, or merges it into the existing one. */
-  apply(object: KubernetesManifestJson): Promise<void>
+  apply(object: LabObject): Promise<void>
   /** Writes the status subresource of an object that exists. */
-  status(object: KubernetesManifestJson): Promise<void>
-  remove(object: KubernetesManifestJson): Promise<void>
-  list(path: string): Promise<readonly KubernetesManifestJson[]>
+  status(object: LabObject): Promise<void>
+  remove(object: LabObject): Promise<void>
+  list(path: string): Promise<readonly LabObject[]>
   /** Watches a collection until `signal` aborts, and reconnects after errors. */
   watch(
     path: string,
-    on: (type: "ADDED" | "MODIFIED" | "DELETED", object: KubernetesManifestJson) => void,
+    on: (type: "ADDED" | "MODIFIED" | "DELETED", object: LabObject) => void,
     signal: AbortSignal,
   ): void
 }
@@ -46,8 +46,8 @@ const plurals: Readonly<Record<string, string>> = {
 }
 
 /** Returns the API path of the collection that contains the object. */
-export function getApiCollectionPath(
-  object: Pick<KubernetesManifestJson, "apiVersion" | "kind"> & { namespace?: string | undefined },
+export function getCollectionPath(
+  object: Pick<LabObject, "apiVersion" | "kind"> & { namespace?: string | undefined },
 ): string {
   const root = object.apiVersion.includes("/") ? `/apis/${object.apiVersion}` : `/api/${object.apiVersion}`
   const scope = object.namespace === undefined ? "" : `/namespaces/${object.namespace}`
@@ -65,9 +65,9 @@ export function createKubeClient(url: string): KubeClient {
         body: body === undefined ? undefined : JSON.stringify(body),
       }),
     )
-    const answer = (await response.json()) as KubernetesManifestJson & {
+    const answer = (await response.json()) as LabObject & {
       message?: string
-      items?: KubernetesManifestJson[]
+      items?: LabObject[]
     }
     return { status: response.status, answer }
   }
@@ -75,15 +75,15 @@ export function createKubeClient(url: string): KubeClient {
     if (status >= 300) throw new UserError(`${description}: ${answer.message ?? `HTTP ${status}`}`)
     return answer
   }
-  const getObjectPath = (object: KubernetesManifestJson) => {
+  const getObjectPath = (object: LabObject) => {
     const { namespace, name } = object.metadata
-    return `${getApiCollectionPath({ ...object, namespace })}/${name}`
+    return `${getCollectionPath({ ...object, namespace })}/${name}`
   }
   return {
     url,
     async apply(object) {
       const { name, namespace } = object.metadata
-      const created = await call("POST", getApiCollectionPath({ ...object, namespace }), object)
+      const created = await call("POST", getCollectionPath({ ...object, namespace }), object)
       if (created.status !== 409) return void check(`cannot create ${object.kind} ${name}`, created)
       const patched = await call("PATCH", getObjectPath(object), object, "application/merge-patch+json")
       check(`cannot change ${object.kind} ${name}`, patched)
@@ -102,7 +102,7 @@ export function createKubeClient(url: string): KubeClient {
           try {
             const response = await fetch(`${url}${path}?watch=true`, { signal })
             for await (const line of readLines(response)) {
-              const { type, object } = JSON.parse(line) as { type: string; object: KubernetesManifestJson }
+              const { type, object } = JSON.parse(line) as { type: string; object: LabObject }
               if (type === "ADDED" || type === "MODIFIED" || type === "DELETED") on(type, object)
             }
           } catch {

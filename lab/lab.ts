@@ -1,30 +1,25 @@
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
-import { startEmbeddedApiServer } from "../api-server/index.ts"
+import { startEmbeddedApi } from "../api-server/index.ts"
 import { convertersByCrdName } from "../kubernetes/resources/convert.ts"
-import { customResourceDefinitions } from "../kubernetes/resources/definitions.ts"
-import { acquireTestLabLock, tearDownTestLab } from "./lock.ts"
-import { enableFrrModeForSpeaker, prepareFrrDaemonCommands } from "./frr.ts"
-import { startEndpointSliceController } from "./endpoints.ts"
+import { crds } from "../kubernetes/resources/definitions.ts"
+import { lockLab, unlockLab } from "./lock.ts"
+import { withFrrMode, defineFrrPrograms } from "./frr.ts"
+import { startEndpointController } from "./endpoints.ts"
 import { type KubeClient, createKubeClient } from "./kube.ts"
-import { getTestLabApiSocketPath, getTestLabDebugSocketPath } from "../admin/connect/local-labs.ts"
-import { type TestLabHost, getKubeconfigPath, type TestLabTopology, testLabNodeToApiServerProxyPort } from "./layout.ts"
-import { type TestLabNetwork, startNetnsTestLabNetwork } from "./network.ts"
+import { getApiSocketPath, getDebugSocketPath } from "../admin/connect/local-labs.ts"
+import { type Host, getKubeconfigPath, type LabLayout, nodeApiPort } from "./layout.ts"
+import { type LabNetwork, startRealNetwork } from "./network.ts"
 import * as objects from "./objects.ts"
-import {
-  type SupervisedProgram,
-  type ProcessSupervisor,
-  createProcessSupervisor,
-  buildCommandLineToRunCli,
-} from "./processes.ts"
-import { isBirdInstalled, prepareBirdRouterCommand } from "./router.ts"
-import { createCleanupFunction } from "./run.ts"
+import { type Program, type ProcessSupervisor, createProcessSupervisor, buildTroupeCommand } from "./processes.ts"
+import { isBirdInstalled, defineRouterProgram } from "./router.ts"
+import { createCleanup } from "./run.ts"
 
 /** A running lab: a local test cluster with an API server, a controller, speakers, a client and optionally a BGP router. */
 export interface TestLab {
-  readonly layout: TestLabTopology
+  readonly layout: LabLayout
   readonly kube: KubeClient
-  readonly network: TestLabNetwork
+  readonly network: LabNetwork
   readonly processes: ProcessSupervisor
   /** True if BIRD is running. */
   readonly hasRouter: boolean
@@ -37,7 +32,7 @@ export interface TestLab {
   stop(): Promise<void>
 }
 
-export interface TestLabProgressReporter {
+export interface LabEvents {
   /** Receives a progress message for the user. */
   report(line: string): void
 }
@@ -56,23 +51,23 @@ interface StartOptions {
  * @throws {UserError} if a step fails, after cleaning up.
  */
 export async function startTestLab(
-  layout: TestLabTopology,
-  progress: TestLabProgressReporter,
+  layout: LabLayout,
+  progress: LabEvents,
   { speakerFlags = [], bgp = "native", isSimulated = false }: StartOptions = {},
 ): Promise<TestLab> {
-  await acquireTestLabLock(layout)
-  const undo: (() => Promise<void> | void)[] = [() => tearDownTestLab(layout)]
-  const stop = createCleanupFunction(undo)
+  await lockLab(layout)
+  const undo: (() => Promise<void> | void)[] = [() => unlockLab(layout)]
+  const stop = createCleanup(undo)
   try {
     progress.report(
       `Starting a local test lab with ${layout.nodes.length} node${layout.nodes.length === 1 ? "" : "s"} …`,
     )
     const simulation = isSimulated ? await startSimulation(layout) : undefined
     undo.push(() => simulation?.network.stop())
-    const network = simulation?.network ?? (await startNetnsTestLabNetwork(layout))
-    const api = await startEmbeddedApiServer({
-      listen: [{ host: "127.0.0.1", port: 0 }, { socket: getTestLabApiSocketPath(layout) }],
-      definitions: customResourceDefinitions,
+    const network = simulation?.network ?? (await startRealNetwork(layout))
+    const api = await startEmbeddedApi({
+      listen: [{ host: "127.0.0.1", port: 0 }, { socket: getApiSocketPath(layout) }],
+      definitions: crds,
       conversions: convertersByCrdName,
       serviceCidrs: ["10.96.0.0/16", "fd00:10:96::/112"],
     })
@@ -81,12 +76,12 @@ export async function startTestLab(
     fs.writeFileSync(getKubeconfigPath(layout), formatKubeconfig(api.url))
     fs.writeFileSync(
       `${layout.directory}/node.kubeconfig`,
-      formatKubeconfig(isSimulated ? api.url : `http://127.0.0.1:${testLabNodeToApiServerProxyPort}`),
+      formatKubeconfig(isSimulated ? api.url : `http://127.0.0.1:${nodeApiPort}`),
     )
     await seed(cluster, layout)
     const endpoints = new AbortController()
     undo.push(() => endpoints.abort())
-    startEndpointSliceController(cluster, layout.nodes, endpoints.signal)
+    startEndpointController(cluster, layout.nodes, endpoints.signal)
 
     let lastStatusWrite = Promise.resolve()
     const processes: ProcessSupervisor = createProcessSupervisor(layout.directory, {
@@ -102,18 +97,18 @@ export async function startTestLab(
     })
     undo.push(() => processes.stopAll())
     const hasRouter = !isSimulated && (await isBirdInstalled())
-    if (hasRouter) processes.start(prepareBirdRouterCommand(layout))
+    if (hasRouter) processes.start(defineRouterProgram(layout))
     if (!isSimulated) for (const node of layout.nodes) processes.start(defineNodeAgent(layout, node.name))
     processes.start(defineController(layout))
     if (bgp === "frr")
       for (const node of layout.nodes)
-        for (const program of await prepareFrrDaemonCommands(layout, node)) processes.start(program)
+        for (const program of await defineFrrPrograms(layout, node)) processes.start(program)
     const startSpeaker = (node: string) => {
       const host = getTestLabNode(layout, node)
       const args = getSpeakerArguments(layout, host, speakerFlags)
       if (simulation !== undefined) return processes.start(simulation.speaker(host, args))
-      const program = { name: node, namespace: host.namespace, ...buildCommandLineToRunCli("speaker", ...args) }
-      processes.start(bgp === "frr" ? enableFrrModeForSpeaker(layout, program) : program)
+      const program = { name: node, namespace: host.namespace, ...buildTroupeCommand("speaker", ...args) }
+      processes.start(bgp === "frr" ? withFrrMode(layout, program) : program)
     }
     for (const node of layout.nodes) startSpeaker(node.name)
     return { layout, kube: cluster, processes, hasRouter, bgp, network, macs: network.macs, startSpeaker, stop }
@@ -124,22 +119,22 @@ export async function startTestLab(
 }
 
 /** Creates the test cluster's simulated network. Imports the speaker's code lazily, because only a simulation needs it. */
-async function startSimulation(layout: TestLabTopology) {
+async function startSimulation(layout: LabLayout) {
   const { SimulatedNetwork } = await import("./simulated/network.ts")
   const { startSimulatedSpeaker } = await import("./simulated/speaker.ts")
   const network = new SimulatedNetwork(layout)
-  const speaker = (host: TestLabHost, args: readonly string[]) => ({
+  const speaker = (host: Host, args: readonly string[]) => ({
     name: host.name,
     start: (logFile: string) => startSimulatedSpeaker(network, host, args, logFile),
   })
   return { network, speaker }
 }
 
-async function seed(cluster: KubeClient, layout: TestLabTopology): Promise<void> {
-  for (const name of ["default", "kube-system", objects.testLabInstallNamespace])
-    await cluster.apply(objects.buildNamespaceManifest(name))
+async function seed(cluster: KubeClient, layout: LabLayout): Promise<void> {
+  for (const name of ["default", "kube-system", objects.systemNamespace])
+    await cluster.apply(objects.buildNamespace(name))
   for (const host of layout.nodes) {
-    const node = objects.buildNodeManifest(host)
+    const node = objects.buildNode(host)
     await cluster.apply(node)
     await cluster.status(node)
     const pod = objects.buildSpeakerPod(host, false, 0)
@@ -148,13 +143,13 @@ async function seed(cluster: KubeClient, layout: TestLabTopology): Promise<void>
   }
 }
 
-function defineController(layout: TestLabTopology): SupervisedProgram {
+function defineController(layout: LabLayout): Program {
   return {
     name: "controller",
-    ...buildCommandLineToRunCli(
+    ...buildTroupeCommand(
       "controller",
       `--kubeconfig=${getKubeconfigPath(layout)}`,
-      `--namespace=${objects.testLabInstallNamespace}`,
+      `--namespace=${objects.systemNamespace}`,
       // Disable the metrics and health ports. The controller runs in the machine's network namespace, where they may be in use.
       "--port=0",
       "--health-probe-port=0",
@@ -168,41 +163,33 @@ function defineController(layout: TestLabTopology): SupervisedProgram {
 }
 
 /** Returns the flags that a cluster's DaemonSet would give the speaker. */
-function getSpeakerArguments(layout: TestLabTopology, host: TestLabHost, flags: readonly string[]): readonly string[] {
+function getSpeakerArguments(layout: LabLayout, host: Host, flags: readonly string[]): readonly string[] {
   return [
     `--kubeconfig=${layout.directory}/node.kubeconfig`,
-    `--namespace=${objects.testLabInstallNamespace}`,
+    `--namespace=${objects.systemNamespace}`,
     `--node-name=${host.name}`,
     `--pod-name=${objects.buildSpeakerPod(host, true, 0).metadata.name}`,
     `--ml-bindaddr=${host.address}`,
-    `--ml-labels=${objects.speakerPodLabelSelector}`,
+    `--ml-labels=${objects.speakerSelector}`,
     ...flags,
     ...getCommonArguments(layout, host.name),
   ]
 }
 
-const getCommonArguments = (layout: TestLabTopology, name: string): string[] => [
-  `--debug-socket=${getTestLabDebugSocketPath(layout, name)}`,
+const getCommonArguments = (layout: LabLayout, name: string): string[] => [
+  `--debug-socket=${getDebugSocketPath(layout, name)}`,
   "--debug-kill=true",
   `--history-dir=${layout.directory}/${name}.history`,
   "--exit-with-stdin=true",
 ]
 
-function defineNodeAgent(layout: TestLabTopology, node: string): SupervisedProgram {
+function defineNodeAgent(layout: LabLayout, node: string): Program {
   const script = fileURLToPath(new URL("./node-agent.ts", import.meta.url))
   return {
     name: `${node}-agent`,
     namespace: getTestLabNode(layout, node).namespace,
     command: process.execPath,
-    args: [
-      script,
-      "--name",
-      node,
-      "--api-socket",
-      getTestLabApiSocketPath(layout),
-      "--api-port",
-      String(testLabNodeToApiServerProxyPort),
-    ],
+    args: [script, "--name", node, "--api-socket", getApiSocketPath(layout), "--api-port", String(nodeApiPort)],
   }
 }
 
@@ -210,7 +197,7 @@ function defineNodeAgent(layout: TestLabTopology, node: string): SupervisedProgr
  * Returns the node with this name.
  * @throws {Error} if there is none.
  */
-export function getTestLabNode(layout: TestLabTopology, node: string): TestLabTopology["nodes"][number] {
+export function getTestLabNode(layout: LabLayout, node: string): LabLayout["nodes"][number] {
   const host = layout.nodes.find(({ name }) => name === node)
   if (!host) throw new Error(`the test lab has no node named ${node}`)
   return host

@@ -1,4 +1,4 @@
-import { getTestLabDirectory } from "../admin/connect/local-labs.ts"
+import { getLabDirectory } from "../admin/connect/local-labs.ts"
 
 /**
  * The names, addresses and files of a test lab (`troupe lab`). Its network looks like this:
@@ -8,20 +8,20 @@ import { getTestLabDirectory } from "../admin/connect/local-labs.ts"
  *       └──────┼───── router ────────┘
  *        a second link, for the addresses announced by BGP
  */
-export interface TestLabTopology {
+export interface LabLayout {
   readonly name: string
   /** The directory for sockets, kubeconfig and logs. It is removed when the lab stops. */
   readonly directory: string
   /** The Linux bridge that connects the test lab's client, router and nodes. */
-  readonly switch: TestLabHost
-  readonly client: TestLabHost
-  readonly router: TestLabHost
-  readonly nodes: readonly TestLabHost[]
+  readonly switch: Host
+  readonly client: Host
+  readonly router: Host
+  readonly nodes: readonly Host[]
   readonly subnets: typeof subnets
 }
 
 /** A virtual host in the lab, such as a node or the router, with its network namespace and its IP addresses. */
-export interface TestLabHost {
+export interface Host {
   /** The host name, such as `node-1`. */
   readonly name: string
   readonly namespace: string
@@ -47,16 +47,16 @@ const subnets = {
 /** memberlist's default port, for TCP and UDP. */
 export const gossipPort = 7946
 /** The AS number of the nodes. */
-export const testLabNodeAsn = 64512
+export const nodeAsn = 64512
 /** The AS number of the router. */
-export const testLabRouterAsn = 64513
+export const routerAsn = 64513
 /** The port on each lab node that forwards connections to the lab's API server. */
-export const testLabNodeToApiServerProxyPort = 6443
+export const nodeApiPort = 6443
 
 /** Computes the names and addresses of a lab with this many nodes. */
-export function createTestLabTopology(name: string, nodes: number): TestLabTopology {
+export function createLabLayout(name: string, nodes: number): LabLayout {
   /** Creates a lab host. `last` is the last part of its IP addresses: 11 gives `192.0.2.11` and `2001:db8:1::11`. */
-  const host = (short: string, last: number): TestLabHost => ({
+  const host = (short: string, last: number): Host => ({
     name: short,
     namespace: `troupe-${name}-${short}`,
     address: `192.0.2.${last}`,
@@ -64,8 +64,8 @@ export function createTestLabTopology(name: string, nodes: number): TestLabTopol
   })
   return {
     name,
-    directory: getTestLabDirectory(name),
-    // The switch's address is a placeholder that the type `TestLabHost` requires. It is never assigned to an interface.
+    directory: getLabDirectory(name),
+    // The switch's address is a placeholder that the type `Host` requires. It is never assigned to an interface.
     switch: host("switch", 254),
     client: host("client", 100),
     router: host("router", 1),
@@ -75,12 +75,7 @@ export function createTestLabTopology(name: string, nodes: number): TestLabTopol
 }
 
 /** Returns all hosts of the lab: the switch, the client, the router and the nodes. */
-export const listTestLabHosts = (lab: TestLabTopology): readonly TestLabHost[] => [
-  lab.switch,
-  lab.client,
-  lab.router,
-  ...lab.nodes,
-]
+export const listLabHosts = (lab: LabLayout): readonly Host[] => [lab.switch, lab.client, lab.router, ...lab.nodes]
 
 /** Returns the path of the kubeconfig file for a lab's API server. */
-export const getKubeconfigPath = (lab: TestLabTopology): string => `${lab.directory}/kubeconfig`
+export const getKubeconfigPath = (lab: LabLayout): string => `${lab.directory}/kubeconfig`

@@ -1,12 +1,12 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { KubernetesManifestJson } from "./kube.ts"
-import { type TestLabHost, type TestLabTopology, testLabNodeAsn, testLabRouterAsn } from "./layout.ts"
+import type { LabObject } from "./kube.ts"
+import { type Host, type LabLayout, nodeAsn, routerAsn } from "./layout.ts"
 
 /** The namespace in which the lab runs Troupe. */
-export const testLabInstallNamespace = "metallb-system"
+export const systemNamespace = "metallb-system"
 const speakerLabels = { app: "metallb", component: "speaker" }
 /** The label selector of the speaker Pods. */
-export const speakerPodLabelSelector = Object.entries(speakerLabels)
+export const speakerSelector = Object.entries(speakerLabels)
   .map(([key, value]) => `${key}=${value}`)
   .join(",")
 
@@ -16,10 +16,10 @@ const buildObject = (apiVersion: string, kind: string, name: string, namespace?:
   metadata: namespace === undefined ? { name } : { name, namespace },
 })
 
-export const buildNamespaceManifest = (name: string): KubernetesManifestJson => buildObject("v1", "Namespace", name)
+export const buildNamespace = (name: string): LabObject => buildObject("v1", "Namespace", name)
 
 /** Returns a Ready Node with the host's addresses. */
-export function buildNodeManifest(host: TestLabHost): KubernetesManifestJson {
+export function buildNode(host: Host): LabObject {
   return {
     apiVersion: "v1",
     kind: "Node",
@@ -42,15 +42,15 @@ export function buildNodeManifest(host: TestLabHost): KubernetesManifestJson {
   }
 }
 
-const listIps = (host: TestLabHost) => [{ ip: host.address }, { ip: host.address6 }]
+const listIps = (host: Host) => [{ ip: host.address }, { ip: host.address6 }]
 
 /** Returns the speaker Pod of a node, which is Ready if `isRunning`. */
-export function buildSpeakerPod(host: TestLabHost, isRunning: boolean, restartCount: number): KubernetesManifestJson {
+export function buildSpeakerPod(host: Host, isRunning: boolean, restartCount: number): LabObject {
   const status = isRunning ? "True" : "False"
   return {
     apiVersion: "v1",
     kind: "Pod",
-    metadata: { name: `speaker-${host.name}`, namespace: testLabInstallNamespace, labels: speakerLabels },
+    metadata: { name: `speaker-${host.name}`, namespace: systemNamespace, labels: speakerLabels },
     spec: { nodeName: host.name, hostNetwork: true, containers: [{ name: "speaker", image: "troupe" }] },
     status: {
       phase: "Running",
@@ -69,20 +69,20 @@ export function buildSpeakerPod(host: TestLabHost, isRunning: boolean, restartCo
   }
 }
 
-const buildCustomResource = (version: string, kind: string, name: string, spec: unknown): KubernetesManifestJson => ({
-  ...buildObject(`metallb.io/${version}`, kind, name, testLabInstallNamespace),
+const buildCustomResource = (version: string, kind: string, name: string, spec: unknown): LabObject => ({
+  ...buildObject(`metallb.io/${version}`, kind, name, systemNamespace),
   spec,
 })
 
 /** Builds an IPAddressPool with these addresses, and an L2Advertisement that lets any node announce them. */
-export const buildPoolWithL2Advertisement = (name: string, addresses: readonly string[]): KubernetesManifestJson[] => [
+export const buildLayer2Pool = (name: string, addresses: readonly string[]): LabObject[] => [
   buildCustomResource("v1beta1", "IPAddressPool", name, { addresses }),
   buildCustomResource("v1beta1", "L2Advertisement", name, { ipAddressPools: [name] }),
 ]
 
 /** Returns the lab's MetalLB resources: a layer 2 pool and, if the lab has a router, a BGP pool and a BGPPeer. */
-export function buildDemoPoolsAndBgpPeer(lab: TestLabTopology, hasRouter = true): KubernetesManifestJson[] {
-  const layer2 = buildPoolWithL2Advertisement("segment", ["192.0.2.200-192.0.2.219", "2001:db8:1::200-2001:db8:1::21f"])
+export function buildLabConfiguration(lab: LabLayout, hasRouter = true): LabObject[] {
+  const layer2 = buildLayer2Pool("segment", ["192.0.2.200-192.0.2.219", "2001:db8:1::200-2001:db8:1::21f"])
   if (!hasRouter) return layer2
   return [
     ...layer2,
@@ -93,8 +93,8 @@ export function buildDemoPoolsAndBgpPeer(lab: TestLabTopology, hasRouter = true)
     }),
     buildCustomResource("v1beta1", "BGPAdvertisement", "routed", { ipAddressPools: ["routed"] }),
     buildCustomResource("v1beta2", "BGPPeer", "router", {
-      myASN: testLabNodeAsn,
-      peerASN: testLabRouterAsn,
+      myASN: nodeAsn,
+      peerASN: routerAsn,
       peerAddress: lab.router.address,
       dualStackAddressFamily: true,
       enableGracefulRestart: true,
@@ -103,7 +103,7 @@ export function buildDemoPoolsAndBgpPeer(lab: TestLabTopology, hasRouter = true)
 }
 
 /** Returns a LoadBalancer Service with port 80, IPv4 or dual-stack. */
-export function buildTestLabServiceManifest(name: string, pool?: string, isDualStack = false): KubernetesManifestJson {
+export function buildService(name: string, pool?: string, isDualStack = false): LabObject {
   return {
     apiVersion: "v1",
     kind: "Service",
@@ -126,8 +126,8 @@ export function buildTestLabServiceManifest(name: string, pool?: string, isDualS
 export function buildEndpointSlice(
   service: { namespace: string; name: string },
   family: "IPv4" | "IPv6",
-  ready: readonly TestLabHost[],
-): KubernetesManifestJson {
+  ready: readonly Host[],
+): LabObject {
   return {
     apiVersion: "discovery.k8s.io/v1",
     kind: "EndpointSlice",

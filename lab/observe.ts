@@ -1,11 +1,11 @@
-import type { KubernetesManifestJson } from "./kube.ts"
+import type { LabObject } from "./kube.ts"
 import type { TestLab } from "./lab.ts"
-import { type TestLabRouterBgpRoute, readTestLabRouterBgpRoutes } from "./router.ts"
+import { type RouterRoute, readRouterRoutes } from "./router.ts"
 
 /** The observed state of a lab: the result of an HTTP request to each Service address, and the routes of the lab's router. */
-export interface ObservedTestLabState {
+export interface LabState {
   readonly services: readonly ServiceReachability[]
-  readonly routes: readonly TestLabRouterBgpRoute[]
+  readonly routes: readonly RouterRoute[]
 }
 
 interface ServiceReachability {
@@ -20,10 +20,10 @@ interface ServiceReachability {
 }
 
 /** Sends an HTTP request from the lab's client to every Service address, and reads the BGP routes of the lab's router. */
-export async function observeTestLabState(lab: TestLab): Promise<ObservedTestLabState> {
+export async function readLabState(lab: TestLab): Promise<LabState> {
   const [services, routes] = await Promise.all([
     lab.kube.list("/api/v1/services"),
-    lab.hasRouter ? readTestLabRouterBgpRoutes(lab.layout) : [],
+    lab.hasRouter ? readRouterRoutes(lab.layout) : [],
   ])
   const balanced = services.filter((service) => (service["spec"] as { type?: string }).type === "LoadBalancer")
   return {
@@ -37,14 +37,10 @@ export async function observeTestLabState(lab: TestLab): Promise<ObservedTestLab
   }
 }
 
-async function observeService(
-  lab: TestLab,
-  service: KubernetesManifestJson,
-  ip: string | undefined,
-): Promise<ServiceReachability> {
+async function observeService(lab: TestLab, service: LabObject, ip: string | undefined): Promise<ServiceReachability> {
   const { name, namespace } = service.metadata
   const fetched = ip === undefined ? undefined : await lab.network.client.request(ip, 1)
-  const mac = isInTestLabNodeSubnet(ip) ? await lab.network.client.getLearnedMac(ip) : undefined
+  const mac = isOnLabSegment(ip) ? await lab.network.client.getLearnedMac(ip) : undefined
   return {
     name: namespace === "default" ? name : `${namespace}/${name}`,
     ip,
@@ -55,11 +51,11 @@ async function observeService(
 }
 
 /** Returns true if `ip` is in the IPv4 or IPv6 node subnet of the local test cluster. */
-export const isInTestLabNodeSubnet = (ip: string | undefined): ip is string =>
+export const isOnLabSegment = (ip: string | undefined): ip is string =>
   ip?.startsWith("192.0.2.") === true || ip?.startsWith("2001:db8:1::") === true
 
 /** Returns the ingress addresses in a Service's status. */
-export function getServiceIps(service: KubernetesManifestJson): string[] {
+export function getServiceIps(service: LabObject): string[] {
   const status = service["status"] as { loadBalancer?: { ingress?: { ip?: string }[] } } | undefined
   return (status?.loadBalancer?.ingress ?? []).flatMap(({ ip }) => ip ?? [])
 }

@@ -1,13 +1,13 @@
-import { getTestLabRootDirectory, testLabRootDirectoryEnvVar } from "../admin/connect/local-labs.ts"
+import { getLabRoot, labRootVariable } from "../admin/connect/local-labs.ts"
 import { UserError } from "../common/user-error.ts"
-import { listMissingLinuxCapabilities } from "./lock.ts"
-import { isProgramInstalled, runProgram } from "./run.ts"
+import { listMissingCapabilities } from "./lock.ts"
+import { isInstalled, runProgram } from "./run.ts"
 
 /**
  * Whether this process can create network namespaces: directly, inside a user namespace, or not at all. In the last case,
  * `advice` tells the user what to change.
  */
-export type NetworkNamespaceAccess =
+export type NamespaceAccess =
   | { readonly kind: "direct" | "user-namespace" }
   | { readonly kind: "unavailable"; readonly advice: string }
 
@@ -23,23 +23,23 @@ const trial = `${mountNetnsDirectory}
 unshare --net ip netns add trial
 ip netns exec trial sh -ec 'ip link add type bridge; ip link add type veth; echo 1 > /proc/sys/net/ipv6/conf/all/forwarding'`
 
-/** Returns true if `restartThisProcessInUserNamespace` has started this process in a Linux user namespace. */
+/** Returns true if `restartInUserNamespace` has started this process in a Linux user namespace. */
 export const isInUserNamespace = (): boolean => process.env[userNamespaceVariable] !== undefined
 
 /**
  * Detects whether this process can create network namespaces, by trying it. Reading settings is not enough, because containers
  * and security modules can also forbid it.
  */
-export async function detectNetworkNamespaceAccess(): Promise<NetworkNamespaceAccess> {
+export async function detectNamespaceAccess(): Promise<NamespaceAccess> {
   if (isInUserNamespace()) return { kind: "direct" }
   if (process.platform !== "linux") return { kind: "unavailable", advice: "run this command on Linux" }
   const missing: string[] = []
   for (const [program, name] of Object.entries({ ip: "iproute2", curl: "curl", unshare: "util-linux", mount: "mount" }))
-    if (!(await isProgramInstalled(program))) missing.push(name)
+    if (!(await isInstalled(program))) missing.push(name)
   if (missing.length > 0) return { kind: "unavailable", advice: `install ${missing.join(", ")}` }
   const succeeds = async (flags: readonly string[]) =>
     (await runProgram("unshare", [...flags, "sh", "-ec", trial])).code === 0
-  if (listMissingLinuxCapabilities().length === 0 && (await succeeds(["--mount"]))) return { kind: "direct" }
+  if (listMissingCapabilities().length === 0 && (await succeeds(["--mount"]))) return { kind: "direct" }
   if (await succeeds(userNamespaceFlags)) return { kind: "user-namespace" }
   const advice =
     process.getuid?.() === 0
@@ -52,14 +52,14 @@ export async function detectNetworkNamespaceAccess(): Promise<NetworkNamespaceAc
  * Runs this process's command again in a new Linux user and mount namespace.
  * @throws {UserError} if this process cannot be replaced.
  */
-export function restartThisProcessInUserNamespace(): never {
+export function restartInUserNamespace(): never {
   const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)]
   // Stay in the machine's network namespace, so that a browser can reach the dashboard and kubectl the API server.
   const unshare = ["unshare", ...userNamespaceFlags, "sh", "-ec", `${mountNetnsDirectory}; exec "$@"`, "-", ...command]
   const env = {
     ...process.env,
     [userNamespaceVariable]: "true",
-    [testLabRootDirectoryEnvVar]: getTestLabRootDirectory(),
+    [labRootVariable]: getLabRoot(),
   }
   process.execve?.("/usr/bin/env", ["env", ...unshare], env)
   throw new UserError(

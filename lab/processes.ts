@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url"
 const main = fileURLToPath(new URL("../cli/main.ts", import.meta.url))
 
 /** A command that the lab supervises. */
-export interface SupervisedProgram {
+export interface Program {
   /** A name that is unique in the lab, such as `node-1` or `controller`. */
   readonly name: string
   /** The network namespace to run in. Default: the machine's own. */
@@ -29,7 +29,7 @@ export interface ChildProcessHandle {
 }
 
 /** Returns the command that runs `troupe` with the Node.js binary of this process. */
-export const buildCommandLineToRunCli = (...args: readonly string[]): Pick<SupervisedProgram, "command" | "args"> => ({
+export const buildTroupeCommand = (...args: readonly string[]): Pick<Program, "command" | "args"> => ({
   command: process.execPath,
   args: [main, ...args],
 })
@@ -37,7 +37,7 @@ export const buildCommandLineToRunCli = (...args: readonly string[]): Pick<Super
 /** Starts, restarts and stops the lab's programs, which it identifies by name. */
 export interface ProcessSupervisor {
   /** Starts the program, and restarts it whenever it exits. */
-  start(program: SupervisedProgram | InlineProgram): void
+  start(program: Program | InlineProgram): void
   /** Sends SIGKILL and disables restarts. Returns false if the program was not running. */
   kill(name: string): Promise<boolean>
   isRunning(name: string): boolean
@@ -48,7 +48,7 @@ export interface ProcessSupervisor {
 }
 
 interface Entry {
-  readonly program: SupervisedProgram | InlineProgram
+  readonly program: Program | InlineProgram
   child: ChildProcessHandle | undefined
   shouldRun: boolean
   restarts: number
@@ -132,7 +132,7 @@ export function createProcessSupervisor(
   }
 }
 
-function spawnProgram({ namespace, command, args }: SupervisedProgram, logFile: string): ChildProcessHandle {
+function spawnProgram({ namespace, command, args }: Program, logFile: string): ChildProcessHandle {
   const log = fs.openSync(logFile, "a")
   const [file, words] =
     namespace === undefined ? [command, args] : ["ip", ["netns", "exec", namespace, command, ...args]]

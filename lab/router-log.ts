@@ -1,9 +1,9 @@
 import fs from "node:fs"
-import type { TestLabTopology } from "./layout.ts"
+import type { LabLayout } from "./layout.ts"
 import { getRouterLogPath } from "./router.ts"
 
 /** Route changes and session restarts in BIRD's log. */
-export interface BirdLogSummary {
+export interface RouterEvents {
   /** BIRD's log lines about route changes for the prefixes that the caller selected. */
   readonly changes: readonly string[]
   /** Number of completed graceful restarts (RFC 4724). */
@@ -11,17 +11,17 @@ export interface BirdLogSummary {
 }
 
 /** Starts watching the BIRD router's log. The returned function reads the events that were logged since the watch started. */
-export function watchRouterLog(lab: TestLabTopology, prefixes: readonly string[]): () => BirdLogSummary {
+export function watchRouterLog(lab: LabLayout, prefixes: readonly string[]): () => RouterEvents {
   const file = getRouterLogPath(lab)
   const from = fs.statSync(file).size
-  return () => summarizeBirdLog(fs.readFileSync(file).subarray(from).toString("utf8"), prefixes)
+  return () => parseRouterEvents(fs.readFileSync(file).subarray(from).toString("utf8"), prefixes)
 }
 
 /**
  * Parses lines of BIRD's log, such as `node1.ipv4 > added [best] 198.51.100.1/32`. `>` marks an imported route, and `<` an
  * exported one. Such a line counts as a route change unless its action is `ignored`.
  */
-export function summarizeBirdLog(text: string, prefixes: readonly string[]): BirdLogSummary {
+export function parseRouterEvents(text: string, prefixes: readonly string[]): RouterEvents {
   const changes: string[] = []
   let restarts = 0
   for (const line of text.split("\n")) {

@@ -1,21 +1,21 @@
 import fs from "node:fs"
-import { type TestLabTopology, testLabNodeAsn, testLabRouterAsn } from "./layout.ts"
-import type { SupervisedProgram } from "./processes.ts"
-import { isProgramInstalled, runProgram } from "./run.ts"
+import { type LabLayout, nodeAsn, routerAsn } from "./layout.ts"
+import type { Program } from "./processes.ts"
+import { isInstalled, runProgram } from "./run.ts"
 
-export interface TestLabRouterBgpRoute {
+export interface RouterRoute {
   readonly prefix: string
   readonly nextHops: readonly string[]
 }
 
-export const isBirdInstalled = (): Promise<boolean> => isProgramInstalled("bird")
+export const isBirdInstalled = (): Promise<boolean> => isInstalled("bird")
 
-const getControlSocketPath = (lab: TestLabTopology): string => `${lab.directory}/bird.ctl`
+const getControlSocketPath = (lab: LabLayout): string => `${lab.directory}/bird.ctl`
 
-export const getRouterLogPath = (lab: TestLabTopology): string => `${lab.directory}/bird.log`
+export const getRouterLogPath = (lab: LabLayout): string => `${lab.directory}/bird.log`
 
 /** Configures BIRD as a top-of-rack router with ECMP and one eBGP neighbor per node. `bfdMs`, if set, is the BFD interval. */
-export function prepareBirdRouterCommand(lab: TestLabTopology, bfdMs?: number): SupervisedProgram {
+export function defineRouterProgram(lab: LabLayout, bfdMs?: number): Program {
   const file = `${lab.directory}/bird.conf`
   fs.writeFileSync(file, renderBirdConfig(lab, bfdMs))
   return {
@@ -26,12 +26,12 @@ export function prepareBirdRouterCommand(lab: TestLabTopology, bfdMs?: number): 
   }
 }
 
-function renderBirdConfig(lab: TestLabTopology, bfdMs: number | undefined): string {
+function renderBirdConfig(lab: LabLayout, bfdMs: number | undefined): string {
   const bfd = bfdMs === undefined ? [] : [`protocol bfd { interface "*" { interval ${bfdMs} ms; multiplier 3; }; }`]
   const neighbors = lab.nodes.map(
     (node) => `protocol bgp ${node.name.replace("-", "")} {
-  local ${lab.router.address} as ${testLabRouterAsn};
-  neighbor ${node.address} as ${testLabNodeAsn};
+  local ${lab.router.address} as ${routerAsn};
+  neighbor ${node.address} as ${nodeAsn};
   passive on;
   bfd ${bfdMs === undefined ? "off" : "on"};
   graceful restart aware;
@@ -51,13 +51,13 @@ ${[...bfd, ...neighbors].join("\n")}
 }
 
 /** Returns the router's BGP table, or an empty list if BIRD does not respond. */
-export async function readTestLabRouterBgpRoutes(lab: TestLabTopology): Promise<readonly TestLabRouterBgpRoute[]> {
+export async function readRouterRoutes(lab: LabLayout): Promise<readonly RouterRoute[]> {
   const { out } = await runProgram("birdc", ["-s", getControlSocketPath(lab), "show", "route"])
-  return parseBirdRoutes(out)
+  return parseRoutes(out)
 }
 
 /** Returns the next hops of the prefix in the router's kernel. */
-export async function readKernelNextHops(lab: TestLabTopology, prefix: string): Promise<readonly string[]> {
+export async function readKernelNextHops(lab: LabLayout, prefix: string): Promise<readonly string[]> {
   const family = prefix.includes(":") ? "-6" : "-4"
   const { out } = await runProgram("ip", ["-n", lab.router.namespace, family, "-j", "route", "show", prefix])
   const routes = JSON.parse(out || "[]") as { gateway?: string; nexthops?: { gateway: string }[] }[]
@@ -65,7 +65,7 @@ export async function readKernelNextHops(lab: TestLabTopology, prefix: string): 
 }
 
 /** Parses the output of `birdc show route`. Each indented `via` line is a next hop of the nearest prefix above it. */
-export function parseBirdRoutes(birdcOutput: string): readonly TestLabRouterBgpRoute[] {
+export function parseRoutes(birdcOutput: string): readonly RouterRoute[] {
   const routes = new Map<string, string[]>()
   let prefix: string | undefined
   for (const line of birdcOutput.split("\n")) {

@@ -2,7 +2,7 @@ import { execFile } from "node:child_process"
 import { UserError } from "../common/user-error.ts"
 
 /** The exit code, standard output and standard error of a program. */
-export interface ProgramRunResult {
+export interface RunResult {
   readonly code: number
   readonly out: string
   readonly error: string
@@ -13,7 +13,7 @@ export function runProgram(
   command: string,
   args: readonly string[],
   options: { readonly timeoutMs?: number; readonly input?: string } = {},
-): Promise<ProgramRunResult> {
+): Promise<RunResult> {
   return new Promise((resolve) => {
     const child = execFile(
       command,
@@ -30,7 +30,7 @@ export function runProgram(
 }
 
 /** Returns true if the program is on the PATH. */
-export async function isProgramInstalled(program: string): Promise<boolean> {
+export async function isInstalled(program: string): Promise<boolean> {
   return (await runProgram("sh", ["-c", `command -v ${program}`])).code === 0
 }
 
@@ -38,7 +38,7 @@ export async function isProgramInstalled(program: string): Promise<boolean> {
  * Runs commands with `ip -batch`.
  * @throws {UserError} at the first that fails.
  */
-export async function runIpCommandsInNamespace(namespace: string, commands: readonly string[]): Promise<void> {
+export async function runIpBatch(namespace: string, commands: readonly string[]): Promise<void> {
   const result = await runProgram("ip", ["-n", namespace, "-batch", "-"], { input: `${commands.join("\n")}\n` })
   if (result.code !== 0)
     throw new UserError(`cannot set up the network namespace ${namespace}: ${getFirstLine(result.error)}`)
@@ -54,7 +54,7 @@ export function killProcess(pid: number): void {
 }
 
 /** Returns a function that runs the cleanup steps once, in reverse order. Steps can be added until its first call. */
-export function createCleanupFunction(steps: readonly (() => Promise<void> | void)[]): () => Promise<void> {
+export function createCleanup(steps: readonly (() => Promise<void> | void)[]): () => Promise<void> {
   let running: Promise<void> | undefined
   async function runSteps(): Promise<void> {
     for (const step of steps.toReversed()) await step()

@@ -5,12 +5,12 @@ import { getKubeconfigPath } from "./layout.ts"
 import { isInUserNamespace } from "./privileges.ts"
 
 /** Returns commands that the user can try in another terminal. */
-export function listSuggestedTestLabCommands(lab: TestLab): readonly string[] {
+export function listLabHints(lab: TestLab): readonly string[] {
   return [
     "Inspect the lab from another terminal:",
     `  export KUBECONFIG=${getKubeconfigPath(lab.layout)}`,
     "  kubectl get services,ipaddresspools -A",
-    `  ${getOwnExecutableNameOrPath()} status`,
+    `  ${getTroupeCommand()} status`,
     ...(lab.network.kind === "real" ? listClientHints(lab) : []),
   ]
 }
@@ -24,7 +24,7 @@ const listClientHints = ({ layout }: TestLab): readonly string[] => [
 const program = fileURLToPath(new URL("../bin/troupe.mjs", import.meta.url))
 
 /** Returns `troupe` if the PATH resolves it to this program, and otherwise the full path. */
-export function getOwnExecutableNameOrPath(path = process.env["PATH"] ?? ""): string {
+export function getTroupeCommand(path = process.env["PATH"] ?? ""): string {
   for (const directory of path.split(":")) {
     const file = `${directory}/troupe`
     if (directory !== "" && fs.existsSync(file)) return fs.realpathSync(file) === program ? "troupe" : program

@@ -24,7 +24,7 @@ export async function pollUntil<T>(
  * Returns the result of `work`.
  * @throws {UserError} as soon as `stopped` aborts. The work itself is not canceled.
  */
-export async function awaitUnlessAborted<T>(stopped: AbortSignal | undefined, work: Promise<T>): Promise<T> {
+export async function abortable<T>(stopped: AbortSignal | undefined, work: Promise<T>): Promise<T> {
   if (stopped === undefined) return work
   const settled = new AbortController()
   const interrupted = new Promise<never>((_, reject) => {

@@ -1,5 +1,5 @@
 import { getIpFamily, type Ip, ipFromNumber, ipToNumber } from "./ip.ts"
-import { getAddressLengthInBits, type Prefix, toEnclosingPrefix } from "./prefix.ts"
+import { getAddressBits, type Prefix, toEnclosingPrefix } from "./prefix.ts"
 
 /**
  * Returns the fewest CIDR blocks that cover `start` to `end` inclusive, in ascending order. Returns undefined if the
@@ -11,7 +11,7 @@ export function rangeToPrefixes(start: Ip, end: Ip): Prefix[] | undefined {
   const last = ipToNumber(end)
   let next = ipToNumber(start)
   if (next > last) return undefined
-  const bits = getAddressLengthInBits(family)
+  const bits = getAddressBits(family)
   const blocks: Prefix[] = []
   while (next <= last) {
     let hostBits = 0n
@@ -27,5 +27,5 @@ export function rangeToPrefixes(start: Ip, end: Ip): Prefix[] | undefined {
 /** Returns the first and last address of a prefix as integers. */
 export function getPrefixBounds(prefix: Prefix): { readonly first: bigint; readonly last: bigint } {
   const first = ipToNumber(prefix.address)
-  return { first, last: first + (1n << BigInt(getAddressLengthInBits(prefix.family) - prefix.length)) - 1n }
+  return { first, last: first + (1n << BigInt(getAddressBits(prefix.family) - prefix.length)) - 1n }
 }

@@ -1,5 +1,5 @@
 import { type IpFamily, ipToNumber } from "./ip.ts"
-import { getAddressLengthInBits, type Prefix, toEnclosingPrefix } from "./prefix.ts"
+import { getAddressBits, type Prefix, toEnclosingPrefix } from "./prefix.ts"
 
 /** Aggregates prefixes into the fewest that cover exactly the same addresses. The result is sorted, IPv4 first. */
 export function aggregatePrefixes(prefixes: Iterable<Prefix>): readonly Prefix[] {
@@ -27,7 +27,7 @@ function mergePrefixes(prefixes: readonly Prefix[]): Prefix[] {
 
 type Numbered = { readonly prefix: Prefix; readonly first: bigint }
 
-const countAddresses = ({ family, length }: Prefix): bigint => 1n << BigInt(getAddressLengthInBits(family) - length)
+const countAddresses = ({ family, length }: Prefix): bigint => 1n << BigInt(getAddressBits(family) - length)
 
 const areSiblings = (a: Numbered, b: Numbered): boolean =>
   a.prefix.length === b.prefix.length &&

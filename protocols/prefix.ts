@@ -9,12 +9,12 @@ export interface Prefix {
 }
 
 /** Returns the address length of a family in bits. */
-export const getAddressLengthInBits = (family: IpFamily): number => (family === "ipv4" ? 32 : 128)
+export const getAddressBits = (family: IpFamily): number => (family === "ipv4" ? 32 : 128)
 
 /** Returns the prefix of this length that contains the address. The length must be valid for the family. */
 export function toEnclosingPrefix(ip: Ip, length: number): Prefix {
   const family = getIpFamily(ip)
-  const hostBits = BigInt(getAddressLengthInBits(family) - length)
+  const hostBits = BigInt(getAddressBits(family) - length)
   const address = ipFromNumber((ipToNumber(ip) >> hostBits) << hostBits, family)
   return { address, length, family, text: `${address}/${length}` }
 }
@@ -25,11 +25,7 @@ export function parsePrefix(text: string): Prefix | undefined {
   if (slash < 0) return undefined
   const ip = parseIp(text.slice(0, slash))
   const length = text.slice(slash + 1)
-  if (
-    ip === undefined ||
-    !/^(0|[1-9]\d{0,2})$/.test(length) ||
-    Number(length) > getAddressLengthInBits(getIpFamily(ip))
-  )
+  if (ip === undefined || !/^(0|[1-9]\d{0,2})$/.test(length) || Number(length) > getAddressBits(getIpFamily(ip)))
     return undefined
   return toEnclosingPrefix(ip, Number(length))
 }
@@ -37,6 +33,6 @@ export function parsePrefix(text: string): Prefix | undefined {
 /** Returns true if the address is in the prefix, and false if the families differ. */
 export function prefixContains(prefix: Prefix, ip: Ip): boolean {
   if (getIpFamily(ip) !== prefix.family) return false
-  const hostBits = BigInt(getAddressLengthInBits(prefix.family) - prefix.length)
+  const hostBits = BigInt(getAddressBits(prefix.family) - prefix.length)
   return ipToNumber(ip) >> hostBits === ipToNumber(prefix.address) >> hostBits
 }

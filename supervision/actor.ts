@@ -1,5 +1,5 @@
 import type { ActorRef } from "./reference.ts"
-import type { ActorEnvironment } from "./environment.ts"
+import type { Environment } from "./environment.ts"
 import type { Result } from "../common/result.ts"
 
 /**
@@ -9,7 +9,7 @@ import type { Result } from "../common/result.ts"
 export interface Actor<Config, State, Message> {
   /** The actor's type as shown in logs and in the actor tree, such as `pool` or `bgp-session`. */
   readonly kind: string
-  /** The supervision policy for this actor's children. Default: `defaultSupervisionPolicy`. */
+  /** The supervision policy for this actor's children. Default: `defaultPolicy`. */
   readonly supervision?: SupervisionPolicy
   start(config: Config, context: ActorContext<Message>): State | Promise<State>
   receive(state: State, message: Message, context: ActorContext<Message>): State | Promise<State>
@@ -27,18 +27,18 @@ export interface SupervisionPolicy {
 }
 
 /** When a child is restarted: always (`permanent`), only after a crash (`transient`), or never (`temporary`). */
-export type ActorRestartPolicy = "permanent" | "transient" | "temporary"
+export type RestartType = "permanent" | "transient" | "temporary"
 
 /** Describes a child actor to its supervisor. */
-export interface ChildActorSpec<Config, State, Message, ParentMessage = never> {
+export interface ChildSpec<Config, State, Message, ParentMessage = never> {
   /** The last segment of the actor's path. It must be unique among siblings. */
   readonly id: string
   readonly actor: Actor<Config, State, Message>
   readonly config: Config
-  readonly restart?: ActorRestartPolicy
+  readonly restart?: RestartType
   /** The timeout for `stop`. Default: 5 seconds. */
   readonly shutdownMs?: number
-  readonly mailbox?: ActorMailboxLimits
+  readonly mailbox?: MailboxLimits
   /**
    * Builds the message that notifies the parent actor each time this child starts or restarts. The parent can then send the child
    * the state that it needs.
@@ -47,16 +47,16 @@ export interface ChildActorSpec<Config, State, Message, ParentMessage = never> {
 }
 
 /** The size of a mailbox, and which message is dropped when it is full. */
-export interface ActorMailboxLimits {
+export interface MailboxLimits {
   readonly capacity: number
   readonly overflow: "drop-newest" | "drop-oldest"
 }
 
 /** Describes an actor that runs in its own worker thread. If the thread crashes, exits or hangs, the actor counts as crashed. */
-export interface WorkerThreadActorSpec<Message, ParentMessage = never> {
+export interface ThreadSpec<Message, ParentMessage = never> {
   readonly id: string
-  readonly entry: ThreadEntryPoint<Message>
-  readonly restart?: ActorRestartPolicy
+  readonly entry: ThreadEntry<Message>
+  readonly restart?: RestartType
   readonly shutdownMs?: number
   /** Detects a hung worker. The worker is pinged every `everyMs`, and terminated after `silentMs` without a reply. */
   readonly liveness?: { readonly everyMs: number; readonly silentMs: number }
@@ -64,16 +64,16 @@ export interface WorkerThreadActorSpec<Message, ParentMessage = never> {
 }
 
 /** The code that a thread runs: a module in a real worker thread or, in simulations, an actor in the current thread. */
-export type ThreadEntryPoint<Message> =
+export type ThreadEntry<Message> =
   /**
-   * Starts a worker thread from the module at the file URL `url`. The module must call `runActorInThisThread`.
+   * Starts a worker thread from the module at the file URL `url`. The module must call `serveThread`.
    * `config` must support structured clone, or be a promise of such a value.
    */
   | { readonly kind: "module"; readonly url: string; readonly config: unknown }
   | { readonly kind: "inline"; readonly actor: Actor<unknown, unknown, Message>; readonly config: unknown }
 
 /** Describes how one run of an actor ended. A run lasts from a start or restart to the next exit. */
-export type ActorExit = {
+export type Exit = {
   readonly path: string
   readonly uid: number
   /** `normal` if the actor stopped itself or its parent stopped it, `crash` if it failed, and `gone` if it did not exist. */
@@ -82,37 +82,33 @@ export type ActorExit = {
 }
 
 /** The reason why a request to an actor got no reply: the request timed out, or the actor exited. */
-export type ActorRequestFailure = { readonly kind: "timeout" } | { readonly kind: "exit"; readonly exit: ActorExit }
+export type AskFailure = { readonly kind: "timeout" } | { readonly kind: "exit"; readonly exit: Exit }
 /** The result of a request to an actor: its reply, or the reason why none arrived. */
-export type ActorRequestResult<R> = Result<R, ActorRequestFailure>
+export type AskResult<R> = Result<R, AskFailure>
 
 /** An actor's access to the runtime: messages, children, timers and the environment. */
 export interface ActorContext<Message> {
   /** A reference to this actor. It becomes invalid when the actor restarts. */
   readonly self: ActorRef<Message>
-  readonly environment: ActorEnvironment
+  readonly environment: Environment
   readonly log: Log
   /** Sends a message without waiting. Never throws. An undeliverable message is counted as a dead letter. */
   send<M>(to: ActorRef<M>, message: M): void
   /** Sends a message that overtakes ordinary messages in the mailbox. */
   sendUrgent<M>(to: ActorRef<M>, message: M): void
   /** Sends the request that `createRequest` builds, and waits for the reply, the target's exit or the timeout. Never rejects. */
-  ask<M, R>(
-    to: ActorRef<M>,
-    createRequest: (replyTo: ActorRef<R>) => M,
-    timeoutMs: number,
-  ): Promise<ActorRequestResult<R>>
+  ask<M, R>(to: ActorRef<M>, createRequest: (replyTo: ActorRef<R>) => M, timeoutMs: number): Promise<AskResult<R>>
   /**
    * Starts a child and returns a reference that survives its restarts.
    * @throws {Error} if the ID is in use.
    */
-  spawn<C, S, M>(child: ChildActorSpec<C, S, M, Message>): ActorRef<M>
+  spawn<C, S, M>(child: ChildSpec<C, S, M, Message>): ActorRef<M>
   /** Starts a child in a worker thread of its own. */
-  spawnThread<M>(thread: WorkerThreadActorSpec<M, Message>): ActorRef<M>
+  spawnThread<M>(thread: ThreadSpec<M, Message>): ActorRef<M>
   /** Stops a child permanently. Without an argument, stops this actor after the current message. */
   stop(child?: ActorRef<never>): void
   /** Delivers one message when the target exits, or immediately if it does not exist. */
-  watch(target: ActorRef<never>, onExit: (exit: ActorExit) => Message): void
+  watch(target: ActorRef<never>, onExit: (exit: Exit) => Message): void
   unwatch(target: ActorRef<never>): void
   /** Named timers that end with the actor. Setting a name again cancels the earlier timer, even if it is already due. */
   readonly timers: {

@@ -1,34 +1,34 @@
 import { Actor as NactActor } from "nact/lib/actor.js"
 import type { CancelFunction } from "../common/host-network.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { Actor, ActorExit, ActorMailboxLimits, ActorRestartPolicy } from "./actor.ts"
-import { ActorContextImplementation } from "./context.ts"
-import { formatThrownError } from "./describe.ts"
-import type { ChildActorSupervisor } from "./family.ts"
+import type { Actor, Exit, MailboxLimits, RestartType } from "./actor.ts"
+import { CellContext } from "./context.ts"
+import { describeThrown } from "./describe.ts"
+import type { ChildSupervisor } from "./family.ts"
 import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime } from "./kernel.ts"
-import { type ActorTimerOrLifecycleEvent, ActorMailbox, cancelledActorMessageMarker } from "./mailbox.ts"
+import { type SystemMessage, Mailbox, canceledMessage } from "./mailbox.ts"
 import type { ActorRef } from "./reference.ts"
-import type { ActorRunQueueEntry } from "./run-queue.ts"
+import type { Runnable } from "./run-queue.ts"
 import { snapshotActor } from "./tree-node.ts"
 
 type AnyActor = Actor<unknown, unknown, unknown>
 
-/** A `ChildActorSpec` with defaults applied and type parameters erased. */
-export interface ChildActorSpecWithDefaults {
+/** A `ChildSpec` with defaults applied and type parameters erased. */
+export interface ResolvedChildSpec {
   readonly id: string
   readonly actor: AnyActor
   readonly config: unknown
-  readonly restart: ActorRestartPolicy
+  readonly restart: RestartType
   readonly shutdownMs: number
-  readonly mailbox?: ActorMailboxLimits
+  readonly mailbox?: MailboxLimits
   readonly started?: (child: ActorRef<unknown>) => unknown
   /** Called synchronously when `start` has succeeded. */
   readonly ready?: () => void
-  readonly create: (kernel: ActorRuntime, parent: ActorInstance, spec: ChildActorSpecWithDefaults) => ActorInstance
+  readonly create: (kernel: ActorRuntime, parent: ActorInstance, spec: ResolvedChildSpec) => ActorInstance
 }
 
-type Watcher = (exit: ActorExit) => void
+type Watcher = (exit: Exit) => void
 
 /** The number of messages after which an actor yields, so that one full mailbox does not starve other actors. */
 const maxMessagesPerRun = 32
@@ -37,20 +37,20 @@ const maxMessagesPerRun = 32
  * One run of an actor, from start to exit. Its phases are waiting → starting → running → stopping → dead. When it stops or
  * crashes, it waits for the current message handler, stops its children, and then calls the actor's `stop` function.
  */
-export class ActorInstance extends NactActor implements ActorRunQueueEntry {
+export class ActorInstance extends NactActor implements Runnable {
   readonly kernel: ActorRuntime
-  readonly spec: ChildActorSpecWithDefaults
+  readonly spec: ResolvedChildSpec
   readonly parentCell: ActorInstance | undefined
   readonly location: string
   readonly uid: number
-  readonly mailbox: ActorMailbox
+  readonly mailbox: Mailbox
   phase: "waiting" | "starting" | "running" | "stopping" | "dead" = "waiting"
   handled = 0
   /** An earlier actor with the same path that was removed but is still stopping. This actor starts once that actor has exited. */
   predecessor: ActorInstance | undefined
-  exit: ActorExit | undefined
-  family: ChildActorSupervisor | undefined
-  readonly context: ActorContextImplementation
+  exit: Exit | undefined
+  family: ChildSupervisor | undefined
+  readonly context: CellContext
   #state: unknown
   #hasStarted = false
   /** True while the actor's asynchronous `start` or `receive` function has not finished. */
@@ -65,7 +65,7 @@ export class ActorInstance extends NactActor implements ActorRunQueueEntry {
   constructor(
     kernel: ActorRuntime,
     parent: ActorInstance | undefined,
-    spec: ChildActorSpecWithDefaults,
+    spec: ResolvedChildSpec,
     location: string,
     uid = kernel.nextUid(),
   ) {
@@ -75,8 +75,8 @@ export class ActorInstance extends NactActor implements ActorRunQueueEntry {
     this.spec = spec
     this.location = location
     this.uid = uid
-    this.mailbox = new ActorMailbox(spec.mailbox)
-    this.context = new ActorContextImplementation(this)
+    this.mailbox = new Mailbox(spec.mailbox)
+    this.context = new CellContext(this)
   }
 
   /** True once the actor has begun to stop. It then accepts no more messages. */
@@ -92,7 +92,7 @@ export class ActorInstance extends NactActor implements ActorRunQueueEntry {
     this.#schedule()
   }
 
-  post(letter: ActorTimerOrLifecycleEvent): void {
+  post(letter: SystemMessage): void {
     if (this.isEnding) return
     this.mailbox.post(letter)
     this.#schedule()
@@ -155,12 +155,9 @@ export class ActorInstance extends NactActor implements ActorRunQueueEntry {
     if (!this.#isInFlight) return this.#unwind()
     if (before === "starting") this.abortStart()
     this.#cancelTimeout = this.kernel.environment.timers.after(this.spec.shutdownMs, () => {
-      this.kernel.log.warn(
-        "an internal component was stopped by force because it was still busy after its shutdown timeout",
-        {
-          actor: this.location,
-        },
-      )
+      this.kernel.log.warn("an actor was stopped by force because it was still busy after its shutdown timeout", {
+        actor: this.location,
+      })
       this.#isInFlight = false
       this.#unwind()
     })
@@ -205,7 +202,7 @@ export class ActorInstance extends NactActor implements ActorRunQueueEntry {
   }
 
   crash(error: unknown): void {
-    this.end("crash", formatThrownError(error), error instanceof Error ? error.stack : undefined)
+    this.end("crash", describeThrown(error), error instanceof Error ? error.stack : undefined)
   }
 
   // The nact library calls the following methods. They are overridden so that this class controls the actor's lifecycle.
@@ -239,7 +236,7 @@ export class ActorInstance extends NactActor implements ActorRunQueueEntry {
   #handleNext(): void {
     try {
       const message = this.mailbox.take()
-      if (message === cancelledActorMessageMarker) return
+      if (message === canceledMessage) return
       this.handled++
       this.kernel.messages++
       const next = this.spec.actor.receive(this.#state, message, this.context)
@@ -293,9 +290,9 @@ export class ActorInstance extends NactActor implements ActorRunQueueEntry {
   #onFailed(error: unknown): void {
     const isLate = this.isEnding
     if (isLate)
-      this.kernel.log.warn("an internal component failed while it was stopping", {
+      this.kernel.log.warn("an actor failed while it was stopping", {
         actor: this.location,
-        error: formatThrownError(error),
+        error: describeThrown(error),
       })
     const wasInFlight = this.#isInFlight
     this.#isInFlight = false
@@ -323,7 +320,7 @@ export class ActorInstance extends NactActor implements ActorRunQueueEntry {
       const done: unknown = actor.stop(this.#state, this.context)
       if (!isPromise(done)) return this.#finishExit()
       this.#cancelTimeout = this.kernel.environment.timers.after(this.getStopTimeoutMs(), () => {
-        this.kernel.log.warn("an internal component did not finish its cleanup in time and is treated as stopped", {
+        this.kernel.log.warn("an actor did not finish its cleanup in time and is treated as stopped", {
           actor: this.location,
         })
         this.#finishExit()
@@ -338,7 +335,7 @@ export class ActorInstance extends NactActor implements ActorRunQueueEntry {
   }
 
   #onStopFailed(error: unknown): void {
-    this.kernel.log.error("stop failed", { actor: this.location, error: formatThrownError(error) })
+    this.kernel.log.error("stop failed", { actor: this.location, error: describeThrown(error) })
     this.#finishExit()
   }
 

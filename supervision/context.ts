@@ -1,16 +1,9 @@
 import type { CancelFunction } from "../common/host-network.ts"
-import type {
-  ChildActorSpec,
-  ActorContext,
-  ActorExit,
-  Log,
-  WorkerThreadActorSpec,
-  ActorRequestResult,
-} from "./actor.ts"
+import type { ChildSpec, ActorContext, Exit, Log, ThreadSpec, AskResult } from "./actor.ts"
 import type { ActorInstance } from "./cell.ts"
-import { ActorTimersByName } from "./named-timers.ts"
+import { NamedTimers } from "./named-timers.ts"
 import type { ActorRef } from "./reference.ts"
-import type { ActorEnvironment } from "./environment.ts"
+import type { Environment } from "./environment.ts"
 
 interface Watch {
   isActive: boolean
@@ -18,11 +11,11 @@ interface Watch {
 }
 
 /** Gives an actor access to the runtime, such as messages and timers. Each start or restart of the actor gets a new context. */
-export class ActorContextImplementation implements ActorContext<unknown> {
+export class CellContext implements ActorContext<unknown> {
   readonly #cell: ActorInstance
   readonly self: ActorRef<unknown>
   #log: Log | undefined
-  #timers: ActorTimersByName | undefined
+  #timers: NamedTimers | undefined
   #watches: Map<string, Watch> | undefined
   #asks: Set<CancelFunction> | undefined
 
@@ -31,7 +24,7 @@ export class ActorContextImplementation implements ActorContext<unknown> {
     this.self = cell.ref()
   }
 
-  get environment(): ActorEnvironment {
+  get environment(): Environment {
     return this.#cell.kernel.environment
   }
 
@@ -39,8 +32,8 @@ export class ActorContextImplementation implements ActorContext<unknown> {
     return (this.#log ??= addActorField(this.#cell.kernel.log, this.#cell.location))
   }
 
-  get timers(): ActorTimersByName {
-    return (this.#timers ??= new ActorTimersByName(this.#cell))
+  get timers(): NamedTimers {
+    return (this.#timers ??= new NamedTimers(this.#cell))
   }
 
   send<M>(to: ActorRef<M>, message: M): void {
@@ -51,19 +44,15 @@ export class ActorContextImplementation implements ActorContext<unknown> {
     this.#cell.kernel.deliver(to, message, true)
   }
 
-  ask<M, R>(
-    to: ActorRef<M>,
-    createRequest: (replyTo: ActorRef<R>) => M,
-    timeoutMs: number,
-  ): Promise<ActorRequestResult<R>> {
+  ask<M, R>(to: ActorRef<M>, createRequest: (replyTo: ActorRef<R>) => M, timeoutMs: number): Promise<AskResult<R>> {
     return this.#cell.kernel.ask(this.#cell.location, to, createRequest, timeoutMs, (this.#asks ??= new Set()))
   }
 
-  spawn<C, S, M>(child: ChildActorSpec<C, S, M, unknown>): ActorRef<M> {
+  spawn<C, S, M>(child: ChildSpec<C, S, M, unknown>): ActorRef<M> {
     return this.#cell.kernel.spawn(this.#cell, child)
   }
 
-  spawnThread<M>(thread: WorkerThreadActorSpec<M, unknown>): ActorRef<M> {
+  spawnThread<M>(thread: ThreadSpec<M, unknown>): ActorRef<M> {
     return this.#cell.kernel.spawnThread(this.#cell, thread)
   }
 
@@ -77,7 +66,7 @@ export class ActorContextImplementation implements ActorContext<unknown> {
     this.#cell.family?.remove(child.path.slice(prefix.length), child.uid)
   }
 
-  watch(target: ActorRef<never>, onExit: (exit: ActorExit) => unknown): void {
+  watch(target: ActorRef<never>, onExit: (exit: Exit) => unknown): void {
     this.unwatch(target)
     if (this.#cell.isEnding) return
     const key = getWatchKey(target)

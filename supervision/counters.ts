@@ -1,23 +1,20 @@
-import type { ActorSystemCounters } from "./introspection.ts"
+import type { SystemCounters } from "./introspection.ts"
 
 /** The actor and message counters of one thread. */
-export interface ActorRuntimeMetricsOfThread {
-  readonly counters: ActorSystemCounters
-  readonly deadLetters: Readonly<Partial<Record<UndeliveredMessageReason, number>>>
+export interface ThreadCounters {
+  readonly counters: SystemCounters
+  readonly deadLetters: Readonly<Partial<Record<DeadLetterReason, number>>>
 }
 
-export const initialActorRuntimeMetricsOfThread: ActorRuntimeMetricsOfThread = {
+export const zeroCounters: ThreadCounters = {
   counters: { deadLetters: 0, restarts: 0, actors: 0, messages: 0 },
   deadLetters: {},
 }
 
 /** Adds up the actor counters of two threads. */
-export function sumPerThreadActorCounters(
-  a: ActorRuntimeMetricsOfThread,
-  b: ActorRuntimeMetricsOfThread,
-): ActorRuntimeMetricsOfThread {
+export function addCounters(a: ThreadCounters, b: ThreadCounters): ThreadCounters {
   const deadLetters = { ...a.deadLetters }
-  for (const [reason, count] of Object.entries(b.deadLetters) as [UndeliveredMessageReason, number][])
+  for (const [reason, count] of Object.entries(b.deadLetters) as [DeadLetterReason, number][])
     deadLetters[reason] = (deadLetters[reason] ?? 0) + count
   return {
     counters: {
@@ -31,7 +28,7 @@ export function sumPerThreadActorCounters(
 }
 
 /** The reason that a message was not delivered. */
-export type UndeliveredMessageReason =
+export type DeadLetterReason =
   | "no-such-actor"
   /** The recipient has exited or restarted since the reference to it was created. */
   | "stale"

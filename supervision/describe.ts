@@ -1,5 +1,5 @@
 /** Formats any thrown value as an error message. */
-export function formatThrownError(error: unknown): string {
+export function describeThrown(error: unknown): string {
   if (error instanceof Error) return error.name === "Error" ? error.message : `${error.name}: ${error.message}`
   try {
     return String(error)

@@ -14,9 +14,9 @@ import type { ActorRef } from "./reference.ts"
  */
 
 /** A message that updates another actor's copy of a map, such as the BGP routes. It can be sent between threads. */
-export interface VersionedMapUpdate<Header, Key, Value> {
+export interface StateUpdate<Header, Key, Value> {
   /** The actor that sent this update. After a restart, the actor has a new `uid` and numbers its updates from 1 again. */
-  readonly owner: ActorRef<VersionedMapResyncRequest>
+  readonly owner: ActorRef<ResyncRequest>
   /** The name of the map that this update applies to, such as `bgp-routes`. One actor can own several maps. */
   readonly topic: string
   /** The version of the desired state that this incremental update applies to. Absent if the update is a full copy. */
@@ -32,30 +32,30 @@ export interface VersionedMapUpdate<Header, Key, Value> {
   readonly entries: ReadonlyMap<Key, Value | undefined>
 }
 
-/** Asks the actor that owns a `VersionedMapPublisher` to resend the whole map, because an update was missed. */
-export interface VersionedMapResyncRequest {
+/** Asks the actor that owns a `DesiredState` to resend the whole map, because an update was missed. */
+export interface ResyncRequest {
   readonly kind: "resync"
   readonly topic: string
 }
 
 /** A backup of a map that an actor publishes, such as the BGP routes. Its supervisor keeps it across restarts. */
-export interface VersionedMapSnapshot<Header, Key, Value> {
+export interface SavedDesiredState<Header, Key, Value> {
   readonly header: Header
   readonly entries: ReadonlyMap<Key, Value>
 }
 
 /** How often the owner of a replicated map sends its version number, so that actors with a copy notice a lost update. */
-export const versionedMapSyncCheckIntervalMs = 10_000
+export const versionCheckIntervalMs = 10_000
 
 /** A map, such as the BGP routes to advertise, that records its changes so that they can be sent to other actors. */
-export class VersionedMapPublisher<Header, Key, Value> {
-  readonly #origin: Pick<VersionedMapUpdate<Header, Key, Value>, "owner" | "topic">
+export class DesiredState<Header, Key, Value> {
+  readonly #origin: Pick<StateUpdate<Header, Key, Value>, "owner" | "topic">
   #entries = new Map<Key, Value>()
   #changes = new Map<Key, Value | undefined>()
   #header: Header | undefined
   #version = 0
 
-  constructor(owner: ActorRef<VersionedMapResyncRequest>, topic: string) {
+  constructor(owner: ActorRef<ResyncRequest>, topic: string) {
     this.#origin = { owner, topic }
   }
 
@@ -90,7 +90,7 @@ export class VersionedMapPublisher<Header, Key, Value> {
    * Returns a message with the changes since the last call, or undefined if there are none.
    * @param header The settings that all entries share. Do not mutate them afterward.
    */
-  commit(header: Header): VersionedMapUpdate<Header, Key, Value> | undefined {
+  commit(header: Header): StateUpdate<Header, Key, Value> | undefined {
     const entries = this.#changes
     const hasNewHeader = !isDeepStrictEqual(header, this.#header)
     if (this.isPublished && !hasNewHeader && entries.size === 0) return undefined
@@ -109,26 +109,26 @@ export class VersionedMapPublisher<Header, Key, Value> {
   }
 
   /** Returns a message that contains all entries of this map, or undefined if the map is not initialized yet. */
-  fullUpdate(): VersionedMapUpdate<Header, Key, Value> | undefined {
+  fullUpdate(): StateUpdate<Header, Key, Value> | undefined {
     if (this.#header === undefined) return undefined
     return { ...this.#origin, version: this.#version, header: this.#header, entries: new Map(this.#entries) }
   }
 
   /** Returns a message with only the current version number, so that actors that copy this map can detect a lost update. */
-  versionCheck(): VersionedMapUpdate<Header, Key, Value> | undefined {
+  versionCheck(): StateUpdate<Header, Key, Value> | undefined {
     if (!this.isPublished) return undefined
     return { ...this.#origin, baseVersion: this.#version, version: this.#version, entries: new Map() }
   }
 
   /** Loads the entries from a backup after an actor restart. Call it before the first `commit`. */
-  restore({ header, entries }: VersionedMapSnapshot<Header, Key, Value>): void {
+  restore({ header, entries }: SavedDesiredState<Header, Key, Value>): void {
     this.#header = header
     this.#entries = new Map(entries)
   }
 }
 
 /** A copy of the desired state that another actor publishes. Applying that actor's updates keeps the copy current. */
-export class VersionedMapReplica<Header, Key, Value> {
+export class DesiredStateReplica<Header, Key, Value> {
   readonly #entries = new Map<Key, Value>()
   #header: Header | undefined
   #ownerUid: number | undefined
@@ -152,7 +152,7 @@ export class VersionedMapReplica<Header, Key, Value> {
    * nothing was applied.
    */
   apply(
-    update: VersionedMapUpdate<Header, Key, Value>,
+    update: StateUpdate<Header, Key, Value>,
     context: Pick<ActorContext<never>, "send">,
   ): ReadonlyMap<Key, Value | undefined> | undefined {
     const { owner, topic, baseVersion, version, header, entries } = update
@@ -180,7 +180,7 @@ export class VersionedMapReplica<Header, Key, Value> {
   }
 
   /** Returns a backup of this map's entries and settings, or undefined if no data has arrived yet. */
-  save(): VersionedMapSnapshot<Header, Key, Value> | undefined {
+  save(): SavedDesiredState<Header, Key, Value> | undefined {
     return this.#header === undefined ? undefined : { header: this.#header, entries: new Map(this.#entries) }
   }
 }

@@ -13,12 +13,12 @@ import type {
  * An actor's only access to time, random numbers and the network. `real-environment.ts` uses the operating system. The
  * simulator uses virtual time and a seed.
  */
-export interface ActorEnvironment {
+export interface Environment {
   readonly clock: Clock
   readonly timers: Timers
   /** Schedules a callback for the next iteration of the event loop, like `setImmediate`. */
   immediate(run: () => void): CancelFunction
-  readonly random: RandomNumberSource
+  readonly random: Random
   readonly network: SocketApi
   readonly packets: PacketSocketApi
   readonly datagrams: DatagramSocketApi
@@ -48,7 +48,7 @@ interface Timers {
 }
 
 /** The source of random numbers. It is seeded in simulations. */
-export interface RandomNumberSource {
+export interface Random {
   /** Returns a uniformly distributed integer from 0 to 2³²−1. */
   u32(): number
   bytes(length: number): Uint8Array
@@ -57,9 +57,9 @@ export interface RandomNumberSource {
 /** UDP and TCP sockets. */
 export interface SocketApi {
   openUdp(at: IpAndPort, on: UdpHandlers): Promise<NetworkResult<BoundUdpSocket>>
-  listenTcp(at: TcpListenOptions, on: TcpListenerHandlers): Promise<NetworkResult<TcpListener>>
+  listenTcp(at: TcpListenOptions, on: ListenHandlers): Promise<NetworkResult<TcpListener>>
   /** Starts to connect and returns immediately. `on.opened` reports success. `on.closed` is always called exactly once. */
-  connectTcp(to: TcpConnectOptions, on: TcpHandlers): TcpConnection
+  connectTcp(to: TcpTarget, on: TcpHandlers): TcpConnection
   /** True if `connectTcp` supports TCP MD5 signatures (RFC 2385). */
   readonly supportsTcpMd5?: boolean
   /** True if `connectTcp` supports TCP-AO (RFC 5925). */
@@ -101,7 +101,7 @@ export interface TcpListenOptions extends IpAndPort {
   readonly ttl?: number
 }
 /** Callbacks for a TCP listener. `connection` is called for each accepted connection. */
-export interface TcpListenerHandlers {
+export interface ListenHandlers {
   connection(connection: TcpConnection): TcpHandlers
   error(error: NetworkError): void
 }
@@ -109,18 +109,18 @@ export interface TcpListenerHandlers {
 export interface TcpListener {
   readonly local: IpAndPort
   /** Sets the TCP MD5 or TCP-AO key for new connections from `peer`. `{}` removes the key. Absent if keys are unsupported. */
-  readonly setKey?: (peer: string, key: TcpAuthenticationKey) => NetworkResult<void>
+  readonly setKey?: (peer: string, key: TcpKey) => NetworkResult<void>
   /** Stops listening. Established connections stay open. */
   close(): void
 }
 /** Either a TCP MD5 password or a TCP-AO key. It must not appear in logs or errors. */
-export interface TcpAuthenticationKey {
+export interface TcpKey {
   readonly md5Password?: string
   readonly authentication?: TcpAoMasterKeyTuple
 }
 
 /** The destination and socket options of an outgoing TCP connection. */
-export interface TcpConnectOptions extends IpAndPort {
+export interface TcpTarget extends IpAndPort {
   readonly timeoutMs: number
   readonly sourceAddress?: string
   /** The TCP MD5 password (RFC 2385). It requires `SocketApi.supportsTcpMd5`, and must not appear in logs or errors. */

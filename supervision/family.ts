@@ -1,19 +1,13 @@
 import type { CancelFunction } from "../common/host-network.ts"
-import type { ActorInstance, ChildActorSpecWithDefaults } from "./cell.ts"
+import type { ActorInstance, ResolvedChildSpec } from "./cell.ts"
 import { Fifo } from "./fifo.ts"
-import {
-  defaultSupervisionPolicy,
-  type ActorSupervisorAction,
-  planRestartsAfterActorExit,
-  type SupervisedChildActor,
-  type ActorSupervisorState,
-} from "./policy.ts"
+import { defaultPolicy, type SupervisorEffect, onExit, type SupervisedChild, type Supervisor } from "./policy.ts"
 
 /** A supervisor starts child actors one by one. After this time, a slow child no longer holds up independent siblings. */
 const siblingWaitMs = 5_000
 
-interface Child extends SupervisedChildActor {
-  readonly spec: ChildActorSpecWithDefaults
+interface Child extends SupervisedChild {
+  readonly spec: ResolvedChildSpec
   failures: number
   readySinceMs: number | undefined
   restarts: number
@@ -29,15 +23,15 @@ interface RestartPlan {
   readonly afterMs: number
 }
 
-/** Manages the children of one actor and performs the restarts that `planRestartsAfterActorExit` decides. */
-export class ChildActorSupervisor {
+/** Manages the children of one actor and performs the restarts that `onExit` decides. */
+export class ChildSupervisor {
   readonly #owner: ActorInstance
   readonly #children = new Map<string, Child>()
   /** The child actors that have been removed but have not finished stopping. */
   readonly #leaving = new Set<ActorInstance>()
   /** The child actors that were removed but are still stopping, by child ID. Only the latest with each ID is listed. */
   readonly #leavingById = new Map<string, ActorInstance>()
-  #supervisor: ActorSupervisorState
+  #supervisor: Supervisor
   readonly #toStart = new Fifo<ActorInstance>()
   #starting: ActorInstance | undefined
   #isStartScheduled = false
@@ -49,7 +43,7 @@ export class ChildActorSupervisor {
   constructor(owner: ActorInstance) {
     this.#owner = owner
     this.#supervisor = {
-      policy: owner.spec.actor.supervision ?? defaultSupervisionPolicy,
+      policy: owner.spec.actor.supervision ?? defaultPolicy,
       children: this.#children,
       recentMs: [],
     }
@@ -59,7 +53,7 @@ export class ChildActorSupervisor {
    * Adds a child and schedules its start.
    * @throws {Error} if the ID is empty or in use, or if the parent is stopping.
    */
-  add(spec: ChildActorSpecWithDefaults): ActorInstance {
+  add(spec: ResolvedChildSpec): ActorInstance {
     const { location, kernel } = this.#owner
     const path = `${location}/${spec.id}`
     if (spec.id === "")
@@ -148,19 +142,13 @@ export class ChildActorSupervisor {
     const { kernel } = this.#owner
     const exit = cell.exit ?? { reason: "normal" }
     const { id } = child.spec
-    const [next, effects] = planRestartsAfterActorExit(
-      this.#supervisor,
-      id,
-      exit,
-      this.#nowMs(),
-      kernel.environment.random,
-    )
+    const [next, effects] = onExit(this.#supervisor, id, exit, this.#nowMs(), kernel.environment.random)
     this.#supervisor = next
     const stop = effects.find((effect) => effect.kind === "stop")?.ids ?? []
     for (const effect of effects) this.#perform(effect, child, stop)
   }
 
-  #perform(effect: ActorSupervisorAction, child: Child, stop: readonly string[]): void {
+  #perform(effect: SupervisorEffect, child: Child, stop: readonly string[]): void {
     switch (effect.kind) {
       case "stop":
         return
@@ -220,7 +208,7 @@ export class ChildActorSupervisor {
     })
   }
 
-  #create(spec: ChildActorSpecWithDefaults): ActorInstance {
+  #create(spec: ResolvedChildSpec): ActorInstance {
     return spec.create(this.#owner.kernel, this.#owner, spec)
   }
 

@@ -13,7 +13,7 @@ export interface ActorTreeNode {
 }
 
 /** Actor statistics, summed over all threads. `actors` is a gauge, and the other fields are counters. */
-export interface ActorSystemCounters {
+export interface SystemCounters {
   readonly deadLetters: number
   readonly restarts: number
   readonly actors: number

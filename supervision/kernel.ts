@@ -2,42 +2,37 @@ import type { System as NactSystem } from "nact/lib/actor.js"
 import { find as findNact } from "nact/lib/system-map.js"
 import { start as startNact } from "nact/lib/system.js"
 import type { CancelFunction } from "../common/host-network.ts"
-import type { ChildActorSpec, ActorExit, Log, WorkerThreadActorSpec, ActorRequestResult } from "./actor.ts"
-import { ActorInstance, type ChildActorSpecWithDefaults } from "./cell.ts"
-import {
-  type UndeliveredMessageReason,
-  initialActorRuntimeMetricsOfThread,
-  sumPerThreadActorCounters,
-  type ActorRuntimeMetricsOfThread,
-} from "./counters.ts"
-import { ChildActorSupervisor } from "./family.ts"
-import { AdapterForNactActorLibrary } from "./nact-adapter.ts"
+import type { ChildSpec, Exit, Log, ThreadSpec, AskResult } from "./actor.ts"
+import { ActorInstance, type ResolvedChildSpec } from "./cell.ts"
+import { type DeadLetterReason, zeroCounters, addCounters, type ThreadCounters } from "./counters.ts"
+import { ChildSupervisor } from "./family.ts"
+import { NactAdapter } from "./nact-adapter.ts"
 import type { ActorRef } from "./reference.ts"
-import { ActorRunQueue } from "./run-queue.ts"
-import { defaultThreadWatchdogTiming, createWorkerThreadActorSpec } from "./thread-host.ts"
-import type { ActorEnvironment } from "./environment.ts"
+import { RunQueue } from "./run-queue.ts"
+import { defaultWatchdog, createThreadSpec } from "./thread-host.ts"
+import type { Environment } from "./environment.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { err, ok } from "../common/result.ts"
 
 /** A message that could not be delivered. */
-export interface UndeliveredActorMessage {
+export interface DeadLetter {
   readonly to: ActorRef<never>
   readonly message: unknown
-  readonly reason: UndeliveredMessageReason
+  readonly reason: DeadLetterReason
 }
 
 /** The channel to another thread. */
-export interface InterThreadChannel {
+export interface ThreadLink {
   send(to: ActorRef<never>, message: unknown, isUrgent: boolean): void
-  watch(target: ActorRef<never>, onExit: (exit: ActorExit) => void, isEarly: boolean): CancelFunction
+  watch(target: ActorRef<never>, onExit: (exit: Exit) => void, isEarly: boolean): CancelFunction
   kill(path: string, reason: string): Promise<boolean>
 }
 
 export interface ActorRuntimeOptions {
   readonly thread: string
-  readonly environment: ActorEnvironment
+  readonly environment: Environment
   readonly log: Log
-  readonly deadLetter?: ((letter: UndeliveredActorMessage) => void) | undefined
+  readonly deadLetter?: ((letter: DeadLetter) => void) | undefined
   readonly crashed?: ((path: string, error: string) => void) | undefined
   /** The prefix of all actor paths in this worker thread, such as `/speaker`. The main thread has no prefix. */
   readonly base: string
@@ -45,32 +40,32 @@ export interface ActorRuntimeOptions {
   readonly uidBase: number
 }
 
-const defaultShutdownTimeoutMs = 5_000
+const defaultShutdownMs = 5_000
 const replySuffix = "#ask"
 let systems = 0
 
 /** The actor runtime of one thread. It registers actors, routes messages and counts dead letters. */
 export class ActorRuntime {
   readonly thread: string
-  readonly environment: ActorEnvironment
+  readonly environment: Environment
   readonly log: Log
-  readonly queue: ActorRunQueue
+  readonly queue: RunQueue
   readonly tree: NactSystem
-  readonly nact: AdapterForNactActorLibrary
+  readonly nact: NactAdapter
   /** The root supervisor, which is the parent of all top-level actors. If it crashes, the actor system stops. */
   readonly guardian: ActorInstance
-  readonly deadLetters = new Map<UndeliveredMessageReason, number>()
+  readonly deadLetters = new Map<DeadLetterReason, number>()
   messages = 0
   restarts = 0
   /** The channels to the child threads, keyed by the path of each thread's top-level actor. */
-  readonly threads = new Map<string, InterThreadChannel>()
+  readonly threads = new Map<string, ThreadLink>()
   /** The channel to the parent thread, and the path of this thread's top-level actor. Undefined in the main thread. */
-  uplink: { readonly link: InterThreadChannel; readonly rootPath: string } | undefined
+  uplink: { readonly link: ThreadLink; readonly rootPath: string } | undefined
   /** The latest counters from each child thread, keyed by the `uid` of the actor that runs in that thread. */
-  readonly threadCounters = new Map<number, ActorRuntimeMetricsOfThread>()
-  #retired: ActorRuntimeMetricsOfThread = initialActorRuntimeMetricsOfThread
+  readonly threadCounters = new Map<number, ThreadCounters>()
+  #retired: ThreadCounters = zeroCounters
   readonly crashed: ActorRuntimeOptions["crashed"]
-  readonly #sink: ((letter: UndeliveredActorMessage) => void) | undefined
+  readonly #sink: ((letter: DeadLetter) => void) | undefined
   readonly #cells = new Map<string, ActorInstance>()
   readonly #asks = new Map<number, (reply: unknown) => void>()
   #uid: number
@@ -83,7 +78,7 @@ export class ActorRuntime {
     this.#sink = options.deadLetter
     this.crashed = options.crashed
     this.#uid = options.uidBase
-    this.queue = new ActorRunQueue(options.environment)
+    this.queue = new RunQueue(options.environment)
     // The nact library silently replaces an actor system that has the same name, so append a unique number.
     const name = `${options.thread.replace(/[^a-z0-9-]/gi, "-")}-${++systems}`
     startNact({ name })
@@ -93,13 +88,13 @@ export class ActorRuntime {
         `internal error: thread ${options.thread} cannot start because its messaging library (nact) failed to initialize`,
       )
     this.tree = tree
-    this.nact = new AdapterForNactActorLibrary(this)
-    const guardian: ChildActorSpecWithDefaults = {
+    this.nact = new NactAdapter(this)
+    const guardian: ResolvedChildSpec = {
       id: "root",
       actor: { kind: "system", start: () => undefined, receive: (state) => state },
       config: undefined,
       restart: "temporary",
-      shutdownMs: defaultShutdownTimeoutMs,
+      shutdownMs: defaultShutdownMs,
       create: (kernel) => new ActorInstance(kernel, undefined, guardian, options.base),
     }
     this.guardian = new ActorInstance(this, undefined, guardian, options.base)
@@ -120,9 +115,9 @@ export class ActorRuntime {
     return this.#cells.get(path)?.isEnding === false
   }
 
-  spawn<C, S, M>(parent: ActorInstance, child: ChildActorSpec<C, S, M, unknown>): ActorRef<M> {
-    const { id, actor, config, restart = "permanent", shutdownMs = defaultShutdownTimeoutMs, mailbox, started } = child
-    const create: ChildActorSpecWithDefaults["create"] = (kernel, parent, spec) =>
+  spawn<C, S, M>(parent: ActorInstance, child: ChildSpec<C, S, M, unknown>): ActorRef<M> {
+    const { id, actor, config, restart = "permanent", shutdownMs = defaultShutdownMs, mailbox, started } = child
+    const create: ResolvedChildSpec["create"] = (kernel, parent, spec) =>
       kernel.register(new ActorInstance(kernel, parent, spec, `${parent.location}/${spec.id}`))
     const cell = this.#getSupervisor(parent).add(
       omitUndefined({ id, actor, config, restart, shutdownMs, mailbox, started, create }),
@@ -130,13 +125,13 @@ export class ActorRuntime {
     return { thread: this.thread, path: cell.location, uid: 0 }
   }
 
-  spawnThread<M>(parent: ActorInstance, thread: WorkerThreadActorSpec<M, unknown>): ActorRef<M> {
-    const { id, entry, restart = "permanent", shutdownMs = defaultShutdownTimeoutMs, started } = thread
+  spawnThread<M>(parent: ActorInstance, thread: ThreadSpec<M, unknown>): ActorRef<M> {
+    const { id, entry, restart = "permanent", shutdownMs = defaultShutdownMs, started } = thread
     const common = { id, config: entry.config, restart, shutdownMs, started }
     if (entry.kind === "inline")
       return this.spawn<unknown, unknown, M>(parent, omitUndefined({ ...common, actor: entry.actor }))
-    const liveness = thread.liveness ?? defaultThreadWatchdogTiming
-    const cell = this.#getSupervisor(parent).add(createWorkerThreadActorSpec({ ...common, url: entry.url, liveness }))
+    const liveness = thread.liveness ?? defaultWatchdog
+    const cell = this.#getSupervisor(parent).add(createThreadSpec({ ...common, url: entry.url, liveness }))
     return { thread: id, path: cell.location, uid: 0 }
   }
 
@@ -158,7 +153,7 @@ export class ActorRuntime {
     cell.accept(message, isUrgent)
   }
 
-  deadLetter(to: ActorRef<never>, message: unknown, reason: UndeliveredMessageReason): void {
+  deadLetter(to: ActorRef<never>, message: unknown, reason: DeadLetterReason): void {
     this.deadLetters.set(reason, (this.deadLetters.get(reason) ?? 0) + 1)
     this.#sink?.({ to, message, reason })
   }
@@ -167,7 +162,7 @@ export class ActorRuntime {
    * Calls `onExit` once when the target actor exits, or immediately if the actor does not exist.
    * @param isEarly Report a crash immediately, without waiting for the actor to clean up.
    */
-  watch(target: ActorRef<never>, onExit: (exit: ActorExit) => void, isEarly = false): CancelFunction {
+  watch(target: ActorRef<never>, onExit: (exit: Exit) => void, isEarly = false): CancelFunction {
     const cell = this.#cells.get(target.path)
     if (cell !== undefined && (target.uid === 0 || target.uid === cell.uid)) {
       if (!(isEarly && cell.exit?.reason === "crash")) return cell.watch(onExit, isEarly)
@@ -188,24 +183,24 @@ export class ActorRuntime {
     timeoutMs: number,
     /** Holds one cancel function for each of the caller's unanswered requests, including this request. */
     pending: Set<CancelFunction>,
-  ): Promise<ActorRequestResult<R>> {
+  ): Promise<AskResult<R>> {
     return new Promise((resolve) => {
       const uid = this.nextUid()
       const message = createRequest({ thread: this.thread, path: from + replySuffix, uid })
       let cleanups: CancelFunction[] = []
-      const settle = (outcome: ActorRequestResult<R>) => {
+      const settle = (outcome: AskResult<R>) => {
         if (!this.#asks.delete(uid)) return
         for (const cancel of cleanups) cancel()
         pending.delete(abandon)
         resolve(outcome)
       }
-      const fail = (exit: ActorExit) => settle(err({ kind: "exit", exit }))
+      const fail = (exit: Exit) => settle(err({ kind: "exit", exit }))
       const abandon = () =>
         fail({
           path: to.path,
           uid: to.uid,
           reason: "gone",
-          error: `the internal component ${from} stopped while it was waiting for a reply from ${to.path}`,
+          error: `the actor ${from} stopped while it was waiting for a reply from ${to.path}`,
         })
       this.#asks.set(uid, (reply) => settle(ok(reply as R)))
       pending.add(abandon)
@@ -225,11 +220,11 @@ export class ActorRuntime {
   }
 
   /** Returns the counters of this thread plus those last reported by current and former child threads. */
-  sumCounters(): ActorRuntimeMetricsOfThread {
+  sumCounters(): ThreadCounters {
     const threads = [...this.threadCounters.values(), this.#retired]
     const counters = { deadLetters: 0, restarts: this.restarts, actors: this.#actors, messages: this.messages }
     const own = { counters, deadLetters: Object.fromEntries(this.deadLetters) }
-    return [...threads, own].reduce(sumPerThreadActorCounters, initialActorRuntimeMetricsOfThread)
+    return [...threads, own].reduce(addCounters, zeroCounters)
   }
 
   /** Adds the counters of a thread that has exited to the totals. Its actor count is left out, because those actors are gone. */
@@ -237,11 +232,11 @@ export class ActorRuntime {
     const last = this.threadCounters.get(uid)
     if (last === undefined) return
     this.threadCounters.delete(uid)
-    this.#retired = sumPerThreadActorCounters(this.#retired, { ...last, counters: { ...last.counters, actors: 0 } })
+    this.#retired = addCounters(this.#retired, { ...last, counters: { ...last.counters, actors: 0 } })
   }
 
   /** Calls `onEnded` when the root supervisor and all other actors have exited. */
-  onEnd(onEnded: (exit: ActorExit) => void): void {
+  onEnd(onEnded: (exit: Exit) => void): void {
     const { exit } = this.guardian
     if (this.guardian.phase === "dead" && exit !== undefined) return onEnded(exit)
     this.guardian.watch((exit) => {
@@ -250,8 +245,8 @@ export class ActorRuntime {
     })
   }
 
-  #getSupervisor(parent: ActorInstance): ChildActorSupervisor {
-    return (parent.family ??= new ChildActorSupervisor(parent))
+  #getSupervisor(parent: ActorInstance): ChildSupervisor {
+    return (parent.family ??= new ChildSupervisor(parent))
   }
 
   #deliverReplyOrForward(to: ActorRef<never>, message: unknown, isUrgent: boolean): void {
@@ -266,7 +261,7 @@ export class ActorRuntime {
   }
 
   /** Returns the channel to the child or parent thread that is the next hop to the actor at `path`, or undefined if none is. */
-  #findLink(path: string): InterThreadChannel | undefined {
+  #findLink(path: string): ThreadLink | undefined {
     if (this.threads.size > 0) {
       for (let at = path; at !== ""; at = at.slice(0, Math.max(0, at.lastIndexOf("/")))) {
         const link = this.threads.get(at)

@@ -1,23 +1,23 @@
-import type { ActorMailboxLimits } from "./actor.ts"
+import type { MailboxLimits } from "./actor.ts"
 import { Fifo } from "./fifo.ts"
 
-export const defaultMailboxLimits: ActorMailboxLimits = { capacity: 10_000, overflow: "drop-newest" }
+export const defaultMailboxLimits: MailboxLimits = { capacity: 10_000, overflow: "drop-newest" }
 
 /** A notification to an actor that a timer fired, a watched actor exited, or a child actor started. */
-export interface ActorTimerOrLifecycleEvent {
+export interface SystemMessage {
   /** Returns the message for the actor, or undefined if it is obsolete, for example after a timer was canceled. */
   open(): { readonly message: unknown } | undefined
 }
 
 class Sealed {
-  readonly letter: ActorTimerOrLifecycleEvent
-  constructor(letter: ActorTimerOrLifecycleEvent) {
+  readonly letter: SystemMessage
+  constructor(letter: SystemMessage) {
     this.letter = letter
   }
 }
 
 /** An actor's mailbox, with one queue for urgent messages and one for ordinary ones. Each holds up to `capacity` messages. */
-export class ActorMailbox {
+export class Mailbox {
   readonly capacity: number
   refused = 0
   readonly #shouldDropOldest: boolean
@@ -26,7 +26,7 @@ export class ActorMailbox {
   /** The number of queued timer and lifecycle events. They do not count toward the mailbox's size limit. */
   #systemMessages = 0
 
-  constructor(limits: ActorMailboxLimits = defaultMailboxLimits) {
+  constructor(limits: MailboxLimits = defaultMailboxLimits) {
     this.capacity = limits.capacity
     this.#shouldDropOldest = limits.overflow === "drop-oldest"
   }
@@ -49,19 +49,19 @@ export class ActorMailbox {
     return this.#dropOldestMessage(lane)
   }
 
-  post(letter: ActorTimerOrLifecycleEvent): void {
+  post(letter: SystemMessage): void {
     this.#systemMessages++
     this.#ordinary.push(new Sealed(letter))
   }
 
-  /** Dequeues the next message. Returns `cancelledActorMessageMarker` for a canceled notification, such as a timer event. */
+  /** Dequeues the next message. Returns `canceledMessage` for a canceled notification, such as a timer event. */
   take(): unknown {
     const lane = this.#urgent !== undefined && this.#urgent.length > 0 ? this.#urgent : this.#ordinary
     const item = lane.shift()
     if (!(item instanceof Sealed)) return item
     this.#systemMessages--
     const opened = item.letter.open()
-    return opened === undefined ? cancelledActorMessageMarker : opened.message
+    return opened === undefined ? canceledMessage : opened.message
   }
 
   /** Empties the mailbox. Calls `onUnread` for each message, except for runtime notifications such as timer events. */
@@ -86,4 +86,4 @@ export class ActorMailbox {
   }
 }
 
-export const cancelledActorMessageMarker = Symbol("canceled message")
+export const canceledMessage = Symbol("canceled message")

@@ -16,7 +16,7 @@ declare module "nact" {
 const idle = Symbol("idle")
 
 /** Makes `dispatch`, `query`, `stop` and `spawn` from the actor library nact work on Troupe's actors. */
-export class AdapterForNactActorLibrary {
+export class NactAdapter {
   readonly #kernel: ActorRuntime
 
   constructor(kernel: ActorRuntime) {

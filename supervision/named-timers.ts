@@ -14,7 +14,7 @@ interface Timer {
  * Timers that send a message to their own actor. A queued message is discarded if its timer was reset or cancelled, so
  * actors never see stale timers.
  */
-export class ActorTimersByName {
+export class NamedTimers {
   readonly #cell: ActorInstance
   readonly #timers = new Map<string, Timer>()
 

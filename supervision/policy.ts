@@ -1,31 +1,31 @@
-import type { ActorExit, ActorRestartPolicy, SupervisionPolicy } from "./actor.ts"
-import type { RandomNumberSource } from "./environment.ts"
+import type { Exit, RestartType, SupervisionPolicy } from "./actor.ts"
+import type { Random } from "./environment.ts"
 
 /** The default supervision policy. After ten restarts within a minute, the next failure escalates to the parent. */
-export const defaultSupervisionPolicy: SupervisionPolicy = {
+export const defaultPolicy: SupervisionPolicy = {
   strategy: "one_for_one",
   intensity: { restarts: 10, withinMs: 60_000 },
   backoff: { minMs: 20, maxMs: 10_000, jitter: 0.2 },
 }
 
 /** The information about a child actor that its supervisor needs to decide whether and when to restart it. */
-export interface SupervisedChildActor {
-  readonly restart: ActorRestartPolicy
+export interface SupervisedChild {
+  readonly restart: RestartType
   /** The number of consecutive restarts, which determines the backoff. It is reset once the child has run long enough. */
   readonly failures: number
   /** The monotonic time at which the child actor finished starting. Undefined until then. */
   readonly readySinceMs: number | undefined
 }
 
-export interface ActorSupervisorState {
+export interface Supervisor {
   readonly policy: SupervisionPolicy
   /** The child actors in start order. The map is shared with the actor runtime, because a copy per crash would be too slow. */
-  readonly children: ReadonlyMap<string, SupervisedChildActor>
+  readonly children: ReadonlyMap<string, SupervisedChild>
   /** The monotonic times of the recent restarts that still count toward the supervisor's restart limit. */
   readonly recentMs: readonly number[]
 }
 
-export type ActorSupervisorAction =
+export type SupervisorEffect =
   /** Stops the children one after another. */
   | { readonly kind: "stop"; readonly ids: readonly string[] }
   | { readonly kind: "forget"; readonly ids: readonly string[] }
@@ -35,13 +35,13 @@ export type ActorSupervisorAction =
   | { readonly kind: "give-up"; readonly error: string }
 
 /** Decides which child actors to stop and restart after child `id` has exited. The caller performs the returned actions. */
-export function planRestartsAfterActorExit(
-  supervisor: ActorSupervisorState,
+export function onExit(
+  supervisor: Supervisor,
   id: string,
-  exit: Pick<ActorExit, "reason" | "error">,
+  exit: Pick<Exit, "reason" | "error">,
   nowMs: number,
-  random: Pick<RandomNumberSource, "u32">,
-): [ActorSupervisorState, ActorSupervisorAction[]] {
+  random: Pick<Random, "u32">,
+): [Supervisor, SupervisorEffect[]] {
   const child = supervisor.children.get(id)
   if (child === undefined) return [supervisor, []]
   if (!shouldRestart(child.restart, exit)) return [supervisor, [{ kind: "forget", ids: [id] }]]
@@ -60,7 +60,7 @@ export function planRestartsAfterActorExit(
   const siblings = affected.filter((other) => other !== id)
   const leaving = siblings.filter((other) => supervisor.children.get(other)?.restart === "temporary")
   const starting = affected.filter((other) => !leaving.includes(other))
-  const effects: ActorSupervisorAction[] = []
+  const effects: SupervisorEffect[] = []
   if (siblings.length > 0) effects.push({ kind: "stop", ids: siblings.toReversed() })
   if (leaving.length > 0) effects.push({ kind: "forget", ids: leaving })
   effects.push({
@@ -73,18 +73,18 @@ export function planRestartsAfterActorExit(
   return [{ ...supervisor, recentMs: counted }, effects]
 }
 
-const shouldRestart = (restart: ActorRestartPolicy, { reason }: Pick<ActorExit, "reason">): boolean =>
+const shouldRestart = (restart: RestartType, { reason }: Pick<Exit, "reason">): boolean =>
   restart === "permanent" || (restart === "transient" && reason === "crash")
 
 /** Returns the IDs of the child actors that the strategy affects when child `id` exits. The list includes `id`. */
-function listAffected({ policy: { strategy }, children }: ActorSupervisorState, id: string): readonly string[] {
+function listAffected({ policy: { strategy }, children }: Supervisor, id: string): readonly string[] {
   if (strategy === "one_for_one") return [id]
   const ids = [...children.keys()]
   return strategy === "one_for_all" ? ids : ids.slice(ids.indexOf(id))
 }
 
 /** Returns true if the child ran long enough for its backoff to be reset. */
-function wasStable(child: SupervisedChildActor, policy: SupervisionPolicy, nowMs: number): boolean {
+function wasStable(child: SupervisedChild, policy: SupervisionPolicy, nowMs: number): boolean {
   const quietMs = Math.max(policy.intensity.withinMs, policy.backoff.maxMs)
   return child.readySinceMs !== undefined && nowMs - child.readySinceMs >= quietMs
 }
@@ -92,7 +92,7 @@ function wasStable(child: SupervisedChildActor, policy: SupervisionPolicy, nowMs
 function computeBackoffMs(
   backoff: SupervisionPolicy["backoff"],
   failures: number,
-  random: Pick<RandomNumberSource, "u32">,
+  random: Pick<Random, "u32">,
 ): number {
   const baseMs = Math.min(backoff.maxMs, backoff.minMs * 2 ** failures)
   const deviation = (random.u32() / 2 ** 32) * 2 - 1

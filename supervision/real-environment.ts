@@ -2,16 +2,16 @@ import { randomFillSync } from "node:crypto"
 import type { CancelFunction, DatagramSocketApi, PacketSocketApi } from "../common/host-network.ts"
 import { connectTcp, listenTcp } from "./real-tcp.ts"
 import { openUdp } from "./real-udp.ts"
-import type { ActorEnvironment, SocketApi, RandomNumberSource } from "./environment.ts"
+import type { Environment, SocketApi, Random } from "./environment.ts"
 import { err } from "../common/result.ts"
 
 /** Replacements for parts of the actors' default environment, such as its packet sockets or timers. */
-export type ActorEnvironmentOverrides = Partial<Omit<ActorEnvironment, "network">> & {
+export type EnvironmentOverrides = Partial<Omit<Environment, "network">> & {
   readonly network?: Partial<SocketApi>
 }
 
 /** Creates an environment that uses the system clock, secure random numbers and Node's sockets. */
-export function createRealActorEnvironment(overrides: ActorEnvironmentOverrides = {}): ActorEnvironment {
+export function createRealEnvironment(overrides: EnvironmentOverrides = {}): Environment {
   return {
     clock: { monotonicMs: () => performance.now(), wallMs: () => Date.now() },
     timers: { after: startTimer },
@@ -43,7 +43,7 @@ function scheduleImmediate(run: () => void): CancelFunction {
 }
 
 /** Returns secure random numbers. They are fetched in blocks, because each call to the system is slow. */
-function createSecureRandom(): RandomNumberSource {
+function createSecureRandom(): Random {
   const block = new Uint32Array(256)
   let left = 0
   return {

@@ -3,28 +3,28 @@ import { networkInterfaces } from "node:os"
 import type { IpAndPort, NetworkError } from "../common/host-network.ts"
 import { toIpAndPort, toNetworkError, validateEndpoint } from "./real-udp.ts"
 import type {
-  TcpListenerHandlers,
+  ListenHandlers,
   SocketApi,
   TcpConnection,
   TcpHandlers,
   TcpListenOptions,
   TcpListener,
-  TcpConnectOptions,
+  TcpTarget,
 } from "./environment.ts"
 import { err, ok, type Result } from "../common/result.ts"
 
 /** A TCP socket that is ready to connect. Its socket options and source address are already set. */
-interface UnconnectedTcpSocket {
+interface PreparedTcp {
   readonly socket: net.Socket
-  /** The IP address to connect to. Defaults to the `address` in `TcpConnectOptions`. */
+  /** The IP address to connect to. Defaults to the `address` in `TcpTarget`. */
   readonly host?: string
   /** Returns the likely cause of a connection timeout, if one is known. */
   readonly explain?: () => string | undefined
 }
-export type TcpSocketFactory = (to: TcpConnectOptions) => Result<UnconnectedTcpSocket, NetworkError>
+export type TcpSocketFactory = (to: TcpTarget) => Result<PreparedTcp, NetworkError>
 
 /** Creates a function that opens TCP connections with custom sockets, for options that Node.js lacks, such as TCP MD5. */
-export const createTcpConnectFunction =
+export const createTcpConnector =
   (prepare: TcpSocketFactory): SocketApi["connectTcp"] =>
   (to, callbacks) => {
     const validationError = validateEndpoint(to.unnumbered === true ? { address: "::", port: to.port } : to)
@@ -63,8 +63,8 @@ function fail({ message, code }: NetworkError): never {
 }
 
 function startConnection(
-  { socket, explain }: UnconnectedTcpSocket,
-  to: TcpConnectOptions,
+  { socket, explain }: PreparedTcp,
+  to: TcpTarget,
   callbacks: TcpHandlers,
   connect: () => void,
   remote: IpAndPort = { address: to.address, port: to.port },
@@ -90,13 +90,13 @@ function startConnection(
 }
 
 /** A listening TCP server, with functions that set socket options which Node does not support. */
-interface TcpServerWithSocketOptions {
+interface PreparedListener {
   readonly server: net.Server
   readonly port: number
   readonly setKey: NonNullable<TcpListener["setKey"]>
-  readonly setMinimumTtl: (socket: net.Socket, minimumTtl: number) => ReturnType<TcpServerWithSocketOptions["setKey"]>
+  readonly setMinimumTtl: (socket: net.Socket, minimumTtl: number) => ReturnType<PreparedListener["setKey"]>
 }
-type TcpServerFactory = (options: TcpListenOptions) => Promise<Result<TcpServerWithSocketOptions, NetworkError>>
+type TcpServerFactory = (options: TcpListenOptions) => Promise<Result<PreparedListener, NetworkError>>
 
 /** Creates a `listenTcp` function. `prepare` opens the listening socket, and can set options that Node.js does not support. */
 export const createTcpListenFunction =
@@ -116,7 +116,7 @@ export const createTcpListenFunction =
 
 function acceptConnection(
   socket: net.Socket,
-  callbacks: TcpListenerHandlers,
+  callbacks: ListenHandlers,
   setMinimumTtl?: NonNullable<TcpConnection["setMinimumTtl"]>,
 ): void {
   const remote = toIpAndPort(socket.remoteAddress?.split("%")[0], socket.remotePort)
@@ -180,7 +180,7 @@ function wrapSocket(socket: net.Socket, remote: IpAndPort): TcpConnection {
       return (local = toIpAndPort(address, socket.localPort))
     },
     get interfaceAddresses() {
-      return local === undefined ? [] : listAddressesOnSameInterface(local.address, zone)
+      return local === undefined ? [] : findInterfaceAddresses(local.address, zone)
     },
     remote,
     send: (bytes) => !socket.writableEnded && !socket.destroyed && socket.write(bytes),
@@ -195,7 +195,7 @@ function wrapSocket(socket: net.Socket, remote: IpAndPort): TcpConnection {
  * Returns all addresses of the interface that has `address`. Several VLAN interfaces can have the same link-local address. In
  * that case, `zone` names the interface.
  */
-export function listAddressesOnSameInterface(
+export function findInterfaceAddresses(
   address: string,
   zone?: string,
   interfaces: Readonly<NodeJS.Dict<readonly { readonly address: string }[]>> = networkInterfaces(),

@@ -1,7 +1,7 @@
 import { Fifo } from "./fifo.ts"
-import type { ActorEnvironment } from "./environment.ts"
+import type { Environment } from "./environment.ts"
 
-export interface ActorRunQueueEntry {
+export interface Runnable {
   run(): void
 }
 
@@ -12,11 +12,11 @@ const checkEvery = 4
 const slowMs = 0.1
 
 /** Schedules all actors of a thread in time slices, so that a flood of messages does not delay timers and sockets. */
-export class ActorRunQueue {
-  readonly #environment: ActorEnvironment
-  readonly #ready = new Fifo<ActorRunQueueEntry>()
+export class RunQueue {
+  readonly #environment: Environment
+  readonly #ready = new Fifo<Runnable>()
   /** The queued tasks that start or stop actors. They run before messages are handled, so that shutdown is fast under load. */
-  readonly #lifecycle = new Fifo<ActorRunQueueEntry>()
+  readonly #lifecycle = new Fifo<Runnable>()
   #afterSlice: (() => void)[] = []
   #isArmed = false
   #sliceEndsMs = 0
@@ -24,11 +24,11 @@ export class ActorRunQueue {
   #checkedMs = 0
   #untilCheck = 1
 
-  constructor(environment: ActorEnvironment) {
+  constructor(environment: Environment) {
     this.#environment = environment
   }
 
-  push(actor: ActorRunQueueEntry): void {
+  push(actor: Runnable): void {
     this.#add(actor, this.#ready)
   }
 
@@ -36,7 +36,7 @@ export class ActorRunQueue {
     this.#add({ run }, this.#lifecycle)
   }
 
-  #add(runnable: ActorRunQueueEntry, lane: Fifo<ActorRunQueueEntry>): void {
+  #add(runnable: Runnable, lane: Fifo<Runnable>): void {
     if (this.#environment.shouldInterleave === true) {
       this.#environment.immediate(() => {
         runnable.run()

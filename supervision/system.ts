@@ -1,21 +1,21 @@
 import type { Ref } from "nact"
 import type { CancelFunction } from "../common/host-network.ts"
-import type { ChildActorSpec, ActorExit, Log, ActorRequestResult } from "./actor.ts"
-import type { ActorSystemCounters, ActorTreeNode } from "./introspection.ts"
-import type { UndeliveredMessageReason } from "./counters.ts"
-import { type UndeliveredActorMessage, ActorRuntime } from "./kernel.ts"
+import type { ChildSpec, Exit, Log, AskResult } from "./actor.ts"
+import type { SystemCounters, ActorTreeNode } from "./introspection.ts"
+import type { DeadLetterReason } from "./counters.ts"
+import { type DeadLetter, ActorRuntime } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
-import type { ActorEnvironment } from "./environment.ts"
+import type { Environment } from "./environment.ts"
 
-export type { UndeliveredActorMessage } from "./kernel.ts"
+export type { DeadLetter } from "./kernel.ts"
 
-export interface ActorSystemOptions {
+export interface SystemOptions {
   /** A descriptive name of the actor system. It is not part of actor paths. */
   readonly name: string
-  readonly environment: ActorEnvironment
+  readonly environment: Environment
   readonly log: Log
   /** Called for each undeliverable message. Must not throw. */
-  readonly deadLetter?: (letter: UndeliveredActorMessage) => void
+  readonly deadLetter?: (letter: DeadLetter) => void
   /** Called when an actor of this thread or a child thread crashes. Must not throw. */
   readonly crashed?: (path: string, error: string) => void
 }
@@ -26,33 +26,29 @@ export interface ActorSystem {
    * Starts a top-level actor at `/<id>`.
    * @throws {Error} if the ID is in use.
    */
-  spawn<C, S, M>(child: ChildActorSpec<C, S, M>): ActorRef<M>
+  spawn<C, S, M>(child: ChildSpec<C, S, M>): ActorRef<M>
   send<M>(to: ActorRef<M>, message: M): void
-  ask<M, R>(
-    to: ActorRef<M>,
-    createRequest: (replyTo: ActorRef<R>) => M,
-    timeoutMs: number,
-  ): Promise<ActorRequestResult<R>>
+  ask<M, R>(to: ActorRef<M>, createRequest: (replyTo: ActorRef<R>) => M, timeoutMs: number): Promise<AskResult<R>>
   /** Returns the actor tree of all threads. An unresponsive thread appears as `unreachable`. */
   snapshot(): Promise<ActorTreeNode>
   /** Converts an actor reference to the format that the nact library's `dispatch`, `query`, `stop` and `spawn` accept. */
   nactRef<M>(to: ActorRef<M>): Ref<M>
   /** Crashes the actor at `path`. Resolves to false if there is none. */
   kill(path: string, reason?: string): Promise<boolean>
-  counters(): ActorSystemCounters
-  deadLetters(): Readonly<Partial<Record<UndeliveredMessageReason, number>>>
+  counters(): SystemCounters
+  deadLetters(): Readonly<Partial<Record<DeadLetterReason, number>>>
   /** Stops all actors in reverse start order. Resolves when no actor, timer or thread is left. */
   stop(): Promise<void>
   /** Resolves with `normal` after `stop`, or with `crash` if a top-level actor exceeded its restart limit. */
-  readonly exited: Promise<ActorExit>
+  readonly exited: Promise<Exit>
 }
 
 /** Starts an empty actor system in the current thread. */
-export function startActorSystem(options: ActorSystemOptions): ActorSystem {
+export function startActorSystem(options: SystemOptions): ActorSystem {
   const { environment, log, deadLetter, crashed } = options
   const kernel = new ActorRuntime({ thread: "main", environment, log, deadLetter, crashed, base: "", uidBase: 0 })
   const asks = new Set<CancelFunction>()
-  const exited = new Promise<ActorExit>((resolve) => kernel.onEnd(resolve))
+  const exited = new Promise<Exit>((resolve) => kernel.onEnd(resolve))
   void exited.then(() => {
     for (const abandon of asks) abandon()
   })

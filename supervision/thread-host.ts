@@ -1,16 +1,16 @@
 import { Worker } from "node:worker_threads"
 import type { CancelFunction } from "../common/host-network.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { ActorExit, ActorRestartPolicy, WorkerThreadActorSpec } from "./actor.ts"
-import { ActorInstance, isPromise, type ChildActorSpecWithDefaults } from "./cell.ts"
-import { formatThrownError } from "./describe.ts"
+import type { Exit, RestartType, ThreadSpec } from "./actor.ts"
+import { ActorInstance, isPromise, type ResolvedChildSpec } from "./cell.ts"
+import { describeThrown } from "./describe.ts"
 import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
-import { type ThreadControlMessage, WorkerThreadChannelEndpoint, type InterThreadMessage } from "./thread-port.ts"
+import { type ThreadControl, ThreadPort, type ThreadEnvelope } from "./thread-port.ts"
 
 /** The data that a new worker thread receives from its parent, as Node's `workerData`. */
-export interface WorkerThreadStartupData {
+export interface ThreadStartData {
   readonly thread: string
   readonly path: string
   readonly uid: number
@@ -24,15 +24,15 @@ export interface WorkerThreadSpec {
   readonly url: string
   /** The actor's configuration, or a promise of it. */
   readonly config: unknown
-  readonly restart: ActorRestartPolicy
+  readonly restart: RestartType
   readonly shutdownMs: number
-  readonly liveness: NonNullable<WorkerThreadActorSpec<never>["liveness"]>
-  readonly started: ChildActorSpecWithDefaults["started"]
+  readonly liveness: NonNullable<ThreadSpec<never>["liveness"]>
+  readonly started: ResolvedChildSpec["started"]
 }
 
 /** The default timing of the check for a hung worker thread. A thread that ignores pings for four to six seconds is restarted. */
-export const defaultThreadWatchdogTiming = { everyMs: 2_000, silentMs: 6_000 }
-/** The timeout for a new worker to call `runActorInThisThread`. */
+export const defaultWatchdog = { everyMs: 2_000, silentMs: 6_000 }
+/** The timeout for a new worker to call `serveThread`. */
 const loadMs = 30_000
 /** The timeout for `terminate`. A worker in a system call does not exit immediately. */
 const terminateMs = 5_000
@@ -46,7 +46,7 @@ const maxHungWorkers = 2
 const hungWorkers = new Map<string, Set<Promise<void>>>()
 
 /** Creates the child spec of an actor that runs in a worker thread. */
-export function createWorkerThreadActorSpec(thread: WorkerThreadSpec): ChildActorSpecWithDefaults {
+export function createThreadSpec(thread: WorkerThreadSpec): ResolvedChildSpec {
   const { id, config, restart, shutdownMs, started } = thread
   return omitUndefined({
     id,
@@ -68,7 +68,7 @@ export function createWorkerThreadActorSpec(thread: WorkerThreadSpec): ChildActo
 class ThreadCell extends ActorInstance {
   readonly #host: ThreadHost
 
-  constructor(kernel: ActorRuntime, parent: ActorInstance, spec: ChildActorSpecWithDefaults, host: ThreadHost) {
+  constructor(kernel: ActorRuntime, parent: ActorInstance, spec: ResolvedChildSpec, host: ThreadHost) {
     super(kernel, parent, spec, `${parent.location}/${spec.id}`)
     this.#host = host
   }
@@ -105,21 +105,21 @@ class ThreadCell extends ActorInstance {
 
 /** Manages one worker thread from its creation to its exit. */
 class ThreadHost {
-  link: WorkerThreadChannelEndpoint | undefined
+  link: ThreadPort | undefined
   readonly #kernel: ActorRuntime
   readonly #thread: WorkerThreadSpec
   #worker: Worker | undefined
   /** Cancels a thread startup that is still waiting for the configuration, or for a hung previous worker to exit. */
   #cancelStart: ((reason: Error) => void) | undefined
   #cell: ThreadCell | undefined
-  #resolveStart: ((outcome: ActorExit | undefined) => void) | undefined
+  #resolveStart: ((outcome: Exit | undefined) => void) | undefined
   #onStopped: (() => void) | undefined
-  #exit: ActorExit | undefined
-  /** True once the worker has called `runActorInThisThread`. */
+  #exit: Exit | undefined
+  /** True once the worker has called `serveThread`. */
   #isLoaded = false
   /** The reason for the worker's termination or crash. */
   #reason: string | undefined
-  #ended: ActorExit | undefined
+  #ended: Exit | undefined
   #silentMs = 0
   #silentLimitMs = loadMs
   #cancelTimer: CancelFunction | undefined
@@ -149,7 +149,7 @@ class ThreadHost {
     }
     // Give the worker a random range of actor `uid`s, so that two workers are unlikely to use the same `uid`.
     const uidBase = (1 + (this.#kernel.environment.random.u32() >>> 12)) * 2 ** 32
-    const startData: WorkerThreadStartupData = {
+    const startData: ThreadStartData = {
       thread: id,
       path: cell.location,
       uid: cell.uid,
@@ -160,7 +160,7 @@ class ThreadHost {
     // Turn off Node's file descriptor tracking. Node would warn when code in `io/` closes a descriptor that Node did not open.
     const worker = new Worker(new URL(url), { name: id, workerData: startData, trackUnmanagedFds: false })
     this.#worker = worker
-    const link = new WorkerThreadChannelEndpoint({
+    const link = new ThreadPort({
       kernel: this.#kernel,
       post: (batch) => worker.postMessage(batch, []),
       control: (message) => this.#onControl(message),
@@ -174,19 +174,19 @@ class ThreadHost {
     this.link = link
     this.#kernel.threads.set(cell.location, link)
     cell.mailbox.drain((message) => link.send(cell.ref(), message, false))
-    worker.on("message", (batch: readonly InterThreadMessage[]) => {
+    worker.on("message", (batch: readonly ThreadEnvelope[]) => {
       this.#silentMs = 0
       link.receiveBatch(batch)
     })
     worker.on("messageerror", (error) =>
-      this.terminate(`cannot deserialize a message from the worker thread: ${formatThrownError(error)}`),
+      this.terminate(`cannot deserialize a message from the worker thread: ${describeThrown(error)}`),
     )
     worker.on("error", (error) => {
-      this.#reason ??= formatThrownError(error)
+      this.#reason ??= describeThrown(error)
     })
     worker.on("exit", (code) => this.#finish(`the worker thread exited with code ${code}`))
     this.#ping()
-    const failed = await new Promise<ActorExit | undefined>((resolve) => {
+    const failed = await new Promise<Exit | undefined>((resolve) => {
       this.#resolveStart = resolve
     })
     if (failed !== undefined) throw new Error(failed.error ?? `the worker thread "${id}" exited during startup`)
@@ -259,7 +259,7 @@ class ThreadHost {
     })
   }
 
-  #onControl(message: ThreadControlMessage): void {
+  #onControl(message: ThreadControl): void {
     switch (message.kind) {
       case "hello":
         this.#isLoaded = true
@@ -282,7 +282,7 @@ class ThreadHost {
     }
   }
 
-  #count({ counted }: Extract<ThreadControlMessage, { counted: unknown }>): void {
+  #count({ counted }: Extract<ThreadControl, { counted: unknown }>): void {
     if (this.#cell === undefined) return
     // Both the worker thread and its parent thread count the worker's root actor. Subtract one to avoid counting it twice.
     const actors = Math.max(0, counted.counters.actors - 1)
@@ -314,7 +314,7 @@ class ThreadHost {
     this.#cancelTimer?.()
     this.#cancelTerminateTimeout?.()
     const error = this.#ended === undefined ? (this.#reason ?? fallback) : this.#ended.error
-    const exit: ActorExit = omitUndefined({
+    const exit: Exit = omitUndefined({
       path: cell.location,
       uid: cell.uid,
       reason: this.#ended?.reason ?? "crash",

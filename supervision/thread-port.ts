@@ -1,8 +1,8 @@
 import type { CancelFunction } from "../common/host-network.ts"
-import type { ActorExit } from "./actor.ts"
-import type { ActorRuntimeMetricsOfThread } from "./counters.ts"
+import type { Exit } from "./actor.ts"
+import type { ThreadCounters } from "./counters.ts"
 import type { ActorTreeNode } from "./introspection.ts"
-import type { ActorRuntime, InterThreadChannel } from "./kernel.ts"
+import type { ActorRuntime, ThreadLink } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
 
 /** The flow control window: the maximum number of unacknowledged messages in one direction. */
@@ -16,7 +16,7 @@ const reserve = 256
 type Request = { readonly kind: "snapshot" } | { readonly kind: "kill"; readonly path: string; readonly reason: string }
 
 /** A message between two threads. Only messages for actors are subject to flow control. */
-export type InterThreadMessage =
+export type ThreadEnvelope =
   | {
       readonly kind: "message"
       readonly to: ActorRef<never>
@@ -26,23 +26,23 @@ export type InterThreadMessage =
   | { readonly kind: "credit"; readonly count: number }
   | { readonly kind: "watch"; readonly id: number; readonly target: ActorRef<never>; readonly isEarly: boolean }
   | { readonly kind: "unwatch"; readonly id: number }
-  | { readonly kind: "exit"; readonly id: number; readonly exit: ActorExit }
+  | { readonly kind: "exit"; readonly id: number; readonly exit: Exit }
   | { readonly kind: "request"; readonly id: number; readonly request: Request }
   | { readonly kind: "reply"; readonly id: number; readonly value: unknown }
-  | ThreadControlMessage
+  | ThreadControl
 /** Lifecycle messages between a worker and its parent thread. */
-export type ThreadControlMessage =
+export type ThreadControl =
   | { readonly kind: "hello" }
   | { readonly kind: "ready" }
   | { readonly kind: "ping" }
-  | { readonly kind: "pong"; readonly counted: ActorRuntimeMetricsOfThread }
+  | { readonly kind: "pong"; readonly counted: ThreadCounters }
   | { readonly kind: "stop" }
-  | { readonly kind: "ended"; readonly exit: ActorExit; readonly counted: ActorRuntimeMetricsOfThread }
+  | { readonly kind: "ended"; readonly exit: Exit; readonly counted: ThreadCounters }
 
-export interface WorkerThreadChannelOptions {
+export interface ThreadPortOptions {
   readonly kernel: ActorRuntime
-  post(batch: readonly InterThreadMessage[]): void
-  control(message: ThreadControlMessage): void
+  post(batch: readonly ThreadEnvelope[]): void
+  control(message: ThreadControl): void
   snapshot(): Promise<ActorTreeNode>
 }
 
@@ -50,18 +50,18 @@ export interface WorkerThreadChannelOptions {
  * One end of the message channel between a worker thread and its parent. Messages are collected while actors run, and are then
  * sent as one batch.
  */
-export class WorkerThreadChannelEndpoint implements InterThreadChannel {
-  readonly #options: WorkerThreadChannelOptions
-  readonly #watches = new Map<number, (exit: ActorExit) => void>()
+export class ThreadPort implements ThreadLink {
+  readonly #options: ThreadPortOptions
+  readonly #watches = new Map<number, (exit: Exit) => void>()
   readonly #watchedByPeer = new Map<number, CancelFunction>()
   readonly #requests = new Map<number, (value: unknown) => void>()
-  #out: InterThreadMessage[] = []
+  #out: ThreadEnvelope[] = []
   #credit = window
   #unacknowledged = 0
   #id = 0
-  #exit: ActorExit | undefined
+  #exit: Exit | undefined
 
-  constructor(options: WorkerThreadChannelOptions) {
+  constructor(options: ThreadPortOptions) {
     this.#options = options
   }
 
@@ -73,7 +73,7 @@ export class WorkerThreadChannelEndpoint implements InterThreadChannel {
     this.#enqueue({ kind: "message", to, message, isUrgent })
   }
 
-  watch(target: ActorRef<never>, onExit: (exit: ActorExit) => void, isEarly: boolean): CancelFunction {
+  watch(target: ActorRef<never>, onExit: (exit: Exit) => void, isEarly: boolean): CancelFunction {
     if (this.#exit !== undefined) {
       onExit({ path: target.path, uid: target.uid, reason: "gone" })
       return () => {}
@@ -95,7 +95,7 @@ export class WorkerThreadChannelEndpoint implements InterThreadChannel {
     return (await this.#request({ kind: "snapshot" })) as ActorTreeNode | undefined
   }
 
-  receiveBatch(batch: readonly InterThreadMessage[]): void {
+  receiveBatch(batch: readonly ThreadEnvelope[]): void {
     for (const envelope of batch) this.#receive(envelope)
     if (this.#unacknowledged < window / 4) return
     this.#enqueue({ kind: "credit", count: this.#unacknowledged })
@@ -103,12 +103,12 @@ export class WorkerThreadChannelEndpoint implements InterThreadChannel {
   }
 
   /** Sends a control message, such as a liveness ping or its reply, to the thread at the other end without batching it. */
-  control(message: ThreadControlMessage): void {
+  control(message: ThreadControl): void {
     if (this.#exit === undefined) this.#options.post([message])
   }
 
   /** Closes the channel after the thread has exited, and fails all pending messages, watches and requests. */
-  close(exit: ActorExit): void {
+  close(exit: Exit): void {
     if (this.#exit !== undefined) return
     this.#exit = exit
     for (const envelope of this.#out) {
@@ -135,7 +135,7 @@ export class WorkerThreadChannelEndpoint implements InterThreadChannel {
     }
   }
 
-  #postSingle(envelope: InterThreadMessage): void {
+  #postSingle(envelope: ThreadEnvelope): void {
     try {
       this.#options.post([envelope])
     } catch (error) {
@@ -152,7 +152,7 @@ export class WorkerThreadChannelEndpoint implements InterThreadChannel {
     }
   }
 
-  #receive(envelope: InterThreadMessage): void {
+  #receive(envelope: ThreadEnvelope): void {
     const { kernel } = this.#options
     switch (envelope.kind) {
       case "message":
@@ -219,7 +219,7 @@ export class WorkerThreadChannelEndpoint implements InterThreadChannel {
     })
   }
 
-  #enqueue(envelope: InterThreadMessage): void {
+  #enqueue(envelope: ThreadEnvelope): void {
     if (this.#exit !== undefined) return
     if (this.#out.length === 0) this.#options.kernel.queue.afterSlice(() => this.flush())
     this.#out.push(envelope)

@@ -1,15 +1,15 @@
 import { isMainThread, parentPort, workerData } from "node:worker_threads"
 import type { Actor, Log } from "./actor.ts"
-import { ActorInstance, type ChildActorSpecWithDefaults } from "./cell.ts"
-import { ChildActorSupervisor } from "./family.ts"
+import { ActorInstance, type ResolvedChildSpec } from "./cell.ts"
+import { ChildSupervisor } from "./family.ts"
 import { ActorRuntime } from "./kernel.ts"
-import type { WorkerThreadStartupData } from "./thread-host.ts"
-import { type ThreadControlMessage, WorkerThreadChannelEndpoint, type InterThreadMessage } from "./thread-port.ts"
-import type { ActorEnvironment } from "./environment.ts"
+import type { ThreadStartData } from "./thread-host.ts"
+import { type ThreadControl, ThreadPort, type ThreadEnvelope } from "./thread-port.ts"
+import type { Environment } from "./environment.ts"
 
-export interface WorkerThreadOptions<Config> {
+export interface ThreadOptions<Config> {
   /** Creates the thread's environment from the config that was passed to `spawnThread`. */
-  environment(config: Config): ActorEnvironment
+  environment(config: Config): Environment
   log(thread: string, config: Config): Log
 }
 
@@ -17,17 +17,15 @@ export interface WorkerThreadOptions<Config> {
  * Runs an actor as the root of this worker thread. Call it once. An uncaught exception crashes the actor.
  * @throws {Error} if it is called in the main thread.
  */
-export function runActorInThisThread<Config, State, Message>(
+export function serveThread<Config, State, Message>(
   actor: Actor<NoInfer<Config>, State, Message>,
-  options: WorkerThreadOptions<Config>,
+  options: ThreadOptions<Config>,
 ): void {
   // Do not use Node.js timers in this function. They cannot fire while the thread is blocked in a system call.
   const port = parentPort
   if (isMainThread || port === null)
-    throw new Error(
-      "internal error: runActorInThisThread was called in the main thread, but it requires a worker thread",
-    )
-  const startData = workerData as WorkerThreadStartupData
+    throw new Error("internal error: serveThread was called in the main thread, but it requires a worker thread")
+  const startData = workerData as ThreadStartData
   const { thread, path, uid, uidBase, shutdownMs } = startData
   const config = startData.config as Config
   const kernel = new ActorRuntime({
@@ -37,7 +35,7 @@ export function runActorInThisThread<Config, State, Message>(
     base: path.slice(0, -thread.length - 1),
     uidBase,
   })
-  const spec: ChildActorSpecWithDefaults = {
+  const spec: ResolvedChildSpec = {
     id: thread,
     actor,
     config,
@@ -45,19 +43,19 @@ export function runActorInThisThread<Config, State, Message>(
     shutdownMs,
     create: (kernel, parent, spec) => kernel.register(new ActorInstance(kernel, parent, spec, path, uid)),
   }
-  const link = new WorkerThreadChannelEndpoint({
+  const link = new ThreadPort({
     kernel,
     post: (batch) => port.postMessage(batch),
     snapshot: () => root.snapshotTree(0, undefined),
-    control(message: ThreadControlMessage) {
+    control(message: ThreadControl) {
       if (message.kind === "ping") link.control({ kind: "pong", counted: kernel.sumCounters() })
       else if (message.kind === "stop") root.end("normal")
     },
   })
   kernel.uplink = { link, rootPath: path }
-  port.on("message", (batch: readonly InterThreadMessage[]) => link.receiveBatch(batch))
+  port.on("message", (batch: readonly ThreadEnvelope[]) => link.receiveBatch(batch))
   link.control({ kind: "hello" })
-  const family = new ChildActorSupervisor(kernel.guardian)
+  const family = new ChildSupervisor(kernel.guardian)
   kernel.guardian.family = family
   const root = family.add({ ...spec, ready: () => link.control({ kind: "ready" }) })
   root.watch((exit) => {

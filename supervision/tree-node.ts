@@ -1,5 +1,5 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { ActorInstance, ChildActorSpecWithDefaults } from "./cell.ts"
+import type { ActorInstance, ResolvedChildSpec } from "./cell.ts"
 import type { ActorTreeNode } from "./introspection.ts"
 import { defaultMailboxLimits } from "./mailbox.ts"
 
@@ -41,7 +41,7 @@ const statusByPhase = {
 /** Returns the actor tree entry for a child actor that has exited and is waiting to be restarted. */
 function snapshotRestartingChild(
   parent: ActorInstance,
-  spec: ChildActorSpecWithDefaults,
+  spec: ResolvedChildSpec,
   restarts: number,
   lastError: string | undefined,
 ): ActorTreeNode {

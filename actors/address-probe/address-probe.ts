@@ -1,22 +1,22 @@
 import {
-  type NodeAddressConflictProbeResult,
-  decodeAddressConflictProbeRequest,
-  decodeNodeAddressConflictProbeResult,
-  encodeNodeAddressConflictProbeResult,
-  addressConflictProbeConfigMapName,
+  type AddressProbeResult,
+  decodeProbeRequest,
+  decodeProbeResult,
+  encodeProbeResult,
+  probeConfigMap,
 } from "../../config/address-probes.ts"
-import type { KubernetesWatchAndWriteApi } from "../../config/cluster-api.ts"
+import type { ClusterApi } from "../../config/cluster-api.ts"
 import type { ConfigMapData, ConfigMapStore } from "../../config/config-map-store.ts"
-import { shouldProbeIpBeforeAssigning } from "../../config/pools.ts"
-import type { Actor, ActorContext, ThreadEntryPoint } from "../../supervision/actor.ts"
+import { hasProbeAnnotation } from "../../config/pools.ts"
+import type { Actor, ActorContext, ThreadEntry } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { DetectAddressConflictRequest } from "./conflict-detector.ts"
+import type { DetectConflictRequest } from "./conflict-detector.ts"
 
-export interface AddressConflictProbeConfig {
+export interface AddressProbeConfig {
   readonly nodeName: string
-  readonly api: Pick<KubernetesWatchAndWriteApi, "watch">
+  readonly api: Pick<ClusterApi, "watch">
   readonly store: ConfigMapStore
-  readonly detector: ThreadEntryPoint<DetectAddressConflictRequest>
+  readonly detector: ThreadEntry<DetectConflictRequest>
 }
 
 type Message =
@@ -25,11 +25,11 @@ type Message =
   | { readonly kind: "detector-started" | "probe-finished" }
 
 interface AddressProbeState {
-  readonly config: AddressConflictProbeConfig
+  readonly config: AddressProbeConfig
   readonly configurationWatch: { stop(): void }
   active?:
     | {
-        readonly detector: ActorRef<DetectAddressConflictRequest>
+        readonly detector: ActorRef<DetectConflictRequest>
         readonly watch: { stop(): Promise<void> }
         isReady: boolean
       }
@@ -42,7 +42,7 @@ interface AddressProbeState {
 const detectTimeoutMs = 2_000
 
 /** Checks by ARP or NDP whether another host already uses an address, when the controller asks this node to do so. */
-export const addressConflictProbeActor: Actor<AddressConflictProbeConfig, AddressProbeState, Message> = {
+export const addressProbeActor: Actor<AddressProbeConfig, AddressProbeState, Message> = {
   kind: "address-probe",
   supervision: {
     strategy: "one_for_one",
@@ -54,7 +54,7 @@ export const addressConflictProbeActor: Actor<AddressConflictProbeConfig, Addres
       { configuration: true },
       {
         configuration: ({ pools }) =>
-          context.send(context.self, { kind: "configuration", isEnabled: pools.some(shouldProbeIpBeforeAssigning) }),
+          context.send(context.self, { kind: "configuration", isEnabled: pools.some(hasProbeAnnotation) }),
         synced: () => undefined,
       },
     )
@@ -101,23 +101,20 @@ async function handleRequest(state: AddressProbeState, context: ActorContext<Mes
   const { config, active, data } = state
   const { nodeName, store } = config
   // Read the controller's request to probe an address for conflicts. The request and the results share one ConfigMap.
-  const request = decodeAddressConflictProbeRequest(data)
+  const request = decodeProbeRequest(data)
   if (state.isBusy || !active?.isReady || !request?.nodes.includes(nodeName)) return
-  if (request.id === state.lastRequestId || decodeNodeAddressConflictProbeResult(data, request, nodeName) !== undefined)
-    return
+  if (request.id === state.lastRequestId || decodeProbeResult(data, request, nodeName) !== undefined) return
   state.lastRequestId = request.id
   state.isBusy = true
-  const result = await context.ask<DetectAddressConflictRequest, NodeAddressConflictProbeResult>(
+  const result = await context.ask<DetectConflictRequest, AddressProbeResult>(
     active.detector,
     (replyTo) => ({ kind: "detect", address: request.address, replyTo }),
     detectTimeoutMs,
   )
-  const written = await store.patch(
-    encodeNodeAddressConflictProbeResult(request, nodeName, result.ok ? result.value : { kind: "failed" }),
-  )
+  const written = await store.patch(encodeProbeResult(request, nodeName, result.ok ? result.value : { kind: "failed" }))
   if (!written.ok)
     context.log.warn("cannot report the result of an address conflict probe to the controller", {
-      configMap: addressConflictProbeConfigMapName,
+      configMap: probeConfigMap,
       error: written.error,
     })
   context.send(context.self, { kind: "probe-finished" })

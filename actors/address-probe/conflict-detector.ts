@@ -1,26 +1,26 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
-import type { NodeAddressConflictProbeResult } from "../../config/address-probes.ts"
-import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../protocols/arp/claim.ts"
+import type { AddressProbeResult } from "../../config/address-probes.ts"
+import { buildArpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
-import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../protocols/ndp/claim.ts"
+import { decodeNdpClaim, buildSolicitationFrame } from "../../protocols/ndp/claim.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Actor } from "../../supervision/actor.ts"
-import type { ActorEnvironment } from "../../supervision/environment.ts"
+import type { Environment } from "../../supervision/environment.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { compileInterfaceNamePattern, decideInterfaceArpNdpSupport } from "../layer2/selection.ts"
+import { compileInterfacePattern, decideInterfaceUse } from "../layer2/selection.ts"
 
 /** The configuration of the thread that checks by ARP or NDP whether an address is already in use. */
-export interface AddressConflictDetectorConfig {
+export interface ConflictDetectorConfig {
   /** A regular expression in Go's syntax for the names of interfaces that are not probed. */
   readonly excludeInterfaces?: string
 }
 
 /** Asks whether another device on this node's local networks already uses `address`. The reply takes at most about a second. */
-export interface DetectAddressConflictRequest {
+export interface DetectConflictRequest {
   readonly kind: "detect"
   readonly address: Ip
-  readonly replyTo: ActorRef<NodeAddressConflictProbeResult>
+  readonly replyTo: ActorRef<AddressProbeResult>
 }
 
 /** The delay after each probe. It limits a node to three probes per second, because switches rate-limit ARP. */
@@ -28,11 +28,7 @@ const intervalMs = 340
 const maxInterfaces = 3
 
 /** Detects address conflicts as in RFC 5227 §2.1.1 and RFC 4862 §5.4, with fewer probes and shorter waits. */
-export const addressConflictDetectorActor: Actor<
-  AddressConflictDetectorConfig,
-  AddressConflictDetectorConfig,
-  DetectAddressConflictRequest
-> = {
+export const conflictDetectorActor: Actor<ConflictDetectorConfig, ConflictDetectorConfig, DetectConflictRequest> = {
   kind: "conflict-detector",
   start: (config) => config,
   async receive(config, { address, replyTo }, context) {
@@ -43,22 +39,22 @@ export const addressConflictDetectorActor: Actor<
 
 async function detect(
   address: Ip,
-  config: AddressConflictDetectorConfig,
-  environment: ActorEnvironment,
-): Promise<NodeAddressConflictProbeResult> {
-  const exclude = compileInterfaceNamePattern("excludeInterfaces", config.excludeInterfaces)
+  config: ConflictDetectorConfig,
+  environment: Environment,
+): Promise<AddressProbeResult> {
+  const exclude = compileInterfacePattern("excludeInterfaces", config.excludeInterfaces)
   const interfaces = environment.packets.interfaces()
   if (!exclude.ok || !interfaces.ok) return { kind: "failed" }
   const protocol = getIpFamily(address) === "ipv4" ? "arp" : "ndp"
   const usable = interfaces.value.filter(
-    (link) => !link.loopback && decideInterfaceArpNdpSupport(link, exclude.value).decision[protocol],
+    (link) => !link.loopback && decideInterfaceUse(link, exclude.value).decision[protocol],
   )
   // Check this node's own addresses first, because a host does not answer its own ARP or NDP probes.
   const owner = usable.find(({ addresses }) => addresses.some((own) => parseIp(own.address) === address))
   if (owner !== undefined) return { kind: "conflict", mac: formatMac(owner.mac) }
   const onLink = usable.filter((link) => isOnLink(link, address))
   const links = (onLink.length > 0 ? onLink : usable).slice(0, maxInterfaces)
-  let result: NodeAddressConflictProbeResult = { kind: "failed" }
+  let result: AddressProbeResult = { kind: "failed" }
   for (const [index, link] of (links.length === 1 ? [...links, ...links] : links).entries()) {
     const probed = await probe(link, address, index >= links.length, environment)
     if (probed.kind === "conflict") return probed
@@ -77,15 +73,15 @@ async function probe(
   link: NetworkInterface,
   address: Ip,
   isRetry: boolean,
-  { packets, timers }: ActorEnvironment,
-): Promise<NodeAddressConflictProbeResult> {
+  { packets, timers }: Environment,
+): Promise<AddressProbeResult> {
   const isIpv4 = getIpFamily(address) === "ipv4"
-  let result: NodeAddressConflictProbeResult = { kind: "free" }
+  let result: AddressProbeResult = { kind: "free" }
   const socket = packets.open(
     { interfaceIndex: link.index, frames: isIpv4 ? "arp-claim" : "neighbor-advertisement" },
     {
       frame(bytes) {
-        const claim = isIpv4 ? decodeArpIpMacBinding(bytes) : decodeNdpIpMacBinding(bytes)
+        const claim = isIpv4 ? decodeArpClaim(bytes) : decodeNdpClaim(bytes)
         if (claim.ok && claim.value.ip === address) result = { kind: "conflict", mac: formatMac(claim.value.mac) }
       },
       error: () => undefined,
@@ -106,5 +102,5 @@ function buildProbeFrame({ mac, addresses }: NetworkInterface, target: Ip, isRet
   if (getIpFamily(target) === "ipv4") return buildArpRequestFrame({ mac, senderIp: undefined, target, to: undefined })
   const linkLocal = isRetry ? addresses.find(({ address }) => address.startsWith("fe80:")) : undefined
   const senderIp = parseIp(linkLocal?.address ?? "") ?? ("::" as Ip)
-  return buildNeighborSolicitationFrame({ mac, senderIp, target, to: undefined })
+  return buildSolicitationFrame({ mac, senderIp, target, to: undefined })
 }

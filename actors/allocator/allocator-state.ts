@@ -1,31 +1,31 @@
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
-import { type WorkQueueMetricsRecorder, createWorkQueueMetricsRecorder } from "../../common/work-meter.ts"
+import type { Pool } from "../../config/snapshot.ts"
+import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { EventHistoryActorCommand } from "../history/messages.ts"
+import type { HistoryCommand } from "../history/messages.ts"
 import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
 import type {
-  ConfiguredAddressPools,
-  PoolAllocatorActorMessage,
+  PoolDirectory,
+  PoolMessage,
   ServiceReconcileRequest,
   ServiceReconcileResult,
-  ServiceStatusWriterMessage,
+  StatusWriterMessage,
   AllocatorContext,
 } from "./messages.ts"
-import type { PoolAddressCounts } from "../../decisions/allocation/pool-allocator.ts"
+import type { PoolCounters } from "../../decisions/allocation/pool-allocator.ts"
 import type { ConfigMapStore } from "../../config/config-map-store.ts"
-import { ServiceReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
-import { AddressReservationTracker } from "../../decisions/allocation/reservations.ts"
-import { AddressConflictProbeScheduler } from "./probe-coordinator.ts"
-import type { IpReservationStore } from "./retention-sync.ts"
+import { ReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
+import { Reservations } from "../../decisions/allocation/reservations.ts"
+import { ProbeScheduler } from "./probe-coordinator.ts"
+import type { RetentionStore } from "./retention-sync.ts"
 
 /** The settings of the address allocator, and references to the actors that it sends messages to. */
 export interface AllocatorConfig {
-  readonly writer: ActorRef<ServiceStatusWriterMessage>
+  readonly writer: ActorRef<StatusWriterMessage>
   /** The actor that records decisions for `troupe history`. Absent if the history is off. */
-  readonly history?: ActorRef<EventHistoryActorCommand>
+  readonly history?: ActorRef<HistoryCommand>
   /** The `loadBalancerClass` of the Services to manage. Empty selects Services without a class. */
   readonly loadBalancerClass: string
   readonly namespace: string
@@ -39,15 +39,15 @@ export interface AllocatorConfig {
 }
 
 interface PoolActorEntry {
-  readonly pool: ValidatedAddressPool
-  readonly ref: ActorRef<PoolAllocatorActorMessage>
+  readonly pool: Pool
+  readonly ref: ActorRef<PoolMessage>
   /** The running instance of the pool actor. Undefined until its first start. */
-  incarnation: ActorRef<PoolAllocatorActorMessage> | undefined
-  counters: PoolAddressCounts | undefined
+  incarnation: ActorRef<PoolMessage> | undefined
+  counters: PoolCounters | undefined
 }
 
 /** The allocator's state for one Service. `ref` is the Service's actor, and `last` is the result of the latest reconcile. */
-export interface ServiceAllocationState {
+export interface ServiceEntry {
   service: ParsedService
   readonly ref: ActorRef<ServiceReconcileRequest>
   last: ServiceReconcileResult | undefined
@@ -70,18 +70,18 @@ interface RunningReconcile {
 export interface AllocatorState {
   readonly config: AllocatorConfig
   readonly pools: Map<string, PoolActorEntry>
-  directory: ConfiguredAddressPools
+  directory: PoolDirectory
   /** True once the actor of every IPAddressPool has started. */
   arePoolsUp: boolean
   /** Names of pools whose status must be updated. */
   readonly poolStatusesDue: Set<string>
-  readonly services: Map<ServiceKey, ServiceAllocationState>
+  readonly services: Map<ServiceKey, ServiceEntry>
   /** Services to requeue when an address, port or sharing key is released. */
   readonly waitingForRelease: Set<ServiceKey>
   /** True once all Kubernetes watches have delivered their initial list of objects. */
   isSynced: boolean
   /** The pools of the active configuration, by name. Undefined until the first valid configuration has been loaded. */
-  snapshot: ReadonlyMap<string, ValidatedAddressPool> | undefined
+  snapshot: ReadonlyMap<string, Pool> | undefined
   /** Errors in the latest configuration. If there are any, the last valid configuration stays active. */
   errors: readonly ValidationError[]
   reported: ConfigurationCondition | undefined
@@ -93,14 +93,14 @@ export interface AllocatorState {
   /** The queue of Services whose existing addresses must be marked as in use before any new address is assigned. */
   adopting: Set<ServiceKey>
   /** The queue of Services whose address allocation must be reconciled. */
-  readonly converging: ServiceReconcileQueue
-  readonly reservations: AddressReservationTracker
+  readonly converging: ReconcileQueue
+  readonly reservations: Reservations
   /**
    * Persists retained addresses, which stay reserved for their former Services, in a ConfigMap. Undefined until the watches
    * have synced, or if address retention is off.
    */
-  retentionSync: IpReservationStore | undefined
-  readonly probes: AddressConflictProbeScheduler | undefined
+  retentionSync: RetentionStore | undefined
+  readonly probes: ProbeScheduler | undefined
   /**
    * The Services whose allocation is postponed because the IPAddressPool of their previous address is missing.
    * A backup is restored one pool at a time, so each added pool starts a short wait for the missing pools.
@@ -114,9 +114,9 @@ export interface AllocatorState {
   running: RunningReconcile | undefined
   reconciles: number
   /** The work queue metrics of Service reconciles. */
-  readonly deciding: WorkQueueMetricsRecorder
+  readonly deciding: WorkQueueMeter
   /** Records how often the allocator applies a new IPAddressPool configuration, and how long that takes. */
-  readonly configuring: WorkQueueMetricsRecorder
+  readonly configuring: WorkQueueMeter
   /** The number of Service changes and configuration changes that the allocator has received. */
   updates: number
   /** Counts the Service updates that failed, meaning that the reconcile left the Service waiting for an address. */
@@ -127,12 +127,12 @@ export interface AllocatorState {
 
 export function createAllocatorState(config: AllocatorConfig, context: AllocatorContext): AllocatorState {
   const { clock } = context.environment
-  const reservations = new AddressReservationTracker(config.retention?.durationMs ?? 0)
+  const reservations = new Reservations(config.retention?.durationMs ?? 0)
   return {
     config,
     reservations,
     retentionSync: undefined,
-    probes: config.probeStore && new AddressConflictProbeScheduler(config.probeStore, reservations, context),
+    probes: config.probeStore && new ProbeScheduler(config.probeStore, reservations, context),
     waitingForPool: undefined,
     pools: new Map(),
     directory: { definitions: new Map(), refs: new Map(), exhausted: new Set() },
@@ -146,13 +146,13 @@ export function createAllocatorState(config: AllocatorConfig, context: Allocator
     reported: undefined,
     phase: "adopting",
     adopting: new Set(),
-    converging: new ServiceReconcileQueue(reservations.retention),
+    converging: new ReconcileQueue(reservations.retention),
     crashed: new Map(),
     stalled: new Set(),
     running: undefined,
     reconciles: 0,
-    deciding: createWorkQueueMetricsRecorder(() => clock.monotonicMs()),
-    configuring: createWorkQueueMetricsRecorder(() => clock.monotonicMs()),
+    deciding: createWorkQueueMeter(() => clock.monotonicMs()),
+    configuring: createWorkQueueMeter(() => clock.monotonicMs()),
     updates: 0,
     updateErrors: 0,
     isReady: false,
@@ -163,9 +163,7 @@ export function createAllocatorState(config: AllocatorConfig, context: Allocator
  * Sorts Services into the order in which their existing addresses are registered with the pools: most addresses first, then by
  * key. If two Services conflict over an address, the earlier one keeps it.
  */
-export const sortServicesByAddressCount = (
-  services: Iterable<readonly [ServiceKey, ServiceWithLastAssignment]>,
-): ServiceKey[] =>
+export const sortByAddressCount = (services: Iterable<readonly [ServiceKey, AdoptionCandidate]>): ServiceKey[] =>
   Array.from(services, ([key, { service, last }]) => ({
     key,
     count: last?.assignment?.addresses.length ?? getIngressIps(service).length,
@@ -173,13 +171,13 @@ export const sortServicesByAddressCount = (
     .sort((a, b) => b.count - a.count || (a.key < b.key ? -1 : 1))
     .map(({ key }) => key)
 
-interface ServiceWithLastAssignment {
+interface AdoptionCandidate {
   readonly service: ParsedService
   readonly last: Pick<ServiceReconcileResult, "assignment"> | undefined
 }
 
 /** Queues a Service to have its address allocation reconciled. Does nothing if the allocator does not manage the Service. */
-export function enqueueServiceForAllocation(state: AllocatorState, key: ServiceKey): void {
+export function enqueueService(state: AllocatorState, key: ServiceKey): void {
   const entry = state.services.get(key)
   if (entry === undefined) return
   state.converging.add(entry.service)

@@ -1,28 +1,23 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { Actor } from "../../supervision/actor.ts"
-import {
-  type AllocatorConfig,
-  type AllocatorState,
-  enqueueServiceForAllocation,
-  createAllocatorState,
-} from "./allocator-state.ts"
-import { addressAssignedConditionType } from "../../decisions/allocation/condition.ts"
+import { type AllocatorConfig, type AllocatorState, enqueueService, createAllocatorState } from "./allocator-state.ts"
+import { addressConditionType } from "../../decisions/allocation/condition.ts"
 import type { AllocatorInternalMessage, AllocatorMessage, AllocatorContext } from "./messages.ts"
 import { countAddressesInUse, collectAllocatorMetrics, toPoolStatus } from "./metrics.ts"
-import { haveAllPoolAllocatorsStarted, applyPoolConfiguration } from "./pool-set.ts"
-import { allocatedFromPoolAnnotation } from "../../decisions/allocation/request.ts"
-import { serviceIpReconcilerActor, type ServiceIpReconcilerConfig } from "./service.ts"
+import { areAllPoolsUp, applyPoolConfiguration } from "./pool-set.ts"
+import { poolAnnotation } from "../../decisions/allocation/request.ts"
+import { serviceAllocationActor, type ServiceAllocationConfig } from "./service.ts"
 import {
-  startAllocatorResync,
-  requeueServicesWaitingForAddress,
-  requeueServiceAfterActorCrash,
-  reconcileNextService,
-  onServiceReconciled,
-  exemptServiceIpsFromConflictProbe,
+  startResync,
+  onAddressReleased,
+  onServiceActorStarted,
+  reconcileNext,
+  onReconciled,
+  exemptFromProbe,
 } from "./reconcile.ts"
-import { IpReservationStore } from "./retention-sync.ts"
-import { findPotentialIpConflictsWithService } from "../../decisions/allocation/addresses-in-use.ts"
+import { RetentionStore } from "./retention-sync.ts"
+import { findServiceAddresses } from "../../decisions/allocation/addresses-in-use.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
 
 type Message = AllocatorMessage | AllocatorInternalMessage
@@ -31,7 +26,7 @@ type Message = AllocatorMessage | AllocatorInternalMessage
 const statusEveryMs = 1_000
 
 /** Supervises one actor per pool and per Service, and reconciles the Services one at a time. */
-export const ipAllocatorActor: Actor<AllocatorConfig, AllocatorState, Message> = {
+export const allocatorActor: Actor<AllocatorConfig, AllocatorState, Message> = {
   kind: "allocator",
   supervision: {
     strategy: "one_for_one",
@@ -42,7 +37,7 @@ export const ipAllocatorActor: Actor<AllocatorConfig, AllocatorState, Message> =
   start: createAllocatorState,
   receive(state, message, context) {
     handleMessage(state, message, context)
-    reconcileNextService(state, context)
+    reconcileNext(state, context)
     state.retentionSync?.schedule(state.isReady)
     state.probes?.advance()
     return state
@@ -67,7 +62,7 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
     case "retention-due":
       return state.retentionSync?.sync()
     case "pool-wait-over":
-      for (const key of state.waitingForPool ?? []) enqueueServiceForAllocation(state, key)
+      for (const key of state.waitingForPool ?? []) enqueueService(state, key)
       state.waitingForPool = undefined
       return
     case "probe-results":
@@ -75,7 +70,7 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
     case "probe-timeout":
       return onProbeResults(state, "timeout", context)
     case "probe-expiry":
-      return state.running === undefined && state.probes?.expire() ? requeueServicesWaitingForAddress(state) : undefined
+      return state.running === undefined && state.probes?.expire() ? onAddressReleased(state) : undefined
     case "wake":
       return
     case "connection": {
@@ -84,34 +79,34 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
       else context.log.warn("the API server is unreachable, but Services keep their addresses", { reason })
       return
     }
-    case "pool-actor-started": {
+    case "pool-started": {
       const pool = state.pools.get(message.pool)
       if (pool === undefined) return
       const isRestart = pool.incarnation !== undefined
       pool.incarnation = message.incarnation
-      state.arePoolsUp = haveAllPoolAllocatorsStarted(state)
+      state.arePoolsUp = areAllPoolsUp(state)
       // A restarted pool actor has lost its allocations, so register the Services' addresses with it again.
-      return isRestart ? startAllocatorResync(state, new Set([message.pool])) : undefined
+      return isRestart ? startResync(state, new Set([message.pool])) : undefined
     }
     case "pool-counters": {
       const pool = state.pools.get(message.pool)
       if (pool === undefined) return
       // Another Service may be waiting for the released address.
       if (pool.counters && countAddressesInUse(message.counters) < countAddressesInUse(pool.counters))
-        requeueServicesWaitingForAddress(state, message.pool)
+        onAddressReleased(state, message.pool)
       pool.counters = message.counters
       if (state.poolStatusesDue.size === 0)
         context.timers.set("pool-statuses", statusEveryMs, { kind: "pool-statuses-due" })
       state.poolStatusesDue.add(message.pool)
       return
     }
-    case "service-actor-started":
-      return requeueServiceAfterActorCrash(state, message.key)
+    case "service-started":
+      return onServiceActorStarted(state, message.key)
     case "reconciled":
-      onServiceReconciled(state, message, context)
+      onReconciled(state, message, context)
       return removeIfFinished(state, message.key, context)
     case "retry":
-      for (const key of state.stalled) enqueueServiceForAllocation(state, key)
+      for (const key of state.stalled) enqueueService(state, key)
       return state.stalled.clear()
     case "pool-statuses-due":
       return writePoolStatuses(state, context)
@@ -142,15 +137,15 @@ function onSynced(state: AllocatorState, existing: ReadonlySet<ServiceKey>, cont
   state.isSynced = true
   const hasRunBefore = services
     .values()
-    .some(({ service: resources }) => resources.conditions?.[addressAssignedConditionType] !== undefined)
+    .some(({ service: resources }) => resources.conditions?.[addressConditionType] !== undefined)
   state.retentionSync =
-    config.retention && new IpReservationStore(reservations.retention, config.retention.store, hasRunBefore, context)
-  startAllocatorResync(state, "everything")
+    config.retention && new RetentionStore(reservations.retention, config.retention.store, hasRunBefore, context)
+  startResync(state, "everything")
 }
 
 function onProbeResults(state: AllocatorState, data: ConfigMapData | "timeout", context: AllocatorContext): void {
   const { address, mac, services = [] } = state.probes?.evaluate(data) ?? {}
-  for (const key of services) enqueueServiceForAllocation(state, key)
+  for (const key of services) enqueueService(state, key)
   // If another host uses the probed address, record an Event on the first Service that was waiting for the address.
   const { key, uid } = state.services.get(services[0] ?? "")?.service ?? {}
   if (mac === undefined || key === undefined || uid === undefined) return
@@ -183,10 +178,7 @@ function onServiceUpdated(
   context: AllocatorContext,
 ): void {
   const entry = state.services.get(key)
-  state.reservations.setKnownUses(
-    key,
-    service && findPotentialIpConflictsWithService(service, state.config.loadBalancerClass),
-  )
+  state.reservations.setKnownUses(key, service && findServiceAddresses(service, state.config.loadBalancerClass))
   const isManaged = service !== undefined && (service.loadBalancerClass ?? "") === state.config.loadBalancerClass
   if (!isManaged) return entry && onServiceDeleted(state, key, context)
   if (entry !== undefined) {
@@ -194,10 +186,10 @@ function onServiceUpdated(
     entry.isDeleted = false
     entry.isDirty = true
   } else {
-    if (!needsAllocationReconcile(service)) return
+    if (!needsReconcile(service)) return
     const { writer, history } = state.config
-    const config = omitUndefined<ServiceIpReconcilerConfig>({ key, allocator: context.self, writer, history })
-    const ref = context.spawn({ id: `services/${key}`, actor: serviceIpReconcilerActor, config })
+    const config = omitUndefined<ServiceAllocationConfig>({ key, allocator: context.self, writer, history })
+    const ref = context.spawn({ id: `services/${key}`, actor: serviceAllocationActor, config })
     state.services.set(key, {
       service,
       ref,
@@ -207,15 +199,15 @@ function onServiceUpdated(
       isDeleted: false,
     })
   }
-  enqueueServiceForAllocation(state, key)
+  enqueueService(state, key)
 }
 
 /** Returns true for a LoadBalancer Service, and for a former one whose status or annotation must be cleared. */
-export const needsAllocationReconcile = ({ type, ingress, annotations, conditions }: ParsedService): boolean =>
+export const needsReconcile = ({ type, ingress, annotations, conditions }: ParsedService): boolean =>
   type === "LoadBalancer" ||
   ingress.length > 0 ||
-  annotations[allocatedFromPoolAnnotation] !== undefined ||
-  conditions?.[addressAssignedConditionType] !== undefined
+  annotations[poolAnnotation] !== undefined ||
+  conditions?.[addressConditionType] !== undefined
 
 /**
  * Handles a Service that was deleted or changed its `loadBalancerClass`. If it is being reconciled, its removal waits, because
@@ -232,8 +224,7 @@ function removeIfFinished(state: AllocatorState, key: ServiceKey, context: Alloc
   const entry = state.services.get(key)
   const decision = entry?.last?.verdict?.decision
   const isIdle = decision?.state === "not-wanted" && !decision.hasChanged && !state.converging.has(key)
-  if (entry?.isDeleted || (entry && isIdle && !needsAllocationReconcile(entry.service)))
-    removeService(state, key, context)
+  if (entry?.isDeleted || (entry && isIdle && !needsReconcile(entry.service))) removeService(state, key, context)
 }
 
 function removeService(state: AllocatorState, key: ServiceKey, context: AllocatorContext): void {
@@ -247,16 +238,16 @@ function removeService(state: AllocatorState, key: ServiceKey, context: Allocato
   state.reservations.retention.release(key, context.environment.clock.wallMs())
   state.probes?.setWaiting(key, undefined)
   state.probes?.takeTimeout(key)
-  exemptServiceIpsFromConflictProbe(state, entry)
+  exemptFromProbe(state, entry)
   const { assignment, isCertain = !entry.hasStarted } = entry.last ?? {}
   for (const [name, { ref }] of state.pools)
     if (!isCertain || assignment?.byPool.has(name)) context.send(ref, { kind: "release", key })
-  context.send(state.config.writer, { kind: "discard-pending-write", key })
+  context.send(state.config.writer, { kind: "discard-write", key })
   context.log.info("service deleted", { event: "serviceDeleted", service: key })
   if (assignment !== undefined && state.config.history !== undefined) {
     const atMs = context.environment.clock.wallMs()
     context.send(state.config.history, { kind: "service-deleted", atMs, service: key, ips: assignment.addresses })
   }
-  if (isCertain) for (const pool of assignment?.byPool.keys() ?? []) requeueServicesWaitingForAddress(state, pool)
-  else requeueServicesWaitingForAddress(state)
+  if (isCertain) for (const pool of assignment?.byPool.keys() ?? []) onAddressReleased(state, pool)
+  else onAddressReleased(state)
 }

@@ -1,5 +1,5 @@
 import type { AllocatorState } from "./allocator-state.ts"
-import type { PoolAllocationResponse, PoolAllocationRequest } from "../../decisions/allocation/allocation-table.ts"
+import type { PoolResponse, PoolRequest } from "../../decisions/allocation/allocation-table.ts"
 import type { AllocationReason } from "../../decisions/allocation/reasons.ts"
 
 /* The functions in this file cache which IPAddressPools are full, so that address allocation can skip those pools. */
@@ -10,12 +10,12 @@ type State = Pick<AllocatorState, "directory" | "running">
  * Remembers which pools had no free address during a Service's allocation, so that other Services skip them. Does nothing if an
  * address may have been released in the meantime.
  */
-export function rememberExhaustedPools(
+export function cacheExhaustedPools(
   state: State,
   reasons: readonly AllocationReason[],
-  mayHaveReleasedAddress: boolean,
+  mayHaveReleased: boolean,
 ): void {
-  if (mayHaveReleasedAddress) return
+  if (mayHaveReleased) return
   const { exhausted } = state.directory
   const found = reasons.flatMap((reason) => {
     if (reason.kind !== "pool-skipped" || reason.cause === "auto-assign-off") return []
@@ -26,7 +26,7 @@ export function rememberExhaustedPools(
 }
 
 /** Removes `pool` from the cache of exhausted pools. Call it when an address is freed. Omit `pool` to clear the whole cache. */
-export function invalidateExhaustedPoolCache(state: State, pool?: string): void {
+export function invalidateExhaustedPools(state: State, pool?: string): void {
   if (state.running !== undefined) state.running.mayHaveChanged = true
   const { exhausted } = state.directory
   if (exhausted.size === 0 || (pool !== undefined && !exhausted.has(pool))) return
@@ -35,10 +35,7 @@ export function invalidateExhaustedPoolCache(state: State, pool?: string): void 
 }
 
 /** Returns a "pool exhausted" response if the pool is known to be full. Undefined means that the pool's actor must decide. */
-export function rejectIfPoolIsKnownToBeExhausted(
-  exhausted: ReadonlySet<string>,
-  request: PoolAllocationRequest,
-): PoolAllocationResponse | undefined {
+export function findCachedRefusal(exhausted: ReadonlySet<string>, request: PoolRequest): PoolResponse | undefined {
   // A Service with a sharing key can still get an address from a full pool, by sharing it with another Service.
   if (request.kind !== "take" || request.terms.sharing !== "" || !exhausted.has(request.pool)) return undefined
   return { ok: false, error: { kind: "pool-exhausted", pool: request.pool, wanted: request.families, free: [] } }

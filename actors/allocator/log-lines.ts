@@ -1,10 +1,6 @@
 import type { LogSeverity } from "../../supervision/actor.ts"
-import {
-  type AllocationReason,
-  describeAddressAllocationError,
-  describeAllocationReason,
-} from "../../decisions/allocation/reasons.ts"
-import type { UnsentServiceEvent } from "../../decisions/allocation/outcome.ts"
+import { type AllocationReason, describeRefusal, describeAllocationReason } from "../../decisions/allocation/reasons.ts"
+import type { PendingEvent } from "../../decisions/allocation/outcome.ts"
 
 interface LogLine {
   readonly level: LogSeverity
@@ -17,7 +13,7 @@ interface LogLine {
  */
 export function buildAllocationLogLines(
   reasons: readonly AllocationReason[],
-  events: readonly UnsentServiceEvent[],
+  events: readonly PendingEvent[],
 ): readonly LogLine[] {
   return [...reasons.flatMap(toLogLines), ...events.flatMap(toDeprecationLines)]
 }
@@ -50,7 +46,7 @@ function toLogLines(reason: AllocationReason): readonly LogLine[] {
     case "service-family-unknown":
       return [buildClearLine("error", "Failed to retrieve clusterIPs family", { reason: "noclusterIPsIPFamily" })]
     case "not-kept": {
-      const fields = { error: describeAddressAllocationError(reason.refusal), ip: reason.addresses }
+      const fields = { error: describeRefusal(reason.refusal), ip: reason.addresses }
       return [buildClearLine("info", "current IP not allowed by config, clearing", fields)]
     }
     case "other-pool-requested": {
@@ -62,7 +58,7 @@ function toLogLines(reason: AllocationReason): readonly LogLine[] {
       return [buildClearLine("info", message, { reason: "differentIPRequested", ip: reason.addresses })]
     }
     case "request-invalid": {
-      const fields = { event: "loadbalancerIP", error: describeAddressAllocationError(reason.error) }
+      const fields = { event: "loadbalancerIP", error: describeRefusal(reason.error) }
       return [{ level: "error", message: "invalid requested loadbalancer IPs", fields }]
     }
     case "assigned": {
@@ -78,7 +74,7 @@ function toLogLines(reason: AllocationReason): readonly LogLine[] {
       return [additionalIpLine]
     case "not-assigned": {
       if (reason.refusal.kind === "probe-pending") return []
-      const fields = { op: "allocateIPs", error: describeAddressAllocationError(reason.refusal) }
+      const fields = { op: "allocateIPs", error: describeRefusal(reason.refusal) }
       return [{ level: "error", message: "IP allocation failed", fields }]
     }
     case "not-restored":
@@ -107,7 +103,7 @@ const buildAllocatedLine = (message: string, fields: LogLine["fields"]): LogLine
 })
 
 /** Returns the log line for a `deprecatedAnnotation` Event. */
-function toDeprecationLines({ reason, message }: UnsentServiceEvent): readonly LogLine[] {
+function toDeprecationLines({ reason, message }: PendingEvent): readonly LogLine[] {
   if (reason !== "deprecatedAnnotation") return []
   const fields = { event: reason, annotation: message.split(" ").at(-1) }
   const text = "The used annotation is deprecated. Support might get removed in future versions"

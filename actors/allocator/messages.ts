@@ -1,29 +1,17 @@
-import type {
-  ConfigurationCondition,
-  IpAddressPoolStatusCounters,
-  KubernetesServiceEvent,
-} from "../../config/cluster-api.ts"
+import type { ConfigurationCondition, PoolStatus, ServiceEvent } from "../../config/cluster-api.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
+import type { Pool } from "../../config/snapshot.ts"
 import type { WorkQueueCounts } from "../../common/work-meter.ts"
-import type { ReservationsByAddress } from "../../decisions/allocation/address-candidate.ts"
+import type { PoolReservations } from "../../decisions/allocation/address-candidate.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { KubernetesWatchMessage } from "../api.ts"
-import type {
-  PoolAllocationResponse,
-  PoolAllocationRequest,
-  AddressAssignmentGroupedByPool,
-} from "../../decisions/allocation/allocation-table.ts"
-import type { PendingServiceStatusWrite, DesiredServiceStatus } from "../../decisions/allocation/pending-write.ts"
-import type { AllocationDecisionWithReasons, AllocationDecision } from "../../decisions/allocation/outcome.ts"
-import type {
-  AddressAssignment,
-  PoolAddressCounts,
-  AddressSharingConstraints,
-} from "../../decisions/allocation/pool-allocator.ts"
-import type { AddressAllocationHints } from "../../decisions/allocation/reservations.ts"
+import type { ApiMessage } from "../api.ts"
+import type { PoolResponse, PoolRequest, ServiceAssignment } from "../../decisions/allocation/allocation-table.ts"
+import type { PendingWrite, DesiredServiceStatus } from "../../decisions/allocation/pending-write.ts"
+import type { AllocationVerdict, AllocationOutcome } from "../../decisions/allocation/outcome.ts"
+import type { Assignment, PoolCounters, SharingConstraints } from "../../decisions/allocation/pool-allocator.ts"
+import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 
@@ -40,28 +28,28 @@ import type { ActorContext } from "../../supervision/actor.ts"
  */
 
 /** Messages to a pool actor, the only place where the pool's addresses are assigned. */
-export type PoolAllocatorActorMessage =
+export type PoolMessage =
   /** Tells an address pool that all existing assignments are registered, so the pool may start to assign free addresses. */
   | { readonly kind: "start-allocating" }
   /** Updates the addresses that the pool avoids: those reserved for their previous owner, and those in use elsewhere. */
-  | { readonly kind: "reserve"; readonly reservations: ReservationsByAddress }
+  | { readonly kind: "reserve"; readonly reservations: PoolReservations }
   /** Tells the pool to mark the addresses that a Service already has as in use. */
   | {
       readonly kind: "mark-in-use"
-      readonly sharingConstraints: AddressSharingConstraints
+      readonly sharing: SharingConstraints
       readonly addresses: readonly Ip[]
-      readonly replyTo: ActorRef<PoolAllocatorReply>
+      readonly replyTo: ActorRef<PoolReply>
     }
   | {
       readonly kind: "request"
-      readonly request: PoolAllocationRequest
-      readonly replyTo: ActorRef<PoolAllocatorReply>
+      readonly request: PoolRequest
+      readonly replyTo: ActorRef<PoolReply>
     }
   | { readonly kind: "release"; readonly key: ServiceKey }
 
 /** The reply from an address pool's actor to a request to register or allocate addresses. */
-export type PoolAllocatorReply =
-  | { readonly kind: "response"; readonly response: PoolAllocationResponse }
+export type PoolReply =
+  | { readonly kind: "response"; readonly response: PoolResponse }
   /** The pool actor has restarted and does not yet know which addresses are free. */
   | { readonly kind: "not-ready" }
 
@@ -71,8 +59,8 @@ export interface ServiceReconcileRequest {
   /** `adopt` only registers the Service's existing addresses with the pools. `converge` may also assign or release addresses. */
   readonly mode: "adopt" | "converge"
   readonly service: ParsedService
-  readonly pools: ConfiguredAddressPools
-  readonly hints: AddressAllocationHints
+  readonly pools: PoolDirectory
+  readonly hints: AllocationHints
   /** True for the Service's first reconcile, when no pool has allocated an address to it yet. */
   readonly isFirst: boolean
   readonly replyTo: ActorRef<ServiceReconcileResult>
@@ -82,9 +70,9 @@ export interface ServiceReconcileRequest {
  * An immutable snapshot of the active IPAddressPools: their definitions, the actors that manage them, and which pools
  * are full.
  */
-export interface ConfiguredAddressPools {
-  readonly definitions: ReadonlyMap<string, ValidatedAddressPool>
-  readonly refs: ReadonlyMap<string, ActorRef<PoolAllocatorActorMessage>>
+export interface PoolDirectory {
+  readonly definitions: ReadonlyMap<string, Pool>
+  readonly refs: ReadonlyMap<string, ActorRef<PoolMessage>>
   /** Pools that were full at the last request and have released no address since. */
   readonly exhausted: ReadonlySet<string>
 }
@@ -93,32 +81,32 @@ export interface ConfiguredAddressPools {
 export interface ServiceReconcileResult {
   /** `retry` means that the Service must be reconciled again, because the actor of an address pool was unavailable. */
   readonly kind: "done" | "retry"
-  readonly assignment: AddressAssignmentGroupedByPool | undefined
+  readonly assignment: ServiceAssignment | undefined
   /** True if all addresses allocated to the Service are known. False after a crash or a timeout during its reconcile. */
   readonly isCertain: boolean
   /** True if the Service released an address, a port or a sharing key that other Services may be waiting for. */
   readonly hasReleasedAddress: boolean
-  readonly verdict: AllocationDecisionWithReasons | undefined
+  readonly verdict: AllocationVerdict | undefined
 }
 
 /** The messages of the actor that writes statuses and Events to the API server. */
-export type ServiceStatusWriterMessage =
+export type StatusWriterMessage =
   /** Sets the desired status of a Service, replacing any earlier one. */
   | { readonly kind: "set-desired-status"; readonly service: ParsedService; readonly desired: DesiredServiceStatus }
   /** Tells the status writer to forget its pending update of a Service's status, because the update is done or obsolete. */
-  | { readonly kind: "discard-pending-write"; readonly key: ServiceKey }
+  | { readonly kind: "discard-write"; readonly key: ServiceKey }
   | {
       readonly kind: "pending-write"
       readonly key: ServiceKey
-      readonly replyTo: ActorRef<PendingServiceStatusWrite | undefined>
+      readonly replyTo: ActorRef<PendingWrite | undefined>
     }
-  | { readonly kind: "event"; readonly event: KubernetesServiceEvent }
-  | { readonly kind: "pool-status"; readonly status: IpAddressPoolStatusCounters }
+  | { readonly kind: "event"; readonly event: ServiceEvent }
+  | { readonly kind: "pool-status"; readonly status: PoolStatus }
   | { readonly kind: "configuration-report"; readonly condition: ConfigurationCondition }
-  | { readonly kind: "metrics"; readonly replyTo: ActorRef<ServiceStatusWriterMetrics> }
+  | { readonly kind: "metrics"; readonly replyTo: ActorRef<StatusWriterMetrics> }
 
 /** The metrics of the actor that writes the status of Services. */
-export interface ServiceStatusWriterMetrics {
+export interface StatusWriterMetrics {
   /** The work queue metrics of Service status writes. A conflict counts as an error. */
   readonly writing: WorkQueueCounts
   readonly workers: number
@@ -126,24 +114,24 @@ export interface ServiceStatusWriterMetrics {
 
 /** Public messages to the allocator: watch events and queries. */
 export type AllocatorMessage =
-  | KubernetesWatchMessage
+  | ApiMessage
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<AllocatorMetrics> }
   | {
       readonly kind: "explain"
       readonly key: ServiceKey
-      readonly replyTo: ActorRef<LastIpAllocationResult | undefined>
+      readonly replyTo: ActorRef<LatestAllocation | undefined>
     }
 
 /** Messages from the allocator's children and timers. */
 export type AllocatorInternalMessage =
   | {
-      readonly kind: "pool-actor-started"
+      readonly kind: "pool-started"
       readonly pool: string
       /** A reference to the pool actor that is valid only until the actor restarts. */
-      readonly incarnation: ActorRef<PoolAllocatorActorMessage>
+      readonly incarnation: ActorRef<PoolMessage>
     }
-  | { readonly kind: "pool-counters"; readonly pool: string; readonly counters: PoolAddressCounts }
-  | { readonly kind: "service-actor-started"; readonly key: ServiceKey }
+  | { readonly kind: "pool-counters"; readonly pool: string; readonly counters: PoolCounters }
+  | { readonly kind: "service-started"; readonly key: ServiceKey }
   | {
       readonly kind: "reconciled"
       readonly key: ServiceKey
@@ -165,11 +153,11 @@ export interface AllocatorMetrics {
     readonly pool: string
     readonly total: bigint
     readonly inUse: bigint
-    readonly counters: PoolAddressCounts
+    readonly counters: PoolCounters
     /** Number of Services with an address from this pool. */
     readonly services: number
   }[]
-  readonly services: Readonly<Record<AllocationDecision["state"] | "undecided", number>>
+  readonly services: Readonly<Record<AllocationOutcome["state"] | "undecided", number>>
   /** Each assigned address, with the Service that has it. */
   readonly addresses: readonly { readonly service: ServiceKey; readonly ip: string }[]
   /** Number of reconciles since the allocator started. */
@@ -199,8 +187,8 @@ export interface AllocatorMetrics {
 }
 
 /** The result of the latest address allocation for a Service. The reasons why pools were skipped are not kept. */
-export interface LastIpAllocationResult {
+export interface LatestAllocation {
   readonly service: ParsedService
-  readonly assignment: AddressAssignment | undefined
-  readonly verdict: AllocationDecisionWithReasons | undefined
+  readonly assignment: Assignment | undefined
+  readonly verdict: AllocationVerdict | undefined
 }

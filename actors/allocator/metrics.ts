@@ -1,18 +1,15 @@
-import type { IpAddressPoolStatusCounters } from "../../config/cluster-api.ts"
+import type { PoolStatus } from "../../config/cluster-api.ts"
 import type { AllocatorState } from "./allocator-state.ts"
 import type { AllocatorMetrics } from "./messages.ts"
-import type { PoolAddressCounts } from "../../decisions/allocation/pool-allocator.ts"
+import type { PoolCounters } from "../../decisions/allocation/pool-allocator.ts"
 
-const emptyCounters: PoolAddressCounts = { assigned: { ipv4: 0n, ipv6: 0n }, available: { ipv4: 0n, ipv6: 0n } }
+const emptyCounters: PoolCounters = { assigned: { ipv4: 0n, ipv6: 0n }, available: { ipv4: 0n, ipv6: 0n } }
 
 /** Counts the assigned addresses of both families. */
-export const countAddressesInUse = ({ assigned }: PoolAddressCounts): bigint => assigned.ipv4 + assigned.ipv6
+export const countAddressesInUse = ({ assigned }: PoolCounters): bigint => assigned.ipv4 + assigned.ipv6
 
 /** Converts a pool's counters to the status of its IPAddressPool. */
-export const toPoolStatus = (
-  name: string,
-  { assigned, available }: PoolAddressCounts,
-): IpAddressPoolStatusCounters => ({
+export const toPoolStatus = (name: string, { assigned, available }: PoolCounters): PoolStatus => ({
   name,
   assignedIPv4: assigned.ipv4,
   assignedIPv6: assigned.ipv6,

@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from "node:util"
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
-import { compileConfiguration, omitSpeakerOnlyConfiguration } from "../../config/compile.ts"
-import type { MetallbConfigResources } from "../../config/objects.ts"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
+import { compileConfiguration, omitSpeakerConfig } from "../../config/compile.ts"
+import type { ConfigResources } from "../../config/objects.ts"
+import type { Pool } from "../../config/snapshot.ts"
 import type { AllocatorState } from "./allocator-state.ts"
 import type { AllocatorContext } from "./messages.ts"
-import { poolAllocatorActor } from "./pool.ts"
-import { startAllocatorResync } from "./reconcile.ts"
-import { findIpsTakenByNodesAndBgpPeers } from "../../decisions/allocation/addresses-in-use.ts"
-import { shouldProbeIpBeforeAssigning } from "../../config/pools.ts"
+import { poolActor } from "./pool.ts"
+import { startResync } from "./reconcile.ts"
+import { findConfiguredAddresses } from "../../decisions/allocation/addresses-in-use.ts"
+import { hasProbeAnnotation } from "../../config/pools.ts"
 
 /** How long to wait for more IPAddressPools after one is created. A restore from a backup creates the pools one by one. */
 const poolWaitMs = 5_000
@@ -16,13 +16,13 @@ const poolWaitMs = 5_000
 /** Activates the pools of a valid configuration. An invalid one is reported, and the previous pools stay active. */
 export function applyPoolConfiguration(
   state: AllocatorState,
-  resources: MetallbConfigResources,
+  resources: ConfigResources,
   context: AllocatorContext,
 ): void {
-  state.reservations.setKnownUses("configuration", findIpsTakenByNodesAndBgpPeers(resources))
-  if (resources.pools.some(shouldProbeIpBeforeAssigning)) state.probes?.configure(resources)
+  state.reservations.setKnownUses("configuration", findConfiguredAddresses(resources))
+  if (resources.pools.some(hasProbeAnnotation)) state.probes?.configure(resources)
   // Errors in advertisements and peers affect only the speakers. They must not block allocation.
-  const compiled = compileConfiguration(omitSpeakerOnlyConfiguration(resources), { namespace: state.config.namespace })
+  const compiled = compileConfiguration(omitSpeakerConfig(resources), { namespace: state.config.namespace })
   if (!compiled.ok) {
     const { error: errors } = compiled
     state.errors = errors
@@ -53,7 +53,7 @@ export function applyPoolConfiguration(
   }
   state.snapshot = pools
   context.log.info("config reloaded", { event: "config reloaded", op: "setConfig", pools: [...pools.keys()] })
-  startAllocatorResync(state, updatePoolActors(state, pools, context))
+  startResync(state, updatePoolActors(state, pools, context))
 }
 
 /** Writes the ConfigurationState condition if it changed. Also records each activated configuration for `troupe history`. */
@@ -78,7 +78,7 @@ function reportConfiguration(
  */
 function updatePoolActors(
   state: AllocatorState,
-  wanted: ReadonlyMap<string, ValidatedAddressPool>,
+  wanted: ReadonlyMap<string, Pool>,
   context: AllocatorContext,
 ): ReadonlySet<string> {
   const changed = new Set<string>()
@@ -92,17 +92,17 @@ function updatePoolActors(
   for (const [name, pool] of wanted) {
     if (state.pools.has(name)) continue
     const config = { pool, allocator: context.self }
-    const ref = context.spawn({ id: `pools/${name}`, actor: poolAllocatorActor, config, mailbox: poolMailbox })
+    const ref = context.spawn({ id: `pools/${name}`, actor: poolActor, config, mailbox: poolMailbox })
     state.pools.set(name, { pool, ref, incarnation: undefined, counters: undefined })
     changed.add(name)
   }
   const refs = new Map([...state.pools].map(([name, { ref }]) => [name, ref]))
   state.directory = { definitions: wanted, refs, exhausted: new Set() }
-  state.arePoolsUp = haveAllPoolAllocatorsStarted(state)
+  state.arePoolsUp = areAllPoolsUp(state)
   return changed
 }
 
-export const haveAllPoolAllocatorsStarted = ({ pools }: AllocatorState): boolean =>
+export const areAllPoolsUp = ({ pools }: AllocatorState): boolean =>
   pools.values().every(({ incarnation }) => incarnation !== undefined)
 
 const poolMailbox = { capacity: 100_000, overflow: "drop-newest" } as const

@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from "node:util"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
+import type { Pool } from "../../config/snapshot.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { handlePoolAllocationRequest } from "../../decisions/allocation/allocation-table.ts"
-import type { AllocatorInternalMessage, PoolAllocatorActorMessage } from "./messages.ts"
-import { PoolAllocator, type PoolAddressCounts } from "../../decisions/allocation/pool-allocator.ts"
+import { handlePoolRequest } from "../../decisions/allocation/allocation-table.ts"
+import type { AllocatorInternalMessage, PoolMessage } from "./messages.ts"
+import { PoolAllocator, type PoolCounters } from "../../decisions/allocation/pool-allocator.ts"
 
-export interface PoolAllocatorActorConfig {
-  readonly pool: ValidatedAddressPool
+export interface PoolActorConfig {
+  readonly pool: Pool
   readonly allocator: ActorRef<AllocatorInternalMessage>
 }
 
@@ -20,18 +20,18 @@ interface PoolState {
    */
   readonly mayAllocate: boolean
   /** The address usage counters that were last sent to the allocator. */
-  readonly lastSent: PoolAddressCounts
+  readonly lastSent: PoolCounters
 }
 
 /** Owns the addresses of one IPAddressPool. */
-export const poolAllocatorActor: Actor<PoolAllocatorActorConfig, PoolState, PoolAllocatorActorMessage> = {
+export const poolActor: Actor<PoolActorConfig, PoolState, PoolMessage> = {
   kind: "pool",
   start({ pool, allocator }, context) {
     const addresses = new PoolAllocator(pool)
     const state: PoolState = { allocator, addresses, mayAllocate: false, lastSent: addresses.getCounters() }
     // Tell the allocator that this pool's actor has started.
     // After a restart, the pool has forgotten which addresses are in use, so the allocator must register them again.
-    context.send(allocator, { kind: "pool-actor-started", pool: pool.name, incarnation: context.self })
+    context.send(allocator, { kind: "pool-started", pool: pool.name, incarnation: context.self })
     return sendCounters(state, context)
   },
   receive(state, message, context) {
@@ -45,7 +45,7 @@ export const poolAllocatorActor: Actor<PoolAllocatorActorConfig, PoolState, Pool
         state.addresses.reserve(message.reservations)
         return state
       case "mark-in-use": {
-        const response = state.addresses.assign(message.sharingConstraints, message.addresses)
+        const response = state.addresses.assign(message.sharing, message.addresses)
         context.send(message.replyTo, { kind: "response", response })
         return sendCountersIfChanged(state, context)
       }
@@ -54,7 +54,7 @@ export const poolAllocatorActor: Actor<PoolAllocatorActorConfig, PoolState, Pool
           context.send(message.replyTo, { kind: "not-ready" })
           return state
         }
-        const response = handlePoolAllocationRequest(state.addresses, message.request)
+        const response = handlePoolRequest(state.addresses, message.request)
         context.send(message.replyTo, { kind: "response", response })
         return sendCountersIfChanged(state, context)
       }
@@ -66,12 +66,12 @@ export const poolAllocatorActor: Actor<PoolAllocatorActorConfig, PoolState, Pool
   },
 }
 
-function sendCountersIfChanged(state: PoolState, context: ActorContext<PoolAllocatorActorMessage>): PoolState {
+function sendCountersIfChanged(state: PoolState, context: ActorContext<PoolMessage>): PoolState {
   const counters = state.addresses.getCounters()
   return isDeepStrictEqual(counters, state.lastSent) ? state : sendCounters({ ...state, lastSent: counters }, context)
 }
 
-function sendCounters(state: PoolState, context: ActorContext<PoolAllocatorActorMessage>): PoolState {
+function sendCounters(state: PoolState, context: ActorContext<PoolMessage>): PoolState {
   const pool = state.addresses.pool.name
   context.send(state.allocator, { kind: "pool-counters", pool, counters: state.lastSent })
   return state

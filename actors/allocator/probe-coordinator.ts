@@ -1,16 +1,16 @@
 import { setOrDelete } from "../../common/collections.ts"
 import {
-  type AddressConflictProbeRequest,
-  decodeNodeAddressConflictProbeResult,
-  encodeAddressConflictsAsConfigMapData,
-  addressConflictProbeConfigMapName,
+  type AddressProbeRequest,
+  decodeProbeResult,
+  encodeProbeRequest,
+  probeConfigMap,
 } from "../../config/address-probes.ts"
-import { compileConfiguration, omitSpeakerOnlyConfiguration } from "../../config/compile.ts"
+import { compileConfiguration, omitSpeakerConfig } from "../../config/compile.ts"
 import type { ConfigMapData, ConfigMapStore } from "../../config/config-map-store.ts"
-import type { MetallbConfigResources, ParsedNode, ServiceKey } from "../../config/objects.ts"
-import type { AddressConflictProbeResult } from "../../decisions/allocation/address-candidate.ts"
-import { findPoolContainingAddresses } from "../../decisions/allocation/pool-index.ts"
-import type { AddressReservationTracker } from "../../decisions/allocation/reservations.ts"
+import type { ConfigResources, ParsedNode, ServiceKey } from "../../config/objects.ts"
+import type { ProbeStatus } from "../../decisions/allocation/address-candidate.ts"
+import { findPool } from "../../decisions/allocation/pool-index.ts"
+import type { Reservations } from "../../decisions/allocation/reservations.ts"
 import { getIpFamily, type Ip, ipToNumber } from "../../protocols/ip.ts"
 import type { AllocatorContext } from "./messages.ts"
 
@@ -25,7 +25,7 @@ const maxResults = 4_096
  * The result of an ARP or NDP probe that checked whether an address is in use, and the Services that waited for the result. If
  * a device on the network answered, `mac` is its MAC address.
  */
-export interface CompletedAddressConflictProbe {
+export interface FinishedProbe {
   readonly address: Ip
   readonly services: readonly ServiceKey[]
   readonly mac?: string
@@ -35,27 +35,27 @@ export interface CompletedAddressConflictProbe {
  * Asks speakers to check by ARP or NDP that an address is unused before it is assigned (`troupe.dev/probe-before-assign`). Only
  * one address is probed at a time.
  */
-export class AddressConflictProbeScheduler {
+export class ProbeScheduler {
   readonly counts = { free: 0, conflict: 0, timeout: 0 }
   readonly #store: ConfigMapStore
-  readonly #reservations: AddressReservationTracker
+  readonly #reservations: Reservations
   readonly #context: AllocatorContext
   readonly #waiting = new Map<ServiceKey, Ip>()
   readonly #timedOut = new Set<ServiceKey>()
-  readonly #results = new Map<Ip, { readonly status: AddressConflictProbeResult; readonly untilMs: number }>()
+  readonly #results = new Map<Ip, { readonly status: ProbeStatus; readonly untilMs: number }>()
   /**
    * For each node, when its last address conflict probe was inconclusive, on the monotonic clock. Other nodes are preferred for
    * the next probe.
    */
   readonly #inconclusiveAtMs = new Map<string, number>()
-  #configuration: MetallbConfigResources | undefined
+  #configuration: ConfigResources | undefined
   #watch: { stop(): Promise<void> } | undefined
-  #request: AddressConflictProbeRequest | undefined
+  #request: AddressProbeRequest | undefined
   #data: ConfigMapData = {}
   #hasChanges = false
   #writing: Promise<void> | undefined
 
-  constructor(store: ConfigMapStore, reservations: AddressReservationTracker, context: AllocatorContext) {
+  constructor(store: ConfigMapStore, reservations: Reservations, context: AllocatorContext) {
     this.#store = store
     this.#reservations = reservations
     this.#context = context
@@ -65,7 +65,7 @@ export class AddressConflictProbeScheduler {
    * Enables address conflict probes, or updates their configuration. The first call starts watching a ConfigMap for the speakers'
    * probe results. Call this method only if a pool enables the probes.
    */
-  configure(configuration: MetallbConfigResources): void {
+  configure(configuration: ConfigResources): void {
     this.#configuration = configuration
     for (const node of this.#inconclusiveAtMs.keys())
       if (!configuration.nodes.some(({ name }) => name === node)) this.#inconclusiveAtMs.delete(node)
@@ -112,30 +112,26 @@ export class AddressConflictProbeScheduler {
     this.#hasChanges = false
     const conflicts = new Map<Ip, string>()
     for (const [ip, { status }] of this.#results) if (status.kind === "conflict") conflicts.set(ip, status.mac)
-    this.#writing = this.#store
-      .apply(encodeAddressConflictsAsConfigMapData(this.#request, conflicts))
-      .then((result) => {
-        if (!result.ok)
-          context.log.warn("cannot write the ConfigMap that asks speakers to probe for address conflicts", {
-            configMap: addressConflictProbeConfigMapName,
-            error: result.error,
-          })
-        this.#writing = undefined
-        context.send(context.self, { kind: "wake" })
-      })
+    this.#writing = this.#store.apply(encodeProbeRequest(this.#request, conflicts)).then((result) => {
+      if (!result.ok)
+        context.log.warn("cannot write the ConfigMap that asks speakers to probe for address conflicts", {
+          configMap: probeConfigMap,
+          error: result.error,
+        })
+      this.#writing = undefined
+      context.send(context.self, { kind: "wake" })
+    })
   }
 
   /**
    * Returns the result of the running address conflict probe once it has finished. Pass the speakers' latest replies,
    * or "timeout" to stop waiting.
    */
-  evaluate(data: ConfigMapData | "timeout"): CompletedAddressConflictProbe | undefined {
+  evaluate(data: ConfigMapData | "timeout"): FinishedProbe | undefined {
     if (data !== "timeout") this.#data = data
     const request = this.#request
     if (request === undefined) return undefined
-    const results = request.nodes.flatMap(
-      (node) => decodeNodeAddressConflictProbeResult(this.#data, request, node) ?? [],
-    )
+    const results = request.nodes.flatMap((node) => decodeProbeResult(this.#data, request, node) ?? [])
     const conflict = results.find((result) => result.kind === "conflict")
     if (conflict !== undefined) return { ...this.#finish(request, conflict), mac: conflict.mac }
     if (results.some(({ kind }) => kind === "free")) return this.#finish(request, { kind: "free" })
@@ -161,10 +157,10 @@ export class AddressConflictProbeScheduler {
 
   /** Ends the check whether an address is already in use, and returns the Services that can stop waiting. */
   #finish(
-    { address }: AddressConflictProbeRequest,
+    { address }: AddressProbeRequest,
     /** The result of the address conflict probe. Undefined if no speaker could run the probe. */
-    status: AddressConflictProbeResult | undefined,
-  ): CompletedAddressConflictProbe {
+    status: ProbeStatus | undefined,
+  ): FinishedProbe {
     this.#request = undefined
     this.#context.timers.cancel("probe")
     this.counts[status?.kind ?? "timeout"]++
@@ -179,7 +175,7 @@ export class AddressConflictProbeScheduler {
     return { address, services }
   }
 
-  #setResult(address: Ip, status: AddressConflictProbeResult | undefined): void {
+  #setResult(address: Ip, status: ProbeStatus | undefined): void {
     this.#hasChanges ||= status?.kind === "conflict" || this.#results.get(address)?.status.kind === "conflict"
     this.#results.delete(address)
     this.#reservations.setProbeStatus(address, status)
@@ -198,10 +194,10 @@ export class AddressConflictProbeScheduler {
     const resources = this.#configuration
     if (resources === undefined) return []
     const compiled = compileConfiguration({
-      ...omitSpeakerOnlyConfiguration(resources),
+      ...omitSpeakerConfig(resources),
       l2Advertisements: resources.l2Advertisements,
     })
-    const pool = compiled.ok ? findPoolContainingAddresses(compiled.value.pools, [address]) : undefined
+    const pool = compiled.ok ? findPool(compiled.value.pools, [address]) : undefined
     const covered = resources.nodes.filter(({ name }) => pool?.l2Advertisements.some(({ nodes }) => nodes.has(name)))
     const getLastFailureMs = ({ name }: ParsedNode) => this.#inconclusiveAtMs.get(name) ?? -1
     return (covered.length > 0 ? covered : resources.nodes)

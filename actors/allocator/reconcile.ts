@@ -1,21 +1,16 @@
 import type { ServiceKey } from "../../config/objects.ts"
-import type { ReconcileOutcomeLabel } from "../../common/work-meter.ts"
-import {
-  type AllocatorState,
-  enqueueServiceForAllocation,
-  sortServicesByAddressCount,
-  type ServiceAllocationState,
-} from "./allocator-state.ts"
-import { invalidateExhaustedPoolCache, rememberExhaustedPools } from "./exhausted.ts"
+import type { WorkResult } from "../../common/work-meter.ts"
+import { type AllocatorState, enqueueService, sortByAddressCount, type ServiceEntry } from "./allocator-state.ts"
+import { invalidateExhaustedPools, cacheExhaustedPools } from "./exhausted.ts"
 import type {
   AllocatorInternalMessage,
   ServiceReconcileRequest,
   ServiceReconcileResult,
   AllocatorContext,
 } from "./messages.ts"
-import type { AllocationDecisionWithReasons } from "../../decisions/allocation/outcome.ts"
-import type { AddressAllocationHints } from "../../decisions/allocation/reservations.ts"
-import { findAddressAwaitingConflictProbe } from "../../decisions/allocation/reasons.ts"
+import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
+import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
+import { findPendingProbe } from "../../decisions/allocation/reasons.ts"
 import { parseIp } from "../../protocols/ip.ts"
 
 /* The controller reconciles one Service at a time, so that address allocation is deterministic. */
@@ -24,20 +19,20 @@ const reconcileTimeoutMs = 60_000
 const retryMs = 100
 
 /** Queues a reconcile of each Service that a change to the given IPAddressPools may affect. */
-export function startAllocatorResync(state: AllocatorState, changedPools: ReadonlySet<string> | "everything"): void {
+export function startResync(state: AllocatorState, changedPools: ReadonlySet<string> | "everything"): void {
   const affected = state.services.entries().filter(([key, { last }]) => {
     if (changedPools === "everything" || state.adopting.has(key) || state.running?.key === key) return true
     return state.crashed.has(key) || state.stalled.has(key) || !isSettled(last, changedPools)
   })
-  const keys = sortServicesByAddressCount(affected)
-  invalidateExhaustedPoolCache(state)
+  const keys = sortByAddressCount(affected)
+  invalidateExhaustedPools(state)
   // A new or restarted pool actor knows no assignments. Mark the Services' existing addresses as in use before
   // assigning any.
   state.phase = "adopting"
   state.adopting = new Set(keys)
   const queued = [...state.converging]
   state.converging.clear()
-  for (const key of [...keys, ...queued]) enqueueServiceForAllocation(state, key)
+  for (const key of [...keys, ...queued]) enqueueService(state, key)
   state.crashed.clear()
   state.stalled.clear()
 }
@@ -55,7 +50,7 @@ function isSettled(last: ServiceReconcileResult | undefined, changed: ReadonlySe
 }
 
 /** Starts the next queued reconcile, unless one is running or the allocator is not initialized. */
-export function reconcileNextService(state: AllocatorState, context: AllocatorContext): void {
+export function reconcileNext(state: AllocatorState, context: AllocatorContext): void {
   const { running, isSynced, snapshot, pools, arePoolsUp } = state
   const isInitialized = isSynced && snapshot !== undefined && arePoolsUp && state.retentionSync?.isLoaded !== false
   if (running !== undefined || !isInitialized) return
@@ -69,7 +64,7 @@ export function reconcileNextService(state: AllocatorState, context: AllocatorCo
     state.reservations.markAllChanged()
     // Re-sort the allocation queue.
     // A recreated Service must go first, or a new Service could take its previous address.
-    for (const key of Array.from(state.converging)) enqueueServiceForAllocation(state, key)
+    for (const key of Array.from(state.converging)) enqueueService(state, key)
     for (const { incarnation } of pools.values())
       if (incarnation) context.send(incarnation, { kind: "start-allocating" })
   }
@@ -105,22 +100,18 @@ function sendReservations({ reservations: all, directory }: AllocatorState, cont
  * Skips the ARP or NDP conflict probe for a Service's current addresses. A speaker's own reply would look like a
  * conflict.
  */
-export function exemptServiceIpsFromConflictProbe(state: AllocatorState, service: ServiceAllocationState): void {
+export function exemptFromProbe(state: AllocatorState, service: ServiceEntry): void {
   const { probes, directory } = state
   for (const [pool, addresses] of service.last?.assignment?.byPool ?? [])
     if (directory.definitions.get(pool)?.probeBeforeAssign) for (const address of addresses) probes?.exempt(address)
 }
 
 /** Returns the hints for choosing a Service's address, such as the addresses that the Service had before. */
-function prepareDecision(
-  state: AllocatorState,
-  entry: ServiceAllocationState,
-  context: AllocatorContext,
-): AddressAllocationHints {
+function prepareDecision(state: AllocatorState, entry: ServiceEntry, context: AllocatorContext): AllocationHints {
   const { reservations, probes } = state
   const { service } = entry
   state.deciding.begin(service.key)
-  exemptServiceIpsFromConflictProbe(state, entry)
+  exemptFromProbe(state, entry)
   // Tell the IPAddressPools which addresses to avoid: those that are reserved, and those that other hosts use.
   sendReservations(state, context)
   const hints = reservations.getHints(service)
@@ -138,7 +129,7 @@ function startReconcile(
   const entry = state.services.get(key)
   if (entry === undefined) {
     state.deciding.drop(key)
-    return reconcileNextService(state, context)
+    return reconcileNext(state, context)
   }
   const hints = mode === "converge" ? prepareDecision(state, entry, context) : {}
   state.running = { key, mode, mayHaveChanged: false }
@@ -159,7 +150,7 @@ function startReconcile(
 }
 
 /** Records the result of a reconcile, and requeues the Service if necessary. */
-export function onServiceReconciled(
+export function onReconciled(
   state: AllocatorState,
   { key, outcome, hasTimedOut }: Extract<AllocatorInternalMessage, { kind: "reconciled" }>,
   context: AllocatorContext,
@@ -171,18 +162,18 @@ export function onServiceReconciled(
   if (entry === undefined) return
   if (outcome === undefined) {
     // The reconcile crashed or timed out, but may have released an address. So clear the cached list of full pools.
-    invalidateExhaustedPoolCache(state)
+    invalidateExhaustedPools(state)
     if (entry.last !== undefined) entry.last = { ...entry.last, isCertain: false }
     if (!hasTimedOut) state.crashed.set(key, mode)
     else if (mode === "adopt") state.adopting.add(key)
-    else enqueueServiceForAllocation(state, key)
+    else enqueueService(state, key)
     return
   }
   if (outcome.verdict !== undefined) recordVerdict(state, entry, outcome.verdict, context)
   entry.last = { ...outcome, verdict: withoutSkippedPools(outcome.verdict) ?? entry.last?.verdict }
   if (entry.last.verdict?.decision.isWaitingForRelease) {
     state.waitingForRelease.add(key)
-    if (mayHaveChanged) enqueueServiceForAllocation(state, key)
+    if (mayHaveChanged) enqueueService(state, key)
   } else state.waitingForRelease.delete(key)
   // Retry the address allocation shortly if the actor that manages an IPAddressPool was unavailable.
   if (mode === "converge" && outcome.kind === "retry") {
@@ -192,20 +183,20 @@ export function onServiceReconciled(
     // The allocator repeats that registration whenever a pool restarts.
     context.timers.set("retry", retryMs, { kind: "retry" })
   }
-  rememberExhaustedPools(state, outcome.verdict?.reasons ?? [], mayHaveChanged)
-  if (outcome.hasReleasedAddress) requeueServicesWaitingForAddress(state)
+  cacheExhaustedPools(state, outcome.verdict?.reasons ?? [], mayHaveChanged)
+  if (outcome.hasReleasedAddress) onAddressReleased(state)
 }
 
 function recordVerdict(
   state: AllocatorState,
-  entry: ServiceAllocationState,
-  { decision, reasons }: AllocationDecisionWithReasons,
+  entry: ServiceEntry,
+  { decision, reasons }: AllocationVerdict,
   context: AllocatorContext,
 ): void {
   const addresses = decision.ingress.flatMap((ip) => parseIp(ip) ?? [])
   const nowMs = context.environment.clock.wallMs()
   state.reservations.retention.update(entry.service, addresses, state.directory.definitions, nowMs)
-  const pendingProbe = findAddressAwaitingConflictProbe(reasons)
+  const pendingProbe = findPendingProbe(reasons)
   state.probes?.setWaiting(entry.service.key, pendingProbe)
   if (pendingProbe !== undefined) return
   if (entry.isDirty && decision.state === "waiting") state.updateErrors++
@@ -216,28 +207,26 @@ function recordVerdict(
  * Copies an allocation decision without its "pool skipped" reasons.
  * Storing those would take memory for every pair of pool and Service.
  */
-function withoutSkippedPools(
-  verdict: AllocationDecisionWithReasons | undefined,
-): AllocationDecisionWithReasons | undefined {
+function withoutSkippedPools(verdict: AllocationVerdict | undefined): AllocationVerdict | undefined {
   return verdict && { ...verdict, reasons: verdict.reasons.filter(({ kind }) => kind !== "pool-skipped") }
 }
 
 /** Requeues the Services that are waiting for a free address. `pool` is the pool in which an address was released, if known. */
-export function requeueServicesWaitingForAddress(state: AllocatorState, pool?: string): void {
-  invalidateExhaustedPoolCache(state, pool)
-  for (const key of [...state.waitingForRelease].sort()) enqueueServiceForAllocation(state, key)
+export function onAddressReleased(state: AllocatorState, pool?: string): void {
+  invalidateExhaustedPools(state, pool)
+  for (const key of [...state.waitingForRelease].sort()) enqueueService(state, key)
 }
 
 /** Queues a Service again if its actor crashed during a reconcile and has now restarted. */
-export function requeueServiceAfterActorCrash(state: AllocatorState, key: ServiceKey): void {
+export function onServiceActorStarted(state: AllocatorState, key: ServiceKey): void {
   const mode = state.crashed.get(key)
   state.crashed.delete(key)
   if (mode === "adopt") state.adopting.add(key)
-  if (mode === "converge") enqueueServiceForAllocation(state, key)
+  if (mode === "converge") enqueueService(state, key)
 }
 
 /** Maps a reconcile result to the `result` label of controller-runtime's metrics. */
-function toWorkResult(outcome: ServiceReconcileResult | undefined): ReconcileOutcomeLabel {
+function toWorkResult(outcome: ServiceReconcileResult | undefined): WorkResult {
   if (outcome === undefined) return "error"
   return outcome.kind === "retry" ? "requeue_after" : "success"
 }

@@ -1,11 +1,7 @@
 import { formatDuration } from "../../common/duration.ts"
-import {
-  formatIpReservationsByService,
-  parseIpReservationsByService,
-  serviceIpReservationsConfigMapName,
-} from "../../config/address-records.ts"
-import type { ConfigMapStore, ConfigMapDataWithResourceVersion } from "../../config/config-map-store.ts"
-import type { ServiceIpReservationTable } from "../../decisions/allocation/retention-table.ts"
+import { formatAddressRecords, parseAddressRecords, retentionConfigMap } from "../../config/address-records.ts"
+import type { ConfigMapStore, StoredConfigMap } from "../../config/config-map-store.ts"
+import type { RetentionTable } from "../../decisions/allocation/retention-table.ts"
 import type { AllocatorContext } from "./messages.ts"
 
 /**
@@ -18,22 +14,22 @@ const bytesPerMs = 30
 const idleMs = 30_000
 /** A ConfigMap stores each Service's previous addresses. After this many failed reads, allocation starts without that data. */
 const maxInitialReads = 3
-const fields = { op: "addressRetention", configMap: serviceIpReservationsConfigMapName }
+const fields = { op: "addressRetention", configMap: retentionConfigMap }
 
 /**
  * Stores the previous addresses of Services in a ConfigMap, and loads them after a restart. Address allocation
  * continues if a request fails.
  */
-export class IpReservationStore {
+export class RetentionStore {
   /** True once the ConfigMap with each Service's last addresses has been read, or reading it has failed repeatedly. */
   isLoaded = false
   /** Counts errors with the ConfigMap that stores each Service's last addresses: failed requests, and missing or damaged data. */
   errors = 0
-  readonly #table: ServiceIpReservationTable
+  readonly #table: RetentionTable
   readonly #store: ConfigMapStore
   readonly #context: AllocatorContext
   readonly #watch: { stop(): Promise<void> }
-  #stored: ConfigMapDataWithResourceVersion | undefined
+  #stored: StoredConfigMap | undefined
   #isExpected: boolean
   #isStale = true
   #canWrite = false
@@ -48,7 +44,7 @@ export class IpReservationStore {
   #running: Promise<void> | undefined
 
   /** Starts to load the ConfigMap that stores the previous addresses of Services. */
-  constructor(table: ServiceIpReservationTable, store: ConfigMapStore, isExpected: boolean, context: AllocatorContext) {
+  constructor(table: RetentionTable, store: ConfigMapStore, isExpected: boolean, context: AllocatorContext) {
     this.#table = table
     this.#store = store
     this.#isExpected = isExpected
@@ -118,12 +114,12 @@ export class IpReservationStore {
     this.isLoaded ||= result.ok || this.#failures >= maxInitialReads
   }
 
-  #merge(stored: ConfigMapDataWithResourceVersion | undefined, nowMs: number): void {
+  #merge(stored: StoredConfigMap | undefined, nowMs: number): void {
     const text = stored?.data["assignments"]
-    const { records, invalidLines } = parseIpReservationsByService(text ?? "")
+    const { records, invalidLines } = parseAddressRecords(text ?? "")
     const isIntact = text !== undefined && invalidLines.length === 0
     // Parse the ConfigMap's previous address reservations, to detect which ones have been changed or deleted since.
-    const base = [...parseIpReservationsByService(this.#storedText).records].filter(
+    const base = [...parseAddressRecords(this.#storedText).records].filter(
       // Deleting a line from the ConfigMap cancels an address reservation.
       // Ignore missing lines if the ConfigMap is damaged or deleted.
       ([key]) => isIntact || records.has(key),
@@ -149,7 +145,7 @@ export class IpReservationStore {
     table.prune(this.#context.environment.clock.wallMs())
     const { revision, retentionMs } = table
     if (!this.#canWrite || revision === this.#savedRevision) return
-    const data = { retention: formatDuration(retentionMs), assignments: formatIpReservationsByService(table.records) }
+    const data = { retention: formatDuration(retentionMs), assignments: formatAddressRecords(table.records) }
     const { retention, assignments } = this.#stored?.data ?? { retention: "0s", assignments: "" }
     if (retention !== data.retention || assignments !== data.assignments) {
       // The write fails if another writer has changed the ConfigMap. The next read then merges that writer's changes.

@@ -1,60 +1,56 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { quoteUntrustedText } from "../../common/plain-text.ts"
+import { quoteText } from "../../common/plain-text.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import { parseIp, type Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type {
-  InputsToReproduceIpAllocation,
-  RecordedIpAllocationAttempt,
-  EventHistoryActorCommand,
-} from "../history/messages.ts"
+import type { AllocationInputs, PoolRequestRecord, HistoryCommand } from "../history/messages.ts"
 import {
-  type IpAssignOrReleaseRequest,
-  type PoolAllocationResponse,
-  mergeNewAddressesIntoAssignment,
-  type AddressAssignmentGroupedByPool,
+  type AllocationRequest,
+  type PoolResponse,
+  applyGrant,
+  type ServiceAssignment,
 } from "../../decisions/allocation/allocation-table.ts"
-import { reconcileServiceAddressAllocation, hasReleasedAddressOrPort } from "../../decisions/allocation/decide.ts"
-import { rejectIfPoolIsKnownToBeExhausted } from "./exhausted.ts"
-import { getIpFamilyOrDualStack } from "../../decisions/allocation/families.ts"
+import { reconcileAllocation, releasesAddress } from "../../decisions/allocation/decide.ts"
+import { findCachedRefusal } from "./exhausted.ts"
+import { getStackFamily } from "../../decisions/allocation/families.ts"
 import { buildAllocationLogLines } from "./log-lines.ts"
 import {
-  type PendingServiceStatusWrite,
+  type PendingWrite,
   getIngressIps,
-  isServiceStatusWritePending,
-  isCachedServiceVersionStale,
-  buildDesiredServiceStatus,
-  applyPendingServiceStatusWrite,
+  isWritePending,
+  predatesWrite,
+  buildDesiredStatus,
+  applyPendingWrite,
 } from "../../decisions/allocation/pending-write.ts"
 import type {
   AllocatorInternalMessage,
-  ConfiguredAddressPools,
-  PoolAllocatorActorMessage,
-  PoolAllocatorReply,
+  PoolDirectory,
+  PoolMessage,
+  PoolReply,
   ServiceReconcileRequest,
   ServiceReconcileResult,
-  ServiceStatusWriterMessage,
+  StatusWriterMessage,
 } from "./messages.ts"
-import type { AllocationDecisionWithReasons } from "../../decisions/allocation/outcome.ts"
-import type { AddressAssignment } from "../../decisions/allocation/pool-allocator.ts"
-import { getAddressSharingConstraints } from "../../decisions/allocation/request.ts"
-import { groupAddressesByPermittedPool } from "../../decisions/allocation/assign.ts"
+import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
+import type { Assignment } from "../../decisions/allocation/pool-allocator.ts"
+import { getSharingConstraints } from "../../decisions/allocation/request.ts"
+import { findPools } from "../../decisions/allocation/assign.ts"
 
 /** The timeout for requests to a pool actor or the status writer actor. Both reply without I/O, so a timeout means a failure. */
 const requestTimeoutMs = 10_000
 
-export interface ServiceIpReconcilerConfig {
+export interface ServiceAllocationConfig {
   readonly key: ServiceKey
   readonly allocator: ActorRef<AllocatorInternalMessage>
-  readonly writer: ActorRef<ServiceStatusWriterMessage>
+  readonly writer: ActorRef<StatusWriterMessage>
   /** The actor that records decisions for `troupe history`. Absent if the history is off. */
-  readonly history?: ActorRef<EventHistoryActorCommand>
+  readonly history?: ActorRef<HistoryCommand>
 }
 
-interface ServiceState extends ServiceIpReconcilerConfig {
+interface ServiceState extends ServiceAllocationConfig {
   /** The addresses that the pools have allocated to this Service. */
-  readonly assignment: AddressAssignmentGroupedByPool | undefined
+  readonly assignment: ServiceAssignment | undefined
   /**
    * True if this actor knows all the addresses that are allocated to its Service. False after the actor restarts or an
    * allocation request goes unanswered.
@@ -67,10 +63,10 @@ interface ServiceState extends ServiceIpReconcilerConfig {
 type Self = ActorContext<ServiceReconcileRequest>
 
 /** Reconciles one LoadBalancer Service: requests addresses from the pools, and sends the status to the status writer actor. */
-export const serviceIpReconcilerActor: Actor<ServiceIpReconcilerConfig, ServiceState, ServiceReconcileRequest> = {
+export const serviceAllocationActor: Actor<ServiceAllocationConfig, ServiceState, ServiceReconcileRequest> = {
   kind: "service",
   start(config, context) {
-    context.send(config.allocator, { kind: "service-actor-started", key: config.key })
+    context.send(config.allocator, { kind: "service-started", key: config.key })
     return { ...config, assignment: undefined, isCertain: false, hasPendingWrite: true }
   },
   async receive(before, request, context) {
@@ -81,7 +77,7 @@ export const serviceIpReconcilerActor: Actor<ServiceIpReconcilerConfig, ServiceS
     const observed = {
       service: request.service,
       pendingWrite,
-      effective: pendingWrite ? applyPendingServiceStatusWrite(request.service, pendingWrite) : request.service,
+      effective: pendingWrite ? applyPendingWrite(request.service, pendingWrite) : request.service,
     }
     const run = request.mode === "adopt" ? adopt : decideAndApply
     const [next, result] = await run(state, observed, request, context)
@@ -99,9 +95,9 @@ async function fetchPendingWrite(
   state: ServiceState,
   service: ParsedService,
   context: Self,
-): Promise<PendingServiceStatusWrite | undefined | "writer-exited"> {
+): Promise<PendingWrite | undefined | "writer-exited"> {
   const { key, writer } = state
-  const reply = await context.ask<ServiceStatusWriterMessage, PendingServiceStatusWrite | undefined>(
+  const reply = await context.ask<StatusWriterMessage, PendingWrite | undefined>(
     writer,
     (replyTo) => ({ kind: "pending-write", key, replyTo }),
     requestTimeoutMs,
@@ -113,14 +109,14 @@ async function fetchPendingWrite(
       `internal error: the component that writes Service statuses did not reply, so the controller will process Service ${key} again`,
     )
   const pendingWrite = reply.value
-  if (pendingWrite === undefined || isServiceStatusWritePending(pendingWrite, service)) return pendingWrite
-  context.send(writer, { kind: "discard-pending-write", key })
+  if (pendingWrite === undefined || isWritePending(pendingWrite, service)) return pendingWrite
+  context.send(writer, { kind: "discard-write", key })
   return undefined
 }
 
 interface ObservedService {
   readonly service: ParsedService
-  readonly pendingWrite: PendingServiceStatusWrite | undefined
+  readonly pendingWrite: PendingWrite | undefined
   /** The Service as it will be once the pending status update, if any, has been applied. */
   readonly effective: ParsedService
 }
@@ -129,7 +125,7 @@ type Reconciled = readonly [ServiceState, ServiceReconcileResult]
 const toResult = (
   kind: ServiceReconcileResult["kind"],
   state: ServiceState,
-  verdict?: AllocationDecisionWithReasons,
+  verdict?: AllocationVerdict,
   hasReleasedAddress = false,
 ): ServiceReconcileResult => ({
   kind,
@@ -147,8 +143,8 @@ async function adopt(
   context: Self,
 ): Promise<Reconciled> {
   // After a restart, this actor knows no addresses, so read them from the Service's status.
-  const wanted = state.assignment ?? readAddressAssignment(observed.effective)
-  const byPool = wanted && groupAddressesByPermittedPool(observed.effective, pools.definitions, wanted.addresses)
+  const wanted = state.assignment ?? readAssignment(observed.effective)
+  const byPool = wanted && findPools(observed.effective, pools.definitions, wanted.addresses)
   if (wanted === undefined || !byPool?.ok) {
     // `isCertain` means that this actor knows every address that the pools have allocated to the Service.
     // The actor now forgets the Service's addresses without releasing them.
@@ -160,9 +156,9 @@ async function adopt(
   const { terms } = wanted
   const adopted = new Map<string, readonly Ip[]>()
   for (const [{ name }, addresses] of byPool.value) {
-    const reply = await context.ask<PoolAllocatorActorMessage, PoolAllocatorReply>(
+    const reply = await context.ask<PoolMessage, PoolReply>(
       getPoolRef(pools, name),
-      (replyTo) => ({ kind: "mark-in-use", sharingConstraints: terms, addresses, replyTo }),
+      (replyTo) => ({ kind: "mark-in-use", sharing: terms, addresses, replyTo }),
       requestTimeoutMs,
     )
     if (!reply.ok || reply.value.kind !== "response" || !reply.value.response.ok) {
@@ -176,10 +172,10 @@ async function adopt(
 }
 
 /** Reads the assigned addresses from a Service's status. Returns undefined if the status has no valid assignment. */
-export function readAddressAssignment(service: ParsedService): AddressAssignment | undefined {
+export function readAssignment(service: ParsedService): Assignment | undefined {
   const ingress = getIngressIps(service)
-  if (service.type !== "LoadBalancer" || !getIpFamilyOrDualStack(ingress).ok) return undefined
-  return { terms: getAddressSharingConstraints(service), addresses: ingress.flatMap((ip) => parseIp(ip) ?? []) }
+  if (service.type !== "LoadBalancer" || !getStackFamily(ingress).ok) return undefined
+  return { terms: getSharingConstraints(service), addresses: ingress.flatMap((ip) => parseIp(ip) ?? []) }
 }
 
 /** Chooses the addresses for a Service, requests them from the pool actors, and applies the result. */
@@ -189,8 +185,8 @@ async function decideAndApply(
   { pools, hints }: ServiceReconcileRequest,
   context: Self,
 ): Promise<Reconciled> {
-  const steps = reconcileServiceAddressAllocation(observed.effective, pools.definitions, hints)
-  const exchanges: RecordedIpAllocationAttempt[] = []
+  const steps = reconcileAllocation(observed.effective, pools.definitions, hints)
+  const exchanges: PoolRequestRecord[] = []
   let current = state
   let step = steps.next()
   while (step.done !== true) {
@@ -217,29 +213,29 @@ async function decideAndApply(
  */
 const findCachedResponse = (
   { isCertain, assignment }: ServiceState,
-  request: IpAssignOrReleaseRequest,
-  { exhausted }: ConfiguredAddressPools,
+  request: AllocationRequest,
+  { exhausted }: PoolDirectory,
 ) =>
   // If the requested pool is known to be full, reject the allocation request without asking the pool.
   // Still ask if the Service may already have an address there, because even a full pool lets it keep that address.
   request.kind !== "release" && isCertain && !assignment?.byPool.has(request.pool)
-    ? rejectIfPoolIsKnownToBeExhausted(exhausted, request)
+    ? findCachedRefusal(exhausted, request)
     : undefined
 
 /** Returns true if reconciling a Service may have freed an address or a port. */
 const mayHaveReleased = (before: ServiceState, current: ServiceState): boolean =>
-  !before.isCertain || hasReleasedAddressOrPort(before.assignment, current.assignment)
+  !before.isCertain || releasesAddress(before.assignment, current.assignment)
 
 /** Sends an allocation request to the actor of an address pool. Returns undefined if that actor is unavailable. */
 async function sendRequest(
   state: ServiceState,
-  request: IpAssignOrReleaseRequest,
-  pools: ConfiguredAddressPools,
+  request: AllocationRequest,
+  pools: PoolDirectory,
   context: Self,
-): Promise<{ readonly state: ServiceState; readonly response: PoolAllocationResponse } | undefined> {
+): Promise<{ readonly state: ServiceState; readonly response: PoolResponse } | undefined> {
   if (request.kind === "release")
     return { state: replaceAssignment(state, undefined, pools, context), response: { ok: true, value: [] } }
-  const reply = await context.ask<PoolAllocatorActorMessage, PoolAllocatorReply>(
+  const reply = await context.ask<PoolMessage, PoolReply>(
     getPoolRef(pools, request.pool),
     (replyTo) => ({ kind: "request", request, replyTo }),
     requestTimeoutMs,
@@ -247,15 +243,15 @@ async function sendRequest(
   if (!reply.ok || reply.value.kind === "not-ready") return undefined
   const { response } = reply.value
   if (!response.ok || request.dryRun) return { state, response }
-  const assignment = mergeNewAddressesIntoAssignment(state.assignment, request, response.value)
+  const assignment = applyGrant(state.assignment, request, response.value)
   return { state: replaceAssignment(state, assignment, pools, context), response }
 }
 
 /** Replaces the Service's address assignment. Releases the Service's addresses in every pool that `next` does not use. */
 function replaceAssignment(
   state: ServiceState,
-  next: AddressAssignmentGroupedByPool | undefined,
-  pools: ConfiguredAddressPools,
+  next: ServiceAssignment | undefined,
+  pools: PoolDirectory,
   context: Self,
 ): ServiceState {
   const { key, assignment, isCertain } = state
@@ -284,8 +280,8 @@ function findOverwriter({ assignment }: ServiceState, { service, pendingWrite }:
 function applyVerdict(
   state: ServiceState,
   observed: ObservedService,
-  { decision, reasons }: AllocationDecisionWithReasons,
-  inputs: InputsToReproduceIpAllocation,
+  { decision, reasons }: AllocationVerdict,
+  inputs: AllocationInputs,
   overwrittenBy: string | undefined,
   context: Self,
 ): boolean {
@@ -308,17 +304,12 @@ function applyVerdict(
     if (history !== undefined) {
       const atMs = context.environment.clock.wallMs()
       const decided = { atMs, service: key, before, decision, reasons, overwrittenBy, inputs }
-      context.send(history, omitUndefined<EventHistoryActorCommand>({ kind: "addresses-decided", ...decided }))
+      context.send(history, omitUndefined<HistoryCommand>({ kind: "addresses-decided", ...decided }))
     }
   }
-  const desired = buildDesiredServiceStatus(
-    service,
-    effective,
-    decision,
-    isCachedServiceVersionStale(pendingWrite, service),
-  )
+  const desired = buildDesiredStatus(service, effective, decision, predatesWrite(pendingWrite, service))
   if (desired !== undefined) context.send(writer, { kind: "set-desired-status", service, desired })
-  else if (pendingWrite !== undefined) context.send(writer, { kind: "discard-pending-write", key })
+  else if (pendingWrite !== undefined) context.send(writer, { kind: "discard-write", key })
   return desired !== undefined
 }
 
@@ -326,10 +317,10 @@ const buildOverwrittenEvent = (manager: string) =>
   ({
     type: "Warning",
     reason: "StatusOverwritten",
-    message: `Another program (field manager ${quoteUntrustedText(manager)}) overwrote status.loadBalancer. Disable it, or give each load balancer its own spec.loadBalancerClass.`,
+    message: `Another program (field manager ${quoteText(manager)}) overwrote status.loadBalancer. Disable it, or give each load balancer its own spec.loadBalancerClass.`,
   }) as const
 
-function getPoolRef({ refs }: ConfiguredAddressPools, name: string) {
+function getPoolRef({ refs }: PoolDirectory, name: string) {
   const found = refs.get(name)
   if (found === undefined)
     throw new Error(`internal error: the component that allocates addresses from IPAddressPool ${name} is not running`)

@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from "node:util"
-import type { KubernetesWatchAndWriteApi, ServiceStatusWriteResult } from "../../config/cluster-api.ts"
+import type { ClusterApi, WriteOutcome } from "../../config/cluster-api.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
-import { type WorkQueueMetricsRecorder, createWorkQueueMetricsRecorder } from "../../common/work-meter.ts"
+import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import {
   getIngressIps,
-  type PendingServiceStatusWrite,
+  type PendingWrite,
   type DesiredServiceStatus,
 } from "../../decisions/allocation/pending-write.ts"
-import type { ServiceStatusWriterMessage } from "./messages.ts"
+import type { StatusWriterMessage } from "./messages.ts"
 
 /** Maximum number of concurrent status writes. */
 const maxInFlight = 16
@@ -19,16 +19,16 @@ const backoffMs = { min: 200, max: 30_000 }
  */
 const maxBaseIngresses = 4
 
-export interface ServiceStatusWriterConfig {
-  readonly api: KubernetesWatchAndWriteApi
+export interface StatusWriterConfig {
+  readonly api: ClusterApi
 }
 
 type Message =
-  | ServiceStatusWriterMessage
-  | { readonly kind: "outcome"; readonly key: ServiceKey; readonly outcome: ServiceStatusWriteResult }
+  | StatusWriterMessage
+  | { readonly kind: "outcome"; readonly key: ServiceKey; readonly outcome: WriteOutcome }
   | { readonly kind: "retry"; readonly key: ServiceKey }
 
-interface Entry extends PendingServiceStatusWrite {
+interface Entry extends PendingWrite {
   /**
    * The `resourceVersion` that the Service must still have for the write to succeed. It comes from the watch, or from this
    * actor's last write if that is newer.
@@ -44,26 +44,26 @@ interface Entry extends PendingServiceStatusWrite {
 }
 
 interface WriterState {
-  readonly api: KubernetesWatchAndWriteApi
+  readonly api: ClusterApi
   readonly entries: Map<ServiceKey, Entry>
   /** The Services whose status is ready to be written, in order. */
   readonly ready: Set<ServiceKey>
   readonly inFlight: Map<ServiceKey, Promise<void>>
-  readonly writing: WorkQueueMetricsRecorder
+  readonly writing: WorkQueueMeter
 }
 
 /**
  * Writes Service statuses asynchronously. Each Service has at most one write in flight, and the latest decision wins.
  * Remembers writes until the watch shows them, so that a restarted Service actor can take them into account.
  */
-export const serviceStatusWriterActor: Actor<ServiceStatusWriterConfig, WriterState, Message> = {
+export const statusWriterActor: Actor<StatusWriterConfig, WriterState, Message> = {
   kind: "writer",
   start: ({ api }, { environment }) => ({
     api,
     entries: new Map(),
     ready: new Set(),
     inFlight: new Map(),
-    writing: createWorkQueueMetricsRecorder(() => environment.clock.monotonicMs()),
+    writing: createWorkQueueMeter(() => environment.clock.monotonicMs()),
   }),
   receive(state, message, context) {
     const { entries } = state
@@ -71,7 +71,7 @@ export const serviceStatusWriterActor: Actor<ServiceStatusWriterConfig, WriterSt
       case "set-desired-status":
         setDesired(state, message.service, message.desired)
         break
-      case "discard-pending-write": {
+      case "discard-write": {
         const entry = entries.get(message.key)
         if (entry?.phase === "in-flight") entries.set(message.key, { ...withoutNext(entry), isSettled: true })
         else removeEntry(state, message.key, context)
@@ -155,7 +155,7 @@ function updateEntry(entry: Entry, service: ParsedService, desired: DesiredServi
 }
 
 /** Returns a Service's newest pending status write. That write may still be queued behind an earlier one. */
-function getLatestPendingWrite(entry: Entry | undefined): PendingServiceStatusWrite | undefined {
+function getLatestPendingWrite(entry: Entry | undefined): PendingWrite | undefined {
   if (entry?.next === undefined) return entry
   const { service, desired } = entry.next
   if (service.uid !== entry.uid) return createEntry(service, desired)
@@ -195,23 +195,18 @@ function startWrites(state: WriterState, context: ActorContext<Message>): void {
   }
 }
 
-async function write(
-  api: KubernetesWatchAndWriteApi,
-  key: ServiceKey,
-  entry: Entry,
-  context: ActorContext<Message>,
-): Promise<void> {
+async function write(api: ClusterApi, key: ServiceKey, entry: Entry, context: ActorContext<Message>): Promise<void> {
   const { uid, resourceVersion, desired } = entry
   const outcome = await api
     .writeServiceStatus({ key, uid, resourceVersion, ...desired })
-    .catch((error: unknown): ServiceStatusWriteResult => ({ kind: "failed", message: String(error) }))
+    .catch((error: unknown): WriteOutcome => ({ kind: "failed", message: String(error) }))
   context.send(context.self, { kind: "outcome", key, outcome })
 }
 
 function onWriteCompleted(
   state: WriterState,
   key: ServiceKey,
-  outcome: ServiceStatusWriteResult,
+  outcome: WriteOutcome,
   context: ActorContext<Message>,
 ): void {
   const entry = state.entries.get(key)
@@ -250,7 +245,7 @@ function onWriteCompleted(
 }
 
 /** Returns true if the status was written or the Service no longer exists. */
-const isSuccess = ({ kind }: ServiceStatusWriteResult) => kind === "written" || kind === "gone"
+const isSuccess = ({ kind }: WriteOutcome) => kind === "written" || kind === "gone"
 
 /** Returns a delay with a jitter of ±20%. */
 const addJitter = (ms: number, context: ActorContext<Message>) =>

@@ -1,64 +1,59 @@
 import { isDeepStrictEqual } from "node:util"
-import type { ServiceEndpoints, ServiceKey, SpeakerPodNameAndIp } from "../../config/objects.ts"
+import type { ServiceEndpoints, ServiceKey, ParsedSpeakerPod } from "../../config/objects.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
-import { versionedMapSyncCheckIntervalMs } from "../../supervision/desired-state.ts"
+import { versionCheckIntervalMs } from "../../supervision/desired-state.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { hasLocalTrafficPolicy } from "../../decisions/announcement/endpoints.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import type { KubernetesWatchMessage } from "../api.ts"
-import type { IpFailoverOrConflictMessage, Layer2StatusReport } from "../layer2/messages.ts"
-import { collectServiceDiagnosisDetails } from "./service-details.ts"
-import { logConfigurationReload, tryReloadSpeakerConfiguration, storePendingConfiguration } from "./configuration.ts"
-import { computeNodeDrainStatus } from "./drain-status.ts"
-import { listServicesBlockingNodeDrain, recordNodeDrainProgress, recordIpHandoverEnded } from "./drain.ts"
+import type { ApiMessage } from "../api.ts"
+import type { Layer2Event, Layer2Report } from "../layer2/messages.ts"
+import { collectServiceDetails } from "./service-details.ts"
+import { logConfigurationReload, tryReload, storePending } from "./configuration.ts"
+import { computeDrainStatus } from "./drain-status.ts"
+import { listServicesToDecide, recordDrainDecision, recordHandoverEnd } from "./drain.ts"
 import {
-  queueAllServicesForReevaluation,
-  storeAnnouncementDecision,
-  queueServiceForAnnouncementReconcile,
-  reconcileQueuedServices,
-  rebuildClusterStateSeenBySpeaker,
-  storeServiceAndQueueReconcile,
-  detectServiceActorCrashLoop,
+  decideAllServices,
+  onServiceDecided,
+  decideOneService,
+  decideQueued,
+  refreshClusterView,
+  onServiceChanged,
+  onServiceStarted,
 } from "./evaluate.ts"
+import { collectAnnouncements, storeEndpoints, withNode, pruneDeleted } from "./cache.ts"
+import { describeJoinBlocker } from "./joining.ts"
+import { recordIpFailoverEvent, withLayer2Report } from "./layer2-table.ts"
 import {
-  iterateAnnouncedServices,
-  cacheServiceEndpoints,
-  updateNodeInSpeakerCache,
-  pruneDeletedNodesAndEndpoints,
-} from "./cache.ts"
-import { explainWhyGossipIsNotJoined } from "./joining.ts"
-import { recordIpFailoverEvent, applyLayer2StatusReport } from "./layer2-table.ts"
-import {
-  withLatestGossipMembers,
-  type GossipMembersForLayer2Election,
-  stopWaitingForMissingGossipMembers,
-  planGossipSyncOnAddressConflict,
-  updateKnownGossipMembers,
+  receiveMembers,
+  type GossipMembership,
+  endDiscovery,
+  withContestedAddresses,
+  withMembership,
 } from "./members.ts"
-import { type AnnouncerActorState, createAnnouncerActorState } from "./state.ts"
+import { type AnnouncerState, createAnnouncerState } from "./state.ts"
 import { collectSpeakerMetrics, buildSpeakerStatus } from "./status.ts"
 import { gossipUpdateDebounceMs } from "./sticky-claims.ts"
 import {
-  recomputeIpsProtectedFromFailback,
-  publishLayer2AddressesAndBgpRoutes,
-  scheduleLayer2AndBgpUpdate,
-  publishNodeDrainState,
-  publishGossipMetadata,
-  subscribeToLayer2ThreadReports,
-  sendLayer2StateToStatusReporter,
-  publishServicesToStatusReporter,
+  updateStickyClaims,
+  flushPublications,
+  scheduleFlush,
+  publishDrainState,
+  publishNodeMeta,
+  subscribeToLayer2,
+  publishNetworkState,
+  reportServices,
   resendAllBgpRoutes,
-  resendAllServicesToStatusReporter,
-  resendAnnouncementsAfterMissedUpdate,
-  getClusterStateAffectingAnnouncements,
-  resendAllServiceIpsToLayer2Thread,
-  sendAnnouncedIpsToSplitBrainDetector,
-  initializeStartedWorkerThread,
-  sendVersionsToDetectMissedUpdates,
+  resendToReports,
+  onResyncRequest,
+  getPublishInputs,
+  resendLayer2Table,
+  publishToWitness,
+  onChildStarted,
+  sendVersions,
 } from "./publish.ts"
-import type { AnnouncerActorConfig, AnnouncerMessage } from "./wiring.ts"
-import { planIpWithdrawalsDuringSplitBrain, logIpsWithdrawnDuringSplitBrain } from "./witness.ts"
-import { delayNewEndpointsForKubeProxySync } from "./stabilizing-endpoints.ts"
+import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
+import { withWitnessYields, logWitnessYields } from "./witness.ts"
+import { selectStableEndpoints } from "./stabilizing-endpoints.ts"
 
 /**
  * Decides which Services this node announces. Passes their addresses to the ARP and NDP responder, and their routes to
@@ -71,7 +66,7 @@ import { delayNewEndpointsForKubeProxySync } from "./stabilizing-endpoints.ts"
  *                            │  prefixes ─────────► ../peers
  *                            └─ Services ─────────► ../reports
  */
-export const announcerActor: Actor<AnnouncerActorConfig, AnnouncerActorState, AnnouncerMessage> = {
+export const announcerActor: Actor<AnnouncerConfig, AnnouncerState, AnnouncerMessage> = {
   kind: "announcer",
   supervision: {
     strategy: "one_for_one",
@@ -84,10 +79,10 @@ export const announcerActor: Actor<AnnouncerActorConfig, AnnouncerActorState, An
       context.send(config.gossip, { kind: "subscribe", subscriber: context.self })
       context.timers.set("joining", joinWarningDelayMs, { kind: "joining-due" })
     }
-    subscribeToLayer2ThreadReports(config, context)
+    subscribeToLayer2(config, context)
     if (config.witness !== undefined) context.send(config.witness.ref, { kind: "subscribe", subscriber: context.self })
-    context.timers.every("check-versions", versionedMapSyncCheckIntervalMs, { kind: "check-versions" })
-    return createAnnouncerActorState(config, context)
+    context.timers.every("check-versions", versionCheckIntervalMs, { kind: "check-versions" })
+    return createAnnouncerState(config, context)
   },
   receive(state, message, context) {
     const before = { ...state }
@@ -99,25 +94,25 @@ export const announcerActor: Actor<AnnouncerActorConfig, AnnouncerActorState, An
 
 /** Updates this node's layer 2 and BGP announcements, gossip metadata and status after the announcer handles a message. */
 function propagateChanges(
-  before: AnnouncerActorState,
-  state: AnnouncerActorState,
+  before: AnnouncerState,
+  state: AnnouncerState,
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const hasChanged = !isSame(before, state)
   if (hasChanged) {
-    rebuildClusterStateSeenBySpeaker(state, context)
+    refreshClusterView(state, context)
     joinWhenReady(state, context)
-    if (!isSame(getClusterStateAffectingAnnouncements(before), getClusterStateAffectingAnnouncements(state))) {
+    if (!isSame(getPublishInputs(before), getPublishInputs(state))) {
       state.pending.isDirty = true
       // Schedule an update of this node's announcements, unless a change to the cluster state has already scheduled
       // one.
-      if (state.view === before.view) scheduleLayer2AndBgpUpdate(state, context)
+      if (state.view === before.view) scheduleFlush(state, context)
     }
   }
-  if (state.drain.waitingFor?.size === 0) publishNodeDrainState(state, context)
+  if (state.drain.waitingFor?.size === 0) publishDrainState(state, context)
   else if (!hasChanged) return
-  publishGossipMetadata(state, context)
-  sendLayer2StateToStatusReporter(state, context)
+  publishNodeMeta(state, context)
+  publishNetworkState(state, context)
 }
 
 const isSame = <Parts extends object>(a: Parts, b: Parts): boolean =>
@@ -125,7 +120,7 @@ const isSame = <Parts extends object>(a: Parts, b: Parts): boolean =>
 
 /** Stores the endpoints of a Service, and queues a new decision whether this node announces the Service. */
 function onEndpoints(
-  state: AnnouncerActorState,
+  state: AnnouncerState,
   key: ServiceKey,
   allEndpoints: ServiceEndpoints,
   context: ActorContext<AnnouncerMessage>,
@@ -139,21 +134,21 @@ function onEndpoints(
   const before = { counted: cache.endpoints.get(key), stabilizing: cache.stabilizing.get(key) }
   const nowMs = context.environment.clock.monotonicMs()
   const { counted, stabilizing } = mayWait
-    ? delayNewEndpointsForKubeProxySync(allEndpoints, before, nowMs)
+    ? selectStableEndpoints(allEndpoints, before, nowMs)
     : { counted: allEndpoints, stabilizing: undefined }
   setOrDelete(cache.stabilizing, key, stabilizing)
   if (stabilizing !== undefined)
     context.timers.set(`endpoints:${key}`, Math.ceil(stabilizing.dueMs - nowMs), { kind: "endpoints-due", key })
-  cacheServiceEndpoints(cache, key, counted)
-  queueServiceForAnnouncementReconcile(state, key, context)
+  storeEndpoints(cache, key, counted)
+  decideOneService(state, key, context)
 }
 
-function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: ActorContext<AnnouncerMessage>): void {
+function handle(state: AnnouncerState, message: AnnouncerMessage, context: ActorContext<AnnouncerMessage>): void {
   const { config, cache, drain } = state
   switch (message.kind) {
     case "service":
       cache.updates++
-      return storeServiceAndQueueReconcile(state, message.key, message.service, context)
+      return onServiceChanged(state, message.key, message.service, context)
     case "endpoints":
       cache.updates++
       return onEndpoints(state, message.key, message.endpoints, context)
@@ -164,11 +159,11 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
     }
     case "node":
       cache.updates++
-      state.cache = updateNodeInSpeakerCache(cache, message.name, message.node)
+      state.cache = withNode(cache, message.name, message.node)
       return
     case "configuration":
       cache.updates++
-      state.configuration = storePendingConfiguration(state.configuration, message.resources)
+      state.configuration = storePending(state.configuration, message.resources)
       if (cache.isSynced) configure(state, context)
       return
     case "speaker-pods":
@@ -182,15 +177,15 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
     case "connection":
       state.cache = { ...cache, connection: { connected: message.connected, reason: message.reason } }
       return
-    case "kubernetes-watcher-exited":
+    case "api-exited":
       state.cache = { ...cache, listedEndpoints: new Set() }
       return
     case "members": {
       const { membership, speakerAddresses } = state.members
-      return onMembership(state, withLatestGossipMembers(membership, message.members, speakerAddresses), context)
+      return onMembership(state, receiveMembers(membership, message.members, speakerAddresses), context)
     }
     case "settle":
-      return onMembership(state, stopWaitingForMissingGossipMembers(state.members.membership), context)
+      return onMembership(state, endDiscovery(state.members.membership), context)
     case "joining-due":
       return logJoinBlocker(state, message.lastLogged, context)
     case "layer2-report":
@@ -204,20 +199,20 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       return yieldToWitness(state, context)
     case "reports-due":
       state.pending.reportDeadlineMs = undefined
-      return publishServicesToStatusReporter(state, context)
+      return reportServices(state, context)
     case "claims-due":
-      return recomputeIpsProtectedFromFailback(state, context)
+      return updateStickyClaims(state, context)
     case "thread-started":
-      return initializeStartedWorkerThread(state, message.thread, context)
+      return onChildStarted(state, message.thread, context)
     case "peers-started":
       return resendAllBgpRoutes(state, context)
     case "resync":
-      return resendAnnouncementsAfterMissedUpdate(state, message, context)
+      return onResyncRequest(state, message, context)
     case "check-versions":
-      return sendVersionsToDetectMissedUpdates(state, context)
+      return sendVersions(state, context)
     case "reports-started":
       if (state.networkState !== undefined) context.send(config.reports, state.networkState)
-      return resendAllServicesToStatusReporter(state, context)
+      return resendToReports(state, context)
     case "last-valid": {
       const { configuration } = state
       if (configuration.snapshot === undefined) state.configuration = { ...configuration, snapshot: message.snapshot }
@@ -225,22 +220,22 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
     }
     case "restore":
       if (message.saved !== undefined && !state.layer2.table.isPublished) state.layer2.table.restore(message.saved)
-      if (state.layer2.isWaiting) resendAllServiceIpsToLayer2Thread(state, context)
+      if (state.layer2.isWaiting) resendLayer2Table(state, context)
       return
     case "service-started":
-      if (detectServiceActorCrashLoop(state, message.key, context)) scheduleLayer2AndBgpUpdate(state, context)
+      if (onServiceStarted(state, message.key, context)) scheduleFlush(state, context)
       return
     case "evaluate-due":
       // Decide whether to announce each queued Service.
       // If no Service needs a decision, go straight to updating layer 2 and BGP.
-      if (!reconcileQueuedServices(state, context)) scheduleLayer2AndBgpUpdate(state, context)
+      if (!decideQueued(state, context)) scheduleFlush(state, context)
       return
     case "decided":
-      storeAnnouncementDecision(state, message, context)
-      recordNodeDrainProgress(drain, message)
-      return scheduleLayer2AndBgpUpdate(state, context)
+      onServiceDecided(state, message, context)
+      recordDrainDecision(drain, message)
+      return scheduleFlush(state, context)
     case "flush":
-      publishLayer2AddressesAndBgpRoutes(state, context)
+      flushPublications(state, context)
       if (state.configuration.refusedFor !== undefined) configure(state, context)
       return
     case "drain":
@@ -252,23 +247,21 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
       state.drain = {
         ...drain,
         isDrained: message.isDrained,
-        waitingFor: listServicesBlockingNodeDrain(cache.records, canDecide(state)),
+        waitingFor: listServicesToDecide(cache.records, canDecide(state)),
       }
       return
     case "drain-status": {
       const nowMs = context.environment.clock.monotonicMs()
-      return context.send(message.replyTo, computeNodeDrainStatus(state, message.bgp, nowMs))
+      return context.send(message.replyTo, computeDrainStatus(state, message.bgp, nowMs))
     }
     case "leave": {
       const { replyTo } = message
-      const waitingFor = drain.isLeaving
-        ? drain.waitingFor
-        : listServicesBlockingNodeDrain(cache.records, canDecide(state))
+      const waitingFor = drain.isLeaving ? drain.waitingFor : listServicesToDecide(cache.records, canDecide(state))
       state.drain = { ...drain, isLeaving: true, replyTo, waitingFor: waitingFor ?? new Set() }
       return
     }
     case "get-service-details":
-      return context.send(message.replyTo, collectServiceDiagnosisDetails(cache, state.members.byName, message.key))
+      return context.send(message.replyTo, collectServiceDetails(cache, state.members.byName, message.key))
     case "status":
       return context.send(message.replyTo, buildSpeakerStatus(state, message.bgp, message.query))
     case "metrics":
@@ -276,29 +269,29 @@ function handle(state: AnnouncerActorState, message: AnnouncerMessage, context: 
   }
 }
 
-const canDecide = ({ cache, view }: AnnouncerActorState): boolean => cache.isSynced && view !== undefined
+const canDecide = ({ cache, view }: AnnouncerState): boolean => cache.isSynced && view !== undefined
 
 /** Runs when the Kubernetes watches have synced. Removes cached objects that no longer exist in the API server. */
 function onSynced(
-  state: AnnouncerActorState,
-  listed: KubernetesWatchMessage & { kind: "synced" },
+  state: AnnouncerState,
+  listed: ApiMessage & { kind: "synced" },
   context: ActorContext<AnnouncerMessage>,
 ): void {
   for (const key of state.cache.records.keys())
-    if (!listed.services.has(key)) storeServiceAndQueueReconcile(state, key, undefined, context)
-  state.cache = pruneDeletedNodesAndEndpoints(state.cache, listed)
+    if (!listed.services.has(key)) onServiceChanged(state, key, undefined, context)
+  state.cache = pruneDeleted(state.cache, listed)
   // If the speaker Pods are not watched, this actor never receives their IP addresses. Continue with an empty list.
   if (state.members.speakerAddresses === undefined) onSpeakerPods(state, [], context)
   configure(state, context)
-  queueAllServicesForReevaluation(state, context)
+  decideAllServices(state, context)
 }
 
 /** Activates the newest configuration, unless it is invalid or would leave an announced Service without a pool. */
-function configure(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
+function configure(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { config, configuration, cache } = state
   if (configuration.resources === undefined) return
-  const announcements = iterateAnnouncedServices(cache.records)
-  const { next, verdict } = tryReloadSpeakerConfiguration(configuration, configuration.resources, config, announcements)
+  const announcements = collectAnnouncements(cache.records)
+  const { next, verdict } = tryReload(configuration, configuration.resources, config, announcements)
   state.configuration = next
   logConfigurationReload(verdict, configuration, context.log)
   if (verdict.kind === "accepted") context.send(config.stateHolder, verdict)
@@ -311,8 +304,8 @@ function configure(state: AnnouncerActorState, context: ActorContext<AnnouncerMe
 }
 
 function onSpeakerPods(
-  state: AnnouncerActorState,
-  pods: readonly SpeakerPodNameAndIp[],
+  state: AnnouncerState,
+  pods: readonly ParsedSpeakerPod[],
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const addresses = [...new Set(pods.map(({ podIP }) => podIP))].filter((address) => address !== "").sort()
@@ -320,14 +313,14 @@ function onSpeakerPods(
   state.members = { ...state.members, speakerAddresses: addresses }
   const { membership } = state.members
   if (membership.received !== undefined)
-    onMembership(state, withLatestGossipMembers(membership, membership.received, addresses), context)
+    onMembership(state, receiveMembers(membership, membership.received, addresses), context)
 }
 
 /**
  * Joins the gossip cluster once this speaker has listed all Services and has a valid configuration. Joining earlier would drop
  * traffic: as soon as this node joins, other speakers stop announcing the addresses for which it wins the election.
  */
-function joinWhenReady(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
+function joinWhenReady(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { config, members } = state
   const { speakerAddresses, joined, membership } = members
   if (config.gossip === undefined || speakerAddresses === undefined || speakerAddresses === joined) return
@@ -342,11 +335,11 @@ const joinWarningDelayMs = 10_000
 
 /** Logs why this node has not joined the other speakers in gossip, once per reason. */
 function logJoinBlocker(
-  state: AnnouncerActorState,
+  state: AnnouncerState,
   lastLogged: string | undefined,
   { log, timers }: ActorContext<AnnouncerMessage>,
 ): void {
-  const missing = explainWhyGossipIsNotJoined(state)
+  const missing = describeJoinBlocker(state)
   if (missing === undefined) return
   if (missing !== lastLogged)
     log.warn(`this speaker has not fully joined the gossip cluster because ${missing}`, {
@@ -359,17 +352,17 @@ function logJoinBlocker(
 const memberListTimeoutMs = 2_000
 
 /** Starts the timer after which layer 2 leader elections proceed even if gossip has not discovered all speakers. */
-function scheduleAcceptMembers({ members }: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
+function scheduleAcceptMembers({ members }: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   if (members.joined !== undefined) context.timers.set("settle", memberListTimeoutMs, { kind: "settle" })
 }
 
 function onMembership(
-  state: AnnouncerActorState,
-  membership: GossipMembersForLayer2Election,
+  state: AnnouncerState,
+  membership: GossipMembership,
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const { members, cache, config } = state
-  state.members = updateKnownGossipMembers(members, membership, cache.nodes, config.nodeName)
+  state.members = withMembership(members, membership, cache.nodes, config.nodeName)
   if (membership.hasDiscoveryEnded) context.timers.cancel("settle")
   else if (members.membership.received === undefined) scheduleAcceptMembers(state, context)
   yieldToWitness(state, context)
@@ -379,15 +372,12 @@ function onMembership(
  * Recomputes which addresses this node must give up because the Redis server (`--witness`) shows that another node also
  * announces them.
  */
-function yieldToWitness(
-  state: AnnouncerActorState,
-  { environment, timers, log }: ActorContext<AnnouncerMessage>,
-): void {
+function yieldToWitness(state: AnnouncerState, { environment, timers, log }: ActorContext<AnnouncerMessage>): void {
   const { config, members, splitBrain } = state
   if (config.witness === undefined || splitBrain.report === undefined) return
   const nowMs = environment.clock.monotonicMs()
   const yieldInput = { self: config.nodeName, onSplit: config.witness.onSplit, members: members.byName }
-  const { next, dueMs } = planIpWithdrawalsDuringSplitBrain(splitBrain, yieldInput, nowMs)
+  const { next, dueMs } = withWitnessYields(splitBrain, yieldInput, nowMs)
   state.splitBrain = next
   for (const text of next.yielded.symmetricDifference(splitBrain.yielded)) {
     const ip = parseIp(text)
@@ -395,37 +385,29 @@ function yieldToWitness(
   }
   if (dueMs === Number.POSITIVE_INFINITY) timers.cancel("witness")
   else timers.set("witness", dueMs - nowMs, { kind: "witness-due" })
-  logIpsWithdrawnDuringSplitBrain(splitBrain, next, log)
+  logWitnessYields(splitBrain, next, log)
 }
 
-function onLayer2Report(
-  state: AnnouncerActorState,
-  report: Layer2StatusReport,
-  context: ActorContext<AnnouncerMessage>,
-): void {
+function onLayer2Report(state: AnnouncerState, report: Layer2Report, context: ActorContext<AnnouncerMessage>): void {
   const known = state.layer2.report
-  state.layer2 = applyLayer2StatusReport(state.layer2, report, context.environment.clock.monotonicMs())
-  if (!isDeepStrictEqual(known?.liveness, report.liveness)) recomputeIpsProtectedFromFailback(state, context)
-  sendAnnouncedIpsToSplitBrainDetector(state, context)
+  state.layer2 = withLayer2Report(state.layer2, report, context.environment.clock.monotonicMs())
+  if (!isDeepStrictEqual(known?.liveness, report.liveness)) updateStickyClaims(state, context)
+  publishToWitness(state, context)
 }
 
-function onLayer2Event(
-  state: AnnouncerActorState,
-  message: IpFailoverOrConflictMessage,
-  context: ActorContext<AnnouncerMessage>,
-): void {
+function onLayer2Event(state: AnnouncerState, message: Layer2Event, context: ActorContext<AnnouncerMessage>): void {
   const { config, drain, layer2, members } = state
   const nowMs = context.environment.clock.monotonicMs()
   context.send(config.reports, message)
   if (config.history !== undefined) context.send(config.history, message)
-  recordIpHandoverEnded(drain, message)
+  recordHandoverEnd(drain, message)
   recordIpFailoverEvent(layer2, message, nowMs)
   const { kind } = message.event
   if (kind === "taken-over" || kind === "yielded") {
     context.timers.set("claims", gossipUpdateDebounceMs, { kind: "claims-due" })
   }
   if (config.gossip === undefined) return
-  const { updatedMembers, peerToSyncWith } = planGossipSyncOnAddressConflict(members, message, nowMs)
+  const { updatedMembers, peerToSyncWith } = withContestedAddresses(members, message, nowMs)
   state.members = updatedMembers
   if (peerToSyncWith !== undefined) context.send(config.gossip, { kind: "sync", name: peerToSyncWith })
 }

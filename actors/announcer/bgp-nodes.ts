@@ -1,17 +1,17 @@
 import type { ServiceEndpoints, ParsedNode, ParsedService } from "../../config/objects.ts"
-import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
+import { selectorsAllow } from "../../config/selector.ts"
 import type { BGPAdvertisement } from "../../config/snapshot.ts"
-import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import {
   hasLocalTrafficPolicy,
   isEndpointReady,
   listEndpointNodes,
   listServingEndpoints,
 } from "../../decisions/announcement/endpoints.ts"
-import { findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import { findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 
 /** Counts the nodes that advertise a Service by BGP, including this node. */
-export type CountNodesAdvertisingService = (
+export type BgpNodeCounter = (
   service: ParsedService,
   endpoints: ServiceEndpoints | undefined,
   poolName: string,
@@ -21,19 +21,19 @@ export type CountNodesAdvertisingService = (
  * Creates a function that counts the nodes that advertise a Service by BGP. All speakers apply the same rules, so the count can
  * be computed locally.
  */
-export function createAdvertisingNodeCounter(clusterState: ClusterStateSeenBySpeaker): CountNodesAdvertisingService {
+export function createBgpNodeCounter(clusterState: ClusterView): BgpNodeCounter {
   const { snapshot, ...view } = clusterState
   const { nodes, speakers } = view
   const eligible = [...nodes.values()].filter(
     ({ name }) =>
-      (typeof speakers === "string" || speakers.has(name)) && findNodeIneligibleReason(view, name) === undefined,
+      (typeof speakers === "string" || speakers.has(name)) && findIneligibleReason(view, name) === undefined,
   )
   const advertisesToPeer = ({ name, labels }: ParsedNode, advertisement: BGPAdvertisement) =>
     advertisement.nodes.has(name) &&
     snapshot.peers.some(
       (peer) =>
         (advertisement.peers.length === 0 || advertisement.peers.includes(peer.name)) &&
-        hasNoSelectorsOrMatchesAny(peer.nodeSelectors, labels),
+        selectorsAllow(peer.nodeSelectors, labels),
     )
   /** Caches the nodes that advertise a Service by BGP. Services with the same pool and BGPAdvertisements share an entry. */
   const cache = new Map<string, ReadonlySet<string>>()
@@ -41,7 +41,7 @@ export function createAdvertisingNodeCounter(clusterState: ClusterStateSeenBySpe
     const advertisements = poolName
       .split(",")
       .flatMap((name) => snapshot.pools.get(name)?.bgpAdvertisements ?? [])
-      .filter(({ serviceSelectors }) => hasNoSelectorsOrMatchesAny(serviceSelectors, service.labels))
+      .filter(({ serviceSelectors }) => selectorsAllow(serviceSelectors, service.labels))
     const key = [poolName, ...advertisements.map(({ name }) => name)].join(" ")
     const announcing =
       cache.get(key) ??

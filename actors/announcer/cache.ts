@@ -1,21 +1,21 @@
-import type { AnnouncementDecisionInput } from "../../decisions/announcement/shortlist.ts"
+import type { ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import { isDeepStrictEqual } from "node:util"
 import { SecondaryIndex, setOrDelete } from "../../common/collections.ts"
-import type { ServicesSharingOneIp } from "../../decisions/announcement/candidates.ts"
+import type { SharedAddress } from "../../decisions/announcement/candidates.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ServiceEndpoints, ParsedNode, ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { KubernetesWatchMessage } from "../api.ts"
-import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
-import { matchesLoadBalancerClass } from "../../decisions/announcement/service.ts"
-import type { ActiveServiceAnnouncement } from "../../decisions/announcement/transition.ts"
-import type { AnnouncementDecisionRequest, LocalServiceAnnouncementState } from "./service.ts"
-import type { NewEndpointsAwaitingKubeProxySync } from "./stabilizing-endpoints.ts"
+import type { ApiMessage } from "../api.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import { hasLoadBalancerClass } from "../../decisions/announcement/service.ts"
+import type { Announcement } from "../../decisions/announcement/transition.ts"
+import type { DecisionRequest, AnnouncementOutcome } from "./service.ts"
+import type { StabilizingEndpoints } from "./stabilizing-endpoints.ts"
 
 /** The announcer actor's cache of Services, endpoints and Nodes, with this node's announcement decision for each Service. */
-export interface CacheOfServicesAndNodes {
+export interface AnnouncerCache {
   /** Each Service that this speaker may announce, or still announces. Mutated in place, because it may have 10,000 entries. */
-  readonly records: CachedServicesByKey
+  readonly records: CachedServices
   /** Finds Services by IP address. A Service is indexed by the addresses in its status and in its last announcement decision. */
   readonly byAddress: SecondaryIndex<Ip>
   /** An index from each BGP prefix to the Services that advertise it. */
@@ -26,7 +26,7 @@ export interface CacheOfServicesAndNodes {
    * The new endpoints of each Service. Layer 2 elections ignore these endpoints until kube-proxy has had time to sync.
    * Mutated in place.
    */
-  readonly stabilizing: Map<ServiceKey, NewEndpointsAwaitingKubeProxySync>
+  readonly stabilizing: Map<ServiceKey, StabilizingEndpoints>
   /**
    * The Services whose endpoints have been received since the watch last started. The set is used to find cached
    * endpoints that were deleted while the watch was down.
@@ -36,32 +36,32 @@ export interface CacheOfServicesAndNodes {
   /** True once the Kubernetes watches have delivered their initial list of objects. */
   readonly isSynced: boolean
   /** The last reported state of the connection to the API server. */
-  readonly connection: Omit<KubernetesWatchMessage & { kind: "connection" }, "kind"> | undefined
+  readonly connection: Omit<ApiMessage & { kind: "connection" }, "kind"> | undefined
   /** The number of changes to Services, endpoints, nodes and the configuration. Mutated in place. */
   updates: number
 }
 
-export type CachedServicesByKey = Map<ServiceKey, ServiceEntryInSpeakerCache>
+export type CachedServices = Map<ServiceKey, CachedService>
 
 /** The announcer actor's record of one Service: its addresses, its child actor and its latest announcement decision. */
-export interface ServiceEntryInSpeakerCache {
+export interface CachedService {
   service: ParsedService | undefined
-  readonly actor: ActorRef<AnnouncementDecisionRequest>
+  readonly actor: ActorRef<DecisionRequest>
   /** The number of times that the actor for this Service has started. */
   starts: number
   /** The latest result of evaluating whether this node announces the Service. It survives a restart of the Service's actor. */
-  decided: LocalServiceAnnouncementState | undefined
+  decided: AnnouncementOutcome | undefined
   /**
    * The data from which this node is currently deciding whether to announce the Service. Undefined if no decision is in
    * progress.
    */
-  requested: AnnouncementDecisionInput | undefined
+  requested: ElectionInput | undefined
   /** The valid addresses in the Service's status. */
   ips: readonly Ip[]
-  shared: ServicesSharingOneIp | undefined
+  shared: SharedAddress | undefined
 }
 
-export const createSpeakerServiceAndNodeCache = (): CacheOfServicesAndNodes => ({
+export const createAnnouncerCache = (): AnnouncerCache => ({
   records: new Map(),
   byAddress: new SecondaryIndex(),
   byPrefix: new SecondaryIndex(),
@@ -76,11 +76,11 @@ export const createSpeakerServiceAndNodeCache = (): CacheOfServicesAndNodes => (
 
 /** Returns true for a LoadBalancer Service of this speaker's class. */
 export const isManagedService = (service: ParsedService | undefined, loadBalancerClass: string | undefined): boolean =>
-  service !== undefined && service.type === "LoadBalancer" && matchesLoadBalancerClass(service, loadBalancerClass)
+  service !== undefined && service.type === "LoadBalancer" && hasLoadBalancerClass(service, loadBalancerClass)
 
 /** Stores the endpoints of a Service. */
-export function cacheServiceEndpoints(
-  { endpoints, listedEndpoints }: CacheOfServicesAndNodes,
+export function storeEndpoints(
+  { endpoints, listedEndpoints }: AnnouncerCache,
   key: ServiceKey,
   serviceEndpoints: ServiceEndpoints,
 ): void {
@@ -90,11 +90,7 @@ export function cacheServiceEndpoints(
 }
 
 /** Returns a copy of the cache with the Node stored, or removed if `node` is undefined. Returns `cache` if nothing changes. */
-export function updateNodeInSpeakerCache(
-  cache: CacheOfServicesAndNodes,
-  name: string,
-  node: ParsedNode | undefined,
-): CacheOfServicesAndNodes {
+export function withNode(cache: AnnouncerCache, name: string, node: ParsedNode | undefined): AnnouncerCache {
   if (isDeepStrictEqual(cache.nodes.get(name), node)) return cache
   const nodes = new Map(cache.nodes)
   setOrDelete(nodes, name, node)
@@ -102,10 +98,7 @@ export function updateNodeInSpeakerCache(
 }
 
 /** Removes cached Nodes and endpoints that were missing when the watch listed all objects, and marks the cache as synced. */
-export function pruneDeletedNodesAndEndpoints(
-  cache: CacheOfServicesAndNodes,
-  syncedMessage: KubernetesWatchMessage & { kind: "synced" },
-): CacheOfServicesAndNodes {
+export function pruneDeleted(cache: AnnouncerCache, syncedMessage: ApiMessage & { kind: "synced" }): AnnouncerCache {
   const { endpoints, stabilizing, listedEndpoints } = cache
   for (const known of [endpoints, stabilizing])
     for (const key of known.keys()) if (!listedEndpoints.has(key)) known.delete(key)
@@ -115,10 +108,10 @@ export function pruneDeletedNodesAndEndpoints(
 
 /** Updates a Service's record, and the indexes that find Services by address and by prefix. */
 export function updateCachedService(
-  { byAddress, byPrefix }: CacheOfServicesAndNodes,
+  { byAddress, byPrefix }: AnnouncerCache,
   key: ServiceKey,
-  record: ServiceEntryInSpeakerCache,
-  change: Partial<Pick<ServiceEntryInSpeakerCache, "service" | "ips" | "decided">>,
+  record: CachedService,
+  change: Partial<Pick<CachedService, "service" | "ips" | "decided">>,
 ): void {
   const listAddresses = () => [...record.ips, ...(record.decided?.ips ?? [])]
   const [oldAddresses, oldPrefixes] = [listAddresses(), listAdvertisedPrefixes(record.decided)]
@@ -128,27 +121,27 @@ export function updateCachedService(
 }
 
 /** Returns the prefixes that this node advertises by BGP for a Service. */
-export const listAdvertisedPrefixes = (outcome: LocalServiceAnnouncementState | undefined): readonly string[] =>
+export const listAdvertisedPrefixes = (outcome: AnnouncementOutcome | undefined): readonly string[] =>
   outcome?.announcement?.bgp?.routes.map(({ prefix }) => prefix) ?? []
 
 /** Collects the inputs for deciding whether this node announces a Service. */
-export const buildAnnouncementDecisionInput = (
-  { endpoints }: CacheOfServicesAndNodes,
+export const buildDecisionInput = (
+  { endpoints }: AnnouncerCache,
   key: ServiceKey,
-  { service, shared }: ServiceEntryInSpeakerCache,
-  view: ClusterStateSeenBySpeaker,
-): AnnouncementDecisionInput => ({
+  { service, shared }: CachedService,
+  view: ClusterView,
+): ElectionInput => ({
   service,
   endpoints: endpoints.get(key),
   view,
   shared,
 })
 
-export type ServiceAnnouncements = Iterable<readonly [ServiceKey, ActiveServiceAnnouncement]>
+export type Announcements = Iterable<readonly [ServiceKey, Announcement]>
 
 /** Yields the Services that this node announces, in key order. Does no work until it is iterated. */
-export function* iterateAnnouncedServices(records: CachedServicesByKey): ServiceAnnouncements {
-  const announcements: [ServiceKey, ActiveServiceAnnouncement][] = []
+export function* collectAnnouncements(records: CachedServices): Announcements {
+  const announcements: [ServiceKey, Announcement][] = []
   for (const [key, { decided }] of records) {
     if (decided?.announcement !== undefined) announcements.push([key, decided.announcement])
   }

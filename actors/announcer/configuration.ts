@@ -1,23 +1,23 @@
 import { isDeepStrictEqual } from "node:util"
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import { compileConfiguration } from "../../config/compile.ts"
-import { type BgpMode, findBgpModeWarnings } from "../../config/modes.ts"
-import type { MetallbConfigResources, ServiceKey } from "../../config/objects.ts"
+import { type BgpMode, findModeWarnings } from "../../config/modes.ts"
+import type { ConfigResources, ServiceKey } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
-import type { ValidatedLoadBalancerConfig } from "../../config/snapshot.ts"
-import { type WorkQueueMetricsRecorder, createWorkQueueMetricsRecorder } from "../../common/work-meter.ts"
+import type { ConfigSnapshot } from "../../config/snapshot.ts"
+import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
 import type { Log } from "../../supervision/actor.ts"
-import type { ServiceAnnouncements } from "./cache.ts"
-import { findPoolForServiceAddresses } from "../../decisions/announcement/service-pool.ts"
+import type { Announcements } from "./cache.ts"
+import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 
 /** The speaker's active configuration, and the newest custom resources, which may have been rejected. */
-export interface SpeakerConfigurationState {
+export interface SpeakerConfiguration {
   /** The newest configuration resources from the API server, valid or not. */
-  readonly resources: MetallbConfigResources | undefined
+  readonly resources: ConfigResources | undefined
   /** The names of all BGPPeers in the newest resources, valid or not. */
   readonly peerNames: ReadonlySet<string>
   /** The active configuration. */
-  readonly snapshot: ValidatedLoadBalancerConfig | undefined
+  readonly snapshot: ConfigSnapshot | undefined
   /** True if the newest custom resources were rejected. */
   readonly isStale: boolean
   readonly errors: readonly string[]
@@ -34,10 +34,10 @@ export interface SpeakerConfigurationState {
    */
   readonly updateErrors: number
   /** Records metrics about applying configuration changes, such as how long each attempt takes. */
-  readonly meter: WorkQueueMetricsRecorder
+  readonly meter: WorkQueueMeter
 }
 
-export const createSpeakerConfigurationState = (getNowMs: () => number): SpeakerConfigurationState => ({
+export const createConfiguration = (getNowMs: () => number): SpeakerConfiguration => ({
   resources: undefined,
   peerNames: new Set(),
   snapshot: undefined,
@@ -46,13 +46,13 @@ export const createSpeakerConfigurationState = (getNowMs: () => number): Speaker
   refusedFor: undefined,
   reported: undefined,
   updateErrors: 0,
-  meter: createWorkQueueMetricsRecorder(getNowMs),
+  meter: createWorkQueueMeter(getNowMs),
 })
 
 /** The result of trying to replace this speaker's active configuration with the newest custom resources. */
-export type ConfigurationReloadResult =
+export type ReloadResult =
   /** The configuration is accepted. `notes` describes settings that have no effect. */
-  | { readonly kind: "accepted"; readonly snapshot: ValidatedLoadBalancerConfig; readonly notes: readonly string[] }
+  | { readonly kind: "accepted"; readonly snapshot: ConfigSnapshot; readonly notes: readonly string[] }
   | { readonly kind: "unchanged"; readonly notes: readonly string[] }
   | { readonly kind: "invalid"; readonly errors: readonly ValidationError[] }
   /**
@@ -66,18 +66,18 @@ export type ConfigurationReloadResult =
  * must contain the addresses of all Services that this node announces.
  */
 function decideConfiguration(
-  resources: MetallbConfigResources,
+  resources: ConfigResources,
   { nodeName, mode = "native" }: { readonly nodeName: string; readonly mode?: BgpMode },
-  active: ValidatedLoadBalancerConfig | undefined,
-  announcements: ServiceAnnouncements,
-): ConfigurationReloadResult {
+  active: ConfigSnapshot | undefined,
+  announcements: Announcements,
+): ReloadResult {
   const compiled = compileConfiguration(resources, { nodeName, mode })
   if (!compiled.ok) return { kind: "invalid", errors: compiled.error }
   const snapshot = compiled.value
-  const notes = findBgpModeWarnings(mode, resources).map(({ text }) => text)
+  const notes = findModeWarnings(mode, resources).map(({ text }) => text)
   if (active !== undefined && isDeepStrictEqual(active, snapshot)) return { kind: "unchanged", notes }
   for (const [service, { ips }] of announcements) {
-    if (findPoolForServiceAddresses(ips, snapshot, {}) === undefined) return { kind: "refused", service }
+    if (findServicePool(ips, snapshot, {}) === undefined) return { kind: "refused", service }
   }
   return { kind: "accepted", snapshot, notes }
 }
@@ -86,7 +86,7 @@ function decideConfiguration(
  * Returns the condition for the ConfigurationState resource. A configuration that would leave an announced Service without a
  * pool is reported as an error.
  */
-function toConfigurationCondition(verdict: ConfigurationReloadResult): ConfigurationCondition {
+function toConfigurationCondition(verdict: ReloadResult): ConfigurationCondition {
   if ("notes" in verdict) return { status: "True", reason: "Reconciled", message: verdict.notes.join("\n") }
   const texts = verdict.kind === "invalid" ? verdict.errors.map(({ text }) => text) : listErrorTexts(verdict)
   return { status: "False", reason: "ConfigurationError", message: `configuration error: ${texts.join("\n")}` }
@@ -99,10 +99,7 @@ const formatConfigurationError = ({ object, field, text }: ValidationError): str
   `${object.kind} ${object.name}${field === undefined ? "" : `, ${field}`}: ${text}`
 
 /** Stores the newest configuration resources without activating them. */
-export function storePendingConfiguration(
-  configuration: SpeakerConfigurationState,
-  resources: MetallbConfigResources,
-): SpeakerConfigurationState {
+export function storePending(configuration: SpeakerConfiguration, resources: ConfigResources): SpeakerConfiguration {
   const names = new Set(resources.peers.map(({ name }) => name))
   const isSame = names.symmetricDifference(configuration.peerNames).size === 0
   return { ...configuration, resources, peerNames: isSame ? configuration.peerNames : names }
@@ -112,19 +109,19 @@ export function storePendingConfiguration(
  * Activates the configuration resources, unless they are invalid or would leave an announced Service without a pool. Returns
  * the new state and the verdict.
  */
-export function tryReloadSpeakerConfiguration(
-  configuration: SpeakerConfigurationState,
-  resources: MetallbConfigResources,
+export function tryReload(
+  configuration: SpeakerConfiguration,
+  resources: ConfigResources,
   options: { readonly nodeName: string; readonly mode?: BgpMode },
-  announcements: ServiceAnnouncements,
-): { readonly next: SpeakerConfigurationState; readonly verdict: ConfigurationReloadResult } {
+  announcements: Announcements,
+): { readonly next: SpeakerConfiguration; readonly verdict: ReloadResult } {
   const { snapshot, reported, refusedFor, meter } = configuration
   meter.begin("configuration")
   const verdict = decideConfiguration(resources, options, snapshot, announcements)
   meter.end("configuration", verdict.kind === "refused" ? "error" : "success")
   const refused = verdict.kind === "refused" ? verdict.service : undefined
   const condition = toConfigurationCondition(verdict)
-  const next: SpeakerConfigurationState = {
+  const next: SpeakerConfiguration = {
     ...configuration,
     snapshot: verdict.kind === "accepted" ? verdict.snapshot : snapshot,
     isStale: verdict.kind === "invalid" || verdict.kind === "refused",
@@ -136,17 +133,13 @@ export function tryReloadSpeakerConfiguration(
   return { next, verdict }
 }
 
-function listErrorTexts(verdict: ConfigurationReloadResult): readonly string[] {
+function listErrorTexts(verdict: ReloadResult): readonly string[] {
   if (verdict.kind === "invalid") return verdict.errors.map(formatConfigurationError)
   return verdict.kind === "refused" ? [`${verdict.service}: ${refusalMessage}`] : []
 }
 
 /** Logs whether the speaker accepted a new configuration. */
-export function logConfigurationReload(
-  verdict: ConfigurationReloadResult,
-  { refusedFor }: SpeakerConfigurationState,
-  log: Log,
-): void {
+export function logConfigurationReload(verdict: ReloadResult, { refusedFor }: SpeakerConfiguration, log: Log): void {
   switch (verdict.kind) {
     case "accepted":
       log.info("config reloaded", { event: "config reloaded" })

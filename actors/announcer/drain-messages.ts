@@ -1,23 +1,23 @@
 import type { ServiceKey } from "../../config/objects.ts"
-import type { ReasonNodeCannotAnnounce } from "../../decisions/announcement/node-eligibility.ts"
+import type { IneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 
 /** The reply to a shutdown request. It summarizes how this speaker's layer 2 Services move to other nodes. */
-export interface ServicesMovedOnShutdown {
+export interface ShutdownPlan {
   readonly kind: "prepared"
   /** The number of Services that other nodes take over when this speaker shuts down. */
-  readonly handOverCount: number
+  readonly handoverCount: number
   /** The layer 2 Services that no node can take over from the speaker that is shutting down. */
   readonly withoutSuccessor: readonly ServiceKey[]
 }
 
 /** The progress of a drain on this node. */
-export interface NodeDrainStatus {
+export interface DrainStatus {
   readonly node: string
   /** True if `troupe drain` drained this node. */
   readonly command: boolean
   /** The reason why this node may not announce. Absent if it is eligible. */
-  readonly ineligibleReason?: ReasonNodeCannotAnnounce
-  readonly services: readonly NodeDrainProgressForService[]
+  readonly ineligibleReason?: IneligibleReason
+  readonly services: readonly DrainedService[]
   /** The number of prefixes that this node currently advertises, by BGP peer. */
   readonly routes: Readonly<Record<string, number>>
   /** True if this node no longer announces anything. */
@@ -25,7 +25,7 @@ export interface NodeDrainStatus {
 }
 
 /** The drain progress of one Service for one protocol (layer 2 or BGP). */
-export interface NodeDrainProgressForService {
+export interface DrainedService {
   readonly service: ServiceKey
   readonly protocol: "layer2" | "bgp"
   readonly ips: readonly string[]

@@ -1,28 +1,21 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ParsedService } from "../../config/objects.ts"
-import type { ActiveServiceAnnouncement } from "../../decisions/announcement/transition.ts"
+import type { Announcement } from "../../decisions/announcement/transition.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { BgpPeeringStatus } from "../peers/messages.ts"
-import { decideBgpAnnouncement } from "../../decisions/announcement/bgp.ts"
-import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
-import { isNodeIneligibleOnlyBecauseOfDrain, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
-import { isCausedByNodeDrain, findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
-import {
-  decideServiceAnnouncement,
-  type BgpAndLayer2AnnouncementDecisions,
-} from "../../decisions/announcement/service.ts"
-import type { NodeDrainProgressForService, NodeDrainStatus } from "./drain-messages.ts"
-import { findDrainedNodes, isIpMovingToOtherNode } from "./drain.ts"
-import type { CacheOfServicesAndNodes, ServiceEntryInSpeakerCache } from "./cache.ts"
-import type { AnnouncerActorState } from "./state.ts"
-import { findPoolForServiceAddresses } from "../../decisions/announcement/service-pool.ts"
+import type { PeersStatus } from "../peers/messages.ts"
+import { decideBgp } from "../../decisions/announcement/bgp.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import { isOnlyDrained, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
+import { isDrainReason, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import { decideService, type ProtocolDecisions } from "../../decisions/announcement/service.ts"
+import type { DrainedService, DrainStatus } from "./drain-messages.ts"
+import { findDrainedNodes, isHandingOver } from "./drain.ts"
+import type { AnnouncerCache, CachedService } from "./cache.ts"
+import type { AnnouncerState } from "./state.ts"
+import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 
 /** Computes the progress of a drain. On a node that is not drained, it predicts the effect of a drain. */
-export function computeNodeDrainStatus(
-  state: AnnouncerActorState,
-  { sessions }: BgpPeeringStatus,
-  nowMs: number,
-): NodeDrainStatus {
+export function computeDrainStatus(state: AnnouncerState, { sessions }: PeersStatus, nowMs: number): DrainStatus {
   const { config, drain, view, cache } = state
   const node = config.nodeName
   // Count this node as drained even if it is not, to predict where its Services would move.
@@ -40,7 +33,7 @@ export function computeNodeDrainStatus(
   return omitUndefined({
     node,
     command: drain.isDrained,
-    ineligibleReason: view && findNodeIneligibleReason(view, node),
+    ineligibleReason: view && findIneligibleReason(view, node),
     services: services.sort((a, b) => (`${a.service} ${a.protocol}` < `${b.service} ${b.protocol}` ? -1 : 1)),
     routes,
     done: isEmpty && drain.waitingFor === undefined && Object.keys(routes).length === 0,
@@ -48,23 +41,23 @@ export function computeNodeDrainStatus(
 }
 
 function listDrainedServices(
-  state: AnnouncerActorState,
-  record: ServiceEntryInSpeakerCache,
-  view: ClusterStateSeenBySpeaker,
-  drainedView: ClusterStateSeenBySpeaker,
+  state: AnnouncerState,
+  record: CachedService,
+  view: ClusterView,
+  drainedView: ClusterView,
   nowMs: number,
-): NodeDrainProgressForService[] {
+): DrainedService[] {
   const { decided, service, shared } = record
   if (decided === undefined || service === undefined) return []
   const { cache, drain, layer2 } = state
   const endpoints = cache.endpoints.get(service.key)
   const scope = { shared, shortlist: drainedView.withoutDrainSupport === undefined ? decided.shortlist : undefined }
-  const { decision: now } = decideServiceAnnouncement(service, endpoints, view, scope)
-  const { decision: afterDrain } = decideServiceAnnouncement(service, endpoints, drainedView, scope)
+  const { decision: now } = decideService(service, endpoints, view, scope)
+  const { decision: afterDrain } = decideService(service, endpoints, drainedView, scope)
   if (now.kind !== "considered" || afterDrain.kind !== "considered") return []
   const current = { service, announcement: decided.announcement, now }
   const wasOwn = (ip: Ip) => layer2.table.entries.get(ip)?.role === "handing-over" || drain.handingOver.has(ip)
-  const isHandedOver = (ip: string) => !isIpMovingToOtherNode(drain, layer2, ip, nowMs)
+  const isHandedOver = (ip: string) => !isHandingOver(drain, layer2, ip, nowMs)
   return [
     buildLayer2Status(current, afterDrain, view, wasOwn, isHandedOver),
     buildBgpStatus(cache, current, view),
@@ -73,27 +66,26 @@ function listDrainedServices(
 
 interface CurrentDecision {
   readonly service: ParsedService
-  readonly announcement: ActiveServiceAnnouncement | undefined
-  readonly now: BgpAndLayer2AnnouncementDecisions
+  readonly announcement: Announcement | undefined
+  readonly now: ProtocolDecisions
 }
 
 function buildLayer2Status(
   { service, announcement, now }: CurrentDecision,
-  afterDrain: BgpAndLayer2AnnouncementDecisions,
-  view: ClusterStateSeenBySpeaker,
+  afterDrain: ProtocolDecisions,
+  view: ClusterView,
   wasOwn: (ip: Ip) => boolean,
   isHandedOver: (ip: string) => boolean,
-): NodeDrainProgressForService | undefined {
+): DrainedService | undefined {
   const { nodeName } = view
   const ips = now.layer2Ips ?? now.ips
   const isAnnouncedLocally = announcement?.layer2 !== undefined
   const isDone = ips.every(isHandedOver)
-  const isDrained = findNodeIneligibleReason(view, nodeName) !== undefined
+  const isDrained = findIneligibleReason(view, nodeName) !== undefined
   const leader = findLayer2Leader(afterDrain.layer2)
   const to = leader === nodeName ? undefined : leader
   const wasAnnouncedLocally = ips.some(wasOwn) && (isDrained || !isDone)
-  const isUnannounced =
-    to === undefined && !isAnnouncedLocally && isNodeIneligibleOnlyBecauseOfDrain(now.layer2, nodeName)
+  const isUnannounced = to === undefined && !isAnnouncedLocally && isOnlyDrained(now.layer2, nodeName)
   if (!isAnnouncedLocally && !wasAnnouncedLocally && !isUnannounced) return undefined
   const localState = isDrained ? "retained" : "announced"
   const state = isAnnouncedLocally ? localState : isUnannounced ? "unannounced" : isDone ? "moved" : "handing-over"
@@ -108,24 +100,24 @@ function buildLayer2Status(
 }
 
 function buildBgpStatus(
-  { endpoints }: CacheOfServicesAndNodes,
+  { endpoints }: AnnouncerCache,
   { service, announcement, now }: CurrentDecision,
-  view: ClusterStateSeenBySpeaker,
-): NodeDrainProgressForService | undefined {
+  view: ClusterView,
+): DrainedService | undefined {
   const isAnnouncedLocally = announcement?.bgp !== undefined
   const isWithdrawnByDrain = now.bgp.reasons.some(
-    (reason) => reason.rule === "node-ineligible" && isCausedByNodeDrain(reason.reason),
+    (reason) => reason.rule === "node-ineligible" && isDrainReason(reason.reason),
   )
   if (!isAnnouncedLocally && !isWithdrawnByDrain) return undefined
-  const pool = findPoolForServiceAddresses(now.ips, view.snapshot, service.labels)
+  const pool = findServicePool(now.ips, view.snapshot, service.labels)
   const { speakers, nodes, nodeName } = view
   const others = [...(speakers === "off" || speakers === "unknown" ? nodes.keys() : speakers)]
   const isOnlyCandidate = !others.some(
     (other) =>
       other !== nodeName &&
       pool !== undefined &&
-      decideBgpAnnouncement(service, now.ips, pool, endpoints.get(service.key), { ...view, nodeName: other }).decision
-        .kind === "announce",
+      decideBgp(service, now.ips, pool, endpoints.get(service.key), { ...view, nodeName: other }).decision.kind ===
+        "announce",
   )
   const state = isAnnouncedLocally ? "announced" : isOnlyCandidate ? "unannounced" : "moved"
   return { service: service.key, protocol: "bgp", ips: now.ips, state, isOnlyCandidate }

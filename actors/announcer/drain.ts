@@ -1,20 +1,20 @@
-import { minGossipVersionSupportingNodeDrain } from "../../cluster/node-meta.ts"
+import { minDrainMetaVersion } from "../../cluster/node-meta.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { ArpNdpResponderIpEntry, IpFailoverOrConflictMessage } from "../layer2/messages.ts"
-import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
-import type { ServicesMovedOnShutdown } from "./drain-messages.ts"
-import type { CachedServicesByKey } from "./cache.ts"
-import type { ArpNdpResponderState } from "./layer2-table.ts"
-import { type KnownGossipMembers, isLiveGossipMember } from "./members.ts"
-import type { AnnouncementDecisionResult } from "./service.ts"
+import type { Layer2Address, Layer2Event } from "../layer2/messages.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { ShutdownPlan } from "./drain-messages.ts"
+import type { CachedServices } from "./cache.ts"
+import type { Layer2TableState } from "./layer2-table.ts"
+import { type KnownMembers, isLiveMember } from "./members.ts"
+import type { DecisionResult } from "./service.ts"
 
 /**
  * The progress of moving this node's addresses to other nodes, for `troupe drain` or a shutdown. See `docs/drain.md`
  * for the steps.
  */
-export interface NodeDrainState {
+export interface DrainState {
   /** True if `troupe drain` drained this node. */
   readonly isDrained: boolean
   /** True once this node has published in its gossip metadata that it is drained. */
@@ -27,42 +27,39 @@ export interface NodeDrainState {
    */
   readonly waitingFor: Set<ServiceKey> | undefined
   /** The actor that requested the speaker's shutdown. The reply counts the Services that move to other nodes. */
-  readonly replyTo: ActorRef<ServicesMovedOnShutdown> | undefined
+  readonly replyTo: ActorRef<ShutdownPlan> | undefined
   /** When this node began to hand each address over to another node. An entry is removed when the hand-over ends or times out. */
   readonly handingOver: Map<string, number>
   /**
    * Counts the addresses that this node handed over to other nodes, by whether the other node confirmed or the wait
    * timed out.
    */
-  readonly handOverCounts: { confirmed: number; timeout: number }
+  readonly handoverCounts: { confirmed: number; timeout: number }
 }
 
 /** Creates the drain state. Its collections and counters are mutated in place, because a drain may move 10,000 addresses. */
-export const createNodeDrainState = (): NodeDrainState => ({
+export const createDrainState = (): DrainState => ({
   isDrained: false,
   isPublished: false,
   isLeaving: false,
   waitingFor: undefined,
   replyTo: undefined,
   handingOver: new Map(),
-  handOverCounts: { confirmed: 0, timeout: 0 },
+  handoverCounts: { confirmed: 0, timeout: 0 },
 })
 
 /**
  * Returns the Services that a node drain or shutdown waits for.
  * This node must first decide whether to stop announcing each one.
  */
-export const listServicesBlockingNodeDrain = (
-  records: CachedServicesByKey,
-  canEvaluateServices: boolean,
-): Set<ServiceKey> =>
+export const listServicesToDecide = (records: CachedServices, canEvaluateServices: boolean): Set<ServiceKey> =>
   new Set(canEvaluateServices ? [...records].flatMap(([key, { starts }]) => (starts > 0 ? [key] : [])) : [])
 
 /**
  * Marks one Service as handled during a node drain or shutdown.
  * Ignores an announcement decision that was computed before the drain or shutdown began.
  */
-export function recordNodeDrainProgress(drain: NodeDrainState, decision: AnnouncementDecisionResult): void {
+export function recordDrainDecision(drain: DrainState, decision: DecisionResult): void {
   const { waitingFor, isLeaving, isDrained } = drain
   const { view } = decision.input
   const reflectsDrain =
@@ -71,32 +68,29 @@ export function recordNodeDrainProgress(drain: NodeDrainState, decision: Announc
 }
 
 /** Summarizes which Services other nodes take over at shutdown. */
-export function summarizeServicesMovedOnShutdown(
-  records: CachedServicesByKey,
-  { table }: ArpNdpResponderState,
-): ServicesMovedOnShutdown {
-  let handOverCount = 0
+export function planShutdown(records: CachedServices, { table }: Layer2TableState): ShutdownPlan {
+  let handoverCount = 0
   const withoutSuccessor: ServiceKey[] = []
   for (const [key, { decided }] of records) {
     if (decided?.isStopping !== true) continue
     if (!decided.canHandOver) withoutSuccessor.push(key)
-    else if (decided.ips.some((ip) => table.entries.get(ip)?.role === "handing-over")) handOverCount++
+    else if (decided.ips.some((ip) => table.entries.get(ip)?.role === "handing-over")) handoverCount++
   }
-  return { kind: "prepared", handOverCount, withoutSuccessor: withoutSuccessor.sort() }
+  return { kind: "prepared", handoverCount, withoutSuccessor: withoutSuccessor.sort() }
 }
 
 /**
  * How long a draining node waits for its ARP and NDP responder to confirm that an address has moved to another node.
  * The responder confirms within two seconds, unless it crashes.
  */
-const handOverWithinMs = 3000
+const handoverWithinMs = 3000
 
 /** Records when this node stops being the layer 2 leader for an address and starts to transfer it to another node. */
-export function recordIpHandoverStarted(
-  drain: NodeDrainState,
+export function recordHandoverStart(
+  drain: DrainState,
   ip: string,
-  oldRole: ArpNdpResponderIpEntry | undefined,
-  newRole: ArpNdpResponderIpEntry | undefined,
+  oldRole: Layer2Address | undefined,
+  newRole: Layer2Address | undefined,
   nowMs: number,
 ): void {
   if (newRole === undefined || newRole.role === "own") drain.handingOver.delete(ip)
@@ -104,37 +98,37 @@ export function recordIpHandoverStarted(
 }
 
 /** Records that the transfer of an address to another node has completed or timed out. */
-export function recordIpHandoverEnded(drain: NodeDrainState, message: IpFailoverOrConflictMessage): void {
-  const { handingOver, handOverCounts } = drain
+export function recordHandoverEnd(drain: DrainState, message: Layer2Event): void {
+  const { handingOver, handoverCounts } = drain
   const { event } = message
   if (event.kind !== "handed-over") return
   handingOver.delete(event.ip)
-  if (event.mac === undefined) handOverCounts.timeout++
-  else handOverCounts.confirmed++
+  if (event.mac === undefined) handoverCounts.timeout++
+  else handoverCounts.confirmed++
 }
 
 /** Returns true while this node still answers ARP or NDP for an address that is moving to another node. */
-export const isIpMovingToOtherNode = (
-  { handingOver }: NodeDrainState,
-  { report }: ArpNdpResponderState,
+export const isHandingOver = (
+  { handingOver }: DrainState,
+  { report }: Layer2TableState,
   ip: string,
   nowMs: number,
 ): boolean =>
-  nowMs - (handingOver.get(ip) ?? Number.NEGATIVE_INFINITY) < handOverWithinMs ||
+  nowMs - (handingOver.get(ip) ?? Number.NEGATIVE_INFINITY) < handoverWithinMs ||
   report?.liveness?.handingOver?.includes(ip) === true
 
 /** Returns the nodes that `troupe drain` has drained, and the live speakers that do not support drains, such as MetalLB's. */
 export function findDrainedNodes(
-  { isDrained }: NodeDrainState,
-  { byName }: KnownGossipMembers,
+  { isDrained }: DrainState,
+  { byName }: KnownMembers,
   nodeName: string,
-): Pick<ClusterStateSeenBySpeaker, "drained" | "withoutDrainSupport"> {
+): Pick<ClusterView, "drained" | "withoutDrainSupport"> {
   const drained = new Set<string>(isDrained ? [nodeName] : [])
   const withoutDrainSupport = new Set<string>()
-  for (const { name, nodeMeta } of byName.values().filter(isLiveGossipMember)) {
+  for (const { name, nodeMeta } of byName.values().filter(isLiveMember)) {
     if (name === nodeName) continue
     if (nodeMeta?.drained === true) drained.add(name)
-    if (nodeMeta === undefined || nodeMeta.version < minGossipVersionSupportingNodeDrain) withoutDrainSupport.add(name)
+    if (nodeMeta === undefined || nodeMeta.version < minDrainMetaVersion) withoutDrainSupport.add(name)
   }
   return omitUndefined({
     drained: drained.size > 0 ? drained : undefined,

@@ -1,46 +1,38 @@
 import { apiGroup } from "../../common/api-group.ts"
 import { isDeepStrictEqual } from "node:util"
-import { parseServiceStatusAddresses } from "../../decisions/allocation/request.ts"
-import type { GossipMember } from "../../cluster/messages.ts"
+import { parseCurrentAddresses } from "../../decisions/allocation/request.ts"
+import type { Member } from "../../cluster/messages.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
-import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
-import type { ValidatedLoadBalancerConfig } from "../../config/snapshot.ts"
-import { drainSetToArray } from "../../common/collections.ts"
+import { selectorsAllow } from "../../config/selector.ts"
+import type { ConfigSnapshot } from "../../config/snapshot.ts"
+import { takeSetValues } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
-import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { hasDrainingTaint } from "../../decisions/announcement/node-eligibility.ts"
-import type { GossipDataForLayer2Election } from "../../decisions/announcement/policies.ts"
-import { findServicesSharingAddresses, groupServicesSharingOneIp } from "../../decisions/announcement/shared-address.ts"
-import {
-  findChangesAffectingAnnouncements,
-  isServiceAffectedByClusterChange,
-} from "../../decisions/announcement/view-change.ts"
+import type { ElectionMeta } from "../../decisions/announcement/policies.ts"
+import { findSharingServices, buildSharedAddress } from "../../decisions/announcement/shared-address.ts"
+import { compareViews, isAffected } from "../../decisions/announcement/view-change.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { findDrainedNodes } from "./drain.ts"
-import { collectGossipDataForLayer2Election, rebalanceServiceIpsAcrossNodes } from "./election-inputs.ts"
-import {
-  buildAnnouncementDecisionInput,
-  isManagedService,
-  listAdvertisedPrefixes,
-  updateCachedService,
-} from "./cache.ts"
-import { collectDownLinksByNode, checkIfAllSpeakersSupportFastFailover, isLiveGossipMember } from "./members.ts"
-import { type AnnouncementDecisionResult, serviceAnnouncerActor } from "./service.ts"
-import type { AnnouncerActorState } from "./state.ts"
+import { collectElectionMeta, updateSpreadAssignment } from "./election-inputs.ts"
+import { buildDecisionInput, isManagedService, listAdvertisedPrefixes, updateCachedService } from "./cache.ts"
+import { collectDownLinks, decideLiveness, isLiveMember } from "./members.ts"
+import { type DecisionResult, serviceAnnouncerActor } from "./service.ts"
+import type { AnnouncerState } from "./state.ts"
 import type { AnnouncerMessage } from "./wiring.ts"
 
 /** Collects the nodes, speakers and configuration that announcement decisions use. Undefined without a valid configuration. */
-function buildView(state: AnnouncerActorState): ClusterStateSeenBySpeaker | undefined {
+function buildView(state: AnnouncerState): ClusterView | undefined {
   const { config, configuration, cache, members, layer2, drain, spreadPolicy } = state
   const { snapshot } = configuration
   if (snapshot === undefined) return undefined
   const { drained, withoutDrainSupport } = findDrainedNodes(drain, members, config.nodeName)
   // True if any node is being drained. Otherwise it does not matter which speakers support `troupe drain`.
   const isRelevant = drained !== undefined || cache.nodes.values().some(hasDrainingTaint)
-  const isMetallbSpeaker = (member: GossipMember) =>
-    member.name !== config.nodeName && member.nodeMeta === undefined && isLiveGossipMember(member)
-  const isLivenessOn = checkIfAllSpeakersSupportFastFailover(config, members) === "on"
+  const isMetallbSpeaker = (member: Member) =>
+    member.name !== config.nodeName && member.nodeMeta === undefined && isLiveMember(member)
+  const isLivenessOn = decideLiveness(config, members) === "on"
   return omitUndefined({
     nodeName: config.nodeName,
     snapshot,
@@ -54,24 +46,21 @@ function buildView(state: AnnouncerActorState): ClusterStateSeenBySpeaker | unde
     loadBalancerClass: config.loadBalancerClass,
     ignoreExcludeLoadBalancer: config.ignoreExcludeLoadBalancer ?? false,
     hasFailoverRanks: isLivenessOn || undefined,
-    election: collectGossipDataForLayer2Election(config, snapshot, members, spreadPolicy),
-    downLinks: isLivenessOn ? collectDownLinksByNode(members) : undefined,
+    election: collectElectionMeta(config, snapshot, members, spreadPolicy),
+    downLinks: isLivenessOn ? collectDownLinks(members) : undefined,
     drained,
     withoutDrainSupport: isRelevant ? withoutDrainSupport : undefined,
     leaving: drain.isLeaving || undefined,
   })
 }
 
-function findNamedPorts(
-  snapshot: ValidatedLoadBalancerConfig,
-  masters: ClusterStateSeenBySpeaker["masters"],
-): ClusterStateSeenBySpeaker["masters"] {
+function findNamedPorts(snapshot: ConfigSnapshot, masters: ClusterView["masters"]): ClusterView["masters"] {
   if (masters === undefined) return undefined
   const names = listNamedInterfaces(snapshot).intersection(masters)
   return names.size === 0 ? undefined : new Map(masters.entries().filter(([name]) => names.has(name)))
 }
 
-const listNamedInterfaces = ({ pools }: ValidatedLoadBalancerConfig): ReadonlySet<string> =>
+const listNamedInterfaces = ({ pools }: ConfigSnapshot): ReadonlySet<string> =>
   new Set(
     pools
       .values()
@@ -84,39 +73,30 @@ const listNamedInterfaces = ({ pools }: ValidatedLoadBalancerConfig): ReadonlySe
  * Returns the nodes that no BGPPeer selects. Returns undefined if there are no BGPPeers, or if a BGPPeer has no node selector.
  * Reads the BGPPeer resources directly, because this speaker's compiled configuration omits the BGPPeers of other nodes.
  */
-function findNodesWithoutPeer({ configuration, cache }: AnnouncerActorState): ReadonlySet<string> | undefined {
+function findNodesWithoutPeer({ configuration, cache }: AnnouncerState): ReadonlySet<string> | undefined {
   const selectors = configuration.resources?.peers.map(({ spec }) => spec.nodeSelectors ?? []) ?? []
   if (selectors.length === 0 || selectors.some((selector) => selector.length === 0)) return undefined
   const all = selectors.flat()
-  return new Set(
-    cache.nodes.values().flatMap(({ name, labels }) => (hasNoSelectorsOrMatchesAny(all, labels) ? [] : [name])),
-  )
+  return new Set(cache.nodes.values().flatMap(({ name, labels }) => (selectorsAllow(all, labels) ? [] : [name])))
 }
 
 /**
  * Rebuilds the snapshot of nodes, speakers and configuration against which Services are evaluated. Requeues the Services that
  * the changes affect.
  */
-export function rebuildClusterStateSeenBySpeaker(
-  state: AnnouncerActorState,
-  context: ActorContext<AnnouncerMessage>,
-): void {
+export function refreshClusterView(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const before = state.view
   const view = buildView(state)
   if (isDeepStrictEqual(before, view)) return
   state.view = view
   logElection(before?.election, view?.election, context)
-  if (before === undefined || view === undefined) return queueAllServicesForReevaluation(state, context)
+  if (before === undefined || view === undefined) return decideAllServices(state, context)
   if (scheduleEvaluation(state, context)) queueAffected(state, before, view)
 }
 
-function queueAffected(
-  state: AnnouncerActorState,
-  before: ClusterStateSeenBySpeaker,
-  view: ClusterStateSeenBySpeaker,
-): void {
+function queueAffected(state: AnnouncerState, before: ClusterView, view: ClusterView): void {
   const { cache, pending } = state
-  const change = findChangesAffectingAnnouncements(before, view)
+  const change = compareViews(before, view)
   if (change === "all") return queueAll(state)
   // A change to the BGPPeers or to the nodes that they select can change how many nodes advertise a Service.
   // The Service's status report includes that number, so refresh the report even if the announcement stays the same.
@@ -132,15 +112,15 @@ function queueAffected(
     if (
       decided === undefined ||
       requested !== undefined ||
-      isServiceAffectedByClusterChange(change, decided, buildAnnouncementDecisionInput(cache, key, record, view))
+      isAffected(change, decided, buildDecisionInput(cache, key, record, view))
     )
       queue(state, key)
   }
 }
 
 function logElection(
-  before: GossipDataForLayer2Election | undefined,
-  now: GossipDataForLayer2Election | undefined,
+  before: ElectionMeta | undefined,
+  now: ElectionMeta | undefined,
   { log }: ActorContext<AnnouncerMessage>,
 ): void {
   if (now === undefined || (before?.kind === now.kind && (now.kind === "on" || isDeepStrictEqual(before, now)))) return
@@ -159,17 +139,14 @@ function logElection(
 }
 
 /** Queues all Services to re-evaluate whether this node announces them. */
-export function queueAllServicesForReevaluation(
-  state: AnnouncerActorState,
-  context: ActorContext<AnnouncerMessage>,
-): void {
+export function decideAllServices(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   state.pending.isDirty = true
   if (scheduleEvaluation(state, context)) queueAll(state)
 }
 
 /** Queues a Service to re-evaluate whether this node announces it, after the Service or its endpoints changed. */
-export function queueServiceForAnnouncementReconcile(
-  state: AnnouncerActorState,
+export function decideOneService(
+  state: AnnouncerState,
   key: ServiceKey,
   context: ActorContext<AnnouncerMessage>,
 ): void {
@@ -179,14 +156,14 @@ export function queueServiceForAnnouncementReconcile(
   for (const ip of record.ips) state.pending.sharing.add(ip)
 }
 
-function queueAll(state: AnnouncerActorState): void {
+function queueAll(state: AnnouncerState): void {
   for (const [key, { ips }] of state.cache.records) {
     queue(state, key)
     for (const ip of ips) if (state.cache.byAddress.get(ip).length > 1) state.pending.sharing.add(ip)
   }
 }
 
-function queue({ pending }: AnnouncerActorState, key: ServiceKey): void {
+function queue({ pending }: AnnouncerState, key: ServiceKey): void {
   pending.due.add(key)
   pending.deciding.add(key)
 }
@@ -196,7 +173,7 @@ function queue({ pending }: AnnouncerActorState, key: ServiceKey): void {
  * configuration is valid.
  */
 function scheduleEvaluation(
-  { cache, view, pending }: AnnouncerActorState,
+  { cache, view, pending }: AnnouncerState,
   context: ActorContext<AnnouncerMessage>,
 ): boolean {
   if (!cache.isSynced || view === undefined) return false
@@ -210,30 +187,30 @@ function scheduleEvaluation(
  * Starts to decide, for each queued Service, whether this node announces it. Returns true if at least one decision was
  * started.
  */
-export function reconcileQueuedServices(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): boolean {
+export function decideQueued(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): boolean {
   const { pending } = state
   pending.isEvaluating = false
   renewSharing(state)
   renewSpread(state)
   let requestCount = 0
-  for (const key of drainSetToArray(pending.due)) if (requestDecision(state, key, context)) requestCount++
+  for (const key of takeSetValues(pending.due)) if (requestDecision(state, key, context)) requestCount++
   return requestCount > 0
 }
 
 /** Reruns the layer 2 election for each group of Services that share an address. Requeues each Service whose result changed. */
-function renewSharing(state: AnnouncerActorState): void {
+function renewSharing(state: AnnouncerState): void {
   const { cache, pending, view } = state
   if (view === undefined) return
   const getAddresses = (key: ServiceKey) => cache.records.get(key)?.ips ?? []
   const getServices = (ip: Ip) => cache.byAddress.get(ip).filter((key) => getAddresses(key).includes(ip))
-  for (const ip of drainSetToArray(pending.sharing)) {
-    const group = [...findServicesSharingAddresses([ip], getServices, getAddresses)].flatMap((key) => {
+  for (const ip of takeSetValues(pending.sharing)) {
+    const group = [...findSharingServices([ip], getServices, getAddresses)].flatMap((key) => {
       const record = cache.records.get(key)
       return record?.service === undefined
         ? []
         : [{ key, record, service: record.service, endpoints: cache.endpoints.get(key) }]
     })
-    const shared = groupServicesSharingOneIp(group, view)
+    const shared = buildSharedAddress(group, view)
     for (const { key, record } of group) {
       if (!isDeepStrictEqual(record.shared, shared)) queue(state, key)
       record.shared = shared
@@ -245,10 +222,10 @@ function renewSharing(state: AnnouncerActorState): void {
  * Redistributes addresses evenly over the nodes, if configured. Queues the affected Services for a new layer 2
  * election.
  */
-function renewSpread(state: AnnouncerActorState): void {
+function renewSpread(state: AnnouncerState): void {
   const { view, spreadPolicy, cache } = state
   if (view?.election?.kind !== "on") return
-  state.spreadPolicy = rebalanceServiceIpsAcrossNodes(spreadPolicy, cache, view)
+  state.spreadPolicy = updateSpreadAssignment(spreadPolicy, cache, view)
   const spread = state.spreadPolicy.assignment
   if (spread === spreadPolicy.assignment) return
   state.view = { ...view, election: { ...view.election, spread } }
@@ -260,21 +237,21 @@ function renewSpread(state: AnnouncerActorState): void {
  * for example because the actor has not started.
  */
 function requestDecision(
-  { cache, view, pending }: AnnouncerActorState,
+  { cache, view, pending }: AnnouncerState,
   key: ServiceKey,
   context: ActorContext<AnnouncerMessage>,
 ): boolean {
   const record = cache.records.get(key)
   if (record === undefined || record.starts === 0 || !cache.isSynced || view === undefined) return false
   pending.deciding.begin(key)
-  record.requested = buildAnnouncementDecisionInput(cache, key, record, view)
+  record.requested = buildDecisionInput(cache, key, record, view)
   context.send(record.actor, { kind: "evaluate", input: record.requested, announcement: record.decided?.announcement })
   return true
 }
 
 /** Stores a changed Service and queues the decision whether to announce it. Starts an actor for a new managed Service. */
-export function storeServiceAndQueueReconcile(
-  state: AnnouncerActorState,
+export function onServiceChanged(
+  state: AnnouncerState,
   key: ServiceKey,
   service: ParsedService | undefined,
   context: ActorContext<AnnouncerMessage>,
@@ -296,9 +273,9 @@ export function storeServiceAndQueueReconcile(
   for (const ip of record.ips) pending.sharing.add(ip)
   updateCachedService(cache, key, record, {
     service,
-    ips: service ? parseServiceStatusAddresses(service) : [],
+    ips: service ? parseCurrentAddresses(service) : [],
   })
-  queueServiceForAnnouncementReconcile(state, key, context)
+  decideOneService(state, key, context)
 }
 
 /**
@@ -312,8 +289,8 @@ const maxBlockingStarts = 3
  * A speaker that is starting announces nothing until every Service's actor has made its announcement decision.
  * Returns true if this actor has now crashed so often that the speaker stops waiting for it.
  */
-export function detectServiceActorCrashLoop(
-  state: AnnouncerActorState,
+export function onServiceStarted(
+  state: AnnouncerState,
   key: ServiceKey,
   context: ActorContext<AnnouncerMessage>,
 ): boolean {
@@ -322,14 +299,14 @@ export function detectServiceActorCrashLoop(
   record.starts++
   // Queue the Service, so that its new actor decides later whether this node announces it.
   // The `spread` election policy must first distribute all addresses over the nodes, and the decision uses that result.
-  queueServiceForAnnouncementReconcile(state, key, context)
+  decideOneService(state, key, context)
   return record.starts > maxBlockingStarts && state.pending.undecided.delete(key)
 }
 
 /** Stores a Service's announcement decision, and marks the affected layer 2 addresses and BGP prefixes as needing an update. */
-export function storeAnnouncementDecision(
-  { config, cache, pending }: AnnouncerActorState,
-  message: AnnouncementDecisionResult,
+export function onServiceDecided(
+  { config, cache, pending }: AnnouncerState,
+  message: DecisionResult,
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const { key, outcome, input } = message

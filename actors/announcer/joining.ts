@@ -1,14 +1,14 @@
-import type { SpeakerConfigurationState } from "./configuration.ts"
-import type { CacheOfServicesAndNodes } from "./cache.ts"
-import type { KnownGossipMembers } from "./members.ts"
-import type { AnnouncerActorConfig } from "./wiring.ts"
+import type { SpeakerConfiguration } from "./configuration.ts"
+import type { AnnouncerCache } from "./cache.ts"
+import type { KnownMembers } from "./members.ts"
+import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The state that determines whether this node has joined the gossip ring. */
 interface JoinState {
-  readonly config: Pick<AnnouncerActorConfig, "gossip">
-  readonly cache: Pick<CacheOfServicesAndNodes, "isSynced" | "connection">
-  readonly configuration: Pick<SpeakerConfigurationState, "snapshot">
-  readonly members: Pick<KnownGossipMembers, "speakerAddresses" | "membership">
+  readonly config: Pick<AnnouncerConfig, "gossip">
+  readonly cache: Pick<AnnouncerCache, "isSynced" | "connection">
+  readonly configuration: Pick<SpeakerConfiguration, "snapshot">
+  readonly members: Pick<KnownMembers, "speakerAddresses" | "membership">
 }
 
 const maxNamed = 5
@@ -17,7 +17,7 @@ const maxNamed = 5
  * Describes why this speaker has not joined the other speakers in gossip yet. The text is a clause that can follow
  * "because". Returns undefined if the speaker has joined, or if gossip is off.
  */
-export function explainWhyGossipIsNotJoined({ config, cache, configuration, members }: JoinState): string | undefined {
+export function describeJoinBlocker({ config, cache, configuration, members }: JoinState): string | undefined {
   const { speakerAddresses, membership } = members
   if (config.gossip === undefined) return undefined
   if (!cache.isSynced || speakerAddresses === undefined) {

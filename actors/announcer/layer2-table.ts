@@ -1,35 +1,26 @@
-import type { RemoteSpeakerGossipMember as WireMember } from "../../cluster/liveness/state.ts"
-import type { GossipMember } from "../../cluster/messages.ts"
+import type { SegmentMember as WireMember } from "../../cluster/liveness/state.ts"
+import type { Member } from "../../cluster/messages.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
-import { mergeAdvertisementInterfaces } from "../../decisions/announcement/interfaces.ts"
-import type { VersionedMapPublisher } from "../../supervision/desired-state.ts"
-import { mergeLayer2StatusReports } from "../layer2/counts.ts"
-import type {
-  ArpNdpResponderIpEntry,
-  IpFailoverOrConflictMessage,
-  SettingsForAllLayer2Interfaces,
-  Layer2StatusReport,
-} from "../layer2/messages.ts"
-import type { CacheOfServicesAndNodes } from "./cache.ts"
-import {
-  type KnownGossipMembers,
-  checkIfAllSpeakersSupportFastFailover,
-  classifyMemberAsAliveLeftOrDead,
-} from "./members.ts"
-import type { AnnouncerActorConfig } from "./wiring.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import { mergeInterfaces } from "../../decisions/announcement/interfaces.ts"
+import type { DesiredState } from "../../supervision/desired-state.ts"
+import { mergeFrameReports } from "../layer2/counts.ts"
+import type { Layer2Address, Layer2Event, Layer2Settings, Layer2Report } from "../layer2/messages.ts"
+import type { AnnouncerCache } from "./cache.ts"
+import { type KnownMembers, decideLiveness, toMemberState } from "./members.ts"
+import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The table of addresses that the layer 2 thread should answer for, and the thread's latest report. */
-export interface ArpNdpResponderState {
+export interface Layer2TableState {
   /**
    * Holds the addresses that this node should answer ARP and NDP for, and publishes their changes. The table is
    * restored after a crash.
    */
-  readonly table: VersionedMapPublisher<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderIpEntry>
+  readonly table: DesiredState<Layer2Settings, Ip, Layer2Address>
   /** True if the layer 2 thread has started, but has not yet received the addresses to answer ARP and NDP for. */
   readonly isWaiting: boolean
-  readonly report: Layer2StatusReport | undefined
+  readonly report: Layer2Report | undefined
   /**
    * The addresses that this node recently took over from failed nodes, each with the time of the takeover. Mutated in
    * place.
@@ -42,10 +33,8 @@ export interface ArpNdpResponderState {
   readonly yielded: Map<Ip, number>
 }
 
-export const createArpNdpResponderState = (
-  responderEntriesByIp: ArpNdpResponderState["table"],
-): ArpNdpResponderState => ({
-  table: responderEntriesByIp,
+export const createLayer2TableState = (table: Layer2TableState["table"]): Layer2TableState => ({
+  table: table,
   isWaiting: false,
   report: undefined,
   taken: new Map(),
@@ -59,17 +48,13 @@ const isRecent = (atMs: number | undefined, nowMs: number): boolean =>
   nowMs - (atMs ?? Number.NEGATIVE_INFINITY) < reportWithinMs
 
 /** Stores the periodic status report of this node's ARP and NDP responder. */
-export function applyLayer2StatusReport(
-  layer2: ArpNdpResponderState,
-  report: Layer2StatusReport,
-  nowMs: number,
-): ArpNdpResponderState {
+export function withLayer2Report(layer2: Layer2TableState, report: Layer2Report, nowMs: number): Layer2TableState {
   // `taken` and `yielded` list the addresses that this node just took over or gave up.
   // Drop older entries, because the periodic layer 2 status report already includes those changes.
   const keepRecent = (times: ReadonlyMap<Ip, number>) => new Map([...times].filter(([, atMs]) => isRecent(atMs, nowMs)))
   return {
     ...layer2,
-    report: mergeLayer2StatusReports(layer2.report, report),
+    report: mergeFrameReports(layer2.report, report),
     taken: keepRecent(layer2.taken),
     yielded: keepRecent(layer2.yielded),
   }
@@ -80,8 +65,8 @@ export function applyLayer2StatusReport(
  * to a second.
  */
 export function recordIpFailoverEvent(
-  { taken, yielded }: ArpNdpResponderState,
-  { event }: IpFailoverOrConflictMessage,
+  { taken, yielded }: Layer2TableState,
+  { event }: Layer2Event,
   nowMs: number,
 ): void {
   if (event.kind !== "taken-over" && event.kind !== "yielded") return
@@ -93,7 +78,7 @@ export function recordIpFailoverEvent(
 }
 
 /** Returns functions that tell whether an address has recently moved to or from this node. */
-export function findRecentIpFailovers(layer2: ArpNdpResponderState, nowMs: number) {
+export function findRecentIpFailovers(layer2: Layer2TableState, nowMs: number) {
   const { report, taken, yielded } = layer2
   const reported = new Set<string>(report?.liveness?.yielded)
   return {
@@ -106,8 +91,8 @@ export function findRecentIpFailovers(layer2: ArpNdpResponderState, nowMs: numbe
 
 /** The inputs for deciding whether and how this node answers ARP or NDP for an address. */
 interface InputsForAnsweringArpNdp {
-  readonly config: Pick<AnnouncerActorConfig, "livenessConfig">
-  readonly cache: Pick<CacheOfServicesAndNodes, "records" | "byAddress">
+  readonly config: Pick<AnnouncerConfig, "livenessConfig">
+  readonly cache: Pick<AnnouncerCache, "records" | "byAddress">
   /** The addresses that this node withdrew to end a split brain. */
   readonly yieldedToWitness: ReadonlySet<string>
   /** The addresses that this node took over from failed nodes. */
@@ -120,11 +105,11 @@ interface InputsForAnsweringArpNdp {
  * Decides whether, and on which interfaces, this node answers ARP and NDP for an address. Returns undefined if the node
  * is not the leader or a standby, and is not handing the address over.
  */
-export function buildArpNdpResponderIpEntry(
+export function buildLayer2TableEntry(
   serviceIp: Ip,
-  previousTableEntry: ArpNdpResponderIpEntry | undefined,
+  previous: Layer2Address | undefined,
   inputs: InputsForAnsweringArpNdp,
-): ArpNdpResponderIpEntry | undefined {
+): Layer2Address | undefined {
   const { config, cache, yieldedToWitness, taken, handingOver } = inputs
   const outcomes = cache.byAddress
     .get(serviceIp)
@@ -139,7 +124,7 @@ export function buildArpNdpResponderIpEntry(
     return omitUndefined({
       role: "own",
       // If several Services share the address, answer on the interfaces of all of them.
-      interfaces: mergeAdvertisementInterfaces(announced),
+      interfaces: mergeInterfaces(announced),
       ahead,
       aheadWithStaleGossip: failoverRank?.aheadWithStaleGossip,
     })
@@ -156,22 +141,22 @@ export function buildArpNdpResponderIpEntry(
   // In a handover, this node keeps answering until the next node does.
   // A handover requires fast failover, and is needed only if this node was answering for the address.
   if (
-    previousTableEntry === undefined ||
-    (previousTableEntry.role === "standby" && !handingOver.has(serviceIp)) ||
+    previous === undefined ||
+    (previous.role === "standby" && !handingOver.has(serviceIp)) ||
     config.livenessConfig === undefined
   )
     return undefined
   return outcomes.some(({ canHandOver }) => canHandOver)
-    ? { role: "handing-over", interfaces: previousTableEntry.interfaces }
+    ? { role: "handing-over", interfaces: previous.interfaces }
     : undefined
 }
 
 /** Builds the failover and address conflict settings that are sent to the layer 2 thread with its address table. */
-export function buildLayer2FailoverSettings(
-  config: AnnouncerActorConfig,
-  membersByName: KnownGossipMembers["byName"],
-  { snapshot }: ClusterStateSeenBySpeaker,
-): SettingsForAllLayer2Interfaces {
+export function buildLayer2Settings(
+  config: AnnouncerConfig,
+  membersByName: KnownMembers["byName"],
+  { snapshot }: ClusterView,
+): Layer2Settings {
   const { nodeName: self, livenessConfig, gossip } = config
   if (livenessConfig === undefined) return {}
   if (gossip === undefined) return { livenessConfig: { self, liveness: false, conflictPolicy: "defend", members: [] } }
@@ -181,22 +166,22 @@ export function buildLayer2FailoverSettings(
   return {
     livenessConfig: omitUndefined({
       self,
-      liveness: checkIfAllSpeakersSupportFastFailover(config, { byName: membersByName }) === "on",
+      liveness: decideLiveness(config, { byName: membersByName }) === "on",
       conflictPolicy: livenessConfig.conflictPolicy,
       members: [...membersByName.values()].filter(({ name }) => name !== self).flatMap(toLivenessMember),
-      watchesNodesOn: covering.length > 0 ? mergeAdvertisementInterfaces(covering) : undefined,
+      watchesNodesOn: covering.length > 0 ? mergeInterfaces(covering) : undefined,
       gossip,
     }),
   }
 }
 
 /** Returns the addresses that this node took over from failed nodes. */
-export const listAddressesTakenFromFailedNodes = ({ taken, report }: ArpNdpResponderState): ReadonlySet<Ip> =>
+export const listTakenOverAddresses = ({ taken, report }: Layer2TableState): ReadonlySet<Ip> =>
   new Set([...taken.keys(), ...(report?.liveness?.taken ?? []).flatMap((text) => parseIp(text) ?? [])])
 
-function toLivenessMember(member: GossipMember): WireMember[] {
+function toLivenessMember(member: Member): WireMember[] {
   const address = parseIp(member.address)
   if (address === undefined) return []
   const { name, port, nodeMeta } = member
-  return [{ name, address, port, macs: nodeMeta?.macs ?? [], state: classifyMemberAsAliveLeftOrDead(member) }]
+  return [{ name, address, port, macs: nodeMeta?.macs ?? [], state: toMemberState(member) }]
 }

@@ -1,21 +1,21 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { RemoteSpeakerGossipMember as WireMember } from "../../cluster/liveness/state.ts"
-import type { GossipMember } from "../../cluster/messages.ts"
-import type { DownInterfacesAndUnreachableSubnets, GossipNodeMeta } from "../../cluster/node-meta.ts"
+import type { SegmentMember as WireMember } from "../../cluster/liveness/state.ts"
+import type { Member } from "../../cluster/messages.ts"
+import type { DownLinks, NodeMeta } from "../../cluster/node-meta.ts"
 import type { ParsedNode } from "../../config/objects.ts"
-import type { IpFailoverOrConflictMessage } from "../layer2/messages.ts"
-import type { AnnouncerActorConfig } from "./wiring.ts"
+import type { Layer2Event } from "../layer2/messages.ts"
+import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The speakers of the cluster: their Pods, their state in gossip, and their node metadata. */
-export interface KnownGossipMembers {
+export interface KnownMembers {
   /** The addresses of the speaker Pods. Undefined until they are listed. */
   readonly speakerAddresses: readonly string[] | undefined
   /** The Pod addresses that gossip was last asked to join. Undefined before the first join. */
   readonly joined: readonly string[] | undefined
-  readonly membership: GossipMembersForLayer2Election
+  readonly membership: GossipMembership
   /** The last known state of each member. A dead member is kept while its Node exists. */
-  readonly byName: ReadonlyMap<string, GossipMember>
+  readonly byName: ReadonlyMap<string, Member>
   /** The time at which this node last requested a gossip state exchange (push/pull) with each member. */
   readonly lastSyncMs: ReadonlyMap<string, number>
 }
@@ -24,24 +24,24 @@ export interface KnownGossipMembers {
  * The gossip member list that layer 2 elections use. After a start or restart, gossip knows only this node, which would win every
  * election. Elections therefore ignore the new list until it includes all speaker Pods or a timeout expires.
  */
-export interface GossipMembersForLayer2Election {
+export interface GossipMembership {
   /** The names of the live speakers that take part in layer 2 elections. */
   readonly speakers: ReadonlySet<string> | "unknown"
   /** The newest gossip member list, even if elections do not use it yet. Undefined until the gossip thread first reports. */
-  readonly received?: readonly GossipMember[]
+  readonly received?: readonly Member[]
   /** False while a newly started speaker waits for gossip to discover the other speakers. */
   readonly hasDiscoveryEnded: boolean
 }
 
-export const initialGossipMembersForLayer2Election: GossipMembersForLayer2Election = {
+export const initialMembership: GossipMembership = {
   speakers: "unknown",
   hasDiscoveryEnded: false,
 }
 
-export const initialKnownGossipMembers: KnownGossipMembers = {
+export const initialMembers: KnownMembers = {
   speakerAddresses: undefined,
   joined: undefined,
-  membership: initialGossipMembersForLayer2Election,
+  membership: initialMembership,
   byName: new Map(),
   lastSyncMs: new Map(),
 }
@@ -50,9 +50,7 @@ export const initialKnownGossipMembers: KnownGossipMembers = {
  * Marks the gossip member list as incomplete after gossip restarts. Layer 2 elections keep the old list until the new
  * one is complete.
  */
-export const startWaitingForSpeakerDiscovery = ({
-  speakers,
-}: GossipMembersForLayer2Election): GossipMembersForLayer2Election => ({
+export const startDiscovery = ({ speakers }: GossipMembership): GossipMembership => ({
   speakers,
   hasDiscoveryEnded: false,
 })
@@ -61,29 +59,27 @@ export const startWaitingForSpeakerDiscovery = ({
  * Stores the latest gossip member list. Layer 2 elections use the list once it includes all speakers, or after a
  * timeout.
  */
-export function withLatestGossipMembers(
-  current: GossipMembersForLayer2Election,
-  latestMembers: readonly GossipMember[],
+export function receiveMembers(
+  current: GossipMembership,
+  latestMembers: readonly Member[],
   /** The IPs of all speaker Pods. Undefined until the Pods have been listed. */
   expectedSpeakerPodIps: readonly string[] | undefined,
-): GossipMembersForLayer2Election {
+): GossipMembership {
   const next = { ...current, received: latestMembers }
   if (!current.hasDiscoveryEnded && !listsAllSpeakers(latestMembers, current.speakers, expectedSpeakerPodIps))
     return next
-  return stopWaitingForMissingGossipMembers(next)
+  return endDiscovery(next)
 }
 
 /**
  * Ends the wait for gossip to discover all speakers after a start. Layer 2 elections then use the speakers found so
  * far.
  */
-export function stopWaitingForMissingGossipMembers(
-  membership: GossipMembersForLayer2Election,
-): GossipMembersForLayer2Election {
+export function endDiscovery(membership: GossipMembership): GossipMembership {
   const { speakers, received } = membership
   if (received === undefined) return { speakers, hasDiscoveryEnded: false }
   return {
-    speakers: new Set(received.filter(isLiveGossipMember).map(({ name }) => name)),
+    speakers: new Set(received.filter(isLiveMember).map(({ name }) => name)),
     received,
     hasDiscoveryEnded: true,
   }
@@ -93,12 +89,12 @@ export function stopWaitingForMissingGossipMembers(
  * Returns true for an alive or suspect member. As in MetalLB, a suspect takes part in layer 2 elections until it is declared
  * dead, because all speakers must agree on the candidates.
  */
-export const isLiveGossipMember = ({ state }: GossipMember): boolean => state === "alive" || state === "suspect"
+export const isLiveMember = ({ state }: Member): boolean => state === "alive" || state === "suspect"
 
 /** Returns true if gossip lists every expected speaker, alive or dead. */
 function listsAllSpeakers(
-  received: readonly GossipMember[],
-  before: GossipMembersForLayer2Election["speakers"],
+  received: readonly Member[],
+  before: GossipMembership["speakers"],
   speakerAddresses: readonly string[] | undefined,
 ): boolean {
   if (speakerAddresses === undefined) return false
@@ -116,11 +112,11 @@ const syncIntervalMs = 5_000
  * Decides whether to start a gossip push/pull with a peer that announces the same address as this node. Such a conflict means
  * that one of the two has outdated state. The periodic push/pull could take 30 s or more to fix that.
  */
-export function planGossipSyncOnAddressConflict(
-  members: KnownGossipMembers,
-  message: IpFailoverOrConflictMessage,
+export function withContestedAddresses(
+  members: KnownMembers,
+  message: Layer2Event,
   nowMs: number,
-): { readonly updatedMembers: KnownGossipMembers; readonly peerToSyncWith: string | undefined } {
+): { readonly updatedMembers: KnownMembers; readonly peerToSyncWith: string | undefined } {
   const { event } = message
   if (event.kind !== "contested") return { updatedMembers: members, peerToSyncWith: undefined }
   const { by } = event
@@ -132,17 +128,14 @@ export function planGossipSyncOnAddressConflict(
 }
 
 /** Maps a gossip state to alive, left or dead. A suspect counts as alive. */
-export const classifyMemberAsAliveLeftOrDead = (member: GossipMember): WireMember["state"] =>
-  isLiveGossipMember(member) ? "alive" : member.state === "left" ? "left" : "dead"
+export const toMemberState = (member: Member): WireMember["state"] =>
+  isLiveMember(member) ? "alive" : member.state === "left" ? "left" : "dead"
 
 /** Maps the name of each live gossip member to its links that are down. Returns undefined if no member reports such a link. */
-export function collectDownLinksByNode({
-  byName,
-}: KnownGossipMembers): ReadonlyMap<string, DownInterfacesAndUnreachableSubnets> | undefined {
-  const found = new Map<string, DownInterfacesAndUnreachableSubnets>()
+export function collectDownLinks({ byName }: KnownMembers): ReadonlyMap<string, DownLinks> | undefined {
+  const found = new Map<string, DownLinks>()
   for (const [name, member] of byName)
-    if (member.nodeMeta?.downLinks !== undefined && isLiveGossipMember(member))
-      found.set(name, member.nodeMeta.downLinks)
+    if (member.nodeMeta?.downLinks !== undefined && isLiveMember(member)) found.set(name, member.nodeMeta.downLinks)
   return found.size === 0 ? undefined : found
 }
 
@@ -150,18 +143,18 @@ export function collectDownLinksByNode({
  * Returns whether the speakers can use heartbeats to detect a failed node quickly, or undefined if that is not
  * configured.
  */
-export function checkIfAllSpeakersSupportFastFailover(
-  config: Pick<AnnouncerActorConfig, "livenessConfig" | "gossip">,
-  { byName }: Pick<KnownGossipMembers, "byName">,
+export function decideLiveness(
+  config: Pick<AnnouncerConfig, "livenessConfig" | "gossip">,
+  { byName }: Pick<KnownMembers, "byName">,
 ): "on" | { readonly off: string } | undefined {
   if (config.livenessConfig === undefined) return undefined
   if (config.gossip === undefined) return { off: "gossip is disabled" }
   if (!config.livenessConfig.liveness) return { off: "this speaker runs with --layer2-liveness=false" }
   if (byName.size === 0) return { off: "gossip is starting" }
-  const sendsHeartbeats = ({ nodeMeta }: GossipMember) => nodeMeta !== undefined && nodeMeta.isLivenessOff !== true
+  const sendsHeartbeats = ({ nodeMeta }: Member) => nodeMeta !== undefined && nodeMeta.isLivenessOff !== true
   // Every live speaker must use heartbeats. One that does not would keep answering for an address after another node
   // took it over.
-  const other = byName.values().find((member) => isLiveGossipMember(member) && !sendsHeartbeats(member))
+  const other = byName.values().find((member) => isLiveMember(member) && !sendsHeartbeats(member))
   return other === undefined ? "on" : { off: `node ${other.name} does not run a speaker with --layer2-liveness` }
 }
 
@@ -169,16 +162,16 @@ export function checkIfAllSpeakersSupportFastFailover(
  * Stores the latest gossip member list. A member that has disappeared from the list is remembered as dead until its
  * Node is deleted.
  */
-export function updateKnownGossipMembers(
-  members: KnownGossipMembers,
-  membership: GossipMembersForLayer2Election,
+export function withMembership(
+  members: KnownMembers,
+  membership: GossipMembership,
   nodes: ReadonlyMap<string, ParsedNode>,
   nodeName: string,
-): KnownGossipMembers {
+): KnownMembers {
   const { received, hasDiscoveryEnded } = membership
   const { byName, speakerAddresses } = members
   if (received === undefined || !hasDiscoveryEnded) return { ...members, membership }
-  const next = new Map<string, GossipMember>()
+  const next = new Map<string, Member>()
   const names = new Set(received.map(({ name }) => name))
   for (const [name, member] of byName) {
     if (!names.has(name) && nodes.has(name)) next.set(name, { ...member, state: "dead" })
@@ -202,19 +195,19 @@ function buildMembersFromPods(
   nodes: ReadonlyMap<string, ParsedNode>,
   speakerAddresses: readonly string[] | undefined,
   port: number | undefined,
-): readonly GossipMember[] {
+): readonly Member[] {
   if (port === undefined) return []
   const speakers = new Set(speakerAddresses)
-  return [...nodes.values()].flatMap(({ name, internalIPs }): GossipMember[] => {
+  return [...nodes.values()].flatMap(({ name, internalIPs }): Member[] => {
     const address = internalIPs.find((ip) => speakers.has(ip))
     return address === undefined ? [] : [{ name, address, port, state: "dead" }]
   })
 }
 
 /** Returns a gossip member's metadata, and fills in omitted lists (such as its subnets) from its previous metadata. */
-function mergeNodeMeta(member: GossipMember, before: GossipNodeMeta | undefined): GossipNodeMeta | undefined {
+function mergeNodeMeta(member: Member, before: NodeMeta | undefined): NodeMeta | undefined {
   const { nodeMeta } = member
-  if (nodeMeta === undefined) return isLiveGossipMember(member) ? undefined : before
+  if (nodeMeta === undefined) return isLiveMember(member) ? undefined : before
   const subnets = nodeMeta.subnets ?? before?.subnets
   const claims = nodeMeta.claims ?? before?.claims
   return omitUndefined({ ...nodeMeta, subnets, claims })

@@ -1,69 +1,63 @@
-import type { GossipMember, GossipMemberList } from "../../cluster/messages.ts"
-import type { SplitBrainDetectorStatusReport } from "../../cluster/witness/messages.ts"
-import type { ValidatedLoadBalancerConfig } from "../../config/snapshot.ts"
+import type { Member, Members } from "../../cluster/messages.ts"
+import type { WitnessReport } from "../../cluster/witness/messages.ts"
+import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import type { WorkQueueCounts } from "../../common/work-meter.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { VersionedMapSnapshot } from "../../supervision/desired-state.ts"
+import type { SavedDesiredState } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { KubernetesWatchMessage } from "../api.ts"
-import type { BgpPeeringStatus } from "../peers/messages.ts"
-import type { ServiceStateSeenBySpeaker } from "./service-details.ts"
-import type { NodeDrainStatus, ServicesMovedOnShutdown } from "./drain-messages.ts"
-import type {
-  ArpNdpResponderIpEntry,
-  IpFailoverOrConflictMessage,
-  SettingsForAllLayer2Interfaces,
-  Layer2StatusReport,
-  Layer2FailureDetectionStatus,
-} from "../layer2/messages.ts"
-import type { ReactionToSplitBrain } from "./yield-to-witness.ts"
-import type { AnnouncementDecisionWithReasons } from "../../decisions/announcement/service.ts"
-import type { ReasonNodeCannotAnnounce } from "../../decisions/announcement/node-eligibility.ts"
+import type { ApiMessage } from "../api.ts"
+import type { PeersStatus } from "../peers/messages.ts"
+import type { ServiceDetails } from "./service-details.ts"
+import type { DrainStatus, ShutdownPlan } from "./drain-messages.ts"
+import type { Layer2Address, Layer2Event, Layer2Settings, Layer2Report, LivenessReport } from "../layer2/messages.ts"
+import type { SplitBrainAction } from "./yield-to-witness.ts"
+import type { ServiceVerdict } from "../../decisions/announcement/service.ts"
+import type { IneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { AnnouncementProtocol } from "../../decisions/announcement/transition.ts"
 import type { WithdrawalReason } from "../../decisions/announcement/withdrawal.ts"
 
 /** The messages to the announcer, the actor that decides which Services this node announces. */
-export type AnnouncerInputMessage =
-  | KubernetesWatchMessage
+export type AnnouncerCommand =
+  | ApiMessage
   /** The actor that watches the API server has stopped. After its restart, it sends all objects again. */
-  | { readonly kind: "kubernetes-watcher-exited" }
-  | GossipMemberList
-  | Layer2StatusReport
-  | IpFailoverOrConflictMessage
-  | SplitBrainDetectorStatusReport
+  | { readonly kind: "api-exited" }
+  | Members
+  | Layer2Report
+  | Layer2Event
+  | WitnessReport
   /** The named thread has started or restarted, and needs its full state. */
-  | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "split-brain-detector" }
+  | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
   /** The actor that manages BGP peers, or the one that writes statuses, has (re)started and needs all of its data again. */
   | { readonly kind: "peers-started" | "reports-started" }
   /** Gives a restarted announcer actor the last valid configuration, to use if the latest configuration is invalid. */
-  | { readonly kind: "last-valid"; readonly snapshot: ValidatedLoadBalancerConfig }
+  | { readonly kind: "last-valid"; readonly snapshot: ConfigSnapshot }
   /** Gives a restarted announcer actor the layer 2 addresses that this node announced before the restart. */
   | {
       readonly kind: "restore"
-      readonly saved: VersionedMapSnapshot<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderIpEntry> | undefined
+      readonly saved: SavedDesiredState<Layer2Settings, Ip, Layer2Address> | undefined
     }
   /** Drains or undrains this node for `troupe drain`. The message is resent if the announcer restarts during a drain. */
   | { readonly kind: "drain"; readonly isDrained: boolean }
   /** Requests this node's drain status. `bgp` is the state of the BGP sessions, which is needed to compute that status. */
-  | { readonly kind: "drain-status"; readonly replyTo: ActorRef<NodeDrainStatus>; readonly bgp: BgpPeeringStatus }
+  | { readonly kind: "drain-status"; readonly replyTo: ActorRef<DrainStatus>; readonly bgp: PeersStatus }
   /** Moves all layer 2 addresses to other nodes before a shutdown. BGP sessions are closed separately. */
-  | { readonly kind: "leave"; readonly replyTo: ActorRef<ServicesMovedOnShutdown> }
+  | { readonly kind: "leave"; readonly replyTo: ActorRef<ShutdownPlan> }
   | {
       readonly kind: "get-service-details"
       readonly key: ServiceKey
-      readonly replyTo: ActorRef<ServiceStateSeenBySpeaker>
+      readonly replyTo: ActorRef<ServiceDetails>
     }
   | {
       readonly kind: "status"
-      readonly query?: SpeakerStatusQuery
+      readonly query?: StatusQuery
       readonly replyTo: ActorRef<SpeakerStatus>
-      readonly bgp: BgpPeeringStatus
+      readonly bgp: PeersStatus
     }
-  | { readonly kind: "metrics"; readonly replyTo: ActorRef<SpeakerMetrics>; readonly bgp: BgpPeeringStatus }
+  | { readonly kind: "metrics"; readonly replyTo: ActorRef<SpeakerMetrics>; readonly bgp: PeersStatus }
 
 /** A query that selects the Services in a speaker's status. The default is the first page of all Services. */
-export interface SpeakerStatusQuery {
+export interface StatusQuery {
   /** Selects a single Service. The response then explains the layer 2 election for every node, even in a large cluster. */
   readonly service?: ServiceKey
   /** The Services to list. `announced` selects those that this node announces. */
@@ -73,12 +67,12 @@ export interface SpeakerStatusQuery {
 }
 
 /** The status of a speaker, for `troupe status`. Plain data without secrets. */
-export interface SpeakerStatus extends BgpPeeringStatus {
+export interface SpeakerStatus extends PeersStatus {
   readonly node: string
   /** True once the Kubernetes watches have delivered their initial list of objects. */
   readonly synced: boolean
   /** The reason why this node may not announce, such as a drain. Absent if it is eligible. */
-  readonly ineligibleReason?: ReasonNodeCannotAnnounce
+  readonly ineligibleReason?: IneligibleReason
   /** The last reported state of the connection to the API server. */
   readonly connection?: { readonly connected: boolean; readonly reason: string }
   readonly configuration: ConfigurationStatus
@@ -88,21 +82,21 @@ export interface SpeakerStatus extends BgpPeeringStatus {
   /** The names of this node's interfaces. */
   readonly interfaces: readonly string[]
   /** The state of fast failover. Absent if it is not configured. */
-  readonly liveness?: FastFailoverStatus
+  readonly liveness?: LivenessStatus
   /** The state of the layer 2 election policies, such as `sticky` and `spread`. Absent if no L2Advertisement sets one. */
-  readonly policies?: Layer2ElectionPoliciesStatus
+  readonly policies?: ElectionPoliciesStatus
   /** The state of the Redis-based check for two nodes that announce the same address. Absent unless `--witness` is set. */
-  readonly witness?: SplitBrainDetectionStatus
+  readonly witness?: WitnessStatus
   /** How many Services this speaker knows, and how many it announces by each protocol. */
   readonly counts: Readonly<Record<"services" | AnnouncementProtocol, number>>
   /** One page of the Services that the query selects, in key order. */
-  readonly services: readonly ServiceAnnouncementStatus[]
+  readonly services: readonly ServiceStatus[]
   /** The token with which to request the next page. Absent on the last page. */
   readonly continue?: string
 }
 
 /** Whether the layer 2 election policies, such as `sticky` and `spread`, are in effect. */
-export interface Layer2ElectionPoliciesStatus {
+export interface ElectionPoliciesStatus {
   readonly state: "on" | "off"
   /** Why the election policies (such as `sticky`, no failback) are off. Example: "fast failover is not configured". */
   readonly reason?: string
@@ -117,18 +111,18 @@ export interface Layer2ElectionPoliciesStatus {
  * The status of the split-brain witness (the external store in which nodes record the addresses that they announce), and this
  * node's reaction to a split brain.
  */
-export interface SplitBrainDetectionStatus extends Omit<SplitBrainDetectorStatusReport, "kind"> {
-  readonly onSplit: ReactionToSplitBrain
+export interface WitnessStatus extends Omit<WitnessReport, "kind"> {
+  readonly onSplit: SplitBrainAction
   /** The addresses that this node withdrew to end a split brain. */
   readonly yielded: readonly string[]
 }
 
 /** The status of fast failover, in which speakers exchange heartbeats to detect a failed node sooner than gossip does. */
-export interface FastFailoverStatus {
+export interface LivenessStatus {
   readonly state: "on" | "off"
   /** The reason why heartbeat-based failover is off, such as "gossip is disabled". */
   readonly reason?: string
-  readonly report?: Layer2FailureDetectionStatus
+  readonly report?: LivenessReport
 }
 
 interface ConfigurationStatus {
@@ -140,7 +134,7 @@ interface ConfigurationStatus {
 
 interface GossipStatus {
   /** The gossip members. In a large cluster the list is truncated, with dead and suspect members first. */
-  readonly members: readonly GossipMember[]
+  readonly members: readonly Member[]
   /** How many gossip members were cut from the truncated list, and how many of them are alive. Absent if the list is complete. */
   readonly omitted?: { readonly members: number; readonly alive: number }
   /** The names of the live speakers that take part in layer 2 elections. */
@@ -150,7 +144,7 @@ interface GossipStatus {
 }
 
 /** Whether this node announces a Service, with the reasons. */
-export interface ServiceAnnouncementStatus {
+export interface ServiceStatus {
   readonly key: ServiceKey
   readonly ips: readonly string[]
   readonly pool?: string
@@ -162,7 +156,7 @@ export interface ServiceAnnouncementStatus {
     readonly leader?: string
   }
   /** The announcement decision and its reasons in structured form. */
-  readonly verdict: AnnouncementDecisionWithReasons
+  readonly verdict: ServiceVerdict
 }
 
 interface ProtocolStatus {
@@ -172,7 +166,7 @@ interface ProtocolStatus {
 }
 
 /** The values of the speaker's metrics. `daemon/metrics/speaker.ts` gives them names and labels. */
-export interface SpeakerMetrics extends BgpPeeringStatus {
+export interface SpeakerMetrics extends PeersStatus {
   readonly node: string
   readonly announced: readonly {
     readonly service: ServiceKey
@@ -180,15 +174,12 @@ export interface SpeakerMetrics extends BgpPeeringStatus {
     readonly ip: string
   }[]
   /** The reason why this node may not announce. Absent if it is eligible. */
-  readonly ineligibleReason?: ReasonNodeCannotAnnounce
+  readonly ineligibleReason?: IneligibleReason
   /** The number of layer 2 address hand-overs that the new announcing node confirmed, and the number that timed out. */
-  readonly handOvers: { readonly confirmed: number; readonly timeout: number }
-  readonly layer2: Pick<
-    Layer2StatusReport,
-    "requestsReceived" | "responsesSent" | "gratuitousSent" | "dropped" | "liveness"
-  >
-  readonly policies?: Layer2ElectionPoliciesStatus
-  readonly witness?: SplitBrainDetectionStatus
+  readonly handovers: { readonly confirmed: number; readonly timeout: number }
+  readonly layer2: Pick<Layer2Report, "requestsReceived" | "responsesSent" | "gratuitousSent" | "dropped" | "liveness">
+  readonly policies?: ElectionPoliciesStatus
+  readonly witness?: WitnessStatus
   /** How many updates of Services, endpoints, nodes and the configuration this speaker has processed. */
   readonly updates: number
   readonly updateErrors: number

@@ -1,12 +1,12 @@
 import type { ServiceKey } from "../../config/objects.ts"
-import { type WorkQueueMetricsRecorder, createWorkQueueMetricsRecorder } from "../../common/work-meter.ts"
+import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /**
  * The speaker's pending work: Services to check for changed announcements, and addresses and BGP prefixes to update.
  * Mutated in place.
  */
-export interface ServiceAnnouncementWorkQueues {
+export interface PendingDecisions {
   /** The Services for which the announcer must re-evaluate whether this node announces them. */
   readonly due: Set<ServiceKey>
   /** True if processing of the Service queue is scheduled but has not started yet. */
@@ -31,10 +31,10 @@ export interface ServiceAnnouncementWorkQueues {
   /** The deadline for sending changed Services to the actor that writes their statuses. Undefined if no update is pending. */
   reportDeadlineMs: number | undefined
   /** Records the metrics of the work queue of Services that wait for an announcement decision. */
-  readonly deciding: WorkQueueMetricsRecorder
+  readonly deciding: WorkQueueMeter
 }
 
-export const createServiceAnnouncementWorkQueues = (getNowMs: () => number): ServiceAnnouncementWorkQueues => ({
+export const createPendingDecisions = (getNowMs: () => number): PendingDecisions => ({
   due: new Set(),
   isEvaluating: false,
   sharing: new Set(),
@@ -45,5 +45,5 @@ export const createServiceAnnouncementWorkQueues = (getNowMs: () => number): Ser
   isDirty: false,
   isFlushScheduled: false,
   reportDeadlineMs: undefined,
-  deciding: createWorkQueueMetricsRecorder(getNowMs),
+  deciding: createWorkQueueMeter(getNowMs),
 })

@@ -1,61 +1,45 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
-import type { VersionedMapResyncRequest } from "../../supervision/desired-state.ts"
-import { drainSetToArray } from "../../common/collections.ts"
-import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
-import type { Layer2AddressTableUpdate } from "../layer2/messages.ts"
-import type { AdvertisedRoutesForPrefix } from "../session/messages.ts"
-import {
-  canKeepAnsweringArpNdpDuringHandover,
-  findNodeIneligibleReason,
-} from "../../decisions/announcement/node-eligibility.ts"
-import { recordIpHandoverStarted, summarizeServicesMovedOnShutdown } from "./drain.ts"
-import type { CacheOfServicesAndNodes } from "./cache.ts"
-import {
-  buildArpNdpResponderIpEntry,
-  buildLayer2FailoverSettings,
-  listAddressesTakenFromFailedNodes,
-} from "./layer2-table.ts"
-import { startWaitingForSpeakerDiscovery } from "./members.ts"
-import type { ServiceAnnouncementWorkQueues } from "./pending.ts"
-import { listAnnounceableServices, collectLayer2HealthSnapshot } from "./report.ts"
-import type { AnnouncerActorState } from "./state.ts"
-import { computeIpsProtectedFromFailback, buildLocalNodeGossipMetadata } from "./sticky-claims.ts"
-import type { AnnouncerActorConfig, AnnouncerMessage } from "./wiring.ts"
-import { buildMessageForSplitBrainDetector } from "./witness.ts"
+import type { ResyncRequest } from "../../supervision/desired-state.ts"
+import { takeSetValues } from "../../common/collections.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { Layer2Table } from "../layer2/messages.ts"
+import type { PrefixRoutes } from "../session/messages.ts"
+import { allowsHandover, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import { recordHandoverStart, planShutdown } from "./drain.ts"
+import type { AnnouncerCache } from "./cache.ts"
+import { buildLayer2TableEntry, buildLayer2Settings, listTakenOverAddresses } from "./layer2-table.ts"
+import { startDiscovery } from "./members.ts"
+import type { PendingDecisions } from "./pending.ts"
+import { listReportedServices, collectNetworkState } from "./report.ts"
+import type { AnnouncerState } from "./state.ts"
+import { computeStickyClaims, buildOwnNodeMeta } from "./sticky-claims.ts"
+import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
+import { buildWitnessCommand } from "./witness.ts"
 
 /** Schedules an update of the layer 2 addresses and BGP routes. Messages that are already in the mailbox are handled first. */
-export function scheduleLayer2AndBgpUpdate(
-  { pending }: AnnouncerActorState,
-  context: ActorContext<AnnouncerMessage>,
-): void {
+export function scheduleFlush({ pending }: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   if (pending.isFlushScheduled || !pending.isDirty || pending.undecided.size > 0) return
   pending.isFlushScheduled = true
   context.send(context.self, { kind: "flush" })
 }
 
 /** Sends changed addresses to the layer 2 thread, and changed BGP routes to the `peers` actor. */
-export function publishLayer2AddressesAndBgpRoutes(
-  state: AnnouncerActorState,
-  context: ActorContext<AnnouncerMessage>,
-): void {
+export function flushPublications(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { pending, cache, view } = state
   pending.isFlushScheduled = false
   if (pending.undecided.size > 0 || !cache.isSynced || view === undefined) return
   publishTable(state, view, context)
   publishRoutes(state, view, context)
   pending.isDirty = !state.layer2.table.isPublished || !state.routes.isPublished
-  recomputeIpsProtectedFromFailback(state, context)
-  sendAnnouncedIpsToSplitBrainDetector(state, context)
+  updateStickyClaims(state, context)
+  publishToWitness(state, context)
   scheduleReports(pending, context)
 }
 
 /** Schedules sending the changed Services to the actor that writes status objects and Events. The sending is debounced. */
-function scheduleReports(
-  pending: ServiceAnnouncementWorkQueues,
-  { timers, environment }: ActorContext<AnnouncerMessage>,
-): void {
+function scheduleReports(pending: PendingDecisions, { timers, environment }: ActorContext<AnnouncerMessage>): void {
   const nowMs = environment.clock.monotonicMs()
   pending.reportDeadlineMs ??= nowMs + reportAtLatestMs
   // Debounce the status reports, but do not postpone them beyond `reportDeadlineMs`.
@@ -69,18 +53,14 @@ const reportAtLatestMs = 2_000
  * Returns the cluster state that this node's layer 2 addresses and BGP routes depend on. A change to any field triggers
  * their update.
  */
-export const getClusterStateAffectingAnnouncements = (state: AnnouncerActorState) => ({
+export const getPublishInputs = (state: AnnouncerState) => ({
   view: state.view,
   byName: state.members.byName,
   yieldedToWitness: state.splitBrain.yielded,
   peerNames: state.configuration.peerNames,
 })
 
-function publishTable(
-  state: AnnouncerActorState,
-  view: ClusterStateSeenBySpeaker,
-  context: ActorContext<AnnouncerMessage>,
-): void {
+function publishTable(state: AnnouncerState, view: ClusterView, context: ActorContext<AnnouncerMessage>): void {
   const { config, cache, layer2, pending, drain, splitBrain, members } = state
   const { table } = layer2
   if (!table.isPublished) {
@@ -95,21 +75,21 @@ function publishTable(
     config,
     cache,
     yieldedToWitness: splitBrain.yielded,
-    taken: listAddressesTakenFromFailedNodes(layer2),
+    taken: listTakenOverAddresses(layer2),
     handingOver: drain.handingOver,
   }
-  for (const ip of drainSetToArray(pending.addresses)) {
+  for (const ip of takeSetValues(pending.addresses)) {
     const before = table.entries.get(ip)
-    const after = buildArpNdpResponderIpEntry(ip, before, tableInputs)
-    recordIpHandoverStarted(drain, ip, before, after, nowMs)
+    const after = buildLayer2TableEntry(ip, before, tableInputs)
+    recordHandoverStart(drain, ip, before, after, nowMs)
     table.set(ip, after)
   }
-  sendTable(config, table.commit(buildLayer2FailoverSettings(config, members.byName, view)), context)
+  sendTable(config, table.commit(buildLayer2Settings(config, members.byName, view)), context)
 }
 
 function sendTable(
-  { layer2, stateHolder }: AnnouncerActorConfig,
-  update: Layer2AddressTableUpdate["update"] | undefined,
+  { layer2, stateHolder }: AnnouncerConfig,
+  update: Layer2Table["update"] | undefined,
   context: ActorContext<AnnouncerMessage>,
 ): void {
   if (update === undefined) return
@@ -117,29 +97,22 @@ function sendTable(
   context.send(stateHolder, { kind: "table", update })
 }
 
-function publishRoutes(
-  state: AnnouncerActorState,
-  view: ClusterStateSeenBySpeaker,
-  context: ActorContext<AnnouncerMessage>,
-): void {
+function publishRoutes(state: AnnouncerState, view: ClusterView, context: ActorContext<AnnouncerMessage>): void {
   const { config, configuration, cache, routes, pending } = state
   // During a shutdown, leave the BGP routes unchanged. The BGP thread closes its sessions itself.
   if (view.leaving === true) return
-  for (const prefix of drainSetToArray(pending.prefixes)) routes.set(prefix, collectRoutes(prefix, cache))
-  const ineligibleReason = findNodeIneligibleReason(view, view.nodeName)
+  for (const prefix of takeSetValues(pending.prefixes)) routes.set(prefix, collectRoutes(prefix, cache))
+  const ineligibleReason = findIneligibleReason(view, view.nodeName)
   const update = routes.commit({
     peers: view.snapshot.peers,
     configured: configuration.peerNames,
     labels: view.nodes.get(view.nodeName)?.labels ?? {},
-    isDrained: ineligibleReason !== undefined && canKeepAnsweringArpNdpDuringHandover(ineligibleReason),
+    isDrained: ineligibleReason !== undefined && allowsHandover(ineligibleReason),
   })
   if (update !== undefined) context.send(config.peers, { kind: "advertise", update })
 }
 
-function collectRoutes(
-  prefix: string,
-  { byPrefix, records }: CacheOfServicesAndNodes,
-): AdvertisedRoutesForPrefix | undefined {
+function collectRoutes(prefix: string, { byPrefix, records }: AnnouncerCache): PrefixRoutes | undefined {
   const routes = byPrefix.get(prefix).flatMap((key) => records.get(key)?.decided?.announcement?.bgp?.routes ?? [])
   const distinct = new Map(
     routes.filter((route) => route.prefix === prefix).map((route) => [JSON.stringify(route), route]),
@@ -148,39 +121,33 @@ function collectRoutes(
 }
 
 /** Sends all of this node's routes to the actor that manages the BGP peers. */
-export function resendAllBgpRoutes(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
+export function resendAllBgpRoutes(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const update = state.routes.fullUpdate()
   if (update !== undefined) context.send(state.config.peers, { kind: "advertise", update })
 }
 
 /** Sends all Services to the actor that writes status objects and Events. */
-export function resendAllServicesToStatusReporter(
-  state: AnnouncerActorState,
-  context: ActorContext<AnnouncerMessage>,
-): void {
+export function resendToReports(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const update = state.services.fullUpdate()
   if (update !== undefined) context.send(state.config.reports, { kind: "services", update })
 }
 
 /** Resends all layer 2 addresses, all BGP routes or all Services to the actor that has missed an update of them. */
-export function resendAnnouncementsAfterMissedUpdate(
-  state: AnnouncerActorState,
-  request: VersionedMapResyncRequest,
+export function onResyncRequest(
+  state: AnnouncerState,
+  request: ResyncRequest,
   context: ActorContext<AnnouncerMessage>,
 ): void {
   if (request.topic === "layer2-addresses") sendTable(state.config, state.layer2.table.fullUpdate(), context)
   else if (request.topic === "bgp-routes") resendAllBgpRoutes(state, context)
-  else resendAllServicesToStatusReporter(state, context)
+  else resendToReports(state, context)
 }
 
 /**
  * Sends the version number of each replicated table (layer 2 addresses, BGP routes, Services), so that recipients can
  * detect a missed update.
  */
-export function sendVersionsToDetectMissedUpdates(
-  state: AnnouncerActorState,
-  context: ActorContext<AnnouncerMessage>,
-): void {
+export function sendVersions(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { config } = state
   sendTable(config, state.layer2.table.versionCheck(), context)
   const routes = state.routes.versionCheck()
@@ -190,76 +157,52 @@ export function sendVersionsToDetectMissedUpdates(
 }
 
 /** Recomputes which addresses this node keeps when a failed node recovers, instead of handing them back. */
-export function recomputeIpsProtectedFromFailback(
-  state: AnnouncerActorState,
-  context: ActorContext<AnnouncerMessage>,
-): void {
+export function updateStickyClaims(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { config, cache, members, layer2, splitBrain, sticky, pending } = state
   // After a restart, change nothing until all Services have been evaluated. Before that, this node does not know which addresses
   // it announces.
   if (!layer2.table.isPublished || pending.undecided.size > 0) return
   const nowMs = context.environment.clock.monotonicMs()
-  const records: CacheOfServicesAndNodes["records"] = state.view?.election?.kind === "on" ? cache.records : new Map()
+  const records: AnnouncerCache["records"] = state.view?.election?.kind === "on" ? cache.records : new Map()
   const held = { nodeName: config.nodeName, records, members, layer2, yieldedToWitness: splitBrain.yielded }
-  const protectedIps = computeIpsProtectedFromFailback(sticky.protectedIps, held, nowMs)
+  const protectedIps = computeStickyClaims(sticky.protectedIps, held, nowMs)
   state.sticky = { ...sticky, protectedIps }
   if (protectedIps.dueMs === Number.POSITIVE_INFINITY) context.timers.cancel("claims")
   else context.timers.set("claims", Math.max(1, protectedIps.dueMs - nowMs), { kind: "claims-due" })
 }
 
 /** Sends this node's metadata to gossip if it changed. */
-export function publishGossipMetadata(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
+export function publishNodeMeta(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { config, members, layer2, sticky, drain } = state
-  const nodeMeta = buildLocalNodeGossipMetadata(
-    sticky.protectedIps,
-    config,
-    members,
-    layer2.report,
-    drain.isPublished,
-    state.view,
-  )
-  if (
-    config.gossip === undefined ||
-    nodeMeta === undefined ||
-    isDeepStrictEqual(nodeMeta, sticky.lastSentGossipMetadata)
-  )
-    return
-  state.sticky = { ...sticky, lastSentGossipMetadata: nodeMeta }
+  const nodeMeta = buildOwnNodeMeta(sticky.protectedIps, config, members, layer2.report, drain.isPublished, state.view)
+  if (config.gossip === undefined || nodeMeta === undefined || isDeepStrictEqual(nodeMeta, sticky.sentMeta)) return
+  state.sticky = { ...sticky, sentMeta: nodeMeta }
   context.send(config.gossip, { kind: "node-meta", nodeMeta })
 }
 
 /** Sends the addresses that this node announces to the split-brain detector, if they changed. */
-export function sendAnnouncedIpsToSplitBrainDetector(
-  state: AnnouncerActorState,
-  context: ActorContext<AnnouncerMessage>,
-): void {
+export function publishToWitness(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { config, splitBrain, layer2 } = state
-  const command = config.witness && buildMessageForSplitBrainDetector(splitBrain, layer2)
+  const command = config.witness && buildWitnessCommand(splitBrain, layer2)
   if (config.witness === undefined || command === undefined || isDeepStrictEqual(command, splitBrain.lastSent)) return
   state.splitBrain = { ...splitBrain, lastSent: command }
   context.send(config.witness.ref, command)
 }
 
 /** Sends the changed Services to the actor that writes status objects and Events. */
-export function publishServicesToStatusReporter(
-  state: AnnouncerActorState,
-  context: ActorContext<AnnouncerMessage>,
-): void {
+export function reportServices(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { config, cache, view, pending, routes, services, layer2 } = state
   // Report no status until this node has computed its announcements for the first time.
   if (!routes.isPublished || view === undefined) return
-  for (const [key, service] of listAnnounceableServices(drainSetToArray(pending.reports), cache, view))
+  for (const [key, service] of listReportedServices(takeSetValues(pending.reports), cache, view))
     services.set(key, service)
   const update = services.commit({ hasLayer2Table: layer2.table.isPublished })
   if (update !== undefined) context.send(config.reports, { kind: "services", update })
 }
 
 /** Sends the state of gossip and layer 2, if it has changed, to the actor that writes status objects and Events. */
-export function sendLayer2StateToStatusReporter(
-  state: AnnouncerActorState,
-  context: ActorContext<AnnouncerMessage>,
-): void {
-  const next = collectLayer2HealthSnapshot(state.members, state.layer2, state.splitBrain, state.view)
+export function publishNetworkState(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
+  const next = collectNetworkState(state.members, state.layer2, state.splitBrain, state.view)
   if (isDeepStrictEqual(next, state.networkState)) return
   state.networkState = next
   context.send(state.config.reports, next)
@@ -269,18 +212,18 @@ export function sendLayer2StateToStatusReporter(
  * Applies a node drain, undrain or shutdown to this node's layer 2 and BGP announcements. Call it only after every
  * Service has been re-evaluated.
  */
-export function publishNodeDrainState(state: AnnouncerActorState, context: ActorContext<AnnouncerMessage>): void {
-  publishLayer2AddressesAndBgpRoutes(state, context)
+export function publishDrainState(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
+  flushPublications(state, context)
   const { drain, cache, layer2 } = state
   // Allow gossip to notify other speakers of this node's drain or undrain.
   // This must follow the update of this node's own announcements.
   state.drain = { ...drain, waitingFor: undefined, isPublished: drain.isDrained, replyTo: undefined }
-  if (drain.replyTo !== undefined) context.send(drain.replyTo, summarizeServicesMovedOnShutdown(cache.records, layer2))
+  if (drain.replyTo !== undefined) context.send(drain.replyTo, planShutdown(cache.records, layer2))
 }
 
 /** Subscribes to the reports and events of the layer 2 thread. */
-export function subscribeToLayer2ThreadReports(
-  { layer2, livenessConfig }: AnnouncerActorConfig,
+export function subscribeToLayer2(
+  { layer2, livenessConfig }: AnnouncerConfig,
   context: ActorContext<AnnouncerMessage>,
 ): void {
   context.send(layer2, { kind: "subscribe", subscriber: context.self })
@@ -288,17 +231,14 @@ export function subscribeToLayer2ThreadReports(
 }
 
 /** Sends the full address table to the layer 2 thread after the thread has started or restarted. */
-export function resendAllServiceIpsToLayer2Thread(
-  state: AnnouncerActorState,
-  context: ActorContext<AnnouncerMessage>,
-): void {
+export function resendLayer2Table(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { table } = state.layer2
   const update = table.fullUpdate()
   state.layer2 = { ...state.layer2, isWaiting: update === undefined }
   // Find the addresses that this node took over from failed nodes, so that it keeps answering ARP and NDP for them.
   // Gossip may not report those nodes as dead yet.
   const taken = new Set(
-    [...listAddressesTakenFromFailedNodes(state.layer2)].filter((ip) => table.entries.get(ip)?.role === "standby"),
+    [...listTakenOverAddresses(state.layer2)].filter((ip) => table.entries.get(ip)?.role === "standby"),
   )
   if (update !== undefined)
     context.send(
@@ -311,9 +251,9 @@ export function resendAllServiceIpsToLayer2Thread(
  * Connects to the gossip thread, the layer 2 thread or the split-brain detector after it (re)starts, and resends the
  * state that it needs.
  */
-export function initializeStartedWorkerThread(
-  state: AnnouncerActorState,
-  component: "gossip" | "layer2" | "split-brain-detector",
+export function onChildStarted(
+  state: AnnouncerState,
+  component: "gossip" | "layer2" | "witness",
   context: ActorContext<AnnouncerMessage>,
 ): void {
   const { config, members } = state
@@ -321,17 +261,17 @@ export function initializeStartedWorkerThread(
   switch (component) {
     case "gossip":
       if (config.gossip === undefined) return
-      state.members = { ...members, membership: startWaitingForSpeakerDiscovery(members.membership), joined: undefined }
-      state.sticky = { ...state.sticky, lastSentGossipMetadata: undefined }
+      state.members = { ...members, membership: startDiscovery(members.membership), joined: undefined }
+      state.sticky = { ...state.sticky, sentMeta: undefined }
       context.send(config.gossip, subscribe)
       return
     case "layer2":
-      subscribeToLayer2ThreadReports(config, context)
-      return resendAllServiceIpsToLayer2Thread(state, context)
-    case "split-brain-detector":
+      subscribeToLayer2(config, context)
+      return resendLayer2Table(state, context)
+    case "witness":
       if (config.witness === undefined) return
       state.splitBrain = { ...state.splitBrain, lastSent: undefined }
       context.send(config.witness.ref, subscribe)
-      return sendAnnouncedIpsToSplitBrainDetector(state, context)
+      return publishToWitness(state, context)
   }
 }

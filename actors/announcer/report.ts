@@ -1,27 +1,24 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceKey } from "../../config/objects.ts"
-import type { ServiceAnnouncementSummary, SpeakerLayer2HealthSnapshot } from "../reports/messages.ts"
-import { createAdvertisingNodeCounter, type CountNodesAdvertisingService } from "./bgp-nodes.ts"
-import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
-import {
-  describeNodeIneligibleReason,
-  findNodeIneligibleReason,
-} from "../../decisions/announcement/node-eligibility.ts"
-import type { CacheOfServicesAndNodes } from "./cache.ts"
-import type { ArpNdpResponderState } from "./layer2-table.ts"
-import type { KnownGossipMembers } from "./members.ts"
-import type { SplitBrainDetectionState } from "./witness.ts"
+import type { ReportedService, Layer2NetworkState } from "../reports/messages.ts"
+import { createBgpNodeCounter, type BgpNodeCounter } from "./bgp-nodes.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import { describeIneligible, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import type { AnnouncerCache } from "./cache.ts"
+import type { Layer2TableState } from "./layer2-table.ts"
+import type { KnownMembers } from "./members.ts"
+import type { WitnessSyncState } from "./witness.ts"
 
 /**
  * Yields each Service's key with this node's layer 2 and BGP status for it.
  * The status is undefined if the Service is deleted or has no announcement decision yet.
  */
-export function* listAnnounceableServices(
+export function* listReportedServices(
   keys: readonly ServiceKey[],
-  { records, endpoints }: CacheOfServicesAndNodes,
-  view: ClusterStateSeenBySpeaker,
-): Iterable<readonly [ServiceKey, ServiceAnnouncementSummary | undefined]> {
-  let countNodes: CountNodesAdvertisingService | undefined
+  { records, endpoints }: AnnouncerCache,
+  view: ClusterView,
+): Iterable<readonly [ServiceKey, ReportedService | undefined]> {
+  let countNodes: BgpNodeCounter | undefined
   for (const key of keys) {
     const { service, decided } = records.get(key) ?? {}
     if (service === undefined || decided === undefined) {
@@ -34,23 +31,23 @@ export function* listAnnounceableServices(
     const counted = isBgpOnly
       ? {
           ...bgp,
-          bgpOnlyNodeCount: (countNodes ??= createAdvertisingNodeCounter(view))(service, endpoints.get(key), pool),
+          bgpOnlyNodeCount: (countNodes ??= createBgpNodeCounter(view))(service, endpoints.get(key), pool),
         }
       : bgp
-    yield [key, omitUndefined<ServiceAnnouncementSummary>({ uid, ips: decided.ips, conditions, layer2, bgp: counted })]
+    yield [key, omitUndefined<ReportedService>({ uid, ips: decided.ips, conditions, layer2, bgp: counted })]
   }
 }
 
 /** Collects the live gossip members, the ARP and NDP state and any split-brain conflicts, for the speaker's problem detection. */
-export function collectLayer2HealthSnapshot(
-  members: KnownGossipMembers,
-  layer2: ArpNdpResponderState,
-  splitBrain: SplitBrainDetectionState,
-  view: ClusterStateSeenBySpeaker | undefined,
-): SpeakerLayer2HealthSnapshot {
+export function collectNetworkState(
+  members: KnownMembers,
+  layer2: Layer2TableState,
+  splitBrain: WitnessSyncState,
+  view: ClusterView | undefined,
+): Layer2NetworkState {
   const { byName } = members
   const { report } = layer2
-  const ineligibleReason = view && findNodeIneligibleReason(view, view.nodeName)
+  const ineligibleReason = view && findIneligibleReason(view, view.nodeName)
   return omitUndefined({
     kind: "network-state",
     liveMembers: new Set([...byName.values()].flatMap(({ name, state }) => (state === "dead" ? [] : [name]))),
@@ -59,9 +56,9 @@ export function collectLayer2HealthSnapshot(
     counters: { requests: report?.requestsReceived ?? {}, replies: report?.responsesSent ?? {} },
     macs: report?.macs ?? [],
     conflicts: splitBrain.report?.conflicts ?? [],
-    handOverReason:
+    handoverReason:
       ineligibleReason !== undefined && ineligibleReason !== "leaving"
-        ? describeNodeIneligibleReason(ineligibleReason)
+        ? describeIneligible(ineligibleReason)
         : undefined,
   })
 }

@@ -1,21 +1,21 @@
 import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
-import type { GossipMember } from "../../cluster/messages.ts"
+import type { Member } from "../../cluster/messages.ts"
 import type { EndpointSliceEntry, ParsedNode, ParsedService, ServiceKey } from "../../config/objects.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { CacheOfServicesAndNodes } from "./cache.ts"
+import type { AnnouncerCache } from "./cache.ts"
 
 /** This speaker's view of one Service, the gossip members and the Nodes, for `troupe diagnose`. */
-export interface ServiceStateSeenBySpeaker {
+export interface ServiceDetails {
   readonly kind: "get-service-details"
   /** The Service's details. Absent if it does not exist or belongs to another load balancer. */
-  readonly known?: ServiceIpsPortsAndEndpoints
+  readonly known?: ProbedService
   /** Gossip members by name. Empty if gossip is off or has not reported yet. */
-  readonly members: ReadonlyMap<string, GossipMember>
+  readonly members: ReadonlyMap<string, Member>
   readonly nodes: ReadonlyMap<string, ParsedNode>
 }
 
 /** The addresses, ports and endpoints of a Service that `troupe diagnose` probes. */
-export interface ServiceIpsPortsAndEndpoints {
+export interface ProbedService {
   readonly addresses: readonly string[]
   readonly ports: ParsedService["ports"]
   readonly endpoints: readonly EndpointSliceEntry[]
@@ -24,14 +24,14 @@ export interface ServiceIpsPortsAndEndpoints {
 }
 
 /** Collects a Service's addresses, ports, endpoints and announcing node for `troupe diagnose`. */
-export function collectServiceDiagnosisDetails(
-  { records, endpoints, nodes }: CacheOfServicesAndNodes,
-  members: ServiceStateSeenBySpeaker["members"],
+export function collectServiceDetails(
+  { records, endpoints, nodes }: AnnouncerCache,
+  members: ServiceDetails["members"],
   key: ServiceKey,
-): ServiceStateSeenBySpeaker {
+): ServiceDetails {
   const { service, decided } = records.get(key) ?? {}
   if (service === undefined) return { kind: "get-service-details", members, nodes }
-  const known: ServiceIpsPortsAndEndpoints = omitUndefined({
+  const known: ProbedService = omitUndefined({
     addresses: decided !== undefined && decided.ips.length > 0 ? decided.ips : getIngressIps(service),
     ports: service.ports,
     endpoints: endpoints.get(key)?.endpoints ?? [],

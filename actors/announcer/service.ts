@@ -1,65 +1,48 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { KubernetesWatchAndWriteApi } from "../../config/cluster-api.ts"
+import type { ClusterApi } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { findAnnouncementWarnings } from "./warnings.ts"
-import { findNodeToHandAddressTo, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
-import {
-  describeLayer2ElectionPolicyEffect,
-  isLayer2ElectionPolicyEffect,
-} from "../../decisions/announcement/policies.ts"
-import {
-  decideServiceAnnouncement,
-  type AnnouncementDecisionWithReasons,
-} from "../../decisions/announcement/service.ts"
-import {
-  type AnnouncementDecisionInput,
-  type Layer2LeaderAndStandbyShortlist,
-  buildLayer2LeaderAndStandbyShortlist,
-} from "../../decisions/announcement/shortlist.ts"
-import {
-  type OwnPositionInLayer2FailoverOrder,
-  computeOwnPositionInFailoverOrder,
-} from "../../decisions/announcement/failover-rank.ts"
-import {
-  type ActiveServiceAnnouncement,
-  applyAnnouncementDecision,
-  type ServiceAnnouncedOrWithdrawnEvent,
-} from "../../decisions/announcement/transition.ts"
-import { findPoolForServiceAddresses } from "../../decisions/announcement/service-pool.ts"
+import { findWarnings } from "./warnings.ts"
+import { findSuccessor, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
+import { describePolicy, isPolicyReason } from "../../decisions/announcement/policies.ts"
+import { decideService, type ServiceVerdict } from "../../decisions/announcement/service.ts"
+import { type ElectionInput, type ElectionShortlist, buildShortlist } from "../../decisions/announcement/shortlist.ts"
+import { type FailoverRank, computeFailoverRank } from "../../decisions/announcement/failover-rank.ts"
+import { type Announcement, applyDecision, type AnnouncementStep } from "../../decisions/announcement/transition.ts"
+import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 
 /** A request to a Service's actor to decide whether this node announces the Service. It contains all inputs. */
-export interface AnnouncementDecisionRequest {
+export interface DecisionRequest {
   readonly kind: "evaluate"
-  readonly input: AnnouncementDecisionInput
+  readonly input: ElectionInput
   /** This node's current announcement of the Service. A restarted Service actor uses it to avoid repeating Events and logs. */
-  readonly announcement: ActiveServiceAnnouncement | undefined
+  readonly announcement: Announcement | undefined
 }
 
 /** The reply of a Service's actor, which says whether and how this node announces the Service. */
-export interface AnnouncementDecisionResult {
+export interface DecisionResult {
   readonly kind: "decided"
   readonly key: ServiceKey
-  readonly outcome: LocalServiceAnnouncementState
-  readonly verdict: AnnouncementDecisionWithReasons
-  readonly input: AnnouncementDecisionInput
+  readonly outcome: AnnouncementOutcome
+  readonly verdict: ServiceVerdict
+  readonly input: ElectionInput
 }
 
 /** Whether and how this node announces a Service. The reasons are not stored; they are recomputed for status requests. */
-export interface LocalServiceAnnouncementState {
+export interface AnnouncementOutcome {
   /** The Service's addresses. Empty if it has no valid address in a pool. */
   readonly ips: readonly Ip[]
   /** The addresses in `ips` that use layer 2. A dual-stack Service may have one address from a pool that does not use layer 2. */
   readonly layer2Ips: readonly Ip[]
   /** How this node announces the Service, if it does. The same object is reused until the announcement changes. */
-  readonly announcement: ActiveServiceAnnouncement | undefined
+  readonly announcement: Announcement | undefined
   /**
    * This node's place in line to take over the Service's address. Undefined if the node is not a candidate, or if
    * heartbeats are off.
    */
-  readonly failoverRank: OwnPositionInLayer2FailoverOrder | undefined
+  readonly failoverRank: FailoverRank | undefined
   /** The node that answers ARP and NDP for the Service. */
   readonly leader: string | undefined
   /** True if another node has won the election, and this node can keep answering ARP and NDP until that node takes over. */
@@ -68,13 +51,13 @@ export interface LocalServiceAnnouncementState {
   readonly isStopping: boolean
   /** True if this announcement decision was made before gossip reported which speakers are alive. */
   readonly isProvisional: boolean
-  readonly shortlist: Layer2LeaderAndStandbyShortlist | undefined
+  readonly shortlist: ElectionShortlist | undefined
 }
 
 interface ServiceConfig {
   readonly key: ServiceKey
-  readonly api: Pick<KubernetesWatchAndWriteApi, "recordEvent">
-  readonly announcer: ActorRef<AnnouncementDecisionResult>
+  readonly api: Pick<ClusterApi, "recordEvent">
+  readonly announcer: ActorRef<DecisionResult>
 }
 
 interface ServiceState {
@@ -84,30 +67,30 @@ interface ServiceState {
    * decision.
    */
   readonly last?: {
-    readonly announcement: ActiveServiceAnnouncement | undefined
+    readonly announcement: Announcement | undefined
     readonly warnings: readonly string[]
   }
 }
 
 /** Decides whether this node announces one Service, emits the Events and log lines, and reports to the parent announcer actor. */
-export const serviceAnnouncerActor: Actor<ServiceConfig, ServiceState, AnnouncementDecisionRequest> = {
+export const serviceAnnouncerActor: Actor<ServiceConfig, ServiceState, DecisionRequest> = {
   kind: "announced-service",
   start: (config) => ({ config }),
   receive({ config, last }, message, context) {
     const { input } = message
-    const shortlist = buildLayer2LeaderAndStandbyShortlist(input)
-    const verdict = decideServiceAnnouncement(input.service, input.endpoints, input.view, {
+    const shortlist = buildShortlist(input)
+    const verdict = decideService(input.service, input.endpoints, input.view, {
       shared: input.shared,
       shortlist,
     })
     const before = last === undefined ? message.announcement : last.announcement
-    const { after, steps } = applyAnnouncementDecision(before, verdict.decision)
+    const { after, steps } = applyDecision(before, verdict.decision)
     for (const step of steps) reportStep(step, config, input, describePolicyReasons(verdict), context)
 
     const warnings = listPortWarnings(after, input)
     for (const message of warnings)
       if (!last?.warnings.includes(message)) createEventRecorder(config, input)("Warning", "announceFailed", message)
-    for (const warning of findAnnouncementWarnings(verdict)) {
+    for (const warning of findWarnings(verdict)) {
       const text = JSON.stringify(warning)
       warnings.push(text)
       if (last?.warnings.includes(text)) continue
@@ -125,16 +108,16 @@ export const serviceAnnouncerActor: Actor<ServiceConfig, ServiceState, Announcem
 }
 
 function buildOutcome(
-  { decision }: AnnouncementDecisionWithReasons,
-  announcement: ActiveServiceAnnouncement | undefined,
-  shortlist: Layer2LeaderAndStandbyShortlist | undefined,
-  { service, endpoints, view, shared }: AnnouncementDecisionInput,
-): LocalServiceAnnouncementState {
+  { decision }: ServiceVerdict,
+  announcement: Announcement | undefined,
+  shortlist: ElectionShortlist | undefined,
+  { service, endpoints, view, shared }: ElectionInput,
+): AnnouncementOutcome {
   const considered = decision.kind === "considered" ? decision : undefined
   const { ips = [], layer2Ips = ips, layer2 } = considered ?? {}
   const advertisements =
     view.hasFailoverRanks === true && service
-      ? findPoolForServiceAddresses(ips, view.snapshot, service.labels)?.l2Advertisements
+      ? findServicePool(ips, view.snapshot, service.labels)?.l2Advertisements
       : undefined
   return {
     ips,
@@ -144,9 +127,9 @@ function buildOutcome(
       service &&
       considered &&
       advertisements &&
-      computeOwnPositionInFailoverOrder(service, considered, advertisements, endpoints, view, { shared, shortlist }),
+      computeFailoverRank(service, considered, advertisements, endpoints, view, { shared, shortlist }),
     leader: layer2 && findLayer2Leader(layer2),
-    canHandOver: layer2 !== undefined && findNodeToHandAddressTo(layer2, view.nodeName) !== undefined,
+    canHandOver: layer2 !== undefined && findSuccessor(layer2, view.nodeName) !== undefined,
     isStopping: layer2?.decision.kind === "withhold" && layer2.decision.reason === "speakerStopping",
     isProvisional: view.speakers === "unknown",
     shortlist,
@@ -157,21 +140,16 @@ function buildOutcome(
  * Returns log messages that explain how an L2Advertisement's optional rules, such as "no failback", affected which node
  * announces a Service.
  */
-const describePolicyReasons = ({ decision }: AnnouncementDecisionWithReasons): readonly string[] =>
+const describePolicyReasons = ({ decision }: ServiceVerdict): readonly string[] =>
   decision.kind === "considered"
-    ? decision.layer2.reasons.flatMap((reason) =>
-        isLayer2ElectionPolicyEffect(reason) ? [describeLayer2ElectionPolicyEffect(reason)] : [],
-      )
+    ? decision.layer2.reasons.flatMap((reason) => (isPolicyReason(reason) ? [describePolicy(reason)] : []))
     : []
 
 /**
  * Returns a warning for each interface in the L2Advertisements that is a port of a bridge or bond, unless that bridge or bond
  * is listed too.
  */
-function listPortWarnings(
-  announcement: ActiveServiceAnnouncement | undefined,
-  { view }: AnnouncementDecisionInput,
-): string[] {
+function listPortWarnings(announcement: Announcement | undefined, { view }: ElectionInput): string[] {
   const names = announcement?.layer2?.interfaces ?? "all"
   if (names === "all") return []
   return [...(view.masters ?? [])]
@@ -183,7 +161,7 @@ function listPortWarnings(
 }
 
 const createEventRecorder =
-  ({ key, api }: ServiceConfig, { service, view }: AnnouncementDecisionInput) =>
+  ({ key, api }: ServiceConfig, { service, view }: ElectionInput) =>
   (type: "Normal" | "Warning", reason: string, message: string): void => {
     if (service === undefined) return
     api.recordEvent({
@@ -198,11 +176,11 @@ const createEventRecorder =
   }
 
 function reportStep(
-  step: ServiceAnnouncedOrWithdrawnEvent,
+  step: AnnouncementStep,
   config: ServiceConfig,
-  input: AnnouncementDecisionInput,
+  input: ElectionInput,
   policies: readonly string[],
-  { log }: ActorContext<AnnouncementDecisionRequest>,
+  { log }: ActorContext<DecisionRequest>,
 ): void {
   const { key } = config
   const { nodeName } = input.view

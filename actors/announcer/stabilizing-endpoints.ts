@@ -16,7 +16,7 @@ const shortDelayMs = 1_000
  * Tracks a Service's new endpoints. Layer 2 elections ignore these endpoints until kube-proxy has had time to install
  * its rules.
  */
-export interface NewEndpointsAwaitingKubeProxySync {
+export interface StabilizingEndpoints {
   readonly all: ServiceEndpoints
   /**
    * The nodes that still wait for kube-proxy to sync, each with the monotonic time at which it got its first endpoint
@@ -28,18 +28,18 @@ export interface NewEndpointsAwaitingKubeProxySync {
 }
 
 /** Hides a Service's new endpoints from layer 2 elections until kube-proxy has had time to install its rules. */
-export function delayNewEndpointsForKubeProxySync(
+export function selectStableEndpoints(
   allEndpoints: ServiceEndpoints,
   previousResult: {
     readonly counted: ServiceEndpoints | undefined
-    readonly stabilizing: NewEndpointsAwaitingKubeProxySync | undefined
+    readonly stabilizing: StabilizingEndpoints | undefined
   },
   nowMs: number,
 ): {
   /** The Service's endpoints, except those on nodes that still wait for kube-proxy to sync. */
   readonly counted: ServiceEndpoints
   /** The state of the wait for kube-proxy to sync. Absent if no endpoint is waiting. */
-  readonly stabilizing?: NewEndpointsAwaitingKubeProxySync
+  readonly stabilizing?: StabilizingEndpoints
 } {
   const known = listEndpointNodes(listServingEndpoints(previousResult.counted))
   const established = listServingEndpoints(allEndpoints).filter(({ nodeName = "" }) => known.has(nodeName))

@@ -1,72 +1,68 @@
 import type { ServiceKey } from "../../config/objects.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
-import { VersionedMapPublisher } from "../../supervision/desired-state.ts"
-import type { BgpPeerSelectionInputs } from "../peers/messages.ts"
-import type {
-  ServiceAnnouncementSummary,
-  SpeakerLayer2HealthSnapshot,
-  Layer2ResponderStartupStatus,
-} from "../reports/messages.ts"
-import type { AdvertisedRoutesForPrefix } from "../session/messages.ts"
-import { type SpeakerConfigurationState, createSpeakerConfigurationState } from "./configuration.ts"
-import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
-import { type NodeDrainState, createNodeDrainState } from "./drain.ts"
-import { emptyCachedIpToNodeAssignment, type CachedIpToNodeAssignment } from "./election-inputs.ts"
-import { type CacheOfServicesAndNodes, createSpeakerServiceAndNodeCache } from "./cache.ts"
-import { type ArpNdpResponderState, createArpNdpResponderState } from "./layer2-table.ts"
-import { type KnownGossipMembers, initialKnownGossipMembers } from "./members.ts"
-import { createServiceAnnouncementWorkQueues, type ServiceAnnouncementWorkQueues } from "./pending.ts"
-import { initialFailbackProtectionState, type FailbackProtectionState } from "./sticky-claims.ts"
-import type { AnnouncerActorConfig, AnnouncerMessage } from "./wiring.ts"
-import { initialSplitBrainDetectionState, type SplitBrainDetectionState } from "./witness.ts"
+import { DesiredState } from "../../supervision/desired-state.ts"
+import type { BgpSettings } from "../peers/messages.ts"
+import type { ReportedService, Layer2NetworkState, ServicesUpdateHeader } from "../reports/messages.ts"
+import type { PrefixRoutes } from "../session/messages.ts"
+import { type SpeakerConfiguration, createConfiguration } from "./configuration.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import { type DrainState, createDrainState } from "./drain.ts"
+import { initialSpreadState, type SpreadPolicyState } from "./election-inputs.ts"
+import { type AnnouncerCache, createAnnouncerCache } from "./cache.ts"
+import { type Layer2TableState, createLayer2TableState } from "./layer2-table.ts"
+import { type KnownMembers, initialMembers } from "./members.ts"
+import { createPendingDecisions, type PendingDecisions } from "./pending.ts"
+import { initialStickyClaims, type StickyClaims } from "./sticky-claims.ts"
+import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
+import { initialWitnessSyncState, type WitnessSyncState } from "./witness.ts"
 
 /**
  * The state of the actor that decides what this node announces. Changes are detected by reference, so replace a field's value
  * instead of mutating it, unless the field's comment says "mutated in place".
  */
-export interface AnnouncerActorState {
-  readonly config: AnnouncerActorConfig
-  cache: CacheOfServicesAndNodes
-  configuration: SpeakerConfigurationState
-  members: KnownGossipMembers
-  layer2: ArpNdpResponderState
-  sticky: FailbackProtectionState
-  splitBrain: SplitBrainDetectionState
-  drain: NodeDrainState
+export interface AnnouncerState {
+  readonly config: AnnouncerConfig
+  cache: AnnouncerCache
+  configuration: SpeakerConfiguration
+  members: KnownMembers
+  layer2: Layer2TableState
+  sticky: StickyClaims
+  splitBrain: WitnessSyncState
+  drain: DrainState
   /**
    * The nodes, speakers and configuration from which this node decides what to announce. Undefined without a valid
    * configuration.
    */
-  view: ClusterStateSeenBySpeaker | undefined
-  spreadPolicy: CachedIpToNodeAssignment
-  readonly pending: ServiceAnnouncementWorkQueues
+  view: ClusterView | undefined
+  spreadPolicy: SpreadPolicyState
+  readonly pending: PendingDecisions
   /** The routes to advertise, by prefix. Changes are sent to the `peers` actor, which manages the BGP peers. */
-  readonly routes: VersionedMapPublisher<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
+  readonly routes: DesiredState<BgpSettings, string, PrefixRoutes>
   /** The Services and their announcements, as sent to the actor that writes status objects and Events. */
-  readonly services: VersionedMapPublisher<Layer2ResponderStartupStatus, ServiceKey, ServiceAnnouncementSummary>
+  readonly services: DesiredState<ServicesUpdateHeader, ServiceKey, ReportedService>
   /** The gossip members, ARP and NDP state and address conflicts that were last sent to the status reporter actor. */
-  networkState: SpeakerLayer2HealthSnapshot | undefined
+  networkState: Layer2NetworkState | undefined
 }
 
-export function createAnnouncerActorState(
-  config: AnnouncerActorConfig,
+export function createAnnouncerState(
+  config: AnnouncerConfig,
   { self, environment: { clock } }: ActorContext<AnnouncerMessage>,
-): AnnouncerActorState {
+): AnnouncerState {
   const getNowMs = () => clock.monotonicMs()
   return {
     config,
-    cache: createSpeakerServiceAndNodeCache(),
-    configuration: createSpeakerConfigurationState(getNowMs),
-    members: initialKnownGossipMembers,
-    layer2: createArpNdpResponderState(new VersionedMapPublisher(self, "layer2-addresses")),
-    sticky: initialFailbackProtectionState,
-    splitBrain: initialSplitBrainDetectionState,
-    drain: createNodeDrainState(),
+    cache: createAnnouncerCache(),
+    configuration: createConfiguration(getNowMs),
+    members: initialMembers,
+    layer2: createLayer2TableState(new DesiredState(self, "layer2-addresses")),
+    sticky: initialStickyClaims,
+    splitBrain: initialWitnessSyncState,
+    drain: createDrainState(),
     view: undefined,
-    spreadPolicy: emptyCachedIpToNodeAssignment,
-    pending: createServiceAnnouncementWorkQueues(getNowMs),
-    routes: new VersionedMapPublisher(self, "bgp-routes"),
-    services: new VersionedMapPublisher(self, "service-statuses"),
+    spreadPolicy: initialSpreadState,
+    pending: createPendingDecisions(getNowMs),
+    routes: new DesiredState(self, "bgp-routes"),
+    services: new DesiredState(self, "service-statuses"),
     networkState: undefined,
   }
 }

@@ -1,44 +1,33 @@
 import type { ServiceKey } from "../../config/objects.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { BgpPeeringStatus } from "../peers/messages.ts"
-import { type BgpAnnouncementDecision, describeBgpAnnouncementReason } from "../../decisions/announcement/bgp.ts"
-import { describeLayer2AnnouncementReason } from "../../decisions/announcement/layer2-reasons.ts"
-import { type Layer2AnnouncementDecision, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
+import type { PeersStatus } from "../peers/messages.ts"
+import { type BgpDecision, describeBgpReason } from "../../decisions/announcement/bgp.ts"
+import { describeLayer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
+import { type Layer2Decision, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
+import { type IneligibleReason, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import { decideService, describeServiceReason, type ServiceVerdict } from "../../decisions/announcement/service.ts"
 import {
-  type ReasonNodeCannotAnnounce,
-  findNodeIneligibleReason,
-} from "../../decisions/announcement/node-eligibility.ts"
-import {
-  decideServiceAnnouncement,
-  describeBgpAndLayer2DecisionReason,
-  type AnnouncementDecisionWithReasons,
-} from "../../decisions/announcement/service.ts"
-import {
-  type ActiveServiceAnnouncement,
+  type Announcement,
   type AnnouncementProtocol,
   listAnnouncedAddresses,
 } from "../../decisions/announcement/transition.ts"
 import type { WithdrawalReason } from "../../decisions/announcement/withdrawal.ts"
-import { explainWhyGossipIsNotJoined } from "./joining.ts"
-import { checkIfAllSpeakersSupportFastFailover } from "./members.ts"
+import { describeJoinBlocker } from "./joining.ts"
+import { decideLiveness } from "./members.ts"
 import type {
-  FastFailoverStatus,
-  Layer2ElectionPoliciesStatus,
-  ServiceAnnouncementStatus,
+  LivenessStatus,
+  ElectionPoliciesStatus,
+  ServiceStatus,
   SpeakerMetrics,
   SpeakerStatus,
-  SpeakerStatusQuery,
-  SplitBrainDetectionStatus,
+  StatusQuery,
+  WitnessStatus,
 } from "./messages.ts"
-import { iterateAnnouncedServices } from "./cache.ts"
-import type { AnnouncerActorState } from "./state.ts"
+import { collectAnnouncements } from "./cache.ts"
+import type { AnnouncerState } from "./state.ts"
 
 /** Builds the speaker's status, with one page of the Services that `query` selects. */
-export function buildSpeakerStatus(
-  state: AnnouncerActorState,
-  bgp: BgpPeeringStatus,
-  query: SpeakerStatusQuery = {},
-): SpeakerStatus {
+export function buildSpeakerStatus(state: AnnouncerState, bgp: PeersStatus, query: StatusQuery = {}): SpeakerStatus {
   const { config, cache, configuration, layer2 } = state
   return omitUndefined({
     node: config.nodeName,
@@ -51,7 +40,7 @@ export function buildSpeakerStatus(
       errors: configuration.errors,
     },
     gossip: buildGossipStatus(state),
-    missingToJoin: explainWhyGossipIsNotJoined(state),
+    missingToJoin: describeJoinBlocker(state),
     interfaces: layer2.report?.interfaces ?? [],
     liveness: buildLivenessStatus(state),
     policies: buildPoliciesStatus(state),
@@ -66,7 +55,7 @@ export function buildSpeakerStatus(
 const pageBytes = 48_000
 const maxListedMembers = 64
 
-function countServices({ cache }: AnnouncerActorState): SpeakerStatus["counts"] {
+function countServices({ cache }: AnnouncerState): SpeakerStatus["counts"] {
   const counts = { services: 0, layer2: 0, bgp: 0 }
   for (const { decided } of cache.records.values()) {
     if (decided !== undefined) counts.services++
@@ -77,10 +66,10 @@ function countServices({ cache }: AnnouncerActorState): SpeakerStatus["counts"] 
 }
 
 function buildServicePage(
-  { cache, view }: AnnouncerActorState,
-  query: SpeakerStatusQuery,
+  { cache, view }: AnnouncerState,
+  query: StatusQuery,
 ): Pick<SpeakerStatus, "services" | "continue"> {
-  const services: ServiceAnnouncementStatus[] = []
+  const services: ServiceStatus[] = []
   if (view === undefined || query.services === "none") return { services }
   const { service: only, continue: from = "" } = query
   let bytes = 0
@@ -92,7 +81,7 @@ function buildServicePage(
     // each was excluded.
     const shortlist =
       only === undefined && requested === undefined && decided.leader !== undefined ? decided.shortlist : undefined
-    const verdict = decideServiceAnnouncement(service, cache.endpoints.get(key), view, { shared, shortlist })
+    const verdict = decideService(service, cache.endpoints.get(key), view, { shared, shortlist })
     const status = buildServiceStatus(key, decided.announcement, verdict)
     bytes += JSON.stringify(status).length
     services.push(status)
@@ -100,30 +89,30 @@ function buildServicePage(
   return { services }
 }
 
-const findOwnIneligibleReason = ({ view, config }: AnnouncerActorState): ReasonNodeCannotAnnounce | undefined =>
-  view && findNodeIneligibleReason(view, config.nodeName)
+const findOwnIneligibleReason = ({ view, config }: AnnouncerState): IneligibleReason | undefined =>
+  view && findIneligibleReason(view, config.nodeName)
 
-function buildLivenessStatus({ config, members, layer2 }: AnnouncerActorState): FastFailoverStatus | undefined {
-  const liveness = checkIfAllSpeakersSupportFastFailover(config, members)
+function buildLivenessStatus({ config, members, layer2 }: AnnouncerState): LivenessStatus | undefined {
+  const liveness = decideLiveness(config, members)
   if (liveness === undefined) return undefined
   const reason = liveness === "on" ? undefined : liveness.off
   return omitUndefined({ state: liveness === "on" ? "on" : "off", reason, report: layer2.report?.liveness })
 }
 
-function buildPoliciesStatus({ view, sticky }: AnnouncerActorState): Layer2ElectionPoliciesStatus | undefined {
+function buildPoliciesStatus({ view, sticky }: AnnouncerState): ElectionPoliciesStatus | undefined {
   const election = view?.election
   if (election === undefined) return undefined
   const reason = election.kind === "off" ? election.reason : undefined
   return omitUndefined({ state: election.kind, reason, claims: sticky.protectedIps?.claims.length ?? 0 })
 }
 
-function buildWitnessStatus({ config, splitBrain }: AnnouncerActorState): SplitBrainDetectionStatus | undefined {
+function buildWitnessStatus({ config, splitBrain }: AnnouncerState): WitnessStatus | undefined {
   if (config.witness === undefined || splitBrain.report === undefined) return undefined
   const { kind: _, ...report } = splitBrain.report
   return { ...report, onSplit: config.witness.onSplit, yielded: [...splitBrain.yielded] }
 }
 
-function buildGossipStatus({ config, members }: AnnouncerActorState): SpeakerStatus["gossip"] {
+function buildGossipStatus({ config, members }: AnnouncerState): SpeakerStatus["gossip"] {
   const { received, speakers, hasDiscoveryEnded } = members.membership
   if (config.gossip === undefined) return "off"
   if (received === undefined && speakers === "unknown") return "unknown"
@@ -142,14 +131,14 @@ function buildGossipStatus({ config, members }: AnnouncerActorState): SpeakerSta
 
 function buildServiceStatus(
   key: ServiceKey,
-  announcement: ActiveServiceAnnouncement | undefined,
-  verdict: AnnouncementDecisionWithReasons,
-): ServiceAnnouncementStatus {
+  announcement: Announcement | undefined,
+  verdict: ServiceVerdict,
+): ServiceStatus {
   const { decision, reasons } = verdict
-  const common = { key, reasons: reasons.map(describeBgpAndLayer2DecisionReason), verdict }
+  const common = { key, reasons: reasons.map(describeServiceReason), verdict }
   if (decision.kind !== "considered") {
     const withheld = decision.kind === "stopped" ? decision.reason : undefined
-    const neither: ServiceAnnouncementStatus["bgp"] = omitUndefined({ announced: false, withheld, reasons: [] })
+    const neither: ServiceStatus["bgp"] = omitUndefined({ announced: false, withheld, reasons: [] })
     return { ...common, ips: [], bgp: neither, layer2: neither }
   }
   const { pool, ips, bgp, layer2 } = decision
@@ -160,27 +149,26 @@ function buildServiceStatus(
     bgp: omitUndefined({
       announced: announcement?.bgp !== undefined,
       withheld: getWithdrawalReason(bgp.decision),
-      reasons: bgp.reasons.map(describeBgpAnnouncementReason),
+      reasons: bgp.reasons.map(describeBgpReason),
     }),
     layer2: omitUndefined({
       announced: announcement?.layer2 !== undefined,
       withheld: getWithdrawalReason(layer2.decision),
-      reasons: layer2.reasons.map(describeLayer2AnnouncementReason),
+      reasons: layer2.reasons.map(describeLayer2Reason),
       interfaces: layer2.decision.kind === "announce" ? layer2.decision.interfaces : undefined,
       leader: findLayer2Leader(layer2),
     }),
   }
 }
 
-const getWithdrawalReason = (
-  decision: BgpAnnouncementDecision | Layer2AnnouncementDecision,
-): WithdrawalReason | undefined => (decision.kind === "withhold" ? decision.reason : undefined)
+const getWithdrawalReason = (decision: BgpDecision | Layer2Decision): WithdrawalReason | undefined =>
+  decision.kind === "withhold" ? decision.reason : undefined
 
 /** Collects the values of the speaker's metrics. */
-export function collectSpeakerMetrics(state: AnnouncerActorState, bgp: BgpPeeringStatus): SpeakerMetrics {
+export function collectSpeakerMetrics(state: AnnouncerState, bgp: PeersStatus): SpeakerMetrics {
   const announced: { service: ServiceKey; protocol: AnnouncementProtocol; ip: string }[] = []
   const { config, cache, configuration, drain, layer2 } = state
-  for (const [service, announcement] of iterateAnnouncedServices(cache.records)) {
+  for (const [service, announcement] of collectAnnouncements(cache.records)) {
     for (const protocol of ["bgp", "layer2"] as const) {
       for (const ip of listAnnouncedAddresses(announcement, protocol) ?? []) announced.push({ service, protocol, ip })
     }
@@ -190,7 +178,7 @@ export function collectSpeakerMetrics(state: AnnouncerActorState, bgp: BgpPeerin
     node: config.nodeName,
     announced,
     ineligibleReason: findOwnIneligibleReason(state),
-    handOvers: { ...drain.handOverCounts },
+    handovers: { ...drain.handoverCounts },
     layer2: omitUndefined({ requestsReceived, responsesSent, gratuitousSent, dropped, liveness }),
     policies: buildPoliciesStatus(state),
     witness: buildWitnessStatus(state),

@@ -1,39 +1,34 @@
-import {
-  hashIpAddress,
-  type IpProtectedFromFailback,
-  gossipNodeMetaVersion,
-  type GossipNodeMeta,
-} from "../../cluster/node-meta.ts"
+import { hashIpAddress, type NodeMetaClaim, nodeMetaVersion, type NodeMeta } from "../../cluster/node-meta.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
-import { selectLinkFailuresToGossip } from "../../decisions/announcement/down-links.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import { selectDownLinks } from "../../decisions/announcement/down-links.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { Layer2StatusReport } from "../layer2/messages.ts"
-import type { CachedServicesByKey } from "./cache.ts"
-import { findRecentIpFailovers, type ArpNdpResponderState } from "./layer2-table.ts"
-import type { KnownGossipMembers } from "./members.ts"
-import type { AnnouncerActorConfig } from "./wiring.ts"
+import type { Layer2Report } from "../layer2/messages.ts"
+import type { CachedServices } from "./cache.ts"
+import { findRecentIpFailovers, type Layer2TableState } from "./layer2-table.ts"
+import type { KnownMembers } from "./members.ts"
+import type { AnnouncerConfig } from "./wiring.ts"
 
 /**
  * The state of the election policy `sticky`, which keeps an address on the node that answers for it. Each node publishes a
  * claim for such addresses in its gossip metadata, and the newest claim wins.
  */
-export interface FailbackProtectionState {
+export interface StickyClaims {
   /**
    * The addresses that this node keeps when a failed node recovers. Undefined until this node knows which addresses it
    * announces.
    */
-  readonly protectedIps: IpsProtectedFromFailback | undefined
-  readonly lastSentGossipMetadata: GossipNodeMeta | undefined
+  readonly protectedIps: StickyClaimState | undefined
+  readonly sentMeta: NodeMeta | undefined
 }
 
-export const initialFailbackProtectionState: FailbackProtectionState = {
+export const initialStickyClaims: StickyClaims = {
   protectedIps: undefined,
-  lastSentGossipMetadata: undefined,
+  sentMeta: undefined,
 }
 
 /** An address that this node announces, and may keep instead of handing it back when a failed node recovers. */
-export interface IpEligibleForFailbackProtection {
+export interface StickyAddress {
   /**
    * True if this node would win the address's layer 2 election with all nodes alive and without the `sticky` (no
    * failback) policy.
@@ -44,12 +39,12 @@ export interface IpEligibleForFailbackProtection {
 }
 
 /** The addresses that this node will not hand back to a node that recovers from a failure. Gossip publishes the list. */
-export interface IpsProtectedFromFailback {
+export interface StickyClaimState {
   /**
    * The addresses that this node keeps even if a preferred node returns.
    * Only the first entries are gossiped if the list is too long.
    */
-  readonly claims: readonly IpProtectedFromFailback[]
+  readonly claims: readonly NodeMetaClaim[]
   /** For each address, the time since which this node has announced it without interruption. */
   readonly sinceMs: ReadonlyMap<Ip, number>
   /** When the next newly announced address becomes sticky, meaning exempt from failback. Infinity if none is waiting. */
@@ -61,12 +56,12 @@ const claimAfterMs = 2000 // This delay must outlast a false election win during
 const maxEpoch = 65_535
 
 /** Builds the gossip records of the addresses that this node keeps announcing even if a failed node recovers. */
-export function protectAnnouncedIpsFromFailback(
-  previous: Omit<IpsProtectedFromFailback, "dueMs">,
-  announcedAddresses: ReadonlyMap<Ip, IpEligibleForFailbackProtection>,
-  getHighestSequenceNumberOfOtherNodes: (ipHash: number) => number | undefined,
+export function advanceStickyClaims(
+  previous: Omit<StickyClaimState, "dueMs">,
+  announcedAddresses: ReadonlyMap<Ip, StickyAddress>,
+  getOthersEpoch: (ipHash: number) => number | undefined,
   nowMs: number,
-): IpsProtectedFromFailback {
+): StickyClaimState {
   const claimed = new Map(previous.claims.map(({ address, epoch }) => [address, epoch]))
   const sinceMs = new Map<Ip, number>()
   const claims = new Map<number, { readonly epoch: number; readonly isDefaultLeader: boolean }>()
@@ -84,7 +79,7 @@ export function protectAnnouncedIpsFromFailback(
     }
     // When two nodes both claim an address, the higher sequence number wins.
     // Number a new claim above those of all other nodes.
-    const next = epoch ?? Math.min(maxEpoch, (getHighestSequenceNumberOfOtherNodes(address) ?? 0) + 1)
+    const next = epoch ?? Math.min(maxEpoch, (getOthersEpoch(address) ?? 0) + 1)
     claims.set(address, {
       epoch: next,
       isDefaultLeader: isDefaultLeader && (claims.get(address)?.isDefaultLeader ?? true),
@@ -110,11 +105,11 @@ export function protectAnnouncedIpsFromFailback(
 export const gossipUpdateDebounceMs = 10
 
 /** The inputs for deciding which addresses this node keeps, instead of handing them back, when a failed node recovers. */
-interface FailbackProtectionInput {
+interface StickyClaimInput {
   readonly nodeName: string
-  readonly records: CachedServicesByKey
-  readonly members: Pick<KnownGossipMembers, "byName" | "membership">
-  readonly layer2: ArpNdpResponderState
+  readonly records: CachedServices
+  readonly members: Pick<KnownMembers, "byName" | "membership">
+  readonly layer2: Layer2TableState
   /** The addresses that this node withdrew to end a split brain. */
   readonly yieldedToWitness: ReadonlySet<string>
 }
@@ -123,11 +118,11 @@ interface FailbackProtectionInput {
  * Computes this node's sticky addresses, which do not fail back to a recovered node.
  * Elections use the list only once it is gossiped, so all speakers agree.
  */
-export function computeIpsProtectedFromFailback(
-  previouslyProtectedIps: IpsProtectedFromFailback | undefined,
-  input: FailbackProtectionInput,
+export function computeStickyClaims(
+  before: StickyClaimState | undefined,
+  input: StickyClaimInput,
   nowMs: number,
-): IpsProtectedFromFailback {
+): StickyClaimState {
   const { nodeName, members } = input
   const epochs = new Map<number, number>()
   for (const { name, nodeMeta } of members.byName.values()) {
@@ -135,10 +130,10 @@ export function computeIpsProtectedFromFailback(
     for (const { address, epoch } of nodeMeta?.claims ?? [])
       epochs.set(address, Math.max(epoch, epochs.get(address) ?? 0))
   }
-  const claims = getOwnClaims(previouslyProtectedIps, nodeName, members) ?? []
-  const sinceMs = previouslyProtectedIps?.sinceMs ?? new Map<Ip, number>()
+  const claims = getOwnClaims(before, nodeName, members) ?? []
+  const sinceMs = before?.sinceMs ?? new Map<Ip, number>()
   const held = findHeldAddresses(input, nowMs)
-  return protectAnnouncedIpsFromFailback({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
+  return advanceStickyClaims({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
 }
 
 /**
@@ -146,20 +141,20 @@ export function computeIpsProtectedFromFailback(
  * read back from gossip.
  */
 const getOwnClaims = (
-  protectedIps: IpsProtectedFromFailback | undefined,
+  protectedIps: StickyClaimState | undefined,
   nodeName: string,
-  { byName, membership }: FailbackProtectionInput["members"],
-): GossipNodeMeta["claims"] =>
+  { byName, membership }: StickyClaimInput["members"],
+): NodeMeta["claims"] =>
   protectedIps?.claims ??
   byName.get(nodeName)?.nodeMeta?.claims ??
   membership.received?.find(({ name }) => name === nodeName)?.nodeMeta?.claims
 
 /** Returns the addresses that this node answers ARP or NDP for and that use the `sticky` election policy (no failback). */
 function findHeldAddresses(
-  { records, layer2, yieldedToWitness }: FailbackProtectionInput,
+  { records, layer2, yieldedToWitness }: StickyClaimInput,
   nowMs: number,
-): ReadonlyMap<Ip, IpEligibleForFailbackProtection> {
-  const held = new Map<Ip, IpEligibleForFailbackProtection>()
+): ReadonlyMap<Ip, StickyAddress> {
+  const held = new Map<Ip, StickyAddress>()
   if (layer2.report?.macs?.length === 0) return held
   const { isJustTaken, isYielded } = findRecentIpFailovers(layer2, nowMs)
   for (const { decided } of records.values()) {
@@ -176,24 +171,24 @@ function findHeldAddresses(
 }
 
 /** Builds this node's gossip metadata. Returns undefined if it publishes none, or if the inputs are not known yet. */
-export function buildLocalNodeGossipMetadata(
-  protectedIps: IpsProtectedFromFailback | undefined,
-  config: Pick<AnnouncerActorConfig, "nodeName" | "gossip" | "livenessConfig">,
-  members: Pick<KnownGossipMembers, "byName" | "membership">,
-  layer2Status: Layer2StatusReport | undefined,
+export function buildOwnNodeMeta(
+  protectedIps: StickyClaimState | undefined,
+  config: Pick<AnnouncerConfig, "nodeName" | "gossip" | "livenessConfig">,
+  members: Pick<KnownMembers, "byName" | "membership">,
+  layer2Status: Layer2Report | undefined,
   isNodeDrained: boolean,
-  clusterState: ClusterStateSeenBySpeaker | undefined,
-): GossipNodeMeta | undefined {
+  clusterState: ClusterView | undefined,
+): NodeMeta | undefined {
   if (config.gossip === undefined || config.livenessConfig === undefined || layer2Status?.macs === undefined)
     return undefined
   // After a restart, wait for the gossip member list, which may still hold this node's old metadata.
   // Publishing earlier would erase this node's sticky (no failback) addresses from that metadata.
   if (protectedIps === undefined && members.membership.received === undefined) return undefined
   return omitUndefined({
-    version: gossipNodeMetaVersion,
+    version: nodeMetaVersion,
     macs: layer2Status.macs,
     subnets: layer2Status.subnets,
-    downLinks: clusterState && layer2Status.down && selectLinkFailuresToGossip(layer2Status.down, clusterState),
+    downLinks: clusterState && layer2Status.down && selectDownLinks(layer2Status.down, clusterState),
     claims: getOwnClaims(protectedIps, config.nodeName, members),
     drained: isNodeDrained || undefined,
     isLivenessOff: !config.livenessConfig.liveness || undefined,

@@ -1,50 +1,41 @@
-import { describeBgpAnnouncementReason } from "../../decisions/announcement/bgp.ts"
-import { describeLayer2AnnouncementReason } from "../../decisions/announcement/layer2-reasons.ts"
+import { describeBgpReason } from "../../decisions/announcement/bgp.ts"
+import { describeLayer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
+import { describeServiceReason, type ServiceVerdict } from "../../decisions/announcement/service.ts"
 import {
-  describeBgpAndLayer2DecisionReason,
-  type AnnouncementDecisionWithReasons,
-} from "../../decisions/announcement/service.ts"
-import {
-  describeNodeIneligibleReason,
-  isCausedByNodeDrain,
-  type ReasonNodeCannotAnnounce,
+  describeIneligible,
+  isDrainReason,
+  type IneligibleReason,
 } from "../../decisions/announcement/node-eligibility.ts"
 
 /** A warning or error to log about a Service's announcement decision. Where MetalLB logs the same problem, its text is used. */
-export interface AnnouncementWarningLogLine {
+export interface AnnouncementWarning {
   readonly level: "warn" | "error"
   readonly message: string
   readonly fields: Readonly<Record<string, string>>
 }
 
 /** Returns the warnings and errors to log for a Service's announcement decision. */
-export function findAnnouncementWarnings({
-  decision,
-  reasons,
-}: AnnouncementDecisionWithReasons): readonly AnnouncementWarningLogLine[] {
-  const warnings: AnnouncementWarningLogLine[] = []
-  const addWarning = (
-    level: AnnouncementWarningLogLine["level"],
-    message: string,
-    fields: AnnouncementWarningLogLine["fields"],
-  ) => void warnings.push({ level, message, fields })
+export function findWarnings({ decision, reasons }: ServiceVerdict): readonly AnnouncementWarning[] {
+  const warnings: AnnouncementWarning[] = []
+  const addWarning = (level: AnnouncementWarning["level"], message: string, fields: AnnouncementWarning["fields"]) =>
+    void warnings.push({ level, message, fields })
   for (const reason of reasons) {
     if (reason.rule === "invalid-address") {
-      addWarning("error", "invalid IP allocated by controller", { error: describeBgpAndLayer2DecisionReason(reason) })
+      addWarning("error", "invalid IP allocated by controller", { error: describeServiceReason(reason) })
     } else if (reason.rule === "address-not-allowed") {
       addWarning("error", "IP allocated by controller not allowed by config", {
-        error: describeBgpAndLayer2DecisionReason(reason),
+        error: describeServiceReason(reason),
       })
     }
   }
   if (decision.kind !== "considered") return warnings
   for (const reason of decision.bgp.reasons) {
     if (reason.rule === "conflicting-local-pref") {
-      addWarning("error", describeBgpAnnouncementReason(reason), { event: "skipping should announce bgp" })
-    } else if (reason.rule === "node-ineligible" && !isCausedByNodeDrain(reason.reason)) {
+      addWarning("error", describeBgpReason(reason), { event: "skipping should announce bgp" })
+    } else if (reason.rule === "node-ineligible" && !isDrainReason(reason.reason)) {
       // Warn that this node cannot announce Services. A drained node gets no warning, because an operator drained it on
       // purpose.
-      const message = `this node may not announce Services because ${describeNodeIneligibleReason(reason.reason)}`
+      const message = `this node may not announce Services because ${describeIneligible(reason.reason)}`
       addWarning("warn", message, {
         event: "skipping should announce bgp",
         reason: metallbReasons[reason.reason] ?? "",
@@ -53,9 +44,9 @@ export function findAnnouncementWarnings({
   }
   for (const reason of decision.layer2.reasons) {
     if (reason.rule === "leader-lacks-endpoint") {
-      addWarning("warn", describeLayer2AnnouncementReason(reason), { event: "skipping should announce l2" })
+      addWarning("warn", describeLayer2Reason(reason), { event: "skipping should announce l2" })
     } else if (reason.rule === "shared-ip-with-service-selector") {
-      addWarning("warn", describeLayer2AnnouncementReason(reason), {
+      addWarning("warn", describeLayer2Reason(reason), {
         event: "skipping should announce l2",
         reason: "allow-shared-ip is incompatible with serviceSelectors on L2 advertisements",
       })
@@ -64,7 +55,7 @@ export function findAnnouncementWarnings({
   return warnings
 }
 
-const metallbReasons: Readonly<Partial<Record<ReasonNodeCannotAnnounce, string>>> = {
+const metallbReasons: Readonly<Partial<Record<IneligibleReason, string>>> = {
   "network-unavailable": "speaker's node has NodeNetworkUnavailable condition",
   "exclude-label": "speaker's node has labeled 'node.kubernetes.io/exclude-from-external-load-balancers'",
 }

@@ -1,41 +1,39 @@
 import type { GossipCommand } from "../../cluster/messages.ts"
-import type { KubernetesWatchAndWriteApi } from "../../config/cluster-api.ts"
+import type { ClusterApi } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
-import type { ValidatedLoadBalancerConfig } from "../../config/snapshot.ts"
-import type { VersionedMapResyncRequest } from "../../supervision/desired-state.ts"
+import type { ConfigSnapshot } from "../../config/snapshot.ts"
+import type { ResyncRequest } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { EventHistoryActorCommand } from "../history/messages.ts"
-import type { Layer2Command, Layer2AddressTableUpdate } from "../layer2/messages.ts"
-import type { BgpPeerManagerCommand } from "../peers/messages.ts"
-import type { SpeakerStatusReporterCommand } from "../reports/messages.ts"
-import type { SplitBrainHandlingConfig } from "./yield-to-witness.ts"
-import type { AnnouncerInputMessage } from "./messages.ts"
-import type { AnnouncementDecisionResult } from "./service.ts"
+import type { HistoryCommand } from "../history/messages.ts"
+import type { Layer2Command, Layer2Table } from "../layer2/messages.ts"
+import type { PeersCommand } from "../peers/messages.ts"
+import type { ReportsCommand } from "../reports/messages.ts"
+import type { WitnessConnection } from "./yield-to-witness.ts"
+import type { AnnouncerCommand } from "./messages.ts"
+import type { DecisionResult } from "./service.ts"
 
 /** The announcer actor's settings and its references to other actors. The announcer decides what this node announces. */
-export interface AnnouncerActorConfig {
+export interface AnnouncerConfig {
   readonly nodeName: string
-  readonly api: Pick<KubernetesWatchAndWriteApi, "recordEvent" | "reportConfiguration">
+  readonly api: Pick<ClusterApi, "recordEvent" | "reportConfiguration">
   /** The gossip actor. Absent if gossip is off. Every node of the cluster then takes part in layer 2 elections. */
   readonly gossip?: ActorRef<GossipCommand>
   readonly layer2: ActorRef<Layer2Command>
-  readonly peers: ActorRef<BgpPeerManagerCommand>
-  readonly reports: ActorRef<SpeakerStatusReporterCommand>
+  readonly peers: ActorRef<PeersCommand>
+  readonly reports: ActorRef<ReportsCommand>
   /** The actor that records decisions for `troupe history`. Absent if the history is off. */
-  readonly history?: ActorRef<EventHistoryActorCommand>
+  readonly history?: ActorRef<HistoryCommand>
   /**
    * The actor that keeps a backup of the accepted configuration and the layer 2 address table, for recovery after a
    * crash.
    */
-  readonly stateHolder: ActorRef<
-    { readonly kind: "accepted"; readonly snapshot: ValidatedLoadBalancerConfig } | Layer2AddressTableUpdate
-  >
+  readonly stateHolder: ActorRef<{ readonly kind: "accepted"; readonly snapshot: ConfigSnapshot } | Layer2Table>
   /** The BGP backend. Absent for native BGP. */
   readonly mode?: "frr" | "frr-k8s"
   readonly loadBalancerClass?: string
   readonly ignoreExcludeLoadBalancer?: boolean
   /** The settings for using Redis to detect that two nodes announce the same address. Absent unless `--witness` is set. */
-  readonly witness?: SplitBrainHandlingConfig
+  readonly witness?: WitnessConnection
   /**
    * Whether heartbeats detect failed nodes, and how this node reacts to an address conflict. If absent, both features
    * are off.
@@ -44,12 +42,8 @@ export interface AnnouncerActorConfig {
 }
 
 /** All messages of the announcer, including those from its children and timers. */
-export type AnnouncerMessage =
-  | AnnouncerInputMessage
-  | AnnouncementDecisionResult
-  | VersionedMapResyncRequest
-  | TimerOrChildActorMessage
-type TimerOrChildActorMessage =
+export type AnnouncerMessage = AnnouncerCommand | DecisionResult | ResyncRequest | InternalMessage
+type InternalMessage =
   | { readonly kind: "service-started"; readonly key: ServiceKey }
   /** A timer message: kube-proxy has had time to sync a Service's new endpoints, so layer 2 elections can now use them. */
   | { readonly kind: "endpoints-due"; readonly key: ServiceKey }

@@ -1,26 +1,22 @@
-import type { GossipMember } from "../../cluster/messages.ts"
-import type { SplitBrainDetectorCommand, SplitBrainDetectorStatusReport } from "../../cluster/witness/messages.ts"
+import type { Member } from "../../cluster/messages.ts"
+import type { WitnessCommand, WitnessReport } from "../../cluster/witness/messages.ts"
 import type { Log } from "../../supervision/actor.ts"
-import {
-  selectIpsToWithdrawForSplitBrain,
-  type ReactionToSplitBrain,
-  delayBeforeWithdrawingIpInSplitBrainMs,
-} from "./yield-to-witness.ts"
-import type { ArpNdpResponderState } from "./layer2-table.ts"
+import { selectAddressesToYield, type SplitBrainAction, yieldDelayMs } from "./yield-to-witness.ts"
+import type { Layer2TableState } from "./layer2-table.ts"
 
 /** This node's state for detecting and ending a split brain, in which two nodes announce the same address. */
-export interface SplitBrainDetectionState {
+export interface WitnessSyncState {
   /** The latest report from the actor that detects split brains through Redis. */
-  readonly report: SplitBrainDetectorStatusReport | undefined
+  readonly report: WitnessReport | undefined
   /** The list of this node's addresses that was last sent to the split-brain detector. */
-  readonly lastSent: SplitBrainDetectorCommand | undefined
+  readonly lastSent: WitnessCommand | undefined
   /** The addresses that this node withdrew to end a split brain. */
   readonly yielded: ReadonlySet<string>
   /** When each address conflict with a live node began. The key is `<address> <other node's name>`. */
   readonly aliveSinceMs: ReadonlyMap<string, number>
 }
 
-export const initialSplitBrainDetectionState: SplitBrainDetectionState = {
+export const initialWitnessSyncState: WitnessSyncState = {
   report: undefined,
   lastSent: undefined,
   yielded: new Set(),
@@ -31,15 +27,15 @@ export const initialSplitBrainDetectionState: SplitBrainDetectionState = {
  * Recomputes which addresses this node must stop announcing because another node announces them too (a split brain).
  * The returned `dueMs` is the time at which to call this function again, or infinity if no call is needed.
  */
-export function planIpWithdrawalsDuringSplitBrain(
-  splitBrain: SplitBrainDetectionState,
+export function withWitnessYields(
+  splitBrain: WitnessSyncState,
   inputs: {
     readonly self: string
-    readonly onSplit: ReactionToSplitBrain
-    readonly members: ReadonlyMap<string, GossipMember>
+    readonly onSplit: SplitBrainAction
+    readonly members: ReadonlyMap<string, Member>
   },
   nowMs: number,
-): { readonly next: SplitBrainDetectionState; readonly dueMs: number } {
+): { readonly next: WitnessSyncState; readonly dueMs: number } {
   const conflicts = splitBrain.report?.conflicts ?? []
   const since = new Map<string, number>()
   for (const { ip, node } of conflicts) {
@@ -49,7 +45,7 @@ export function planIpWithdrawalsDuringSplitBrain(
     const pair = `${ip} ${node}`
     since.set(pair, splitBrain.aliveSinceMs.get(pair) ?? nowMs)
   }
-  const yielded = selectIpsToWithdrawForSplitBrain(splitBrain.yielded, conflicts, {
+  const yielded = selectAddressesToYield(splitBrain.yielded, conflicts, {
     self: inputs.self,
     onSplit: inputs.onSplit,
     getAliveMs({ ip, node }) {
@@ -60,18 +56,12 @@ export function planIpWithdrawalsDuringSplitBrain(
   const isSame = yielded.symmetricDifference(splitBrain.yielded).size === 0
   return {
     next: { ...splitBrain, aliveSinceMs: since, yielded: isSame ? splitBrain.yielded : yielded },
-    dueMs: Math.min(
-      ...[...since.values()].map((ms) => ms + delayBeforeWithdrawingIpInSplitBrainMs).filter((ms) => ms > nowMs),
-    ),
+    dueMs: Math.min(...[...since.values()].map((ms) => ms + yieldDelayMs).filter((ms) => ms > nowMs)),
   }
 }
 
 /** Logs each address that this node withdraws to end a split brain, and each address that it may announce again. */
-export function logIpsWithdrawnDuringSplitBrain(
-  before: SplitBrainDetectionState,
-  { yielded, report }: SplitBrainDetectionState,
-  log: Log,
-): void {
+export function logWitnessYields(before: WitnessSyncState, { yielded, report }: WitnessSyncState, log: Log): void {
   for (const ip of yielded.difference(before.yielded)) {
     const { node, epoch } = report?.conflicts.find((conflict) => conflict.ip === ip) ?? {}
     log.warn(
@@ -96,10 +86,10 @@ export function logIpsWithdrawnDuringSplitBrain(
  * Builds the message that sends this node's announced addresses to the split-brain detector. Returns undefined until
  * they are known.
  */
-export function buildMessageForSplitBrainDetector(
-  splitBrain: SplitBrainDetectionState,
-  responder: ArpNdpResponderState,
-): SplitBrainDetectorCommand | undefined {
+export function buildWitnessCommand(
+  splitBrain: WitnessSyncState,
+  responder: Layer2TableState,
+): WitnessCommand | undefined {
   const { table, report } = responder
   if (!table.isPublished) return undefined
   const macs = report?.macs ?? []

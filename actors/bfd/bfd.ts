@@ -1,33 +1,33 @@
 import type { CancelFunction, NetworkInterface } from "../../common/host-network.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Actor, ActorContext, ActorExit } from "../../supervision/actor.ts"
+import type { Actor, ActorContext, Exit } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { reconcileBfdReceiveSockets, getBfdControlSocketSpec } from "./sync-receiver.ts"
+import { syncReceiver, getControlSocketSpec } from "./sync-receiver.ts"
 import { zeroBfdCounters, sumBfdCounters } from "./counters.ts"
-import { setBfdMultihopUnlessPeerIsDirectlyConnected } from "./hops.ts"
+import { selectHopMode } from "./hops.ts"
 import {
   toBfdSessionKey,
   type BfdCommand,
   type BfdCounters,
-  type BfdStatusReport,
+  type BfdReport,
   type BfdSessionReport,
   type DesiredBfdSession,
 } from "./messages.ts"
 import { BfdReceiver } from "./receiver.ts"
 import { bfdSessionActor, type BfdSessionMessage, type BfdSessionEvent } from "./session.ts"
-import { buildUnstartedBfdSessionReport } from "./session-report.ts"
+import { buildUnstartedReport } from "./session-report.ts"
 import { maxBfdSessions } from "./settings.ts"
 
 /** The messages that the BFD thread's root actor accepts: commands, and events from session actors, timers and the kernel. */
-export type BfdActorMessage =
+export type BfdMessage =
   | BfdCommand
   | BfdSessionEvent
   | { readonly kind: "session-started"; readonly key: string }
-  | { readonly kind: "session-exited"; readonly key: string; readonly exit: ActorExit }
+  | { readonly kind: "session-exited"; readonly key: string; readonly exit: Exit }
   | { readonly kind: "links-changed" }
   | { readonly kind: "tick" }
   | { readonly kind: "publish" }
-  | { readonly kind: "subscriber-exited"; readonly subscriber: ActorRef<BfdStatusReport> }
+  | { readonly kind: "subscriber-exited"; readonly subscriber: ActorRef<BfdReport> }
 
 interface Entry {
   readonly ref: ActorRef<BfdSessionMessage>
@@ -50,7 +50,7 @@ export interface BfdActorState {
   readonly stopWatching: CancelFunction | undefined
   readonly sessions: ReadonlyMap<string, Entry>
   readonly refused: number
-  readonly subscribers: readonly ActorRef<BfdStatusReport>[]
+  readonly subscribers: readonly ActorRef<BfdReport>[]
   /** True if counters have changed since the last report. The next periodic timer tick then sends a report. */
   readonly isStale: boolean
   /** True while a `publish` message, which sends a BFD report to the subscribers, is waiting in the mailbox. */
@@ -59,7 +59,7 @@ export interface BfdActorState {
   /** The actors to notify when all BFD sessions have closed. Once this is set, changes to the desired sessions are ignored. */
   readonly shutdown?: readonly ActorRef<{ readonly kind: "shut-down" }>[]
 }
-type Self = ActorContext<BfdActorMessage>
+type Self = ActorContext<BfdMessage>
 
 /** Interval for reporting counters and for retrying sockets that failed to open. */
 const tickMs = 1000
@@ -70,7 +70,7 @@ const maxSubscribers = 8
  * Root actor of the BFD thread, with one child per session. It owns the shared receive sockets, and resends the desired
  * state to a restarted child.
  */
-export const bfdActor: Actor<unknown, BfdActorState, BfdActorMessage> = {
+export const bfdActor: Actor<unknown, BfdActorState, BfdMessage> = {
   kind: "bfd",
   supervision: {
     strategy: "one_for_one",
@@ -172,9 +172,7 @@ const resolveHopMode = (
   requested: DesiredBfdSession,
   { links }: BfdActorState,
 ): DesiredBfdSession =>
-  known?.report.state === "up"
-    ? { ...requested, multihop: known.desired.multihop }
-    : setBfdMultihopUnlessPeerIsDirectlyConnected(requested, links)
+  known?.report.state === "up" ? { ...requested, multihop: known.desired.multihop } : selectHopMode(requested, links)
 
 /**
  * Selects single-hop or multihop mode again after this node's interface addresses have changed. Sessions that are Up keep their
@@ -208,7 +206,7 @@ function spawn(
     mailbox: { capacity: 256, overflow: "drop-oldest" },
     started: () => ({ kind: "session-started", key }),
   })
-  const report = buildUnstartedBfdSessionReport(desired, context.environment.clock.wallMs(), "starting")
+  const report = buildUnstartedReport(desired, context.environment.clock.wallMs(), "starting")
   return {
     ref,
     desired,
@@ -238,7 +236,7 @@ function pickDiscriminator(sessions: ReadonlyMap<string, Entry>, { environment }
 }
 
 function updateReceiver(state: BfdActorState): BfdActorState {
-  reconcileBfdReceiveSockets(state.receiver, state.sessions.values())
+  syncReceiver(state.receiver, state.sessions.values())
   return state
 }
 
@@ -275,7 +273,7 @@ function onStarted(state: BfdActorState, key: string, context: Self): BfdActorSt
 }
 
 /** Handles the exit of a BFD session's actor. If the session was not being closed, it is reported as Down immediately. */
-function onExited(state: BfdActorState, key: string, exit: ActorExit, context: Self): BfdActorState {
+function onExited(state: BfdActorState, key: string, exit: Exit, context: Self): BfdActorState {
   const entry = state.sessions.get(key)
   if (entry === undefined) return state
   if (entry.isClosing) return onClosed(state, key, context)
@@ -285,7 +283,7 @@ function onExited(state: BfdActorState, key: string, exit: ActorExit, context: S
   const previousCounters =
     was === "up" ? sumBfdCounters(counters, { ...zeroBfdCounters, sessionDownEvents: 1 }) : counters
   const down = was === "up" ? { lastDown: { atMs: nowMs, diagnostic: error } } : omitUndefined({ lastDown })
-  const report = { ...buildUnstartedBfdSessionReport(entry.desired, nowMs, error), ...down, counters: previousCounters }
+  const report = { ...buildUnstartedReport(entry.desired, nowMs, error), ...down, counters: previousCounters }
   const sessions = new Map(state.sessions).set(key, { ...entry, isAlive: false, report, previousCounters })
   return schedulePublish({ ...state, sessions }, context)
 }
@@ -324,7 +322,7 @@ function replyIfShutDown(state: BfdActorState, context: Self): BfdActorState {
   return { ...state, shutdown: [] }
 }
 
-function subscribe(state: BfdActorState, subscriber: ActorRef<BfdStatusReport>, context: Self): BfdActorState {
+function subscribe(state: BfdActorState, subscriber: ActorRef<BfdReport>, context: Self): BfdActorState {
   const others = state.subscribers.filter((other) => !isSameRef(other, subscriber))
   context.watch(subscriber, () => ({ kind: "subscriber-exited", subscriber }))
   context.sendUrgent(subscriber, buildReport(state))
@@ -355,10 +353,10 @@ function publish(state: BfdActorState, context: Self): BfdActorState {
   return { ...state, isStale: false, isPublishScheduled: false, droppedReported: state.receiver.droppedTotal }
 }
 
-function buildReport({ sessions, receiver, refused }: BfdActorState): BfdStatusReport {
+function buildReport({ sessions, receiver, refused }: BfdActorState): BfdReport {
   const reports: BfdSessionReport[] = []
   for (const { report, isClosing, desired } of sessions.values()) {
-    const socketError = report.state === "down" ? receiver.error(getBfdControlSocketSpec(desired)) : undefined
+    const socketError = report.state === "down" ? receiver.error(getControlSocketSpec(desired)) : undefined
     if (!isClosing) reports.push(socketError === undefined ? report : { ...report, diagnostic: socketError })
   }
   return { kind: "bfd-report", sessions: reports, dropped: { ...receiver.dropped }, refused }

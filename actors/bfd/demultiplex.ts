@@ -2,7 +2,7 @@ import type { DatagramMetadata } from "../../common/host-network.ts"
 import type { BfdDecodeError, BfdPacket } from "../../protocols/bfd/packet.ts"
 
 /** The fields that are used to find the BFD session to which a received packet belongs. */
-export interface BfdSessionLookupEntry<SessionRef> {
+export interface DemuxEntry<SessionRef> {
   readonly owner: SessionRef
   readonly discriminator: number
   readonly peer: string
@@ -13,21 +13,19 @@ export interface BfdSessionLookupEntry<SessionRef> {
   readonly minimumTtl: number
 }
 
-export interface BfdSessionLookupTable<SessionRef> {
-  readonly byDiscriminator: ReadonlyMap<number, BfdSessionLookupEntry<SessionRef>>
-  readonly byPeer: ReadonlyMap<string, readonly BfdSessionLookupEntry<SessionRef>[]>
+export interface DemuxTable<SessionRef> {
+  readonly byDiscriminator: ReadonlyMap<number, DemuxEntry<SessionRef>>
+  readonly byPeer: ReadonlyMap<string, readonly DemuxEntry<SessionRef>[]>
 }
 
 export type BfdDropReason = BfdDecodeError["kind"] | "ttl" | "no-session"
 
-export const buildBfdSessionLookupTable = <SessionRef>(
-  targets: readonly BfdSessionLookupEntry<SessionRef>[],
-): BfdSessionLookupTable<SessionRef> => ({
+export const buildDemuxTable = <SessionRef>(targets: readonly DemuxEntry<SessionRef>[]): DemuxTable<SessionRef> => ({
   byDiscriminator: new Map(targets.map((target) => [target.discriminator, target])),
   byPeer: Map.groupBy(targets, ({ peer }) => peer),
 })
 
-export interface ReceivedBfdPacketMetadata extends Omit<DatagramMetadata, "interfaceIndex"> {
+export interface BfdPacketInfo extends Omit<DatagramMetadata, "interfaceIndex"> {
   readonly from: string
   /** The name of the receiving interface, or undefined if it is not known. */
   readonly interface: string | undefined
@@ -37,11 +35,11 @@ export interface ReceivedBfdPacketMetadata extends Omit<DatagramMetadata, "inter
 }
 
 /** Returns the BFD session that a received Control packet belongs to, or the reason to drop the packet. */
-export function findSessionForBfdPacket<SessionRef>(
-  lookupTable: BfdSessionLookupTable<SessionRef>,
+export function demultiplex<SessionRef>(
+  lookupTable: DemuxTable<SessionRef>,
   packet: BfdPacket,
-  packetInfo: ReceivedBfdPacketMetadata,
-): BfdSessionLookupEntry<SessionRef> | BfdDropReason {
+  packetInfo: BfdPacketInfo,
+): DemuxEntry<SessionRef> | BfdDropReason {
   // A single-hop BFD packet must have TTL 255 (RFC 5881 §5).
   if (!packetInfo.multihop && packetInfo.ttl !== 255) return "ttl"
   // Accept a BFD Down packet with an unknown discriminator. This deviates from RFC 5880 §6.8.6 to work with FRR.
@@ -64,18 +62,15 @@ export function findSessionForBfdPacket<SessionRef>(
  * Returns the reason to drop an Echo packet that is addressed to this node, or undefined if this node should send it back.
  * The sender must be a single-hop BFD peer.
  */
-export function findBfdEchoDropReason(
-  lookupTable: BfdSessionLookupTable<unknown>,
-  packetInfo: ReceivedBfdPacketMetadata,
-): BfdDropReason | undefined {
+export function checkEcho(lookupTable: DemuxTable<unknown>, packetInfo: BfdPacketInfo): BfdDropReason | undefined {
   if (packetInfo.ttl !== 255) return "ttl"
   return findByAddress(lookupTable, packetInfo) === undefined ? "no-session" : undefined
 }
 
 function findByAddress<SessionRef>(
-  { byPeer }: BfdSessionLookupTable<SessionRef>,
-  packetInfo: ReceivedBfdPacketMetadata,
-): BfdSessionLookupEntry<SessionRef> | undefined {
+  { byPeer }: DemuxTable<SessionRef>,
+  packetInfo: BfdPacketInfo,
+): DemuxEntry<SessionRef> | undefined {
   const candidates = (byPeer.get(packetInfo.from) ?? []).filter(
     (target) =>
       target.multihop === packetInfo.multihop &&
@@ -83,10 +78,10 @@ function findByAddress<SessionRef>(
       matchesInterface(target, packetInfo),
   )
   // If several sessions match, prefer one that is bound to an interface, a local address or both.
-  const countBindings = ({ interface: device, local }: BfdSessionLookupEntry<SessionRef>) =>
+  const countBindings = ({ interface: device, local }: DemuxEntry<SessionRef>) =>
     Number(device !== undefined) + Number(local !== undefined)
   return candidates.toSorted((a, b) => countBindings(b) - countBindings(a))[0]
 }
 
-const matchesInterface = (target: BfdSessionLookupEntry<unknown>, packetInfo: ReceivedBfdPacketMetadata): boolean =>
+const matchesInterface = (target: DemuxEntry<unknown>, packetInfo: BfdPacketInfo): boolean =>
   target.vrf === packetInfo.vrf && (target.interface === undefined || target.interface === packetInfo.interface)

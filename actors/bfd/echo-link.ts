@@ -1,10 +1,10 @@
 import type { PacketSocket } from "../../common/host-network.ts"
-import { encodeBfdEchoFrame, decodeBfdFrame } from "../../protocols/bfd/echo.ts"
+import { encodeEcho, decodeBfdFrame } from "../../protocols/bfd/echo.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { ActorEnvironment } from "../../supervision/environment.ts"
+import type { Environment } from "../../supervision/environment.ts"
 
-export interface BfdEchoSenderConfig {
+export interface EchoBinding {
   readonly peer: Ip
   readonly own: Ip
   readonly interfaceIndex: number
@@ -13,32 +13,32 @@ export interface BfdEchoSenderConfig {
 }
 
 /** Sends Echo packets to one neighbor. It learns the neighbor's MAC address from Control packets instead of ARP. */
-export class BfdEchoSender {
-  readonly place: BfdEchoSenderConfig
-  /** True if the network interface was deleted. This `BfdEchoSender` then cannot send any more. */
+export class EchoLink {
+  readonly place: EchoBinding
+  /** True if the network interface was deleted. This `EchoLink` then cannot send any more. */
   lost = false
   readonly #ownMac: Uint8Array
   readonly #socket: PacketSocket
   #neighborMac: Uint8Array | undefined
 
-  private constructor(config: BfdEchoSenderConfig, ownMac: Uint8Array, socket: PacketSocket) {
+  private constructor(config: EchoBinding, ownMac: Uint8Array, socket: PacketSocket) {
     this.place = config
     this.#ownMac = ownMac
     this.#socket = socket
   }
 
   static open(
-    environment: ActorEnvironment,
-    config: BfdEchoSenderConfig,
+    environment: Environment,
+    config: EchoBinding,
     returned: (sequence: number) => void,
-  ): Result<BfdEchoSender, string> {
+  ): Result<EchoLink, string> {
     if (getIpFamily(config.own) !== "ipv4") return err("BFD echo mode is supported only for IPv4")
     const links = environment.packets.interfaces()
     if (!links.ok) return err(links.error.message)
     const link = links.value.find(({ index }) => index === config.interfaceIndex)
     if (link?.mac.length !== 6)
       return err(`interface ${link?.name ?? config.interfaceIndex} is not an Ethernet interface`)
-    let created: BfdEchoSender | undefined
+    let created: EchoLink | undefined
     const socket = environment.packets.open(
       { interfaceIndex: config.interfaceIndex, frames: "bfd" },
       {
@@ -49,7 +49,7 @@ export class BfdEchoSender {
       },
     )
     if (!socket.ok) return err(socket.error.message)
-    created = new BfdEchoSender(config, link.mac, socket.value)
+    created = new EchoLink(config, link.mac, socket.value)
     return ok(created)
   }
 
@@ -58,7 +58,7 @@ export class BfdEchoSender {
     const { own, sourcePort, discriminator } = this.place
     if (this.#neighborMac === undefined || this.lost) return false
     const path = { ownMac: this.#ownMac, neighborMac: this.#neighborMac, own, sourcePort }
-    return this.#socket.send(encodeBfdEchoFrame(path, { discriminator, sequence })).ok
+    return this.#socket.send(encodeEcho(path, { discriminator, sequence })).ok
   }
 
   close(): void {

@@ -9,10 +9,7 @@ type Link = Pick<NetworkInterface, "name" | "index" | "masterIndex" | "addresses
  * Selects single-hop BFD (RFC 5881) for a directly connected peer, and multihop BFD (RFC 5883) for any other. FRR does
  * the same for iBGP. Applies only if `multihopOffLink` is set and the interfaces (`links`) are known.
  */
-export function setBfdMultihopUnlessPeerIsDirectlyConnected(
-  desired: DesiredBfdSession,
-  links: readonly Link[] | undefined,
-): DesiredBfdSession {
+export function selectHopMode(desired: DesiredBfdSession, links: readonly Link[] | undefined): DesiredBfdSession {
   if (desired.multihopOffLink !== true || links === undefined) return desired
   const names = new Map<number | undefined, string>(links.map(({ index, name }) => [index, name]))
   // A BFD peer counts as directly connected only through an interface in the session's VRF.

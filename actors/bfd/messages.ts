@@ -1,12 +1,12 @@
 import { type Ip, parseIp } from "../../protocols/ip.ts"
-import type { BfdSessionState } from "../../protocols/bfd/packet.ts"
+import type { BfdState } from "../../protocols/bfd/packet.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 
 /** Commands for the BFD thread. */
 export type BfdCommand =
   /** Replaces the list of desired BFD sessions. A running session that is not listed sends AdminDown and ends. */
   | { readonly kind: "sessions"; readonly sessions: readonly DesiredBfdSession[] }
-  | { readonly kind: "subscribe"; readonly subscriber: ActorRef<BfdStatusReport> }
+  | { readonly kind: "subscribe"; readonly subscriber: ActorRef<BfdReport> }
   /** Shuts all BFD sessions down. Each sends AdminDown until its peer's Detection Time has passed. Then `replyTo` is notified. */
   | { readonly kind: "shutdown"; readonly replyTo: ActorRef<{ readonly kind: "shut-down" }> }
 
@@ -63,7 +63,7 @@ export function toBfdSessionKey({
 const normalizeAddress = (text: string): Ip | string => parseIp(text) ?? text
 
 /** The state of all BFD sessions. State and parameter changes are sent immediately, and counters at most once a second. */
-export interface BfdStatusReport {
+export interface BfdReport {
   readonly kind: "bfd-report"
   readonly sessions: readonly BfdSessionReport[]
   /** The number of dropped packets, by reason. */
@@ -75,7 +75,7 @@ export interface BfdStatusReport {
 /** The state of one BFD session. */
 export interface BfdSessionReport extends BfdSessionId {
   readonly key: string
-  readonly state: BfdSessionState
+  readonly state: BfdState
   /** The time of the last change of `state`, in Unix milliseconds. */
   readonly sinceMs: number
   /** Explains why the BFD session is in its current state, such as "the peer is administratively down". */
@@ -84,7 +84,7 @@ export interface BfdSessionReport extends BfdSessionId {
   readonly lastDown?: { readonly atMs: number; readonly diagnostic: string }
   readonly localDiscriminator: number
   /** The values from the peer's last packet. Absent if none arrived within the detection time. */
-  readonly remote?: BfdRemoteStateReport
+  readonly remote?: BfdRemoteReport
   /** Negotiated transmit interval, without jitter. */
   readonly transmitIntervalMs: number
   /** The negotiated detection time. Absent if no packet from the peer arrived within that time. */
@@ -93,10 +93,10 @@ export interface BfdSessionReport extends BfdSessionId {
   readonly counters: BfdCounters
 }
 
-export interface BfdRemoteStateReport {
+export interface BfdRemoteReport {
   readonly discriminator: number
   /** The peer's session state. `admin-down` does not indicate a path failure (RFC 5882 §4.2). */
-  readonly state: BfdSessionState
+  readonly state: BfdState
   readonly diagnostic: string
   readonly detectMultiplier: number
   /** The peer's transmit interval. All intervals in this object are in milliseconds. */

@@ -5,18 +5,18 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { ActorEnvironment } from "../../supervision/environment.ts"
+import type { Environment } from "../../supervision/environment.ts"
 import {
-  findBfdEchoDropReason,
-  type BfdSessionLookupTable,
-  buildBfdSessionLookupTable,
+  checkEcho,
+  type DemuxTable,
+  buildDemuxTable,
   type BfdDropReason,
-  findSessionForBfdPacket,
-  type BfdSessionLookupEntry,
+  demultiplex,
+  type DemuxEntry,
 } from "./demultiplex.ts"
 
 /** A received Control packet, as delivered to its session actor. */
-export interface ReceivedBfdControlPacket {
+export interface ReceivedControlPacket {
   readonly kind: "packet"
   readonly packet: BfdPacket
   /** The destination IP address of the packet. */
@@ -25,14 +25,14 @@ export interface ReceivedBfdControlPacket {
 }
 
 /** Describes a UDP socket that receives packets for all BFD sessions with the same IP family, hop mode and VRF. */
-export interface BfdReceiveSocketSpec {
+export interface ReceiveSocketSpec {
   readonly family: IpFamily
   readonly multihop: boolean
   readonly vrf?: string
   /** True if the socket receives Echo packets instead of Control packets. */
   readonly isEcho?: true
 }
-type Owner = ActorRef<ReceivedBfdControlPacket>
+type Owner = ActorRef<ReceivedControlPacket>
 
 /**
  * Owns the UDP sockets that receive BFD packets. It decodes each packet and sends it directly to the actor of the matching
@@ -43,31 +43,27 @@ export class BfdReceiver {
   droppedTotal = 0
   /** Interface names by index. */
   interfaces: ReadonlyMap<number, string> = new Map()
-  readonly #environment: ActorEnvironment
+  readonly #environment: Environment
   readonly #log: Log
-  readonly #deliver: (to: Owner, received: ReceivedBfdControlPacket) => void
-  #directory: BfdSessionLookupTable<Owner> = buildBfdSessionLookupTable<Owner>([])
+  readonly #deliver: (to: Owner, received: ReceivedControlPacket) => void
+  #directory: DemuxTable<Owner> = buildDemuxTable<Owner>([])
   /** The open UDP sockets. For a socket in a VRF, `device` is the interface index of the VRF device at the time of binding. */
   readonly #sockets = new Map<string, { readonly socket: DatagramSocket; readonly device: number | undefined }>()
   readonly #openErrors = new Map<string, string>()
   #shared = false
 
-  constructor(
-    environment: ActorEnvironment,
-    log: Log,
-    deliver: (to: Owner, received: ReceivedBfdControlPacket) => void,
-  ) {
+  constructor(environment: Environment, log: Log, deliver: (to: Owner, received: ReceivedControlPacket) => void) {
     this.#environment = environment
     this.#log = log
     this.#deliver = deliver
   }
 
-  set targets(targets: readonly BfdSessionLookupEntry<Owner>[]) {
-    this.#directory = buildBfdSessionLookupTable(targets)
+  set targets(targets: readonly DemuxEntry<Owner>[]) {
+    this.#directory = buildDemuxTable(targets)
   }
 
   /** Opens missing sockets and closes those that are no longer needed. A later call retries those that failed to open. */
-  listen(needed: readonly BfdReceiveSocketSpec[]): void {
+  listen(needed: readonly ReceiveSocketSpec[]): void {
     const byKey = new Map(needed.map((spec) => [toSocketKey(spec), spec]))
     // If any BFD socket is in a non-default VRF, all of them must allow port sharing, because every VRF uses the same UDP ports.
     const shared = needed.some(({ vrf }) => vrf !== undefined)
@@ -84,7 +80,7 @@ export class BfdReceiver {
   }
 
   /** Returns the error from opening this socket, or undefined if it is open. */
-  error(spec: BfdReceiveSocketSpec): string | undefined {
+  error(spec: ReceiveSocketSpec): string | undefined {
     return this.#openErrors.get(toSocketKey(spec))
   }
 
@@ -92,11 +88,11 @@ export class BfdReceiver {
     this.listen([])
   }
 
-  #getDeviceIndex({ vrf }: BfdReceiveSocketSpec): number | undefined {
+  #getDeviceIndex({ vrf }: ReceiveSocketSpec): number | undefined {
     return vrf === undefined ? undefined : [...this.interfaces].find(([, name]) => name === vrf)?.[0]
   }
 
-  #open(key: string, spec: BfdReceiveSocketSpec): void {
+  #open(key: string, spec: ReceiveSocketSpec): void {
     const { family, multihop, vrf, isEcho } = spec
     const at: DatagramBindOptions = omitUndefined({
       address: family === "ipv4" ? "0.0.0.0" : "::",
@@ -123,20 +119,20 @@ export class BfdReceiver {
     this.#openErrors.set(key, message)
   }
 
-  #receive(bytes: Uint8Array, from: IpAndPort, arrival: DatagramMetadata, spec: BfdReceiveSocketSpec): void {
+  #receive(bytes: Uint8Array, from: IpAndPort, arrival: DatagramMetadata, spec: ReceiveSocketSpec): void {
     const { multihop, vrf } = spec
     const { to, ttl, interfaceIndex } = arrival
     const envelope = { from: from.address, to, ttl, multihop, vrf, interface: this.interfaces.get(interfaceIndex) }
     if (spec.isEcho) {
       // Send the peer's BFD Echo packet back. The kernel normally does that (RFC 5881 §4), but not for FRR's IPv6 Echo
       // packets, which are addressed to this node.
-      const reason = findBfdEchoDropReason(this.#directory, envelope)
+      const reason = checkEcho(this.#directory, envelope)
       if (reason !== undefined) return this.#drop(reason)
       return void this.#sockets.get(toSocketKey(spec))?.socket.send(bytes, from, interfaceIndex)
     }
     const packet = decodeBfdPacket(bytes)
     if (!packet.ok) return this.#drop(packet.error.kind)
-    const found = findSessionForBfdPacket(this.#directory, packet.value, envelope)
+    const found = demultiplex(this.#directory, packet.value, envelope)
     if (typeof found === "string") return this.#drop(found)
     this.#deliver(found.owner, { kind: "packet", packet: packet.value, to, interfaceIndex })
   }
@@ -147,5 +143,5 @@ export class BfdReceiver {
   }
 }
 
-const toSocketKey = ({ family, multihop, vrf, isEcho }: BfdReceiveSocketSpec): string =>
+const toSocketKey = ({ family, multihop, vrf, isEcho }: ReceiveSocketSpec): string =>
   `${family}${isEcho ? " echo" : ""}${multihop ? " multihop" : ""}${vrf === undefined ? "" : ` vrf ${vrf}`}`

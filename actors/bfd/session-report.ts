@@ -1,6 +1,6 @@
-import { describeBfdDiagnostic, bfdDiagnostics } from "../../protocols/bfd/iana.ts"
-import type { BfdRemoteState, BfdSession } from "../../protocols/bfd/state.ts"
-import { computeDetectionTimeUs, computeTransmitIntervalUs } from "../../protocols/bfd/timing.ts"
+import { describeDiagnostic, bfdDiagnostics } from "../../protocols/bfd/iana.ts"
+import type { RemoteState, BfdSession } from "../../protocols/bfd/state.ts"
+import { computeDetectionTimeUs, computeTxIntervalUs } from "../../protocols/bfd/timing.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { zeroBfdCounters } from "./counters.ts"
 import {
@@ -8,10 +8,10 @@ import {
   toBfdSessionKey,
   type BfdSessionReport,
   type DesiredBfdSession,
-  type BfdRemoteStateReport,
+  type BfdRemoteReport,
 } from "./messages.ts"
 
-export interface BfdSessionStateAndCounters {
+export interface BfdReportInput {
   readonly desired: DesiredBfdSession
   readonly session?: BfdSession
   readonly sinceMs: number
@@ -28,7 +28,7 @@ export function buildBfdSessionReport({
   lastDown,
   counters,
   error,
-}: BfdSessionStateAndCounters): BfdSessionReport {
+}: BfdReportInput): BfdSessionReport {
   const { profile: _, ...id } = desired
   const common = { ...id, key: toBfdSessionKey(desired), sinceMs, counters, lastDown }
   if (session === undefined) {
@@ -48,7 +48,7 @@ export function buildBfdSessionReport({
     state: session.state,
     diagnostic: error ?? describeBfdState(session),
     localDiscriminator: session.localDiscriminator,
-    transmitIntervalMs: computeTransmitIntervalUs(session) / 1000,
+    transmitIntervalMs: computeTxIntervalUs(session) / 1000,
     remote: session.remote && buildRemoteReport(session.remote),
     detectionTimeMs: timeUs && timeUs / 1000,
     echo: getEchoState(session),
@@ -56,16 +56,13 @@ export function buildBfdSessionReport({
 }
 
 /** Builds the report of a BFD session whose actor has not started yet. */
-export const buildUnstartedBfdSessionReport = (
-  desired: DesiredBfdSession,
-  sinceMs: number,
-  error: string,
-): BfdSessionReport => buildBfdSessionReport({ desired, sinceMs, counters: zeroBfdCounters, error })
+export const buildUnstartedReport = (desired: DesiredBfdSession, sinceMs: number, error: string): BfdSessionReport =>
+  buildBfdSessionReport({ desired, sinceMs, counters: zeroBfdCounters, error })
 
-const buildRemoteReport = (remote: BfdRemoteState): BfdRemoteStateReport => ({
+const buildRemoteReport = (remote: RemoteState): BfdRemoteReport => ({
   discriminator: remote.discriminator,
   state: remote.state,
-  diagnostic: describeBfdDiagnostic(remote.diagnostic),
+  diagnostic: describeDiagnostic(remote.diagnostic),
   detectMultiplier: remote.detectMultiplier,
   transmitInterval: remote.desiredMinTxUs / 1000,
   receiveInterval: remote.requiredMinRxUs / 1000,
@@ -79,12 +76,12 @@ function getEchoState({ settings, echo }: BfdSession): BfdSessionReport["echo"] 
 
 /** Returns a human-readable reason for the session's state. */
 export function describeBfdState({ state, diagnostic: code, remote, settings }: BfdSession): string {
-  if (state === "admin-down" || state === "up") return describeBfdDiagnostic(code)
+  if (state === "admin-down" || state === "up") return describeDiagnostic(code)
   if (remote?.state === "admin-down") return "the peer is administratively down"
   if (code === bfdDiagnostics.neighborSignaledDown && remote !== undefined) {
-    return `${describeBfdDiagnostic(code)} (the peer reports "${describeBfdDiagnostic(remote.diagnostic)}")`
+    return `${describeDiagnostic(code)} (the peer reports "${describeDiagnostic(remote.diagnostic)}")`
   }
-  if (code !== bfdDiagnostics.none) return describeBfdDiagnostic(code)
+  if (code !== bfdDiagnostics.none) return describeDiagnostic(code)
   if (remote !== undefined) return "the peer sends BFD packets but acknowledges none from this node yet"
   return settings.passive
     ? "BFD is in passive mode and waits for the peer's first packet"
@@ -105,7 +102,7 @@ export function hasSameBfdStatus(a: BfdSession | undefined, b: BfdSession | unde
   )
 }
 
-function isSameRemote(a: BfdRemoteState | undefined, b: BfdRemoteState | undefined): boolean {
+function isSameRemote(a: RemoteState | undefined, b: RemoteState | undefined): boolean {
   if (a === undefined || b === undefined) return a === b
-  return (Object.keys(a) as (keyof BfdRemoteState)[]).every((key) => a[key] === b[key])
+  return (Object.keys(a) as (keyof RemoteState)[]).every((key) => a[key] === b[key])
 }

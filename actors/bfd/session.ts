@@ -2,12 +2,12 @@ import type { DatagramBindOptions, DatagramSocket } from "../../common/host-netw
 import { bfdPorts } from "../../protocols/bfd/iana.ts"
 import { encodeBfdPacket, type BfdPacket } from "../../protocols/bfd/packet.ts"
 import {
-  type BfdFsmEffect,
-  type BfdFsmEvent,
-  computeBfdAdminDownDurationMs,
+  type BfdEffect,
+  type BfdEvent,
+  adminDownLingerMs,
   createBfdSession,
-  stepBfdStateMachine,
-  type BfdTimerName,
+  stepBfd,
+  type BfdTimer,
 } from "../../protocols/bfd/session.ts"
 import type { BfdSession } from "../../protocols/bfd/state.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -15,11 +15,11 @@ import { type Ip, parseIp } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { incrementBfdCounters, zeroBfdCounters } from "./counters.ts"
-import { BfdEchoSender, type BfdEchoSenderConfig } from "./echo-link.ts"
+import { EchoLink, type EchoBinding } from "./echo-link.ts"
 import type { BfdCounters, BfdSessionReport, DesiredBfdSession } from "./messages.ts"
-import type { ReceivedBfdControlPacket } from "./receiver.ts"
+import type { ReceivedControlPacket } from "./receiver.ts"
 import { describeBfdState, buildBfdSessionReport, hasSameBfdStatus } from "./session-report.ts"
-import { type ValidatedBfdSessionSettings, validateAndConvertBfdSettings, listBfdSourcePorts } from "./settings.ts"
+import { type ResolvedBfdSession, resolveBfdSession, listSourcePorts } from "./settings.ts"
 
 /** Messages from a session actor to its parent. */
 export type BfdSessionEvent =
@@ -39,8 +39,8 @@ export type BfdSessionMessage =
   | { readonly kind: "desired"; readonly desired: DesiredBfdSession }
   /** Closes the BFD session. The actor sends AdminDown until the peer's Detection Time has passed, and then reports `closed`. */
   | { readonly kind: "close" }
-  | ReceivedBfdControlPacket
-  | { readonly kind: "timer"; readonly timer: BfdTimerName }
+  | ReceivedControlPacket
+  | { readonly kind: "timer"; readonly timer: BfdTimer }
   | { readonly kind: "echo-returned"; readonly sequence: number }
   | { readonly kind: "open" }
   | { readonly kind: "close-timeout" }
@@ -54,10 +54,10 @@ interface Sender {
 export interface BfdSessionActorState {
   readonly config: BfdSessionConfig
   readonly desired?: DesiredBfdSession
-  readonly plan?: ValidatedBfdSessionSettings
+  readonly plan?: ResolvedBfdSession
   readonly session?: BfdSession
   readonly sender?: Sender
-  readonly echoLink?: BfdEchoSender
+  readonly echoLink?: EchoLink
   readonly isClosing: boolean
   readonly sinceMs: number
   readonly lastDown?: { readonly atMs: number; readonly diagnostic: string }
@@ -128,7 +128,7 @@ function handle(state: BfdSessionActorState, message: BfdSessionMessage, context
 
 function configure(state: BfdSessionActorState, desired: DesiredBfdSession, context: Self): BfdSessionActorState {
   context.timers.cancel("close-timeout")
-  const plan = validateAndConvertBfdSettings(desired)
+  const plan = resolveBfdSession(desired)
   const { error: _, ...rest } = state
   const next: BfdSessionActorState = { ...rest, desired, isClosing: false }
   if (!plan.ok) {
@@ -177,13 +177,13 @@ function startSession(state: BfdSessionActorState, context: Self): BfdSessionAct
 
 function openSender(
   { desired, config }: BfdSessionActorState,
-  plan: ValidatedBfdSessionSettings,
+  plan: ResolvedBfdSession,
   { environment }: Self,
 ): Sender | string {
   const any = plan.peer.includes(":") ? "::" : "0.0.0.0"
   const device = desired?.interface ?? desired?.vrf
   let reason = "no source port is free"
-  for (const from of listBfdSourcePorts(config.slot, environment.random.u32())) {
+  for (const from of listSourcePorts(config.slot, environment.random.u32())) {
     const at: DatagramBindOptions = omitUndefined({
       address: plan.local ?? any,
       port: from,
@@ -200,7 +200,7 @@ function openSender(
 }
 
 function close(state: BfdSessionActorState, context: Self): BfdSessionActorState {
-  const waitMs = state.session === undefined ? 0 : computeBfdAdminDownDurationMs(state.session)
+  const waitMs = state.session === undefined ? 0 : adminDownLingerMs(state.session)
   const next = advance({ ...state, isClosing: true }, { kind: "disable" }, context)
   context.timers.cancel("open")
   context.timers.set("close-timeout", waitMs, { kind: "close-timeout" })
@@ -209,7 +209,7 @@ function close(state: BfdSessionActorState, context: Self): BfdSessionActorState
 
 function onControlPacket(
   state: BfdSessionActorState,
-  { packet, to, interfaceIndex }: ReceivedBfdControlPacket,
+  { packet, to, interfaceIndex }: ReceivedControlPacket,
   context: Self,
 ): BfdSessionActorState {
   const linked = openEchoLink(state, to, interfaceIndex, context)
@@ -227,7 +227,7 @@ function openEchoLink(
   const { plan, sender, echoLink, config } = state
   const own = parseIp(to)
   if (plan?.settings.echoIntervalUs === undefined || sender === undefined || own === undefined) return state
-  const binding: BfdEchoSenderConfig = {
+  const binding: EchoBinding = {
     peer: plan.peer,
     own,
     interfaceIndex,
@@ -237,7 +237,7 @@ function openEchoLink(
   if (echoLink !== undefined && !echoLink.lost && isSameBinding(echoLink.place, own, interfaceIndex)) return state
   echoLink?.close()
   const { echoLink: _link, echoError: before, ...rest } = state
-  const opened = BfdEchoSender.open(context.environment, binding, (sequence) =>
+  const opened = EchoLink.open(context.environment, binding, (sequence) =>
     context.send(context.self, { kind: "echo-returned", sequence }),
   )
   if (opened.ok) return { ...rest, echoLink: opened.value }
@@ -247,7 +247,7 @@ function openEchoLink(
   return { ...rest, echoError: opened.error }
 }
 
-const isSameBinding = (binding: BfdEchoSenderConfig, own: Ip, interfaceIndex: number): boolean =>
+const isSameBinding = (binding: EchoBinding, own: Ip, interfaceIndex: number): boolean =>
   binding.own === own && binding.interfaceIndex === interfaceIndex
 
 function closeUnusedEchoLink(state: BfdSessionActorState): BfdSessionActorState {
@@ -257,13 +257,13 @@ function closeUnusedEchoLink(state: BfdSessionActorState): BfdSessionActorState 
   return rest
 }
 
-function advance(state: BfdSessionActorState, event: BfdFsmEvent, context: Self): BfdSessionActorState {
+function advance(state: BfdSessionActorState, event: BfdEvent, context: Self): BfdSessionActorState {
   if (state.session === undefined) return state
-  const [session, effects] = stepBfdStateMachine(state.session, event, context.environment.random.u32())
+  const [session, effects] = stepBfd(state.session, event, context.environment.random.u32())
   return effects.reduce<BfdSessionActorState>((next, effect) => perform(next, effect, context), { ...state, session })
 }
 
-function perform(state: BfdSessionActorState, effect: BfdFsmEffect, context: Self): BfdSessionActorState {
+function perform(state: BfdSessionActorState, effect: BfdEffect, context: Self): BfdSessionActorState {
   switch (effect.kind) {
     case "send":
       return send(state, effect.packet, context)
@@ -303,7 +303,7 @@ function send(state: BfdSessionActorState, packet: BfdPacket, context: Self): Bf
 }
 
 /** Reopens the socket after a send error. A socket stays bound to a deleted interface, even if a new one has the same name. */
-function rebind(state: BfdSessionActorState, plan: ValidatedBfdSessionSettings, context: Self): BfdSessionActorState {
+function rebind(state: BfdSessionActorState, plan: ResolvedBfdSession, context: Self): BfdSessionActorState {
   const { desired, sender: before } = state
   if (desired?.interface === undefined && desired?.vrf === undefined) return state
   const sender = openSender(state, plan, context)
@@ -314,7 +314,7 @@ function rebind(state: BfdSessionActorState, plan: ValidatedBfdSessionSettings, 
 
 function onStateChanged(
   state: BfdSessionActorState,
-  { from, to }: Extract<BfdFsmEffect, { kind: "state-changed" }>,
+  { from, to }: Extract<BfdEffect, { kind: "state-changed" }>,
   context: Self,
 ): BfdSessionActorState {
   const sinceMs = context.environment.clock.wallMs()

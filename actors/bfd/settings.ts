@@ -12,7 +12,7 @@ const firstSourcePort = 49_152
 const sourcePorts = 65_536 - firstSourcePort
 
 /** Lists the UDP source ports reserved for the BFD session with this index. `random` selects which port comes first. */
-export function listBfdSourcePorts(sessionIndex: number, random: number): readonly number[] {
+export function listSourcePorts(sessionIndex: number, random: number): readonly number[] {
   const rounds = sourcePorts / maxBfdSessions
   return Array.from(
     { length: rounds },
@@ -20,7 +20,7 @@ export function listBfdSourcePorts(sessionIndex: number, random: number): readon
   )
 }
 
-export interface ValidatedBfdSessionSettings {
+export interface ResolvedBfdSession {
   readonly peer: Ip
   readonly local?: Ip
   readonly settings: BfdSettings
@@ -40,10 +40,10 @@ type Field = keyof typeof bounds
 
 const getProfileValue = (profile: BfdProfile, field: Field): number => profile[field] ?? defaults[field]
 
-export const getBfdProfileMinimumTtl = (profile: BfdProfile): number => getProfileValue(profile, "minimumTtl")
+export const getMinimumTtl = (profile: BfdProfile): number => getProfileValue(profile, "minimumTtl")
 
 /** Validates a session, applies the defaults, and converts its intervals to microseconds. */
-export function validateAndConvertBfdSettings(desired: DesiredBfdSession): Result<ValidatedBfdSessionSettings, string> {
+export function resolveBfdSession(desired: DesiredBfdSession): Result<ResolvedBfdSession, string> {
   const { profile, multihop } = desired
   for (const field of Object.keys(bounds) as Field[]) {
     const [low, high] = bounds[field]

@@ -1,34 +1,34 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { BfdSessionLookupEntry } from "./demultiplex.ts"
+import type { DemuxEntry } from "./demultiplex.ts"
 import type { DesiredBfdSession } from "./messages.ts"
-import type { ReceivedBfdControlPacket, BfdReceiveSocketSpec, BfdReceiver } from "./receiver.ts"
-import { getBfdProfileMinimumTtl, validateAndConvertBfdSettings } from "./settings.ts"
+import type { ReceivedControlPacket, ReceiveSocketSpec, BfdReceiver } from "./receiver.ts"
+import { getMinimumTtl, resolveBfdSession } from "./settings.ts"
 
 interface SessionEntry {
-  readonly ref: ActorRef<ReceivedBfdControlPacket>
+  readonly ref: ActorRef<ReceivedControlPacket>
   readonly desired: DesiredBfdSession
   readonly discriminator: number
 }
 
 /** Opens the UDP sockets that the BFD sessions need, and updates the table that matches received packets to sessions. */
-export function reconcileBfdReceiveSockets(receiver: BfdReceiver, sessions: Iterable<SessionEntry>): void {
-  const needed: BfdReceiveSocketSpec[] = []
-  const targets: BfdSessionLookupEntry<ActorRef<ReceivedBfdControlPacket>>[] = []
+export function syncReceiver(receiver: BfdReceiver, sessions: Iterable<SessionEntry>): void {
+  const needed: ReceiveSocketSpec[] = []
+  const targets: DemuxEntry<ActorRef<ReceivedControlPacket>>[] = []
   for (const { ref, desired, discriminator } of sessions) {
-    const plan = validateAndConvertBfdSettings(desired)
+    const plan = resolveBfdSession(desired)
     if (!plan.ok) continue
     const { peer, local } = plan.value
     const { multihop, profile } = desired
-    needed.push(getBfdControlSocketSpec(desired))
-    if (!multihop) needed.push({ ...getBfdControlSocketSpec(desired), isEcho: true })
+    needed.push(getControlSocketSpec(desired))
+    if (!multihop) needed.push({ ...getControlSocketSpec(desired), isEcho: true })
     targets.push(
       omitUndefined({
         owner: ref,
         discriminator,
         peer,
         multihop,
-        minimumTtl: getBfdProfileMinimumTtl(profile),
+        minimumTtl: getMinimumTtl(profile),
         local,
         interface: desired.interface,
         vrf: desired.vrf,
@@ -40,5 +40,5 @@ export function reconcileBfdReceiveSockets(receiver: BfdReceiver, sessions: Iter
 }
 
 /** Returns the socket on which a session receives Control packets. */
-export const getBfdControlSocketSpec = ({ peer, multihop, vrf }: DesiredBfdSession): BfdReceiveSocketSpec =>
+export const getControlSocketSpec = ({ peer, multihop, vrf }: DesiredBfdSession): ReceiveSocketSpec =>
   omitUndefined({ family: peer.includes(":") ? "ipv6" : "ipv4", multihop, vrf })

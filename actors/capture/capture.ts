@@ -2,23 +2,23 @@ import type { NetworkInterface, PacketCaptureFilter, PacketSocket } from "../../
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { toEnclosingPrefix, prefixContains } from "../../protocols/prefix.ts"
-import type { Actor, ActorContext, ThreadEntryPoint } from "../../supervision/actor.ts"
+import type { Actor, ActorContext, ThreadEntry } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { FetchCapturedFramesRequest, CapturedFrames, CapturedFrame } from "./messages.ts"
+import type { CaptureCommand, CapturedFrames, CapturedFrame } from "./messages.ts"
 
 /** The idle time after which the capture thread stops. The thread uses about 14 MB. */
 const idleTimeoutMs = 30_000
 
 interface CaptureState {
-  readonly entry: ThreadEntryPoint<FetchCapturedFramesRequest>
-  readonly thread: ActorRef<FetchCapturedFramesRequest> | undefined
+  readonly entry: ThreadEntry<CaptureCommand>
+  readonly thread: ActorRef<CaptureCommand> | undefined
 }
 
 /** Starts the capture thread on demand and forwards requests to it. No other actor depends on it. */
-export const packetCaptureSupervisorActor: Actor<
-  { readonly thread: ThreadEntryPoint<FetchCapturedFramesRequest> },
+export const captureActor: Actor<
+  { readonly thread: ThreadEntry<CaptureCommand> },
   CaptureState,
-  FetchCapturedFramesRequest | { readonly kind: "idle" }
+  CaptureCommand | { readonly kind: "idle" }
 > = {
   kind: "capture",
   supervision: {
@@ -40,7 +40,7 @@ export const packetCaptureSupervisorActor: Actor<
 }
 
 /** The configuration of the thread that captures packets. */
-export interface CaptureWorkerThreadConfig {
+export interface FrameCaptureConfig {
   /** The address and port on which this speaker listens for gossip. Undefined if gossip is off. */
   readonly gossip: PacketCaptureFilter["gossip"]
 }
@@ -54,8 +54,8 @@ interface Capture {
   dropped: number
 }
 
-interface CaptureThreadBuffers {
-  readonly config: CaptureWorkerThreadConfig
+interface FramesState {
+  readonly config: FrameCaptureConfig
   readonly captures: Map<string, Capture>
 }
 
@@ -66,10 +66,10 @@ const maxFrames = 5_000
 const maxBytes = 2 * 1024 * 1024
 const pollTimeoutMs = 10_000
 
-type CaptureThreadMessage = FetchCapturedFramesRequest | { readonly kind: "expire" }
+type FramesMessage = CaptureCommand | { readonly kind: "expire" }
 
 /** Buffers captured frames until they are polled. Runs in its own thread, so that a flood delays no other actor. */
-export const frameCaptureActor: Actor<CaptureWorkerThreadConfig, CaptureThreadBuffers, CaptureThreadMessage> = {
+export const frameCaptureActor: Actor<FrameCaptureConfig, FramesState, FramesMessage> = {
   kind: "captured-frames",
   start(config, context) {
     context.timers.every("gone", pollTimeoutMs / 2, { kind: "expire" })
@@ -110,8 +110,8 @@ function flush(capture: Capture, nowMs: number): CapturedFrames {
 
 function startCapture(
   address: string,
-  { gossip }: CaptureWorkerThreadConfig,
-  { environment }: ActorContext<CaptureThreadMessage>,
+  { gossip }: FrameCaptureConfig,
+  { environment }: ActorContext<FramesMessage>,
 ): Capture {
   const { clock, packets } = environment
   const sockets: PacketSocket[] = []

@@ -4,7 +4,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
  * A request from `troupe capture` for newly captured frames. The first request with a given `id` starts a capture. The capture
  * ends ten seconds after the last request.
  */
-export interface FetchCapturedFramesRequest {
+export interface CaptureCommand {
   readonly kind: "capture"
   readonly id: string
   /** The address to capture, in canonical IPv4 or IPv6 form. */

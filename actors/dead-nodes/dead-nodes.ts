@@ -1,40 +1,40 @@
 import { setOrDelete } from "../../common/collections.ts"
-import type { KubernetesWatchAndWriteApi, ParsedUnresponsiveNodesReport } from "../../config/cluster-api.ts"
+import type { ClusterApi, ParsedSilentNodeReport } from "../../config/cluster-api.ts"
 import type { ParsedNode } from "../../config/objects.ts"
-import { isNodeCordoned, hasNotReadyTaint } from "../../config/node-taints.ts"
+import { isCordoned, hasNotReadyTaint } from "../../config/node-taints.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
-import { type KubernetesWatchMessage, kubernetesWatchActor } from "../api.ts"
+import { type ApiMessage, apiActor } from "../api.ts"
 import { probeNodeByTcp } from "../node-watch/tcp-probe.ts"
-import type { DeadNodeDetectionStatusRequest, DeadNodeDetectionStatus } from "./messages.ts"
+import type { DeadNodesCommand, DeadNodesStatus } from "./messages.ts"
 import {
-  decideWhetherNodeIsDead,
-  type KubernetesNodeStatus,
+  decideDeadNode,
+  type DeadNodeCandidate,
   type DeadNodeEvidence,
-  type DeadNodeDetectionSafetyLimits,
+  type DeadNodeLimits,
   type DeadNodeVerdict,
-  describeNodeLivenessEvidence,
+  describeDeadNodeReason,
 } from "../../decisions/dead-node.ts"
 
 /** The settings of the actor that declares nodes dead. */
-export interface DeadNodeDetectorConfig {
-  readonly api: KubernetesWatchAndWriteApi
+export interface DeadNodesConfig {
+  readonly api: ClusterApi
   /** If true, the Pods of a dead node are marked not ready. Otherwise the node is only reported. */
   readonly shouldFence: boolean
-  readonly limits: DeadNodeDetectionSafetyLimits
+  readonly limits: DeadNodeLimits
   /** Returns true if this controller is the leader. Only the leader records Events. */
   readonly isLeader: () => boolean
 }
 
 type Message =
-  | KubernetesWatchMessage
-  | DeadNodeDetectionStatusRequest
+  | ApiMessage
+  | DeadNodesCommand
   | { readonly kind: "evaluate" }
   | { readonly kind: "lease"; readonly node: string; readonly renewed: string | undefined }
   | { readonly kind: "retry-probe"; readonly node: string }
   | { readonly kind: "probe-result"; readonly node: string; readonly answers: "yes" | "no" }
 
 interface StoredReport {
-  readonly report: ParsedUnresponsiveNodesReport
+  readonly report: ParsedSilentNodeReport
   readonly atMs: number
   /**
    * The nodes that this speaker reported as down too late (over a second after their last response).
@@ -45,7 +45,7 @@ interface StoredReport {
 }
 
 interface DeadNodesState {
-  readonly config: DeadNodeDetectorConfig
+  readonly config: DeadNodesConfig
   readonly nodes: Map<string, ParsedNode>
   /**
    * The latest report of unresponsive nodes from each speaker, by the speaker's node. A report that existed before this actor
@@ -118,13 +118,13 @@ const component = "metallb-controller"
  * Decides from the speakers' reports which nodes are dead and, if configured, marks their Pods not ready.
  * Runs in every controller replica, because the leader may be on the dead node. All replicas write the same values.
  */
-export const deadNodeDetectorActor: Actor<DeadNodeDetectorConfig, DeadNodesState, Message> = {
+export const deadNodesActor: Actor<DeadNodesConfig, DeadNodesState, Message> = {
   kind: "dead-nodes",
   start(config, context) {
     const watched = { nodes: true, silentNodes: true }
     context.spawn({
       id: "api",
-      actor: kubernetesWatchActor,
+      actor: apiActor,
       config: { api: config.api, watched, subscriber: context.self },
     })
     return {
@@ -202,7 +202,7 @@ function onNodeChanged(state: DeadNodesState, name: string, node: ParsedNode | u
   }
 }
 
-function storeReports(state: DeadNodesState, reports: readonly ParsedUnresponsiveNodesReport[], nowMs: number): void {
+function storeReports(state: DeadNodesState, reports: readonly ParsedSilentNodeReport[], nowMs: number): void {
   for (const report of reports) {
     const before = state.reports.get(report.nodeName)
     if (before?.report.renewed === report.renewed) continue
@@ -307,7 +307,7 @@ const listFreshReports = ({ reports }: DeadNodesState, nowMs: number): readonly 
 function decideNode(state: DeadNodesState, node: string, nowMs: number): DeadNodeVerdict {
   const { nodes, dead, leases, connectedSinceMs = nowMs, config } = state
   const fresh = listFreshReports(state, nowMs)
-  return decideWhetherNodeIsDead({
+  return decideDeadNode({
     node,
     reports: new Map(fresh.map(([speaker, { report }]) => [speaker, report])),
     late: new Set(fresh.filter(([, { late }]) => late.has(node)).map(([speaker]) => speaker)),
@@ -320,9 +320,9 @@ function decideNode(state: DeadNodesState, node: string, nowMs: number): DeadNod
   })
 }
 
-const toCandidate = (node: ParsedNode): KubernetesNodeStatus => ({
+const toCandidate = (node: ParsedNode): DeadNodeCandidate => ({
   isNotReady: hasNotReadyTaint(node),
-  isCordoned: isNodeCordoned(node),
+  isCordoned: isCordoned(node),
 })
 
 /**
@@ -359,7 +359,7 @@ function markDead(state: DeadNodesState, node: string, verdict: DeadNodeVerdict,
   config.api.setDesiredPodReadiness(node, "not-ready")
 }
 
-const describeVerdict = ({ reasons }: DeadNodeVerdict): string => reasons.map(describeNodeLivenessEvidence).join("; ")
+const describeVerdict = ({ reasons }: DeadNodeVerdict): string => reasons.map(describeDeadNodeReason).join("; ")
 
 /**
  * Records one NodeDead Event for each dead node. A newly elected controller records it again, because the previous leader may
@@ -405,13 +405,13 @@ function markAlive(
   config.api.recordNodeEvent({ node, type: "Normal", reason: "NodeAlive", message, component })
 }
 
-function buildStatus(state: DeadNodesState, requested: string | undefined, nowMs: number): DeadNodeDetectionStatus {
+function buildStatus(state: DeadNodesState, requested: string | undefined, nowMs: number): DeadNodesStatus {
   const { config, nodes, dead, suspected, deaths, returns } = state
   const names = new Set([...dead.keys(), ...suspected.keys()])
   if (requested !== undefined && nodes.has(requested)) names.add(requested)
   const statuses = [...names].map((node) => {
     const { decision, reasons } = decideNode(state, node, nowMs)
-    return { node, dead: decision === "dead", reasons: reasons.map(describeNodeLivenessEvidence) }
+    return { node, dead: decision === "dead", reasons: reasons.map(describeDeadNodeReason) }
   })
   return { kind: "dead-nodes", fences: config.shouldFence, nodes: statuses, deaths, returns }
 }

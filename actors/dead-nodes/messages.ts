@@ -1,15 +1,15 @@
 import type { ActorRef } from "../../supervision/reference.ts"
 
-/** Requests a `DeadNodeDetectionStatus`. */
-export interface DeadNodeDetectionStatusRequest {
+/** Requests a `DeadNodesStatus`. */
+export interface DeadNodesCommand {
   readonly kind: "status"
   /** A node whose status to return even if it is healthy. By default, only dead and unresponsive nodes are returned. */
   readonly node?: string
-  readonly replyTo: ActorRef<DeadNodeDetectionStatus>
+  readonly replyTo: ActorRef<DeadNodesStatus>
 }
 
 /** The controller's assessment of whether the nodes that speakers report as unresponsive are dead. */
-export interface DeadNodeDetectionStatus {
+export interface DeadNodesStatus {
   readonly kind: "dead-nodes"
   readonly fences: boolean
   readonly nodes: readonly {

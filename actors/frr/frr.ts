@@ -1,21 +1,21 @@
 import { isDeepStrictEqual } from "node:util"
-import type { FrrBackendApi, FrrStatus } from "../../config/frr-host.ts"
+import type { FrrHost, FrrStatus } from "../../config/frr-host.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { FrrConfiguration } from "../../protocols/frr/configuration.ts"
-import type { BgpCommand, BgpBackendStatusReport, DesiredBgpPeer, AdvertisedRoutesReport } from "../session/messages.ts"
+import type { BgpCommand, BgpReport, DesiredBgpPeer, RoutesReport } from "../session/messages.ts"
 import { findRemovedFrrRouters, buildFrrConfiguration } from "./neighbors.ts"
 import {
   listRoutesAnnouncedByFrr,
   type FrrSessionHistories,
   buildFrrSessionReports,
-  updateFrrSessionHistories,
+  updateHistories,
 } from "./sessions.ts"
-import { DesiredBgpPeerTable } from "../session/peer-table.ts"
+import { PeerTable } from "../session/peer-table.ts"
 
 export interface FrrActorConfig {
-  readonly host: FrrBackendApi
+  readonly host: FrrHost
 }
 
 type Message =
@@ -25,11 +25,11 @@ type Message =
   | { readonly kind: "routers-left" }
 
 interface FrrState {
-  readonly host: FrrBackendApi
+  readonly host: FrrHost
   readonly stop: () => void
   /** The desired BGP peers. Undefined before the first update. */
   readonly peers: readonly DesiredBgpPeer[] | undefined
-  readonly table: DesiredBgpPeerTable
+  readonly table: PeerTable
   /** True once this speaker has had a BGP peer. Until then, the speaker gives FRR no configuration. */
   readonly isConfigured: boolean
   /**
@@ -40,8 +40,8 @@ interface FrrState {
   readonly skippedPeers: ReadonlyMap<string, string>
   readonly status: FrrStatus
   readonly histories: FrrSessionHistories
-  readonly subscriber: ActorRef<BgpBackendStatusReport> | undefined
-  readonly reported: BgpBackendStatusReport | undefined
+  readonly subscriber: ActorRef<BgpReport> | undefined
+  readonly reported: BgpReport | undefined
   readonly lastReportMs: number
   readonly hasEnded: boolean
 }
@@ -59,7 +59,7 @@ const emptyStatus: FrrStatus = { sessions: new Map(), announced: new Set() }
  * The BGP backend that configures FRR. It accepts the same commands as the native backend (`../session/README.md`), as far as FRR
  * supports them. FRR keeps advertising its routes while the speaker restarts.
  */
-export const frrBackendActor: Actor<FrrActorConfig, FrrState, Message> = {
+export const frrActor: Actor<FrrActorConfig, FrrState, Message> = {
   kind: "frr",
   start({ host }, context) {
     const subscription = host.follow((status) => context.send(context.self, { kind: "status", status }))
@@ -67,7 +67,7 @@ export const frrBackendActor: Actor<FrrActorConfig, FrrState, Message> = {
       host,
       stop: () => subscription.stop(),
       peers: undefined,
-      table: new DesiredBgpPeerTable(),
+      table: new PeerTable(),
       isConfigured: false,
       lastSent: emptyConfiguration,
       skippedPeers: new Map(),
@@ -81,9 +81,9 @@ export const frrBackendActor: Actor<FrrActorConfig, FrrState, Message> = {
   },
   receive(state, message, context) {
     switch (message.kind) {
-      case "replace-all-peers":
+      case "replace-peers":
       case "peers-update": {
-        const peers = message.kind === "replace-all-peers" ? message.peers : state.table.apply(message, context)
+        const peers = message.kind === "replace-peers" ? message.peers : state.table.apply(message, context)
         return state.hasEnded || peers === undefined ? state : setPeers(state, peers, context)
       }
       case "status":
@@ -123,7 +123,7 @@ function setPeers(state: FrrState, peers: readonly DesiredBgpPeer[], context: Ac
 
 function updateSessions(state: FrrState, context: ActorContext<Message>): FrrState {
   const { peers = [], status, skippedPeers, histories: before } = state
-  const histories = updateFrrSessionHistories(before, peers, status, skippedPeers, context.environment.clock.wallMs())
+  const histories = updateHistories(before, peers, status, skippedPeers, context.environment.clock.wallMs())
   for (const { name, session } of peers) {
     const [oldState, newState] = [before.get(name)?.state, histories.get(name)?.state]
     const fields = { peer: session.address, localASN: session.myASN, peerASN: session.peerASN }
@@ -147,7 +147,7 @@ function scheduleReport(state: FrrState, context: ActorContext<Message>): FrrSta
 function publish(state: FrrState, context: ActorContext<Message>): FrrState {
   const { subscriber, peers = [], histories, status, reported } = state
   if (subscriber === undefined) return state
-  const report: BgpBackendStatusReport = omitUndefined({
+  const report: BgpReport = omitUndefined({
     kind: "bgp-report",
     sessions: buildFrrSessionReports(peers, histories, status),
     problem: status.problem !== undefined ? redactPasswords(status.problem, peers) : undefined,
@@ -164,7 +164,7 @@ function redactPasswords(text: string, peers: readonly DesiredBgpPeer[]): string
 }
 
 /** Builds the report of the routes for one peer. A prefix counts as sent if FRR announces it and the session is established. */
-function buildRoutesReport({ peers = [], histories, status }: FrrState, name: string): AdvertisedRoutesReport {
+function buildRoutesReport({ peers = [], histories, status }: FrrState, name: string): RoutesReport {
   const peer = peers.find((candidate) => candidate.name === name)
   const isUp = histories.get(name)?.state === "established"
   const sent = peer === undefined || !isUp ? [] : listRoutesAnnouncedByFrr(peer, status)

@@ -1,6 +1,6 @@
 import { apiGroup } from "../../common/api-group.ts"
 import {
-  listFrrNeighborIpFamilies,
+  listNeighborFamilies,
   getPrefixFamily,
   type FrrConfiguration,
   type FrrRouter,
@@ -8,9 +8,9 @@ import {
 } from "../../protocols/frr/configuration.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { validateFrrNeighbor } from "../../protocols/frr/validate.ts"
-import type { DesiredBgpPeer, BgpRoutesWithSameAttributes } from "../session/messages.ts"
+import type { DesiredBgpPeer, RouteGroup } from "../session/messages.ts"
 
-export interface FrrConfigurationBuildResult {
+export interface FrrConfigurationResult {
   readonly configuration: FrrConfiguration
   /** The peers that were left out of FRR's configuration: the reason for each, by peer name. */
   readonly skippedPeers: ReadonlyMap<string, string>
@@ -20,7 +20,7 @@ export interface FrrConfigurationBuildResult {
  * Builds FRR's configuration. A peer with a setting that FRR cannot express is omitted, so that it never runs without
  * that setting.
  */
-export function buildFrrConfiguration(peers: readonly DesiredBgpPeer[]): FrrConfigurationBuildResult {
+export function buildFrrConfiguration(peers: readonly DesiredBgpPeer[]): FrrConfigurationResult {
   const skippedPeers = new Map<string, string>()
   const routers = new Map<string, FrrRouter & { readonly neighbors: FrrNeighborConfig[] }>()
   const profiles = new Map(peers.flatMap(({ frr }) => frr?.bfdProfiles ?? []).map((profile) => [profile.name, profile]))
@@ -77,7 +77,7 @@ function buildNeighbor({ session, frr, routes }: DesiredBgpPeer): FrrNeighborCon
     hasBothFamilies: families?.length === 2,
     disableMP: frr?.disableMP === true,
   })
-  const activeFamilies = listFrrNeighborIpFamilies(neighbor)
+  const activeFamilies = listNeighborFamilies(neighbor)
   return {
     ...neighbor,
     routes: mergeGroups(routes).flatMap((group) => {
@@ -91,8 +91,8 @@ function buildNeighbor({ session, frr, routes }: DesiredBgpPeer): FrrNeighborCon
  * Merges the attributes of each prefix that appears in several route groups, because frr-k8s rejects two LOCAL_PREF values for
  * one prefix. The prefix gets the communities of all its groups, and the other attributes of its first group.
  */
-function mergeGroups(groups: readonly BgpRoutesWithSameAttributes[]): readonly BgpRoutesWithSameAttributes[] {
-  const byPrefix = new Map<string, BgpRoutesWithSameAttributes>()
+function mergeGroups(groups: readonly RouteGroup[]): readonly RouteGroup[] {
+  const byPrefix = new Map<string, RouteGroup>()
   let hasDuplicates = false
   for (const group of groups)
     for (const prefix of group.prefixes) {

@@ -1,8 +1,8 @@
-import type { FrrStatus, FrrSessionStatus } from "../../config/frr-host.ts"
-import { getPrefixFamily, formatFrrNeighborId } from "../../protocols/frr/configuration.ts"
+import type { FrrStatus, FrrSession } from "../../config/frr-host.ts"
+import { getPrefixFamily, formatNeighborId } from "../../protocols/frr/configuration.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { DesiredBgpPeer, BgpSessionReport, BgpTcpConnectionReport } from "../session/messages.ts"
-import { listBgpSessionIpFamilies } from "../session/offer.ts"
+import type { DesiredBgpPeer, BgpSessionReport, TransportReport } from "../session/messages.ts"
+import { listSessionFamilies } from "../session/offer.ts"
 
 /** The state changes of one BGP session. They are tracked here because FRR reports only the current state. */
 interface FrrSessionHistory {
@@ -16,7 +16,7 @@ interface FrrSessionHistory {
 export type FrrSessionHistories = ReadonlyMap<string, FrrSessionHistory>
 
 /** Updates each BGP session's state and up and down counts from FRR's status. A session that FRR does not list is Idle. */
-export function updateFrrSessionHistories(
+export function updateHistories(
   before: FrrSessionHistories,
   peers: readonly DesiredBgpPeer[],
   status: FrrStatus,
@@ -25,7 +25,7 @@ export function updateFrrSessionHistories(
 ): FrrSessionHistories {
   return new Map(
     peers.map((peer): [string, FrrSessionHistory] => {
-      const { state = "idle", lastError }: Partial<FrrSessionStatus> = findFrrSession(peer, status) ?? {}
+      const { state = "idle", lastError }: Partial<FrrSession> = findFrrSession(peer, status) ?? {}
       const known = before.get(peer.name) ?? { state: "idle", sinceMs: nowMs, ups: 0, downs: 0 }
       const reason = skippedPeers.get(peer.name) ?? lastError
       const hasChanged = known.state !== state
@@ -46,7 +46,7 @@ export function updateFrrSessionHistories(
 const findFrrSession = (
   { session: { address, vrf } }: DesiredBgpPeer,
   { sessions }: FrrStatus,
-): FrrSessionStatus | undefined => sessions.get(formatFrrNeighborId(address, vrf))
+): FrrSession | undefined => sessions.get(formatNeighborId(address, vrf))
 
 export function buildFrrSessionReports(
   peers: readonly DesiredBgpPeer[],
@@ -86,7 +86,7 @@ export function buildFrrSessionReports(
 
 /** Returns the distinct prefixes in the peer's address families. */
 function listPeerPrefixes({ session, routes }: DesiredBgpPeer): readonly string[] {
-  const families = listBgpSessionIpFamilies(session)
+  const families = listSessionFamilies(session)
   const all = new Set(routes.flatMap(({ prefixes }) => prefixes))
   return [...all].filter((prefix) => families.includes(getPrefixFamily(prefix)))
 }
@@ -98,7 +98,7 @@ export const listRoutesAnnouncedByFrr = (
 ): DesiredBgpPeer["routes"] =>
   routes.map((group) => ({ ...group, prefixes: group.prefixes.filter((prefix) => announced.has(prefix)) }))
 
-const buildTransportReport = ({ session, frr }: DesiredBgpPeer): BgpTcpConnectionReport =>
+const buildTransportReport = ({ session, frr }: DesiredBgpPeer): TransportReport =>
   omitUndefined({
     remote: { address: session.address, port: session.port },
     authentication: session.password === undefined && frr?.passwordSecret === undefined ? "none" : "md5",

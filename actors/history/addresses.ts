@@ -1,19 +1,19 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { EventHistoryEntry } from "./entry.ts"
-import type { IpAllocationDecidedMessage } from "./messages.ts"
-import { describeAddressReuseAndConflicts } from "../../decisions/allocation/reasons.ts"
+import type { HistoryEntry } from "./entry.ts"
+import type { AllocationDecidedMessage } from "./messages.ts"
+import { describeRetention } from "../../decisions/allocation/reasons.ts"
 
 /** Builds the history entry for an address allocation. Returns undefined if the Service neither had nor needs an address. */
-export function buildAllocationHistoryEntry({
+export function buildAddressEntry({
   atMs,
   service,
   before,
   decision,
   reasons,
   overwrittenBy,
-}: Omit<IpAllocationDecidedMessage, "kind" | "inputs">): EventHistoryEntry | undefined {
+}: Omit<AllocationDecidedMessage, "kind" | "inputs">): HistoryEntry | undefined {
   const { state, ingress, condition } = decision
-  const text = condition && [condition.message, ...describeAddressReuseAndConflicts(reasons)].join("; ")
+  const text = condition && [condition.message, ...describeRetention(reasons)].join("; ")
   const common = { atMs, service, reason: text, overwrittenBy }
   if (ingress.length > 0) {
     const type = ingress.join() === before.join() ? "address-kept" : "address-assigned"

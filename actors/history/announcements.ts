@@ -1,31 +1,21 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { describeBgpAnnouncementReason } from "../../decisions/announcement/bgp.ts"
-import {
-  describeLayer2AnnouncementReason,
-  type Layer2AnnouncementReason,
-} from "../../decisions/announcement/layer2-reasons.ts"
-import { findNodeToHandAddressTo } from "../../decisions/announcement/layer2.ts"
-import {
-  describeBgpAndLayer2DecisionReason,
-  type AnnouncementDecisionWithReasons,
-} from "../../decisions/announcement/service.ts"
+import { describeBgpReason } from "../../decisions/announcement/bgp.ts"
+import { describeLayer2Reason, type Layer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
+import { findSuccessor } from "../../decisions/announcement/layer2.ts"
+import { describeServiceReason, type ServiceVerdict } from "../../decisions/announcement/service.ts"
 import { type AnnouncementProtocol, listAnnouncedAddresses } from "../../decisions/announcement/transition.ts"
-import type { EventHistoryEntry } from "./entry.ts"
-import type { ServiceAnnouncementChangedMessage } from "./messages.ts"
+import type { HistoryEntry } from "./entry.ts"
+import type { AnnouncementChanged } from "./messages.ts"
 
 /** Returns one entry for each protocol in which this node started or stopped announcing the Service. */
-export const buildAnnouncementHistoryEntries = ({
-  before,
-  after,
-  ...decided
-}: ServiceAnnouncementChangedMessage): readonly EventHistoryEntry[] =>
+export const buildAnnounceEntries = ({ before, after, ...decided }: AnnouncementChanged): readonly HistoryEntry[] =>
   protocols.flatMap((protocol) => {
     const change = {
       protocol,
       before: listAnnouncedAddresses(before, protocol),
       after: listAnnouncedAddresses(after, protocol),
     }
-    return buildAnnouncementHistoryEntry(change, decided) ?? []
+    return buildAnnounceEntry(change, decided) ?? []
   })
 
 const protocols: readonly AnnouncementProtocol[] = ["bgp", "layer2"]
@@ -38,31 +28,26 @@ interface Change {
 }
 
 /** Builds the history entry for a started or ended announcement. Returns undefined if the announced addresses are unchanged. */
-export function buildAnnouncementHistoryEntry(
+export function buildAnnounceEntry(
   { protocol, before, after }: Change,
-  {
-    atMs,
-    service,
-    verdict,
-    inputs,
-  }: Pick<ServiceAnnouncementChangedMessage, "atMs" | "service" | "verdict" | "inputs">,
-): EventHistoryEntry | undefined {
+  { atMs, service, verdict, inputs }: Pick<AnnouncementChanged, "atMs" | "service" | "verdict" | "inputs">,
+): HistoryEntry | undefined {
   if (before?.join() === after?.join()) return undefined
-  const common = { atMs, service, protocol, reason: describeAnnouncementReasons(verdict, protocol) }
+  const common = { atMs, service, protocol, reason: describeReasons(verdict, protocol) }
   if (after !== undefined) return { ...common, type: "announcement-started", ips: after }
   const { decision } = verdict
   const isLayer2 = protocol === "layer2" && decision.kind === "considered"
-  const to = isLayer2 ? findNodeToHandAddressTo(decision.layer2, inputs.view.nodeName) : undefined
+  const to = isLayer2 ? findSuccessor(decision.layer2, inputs.view.nodeName) : undefined
   return omitUndefined({ ...common, type: "announcement-ended", ips: before ?? [], to })
 }
 
 /** Returns one line that explains why a node does or does not announce a Service with `protocol`. */
-export function describeAnnouncementReasons(
-  { decision, reasons: serviceReasons }: AnnouncementDecisionWithReasons,
+export function describeReasons(
+  { decision, reasons: serviceReasons }: ServiceVerdict,
   protocol: AnnouncementProtocol,
 ): string {
-  if (decision.kind !== "considered") return serviceReasons.map(describeBgpAndLayer2DecisionReason).join("; ")
-  if (protocol === "bgp") return decision.bgp.reasons.map(describeBgpAnnouncementReason).join("; ")
+  if (decision.kind !== "considered") return serviceReasons.map(describeServiceReason).join("; ")
+  if (protocol === "bgp") return decision.bgp.reasons.map(describeBgpReason).join("; ")
   const reasons = decision.layer2.reasons.filter(({ rule }) => rule !== "interfaces")
   return reasons.map(summarizeLayer2).join("; ")
 }
@@ -70,8 +55,8 @@ export function describeAnnouncementReasons(
 const maxCandidates = 3
 
 /** Summarizes a layer 2 election by naming the elected node and the nodes that are next in line. */
-function summarizeLayer2(reason: Layer2AnnouncementReason): string {
-  if (reason.rule !== "election") return describeLayer2AnnouncementReason(reason)
+function summarizeLayer2(reason: Layer2Reason): string {
+  if (reason.rule !== "election") return describeLayer2Reason(reason)
   const names = reason.candidates.map(({ node }) => node)
   const [leader, ...standbys] = names.slice(0, maxCandidates)
   const more = names.length > maxCandidates ? " and others" : ""

@@ -1,12 +1,12 @@
-import type { EventHistoryEntry } from "./entry.ts"
-import type { HistoryEntryWithReportingDaemon } from "./merge.ts"
+import type { HistoryEntry } from "./entry.ts"
+import type { SourcedHistoryEntry } from "./merge.ts"
 
 /** Returns the display name of an entry's source: the node name, or `controller`. */
-export const formatDaemonNameOfHistoryEntry = (entry: HistoryEntryWithReportingDaemon): string =>
+export const formatEntrySource = (entry: SourcedHistoryEntry): string =>
   entry.component === "controller" ? "controller" : entry.by
 
 /** Describes a history entry, as in "node-1 shuts down". `daemonName` names the node or controller that recorded it. */
-export function describeEventHistoryEntry(entry: EventHistoryEntry, daemonName: string): string {
+export function describeEntry(entry: HistoryEntry, daemonName: string): string {
   // Shorten the reason "<addresses> from pool …" to "pool …", because `describeAction` already names the addresses.
   const reason = entry.reason?.replace(/^[\da-f.:, ]+ from (?=pool )/, "") ?? ""
   const action = describeAction(entry, daemonName)
@@ -15,7 +15,7 @@ export function describeEventHistoryEntry(entry: EventHistoryEntry, daemonName: 
   return isDetail ? `${action} (${reason})` : `${action}: ${reason}`
 }
 
-function describeAction(entry: EventHistoryEntry, daemonName: string): string {
+function describeAction(entry: HistoryEntry, daemonName: string): string {
   switch (entry.type) {
     case "started":
       return `${daemonName} starts version ${entry.version}`
@@ -69,6 +69,6 @@ function describeAction(entry: EventHistoryEntry, daemonName: string): string {
     case "configuration-refused":
       return `${daemonName} rejects a new configuration and keeps the last valid one`
     case "actor-crashed":
-      return `${daemonName} restarts its internal component ${entry.actor}, which crashed`
+      return `${daemonName} restarts its actor ${entry.actor}, which crashed`
   }
 }

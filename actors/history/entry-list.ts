@@ -1,19 +1,19 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type EventHistoryEntry, parseEventHistoryEntry, doesEventMentionAnyName } from "./entry.ts"
+import { type HistoryEntry, parseHistoryEntry, mentionsAny } from "./entry.ts"
 import {
-  createHistoryTruncationMarkerLine,
+  createReplayStartMarker,
   type ClusterObjectSnapshot,
   isClusterObjectSnapshot,
-  isClusterObjectSnapshotJsonLine,
+  isSnapshotLine,
 } from "./snapshots.ts"
-import type { EventHistoryMetrics, EventHistoryResultPage, EventHistoryPageQuery } from "./messages.ts"
+import type { HistoryMetrics, HistoryPage, HistoryQuery } from "./messages.ts"
 
 /** Returns the size limit of a history of up to `maxEntries` entries. The budget is 400 characters per entry. */
-export const computeMaxEventHistoryCharacters = (maxEntries: number): number => maxEntries * 400
+export const computeBudgetChars = (maxEntries: number): number => maxEntries * 400
 
 /** Stores a daemon's event history in memory as JSON lines. When the buffer is full, the oldest lines are dropped. */
-export class EventHistoryBuffer {
+export class HistoryBuffer {
   readonly #maxEntries: number
   /** Identifies this buffer. Pagination cursors include the ID, so that a cursor from before a restart can be recognized. */
   readonly #instanceId: string
@@ -43,7 +43,7 @@ export class EventHistoryBuffer {
   }
 
   /** Adds a history entry and returns its JSON line, or undefined if it only repeats state that is already recorded. */
-  add(entry: EventHistoryEntry | ClusterObjectSnapshot): string | undefined {
+  add(entry: HistoryEntry | ClusterObjectSnapshot): string | undefined {
     const line = JSON.stringify(entry)
     const position = this.#dropped + this.#lines.length
     // The key that identifies what the event is about, such as `bgp default/web`.
@@ -56,10 +56,7 @@ export class EventHistoryBuffer {
     if (subject !== undefined) {
       const known = this.#active.get(subject)
       if (isActive(entry)) {
-        if (
-          known !== undefined &&
-          isDuplicate(JSON.parse(known.line) as EventHistoryEntry | ClusterObjectSnapshot, entry)
-        )
+        if (known !== undefined && isDuplicate(JSON.parse(known.line) as HistoryEntry | ClusterObjectSnapshot, entry))
           return undefined
         this.#active.set(subject, { line, atMs: entry.atMs, position })
       } else this.#active.delete(subject)
@@ -69,21 +66,13 @@ export class EventHistoryBuffer {
     this.#characters += line.length
     if (entry.type === "fact") this.#snapshotCount++
     else this.#written++
-    while (
-      this.counts.entries > this.#maxEntries ||
-      this.#characters > computeMaxEventHistoryCharacters(this.#maxEntries)
-    )
+    while (this.counts.entries > this.#maxEntries || this.#characters > computeBudgetChars(this.#maxEntries))
       this.#drop(Math.ceil(this.#lines.length / 10))
     return line
   }
 
   /** Returns the history entries that match a query as JSON lines, oldest first, with the cursor for the next query. */
-  read({
-    subjects,
-    facts: includesSnapshots = false,
-    sinceMs = 0,
-    after,
-  }: EventHistoryPageQuery): EventHistoryResultPage {
+  read({ subjects, facts: includesSnapshots = false, sinceMs = 0, after }: HistoryQuery): HistoryPage {
     const total = this.#dropped + this.#lines.length
     const [instanceId, position, atMs] = (after ?? "").split(".")
     // Resume at the position where the previous page of events ended, unless the daemon has restarted since then.
@@ -93,9 +82,7 @@ export class EventHistoryBuffer {
       instanceId === this.#instanceId || after === undefined ? sinceMs : Math.max(sinceMs, Number(atMs))
     const isWanted = (line: string, at: number): boolean =>
       at > laterThanMs &&
-      (isClusterObjectSnapshotJsonLine(line)
-        ? includesSnapshots
-        : subjects.length === 0 || lineMentionsAny(line, subjects))
+      (isSnapshotLine(line) ? includesSnapshots : subjects.length === 0 || lineMentionsAny(line, subjects))
     const olderActive = [...this.#active.values()]
       .filter(({ position: at }) => at < this.#dropped && at >= from)
       .toSorted((a, b) => a.position - b.position)
@@ -103,8 +90,7 @@ export class EventHistoryBuffer {
     const first = Math.max(0, from - this.#dropped)
     const lines = this.#lines.slice(first).filter((line, i) => isWanted(line, this.#atMs[first + i] ?? 0))
     const [oldestMs] = this.#atMs
-    const between =
-      includesSnapshots && olderActive.length > 0 ? [createHistoryTruncationMarkerLine(oldestMs ?? 0)] : []
+    const between = includesSnapshots && olderActive.length > 0 ? [createReplayStartMarker(oldestMs ?? 0)] : []
     return omitUndefined({
       lines: [...olderActive, ...between, ...lines],
       next: `${this.#instanceId}.${total}.${this.#atMs.at(-1) ?? 0}`,
@@ -118,10 +104,10 @@ export class EventHistoryBuffer {
    */
   listActiveLines(): readonly string[] {
     const lines = [...this.#active.values()].toSorted((a, b) => a.position - b.position).map(({ line }) => line)
-    return lines.filter((line) => !isClusterObjectSnapshotJsonLine(line))
+    return lines.filter((line) => !isSnapshotLine(line))
   }
 
-  get counts(): Omit<EventHistoryMetrics, "lost"> {
+  get counts(): Omit<HistoryMetrics, "lost"> {
     return {
       entries: this.#lines.length - this.#snapshotCount,
       characters: this.#characters,
@@ -132,7 +118,7 @@ export class EventHistoryBuffer {
   #drop(count: number): void {
     for (const line of this.#lines.splice(0, count)) {
       this.#characters -= line.length
-      if (isClusterObjectSnapshotJsonLine(line)) this.#snapshotCount--
+      if (isSnapshotLine(line)) this.#snapshotCount--
     }
     this.#atMs.splice(0, count)
     this.#dropped += count
@@ -158,10 +144,10 @@ export class EventHistoryBuffer {
 }
 
 /** Parses a line of a history file. Returns undefined for an invalid line, such as one cut off by a killed process. */
-function parseLine(line: string): EventHistoryEntry | ClusterObjectSnapshot | undefined {
+function parseLine(line: string): HistoryEntry | ClusterObjectSnapshot | undefined {
   try {
     const value: unknown = JSON.parse(line)
-    return isClusterObjectSnapshot(value) ? value : parseEventHistoryEntry(value)
+    return isClusterObjectSnapshot(value) ? value : parseHistoryEntry(value)
   } catch {
     return undefined
   }
@@ -169,13 +155,13 @@ function parseLine(line: string): EventHistoryEntry | ClusterObjectSnapshot | un
 
 /** Returns true if the entry in a JSON line mentions one of the names. The substring test avoids parsing most lines. */
 const lineMentionsAny = (line: string, names: readonly string[]): boolean =>
-  names.some((name) => line.includes(name)) && doesEventMentionAnyName(JSON.parse(line) as EventHistoryEntry, names)
+  names.some((name) => line.includes(name)) && mentionsAny(JSON.parse(line) as HistoryEntry, names)
 
 /**
  * Returns a key for the state that a history entry describes, such as `session router-1`. A later entry with the same key
  * supersedes the earlier one. Returns undefined for an entry that describes no lasting state.
  */
-function getSubject(entry: EventHistoryEntry | ClusterObjectSnapshot): string | undefined {
+function getSubject(entry: HistoryEntry | ClusterObjectSnapshot): string | undefined {
   switch (entry.type) {
     case "fact":
       return entry.subject === "everything" ? undefined : `fact ${entry.subject}`
@@ -209,7 +195,7 @@ function getSubject(entry: EventHistoryEntry | ClusterObjectSnapshot): string | 
   }
 }
 
-const endings: ReadonlySet<string> = new Set<EventHistoryEntry["type"]>([
+const endings: ReadonlySet<string> = new Set<HistoryEntry["type"]>([
   "address-released",
   "address-refused",
   "announcement-ended",
@@ -217,13 +203,10 @@ const endings: ReadonlySet<string> = new Set<EventHistoryEntry["type"]>([
   "path-down",
   "configuration-adopted",
 ])
-const isActive = (entry: EventHistoryEntry | ClusterObjectSnapshot): boolean =>
+const isActive = (entry: HistoryEntry | ClusterObjectSnapshot): boolean =>
   entry.type === "fact" ? entry.value !== undefined : !endings.has(entry.type)
 
 /** Returns true if two events differ only in their timestamp. */
-const isDuplicate = (
-  a: EventHistoryEntry | ClusterObjectSnapshot,
-  b: EventHistoryEntry | ClusterObjectSnapshot,
-): boolean =>
+const isDuplicate = (a: HistoryEntry | ClusterObjectSnapshot, b: HistoryEntry | ClusterObjectSnapshot): boolean =>
   // An event about an overwritten Service status is never a duplicate, because each overwrite must be recorded.
   !("overwrittenBy" in b) && isDeepStrictEqual({ ...a, atMs: 0 }, { ...b, atMs: 0 })

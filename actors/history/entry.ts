@@ -2,7 +2,7 @@ import type { ServiceKey } from "../../config/objects.ts"
 import type { AnnouncementProtocol } from "../../decisions/announcement/transition.ts"
 
 /** One event in the history of a controller or speaker. */
-export type EventHistoryEntry = {
+export type HistoryEntry = {
   /** The time of the event, in Unix milliseconds on the recording host's clock. */
   readonly atMs: number
   /** The reason why the event happened. */
@@ -80,7 +80,7 @@ interface ConfigurationEntry {
 }
 
 /** The required fields of each type of history entry. */
-const fields: Readonly<Record<EventHistoryEntry["type"], readonly string[]>> = {
+const fields: Readonly<Record<HistoryEntry["type"], readonly string[]>> = {
   started: ["version"],
   stopped: [],
   "address-assigned": ["service", "ips"],
@@ -105,26 +105,26 @@ const fields: Readonly<Record<EventHistoryEntry["type"], readonly string[]>> = {
 }
 
 /** Validates parsed JSON from a file or another daemon. Returns undefined if it is not a known kind of entry. */
-export function parseEventHistoryEntry(value: unknown): EventHistoryEntry | undefined {
+export function parseHistoryEntry(value: unknown): HistoryEntry | undefined {
   if (typeof value !== "object" || value === null) return undefined
   const { atMs, type, ips, ...others } = value as Readonly<Record<string, unknown>>
   if (typeof type !== "string" || !Object.hasOwn(fields, type) || !Number.isFinite(atMs)) return undefined
   const isValid =
-    fields[type as EventHistoryEntry["type"]].every((field) => Object.hasOwn(value, field)) &&
+    fields[type as HistoryEntry["type"]].every((field) => Object.hasOwn(value, field)) &&
     Object.values(others).every((field) => typeof field === "string" || typeof field === "number") &&
     (ips === undefined || (Array.isArray(ips) && ips.every((ip) => typeof ip === "string")))
-  return isValid ? (value as EventHistoryEntry) : undefined
+  return isValid ? (value as HistoryEntry) : undefined
 }
 
 const nameFields = new Set(["service", "peer", "address", "from", "to", "node", "mac"])
 
 /** Returns the addresses, Services, nodes and peers that an entry mentions. */
-const listMentionedNames = (entry: EventHistoryEntry): readonly string[] => [
+const listMentionedNames = (entry: HistoryEntry): readonly string[] => [
   ...("ips" in entry ? entry.ips : []),
   ...Object.entries(entry).flatMap(([field, value]) => (nameFields.has(field) ? String(value) : [])),
 ]
 
 /** Returns true if the entry mentions one of these names. A Service also matches without its namespace. */
-export const doesEventMentionAnyName = (entry: EventHistoryEntry, subjects: readonly string[]): boolean =>
+export const mentionsAny = (entry: HistoryEntry, subjects: readonly string[]): boolean =>
   listMentionedNames(entry).some((name) => subjects.includes(name)) ||
   ("service" in entry && subjects.includes(entry.service.slice(entry.service.indexOf("/") + 1)))

@@ -1,8 +1,8 @@
 import type { ServiceKey } from "../../config/objects.ts"
-import type { HistoryEntryWithReportingDaemon } from "./merge.ts"
+import type { SourcedHistoryEntry } from "./merge.ts"
 
 /** Describes a moment in the past: which nodes announced each Service address, and which BGP sessions were up. */
-export interface PastServiceAnnouncements {
+export interface HistoricalState {
   /** The nodes that announce each address. Addresses are in order of first appearance. */
   readonly addresses: ReadonlyMap<string, AnnouncedAddress>
   readonly sessions: readonly { readonly node: string; readonly peer: string; readonly isUp: boolean }[]
@@ -18,12 +18,9 @@ interface AnnouncedAddress {
 }
 
 /** Reconstructs the announcements and BGP sessions at `atMs` (Unix milliseconds) from history entries, sorted oldest first. */
-export function reconstructPastAnnouncements(
-  entries: readonly HistoryEntryWithReportingDaemon[],
-  atMs: number,
-): PastServiceAnnouncements {
+export function reconstructState(entries: readonly SourcedHistoryEntry[], atMs: number): HistoricalState {
   const addresses = new Map<string, AnnouncedAddress>()
-  const sessions = new Map<string, PastServiceAnnouncements["sessions"][number]>()
+  const sessions = new Map<string, HistoricalState["sessions"][number]>()
   const change = (ips: readonly string[], update: (address: AnnouncedAddress) => AnnouncedAddress) => {
     for (const ip of ips) addresses.set(ip, update(addresses.get(ip) ?? { services: [], bgp: [] }))
   }

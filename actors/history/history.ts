@@ -1,34 +1,29 @@
 import { truncateText } from "../../common/plain-text.ts"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
+import type { Pool } from "../../config/snapshot.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { createActorRef } from "../../supervision/system.ts"
-import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { BfdSessionReport } from "../bfd/messages.ts"
 import type { BgpSessionReport } from "../session/messages.ts"
-import { buildAllocationHistoryEntry } from "./addresses.ts"
-import { buildAnnouncementHistoryEntries } from "./announcements.ts"
-import type { EventHistoryEntry } from "./entry.ts"
-import { EventHistoryBuffer, computeMaxEventHistoryCharacters } from "./entry-list.ts"
-import {
-  snapshotInputsOfIpAllocation,
-  snapshotInputsOfAnnouncementDecision,
-  type ClusterObjectSnapshot,
-  createTombstoneForDeletedObject,
-} from "./snapshots.ts"
-import type { EventHistoryActorCommand, EventHistoryResultPage, EventHistoryPageRequest } from "./messages.ts"
-import { buildBfdHistoryEntries, buildBgpSessionHistoryEntries } from "./sessions.ts"
-import { buildLayer2HistoryEntry } from "./layer2.ts"
+import { buildAddressEntry } from "./addresses.ts"
+import { buildAnnounceEntries } from "./announcements.ts"
+import type { HistoryEntry } from "./entry.ts"
+import { HistoryBuffer, computeBudgetChars } from "./entry-list.ts"
+import { snapshotAllocation, snapshotAnnouncement, type ClusterObjectSnapshot, createTombstone } from "./snapshots.ts"
+import type { HistoryCommand, HistoryPage, ReadHistoryRequest } from "./messages.ts"
+import { buildBfdEntries, buildSessionEntries } from "./sessions.ts"
+import { buildLayer2Entry } from "./layer2.ts"
 
 /** The size and storage location of a daemon's event history. */
-export interface EventHistoryConfig {
+export interface HistoryConfig {
   readonly maxEntries: number
   /** The files in which the history is stored. If absent, it is kept in memory only. */
-  readonly files?: EventHistoryFileStore
+  readonly files?: HistoryFiles
 }
 
 /** Stores a daemon's event history in files, with one JSON line per event. Writes never block. */
-export interface EventHistoryFileStore {
+export interface HistoryFiles {
   /** Returns the lines stored in the history files, and the length of the current file. */
   read(): Promise<{ readonly lines: readonly string[]; readonly characters: number }>
   append(lines: readonly string[]): void
@@ -41,17 +36,13 @@ export interface EventHistoryFileStore {
 }
 
 /** The history actor's mailbox is large, because a starting speaker may announce thousands of Services at once. */
-export const eventHistoryMailboxLimits = { capacity: 20_000, overflow: "drop-oldest" } as const
+export const historyMailbox = { capacity: 20_000, overflow: "drop-oldest" } as const
 
 /** The reference for sending messages to the actor that records a daemon's event history. It is the same in every daemon. */
-export const eventHistoryActorRef: ActorRef<EventHistoryActorCommand> = createActorRef("/history")
+export const historyRef: ActorRef<HistoryCommand> = createActorRef("/history")
 
 /** The actor that records a daemon's event history. It forwards all messages to a child actor, which stores the events. */
-export const eventHistoryActor: Actor<
-  EventHistoryConfig,
-  ActorRef<EventHistoryActorCommand>,
-  EventHistoryActorCommand
-> = {
+export const historyActor: Actor<HistoryConfig, ActorRef<HistoryCommand>, HistoryCommand> = {
   kind: "history",
   supervision: {
     strategy: "one_for_one",
@@ -59,42 +50,41 @@ export const eventHistoryActor: Actor<
     intensity: { restarts: Number.POSITIVE_INFINITY, withinMs: 5_000 },
     backoff: { minMs: 100, maxMs: 10_000, jitter: 0.2 },
   },
-  start: (config, context) =>
-    context.spawn({ id: "entries", actor: entriesActor, config, mailbox: eventHistoryMailboxLimits }),
+  start: (config, context) => context.spawn({ id: "entries", actor: entriesActor, config, mailbox: historyMailbox }),
   receive(entries, message, context) {
     context.send(entries, message)
     return entries
   },
 }
 
-type Message = EventHistoryActorCommand | { readonly kind: "wait-expired"; readonly id: number }
+type Message = HistoryCommand | { readonly kind: "wait-expired"; readonly id: number }
 
 interface EntriesState {
-  readonly config: EventHistoryConfig
-  readonly entries: EventHistoryBuffer
+  readonly config: HistoryConfig
+  readonly entries: HistoryBuffer
   readonly sessions: readonly BgpSessionReport[]
   readonly paths: readonly BfdSessionReport[]
   /** The cluster state that was last written to the history. It is kept so that only changes are written. */
-  readonly view?: ClusterStateSeenBySpeaker
+  readonly view?: ClusterView
   /** The address pools that were last written to the history. */
-  readonly pools?: ReadonlyMap<string, ValidatedAddressPool>
+  readonly pools?: ReadonlyMap<string, Pool>
   /** The length of the current history file. */
   readonly fileCharacters: number
   /** The length beyond which the history file is rotated. */
   readonly rotateAtCharacters: number
   /** The long-polling queries that are waiting for a new history entry. */
-  readonly waiting: ReadonlyMap<number, EventHistoryPageRequest>
+  readonly waiting: ReadonlyMap<number, ReadHistoryRequest>
   readonly lastQueryId: number
 }
 
 const maxWaiting = 64
 const maxReasonLength = 300
 
-const entriesActor: Actor<EventHistoryConfig, EntriesState, Message> = {
+const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
   kind: "history-entries",
   async start(config, { environment }) {
     const { lines, characters } = (await config.files?.read()) ?? { lines: [], characters: 0 }
-    const entries = new EventHistoryBuffer(config.maxEntries, environment.random.u32().toString(36), lines)
+    const entries = new HistoryBuffer(config.maxEntries, environment.random.u32().toString(36), lines)
     const file = {
       fileCharacters: characters,
       rotateAtCharacters: computeRotationThreshold(config, countCharacters(entries.listActiveLines())),
@@ -107,14 +97,14 @@ const entriesActor: Actor<EventHistoryConfig, EntriesState, Message> = {
         return write(state, [message.entry], context)
       case "addresses-decided": {
         const { atMs, service, inputs } = message
-        const snapshots = snapshotInputsOfIpAllocation(atMs, service, inputs, state.pools)
-        return write({ ...state, pools: inputs.pools }, [...snapshots, buildAllocationHistoryEntry(message)], context)
+        const snapshots = snapshotAllocation(atMs, service, inputs, state.pools)
+        return write({ ...state, pools: inputs.pools }, [...snapshots, buildAddressEntry(message)], context)
       }
       case "service-deleted": {
         const { atMs, service, ips } = message
         const reason = "the Service was deleted or changed its load-balancer class"
         const entry = { atMs, type: "address-released", service, ips, reason } as const
-        return write(state, [createTombstoneForDeletedObject(atMs, `service ${service}`), entry], context)
+        return write(state, [createTombstone(atMs, `service ${service}`), entry], context)
       }
       case "configuration-checked": {
         const { atMs, condition } = message
@@ -123,25 +113,17 @@ const entriesActor: Actor<EventHistoryConfig, EntriesState, Message> = {
       }
       case "announcement-changed": {
         const { atMs, service, inputs } = message
-        const snapshots = snapshotInputsOfAnnouncementDecision(atMs, service, inputs, state.view)
-        return write(
-          { ...state, view: inputs.view },
-          [...snapshots, ...buildAnnouncementHistoryEntries(message)],
-          context,
-        )
+        const snapshots = snapshotAnnouncement(atMs, service, inputs, state.view)
+        return write({ ...state, view: inputs.view }, [...snapshots, ...buildAnnounceEntries(message)], context)
       }
       case "layer2-event":
-        return write(state, [buildLayer2HistoryEntry(message)], context)
+        return write(state, [buildLayer2Entry(message)], context)
       case "bgp-report": {
-        const entries = buildBgpSessionHistoryEntries(
-          state.sessions,
-          message.sessions,
-          context.environment.clock.wallMs(),
-        )
+        const entries = buildSessionEntries(state.sessions, message.sessions, context.environment.clock.wallMs())
         return write({ ...state, sessions: message.sessions }, entries, context)
       }
       case "bfd-report": {
-        const entries = buildBfdHistoryEntries(state.paths, message.sessions)
+        const entries = buildBfdEntries(state.paths, message.sessions)
         return write({ ...state, paths: message.sessions }, entries, context)
       }
       case "read":
@@ -165,7 +147,7 @@ const entriesActor: Actor<EventHistoryConfig, EntriesState, Message> = {
 
 function write(
   state: EntriesState,
-  entries: readonly (EventHistoryEntry | ClusterObjectSnapshot | undefined)[],
+  entries: readonly (HistoryEntry | ClusterObjectSnapshot | undefined)[],
   context: ActorContext<Message>,
 ): EntriesState {
   const lines = entries.flatMap((entry) => (entry && state.entries.add(truncateReason(entry))) ?? [])
@@ -174,7 +156,7 @@ function write(
   return state.waiting.size > 0 ? replyToWaiting(next, [...state.waiting.keys()], context, "if-not-empty") : next
 }
 
-const truncateReason = (entry: EventHistoryEntry | ClusterObjectSnapshot): EventHistoryEntry | ClusterObjectSnapshot =>
+const truncateReason = (entry: HistoryEntry | ClusterObjectSnapshot): HistoryEntry | ClusterObjectSnapshot =>
   entry.type === "fact" || entry.reason === undefined
     ? entry
     : { ...entry, reason: truncateText(entry.reason, maxReasonLength) }
@@ -203,13 +185,13 @@ function persist(state: EntriesState, lines: readonly string[]): EntriesState {
 }
 
 /** Returns the size, in characters, at which the event history file is rotated. */
-const computeRotationThreshold = ({ maxEntries }: EventHistoryConfig, activeCharacters: number): number =>
+const computeRotationThreshold = ({ maxEntries }: HistoryConfig, activeCharacters: number): number =>
   // Each new event history file starts with a copy of the current state. Let the file grow to at least twice that size.
-  Math.max(computeMaxEventHistoryCharacters(maxEntries), 2 * activeCharacters)
+  Math.max(computeBudgetChars(maxEntries), 2 * activeCharacters)
 
 const countCharacters = (lines: readonly string[]): number => lines.reduce((sum, { length }) => sum + length + 1, 0)
 
-function read(state: EntriesState, request: EventHistoryPageRequest, context: ActorContext<Message>): EntriesState {
+function read(state: EntriesState, request: ReadHistoryRequest, context: ActorContext<Message>): EntriesState {
   const page = state.entries.read(request.query)
   if (page.lines.length > 0 || request.waitMs === 0 || state.waiting.size >= maxWaiting) {
     context.send(request.replyTo, page)
@@ -219,7 +201,7 @@ function read(state: EntriesState, request: EventHistoryPageRequest, context: Ac
   context.timers.set(`waited ${id}`, request.waitMs, { kind: "wait-expired", id })
   // Long polling: no event matches the query yet. Move its cursor to the end, so that only new events are searched
   // later.
-  const waiting: EventHistoryPageRequest = { ...request, query: { ...request.query, after: page.next } }
+  const waiting: ReadHistoryRequest = { ...request, query: { ...request.query, after: page.next } }
   return { ...state, lastQueryId: id, waiting: new Map([...state.waiting, [id, waiting]]) }
 }
 
@@ -233,7 +215,7 @@ function replyToWaiting(
   for (const id of ids) {
     const read = waiting.get(id)
     if (read === undefined) continue
-    const page: EventHistoryResultPage = state.entries.read(read.query)
+    const page: HistoryPage = state.entries.read(read.query)
     if (when === "if-not-empty" && page.lines.length === 0) continue
     context.send(read.replyTo, page)
     context.timers.cancel(`waited ${id}`)

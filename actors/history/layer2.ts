@@ -1,19 +1,15 @@
-import { describeNodeFailureCause } from "../../cluster/liveness/silence.ts"
+import { describeCause } from "../../cluster/liveness/silence.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { IpFailoverOrConflictMessage } from "../layer2/messages.ts"
-import type { EventHistoryEntry } from "./entry.ts"
+import type { Layer2Event } from "../layer2/messages.ts"
+import type { HistoryEntry } from "./entry.ts"
 
 /** Converts an event of the layer 2 thread to a history entry. Returns undefined for events that the history does not record. */
-export function buildLayer2HistoryEntry({
-  atMs,
-  interface: name,
-  event,
-}: IpFailoverOrConflictMessage): EventHistoryEntry | undefined {
+export function buildLayer2Entry({ atMs, interface: name, event }: Layer2Event): HistoryEntry | undefined {
   switch (event.kind) {
     case "taken-over": {
       const { ip, from, cause, reasons } = event
       const evidence = reasons.join("; ")
-      const reason = `${describeNodeFailureCause(cause)}${evidence === "" ? "" : `: ${evidence}`}`
+      const reason = `${describeCause(cause)}${evidence === "" ? "" : `: ${evidence}`}`
       return { atMs, type: "taken-over", ips: [ip], from, reason: `on interface ${name}, ${reason}` }
     }
     case "yielded":

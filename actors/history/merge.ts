@@ -1,13 +1,12 @@
-import type { EventHistoryEntry } from "./entry.ts"
-import type { EventHistoryHttpResponse } from "./messages.ts"
+import type { HistoryEntry } from "./entry.ts"
+import type { History } from "./messages.ts"
 
 /** A history entry with its source. `by` is the speaker's node or the controller's Pod. */
-export type HistoryEntryWithReportingDaemon = EventHistoryEntry &
-  Pick<EventHistoryHttpResponse, "component"> & { readonly by: string }
+export type SourcedHistoryEntry = HistoryEntry & Pick<History, "component"> & { readonly by: string }
 
 /** One daemon's history, with the request times that are needed to estimate its clock offset. */
-export interface TimestampedEventHistory {
-  readonly history: Pick<EventHistoryHttpResponse, "component" | "name" | "nowMs" | "entries">
+export interface FetchedHistory {
+  readonly history: Pick<History, "component" | "name" | "nowMs" | "entries">
   /** When the client requested the event history, in Unix milliseconds on the client's clock. */
   readonly requestedAtMs: number
   /** When the client received the event history, in Unix milliseconds on the client's clock. */
@@ -18,14 +17,12 @@ export interface TimestampedEventHistory {
  * Merges the histories of several daemons, oldest entry first, and converts their timestamps to this machine's clock.
  * Also corrects the order of related entries that clock skew has swapped.
  */
-export function mergeHistories(
-  histories: readonly TimestampedEventHistory[],
-): readonly HistoryEntryWithReportingDaemon[] {
+export function mergeHistories(histories: readonly FetchedHistory[]): readonly SourcedHistoryEntry[] {
   const entries = histories.flatMap(({ history, ...timing }) => {
     const aheadMs = estimateClockOffsetMs(history.nowMs, timing)
     const { component, name: by } = history
     return history.entries.map(
-      (entry): HistoryEntryWithReportingDaemon => ({ ...entry, atMs: entry.atMs - aheadMs, component, by }),
+      (entry): SourcedHistoryEntry => ({ ...entry, atMs: entry.atMs - aheadMs, component, by }),
     )
   })
   return sortCausesFirst(entries.toSorted((a, b) => a.atMs - b.atMs))
@@ -34,7 +31,7 @@ export function mergeHistories(
 /** Estimates how far a daemon's clock is ahead of the client's. Returns 0 if the offset is within the round-trip time. */
 function estimateClockOffsetMs(
   nowMs: number,
-  { requestedAtMs, receivedAtMs }: Pick<TimestampedEventHistory, "requestedAtMs" | "receivedAtMs">,
+  { requestedAtMs, receivedAtMs }: Pick<FetchedHistory, "requestedAtMs" | "receivedAtMs">,
 ): number {
   if (nowMs >= requestedAtMs && nowMs <= receivedAtMs) return 0
   return Math.round(nowMs - (requestedAtMs + receivedAtMs) / 2)
@@ -47,9 +44,7 @@ const maxSkewMs = 100
  * Reorders handover events that clock skew has swapped.
  * A handover is make-before-break, so the new node's start belongs before the old node's stop.
  */
-function sortCausesFirst(
-  entries: readonly HistoryEntryWithReportingDaemon[],
-): readonly HistoryEntryWithReportingDaemon[] {
+function sortCausesFirst(entries: readonly SourcedHistoryEntry[]): readonly SourcedHistoryEntry[] {
   const ordered = [...entries]
   for (let i = 0; i < ordered.length; i++) {
     const effect = ordered[i]
@@ -66,8 +61,8 @@ function sortCausesFirst(
 }
 
 const isClaim = (
-  entry: HistoryEntryWithReportingDaemon | undefined,
-  { to, ips }: Extract<HistoryEntryWithReportingDaemon, { readonly type: "handed-back" | "handed-over" }>,
+  entry: SourcedHistoryEntry | undefined,
+  { to, ips }: Extract<SourcedHistoryEntry, { readonly type: "handed-back" | "handed-over" }>,
 ) =>
   entry !== undefined &&
   entry.by === to &&

@@ -1,25 +1,25 @@
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
+import type { Pool } from "../../config/snapshot.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { IpAssignOrReleaseRequest, PoolAllocationResponse } from "../../decisions/allocation/allocation-table.ts"
-import type { AllocationDecision } from "../../decisions/allocation/outcome.ts"
-import type { AnnouncementDecisionWithReasons } from "../../decisions/announcement/service.ts"
-import type { ActiveServiceAnnouncement } from "../../decisions/announcement/transition.ts"
-import type { AnnouncementDecisionInput } from "../../decisions/announcement/shortlist.ts"
-import type { BfdStatusReport } from "../bfd/messages.ts"
-import type { IpFailoverOrConflictMessage } from "../layer2/messages.ts"
-import type { BgpBackendStatusReport } from "../session/messages.ts"
-import type { EventHistoryEntry } from "./entry.ts"
+import type { AllocationRequest, PoolResponse } from "../../decisions/allocation/allocation-table.ts"
+import type { AllocationOutcome } from "../../decisions/allocation/outcome.ts"
+import type { ServiceVerdict } from "../../decisions/announcement/service.ts"
+import type { Announcement } from "../../decisions/announcement/transition.ts"
+import type { ElectionInput } from "../../decisions/announcement/shortlist.ts"
+import type { BfdReport } from "../bfd/messages.ts"
+import type { Layer2Event } from "../layer2/messages.ts"
+import type { BgpReport } from "../session/messages.ts"
+import type { HistoryEntry } from "./entry.ts"
 import type { AllocationReason } from "../../decisions/allocation/reasons.ts"
-import type { AddressAllocationHints } from "../../decisions/allocation/reservations.ts"
+import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
 
 /**
  * Messages to the history actor. Senders pass raw data and do not wait for a reply. The history actor formats the data, so a
  * formatting bug cannot crash a sender.
  */
-export type EventHistoryActorCommand =
-  | IpAllocationDecidedMessage
+export type HistoryCommand =
+  | AllocationDecidedMessage
   /** A Service released its addresses because it was deleted or its `loadBalancerClass` changed. */
   | {
       readonly kind: "service-deleted"
@@ -27,20 +27,20 @@ export type EventHistoryActorCommand =
       readonly service: ServiceKey
       readonly ips: readonly string[]
     }
-  | ServiceAnnouncementChangedMessage
-  | IpFailoverOrConflictMessage
-  | BgpBackendStatusReport
-  | BfdStatusReport
+  | AnnouncementChanged
+  | Layer2Event
+  | BgpReport
+  | BfdReport
   /** A new Troupe configuration was validated, and was either activated or rejected. */
   | { readonly kind: "configuration-checked"; readonly atMs: number; readonly condition: ConfigurationCondition }
-  | { readonly kind: "entry"; readonly entry: EventHistoryEntry }
-  | EventHistoryPageRequest
+  | { readonly kind: "entry"; readonly entry: HistoryEntry }
+  | ReadHistoryRequest
   /** Records that the daemon is shutting down. The reply is sent once the history file has been written. */
   | { readonly kind: "stopping"; readonly atMs: number; readonly replyTo: ActorRef<"written"> }
-  | { readonly kind: "metrics"; readonly replyTo: ActorRef<EventHistoryMetrics> }
+  | { readonly kind: "metrics"; readonly replyTo: ActorRef<HistoryMetrics> }
 
 /** Notifies the history actor of an allocation decision that changed a Service. */
-export interface IpAllocationDecidedMessage {
+export interface AllocationDecidedMessage {
   readonly kind: "addresses-decided"
   /** The field manager that overwrote the Service's status, or empty if unknown. Absent if the status was not overwritten. */
   readonly overwrittenBy?: string
@@ -48,48 +48,48 @@ export interface IpAllocationDecidedMessage {
   readonly service: ServiceKey
   /** The Service's addresses before this allocation. */
   readonly before: readonly string[]
-  readonly decision: Pick<AllocationDecision, "state" | "ingress" | "condition">
+  readonly decision: Pick<AllocationOutcome, "state" | "ingress" | "condition">
   readonly reasons: readonly AllocationReason[]
-  readonly inputs: InputsToReproduceIpAllocation
+  readonly inputs: AllocationInputs
 }
 
 /** The inputs of an allocation decision. */
-export interface InputsToReproduceIpAllocation {
+export interface AllocationInputs {
   readonly service: ParsedService
-  readonly pools: ReadonlyMap<string, ValidatedAddressPool>
-  readonly hints: AddressAllocationHints
+  readonly pools: ReadonlyMap<string, Pool>
+  readonly hints: AllocationHints
   /** The requests that the allocator sent to address pools while deciding on this Service, in order, with their responses. */
-  readonly exchanges: readonly RecordedIpAllocationAttempt[]
+  readonly exchanges: readonly PoolRequestRecord[]
 }
 
 /** An allocation request to an address pool and the pool's response, as recorded in the history. */
-export interface RecordedIpAllocationAttempt {
-  readonly request: IpAssignOrReleaseRequest
-  readonly response: PoolAllocationResponse
+export interface PoolRequestRecord {
+  readonly request: AllocationRequest
+  readonly response: PoolResponse
 }
 
 /** Notifies the history actor that this node's announcement of a Service has changed. */
-export interface ServiceAnnouncementChangedMessage {
+export interface AnnouncementChanged {
   readonly kind: "announcement-changed"
   readonly atMs: number
   readonly service: ServiceKey
-  readonly before: ActiveServiceAnnouncement | undefined
-  readonly after: ActiveServiceAnnouncement | undefined
-  readonly verdict: AnnouncementDecisionWithReasons
-  readonly inputs: AnnouncementDecisionInput
+  readonly before: Announcement | undefined
+  readonly after: Announcement | undefined
+  readonly verdict: ServiceVerdict
+  readonly inputs: ElectionInput
 }
 
 /** A request to the history actor for one page of entries. */
-export interface EventHistoryPageRequest {
+export interface ReadHistoryRequest {
   readonly kind: "read"
-  readonly query: EventHistoryPageQuery
+  readonly query: HistoryQuery
   /** How long to wait for a new history entry if no existing entry matches the query. */
   readonly waitMs: number
-  readonly replyTo: ActorRef<EventHistoryResultPage>
+  readonly replyTo: ActorRef<HistoryPage>
 }
 
 /** A filter for history entries, and the position from which to continue reading. */
-export interface EventHistoryPageQuery {
+export interface HistoryQuery {
   /** Selects the history entries that mention any of these addresses, Services, nodes or peers. An empty list selects all. */
   readonly subjects: readonly string[]
   /** If true, the result includes snapshots of Nodes, pools and Services ("facts") in addition to the events. */
@@ -100,9 +100,9 @@ export interface EventHistoryPageQuery {
   readonly after?: string
 }
 
-/** One page of the result of an `EventHistoryPageQuery`. */
-export interface EventHistoryResultPage {
-  /** JSON lines, oldest first. Each is an `EventHistoryEntry` or a `ClusterObjectSnapshot`. */
+/** One page of the result of an `HistoryQuery`. */
+export interface HistoryPage {
+  /** JSON lines, oldest first. Each is an `HistoryEntry` or a `ClusterObjectSnapshot`. */
   readonly lines: readonly string[]
   /** The cursor for the next query. */
   readonly next: string
@@ -111,7 +111,7 @@ export interface EventHistoryResultPage {
 }
 
 /** The response of `/debug/history`. */
-export interface EventHistoryHttpResponse extends Omit<EventHistoryResultPage, "lines"> {
+export interface History extends Omit<HistoryPage, "lines"> {
   readonly component: "controller" | "speaker"
   /** The name of the speaker's node or the controller's Pod. */
   readonly name: string
@@ -120,11 +120,11 @@ export interface EventHistoryHttpResponse extends Omit<EventHistoryResultPage, "
   /** The subnets of the daemon's host, in CIDR notation. Older versions of Troupe omit this field. */
   readonly subnets?: readonly string[]
   /** The entries, oldest first. */
-  readonly entries: readonly EventHistoryEntry[]
+  readonly entries: readonly HistoryEntry[]
 }
 
 /** The current values of the metrics about the daemon's event history. */
-export interface EventHistoryMetrics {
+export interface HistoryMetrics {
   readonly entries: number
   readonly characters: number
   /** The number of history entries recorded since the daemon started. */

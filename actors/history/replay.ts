@@ -1,36 +1,36 @@
 import { isDeepStrictEqual } from "node:util"
 import { hashIpAddress } from "../../cluster/node-meta.ts"
 import type { ParsedNode, ServiceKey } from "../../config/objects.ts"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
+import type { Pool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import type { IpAssignOrReleaseRequest } from "../../decisions/allocation/allocation-table.ts"
-import { reconcileServiceAddressAllocation } from "../../decisions/allocation/decide.ts"
+import type { AllocationRequest } from "../../decisions/allocation/allocation-table.ts"
+import { reconcileAllocation } from "../../decisions/allocation/decide.ts"
 import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
-import type { AllocationDecisionWithReasons } from "../../decisions/allocation/outcome.ts"
-import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
-import type { GossipDataForLayer2Election } from "../../decisions/announcement/policies.ts"
-import { decideServiceAnnouncement } from "../../decisions/announcement/service.ts"
-import type { AnnouncementDecisionInput } from "../../decisions/announcement/shortlist.ts"
+import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { ElectionMeta } from "../../decisions/announcement/policies.ts"
+import { decideService } from "../../decisions/announcement/service.ts"
+import type { ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import {
   type AnnouncementProtocol,
   listAnnouncedAddresses,
-  applyAnnouncementDecision,
+  applyDecision,
 } from "../../decisions/announcement/transition.ts"
-import { buildAllocationHistoryEntry } from "./addresses.ts"
-import { buildAnnouncementHistoryEntry, describeAnnouncementReasons } from "./announcements.ts"
-import type { EventHistoryEntry } from "./entry.ts"
-import type { ClusterObjectSnapshot, ServiceSnapshotInEventHistory, ClusterStateSavedForReplay } from "./snapshots.ts"
-import { decodeMapsAndSetsFromJson, encodeMapsAndSetsForJson } from "./json-value.ts"
-import type { RecordedIpAllocationAttempt } from "./messages.ts"
+import { buildAddressEntry } from "./addresses.ts"
+import { buildAnnounceEntry, describeReasons } from "./announcements.ts"
+import type { HistoryEntry } from "./entry.ts"
+import type { ClusterObjectSnapshot, RecordedServiceState, RecordedSpeakerState } from "./snapshots.ts"
+import { fromTaggedJson, toTaggedJson } from "./json-value.ts"
+import type { PoolRequestRecord } from "./messages.ts"
 
 /** The result of recomputing a daemon's recorded allocation or announcement decisions with this version of Troupe. */
-export interface EventHistoryReplayResult {
+export interface ReplayResult {
   /** The name of the node whose speaker recorded the replayed events. Absent for a controller's events, or if unknown. */
   readonly nodeName?: string
   /** The number of past allocation and announcement decisions for which `troupe history replay` got the original result. */
   readonly same: number
-  readonly differences: readonly EventHistoryReplayMismatch[]
+  readonly differences: readonly ReplayDifference[]
   /** The number of past allocation and announcement decisions that cannot be replayed because the history lacks their inputs. */
   readonly unknown: number
 }
@@ -39,17 +39,17 @@ export interface EventHistoryReplayResult {
  * A past allocation or announcement decision for which `troupe history replay` got a different result. `was` is the
  * original result, and `now` is the new result.
  */
-export interface EventHistoryReplayMismatch {
+export interface ReplayDifference {
   readonly was: Decision
   /** The result that `troupe history replay` gets when it reruns a past decision to verify it. */
   readonly now:
-    | EventHistoryEntry
+    | HistoryEntry
     | Unchanged
     /**
      * The request to an address pool at which the replay of an address allocation got stuck. A replay contacts no real
      * pools: it takes their responses from the event history, which has none for this request.
      */
-    | IpAssignOrReleaseRequest
+    | AllocationRequest
 }
 
 /** Indicates that a recomputed decision leaves the Service's addresses and announcements as they were. */
@@ -59,20 +59,18 @@ interface Unchanged {
 }
 
 /** A history entry that records an allocation or announcement decision. Only such entries can be replayed. */
-type Decision = Extract<EventHistoryEntry, { readonly type: `address-${string}` | `announcement-${string}` }>
+type Decision = Extract<HistoryEntry, { readonly type: `address-${string}` | `announcement-${string}` }>
 
-const isDecision = (entry: EventHistoryEntry | ClusterObjectSnapshot): entry is Decision =>
+const isDecision = (entry: HistoryEntry | ClusterObjectSnapshot): entry is Decision =>
   entry.type.startsWith("address-") || entry.type.startsWith("announcement-")
 
 /**
  * Replays the allocation and announcement decisions in one daemon's history. The history must be sorted oldest first.
  * @throws {TypeError} if a recorded input is malformed.
  */
-export function verifyEventHistoryByReplay(
-  recorded: readonly (EventHistoryEntry | ClusterObjectSnapshot)[],
-): EventHistoryReplayResult {
+export function replayDecisions(recorded: readonly (HistoryEntry | ClusterObjectSnapshot)[]): ReplayResult {
   const snapshots = new SnapshotStore()
-  const differences: EventHistoryReplayMismatch[] = []
+  const differences: ReplayDifference[] = []
   let [same, unknown] = [0, 0]
   for (const entry of recorded) {
     if (entry.type === "fact") snapshots.add(entry)
@@ -87,7 +85,7 @@ export function verifyEventHistoryByReplay(
 }
 
 /** Returns true if recomputing a past allocation or announcement gave the original result. */
-const isSame = (was: Decision, now: EventHistoryReplayMismatch["now"]): boolean =>
+const isSame = (was: Decision, now: ReplayDifference["now"]): boolean =>
   "type" in now &&
   // Ignore the `reason` text, because its wording may differ between versions of Troupe.
   isDeepStrictEqual({ ...was, reason: "", overwrittenBy: "" }, { ...now, reason: "", overwrittenBy: "" })
@@ -95,20 +93,20 @@ const isSame = (was: Decision, now: EventHistoryReplayMismatch["now"]): boolean 
 function replayAnnouncement(
   entry: Extract<Decision, { readonly protocol: AnnouncementProtocol }>,
   snapshots: SnapshotStore,
-): EventHistoryEntry | Unchanged | undefined {
+): HistoryEntry | Unchanged | undefined {
   const { atMs, service: key, protocol, ips } = entry
   const before = entry.type === "announcement-ended" ? ips : undefined
   const inputs = snapshots.getElectionInput(key)
   if (inputs === undefined) return undefined
-  const verdict = decideServiceAnnouncement(inputs.service, inputs.endpoints, inputs.view, inputs)
+  const verdict = decideService(inputs.service, inputs.endpoints, inputs.view, inputs)
   const { decision } = verdict
   const chosen = decision.kind === "considered" ? decision[protocol].decision.kind : "withhold"
-  const after = listAnnouncedAddresses(applyAnnouncementDecision(undefined, decision).after, protocol)
+  const after = listAnnouncedAddresses(applyDecision(undefined, decision).after, protocol)
   const change = { protocol, before, after: chosen === "undecided" ? before : after }
   return (
-    buildAnnouncementHistoryEntry(change, { atMs, service: key, verdict, inputs }) ?? {
+    buildAnnounceEntry(change, { atMs, service: key, verdict, inputs }) ?? {
       type: "unchanged",
-      reason: describeAnnouncementReasons(verdict, protocol),
+      reason: describeReasons(verdict, protocol),
     }
   )
 }
@@ -116,7 +114,7 @@ function replayAnnouncement(
 function replayAllocation(
   entry: Extract<Decision, { readonly type: `address-${string}` }>,
   snapshots: SnapshotStore,
-): EventHistoryReplayMismatch["now"] | undefined {
+): ReplayDifference["now"] | undefined {
   const { atMs, service: key } = entry
   const inputs = snapshots.getService(key)
   if (inputs === undefined) return undefined
@@ -124,13 +122,10 @@ function replayAllocation(
   if (inputs === "gone") return entry
   const { service, hints = {}, exchanges } = inputs
   if (exchanges === undefined) return undefined
-  const verdict = runWithRecordedResponses(
-    reconcileServiceAddressAllocation(service, snapshots.pools, hints),
-    exchanges,
-  )
+  const verdict = runWithRecordedResponses(reconcileAllocation(service, snapshots.pools, hints), exchanges)
   if ("kind" in verdict) return verdict
   return (
-    buildAllocationHistoryEntry({ atMs, service: key, before: getIngressIps(service), ...verdict }) ?? {
+    buildAddressEntry({ atMs, service: key, before: getIngressIps(service), ...verdict }) ?? {
       type: "unchanged",
     }
   )
@@ -141,16 +136,12 @@ function replayAllocation(
  * Each attempt to assign or release an address gets the result that the event history recorded.
  */
 function runWithRecordedResponses(
-  steps: ReturnType<typeof reconcileServiceAddressAllocation>,
-  exchanges: readonly RecordedIpAllocationAttempt[],
-): AllocationDecisionWithReasons | IpAssignOrReleaseRequest {
+  steps: ReturnType<typeof reconcileAllocation>,
+  exchanges: readonly PoolRequestRecord[],
+): AllocationVerdict | AllocationRequest {
   let step = steps.next()
   for (const { request, response } of exchanges) {
-    if (
-      step.done === true ||
-      !isDeepStrictEqual(encodeMapsAndSetsForJson(step.value), encodeMapsAndSetsForJson(request))
-    )
-      break
+    if (step.done === true || !isDeepStrictEqual(toTaggedJson(step.value), toTaggedJson(request))) break
     step = steps.next(response)
   }
   // Return the allocation decision if the replay ran to its end.
@@ -163,21 +154,21 @@ function runWithRecordedResponses(
 class SnapshotStore {
   readonly #bySubject = new Map<string, unknown>()
   #isComplete = false
-  #view: ClusterStateSeenBySpeaker | undefined
+  #view: ClusterView | undefined
   nodeName: string | undefined
 
   add({ subject, value }: ClusterObjectSnapshot): void {
     if (subject === "everything") {
       this.#isComplete = true
       if (value === undefined) this.#bySubject.clear()
-    } else this.#bySubject.set(subject, value === undefined ? "gone" : decodeMapsAndSetsFromJson(value))
+    } else this.#bySubject.set(subject, value === undefined ? "gone" : fromTaggedJson(value))
     if (subject === "speaker") this.nodeName = this.#speaker?.nodeName
     if (!subject.startsWith("service ")) this.#view = undefined
   }
 
   /** Returns the Service's last recorded state, or `gone` if it was deleted. Returns undefined if the history is incomplete. */
-  getService(key: ServiceKey): ServiceSnapshotInEventHistory | "gone" | undefined {
-    const snapshot = this.#bySubject.get(`service ${key}`) as ServiceSnapshotInEventHistory | "gone" | undefined
+  getService(key: ServiceKey): RecordedServiceState | "gone" | undefined {
+    const snapshot = this.#bySubject.get(`service ${key}`) as RecordedServiceState | "gone" | undefined
     // Replaying a decision about a Service also needs the nodes and address pools as they were at that time.
     // So return the Service only if the event history has a complete set of those snapshots.
     // The decision about a deleted Service (`gone`) does not depend on them.
@@ -185,11 +176,11 @@ class SnapshotStore {
   }
 
   /** The address pools that the event history has recorded. They are sorted by name, as in a running daemon. */
-  get pools(): ReadonlyMap<string, ValidatedAddressPool> {
-    return new Map([...this.#list<ValidatedAddressPool>("pool")].sort(([a], [b]) => (a < b ? -1 : 1)))
+  get pools(): ReadonlyMap<string, Pool> {
+    return new Map([...this.#list<Pool>("pool")].sort(([a], [b]) => (a < b ? -1 : 1)))
   }
 
-  getElectionInput(key: ServiceKey): AnnouncementDecisionInput | undefined {
+  getElectionInput(key: ServiceKey): ElectionInput | undefined {
     const snapshots = this.getService(key)
     const speaker = this.#speaker
     if (snapshots === undefined || speaker === undefined) return undefined
@@ -204,7 +195,7 @@ class SnapshotStore {
     const ip = shared?.ips[0] ?? parseIp(service.ingress[0]?.ip ?? "")
     const { election } = view
     if (election?.kind !== "on" || ip === undefined) return { service, endpoints, shared, view }
-    const own: GossipDataForLayer2Election = {
+    const own: ElectionMeta = {
       ...election,
       claims: new Map(claims && [[hashIpAddress(ip), claims]]),
       spread: { ...election.spread, orders: new Map(order && [[ip, order]]) },
@@ -212,8 +203,8 @@ class SnapshotStore {
     return { service, endpoints, shared, view: { ...view, election: own } }
   }
 
-  get #speaker(): ClusterStateSavedForReplay | undefined {
-    return this.#bySubject.get("speaker") as ClusterStateSavedForReplay | undefined
+  get #speaker(): RecordedSpeakerState | undefined {
+    return this.#bySubject.get("speaker") as RecordedSpeakerState | undefined
   }
 
   *#list<T>(kind: "node" | "pool"): Iterable<[string, T]> {

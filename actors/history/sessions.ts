@@ -1,15 +1,15 @@
 import type { BfdSessionReport } from "../bfd/messages.ts"
 import type { BgpSessionReport } from "../session/messages.ts"
-import type { EventHistoryEntry } from "./entry.ts"
+import type { HistoryEntry } from "./entry.ts"
 
 /** Returns entries for the BGP session changes between two reports. Failed connection attempts are omitted. */
-export function buildBgpSessionHistoryEntries(
+export function buildSessionEntries(
   before: readonly BgpSessionReport[],
   now: readonly BgpSessionReport[],
   atMs: number,
-): readonly EventHistoryEntry[] {
+): readonly HistoryEntry[] {
   const known = new Map(before.map((session) => [session.name, session]))
-  const entries: EventHistoryEntry[] = []
+  const entries: HistoryEntry[] = []
   for (const { name: peer, address, state, sinceMs, prefixesSent, lastError } of now) {
     const earlier = known.get(peer)
     known.delete(peer)
@@ -29,12 +29,12 @@ export function buildBgpSessionHistoryEntries(
 }
 
 /** Compares the old and new BFD session states, and returns a history entry for each session that went up or down. */
-export function buildBfdHistoryEntries(
+export function buildBfdEntries(
   before: readonly BfdSessionReport[],
   now: readonly BfdSessionReport[],
-): readonly EventHistoryEntry[] {
+): readonly HistoryEntry[] {
   const wasUp = new Map(before.map(({ key, state }) => [key, state === "up"]))
-  return now.flatMap(({ key, state, peer: address, sinceMs: atMs, diagnostic }): EventHistoryEntry[] => {
+  return now.flatMap(({ key, state, peer: address, sinceMs: atMs, diagnostic }): HistoryEntry[] => {
     const isUp = state === "up"
     if (isUp === (wasUp.get(key) ?? false)) return []
     return [isUp ? { atMs, type: "path-up", address } : { atMs, type: "path-down", address, reason: diagnostic }]

@@ -1,18 +1,18 @@
 import { hashIpAddress } from "../../cluster/node-meta.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import type { ServiceEndpoints, ParsedNode, ParsedService, ServiceKey } from "../../config/objects.ts"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
+import type { Pool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import type { ServicesSharingOneIp } from "../../decisions/announcement/candidates.ts"
-import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
-import { isEndpointReadyOrServing, isEndpointReady } from "../../decisions/announcement/endpoints.ts"
-import type { GossipDataForLayer2Election } from "../../decisions/announcement/policies.ts"
-import { emptyIpToNodeAssignment } from "../../decisions/announcement/spread.ts"
-import type { AnnouncementDecisionInput } from "../../decisions/announcement/shortlist.ts"
-import { encodeMapsAndSetsForJson } from "./json-value.ts"
-import type { InputsToReproduceIpAllocation, RecordedIpAllocationAttempt } from "./messages.ts"
-import type { AddressAllocationHints } from "../../decisions/allocation/reservations.ts"
+import type { SharedAddress } from "../../decisions/announcement/candidates.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import { canServe, isEndpointReady } from "../../decisions/announcement/endpoints.ts"
+import type { ElectionMeta } from "../../decisions/announcement/policies.ts"
+import { emptySpreadAssignment } from "../../decisions/announcement/spread.ts"
+import type { ElectionInput } from "../../decisions/announcement/shortlist.ts"
+import { toTaggedJson } from "./json-value.ts"
+import type { AllocationInputs, PoolRequestRecord } from "./messages.ts"
+import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
 
 /**
  * A saved copy of a Node, address pool or Service, or of a speaker's view of the cluster. `troupe history replay` uses
@@ -35,11 +35,11 @@ export interface ClusterObjectSnapshot {
  * Returns the JSON line that marks the point before which history entries were dropped. `troupe history replay`
  * recomputes only later decisions.
  */
-export const createHistoryTruncationMarkerLine = (atMs: number): string =>
+export const createReplayStartMarker = (atMs: number): string =>
   JSON.stringify(createSnapshot(atMs, "everything", "above"))
 
 /** Returns true if a line of the event history is a snapshot of a cluster object. Snapshots have the type `fact`. */
-export const isClusterObjectSnapshotJsonLine = (line: string): boolean =>
+export const isSnapshotLine = (line: string): boolean =>
   // This search for the `type` field cannot match inside a string value, because JSON escapes the quotes there.
   line.includes('"type":"fact"')
 
@@ -55,13 +55,13 @@ export const isClusterObjectSnapshot = (value: unknown): value is ClusterObjectS
   Number.isFinite(value.atMs)
 
 /** The cluster state that a speaker saves in its event history, without the Nodes and address pools (saved separately). */
-export type ClusterStateSavedForReplay = Omit<ClusterStateSeenBySpeaker, "nodes" | "snapshot" | "hasFailoverRanks">
+export type RecordedSpeakerState = Omit<ClusterView, "nodes" | "snapshot" | "hasFailoverRanks">
 
 /** The data that `troupe history replay` needs to recompute one Service's address allocation or announcement. */
-export interface ServiceSnapshotInEventHistory {
+export interface RecordedServiceState {
   readonly service: ParsedService
   readonly endpoints?: ServiceEndpoints
-  readonly shared?: ServicesSharingOneIp
+  readonly shared?: SharedAddress
   /**
    * The nodes that recently announced the Service's address, each with a sequence number. The highest is the most
    * recent. The `sticky` election policy uses them.
@@ -76,31 +76,31 @@ export interface ServiceSnapshotInEventHistory {
    * The requests that the controller made to allocate the Service's addresses, with their responses. Absent if there
    * were too many.
    */
-  readonly exchanges?: readonly RecordedIpAllocationAttempt[]
-  readonly hints?: AddressAllocationHints
+  readonly exchanges?: readonly PoolRequestRecord[]
+  readonly hints?: AllocationHints
 }
 
 /** `troupe history` records the steps of an address allocation only if there are at most this many. */
 const maxExchanges = 50
 
 /** Yields snapshots of the data that a speaker used to decide whether to announce a Service. */
-export function* snapshotInputsOfAnnouncementDecision(
+export function* snapshotAnnouncement(
   atMs: number,
   key: ServiceKey,
-  electionInput: AnnouncementDecisionInput,
+  electionInput: ElectionInput,
   /**
    * The cluster state that the event history last recorded.
    * Only nodes and pools that differ from it get a new snapshot.
    */
-  lastRecordedView: ClusterStateSeenBySpeaker | undefined,
+  lastRecordedView: ClusterView | undefined,
 ): Iterable<ClusterObjectSnapshot> {
   const { service, endpoints, view, shared } = electionInput
   // No snapshots have been recorded in this run yet, but the event history may hold outdated ones from before a
   // restart. Write a marker that invalidates all of those (the special subject `everything`).
-  if (lastRecordedView === undefined) yield createTombstoneForDeletedObject(atMs, "everything")
+  if (lastRecordedView === undefined) yield createTombstone(atMs, "everything")
   if (view !== lastRecordedView) {
     const { nodes, snapshot, hasFailoverRanks: _, election, ...others } = view
-    const speaker = omitUndefined<ClusterStateSavedForReplay>({
+    const speaker = omitUndefined<RecordedSpeakerState>({
       ...others,
       election: election && withoutAddresses(election),
     })
@@ -108,11 +108,11 @@ export function* snapshotInputsOfAnnouncementDecision(
     yield* recordChanges(atMs, "node", nodes, lastRecordedView?.nodes, trimNode)
     yield* recordChanges(atMs, "pool", snapshot.pools, lastRecordedView?.snapshot.pools, (pool) => pool)
   }
-  if (service === undefined) return yield createTombstoneForDeletedObject(atMs, `service ${key}`)
+  if (service === undefined) return yield createTombstone(atMs, `service ${key}`)
   // The Service's first address determines which node wins the layer 2 election.
   const ip = shared?.ips[0] ?? parseIp(service.ingress[0]?.ip ?? "")
   const { claims, spread } = view.election?.kind === "on" ? view.election : {}
-  const known = omitUndefined<ServiceSnapshotInEventHistory>({
+  const known = omitUndefined<RecordedServiceState>({
     service: trimService(service),
     endpoints: endpoints && trimEndpoints(endpoints),
     shared,
@@ -126,19 +126,19 @@ export function* snapshotInputsOfAnnouncementDecision(
  * Yields snapshots of the inputs to an address allocation: the Service, and each pool that changed since its last
  * snapshot.
  */
-export function* snapshotInputsOfIpAllocation(
+export function* snapshotAllocation(
   atMs: number,
   key: ServiceKey,
-  allocationInputs: InputsToReproduceIpAllocation,
-  lastRecordedPools: ReadonlyMap<string, ValidatedAddressPool> | undefined,
+  allocationInputs: AllocationInputs,
+  lastRecordedPools: ReadonlyMap<string, Pool> | undefined,
 ): Iterable<ClusterObjectSnapshot> {
   const { service, pools, hints, exchanges } = allocationInputs
   // No snapshots have been recorded in this run yet, but the event history may hold outdated ones from before a
   // restart. Write a marker that invalidates all of those (the special subject `everything`).
-  if (lastRecordedPools === undefined) yield createTombstoneForDeletedObject(atMs, "everything")
+  if (lastRecordedPools === undefined) yield createTombstone(atMs, "everything")
   if (pools !== lastRecordedPools) yield* recordChanges(atMs, "pool", pools, lastRecordedPools, (pool) => pool)
   const recorded = exchanges.length > maxExchanges ? undefined : exchanges
-  const state = omitUndefined<ServiceSnapshotInEventHistory>({
+  const state = omitUndefined<RecordedServiceState>({
     service: trimService(service),
     hints,
     exchanges: recorded,
@@ -147,7 +147,7 @@ export function* snapshotInputsOfIpAllocation(
 }
 
 /** Creates a record for the event history that marks a Node, address pool or Service as deleted. */
-export const createTombstoneForDeletedObject = (atMs: number, kindAndName: string): ClusterObjectSnapshot => ({
+export const createTombstone = (atMs: number, kindAndName: string): ClusterObjectSnapshot => ({
   atMs,
   type: "fact",
   subject: kindAndName,
@@ -156,7 +156,7 @@ const createSnapshot = (atMs: number, subject: string, value: unknown): ClusterO
   atMs,
   type: "fact",
   subject,
-  value: encodeMapsAndSetsForJson(value),
+  value: toTaggedJson(value),
 })
 
 function* recordChanges<T>(
@@ -168,13 +168,12 @@ function* recordChanges<T>(
 ): Iterable<ClusterObjectSnapshot> {
   for (const [name, value] of now)
     if (before?.get(name) !== value) yield createSnapshot(atMs, `${kind} ${name}`, trim(value))
-  for (const name of before?.keys() ?? [])
-    if (!now.has(name)) yield createTombstoneForDeletedObject(atMs, `${kind} ${name}`)
+  for (const name of before?.keys() ?? []) if (!now.has(name)) yield createTombstone(atMs, `${kind} ${name}`)
 }
 
 /** Returns the layer 2 election's inputs without the per-address data, which is recorded with each Service instead. */
-const withoutAddresses = (election: GossipDataForLayer2Election): GossipDataForLayer2Election =>
-  election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptyIpToNodeAssignment }
+const withoutAddresses = (election: ElectionMeta): ElectionMeta =>
+  election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptySpreadAssignment }
 
 /**
  * Returns a copy of a Node with only its `node.kubernetes.io/*` labels. `troupe history replay` needs no other labels,
@@ -195,7 +194,7 @@ function trimService(whole: ParsedService): ParsedService {
 
 /** Keeps one endpoint per node. Announcement decisions depend only on whether a node has an endpoint and whether one is ready. */
 function trimEndpoints({ key, endpoints }: ServiceEndpoints): ServiceEndpoints {
-  const serving = endpoints.filter(isEndpointReadyOrServing)
+  const serving = endpoints.filter(canServe)
   const kinds = Map.groupBy(serving, ({ nodeName = "", addresses }) => `${nodeName} ${addresses.length > 0}`)
   const inOrder = [...kinds.keys()]
     .sort()

@@ -4,7 +4,7 @@ import type { Ip } from "../../protocols/ip.ts"
  * The schedule of gratuitous ARP and NDP announcements on an interface. As in MetalLB, a new address gets a burst at 0,
  * 1.1, 2.2, 3.3 and 4.4 seconds, in case frames are lost.
  */
-export type GratuitousAnnouncementSchedule = ReadonlyMap<Ip, Burst>
+export type AnnouncementBursts = ReadonlyMap<Ip, Burst>
 interface Burst {
   readonly left: number
   readonly dueMs: number
@@ -18,12 +18,12 @@ const intervalMs = 1100
 const batchSize = 64
 
 /** Schedules repeated gratuitous announcements for newly announced addresses, and cancels them for withdrawn addresses. */
-export function updateGratuitousArpNdpSchedule(
-  bursts: GratuitousAnnouncementSchedule,
+export function updateBursts(
+  bursts: AnnouncementBursts,
   oldAddresses: ReadonlySet<Ip>,
   newAddresses: ReadonlySet<Ip>,
   nowMs: number,
-): GratuitousAnnouncementSchedule {
+): AnnouncementBursts {
   const next = new Map(bursts)
   for (const ip of oldAddresses) if (!newAddresses.has(ip)) next.delete(ip)
   for (const ip of newAddresses) if (!oldAddresses.has(ip)) next.set(ip, { left: burstsPerAddress, dueMs: nowMs })
@@ -31,11 +31,7 @@ export function updateGratuitousArpNdpSchedule(
 }
 
 /** Schedules another series of gratuitous ARP or NDP packets for addresses that this node already announces. */
-export function rescheduleGratuitousArpNdp(
-  bursts: GratuitousAnnouncementSchedule,
-  ips: readonly Ip[],
-  nowMs: number,
-): GratuitousAnnouncementSchedule {
+export function restartBursts(bursts: AnnouncementBursts, ips: readonly Ip[], nowMs: number): AnnouncementBursts {
   const next = new Map(bursts)
   // Restart each address's series of gratuitous ARP or NDP packets, but as if the first packet were already sent.
   // An address with a full series left counts as new and is sent first.
@@ -45,10 +41,7 @@ export function rescheduleGratuitousArpNdp(
 }
 
 /** Queues one immediate gratuitous announcement for each address. Announcements that are already scheduled do not change. */
-export function queueGratuitousAnnouncements(
-  bursts: GratuitousAnnouncementSchedule,
-  ips: readonly Ip[],
-): GratuitousAnnouncementSchedule {
+export function queueBursts(bursts: AnnouncementBursts, ips: readonly Ip[]): AnnouncementBursts {
   const next = new Map(bursts)
   for (const ip of ips) next.set(ip, { left: 0, dueMs: Infinity, ...bursts.get(ip), hasExtra: true })
   return next
@@ -58,12 +51,12 @@ export function queueGratuitousAnnouncements(
  * Returns the addresses that are due for a gratuitous ARP or NDP packet, new addresses first, and the updated schedule.
  * Stops early if `trySend` returns false.
  */
-export function dequeueDueGratuitousAnnouncements(
-  bursts: GratuitousAnnouncementSchedule,
+export function takeDueAnnouncements(
+  bursts: AnnouncementBursts,
   nowMs: number,
   repeatMs?: number,
   trySend: (ip: Ip) => boolean = () => true,
-): { readonly due: readonly Ip[]; readonly bursts: GratuitousAnnouncementSchedule; readonly isLimited: boolean } {
+): { readonly due: readonly Ip[]; readonly bursts: AnnouncementBursts; readonly isLimited: boolean } {
   const due: Ip[] = []
   const next = new Map(bursts)
   for (const isFirst of [true, false]) {
@@ -84,7 +77,7 @@ export function dequeueDueGratuitousAnnouncements(
 }
 
 /** Returns the time until the next announcement, or undefined if none is scheduled. */
-export function getNextAnnouncementDelayMs(bursts: GratuitousAnnouncementSchedule, nowMs: number): number | undefined {
+export function getNextBurstDelayMs(bursts: AnnouncementBursts, nowMs: number): number | undefined {
   if (bursts.size === 0) return undefined
   let firstMs = Number.POSITIVE_INFINITY
   for (const { dueMs, hasExtra } of bursts.values()) firstMs = Math.min(firstMs, hasExtra === true ? nowMs : dueMs)

@@ -1,23 +1,18 @@
-import { drainSetToArray } from "../../common/collections.ts"
+import { takeSetValues } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import {
-  addArpNdpRequesters,
-  type ArpNdpRequester,
-  type ArpNdpRequestersByAddress,
-  maxRememberedArpNdpRequestersPerIp,
-} from "./requesters.ts"
-import type { Layer2StatusReport } from "./messages.ts"
+import { addRequesters, type Requester, type RequestersByAddress, maxRequesters } from "./requesters.ts"
+import type { Layer2Report } from "./messages.ts"
 
 /** The numbers of ARP and NDP frames by address, and of dropped frames by reason. */
-export interface ArpNdpFrameCounts {
+export interface FrameCounts {
   readonly requestsReceived: ReadonlyMap<Ip, number>
   readonly responsesSent: ReadonlyMap<Ip, number>
   readonly gratuitousSent: ReadonlyMap<Ip, number>
   readonly dropped: ReadonlyMap<string, number>
   /** Counts the ARP and NDP probes received from other speakers, per address and sender. The newest entry is last. */
-  readonly inquiries: ReadonlyMap<string, ArpNdpProbeCountsFromOneSpeaker>
-  readonly requesters: ArpNdpRequestersByAddress
+  readonly inquiries: ReadonlyMap<string, ProbeCounts>
+  readonly requesters: RequestersByAddress
 }
 export type ArpNdpCounterName = "requestsReceived" | "responsesSent" | "gratuitousSent"
 
@@ -25,7 +20,7 @@ export type ArpNdpCounterName = "requestsReceived" | "responsesSent" | "gratuito
  * Counts the ARP or NDP probes that this node received from one speaker. `troupe diagnose` makes speakers send these probes.
  * Unlike an ordinary request, an ARP probe has no sender IP (RFC 5227 §2.1.1), and an NDP probe has a nonce (RFC 3971 §5.3.2).
  */
-interface ArpNdpProbeCountsFromOneSpeaker {
+interface ProbeCounts {
   readonly ip: Ip
   readonly mac: string
   readonly interface: string
@@ -38,7 +33,7 @@ interface ArpNdpProbeCountsFromOneSpeaker {
 const maxProbeSenders = 256
 
 /** Accumulates the frame counts of one interface between two calls of `take`. */
-export class ArpNdpFrameCounter {
+export class FrameCounter {
   /**
    * A callback that schedules the next report of this network interface's ARP and NDP frame counts.
    * The counter calls it for the first frame, and for the first probe, after a report.
@@ -58,7 +53,7 @@ export class ArpNdpFrameCounter {
   }
 
   /** Counts an ARP or NDP probe that another speaker sent for `troupe diagnose`. */
-  addProbe(request: ArpNdpProbeCountsFromOneSpeaker): void {
+  addProbe(request: ProbeCounts): void {
     const { inquiries } = this.#counts
     // On the first probe since the last report, schedule this interface's next report of frame counts early.
     // `troupe diagnose` is waiting for those counts to learn whether its ARP or NDP probe reached this node.
@@ -70,14 +65,13 @@ export class ArpNdpFrameCounter {
    * Records a host that sent an ARP or NDP request for the address. Each host is recorded only once until `take` collects the
    * records.
    */
-  addRequester(address: Ip, senderIp: Ip, requester: () => ArpNdpRequester): void {
+  addRequester(address: Ip, senderIp: Ip, requester: () => Requester): void {
     // The unspecified address is used for duplicate address detection (RFC 4862 §5.4).
     if (senderIp === "::") return
     const { requesters } = this.#counts
     const known = requesters.get(address)
     if (known === undefined) requesters.set(address, [requester()])
-    else if (known.length < maxRememberedArpNdpRequestersPerIp && !known.some(({ ip }) => ip === senderIp))
-      known.push(requester())
+    else if (known.length < maxRequesters && !known.some(({ ip }) => ip === senderIp)) known.push(requester())
   }
 
   drop(reason: string): void {
@@ -91,7 +85,7 @@ export class ArpNdpFrameCounter {
     this.#onFirstCount(false)
   }
 
-  take(): ArpNdpFrameCounts | undefined {
+  take(): FrameCounts | undefined {
     if (this.#isEmpty) return undefined
     const counts = this.#counts
     this.#counts = createCounts()
@@ -100,7 +94,7 @@ export class ArpNdpFrameCounter {
   }
 }
 
-export const emptyArpNdpFrameCounts: ArpNdpFrameCounts = createCounts()
+export const noFrameCounts: FrameCounts = createCounts()
 
 /** The maximum number of addresses that keep their ARP and NDP counters after this node stops handling them. */
 const maxDeparted = 4096
@@ -108,8 +102,8 @@ const maxDeparted = 4096
 const counters: readonly ArpNdpCounterName[] = ["requestsReceived", "responsesSent", "gratuitousSent"]
 
 /** The frame counts of all interfaces since the layer 2 thread started. */
-export class NodeWideArpNdpFrameCounter {
-  readonly #counts = { ...createCounts(), requesters: new Map<Ip, readonly ArpNdpRequester[]>() }
+export class FrameTotals {
+  readonly #counts = { ...createCounts(), requesters: new Map<Ip, readonly Requester[]>() }
   readonly #changed = new Set<Ip>()
   /** The addresses that this node no longer handles, but whose ARP and NDP counters are still kept. Oldest first. */
   readonly #departed = new Set<Ip>()
@@ -119,15 +113,15 @@ export class NodeWideArpNdpFrameCounter {
     this.#table = table
   }
 
-  get counts(): ArpNdpFrameCounts {
+  get counts(): FrameCounts {
     return this.#counts
   }
 
-  add(added: ArpNdpFrameCounts): void {
+  add(added: FrameCounts): void {
     const totals = this.#counts
     addCounts(totals.dropped, added.dropped)
     for (const inquiries of added.inquiries.values()) countProbes(totals.inquiries, inquiries)
-    addArpNdpRequesters(totals.requesters, added.requesters)
+    addRequesters(totals.requesters, added.requesters)
     for (const counter of counters) {
       addCounts(totals[counter], added[counter])
       for (const ip of added[counter].keys()) this.#changed.add(ip)
@@ -150,9 +144,9 @@ export class NodeWideArpNdpFrameCounter {
   }
 
   /** Returns the ARP and NDP counters of each address. The scope `changes` allows unchanged counters to be omitted. */
-  report(scope: "all" | "changes"): Pick<Layer2StatusReport, ArpNdpCounterName | "dropped" | "isPartial"> {
+  report(scope: "all" | "changes"): Pick<Layer2Report, ArpNdpCounterName | "dropped" | "isPartial"> {
     const totals = this.#counts
-    const changed = scope === "changes" ? drainSetToArray(this.#changed) : []
+    const changed = scope === "changes" ? takeSetValues(this.#changed) : []
     // Omit unchanged counters only if there are many addresses. A short list is always sent in full.
     const isPartial = scope === "changes" && counters.some((counter) => totals[counter].size > maxFullReport)
     const toRecord = (counts: ReadonlyMap<Ip, number>): Record<string, number> =>
@@ -170,10 +164,10 @@ export class NodeWideArpNdpFrameCounter {
 const maxFullReport = 16
 
 /** Merges a report that lists only the changed ARP and NDP counters into the previous totals. Mutates `previous`. */
-export function mergeLayer2StatusReports(
-  previous: Layer2StatusReport | undefined,
-  { isPartial, ...report }: Layer2StatusReport,
-): Layer2StatusReport {
+export function mergeFrameReports(
+  previous: Layer2Report | undefined,
+  { isPartial, ...report }: Layer2Report,
+): Layer2Report {
   if (isPartial !== true || previous === undefined) return report
   for (const counter of counters) {
     const totals: Record<string, number> = previous[counter]
@@ -193,16 +187,13 @@ function createCounts() {
     responsesSent: createCounter(),
     gratuitousSent: createCounter(),
     dropped: new Map<string, number>(),
-    inquiries: new Map<string, ArpNdpProbeCountsFromOneSpeaker>(),
-    requesters: new Map<Ip, ArpNdpRequester[]>(),
+    inquiries: new Map<string, ProbeCounts>(),
+    requesters: new Map<Ip, Requester[]>(),
   }
 }
 
 /** Adds the ARP or NDP probes that this node received from one speaker to the totals in `counts`. */
-function countProbes(
-  counts: Map<string, ArpNdpProbeCountsFromOneSpeaker>,
-  added: ArpNdpProbeCountsFromOneSpeaker,
-): void {
+function countProbes(counts: Map<string, ProbeCounts>, added: ProbeCounts): void {
   const key = `${added.ip} ${added.mac} ${added.interface}`
   const { byBroadcast = 0, unicastToThisNode = 0, answered = 0 } = counts.get(key) ?? {}
   counts.delete(key)

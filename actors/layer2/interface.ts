@@ -1,5 +1,5 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
-import type { IpFailoverState, LocalNodeRankInLayer2Election } from "../../cluster/liveness/state.ts"
+import type { ElectionOverrides, RankedAddress } from "../../cluster/liveness/state.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatMac, areBytesEqual } from "../../protocols/ethernet/mac.ts"
@@ -7,47 +7,42 @@ import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import {
-  type WhereIpIsAnnounced,
-  findWhereThisNodeAnnouncesIp,
-  listIpsWithChangedFailoverState,
+  type AnnouncementLocation,
+  getAnnouncementLocation,
+  diffOverrides,
   includesInterface,
-  findWhereIpIsAnnouncedAfterFailover,
+  applyOverrides,
 } from "./answers.ts"
 import {
-  queueGratuitousAnnouncements,
-  rescheduleGratuitousArpNdp,
-  type GratuitousAnnouncementSchedule,
-  updateGratuitousArpNdpSchedule,
-  getNextAnnouncementDelayMs,
-  dequeueDueGratuitousAnnouncements,
+  queueBursts,
+  restartBursts,
+  type AnnouncementBursts,
+  updateBursts,
+  getNextBurstDelayMs,
+  takeDueAnnouncements,
 } from "./bursts.ts"
-import { type ArpNdpFrameCounts, ArpNdpFrameCounter } from "./counts.ts"
-import type { ArpNdpResponderIpEntry, Layer2FailureDetectionConfig } from "./messages.ts"
-import { InboundArpNdpActivityTracker } from "./link-activity.ts"
-import type { StateSharedByLayer2Interfaces } from "./node-resources.ts"
-import { type ArpOrNdp, ArpNdpResponder } from "./responder.ts"
-import { getLocalNodeRankInLayer2Election } from "./ranked-address.ts"
-import {
-  nodeFailureDetectorActor,
-  type NodeFailureDetectorMessage,
-  type NodeFailureDetectorNotification,
-  type FailoverCommandForArpNdpResponder,
-} from "./watch.ts"
-import { noIpsTakenOverOrGivenUp } from "./overrides.ts"
+import { type FrameCounts, FrameCounter } from "./counts.ts"
+import type { Layer2Address, LivenessConfig } from "./messages.ts"
+import { LinkActivity } from "./link-activity.ts"
+import type { SharedLayer2Resources } from "./node-resources.ts"
+import { type NeighborProtocol, Responder } from "./responder.ts"
+import { toRankedAddress } from "./ranked-address.ts"
+import { livenessActor, type LivenessMessage, type LivenessActorReport, type LivenessOutput } from "./liveness.ts"
+import { noOverrides } from "./overrides.ts"
 
-export interface Layer2InterfaceActorConfig {
+export interface InterfaceConfig {
   readonly settings: InterfaceArpNdpSettings
-  readonly resources: StateSharedByLayer2Interfaces
-  readonly parent: ActorRef<MessageFromLayer2InterfaceActor | NodeFailureDetectorNotification>
+  readonly resources: SharedLayer2Resources
+  readonly parent: ActorRef<InterfaceReport | LivenessActorReport>
   /** This node's role in the layer 2 election for each Service address. The parent actor updates this map in place. */
-  readonly table: ReadonlyMap<Ip, ArpNdpResponderIpEntry>
+  readonly table: ReadonlyMap<Ip, Layer2Address>
   readonly isOwnMac: (mac: string) => boolean
 }
 
-export type MessageFromLayer2InterfaceActor =
-  | { readonly kind: "frame-counts"; readonly counts: ArpNdpFrameCounts }
+export type InterfaceReport =
+  | { readonly kind: "frame-counts"; readonly counts: FrameCounts }
   | { readonly kind: "address-hand-over-done"; readonly name: string }
-  | { readonly kind: "failure-detection-toggled"; readonly name: string; readonly isWatching: boolean }
+  | { readonly kind: "liveness-changed"; readonly name: string; readonly isWatching: boolean }
 
 /** Per-interface settings from the speaker's flags. */
 export interface InterfaceArpNdpSettings {
@@ -68,46 +63,46 @@ interface InterfaceDesiredState {
    * The settings for detecting failed nodes on this interface, or undefined if detection is off. `frozen` stops
    * detection during shutdown, but keeps the addresses that were already taken over.
    */
-  readonly watch: Layer2FailureDetectionConfig | "frozen" | undefined
+  readonly watch: LivenessConfig | "frozen" | undefined
   /**
    * The Service addresses for which this node answers ARP or NDP in place of a failed node. The list lets a restarted
    * actor keep answering for them.
    */
   readonly taken: ReadonlySet<Ip> | undefined
 }
-export type Layer2InterfaceActorMessage =
+export type InterfaceMessage =
   | InterfaceDesiredState
-  | FailoverCommandForArpNdpResponder
-  | { readonly kind: "failure-detector-started" }
-  | { readonly kind: "failure-detector-timed-out" }
-  | { readonly kind: "send-due-announcements" }
-  | { readonly kind: "flush-frame-counts" }
+  | LivenessOutput
+  | { readonly kind: "liveness-started" }
+  | { readonly kind: "liveness-late" }
+  | { readonly kind: "burst" }
+  | { readonly kind: "flush" }
   /** Asks the actor of a network interface to notify its parent once the address handovers to other nodes have finished. */
   | { readonly kind: "await-hand-over"; readonly name: string }
   | { readonly kind: "failed"; readonly error: Error }
 
-export interface Layer2InterfaceActorState {
-  readonly config: Layer2InterfaceActorConfig
-  readonly frameCounter: ArpNdpFrameCounter
-  readonly activity: InboundArpNdpActivityTracker
+export interface InterfaceState {
+  readonly config: InterfaceConfig
+  readonly frameCounter: FrameCounter
+  readonly activity: LinkActivity
   readonly desired: InterfaceDesiredState | undefined
   /**
    * Maps each address for which this node won the layer 2 election to where it is announced: on this interface or on
    * another.
    */
-  readonly answers: Map<Ip, WhereIpIsAnnounced>
+  readonly answers: Map<Ip, AnnouncementLocation>
   /** The layer 2 election results that this node has received but not applied yet, by address. */
-  readonly waiting: Map<Ip, WhereIpIsAnnounced> | undefined
+  readonly waiting: Map<Ip, AnnouncementLocation> | undefined
   /** The Service addresses that are monitored for failover and for address conflicts on this interface. */
   readonly watched: Set<Ip>
   readonly isWatchStarted: boolean
-  readonly watch: ActorRef<NodeFailureDetectorMessage> | undefined
+  readonly watch: ActorRef<LivenessMessage> | undefined
   readonly generation: number
-  readonly overrides: IpFailoverState
-  readonly responders: Readonly<Partial<Record<ArpOrNdp, ArpNdpResponder>>>
+  readonly overrides: ElectionOverrides
+  readonly responders: Readonly<Partial<Record<NeighborProtocol, Responder>>>
   /** The addresses that this interface announces. An address is listed only while its ARP or NDP socket is open. */
   readonly announced: Set<Ip>
-  readonly bursts: GratuitousAnnouncementSchedule
+  readonly bursts: AnnouncementBursts
   /**
    * This interface's name, set only while the layer 2 actor waits for the interface to hand its addresses over to other
    * nodes. When the handovers finish, the interface replies with this name, so that the layer 2 actor knows which one
@@ -115,7 +110,7 @@ export interface Layer2InterfaceActorState {
    */
   readonly handingOver?: string
 }
-type Self = ActorContext<Layer2InterfaceActorMessage>
+type Self = ActorContext<InterfaceMessage>
 
 /** The delay before the interface's updated ARP and NDP frame counters are sent to the parent actor. */
 const flushMs = 2000
@@ -125,14 +120,10 @@ const limitRetryMs = 100
  * How long an interface waits for the node failure detector to reply before it applies new layer 2 election results
  * anyway.
  */
-const failureDetectorTimeoutMs = 50
+const livenessTimeoutMs = 50
 
 /** Answers ARP and NDP on one interface, and announces new addresses. */
-export const arpNdpResponderActor: Actor<
-  Layer2InterfaceActorConfig,
-  Layer2InterfaceActorState,
-  Layer2InterfaceActorMessage
-> = {
+export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMessage> = {
   kind: "interface",
   supervision: {
     strategy: "one_for_one",
@@ -142,10 +133,10 @@ export const arpNdpResponderActor: Actor<
   },
   start: (config, context) => ({
     config,
-    frameCounter: new ArpNdpFrameCounter((isUrgent) =>
-      context.timers.set("flush", isUrgent ? urgentFlushMs : flushMs, { kind: "flush-frame-counts" }),
+    frameCounter: new FrameCounter((isUrgent) =>
+      context.timers.set("flush", isUrgent ? urgentFlushMs : flushMs, { kind: "flush" }),
     ),
-    activity: new InboundArpNdpActivityTracker(),
+    activity: new LinkActivity(),
     desired: undefined,
     answers: new Map(),
     waiting: undefined,
@@ -153,7 +144,7 @@ export const arpNdpResponderActor: Actor<
     isWatchStarted: false,
     watch: undefined,
     generation: 0,
-    overrides: noIpsTakenOverOrGivenUp,
+    overrides: noOverrides,
     responders: {},
     announced: new Set(),
     bursts: new Map(),
@@ -162,18 +153,18 @@ export const arpNdpResponderActor: Actor<
     switch (message.kind) {
       case "desired":
         return applyDesired(state, message, context)
-      case "failure-detector-started":
+      case "liveness-started":
         updateWatch(state, undefined, context)
         return { ...state, isWatchStarted: state.watch !== undefined }
-      case "failure-detector-timed-out":
+      case "liveness-late":
         return commit(state, state.overrides, context)
-      case "failover-state":
+      case "overrides":
         return onOverrides(state, message, context)
       case "announce":
         return reannounce(state, message.ips, message.mode, context)
-      case "send-due-announcements":
+      case "burst":
         return announce(state, context)
-      case "flush-frame-counts":
+      case "flush":
         flush(state, context)
         return state
       case "await-hand-over":
@@ -191,11 +182,7 @@ export const arpNdpResponderActor: Actor<
 }
 
 /** Applies new settings and layer 2 election results to a network interface. */
-function applyDesired(
-  before: Layer2InterfaceActorState,
-  message: InterfaceDesiredState,
-  context: Self,
-): Layer2InterfaceActorState {
+function applyDesired(before: InterfaceState, message: InterfaceDesiredState, context: Self): InterfaceState {
   const { config, watched, answers } = before
   const { link, taken } = message
   const livenessConfig = message.watch === "frozen" ? undefined : message.watch
@@ -205,16 +192,13 @@ function applyDesired(
   const changed = readsAll
     ? [...new Set([...config.table.keys(), ...answers.keys(), ...watched, ...message.changed])]
     : message.changed
-  const waiting = before.waiting ?? new Map<Ip, WhereIpIsAnnounced>()
+  const waiting = before.waiting ?? new Map<Ip, AnnouncementLocation>()
   for (const ip of changed) {
     const address = config.table.get(ip)
-    const answer = findWhereThisNodeAnnouncesIp(link.name, address)
+    const answer = getAnnouncementLocation(link.name, address)
     if (answer === answers.get(ip)) waiting.delete(ip)
     else waiting.set(ip, answer)
-    if (
-      livenessConfig !== undefined &&
-      getLocalNodeRankInLayer2Election(message, livenessConfig, ip, address) !== undefined
-    )
+    if (livenessConfig !== undefined && toRankedAddress(message, livenessConfig, ip, address) !== undefined)
       watched.add(ip)
     else watched.delete(ip)
   }
@@ -225,20 +209,19 @@ function applyDesired(
     (livenessConfig?.liveness === true && includesInterface(livenessConfig.watchesNodesOn ?? [], link.name))
   if (readsAll || isWatching !== (state.watch !== undefined)) {
     context.send(config.parent, {
-      kind: "failure-detection-toggled",
+      kind: "liveness-changed",
       name: link.name,
       isWatching: isWatching || message.watch === "frozen",
     })
   }
   if (!isWatching) {
     if (state.watch !== undefined) context.stop(state.watch)
-    const overrides = message.watch === "frozen" ? state.overrides : noIpsTakenOverOrGivenUp
+    const overrides = message.watch === "frozen" ? state.overrides : noOverrides
     return commit({ ...state, watch: undefined, isWatchStarted: false }, overrides, context)
   }
   const next = { ...state, watch: state.watch ?? spawnWatch(state, context), generation: state.generation + 1 }
   // Limit how long new layer 2 election results can wait before they are applied.
-  if (before.waiting === undefined)
-    context.timers.set("failure-detector-timed-out", failureDetectorTimeoutMs, { kind: "failure-detector-timed-out" })
+  if (before.waiting === undefined) context.timers.set("liveness-late", livenessTimeoutMs, { kind: "liveness-late" })
   // Send the new layer 2 election results to the failure detector, and apply them after it replies or times out.
   // Its reply lists the lost addresses for which this node must keep answering until their new node does.
   // Applying the results first would leave those addresses unanswered in the meantime.
@@ -253,36 +236,32 @@ const toSelectionKey = ({ arp, ndp, watch }: InterfaceDesiredState): string =>
   [arp, ndp, typeof watch === "object" ? watch.gossip !== undefined : watch].join()
 
 /** Makes the interface start or stop answering ARP and NDP for addresses, according to the latest election results. */
-function commit(
-  state: Layer2InterfaceActorState,
-  overrides: IpFailoverState,
-  context: Self,
-): Layer2InterfaceActorState {
-  context.timers.cancel("failure-detector-timed-out")
+function commit(state: InterfaceState, overrides: ElectionOverrides, context: Self): InterfaceState {
+  context.timers.cancel("liveness-late")
   for (const [ip, answer] of state.waiting ?? []) setOrDelete(state.answers, ip, answer)
   return reconcile({ ...state, waiting: undefined }, overrides, state.waiting?.keys() ?? [], context)
 }
 
 function spawnWatch(
-  { config: { parent, isOwnMac, resources }, activity }: Layer2InterfaceActorState,
+  { config: { parent, isOwnMac, resources }, activity }: InterfaceState,
   context: Self,
-): ActorRef<NodeFailureDetectorMessage> {
+): ActorRef<LivenessMessage> {
   return context.spawn({
     id: "watch",
-    actor: nodeFailureDetectorActor,
+    actor: livenessActor,
     config: { parent: context.self, reporter: parent, activity, resources, isOwnMac },
-    started: () => ({ kind: "failure-detector-started" }),
+    started: () => ({ kind: "liveness-started" }),
   })
 }
 
 /** Tells the failure detector which addresses to monitor, and this node's rank in the layer 2 election for each. */
-function updateWatch(state: Layer2InterfaceActorState, changed: readonly Ip[] | undefined, context: Self): void {
+function updateWatch(state: InterfaceState, changed: readonly Ip[] | undefined, context: Self): void {
   const { desired, watch, watched, generation, config } = state
   if (watch === undefined || typeof desired?.watch !== "object") return
   const { link, arp, ndp, watch: livenessConfig } = desired
   const { self, members, liveness, conflictPolicy } = livenessConfig
   const addresses = [...(changed ?? watched)].flatMap(
-    (ip) => getLocalNodeRankInLayer2Election(desired, livenessConfig, ip, config.table.get(ip)) ?? [],
+    (ip) => toRankedAddress(desired, livenessConfig, ip, config.table.get(ip)) ?? [],
   )
   const mac = formatMac(link.mac)
   context.send(
@@ -302,9 +281,9 @@ function updateWatch(state: Layer2InterfaceActorState, changed: readonly Ip[] | 
 
 /** Returns the ongoing takeovers and hand-overs of addresses, so that a restarted failure detector can resume them. */
 function getInheritedOverrides(
-  { overrides, announced }: Layer2InterfaceActorState,
-  addresses: readonly LocalNodeRankInLayer2Election[],
-): IpFailoverState {
+  { overrides, announced }: InterfaceState,
+  addresses: readonly RankedAddress[],
+): ElectionOverrides {
   // Find the addresses that this node still announces although another node is now elected. They must be handed over.
   const others = addresses.filter(({ ip, role }) => role !== "own" && announced.has(ip) && !overrides.taken.has(ip))
   if (others.length === 0) return overrides
@@ -315,32 +294,24 @@ function getInheritedOverrides(
 }
 
 function onOverrides(
-  state: Layer2InterfaceActorState,
-  { observedGeneration, state: overrides }: Extract<FailoverCommandForArpNdpResponder, { kind: "failover-state" }>,
+  state: InterfaceState,
+  { observedGeneration, state: overrides }: Extract<LivenessOutput, { kind: "overrides" }>,
   context: Self,
-): Layer2InterfaceActorState {
+): InterfaceState {
   if (state.watch === undefined) return state
   return observedGeneration === state.generation
     ? commit(state, overrides, context)
     : reconcile(state, overrides, [], context)
 }
 
-function reannounce(
-  state: Layer2InterfaceActorState,
-  ips: readonly Ip[],
-  mode: "burst" | "once",
-  context: Self,
-): Layer2InterfaceActorState {
+function reannounce(state: InterfaceState, ips: readonly Ip[], mode: "burst" | "once", context: Self): InterfaceState {
   const announced = ips.filter((ip) => state.announced.has(ip))
   const nowMs = context.environment.clock.monotonicMs()
-  const bursts =
-    mode === "burst"
-      ? rescheduleGratuitousArpNdp(state.bursts, announced, nowMs)
-      : queueGratuitousAnnouncements(state.bursts, announced)
+  const bursts = mode === "burst" ? restartBursts(state.bursts, announced, nowMs) : queueBursts(state.bursts, announced)
   return announce({ ...state, bursts }, context)
 }
 
-const tryAnnounce = ({ responders }: Layer2InterfaceActorState, ip: Ip): boolean =>
+const tryAnnounce = ({ responders }: InterfaceState, ip: Ip): boolean =>
   responders[getProtocol(ip)]?.announce(ip) !== false
 
 /**
@@ -348,25 +319,23 @@ const tryAnnounce = ({ responders }: Layer2InterfaceActorState, ip: Ip): boolean
  * announcements.
  */
 function reconcile(
-  state: Layer2InterfaceActorState,
+  state: InterfaceState,
   /** Exceptions to the layer 2 election results, such as addresses that this node took over from failed nodes. */
-  overrides: IpFailoverState,
+  overrides: ElectionOverrides,
   changed: Iterable<Ip>,
   context: Self,
-): Layer2InterfaceActorState {
+): InterfaceState {
   const { desired, answers, announced } = state
   if (desired === undefined) return state
   const arp = ensureResponder("arp", state, desired, context)
   const ndp = ensureResponder("ndp", state, desired, context)
-  const responders: Layer2InterfaceActorState["responders"] = omitUndefined({ arp, ndp })
-  const effective = { get: (ip: Ip) => findWhereIpIsAnnouncedAfterFailover(answers.get(ip), ip, overrides) }
+  const responders: InterfaceState["responders"] = omitUndefined({ arp, ndp })
+  const effective = { get: (ip: Ip) => applyOverrides(answers.get(ip), ip, overrides) }
   for (const responder of Object.values(responders)) responder.answers = effective
   const hasSameSockets = arp === state.responders.arp && ndp === state.responders.ndp
-  const all = hasSameSockets
-    ? []
-    : [...answers.keys(), ...listIpsWithChangedFailoverState(noIpsTakenOverOrGivenUp, overrides)]
+  const all = hasSameSockets ? [] : [...answers.keys(), ...diffOverrides(noOverrides, overrides)]
   const [ended, started] = [new Set<Ip>(), new Set<Ip>()]
-  for (const ip of new Set([...changed, ...listIpsWithChangedFailoverState(state.overrides, overrides), ...all])) {
+  for (const ip of new Set([...changed, ...diffOverrides(state.overrides, overrides), ...all])) {
     const protocol = getProtocol(ip)
     const isAnswered = responders[protocol] !== undefined && effective.get(ip) === "on-this-interface"
     if (protocol === "ndp") ndp?.setListening(ip, isAnswered)
@@ -381,29 +350,29 @@ function reconcile(
   }
   const next = { ...state, overrides, responders }
   if (ended.size + started.size === 0) return reportHandoverEnd(next, context)
-  const bursts = updateGratuitousArpNdpSchedule(state.bursts, ended, started, context.environment.clock.monotonicMs())
+  const bursts = updateBursts(state.bursts, ended, started, context.environment.clock.monotonicMs())
   return reportHandoverEnd(announce({ ...next, bursts }, context), context)
 }
 
-function reportHandoverEnd(state: Layer2InterfaceActorState, context: Self): Layer2InterfaceActorState {
+function reportHandoverEnd(state: InterfaceState, context: Self): InterfaceState {
   const { handingOver: name, waiting, overrides, ...rest } = state
   if (name === undefined || waiting !== undefined || overrides.handingOver !== undefined) return state
   context.send(state.config.parent, { kind: "address-hand-over-done", name })
   return { ...rest, waiting, overrides }
 }
 
-const getProtocol = (ip: Ip): ArpOrNdp => (getIpFamily(ip) === "ipv4" ? "arp" : "ndp")
+const getProtocol = (ip: Ip): NeighborProtocol => (getIpFamily(ip) === "ipv4" ? "arp" : "ndp")
 
 /**
  * Returns the interface's ARP or NDP responder, and recreates it if the interface index or MAC has changed. Returns undefined
  * if the protocol is disabled or the socket cannot be opened.
  */
 function ensureResponder(
-  protocol: ArpOrNdp,
-  state: Layer2InterfaceActorState,
+  protocol: NeighborProtocol,
+  state: InterfaceState,
   desired: InterfaceDesiredState,
   context: Self,
-): ArpNdpResponder | undefined {
+): Responder | undefined {
   const { link } = desired
   const current = state.responders[protocol]
   const isReusable = current?.open === true && current.index === link.index && areBytesEqual(current.mac, link.mac)
@@ -414,7 +383,7 @@ function ensureResponder(
   const onFailure = (error: Error) => context.send(context.self, { kind: "failed", error })
   const responder = isReusable
     ? current
-    : new ArpNdpResponder(protocol, link, {
+    : new Responder(protocol, link, {
         environment,
         log,
         frameCounter: state.frameCounter,
@@ -427,21 +396,18 @@ function ensureResponder(
   return responder.open ? responder : undefined
 }
 
-function announce(state: Layer2InterfaceActorState, context: Self): Layer2InterfaceActorState {
+function announce(state: InterfaceState, context: Self): InterfaceState {
   const nowMs = context.environment.clock.monotonicMs()
-  const { bursts, isLimited } = dequeueDueGratuitousAnnouncements(
-    state.bursts,
-    nowMs,
-    state.config.settings.repeatMs,
-    (ip) => tryAnnounce(state, ip),
+  const { bursts, isLimited } = takeDueAnnouncements(state.bursts, nowMs, state.config.settings.repeatMs, (ip) =>
+    tryAnnounce(state, ip),
   )
-  const waitMs = isLimited ? limitRetryMs : getNextAnnouncementDelayMs(bursts, context.environment.clock.monotonicMs())
+  const waitMs = isLimited ? limitRetryMs : getNextBurstDelayMs(bursts, context.environment.clock.monotonicMs())
   if (waitMs === undefined) context.timers.cancel("burst")
-  else context.timers.set("burst", waitMs, { kind: "send-due-announcements" })
+  else context.timers.set("burst", waitMs, { kind: "burst" })
   return { ...state, bursts }
 }
 
-function flush({ frameCounter, config }: Layer2InterfaceActorState, context: Self): void {
+function flush({ frameCounter, config }: InterfaceState, context: Self): void {
   const counts = frameCounter.take()
   if (counts !== undefined) context.send(config.parent, { kind: "frame-counts", counts })
 }

@@ -1,52 +1,43 @@
 import { isDeepStrictEqual } from "node:util"
 import type { CancelFunction } from "../../common/host-network.ts"
 import { memoize } from "../../common/collections.ts"
-import { initialLayer2FailoverCounters } from "../../cluster/liveness/state.ts"
-import type { GossipEncryptionKeysMessage } from "../../cluster/messages.ts"
-import { deriveHeartbeatHmacKeys } from "../../protocols/heartbeat/frame.ts"
+import { noLivenessCounts } from "../../cluster/liveness/state.ts"
+import type { GossipKeys } from "../../cluster/messages.ts"
+import { deriveKeys } from "../../protocols/heartbeat/frame.ts"
 import { areBytesEqual } from "../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
-import { VersionedMapReplica } from "../../supervision/desired-state.ts"
+import { DesiredStateReplica } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { listArpNdpRequesters } from "./requesters.ts"
-import { emptyArpNdpFrameCounts, NodeWideArpNdpFrameCounter } from "./counts.ts"
+import { listRequesters } from "./requesters.ts"
+import { noFrameCounts, FrameTotals } from "./counts.ts"
+import { settleHandover, addHandoverWaiter, finishHandover } from "./handover.ts"
 import {
-  notifySubscribersIfIpHandoverDone,
-  subscribeToIpHandoverCompletion,
-  markIpHandoverDoneOnInterface,
-} from "./handing-over.ts"
-import {
-  arpNdpResponderActor,
-  type Layer2InterfaceActorMessage,
-  type MessageFromLayer2InterfaceActor,
+  interfaceActor,
+  type InterfaceMessage,
+  type InterfaceReport,
   type InterfaceArpNdpSettings,
 } from "./interface.ts"
-import type { Layer2Command, Layer2StatusReport, Layer2AddressTableUpdate } from "./messages.ts"
+import type { Layer2Command, Layer2Report, Layer2Table } from "./messages.ts"
 import {
-  summarizeLayer2Interfaces,
-  listLayer2InterfaceMacs,
+  summarizeLinks,
+  listAnsweringMacs,
   formatLinkMac,
-  getBondOrBridgeByPortName,
-  mergePerInterfaceHeartbeatResults,
-  buildLayer2StatusReport,
-  updateHeartbeatResultsByInterface,
+  mapInterfaceMasters,
+  mergeMonitoredNodes,
+  buildLayer2Report,
+  withMonitoredNodes,
 } from "./report.ts"
-import { StateSharedByLayer2Interfaces } from "./node-resources.ts"
-import {
-  compileInterfaceNamePattern,
-  type InterfaceNamePatternField,
-  decideInterfaceArpNdpSupport,
-  type InterfaceNamePattern,
-} from "./selection.ts"
-import { listArpNdpCountersByAddress } from "./request-counts.ts"
-import type { ArpNdpInterface, Layer2ThreadState } from "./state.ts"
-import type { NodeFailureDetectorNotification } from "./watch.ts"
-import { sumLayer2FailoverCounters } from "./overrides.ts"
+import { SharedLayer2Resources } from "./node-resources.ts"
+import { compileInterfacePattern, type InterfacePattern, decideInterfaceUse, type NamePattern } from "./selection.ts"
+import { countRequests } from "./request-counts.ts"
+import type { ActiveInterface, Layer2State } from "./state.ts"
+import type { LivenessActorReport } from "./liveness.ts"
+import { sumLivenessCounts } from "./overrides.ts"
 
 /** Configuration of the layer 2 thread. It must survive structured cloning. */
 export interface Layer2Config {
-  /** A regular expression for the names of interfaces to ignore; see `compileInterfaceNamePattern`. */
+  /** A regular expression for the names of interfaces to ignore; see `compileInterfacePattern`. */
   readonly excludeInterfaces?: string
   /** A regular expression for the interfaces to put into promiscuous mode, for cards or drivers that lose ARP broadcasts. */
   readonly promiscuousInterfaces?: string
@@ -61,17 +52,17 @@ export interface Layer2Config {
 }
 
 /** All messages to the root actor of the layer 2 thread: commands, reports from child actors, timers and link events. */
-export type Layer2ActorMessage =
+export type Layer2Message =
   | Layer2Command
-  | MessageFromLayer2InterfaceActor
-  | NodeFailureDetectorNotification
-  | GossipEncryptionKeysMessage
+  | InterfaceReport
+  | LivenessActorReport
+  | GossipKeys
   | { readonly kind: "links-changed" }
   | { readonly kind: "scan-interfaces" }
   | { readonly kind: "ready"; readonly name: string }
   | { readonly kind: "report" }
 
-type Self = ActorContext<Layer2ActorMessage>
+type Self = ActorContext<Layer2Message>
 
 /** The interval between scans of the interfaces, as in MetalLB. Scans catch missed link events and retry failed sockets. */
 const scanEveryMs = 10_000
@@ -89,15 +80,15 @@ const maxSubscribers = 16
  * The root actor of the layer 2 thread. It holds the election result for each address, and supervises one actor per
  * interface.
  */
-export const layer2SupervisorActor: Actor<Layer2Config, Layer2ThreadState, Layer2ActorMessage> = {
+export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
   kind: "layer2",
   start(config, context) {
     const exclude = compileOrThrow("excludeInterfaces", config.excludeInterfaces)
     context.send(context.self, { kind: "scan-interfaces" })
-    const table: Layer2ThreadState["table"] = new VersionedMapReplica()
+    const table: Layer2State["table"] = new DesiredStateReplica()
     return {
-      useOf: memoize((link) => decideInterfaceArpNdpSupport(link, exclude).decision),
-      resources: new StateSharedByLayer2Interfaces(context.environment.clock, config.maxPacketsPerSecond),
+      useOf: memoize((link) => decideInterfaceUse(link, exclude).decision),
+      resources: new SharedLayer2Resources(context.environment.clock, config.maxPacketsPerSecond),
       settingsOf: compileInterfaceSettings(config),
       stopWatching: watchLinks(context),
       table,
@@ -112,8 +103,8 @@ export const layer2SupervisorActor: Actor<Layer2Config, Layer2ThreadState, Layer
       answering: new Map(),
       macs: [],
       scannedMs: Number.NEGATIVE_INFINITY,
-      totals: new NodeWideArpNdpFrameCounter(table.entries),
-      livenessTotals: initialLayer2FailoverCounters,
+      totals: new FrameTotals(table.entries),
+      livenessTotals: noLivenessCounts,
       watchReports: new Map(),
       reportedMs: Number.NEGATIVE_INFINITY,
       subscribers: [],
@@ -134,7 +125,7 @@ export const layer2SupervisorActor: Actor<Layer2Config, Layer2ThreadState, Layer
       case "links-changed":
         return onLinksChanged(state, context)
       case "keys":
-        state.resources.keys = deriveHeartbeatHmacKeys(message.keys)
+        state.resources.keys = deriveKeys(message.keys)
         return state
       case "scan-interfaces":
         context.timers.set("scan", Math.max(scanEveryMs, scanMsPerInterface * state.answering.size), message)
@@ -147,14 +138,14 @@ export const layer2SupervisorActor: Actor<Layer2Config, Layer2ThreadState, Layer
       case "await-hand-over": {
         const { answering } = state
         for (const [name, { child }] of answering) context.send(child, { kind: "await-hand-over", name })
-        const handingOver = subscribeToIpHandoverCompletion(state.handingOver, message.replyTo, answering.keys())
-        return { ...state, handingOver: notifySubscribersIfIpHandoverDone(handingOver, context) }
+        const handingOver = addHandoverWaiter(state.handingOver, message.replyTo, answering.keys())
+        return { ...state, handingOver: settleHandover(handingOver, context) }
       }
       case "get-request-counts": {
         const { addresses, replyTo } = message
         const nowMs = context.environment.clock.monotonicMs()
-        const requests = listArpNdpCountersByAddress(state.totals.counts, addresses, nowMs)
-        const requesters = listArpNdpRequesters(state.totals.counts.requesters, addresses, nowMs)
+        const requests = countRequests(state.totals.counts, addresses, nowMs)
+        const requesters = listRequesters(state.totals.counts.requesters, addresses, nowMs)
         context.send(replyTo, { kind: "request-counts", requests, requesters })
         return state
       }
@@ -163,7 +154,7 @@ export const layer2SupervisorActor: Actor<Layer2Config, Layer2ThreadState, Layer
       case "frame-counts":
         state.totals.add(message.counts)
         return scheduleReport(state, context)
-      case "failure-detection-toggled":
+      case "liveness-changed":
         if (message.isWatching && state.answering.has(message.name)) state.watching.add(message.name)
         else state.watching.delete(message.name)
         return state
@@ -173,12 +164,12 @@ export const layer2SupervisorActor: Actor<Layer2Config, Layer2ThreadState, Layer
         // as it stops.
         if (!state.watching.has(message.name)) watchReports.delete(message.name)
         else watchReports.set(message.name, message)
-        state.totals.add({ ...emptyArpNdpFrameCounts, dropped: message.dropped })
+        state.totals.add({ ...noFrameCounts, dropped: message.dropped })
         return scheduleReport(
           {
             ...state,
             watchReports,
-            livenessTotals: sumLayer2FailoverCounters(state.livenessTotals, message.counts),
+            livenessTotals: sumLivenessCounts(state.livenessTotals, message.counts),
           },
           context,
         )
@@ -189,10 +180,7 @@ export const layer2SupervisorActor: Actor<Layer2Config, Layer2ThreadState, Layer
       case "subscribe-events":
         return { ...state, eventSubscriber: message.to }
       case "interface-nodes": {
-        return publishNodes(
-          { ...state, monitoredNodes: updateHeartbeatResultsByInterface(state.monitoredNodes, message) },
-          context,
-        )
+        return publishNodes({ ...state, monitoredNodes: withMonitoredNodes(state.monitoredNodes, message) }, context)
       }
       case "subscribe-nodes":
         return publishNodes({ ...state, nodeWatch: message.to }, context)
@@ -205,11 +193,8 @@ export const layer2SupervisorActor: Actor<Layer2Config, Layer2ThreadState, Layer
   stop: (state) => state.stopWatching?.(),
 }
 
-function compileOrThrow(
-  field: InterfaceNamePatternField,
-  pattern: string | undefined,
-): InterfaceNamePattern | undefined {
-  const result = compileInterfaceNamePattern(field, pattern)
+function compileOrThrow(field: InterfacePattern, pattern: string | undefined): NamePattern | undefined {
+  const result = compileInterfacePattern(field, pattern)
   if (!result.ok) throw new Error(`${result.error.field}: ${result.error.message}`)
   return result.value
 }
@@ -225,20 +210,19 @@ function compileInterfaceSettings(config: Layer2Config): (name: string) => Inter
   }
 }
 
-function subscribeKeys(livenessConfig: Layer2ThreadState["livenessConfig"], context: Self): void {
+function subscribeKeys(livenessConfig: Layer2State["livenessConfig"], context: Self): void {
   if (livenessConfig?.gossip !== undefined)
     context.send(livenessConfig.gossip, { kind: "subscribe-keys", subscriber: context.self })
 }
 
-function publishNodes(state: Layer2ThreadState, context: Self): Layer2ThreadState {
-  if (state.nodeWatch !== undefined)
-    context.send(state.nodeWatch, mergePerInterfaceHeartbeatResults(state.monitoredNodes))
+function publishNodes(state: Layer2State, context: Self): Layer2State {
+  if (state.nodeWatch !== undefined) context.send(state.nodeWatch, mergeMonitoredNodes(state.monitoredNodes))
   return state
 }
 
-const onHandedOver = (state: Layer2ThreadState, name: string, context: Self): Layer2ThreadState => ({
+const onHandedOver = (state: Layer2State, name: string, context: Self): Layer2State => ({
   ...state,
-  handingOver: notifySubscribersIfIpHandoverDone(markIpHandoverDoneOnInterface(state.handingOver, name), context),
+  handingOver: settleHandover(finishHandover(state.handingOver, name), context),
 })
 
 function watchLinks(context: Self): CancelFunction | undefined {
@@ -248,11 +232,7 @@ function watchLinks(context: Self): CancelFunction | undefined {
   return undefined
 }
 
-function updateTable(
-  state: Layer2ThreadState,
-  { update, taken }: Layer2AddressTableUpdate,
-  context: Self,
-): Layer2ThreadState {
+function updateTable(state: Layer2State, { update, taken }: Layer2Table, context: Self): Layer2State {
   const { table, totals } = state
   const previous = table.apply(update, context)
   if (previous === undefined) return state
@@ -266,12 +246,12 @@ function updateTable(
   )
 }
 
-function notifyInterfaces(state: Layer2ThreadState, changed: readonly Ip[], context: Self): Layer2ThreadState {
+function notifyInterfaces(state: Layer2State, changed: readonly Ip[], context: Self): Layer2State {
   for (const name of state.answering.keys()) updateInterface(state, name, changed, context)
   return state
 }
 
-function updateInterface(state: Layer2ThreadState, name: string, changed: readonly Ip[], context: Self): void {
+function updateInterface(state: Layer2State, name: string, changed: readonly Ip[], context: Self): void {
   const answering = state.answering.get(name)
   if (answering === undefined) return
   const { child, link, arp, ndp } = answering
@@ -288,7 +268,7 @@ function updateInterface(state: Layer2ThreadState, name: string, changed: readon
   })
 }
 
-function onLinksChanged(state: Layer2ThreadState, context: Self): Layer2ThreadState {
+function onLinksChanged(state: Layer2State, context: Self): Layer2State {
   const sinceMs = context.environment.clock.monotonicMs() - state.scannedMs
   if (sinceMs >= scanPauseMs) return scan(state, "changes-only", context)
   context.timers.set("links", scanPauseMs - sinceMs, { kind: "links-changed" })
@@ -299,7 +279,7 @@ function onLinksChanged(state: Layer2ThreadState, context: Self): Layer2ThreadSt
  * Lists the network interfaces and updates the actor of each one that has changed. In the mode `resync`, the actors of unchanged
  * interfaces are updated too, so that those actors retry failed operations.
  */
-function scan(state: Layer2ThreadState, mode: "changes-only" | "resync", context: Self): Layer2ThreadState {
+function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self): Layer2State {
   const scannedMs = context.environment.clock.monotonicMs()
   const links = context.environment.packets.interfaces("cached")
   if (!links.ok) {
@@ -316,7 +296,7 @@ function scan(state: Layer2ThreadState, mode: "changes-only" | "resync", context
     state.watching.delete(name)
   }
   const watchReports = new Map([...state.watchReports].filter(([name]) => names.has(name)))
-  const answering = new Map<string, ArpNdpInterface>()
+  const answering = new Map<string, ActiveInterface>()
   for (const { link, use } of wanted) {
     const child = state.answering.get(link.name)?.child ?? spawn(state, link.name, context)
     answering.set(link.name, { child, link, arp: use.arp, ndp: use.ndp })
@@ -327,18 +307,18 @@ function scan(state: Layer2ThreadState, mode: "changes-only" | "resync", context
     .map(({ link }) => link)
   const interfaceNames = [...state.answering.keys()]
     .filter((name) => !names.has(name))
-    .reduce(markIpHandoverDoneOnInterface, state.handingOver)
-  const macs = listLayer2InterfaceMacs(answering)
+    .reduce(finishHandover, state.handingOver)
+  const macs = listAnsweringMacs(answering)
   const next = {
     ...state,
     scannedMs,
-    masters: getBondOrBridgeByPortName(classified.map(({ link }) => link)),
+    masters: mapInterfaceMasters(classified.map(({ link }) => link)),
     present,
     down,
     answering,
     macs,
     watchReports,
-    handingOver: notifySubscribersIfIpHandoverDone(interfaceNames, context),
+    handingOver: settleHandover(interfaceNames, context),
   }
   state.ownMacs.clear()
   // Include the MACs of bond members, because a bond in balance-alb mode puts them into ARP replies.
@@ -347,20 +327,20 @@ function scan(state: Layer2ThreadState, mode: "changes-only" | "resync", context
   for (const [name, now] of answering) {
     if (mode === "resync" || !isSameUse(state.answering.get(name), now)) updateInterface(next, name, [], context)
   }
-  const same = isDeepStrictEqual(summarizeLayer2Interfaces(next), summarizeLayer2Interfaces(state))
+  const same = isDeepStrictEqual(summarizeLinks(next), summarizeLinks(state))
   // If a network interface has changed, send a status report at once, because the layer 2 election depends on the
   // interfaces.
   return same ? next : report(next, context)
 }
 
 function spawn(
-  { settingsOf: compileInterfaceSettings, table, ownMacs, resources }: Layer2ThreadState,
+  { settingsOf: compileInterfaceSettings, table, ownMacs, resources }: Layer2State,
   name: string,
   context: Self,
-): ActorRef<Layer2InterfaceActorMessage> {
+): ActorRef<InterfaceMessage> {
   return context.spawn({
     id: name,
-    actor: arpNdpResponderActor,
+    actor: interfaceActor,
     config: {
       parent: context.self,
       settings: compileInterfaceSettings(name),
@@ -372,35 +352,31 @@ function spawn(
   })
 }
 
-function isSameUse(before: ArpNdpInterface | undefined, now: ArpNdpInterface): boolean {
+function isSameUse(before: ActiveInterface | undefined, now: ActiveInterface): boolean {
   if (before === undefined) return false
   const { link, arp, ndp } = before
   if (link === now.link) return true
   return link.index === now.link.index && areBytesEqual(link.mac, now.link.mac) && arp === now.arp && ndp === now.ndp
 }
 
-function addSubscriber(
-  state: Layer2ThreadState,
-  subscriber: ActorRef<Layer2StatusReport>,
-  context: Self,
-): Layer2ThreadState {
+function addSubscriber(state: Layer2State, subscriber: ActorRef<Layer2Report>, context: Self): Layer2State {
   const others = state.subscribers.filter(
     ({ path, thread }) => path !== subscriber.path || thread !== subscriber.thread,
   )
-  context.send(subscriber, buildLayer2StatusReport(state, "all"))
+  context.send(subscriber, buildLayer2Report(state, "all"))
   return { ...state, subscribers: [...others, subscriber].slice(-maxSubscribers) }
 }
 
-function scheduleReport(state: Layer2ThreadState, context: Self): Layer2ThreadState {
+function scheduleReport(state: Layer2State, context: Self): Layer2State {
   const sinceMs = context.environment.clock.monotonicMs() - state.reportedMs
   if (sinceMs >= reportPauseMs) return report(state, context)
   context.timers.set("report", reportPauseMs - sinceMs, { kind: "report" })
   return state
 }
 
-function report(state: Layer2ThreadState, context: Self): Layer2ThreadState {
+function report(state: Layer2State, context: Self): Layer2State {
   context.timers.cancel("report")
-  const changes = buildLayer2StatusReport(state, "changes")
+  const changes = buildLayer2Report(state, "changes")
   for (const subscriber of state.subscribers) context.send(subscriber, changes)
   return { ...state, reportedMs: context.environment.clock.monotonicMs() }
 }

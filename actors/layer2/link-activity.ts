@@ -6,7 +6,7 @@ const senderRange = { arp: [28, 32], ndp: [22, 38] } as const
 const sampleIntervalMs = 100
 
 /** Tracks the ARP and NDP packets that an interface receives. Incoming packets prove that this node's own link works. */
-export class InboundArpNdpActivityTracker {
+export class LinkActivity {
   /** When the last ARP or NDP packet arrived. A recent packet proves that this node's own link works. */
   receivedMs = -Infinity
   /** The last two hosts that sent an ARP or NDP request. This node probes them to check that its own link works. */

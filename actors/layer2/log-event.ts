@@ -1,12 +1,8 @@
-import type { ServiceIpOwnershipEvent } from "../../cluster/liveness/state.ts"
+import type { LivenessEvent } from "../../cluster/liveness/state.ts"
 import type { Log } from "../../supervision/actor.ts"
 
 /** Logs a change of an address's owner, or a conflict over an address. `logFields` identifies the interface and its MAC. */
-export function logServiceIpOwnershipEvent(
-  event: ServiceIpOwnershipEvent,
-  logFields: Readonly<Record<string, string>>,
-  log: Log,
-): void {
+export function logLivenessEvent(event: LivenessEvent, logFields: Readonly<Record<string, string>>, log: Log): void {
   switch (event.kind) {
     case "taken-over": {
       const { ip, from, cause, reasons } = event

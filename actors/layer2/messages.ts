@@ -1,24 +1,19 @@
-import type { Layer2HeartbeatStatus } from "../../cluster/liveness/segment.ts"
-import type {
-  ServiceIpOwnershipEvent,
-  Layer2FailoverCounters,
-  RemoteSpeakerGossipMember,
-  NodeNamesByHeartbeatState,
-} from "../../cluster/liveness/state.ts"
-import type { NodeInterfaceSubnets } from "../../cluster/node-meta.ts"
-import type { GossipEncryptionKeysSubscription } from "../../cluster/messages.ts"
-import type { ArpNdpCountersForAddress } from "../../diagnosis/observations.ts"
+import type { HeartbeatStatus } from "../../cluster/liveness/segment.ts"
+import type { LivenessEvent, LivenessCounts, SegmentMember, MonitoredNodes } from "../../cluster/liveness/state.ts"
+import type { NodeMetaSubnets } from "../../cluster/node-meta.ts"
+import type { SubscribeKeys } from "../../cluster/messages.ts"
+import type { RequestCounters } from "../../diagnosis/observations.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { VersionedMapUpdate } from "../../supervision/desired-state.ts"
+import type { StateUpdate } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { RecentArpNdpRequester } from "./requesters.ts"
+import type { RecentRequester } from "./requesters.ts"
 
 /** Commands for the layer 2 thread. */
 export type Layer2Command =
-  | Layer2AddressTableUpdate
-  | { readonly kind: "subscribe"; readonly subscriber: ActorRef<Layer2StatusReport> }
+  | Layer2Table
+  | { readonly kind: "subscribe"; readonly subscriber: ActorRef<Layer2Report> }
   /** Subscribes to events about changes of address ownership and about address conflicts. Replaces the previous subscriber. */
-  | { readonly kind: "subscribe-events"; readonly to: ActorRef<IpFailoverOrConflictMessage> }
+  | { readonly kind: "subscribe-events"; readonly to: ActorRef<Layer2Event> }
   /** Subscribes to reports on whether other nodes answer this node's heartbeats. Replaces the previous subscriber. */
   | { readonly kind: "subscribe-nodes"; readonly to: ActorRef<NodeHeartbeatReport> }
   /**
@@ -27,42 +22,42 @@ export type Layer2Command =
    */
   | { readonly kind: "leaving" }
   /** Asks for a reply once this node has stopped answering ARP and NDP for the addresses that are moving to other nodes. */
-  | { readonly kind: "await-hand-over"; readonly replyTo: ActorRef<IpHandoverCompletedMessage> }
+  | { readonly kind: "await-hand-over"; readonly replyTo: ActorRef<HandoverReply> }
   /** Asks how many ARP and NDP requests this node has received for these addresses. `troupe diagnose` uses the counts. */
   | {
       readonly kind: "get-request-counts"
       readonly addresses: readonly Ip[]
-      readonly replyTo: ActorRef<ArpNdpStatisticsReply>
+      readonly replyTo: ActorRef<RequestCountsReply>
     }
 
 /** Tells the layer 2 thread which addresses this node must announce, and which it must take over if another node fails. */
-export interface Layer2AddressTableUpdate {
+export interface Layer2Table {
   readonly kind: "table"
-  readonly update: VersionedMapUpdate<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderIpEntry>
+  readonly update: StateUpdate<Layer2Settings, Ip, Layer2Address>
   /** Set only after a restart of the layer 2 thread: the addresses that this node had taken over from failed nodes. */
   readonly taken?: ReadonlySet<Ip>
 }
 
 /** The layer 2 settings that apply to all announced addresses. */
-export interface SettingsForAllLayer2Interfaces {
-  readonly livenessConfig?: Layer2FailureDetectionConfig
+export interface Layer2Settings {
+  readonly livenessConfig?: LivenessConfig
 }
 
 /** The numbers of ARP and NDP requests for some addresses, in reply to a `get-request-counts` message. */
-export interface ArpNdpStatisticsReply {
+export interface RequestCountsReply {
   readonly kind: "request-counts"
-  readonly requests: readonly ArpNdpCountersForAddress[]
+  readonly requests: readonly RequestCounters[]
   /** The hosts that have recently sent ARP or NDP requests for the queried addresses. */
-  readonly requesters: readonly RecentArpNdpRequester[]
+  readonly requesters: readonly RecentRequester[]
 }
 
 /** Confirms that this node has stopped answering ARP and NDP for the addresses that are moving to other nodes. */
-export interface IpHandoverCompletedMessage {
+export interface HandoverReply {
   readonly kind: "handed-over"
 }
 
 /** Says whether this node announces an address, is a standby for it or is giving it up, and on which interfaces. */
-export interface ArpNdpResponderIpEntry {
+export interface Layer2Address {
   /** This node's role for the address. `own` means that this node is elected and answers ARP or NDP. */
   readonly role:
     | "own"
@@ -86,7 +81,7 @@ export interface ArpNdpResponderIpEntry {
 }
 
 /** The settings of heartbeats and address conflict detection. Both features need these settings and gossip. */
-export interface Layer2FailureDetectionConfig {
+export interface LivenessConfig {
   /** This node's name. */
   readonly self: string
   /** Enables heartbeats to detect failed nodes. If false, only gossip detects them. Address conflicts are detected either way. */
@@ -96,20 +91,20 @@ export interface Layer2FailureDetectionConfig {
    * second conflict.
    */
   readonly conflictPolicy: "defend" | "cease"
-  readonly members: readonly RemoteSpeakerGossipMember[]
+  readonly members: readonly SegmentMember[]
   /**
    * The interfaces on which this node exchanges heartbeats with other speakers, even if it announces no Service address there.
    */
   readonly watchesNodesOn?: "all" | readonly string[]
   /** The gossip actor, which provides the keys that authenticate heartbeats. Absent if gossip is disabled. */
-  readonly gossip?: ActorRef<GossipEncryptionKeysSubscription>
+  readonly gossip?: ActorRef<SubscribeKeys>
 }
 
 /**
  * The layer 2 thread's report: the state of the interfaces, and the ARP and NDP frame counters since the thread started. Counter
  * changes are reported at most once a second.
  */
-export interface Layer2StatusReport {
+export interface Layer2Report {
   readonly kind: "layer2-report"
   /** The names of this node's interfaces, except those excluded from layer 2. Some may be unable to answer ARP or NDP. */
   readonly interfaces: readonly string[]
@@ -118,9 +113,9 @@ export interface Layer2StatusReport {
   /** The MAC addresses of the interfaces that can currently answer ARP or NDP. */
   readonly macs?: readonly string[]
   /** The subnets of the interfaces that can currently answer ARP or NDP. */
-  readonly subnets?: NodeInterfaceSubnets
+  readonly subnets?: NodeMetaSubnets
   /** The interfaces that are down, and their subnets. Omits subnets that a working interface also has. Absent if all are up. */
-  readonly down?: { readonly interfaces: readonly string[]; readonly subnets: NodeInterfaceSubnets["list"] }
+  readonly down?: { readonly interfaces: readonly string[]; readonly subnets: NodeMetaSubnets["list"] }
   /**
    * True if the report's ARP and NDP counters list only the addresses whose counts have changed since the last report.
    * An address whose counter was deleted is listed with a count of 0.
@@ -131,14 +126,14 @@ export interface Layer2StatusReport {
   readonly gratuitousSent: Readonly<Record<string, number>>
   /** The number of dropped frames by reason. Absent if there are none. */
   readonly dropped?: Readonly<Record<string, number>>
-  readonly liveness?: Layer2FailureDetectionStatus
+  readonly liveness?: LivenessReport
 }
 
 /** The state of failure detection on all interfaces. */
-export interface Layer2FailureDetectionStatus {
-  readonly counts: Layer2FailoverCounters
+export interface LivenessReport {
+  readonly counts: LivenessCounts
   /** The state of heartbeats on each interface. Interfaces without other speakers are left out. */
-  readonly heartbeats?: Readonly<Record<string, Layer2HeartbeatStatus>>
+  readonly heartbeats?: Readonly<Record<string, HeartbeatStatus>>
   /** Addresses that this node has taken over because their elected node failed. */
   readonly taken: readonly string[]
   /** Addresses that this node is elected for but does not answer for, because another host does. */
@@ -153,17 +148,17 @@ export interface Layer2FailureDetectionStatus {
 }
 
 /** Reports which monitored nodes answer heartbeats on at least one interface, and which have stopped answering. */
-export interface NodeHeartbeatReport extends NodeNamesByHeartbeatState {
+export interface NodeHeartbeatReport extends MonitoredNodes {
   readonly kind: "monitored-nodes"
 }
 
 /** A change of an address's owner, or a conflict over an address, as observed on one interface. */
-export interface IpFailoverOrConflictMessage {
+export interface Layer2Event {
   readonly kind: "layer2-event"
   /** The time of the event, in Unix milliseconds. */
   readonly atMs: number
   readonly interface: string
   /** The MAC of the interface on which the event occurred. */
   readonly mac: string
-  readonly event: ServiceIpOwnershipEvent
+  readonly event: LivenessEvent
 }

@@ -1,10 +1,10 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
-import { SlidingWindowRateLimiter } from "../../common/rate-window.ts"
+import { RateWindow } from "../../common/rate-window.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
-import type { HeartbeatHmacKeys } from "../../protocols/heartbeat/frame.ts"
+import type { HeartbeatKeys } from "../../protocols/heartbeat/frame.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
-import type { ActorEnvironment } from "../../supervision/environment.ts"
+import type { Environment } from "../../supervision/environment.ts"
 import { getLinkSubnets } from "./subnets.ts"
 
 /** The maximum number of non-gratuitous ARP or NDP requests that the layer 2 thread sends per second, summed over interfaces. */
@@ -20,22 +20,22 @@ const unsolicitedShare = 2 / 3
  * The lowest usable ARP and NDP rate limit.
  * A gratuitous ARP takes two packets, and one more is reserved for replies to clients.
  */
-export const minArpNdpRateLimitPerSecond = 3
+export const minPacketsPerSecond = 3
 
 /** The keys that authenticate heartbeats, and the ARP and NDP rate limits. All interfaces share this one mutable object. */
-export class StateSharedByLayer2Interfaces {
+export class SharedLayer2Resources {
   /** The HMAC keys that authenticate heartbeats. Empty until the gossip actor has sent its keys. */
-  keys: HeartbeatHmacKeys = []
-  readonly #clock: ActorEnvironment["clock"]
+  keys: HeartbeatKeys = []
+  readonly #clock: Environment["clock"]
   readonly #maxPacketsPerSecond: number | undefined
   /** A rate limiter for each switch port, keyed by interface MAC. VLAN interfaces share their parent's MAC and switch port. */
-  readonly #ports = new Map<string, SlidingWindowRateLimiter>()
-  readonly #requests = new SlidingWindowRateLimiter()
+  readonly #ports = new Map<string, RateWindow>()
+  readonly #requests = new RateWindow()
   #subnets: readonly { readonly name: string; readonly prefix: Prefix }[] = []
   #nextCheckMs = 0
 
   /** `maxPacketsPerSecond` limits the ARP and NDP packets to each switch port. Undefined means no limit. */
-  constructor(clock: ActorEnvironment["clock"], maxPacketsPerSecond: number | undefined) {
+  constructor(clock: Environment["clock"], maxPacketsPerSecond: number | undefined) {
     this.#clock = clock
     this.#maxPacketsPerSecond = maxPacketsPerSecond
   }
@@ -75,7 +75,7 @@ export class StateSharedByLayer2Interfaces {
     if (kind === "request" && !this.#requests.tryAdd(this.#clock.monotonicMs(), maxRequestsPerSecond)) return false
     const limit = this.#maxPacketsPerSecond
     if (limit === undefined) return true
-    const port = this.#ports.get(mac) ?? new SlidingWindowRateLimiter()
+    const port = this.#ports.get(mac) ?? new RateWindow()
     this.#ports.set(mac, port)
     return port.tryAdd(
       this.#clock.monotonicMs(),

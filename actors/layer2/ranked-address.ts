@@ -1,20 +1,20 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
-import type { LocalNodeRankInLayer2Election } from "../../cluster/liveness/state.ts"
+import type { RankedAddress } from "../../cluster/liveness/state.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { includesInterface } from "./answers.ts"
-import type { ArpNdpResponderIpEntry, Layer2FailureDetectionConfig } from "./messages.ts"
+import type { Layer2Address, LivenessConfig } from "./messages.ts"
 
 /**
  * Returns this node's rank in the layer 2 election for an address. Returns undefined if the address is not monitored on
  * `link`.
  */
-export function getLocalNodeRankInLayer2Election(
+export function toRankedAddress(
   { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
-  failureDetection: Layer2FailureDetectionConfig,
+  failureDetection: LivenessConfig,
   ip: Ip,
-  address: ArpNdpResponderIpEntry | undefined,
-): LocalNodeRankInLayer2Election | undefined {
+  address: Layer2Address | undefined,
+): RankedAddress | undefined {
   if (address === undefined || !includesInterface(address.interfaces, link.name)) return undefined
   if (!(getIpFamily(ip) === "ipv4" ? arp : ndp)) return undefined
   const { role, ahead = [], aheadWithStaleGossip, interfacesOf } = address

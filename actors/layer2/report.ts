@@ -1,18 +1,18 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
-import type { IpFailoverState, NodeNamesByHeartbeatState } from "../../cluster/liveness/state.ts"
+import type { ElectionOverrides, MonitoredNodes } from "../../cluster/liveness/state.ts"
 import { memoize } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
-import type { NodeHeartbeatReport, Layer2StatusReport } from "./messages.ts"
-import type { ArpNdpInterface, Layer2ThreadState } from "./state.ts"
-import { collectInterfaceSubnets, getLinkSubnets } from "./subnets.ts"
-import type { NodeHeartbeatStatusOnInterface } from "./watch.ts"
+import type { NodeHeartbeatReport, Layer2Report } from "./messages.ts"
+import type { ActiveInterface, Layer2State } from "./state.ts"
+import { collectSubnets, getLinkSubnets } from "./subnets.ts"
+import type { InterfaceNodesReport } from "./liveness.ts"
 
 /** Returns the formatted MAC of an interface. The result is cached, because every scan of the node's interfaces needs it. */
 export const formatLinkMac = memoize(({ mac }: NetworkInterface) => formatMac(mac))
 
 /** Returns the MACs of the interfaces that answer ARP or NDP. Interfaces that have an IP subnet come first. */
-export function listLayer2InterfaceMacs(interfacesByName: ReadonlyMap<string, ArpNdpInterface>): readonly string[] {
+export function listAnsweringMacs(interfacesByName: ReadonlyMap<string, ActiveInterface>): readonly string[] {
   const links = Array.from(interfacesByName.values(), ({ link }) => link).sort((a, b) => a.index - b.index)
   const addressed = links.filter((link) => getLinkSubnets(link).length > 0)
   // The order matters, because gossip publishes only the first 16 MACs.
@@ -20,33 +20,31 @@ export function listLayer2InterfaceMacs(interfacesByName: ReadonlyMap<string, Ar
 }
 
 /** The fields of the layer 2 thread's status report that describe this node's network interfaces. */
-type NetworkInterfacesSummary = Pick<Layer2StatusReport, "interfaces" | "masters" | "macs" | "subnets" | "down">
+type NetworkInterfacesSummary = Pick<Layer2Report, "interfaces" | "masters" | "macs" | "subnets" | "down">
 
 /** Returns the names, MACs and subnets of this node's network interfaces, for use in layer 2 elections. */
-export const summarizeLayer2Interfaces = (state: Layer2ThreadState): NetworkInterfacesSummary =>
+export const summarizeLinks = (state: Layer2State): NetworkInterfacesSummary =>
   omitUndefined({
     interfaces: state.present,
     masters: state.masters.size > 0 ? state.masters : undefined,
     macs: state.macs,
     down: state.down.length > 0 ? describeDownLinks(state) : undefined,
-    subnets: collectInterfaceSubnets(state.answering.values().map(({ link }) => link)),
+    subnets: collectSubnets(state.answering.values().map(({ link }) => link)),
   })
 
-function describeDownLinks({ down, answering }: Layer2ThreadState): NonNullable<Layer2StatusReport["down"]> {
-  const up = new Set(
-    collectInterfaceSubnets(answering.values().map(({ link }) => link)).list.map(({ prefix }) => prefix),
-  )
+function describeDownLinks({ down, answering }: Layer2State): NonNullable<Layer2Report["down"]> {
+  const up = new Set(collectSubnets(answering.values().map(({ link }) => link)).list.map(({ prefix }) => prefix))
   return {
     interfaces: down.map(({ name }) => name),
-    subnets: collectInterfaceSubnets(down).list.filter(({ prefix }) => !up.has(prefix)),
+    subnets: collectSubnets(down).list.filter(({ prefix }) => !up.has(prefix)),
   }
 }
 
 /** Returns a copy of `resultsByInterface` that has the latest heartbeat results from one network interface. */
-export function updateHeartbeatResultsByInterface(
-  resultsByInterface: ReadonlyMap<string, NodeNamesByHeartbeatState>,
-  latestResults: NodeHeartbeatStatusOnInterface,
-): ReadonlyMap<string, NodeNamesByHeartbeatState> {
+export function withMonitoredNodes(
+  resultsByInterface: ReadonlyMap<string, MonitoredNodes>,
+  latestResults: InterfaceNodesReport,
+): ReadonlyMap<string, MonitoredNodes> {
   const { name, nodes } = latestResults
   const next = new Map(resultsByInterface)
   // Delete empty results, so that short-lived Pod interfaces do not pile up in the map.
@@ -56,24 +54,22 @@ export function updateHeartbeatResultsByInterface(
 }
 
 /** Combines the heartbeat results of all interfaces. A node counts as unresponsive only if it answers on no interface. */
-export function mergePerInterfaceHeartbeatResults(
-  interfaces: ReadonlyMap<string, NodeNamesByHeartbeatState>,
-): NodeHeartbeatReport {
+export function mergeMonitoredNodes(interfaces: ReadonlyMap<string, MonitoredNodes>): NodeHeartbeatReport {
   const responsive = new Set(interfaces.values().flatMap((nodes) => nodes.responsive))
   const silent = new Set(interfaces.values().flatMap((nodes) => nodes.silent)).difference(responsive)
   return { kind: "monitored-nodes", responsive: [...responsive], silent: [...silent] }
 }
 
 /** Builds the layer 2 thread's status report. `counterScope` selects all ARP and NDP frame counters, or only those that changed. */
-export function buildLayer2StatusReport(state: Layer2ThreadState, counterScope: "all" | "changes"): Layer2StatusReport {
+export function buildLayer2Report(state: Layer2State, counterScope: "all" | "changes"): Layer2Report {
   const { totals, livenessConfig, watchReports, livenessTotals } = state
-  const collect = (kind: keyof IpFailoverState) =>
+  const collect = (kind: keyof ElectionOverrides) =>
     [...new Set(watchReports.values().flatMap(({ overrides }) => overrides[kind] ?? []))].sort()
   const handingOver = collect("handingOver")
   const silentLeaders = findUnreachableAddresses(watchReports)
   return {
     kind: "layer2-report",
-    ...summarizeLayer2Interfaces(state),
+    ...summarizeLinks(state),
     ...totals.report(counterScope),
     ...(livenessConfig === undefined
       ? {}
@@ -90,7 +86,7 @@ export function buildLayer2StatusReport(state: Layer2ThreadState, counterScope: 
   }
 }
 
-const collectHeartbeats = (watchReports: Layer2ThreadState["watchReports"]) =>
+const collectHeartbeats = (watchReports: Layer2State["watchReports"]) =>
   Object.fromEntries(
     watchReports
       .entries()
@@ -102,7 +98,7 @@ const collectHeartbeats = (watchReports: Layer2ThreadState["watchReports"]) =>
  * Returns the Service addresses that do not answer this node's ARP or NDP probes, each with the node that should
  * answer.
  */
-function findUnreachableAddresses(watchReports: Layer2ThreadState["watchReports"]): Readonly<Record<string, string>> {
+function findUnreachableAddresses(watchReports: Layer2State["watchReports"]): Readonly<Record<string, string>> {
   const missing = [...watchReports].flatMap(([name, { reachability }]) => {
     const others = [...watchReports].flatMap(([other, report]) =>
       other === name ? [] : [report.reachability.responsive],
@@ -116,7 +112,7 @@ function findUnreachableAddresses(watchReports: Layer2ThreadState["watchReports"
 }
 
 /** Maps the name of each port of a bridge, bond or VRF to the name of its master. */
-export function getBondOrBridgeByPortName(links: readonly NetworkInterface[]): ReadonlyMap<string, string> {
+export function mapInterfaceMasters(links: readonly NetworkInterface[]): ReadonlyMap<string, string> {
   const names = new Map(links.map(({ index, name }) => [index, name]))
   return new Map(
     links.flatMap(({ name, masterIndex }) =>

@@ -1,13 +1,13 @@
-import type { ArpNdpCountersForAddress } from "../../diagnosis/observations.ts"
+import type { RequestCounters } from "../../diagnosis/observations.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { ArpNdpFrameCounts } from "./counts.ts"
+import type { FrameCounts } from "./counts.ts"
 
 /** Returns the numbers of ARP and NDP requests and replies for each address, including other speakers' diagnostic probes. */
-export const listArpNdpCountersByAddress = (
-  { requestsReceived, responsesSent, inquiries }: ArpNdpFrameCounts,
+export const countRequests = (
+  { requestsReceived, responsesSent, inquiries }: FrameCounts,
   addresses: readonly Ip[],
   nowMs: number,
-): readonly ArpNdpCountersForAddress[] =>
+): readonly RequestCounters[] =>
   addresses.map((address) => ({
     address,
     requestsReceived: requestsReceived.get(address) ?? 0,

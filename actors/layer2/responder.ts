@@ -1,20 +1,20 @@
 import type { NetworkError, NetworkInterface, PacketSocketFilter, PacketSocket } from "../../common/host-network.ts"
-import { SecondaryIndex, drainSetToArray } from "../../common/collections.ts"
+import { SecondaryIndex, takeSetValues } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { buildGratuitousArpFrames } from "../../protocols/arp/gratuitous.ts"
 import { respondToArp } from "../../protocols/arp/respond.ts"
-import type { AnnouncedServiceIpLookup } from "../../protocols/ethernet/answers.ts"
+import type { ResponderTable } from "../../protocols/ethernet/answers.ts"
 import { formatMac, isGroupMac } from "../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import { buildUnsolicitedAdvertisementFrame } from "../../protocols/ndp/advertisement.ts"
+import { buildUnsolicitedFrame } from "../../protocols/ndp/advertisement.ts"
 import { toMulticastMac, getSolicitedNodeGroup } from "../../protocols/ndp/groups.ts"
 import { respondToNdp } from "../../protocols/ndp/respond.ts"
-import { hasNdpNonceOption } from "../../protocols/ndp/solicitation.ts"
+import { hasNonce } from "../../protocols/ndp/solicitation.ts"
 import type { Log } from "../../supervision/actor.ts"
-import type { ActorEnvironment } from "../../supervision/environment.ts"
-import type { ArpNdpFrameCounter } from "./counts.ts"
-import type { InboundArpNdpActivityTracker } from "./link-activity.ts"
-import type { StateSharedByLayer2Interfaces } from "./node-resources.ts"
+import type { Environment } from "../../supervision/environment.ts"
+import type { FrameCounter } from "./counts.ts"
+import type { LinkActivity } from "./link-activity.ts"
+import type { SharedLayer2Resources } from "./node-resources.ts"
 
 /** The frame handlers and log fields for ARP and for NDP. */
 const protocols = {
@@ -32,21 +32,21 @@ const protocols = {
     label: "NDP",
     frames: "neighbor-solicitation",
     respond: respondToNdp,
-    announcement: (mac: Uint8Array, ip: Ip) => [buildUnsolicitedAdvertisementFrame(mac, ip)],
+    announcement: (mac: Uint8Array, ip: Ip) => [buildUnsolicitedFrame(mac, ip)],
     ignoreOp: "ndpRequestIgnore",
     replyOp: "ndpReply",
-    isInquiry: hasNdpNonceOption,
+    isInquiry: hasNonce,
     senderKey: "senderLLAddr",
   },
 } as const
-export type ArpOrNdp = keyof typeof protocols
+export type NeighborProtocol = keyof typeof protocols
 
-export interface ArpNdpResponderOptions {
-  readonly environment: ActorEnvironment
+export interface ResponderOptions {
+  readonly environment: Environment
   readonly log: Log
-  readonly frameCounter: ArpNdpFrameCounter
-  readonly activity: InboundArpNdpActivityTracker
-  readonly resources: StateSharedByLayer2Interfaces
+  readonly frameCounter: FrameCounter
+  readonly activity: LinkActivity
+  readonly resources: SharedLayer2Resources
   readonly receive: PacketSocketFilter["receive"] | undefined
   /** Called if handling a frame throws, so that the actor can crash. */
   readonly failed: (error: Error) => void
@@ -68,21 +68,21 @@ const errorLogIntervalMs = 1000
  * Answers either ARP or NDP requests on one interface. Frames are handled in the socket callback and bypass the actor's
  * mailbox.
  */
-export class ArpNdpResponder {
+export class Responder {
   readonly index: number
   readonly mac: Uint8Array
-  answers: AnnouncedServiceIpLookup = new Map()
+  answers: ResponderTable = new Map()
   readonly #name: string
   readonly #macText: string
-  readonly #protocol: (typeof protocols)[ArpOrNdp]
-  readonly #setup: ArpNdpResponderOptions
+  readonly #protocol: (typeof protocols)[NeighborProtocol]
+  readonly #setup: ResponderOptions
   /** The IPv6 addresses that this responder listens for, indexed by their solicited-node multicast group. */
   readonly #listeners = new SecondaryIndex<Ip>()
   readonly #failedGroups = new Set<Ip>()
   #socket: PacketSocket | undefined
   #errorLoggedMs = Number.NEGATIVE_INFINITY
 
-  constructor(protocol: ArpOrNdp, link: NetworkInterface, setup: ArpNdpResponderOptions) {
+  constructor(protocol: NeighborProtocol, link: NetworkInterface, setup: ResponderOptions) {
     this.index = link.index
     this.mac = link.mac
     this.#name = link.name
@@ -134,7 +134,7 @@ export class ArpNdpResponder {
 
   /** Tries again to join the multicast groups that could not be joined earlier. */
   retryGroups(): void {
-    for (const group of drainSetToArray(this.#failedGroups)) this.#join(group)
+    for (const group of takeSetValues(this.#failedGroups)) this.#join(group)
   }
 
   #join(group: Ip): void {

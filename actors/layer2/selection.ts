@@ -2,10 +2,10 @@ import { RE2JS } from "re2js"
 import type { NetworkInterface } from "../../common/host-network.ts"
 import { isIpv6LinkLocal, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { DecisionWithReasons } from "../../decisions/verdict.ts"
+import type { Verdict } from "../../decisions/verdict.ts"
 
 /** The protocols that this node answers on one interface. */
-export interface ArpNdpSupportOfNetworkInterface {
+export interface InterfaceProtocols {
   /** True unless the interface is excluded by name. This node treats an excluded interface as if it did not exist. */
   readonly isPresent: boolean
   readonly arp: boolean
@@ -28,10 +28,10 @@ const silent = { isPresent: true, arp: false, ndp: false }
  * Decides whether an interface answers ARP and NDP. Applies the same checks as MetalLB, in the same order. ARP needs no IPv4
  * address, so VLAN interfaces without addresses work. NDP needs a usable IPv6 link-local address.
  */
-export function decideInterfaceArpNdpSupport(
+export function decideInterfaceUse(
   link: NetworkInterface,
-  exclude: InterfaceNamePattern | undefined,
-): DecisionWithReasons<ArpNdpSupportOfNetworkInterface, InterfaceSkipReason> {
+  exclude: NamePattern | undefined,
+): Verdict<InterfaceProtocols, InterfaceSkipReason> {
   if (exclude?.test(link.name) === true) {
     return { decision: { ...silent, isPresent: false }, reasons: [{ rule: "excluded", pattern: exclude.source }] }
   }
@@ -53,12 +53,12 @@ function isUsableLinkLocal({ address, tentative }: NetworkInterface["addresses"]
 }
 
 /** A compiled regular expression for interface names. */
-export type InterfaceNamePattern = Pick<RegExp, "source" | "test">
+export type NamePattern = Pick<RegExp, "source" | "test">
 
 /** The settings that hold a regular expression for interface names. */
-export type InterfaceNamePatternField = "excludeInterfaces" | "promiscuousInterfaces" | "allMulticastInterfaces"
-export interface InterfaceNamePatternError {
-  readonly field: InterfaceNamePatternField
+export type InterfacePattern = "excludeInterfaces" | "promiscuousInterfaces" | "allMulticastInterfaces"
+export interface PatternError {
+  readonly field: InterfacePattern
   readonly pattern: string
   readonly message: string
 }
@@ -67,10 +67,10 @@ export interface InterfaceNamePatternError {
  * Compiles a pattern for interface names, which is an unanchored regular expression in Go's syntax. An empty pattern matches no
  * name, and compiles to undefined.
  */
-export function compileInterfaceNamePattern(
-  field: InterfaceNamePatternField,
+export function compileInterfacePattern(
+  field: InterfacePattern,
   pattern: string | undefined,
-): Result<InterfaceNamePattern | undefined, InterfaceNamePatternError> {
+): Result<NamePattern | undefined, PatternError> {
   if (pattern === undefined || pattern === "") return ok(undefined)
   try {
     const compiled = RE2JS.compile(pattern)

@@ -1,13 +1,11 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
-import { hashInterfaceName, type NodeInterfaceSubnets } from "../../cluster/node-meta.ts"
+import { hashInterfaceName, type NodeMetaSubnets } from "../../cluster/node-meta.ts"
 import { memoize } from "../../common/collections.ts"
 import { getIpFamily, parseIp } from "../../protocols/ip.ts"
-import { getAddressLengthInBits, type Prefix, toEnclosingPrefix } from "../../protocols/prefix.ts"
+import { getAddressBits, type Prefix, toEnclosingPrefix } from "../../protocols/prefix.ts"
 
 /** Returns the subnets of these interfaces, except link-local subnets and single addresses (/32, /128). */
-export function collectInterfaceSubnets(
-  links: Iterable<Pick<NetworkInterface, "name" | "addresses">>,
-): NodeInterfaceSubnets {
+export function collectSubnets(links: Iterable<Pick<NetworkInterface, "name" | "addresses">>): NodeMetaSubnets {
   return { list: [...links].flatMap(getLinkSubnets), complete: true }
 }
 
@@ -19,7 +17,7 @@ export const getLinkSubnets = memoize(({ name, addresses }: Pick<NetworkInterfac
 
 function toSubnet({ address, prefixLength }: NetworkInterface["addresses"][number]): Prefix | undefined {
   const ip = parseIp(address)
-  if (ip === undefined || prefixLength >= getAddressLengthInBits(getIpFamily(ip))) return undefined
+  if (ip === undefined || prefixLength >= getAddressBits(getIpFamily(ip))) return undefined
   const prefix = toEnclosingPrefix(ip, prefixLength)
   return prefix.text === "fe80::/64" || prefix.text === "169.254.0.0/16" ? undefined : prefix
 }

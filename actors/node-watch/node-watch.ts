@@ -1,36 +1,36 @@
 import { setOrDelete } from "../../common/collections.ts"
-import type { GossipCommand, GossipMemberPingResult } from "../../cluster/messages.ts"
+import type { GossipCommand, VerifyResult } from "../../cluster/messages.ts"
 import {
-  type NodeLivenessProbeRoundResult,
-  nodeLivenessProbeTimeoutMs,
-  applyNodeLivenessProbeResults,
-  scheduleNodeProbesIfHeartbeatsStop,
-  planNodeLivenessProbeRound,
-  type NodeLivenessProbeSchedule,
-  initialNodeLivenessProbeSchedule,
-  type NextNodesToProbeForLiveness,
-  setNodesToProbeForLiveness,
+  type ProbeRoundResult,
+  nodeProbeTimeoutMs,
+  applyProbeResults,
+  applyHeartbeats,
+  planProbeRound,
+  type NodeWatchSchedule,
+  initialNodeWatch,
+  type ProbeRound,
+  withWatchedNodes,
 } from "../../cluster/node-watch/watch.ts"
-import type { NodeNamesByHeartbeatState } from "../../cluster/liveness/state.ts"
-import type { KubernetesWatchAndWriteApi } from "../../config/cluster-api.ts"
+import type { MonitoredNodes } from "../../cluster/liveness/state.ts"
+import type { ClusterApi } from "../../config/cluster-api.ts"
 import type { ParsedNode } from "../../config/objects.ts"
 import { hasNotReadyTaint } from "../../config/node-taints.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { type KubernetesWatchMessage, kubernetesWatchActor } from "../api.ts"
+import { type ApiMessage, apiActor } from "../api.ts"
 import type { Layer2Command, NodeHeartbeatReport } from "../layer2/messages.ts"
 import { probeNodeByTcp } from "./tcp-probe.ts"
 
-export interface UnreachableNodeReporterConfig {
+export interface NodeWatchConfig {
   readonly nodeName: string
-  readonly api: KubernetesWatchAndWriteApi
+  readonly api: ClusterApi
   readonly gossip: ActorRef<GossipCommand>
   readonly layer2: ActorRef<Layer2Command>
-  readonly ports: TcpPortsForNodeLivenessProbes
+  readonly ports: NodeProbePorts
 }
 
 /** The TCP ports on which other nodes are probed. A refused connection counts as a reply. */
-export interface TcpPortsForNodeLivenessProbes {
+export interface NodeProbePorts {
   /** The TCP port for the routine, periodic check that another node is up. The port need not be open. */
   readonly routine: number
   /** Additional TCP ports to try when a node seems unresponsive: the gossip port and the kubelet port. */
@@ -38,28 +38,28 @@ export interface TcpPortsForNodeLivenessProbes {
 }
 
 /** Reports that the layer 2 thread has started or restarted, so that the recipient subscribes to it again. */
-export interface Layer2ThreadStartedMessage {
+export interface NodeWatchMessage {
   readonly kind: "layer2-started"
 }
 
 type Message =
-  | KubernetesWatchMessage
-  | Layer2ThreadStartedMessage
+  | ApiMessage
+  | NodeWatchMessage
   | NodeHeartbeatReport
   | { readonly kind: "start-round" }
   | { readonly kind: "retry-probes"; readonly round: number }
   | { readonly kind: "reply"; readonly round: number; readonly node: string; readonly port?: number }
   | { readonly kind: "round-timeout"; readonly round: number }
-  | GossipMemberPingResult
+  | VerifyResult
 
 interface NodeWatchState {
-  readonly config: UnreachableNodeReporterConfig
+  readonly config: NodeWatchConfig
   readonly nodes: Map<string, ParsedNode>
-  watch: NodeLivenessProbeSchedule
+  watch: NodeWatchSchedule
   /** The next round of node liveness probes and its start time. Undefined during a round, and until the Node list has arrived. */
-  planned: { readonly probeRound: NextNodesToProbeForLiveness; readonly atMs: number } | undefined
+  planned: { readonly probeRound: ProbeRound; readonly atMs: number } | undefined
   /** The running round of TCP probes of other nodes, if any. */
-  probeRound: NextNodesToProbeForLiveness | undefined
+  probeRound: ProbeRound | undefined
   /** The number of the current round of probes, so that a late reply does not count for a later round. */
   round: number
   requestedAtMs: number
@@ -75,20 +75,20 @@ const probeRetryMs = 110
  * Probes other nodes by TCP and reports those that do not respond. The kernel answers the probes, so a crashed speaker does not
  * look like a dead node. The controller decides whether a reported node is dead (`actors/dead-nodes/`).
  */
-export const unreachableNodeReporterActor: Actor<UnreachableNodeReporterConfig, NodeWatchState, Message> = {
+export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
   kind: "node-watch",
   start(config, context) {
     const { api, layer2 } = config
     context.send(layer2, { kind: "subscribe-nodes", to: context.self })
     context.spawn({
       id: "api",
-      actor: kubernetesWatchActor,
+      actor: apiActor,
       config: { api, watched: { nodes: true }, subscriber: context.self },
     })
     return {
       config,
       nodes: new Map(),
-      watch: initialNodeLivenessProbeSchedule,
+      watch: initialNodeWatch,
       planned: undefined,
       probeRound: undefined,
       round: 0,
@@ -102,7 +102,7 @@ export const unreachableNodeReporterActor: Actor<UnreachableNodeReporterConfig, 
       case "node":
         return onNodeChanged(state, message.name, message.node, context)
       case "synced":
-        schedule(state, planNodeLivenessProbeRound(state.watch, getNowMs(context)), context)
+        schedule(state, planProbeRound(state.watch, getNowMs(context)), context)
         return state
       case "layer2-started":
         context.send(state.config.layer2, { kind: "subscribe-nodes", to: context.self })
@@ -149,39 +149,27 @@ function onNodeChanged(
   const probed = [...nodes].flatMap(([key, node]) =>
     hasNotReadyTaint(node) || node.internalIPs.length === 0 ? [] : key,
   )
-  state.watch = setNodesToProbeForLiveness(state.watch, config.nodeName, probed, new Set(nodes.keys()))
-  scheduleEarlier(state, planNodeLivenessProbeRound(state.watch, getNowMs(context)), context)
+  state.watch = withWatchedNodes(state.watch, config.nodeName, probed, new Set(nodes.keys()))
+  scheduleEarlier(state, planProbeRound(state.watch, getNowMs(context)), context)
   return state
 }
 
 const getNowMs = (context: ActorContext<Message>): number => context.environment.clock.monotonicMs()
 
-function onLinkLiveness(
-  state: NodeWatchState,
-  nodes: NodeNamesByHeartbeatState,
-  context: ActorContext<Message>,
-): NodeWatchState {
-  const updated = scheduleNodeProbesIfHeartbeatsStop(state.watch, nodes, getNowMs(context))
+function onLinkLiveness(state: NodeWatchState, nodes: MonitoredNodes, context: ActorContext<Message>): NodeWatchState {
+  const updated = applyHeartbeats(state.watch, nodes, getNowMs(context))
   state.watch = updated.schedule
   scheduleEarlier(state, updated.nextRound, context)
   return state
 }
 
-function schedule(
-  state: NodeWatchState,
-  probeRound: NextNodesToProbeForLiveness,
-  context: ActorContext<Message>,
-): void {
+function schedule(state: NodeWatchState, probeRound: ProbeRound, context: ActorContext<Message>): void {
   state.planned = { probeRound, atMs: getNowMs(context) + probeRound.inMs }
   context.timers.set("start-round", probeRound.inMs, { kind: "start-round" })
 }
 
 /** Schedules the given round of node liveness probes in place of the planned round, if it would start sooner. */
-function scheduleEarlier(
-  state: NodeWatchState,
-  next: NextNodesToProbeForLiveness,
-  context: ActorContext<Message>,
-): void {
+function scheduleEarlier(state: NodeWatchState, next: ProbeRound, context: ActorContext<Message>): void {
   const { probeRound, planned } = state
   // A running round of node liveness probes is interrupted only to replace a routine round with a thorough one.
   // A routine round tries one TCP port per node. A thorough round tries several, in case a firewall blocks one.
@@ -208,7 +196,7 @@ function startRound(state: NodeWatchState, context: ActorContext<Message>): void
     state.config.api.checkConnection()
     context.timers.set("retry-probes", probeRetryMs, { kind: "retry-probes", round })
   }
-  context.timers.set("round-timeout", nodeLivenessProbeTimeoutMs, { kind: "round-timeout", round })
+  context.timers.set("round-timeout", nodeProbeTimeoutMs, { kind: "round-timeout", round })
 }
 
 function sendProbes(
@@ -224,12 +212,12 @@ function sendProbes(
     const ports = probeRound.isThorough ? [known, ...[routine, ...others].filter((port) => port !== known)] : [known]
     for (const address of node.internalIPs)
       for (const port of ports)
-        probeNodeByTcp(context.environment.network, { address, port, timeoutMs: nodeLivenessProbeTimeoutMs }, () =>
+        probeNodeByTcp(context.environment.network, { address, port, timeoutMs: nodeProbeTimeoutMs }, () =>
           context.send(context.self, { kind: "reply", round, node: name, port }),
         )
     if (!probeRound.isThorough) continue
     // In addition to the TCP probes, send a gossip ping to the probed node, both directly and through other members.
-    const verify = { kind: "verify", name, timeoutMs: nodeLivenessProbeTimeoutMs - probeRetryMs } as const
+    const verify = { kind: "verify", name, timeoutMs: nodeProbeTimeoutMs - probeRetryMs } as const
     context.send(config.gossip, { ...verify, replyTo: context.self })
   }
 }
@@ -247,8 +235,8 @@ function endRound(state: NodeWatchState, context: ActorContext<Message>): void {
   context.timers.cancel("retry-probes")
   // End this round of node probes, so that late replies are ignored.
   state.probeRound = undefined
-  const answers: NodeLivenessProbeRoundResult = { probeRound, answered, requestedAtMs, nowMs: getNowMs(context) }
-  const { report, ...updated } = applyNodeLivenessProbeResults(state.watch, answers)
+  const answers: ProbeRoundResult = { probeRound, answered, requestedAtMs, nowMs: getNowMs(context) }
+  const { report, ...updated } = applyProbeResults(state.watch, answers)
   state.watch = updated.schedule
   const wallMs = context.environment.clock.wallMs()
   if (report !== undefined) config.api.reportSilentNodes({ nodeName: config.nodeName, ...report, wallMs })

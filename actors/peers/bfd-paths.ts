@@ -1,29 +1,29 @@
-import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
-import type { ValidatedBgpPeer } from "../../config/snapshot.ts"
+import { selectorsAllow } from "../../config/selector.ts"
+import type { Peer } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { toBfdSessionKey, type BfdStatusReport, type DesiredBfdSession } from "../bfd/messages.ts"
-import type { BfdStatesByBgpPeer, BgpSessionReport } from "../session/messages.ts"
+import { toBfdSessionKey, type BfdReport, type DesiredBfdSession } from "../bfd/messages.ts"
+import type { BfdPathStates, BgpSessionReport } from "../session/messages.ts"
 
 /** The BFD session of each peer that has one, by the peer's name. */
 export type BfdSessionsByPeer = ReadonlyMap<string, DesiredBfdSession>
 
 /** The discovered link-local address of each unnumbered peer, by peer name. */
-export type LinkLocalAddressesByPeerName = ReadonlyMap<string, string>
+export type RouterAddressByPeer = ReadonlyMap<string, string>
 
 /**
  * Returns the BFD session of each peer that has a BFD profile. An unnumbered peer has none until its address is discovered.
  * As in FRR, multihop BFD is allowed for iBGP peers, and for eBGP peers with `ebgpMultiHop`.
  */
 export function selectBfdSessions(
-  peers: readonly ValidatedBgpPeer[],
+  peers: readonly Peer[],
   labels: Readonly<Record<string, string>>,
-  routerAddresses: LinkLocalAddressesByPeerName,
+  routerAddresses: RouterAddressByPeer,
 ): BfdSessionsByPeer {
   const bfdSessions = new Map<string, DesiredBfdSession>()
   for (const { name, session, bfd, nodeSelectors, multihop = false } of peers) {
     const { sourceAddress, interface: device, vrf, myASN, peerASN } = session
     const address = device === undefined ? session.address : routerAddresses.get(name)
-    if (bfd === undefined || address === undefined || !hasNoSelectorsOrMatchesAny(nodeSelectors, labels)) continue
+    if (bfd === undefined || address === undefined || !selectorsAllow(nodeSelectors, labels)) continue
     const isInternal = peerASN === "internal" || peerASN === myASN
     const desired: DesiredBfdSession = omitUndefined({
       peer: address,
@@ -43,10 +43,10 @@ export function selectBfdSessions(
  * Returns the link-local addresses of unnumbered BGP peers: those already `known`, plus those that `sessions`
  * discovered.
  */
-export function addUnnumberedPeerAddresses(
-  known: LinkLocalAddressesByPeerName,
+export function addRouterAddresses(
+  known: RouterAddressByPeer,
   sessions: readonly BgpSessionReport[],
-): LinkLocalAddressesByPeerName {
+): RouterAddressByPeer {
   const discovered = sessions.flatMap(({ name, transport: { interface: device, remote } }) =>
     device !== undefined && remote.address !== device && known.get(name) !== remote.address
       ? [[name, remote.address] as const]
@@ -72,10 +72,7 @@ export function listBfdSessions(bfdSessions: BfdSessionsByPeer): readonly Desire
  * Returns the state of each BGP peer's BFD session, by peer name. A peer is left out until the BFD thread has reported its
  * session.
  */
-export function getBfdStatesByBgpPeer(
-  bfdSessions: BfdSessionsByPeer,
-  report: BfdStatusReport | undefined,
-): BfdStatesByBgpPeer {
+export function mapBfdPathStates(bfdSessions: BfdSessionsByPeer, report: BfdReport | undefined): BfdPathStates {
   const byKey = new Map(report?.sessions.map((session) => [session.key, session]))
   const paths = [...bfdSessions].flatMap(([name, desired]) => {
     const session = byKey.get(toBfdSessionKey(desired))

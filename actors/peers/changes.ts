@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util"
 import type { Log } from "../../supervision/actor.ts"
-import type { DesiredBgpPeersWithoutRoutes } from "../session/messages.ts"
+import type { PeerList } from "../session/messages.ts"
 
-export type BgpPeerChange =
+export type PeerChange =
   | { readonly kind: "added"; readonly name: string; readonly address: string }
   | {
       readonly kind: "removed"
@@ -12,21 +12,19 @@ export type BgpPeerChange =
     }
 
 /** Returns the added and removed BGP sessions. As in MetalLB, a session with changed settings is both removed and added. */
-export function diffDesiredBgpPeers(
-  before: DesiredBgpPeersWithoutRoutes,
-  after: DesiredBgpPeersWithoutRoutes,
+export function diffPeers(
+  before: PeerList,
+  after: PeerList,
   /** The names of all BGPPeers in the cluster. They show whether a peer was deleted or only stopped selecting this node. */
   configured: ReadonlySet<string>,
-): readonly BgpPeerChange[] {
+): readonly PeerChange[] {
   const wanted = new Map(after.map((peer) => [peer.name, peer]))
   const known = new Map(before.map((peer) => [peer.name, peer]))
-  const hasSameSession = (
-    a: DesiredBgpPeersWithoutRoutes[number],
-    b: DesiredBgpPeersWithoutRoutes[number] | undefined,
-  ) => isDeepStrictEqual(a.session, b?.session)
+  const hasSameSession = (a: PeerList[number], b: PeerList[number] | undefined) =>
+    isDeepStrictEqual(a.session, b?.session)
   const removed = before
     .filter((peer) => !hasSameSession(peer, wanted.get(peer.name)))
-    .map(({ name, session: { address } }): BgpPeerChange => {
+    .map(({ name, session: { address } }): PeerChange => {
       const isForOtherNodes = !wanted.has(name) && configured.has(name)
       return {
         kind: "removed",
@@ -37,14 +35,14 @@ export function diffDesiredBgpPeers(
     })
   const added = after
     .filter((peer) => !hasSameSession(peer, known.get(peer.name)))
-    .map(({ name, session: { address } }): BgpPeerChange => ({ kind: "added", name, address }))
+    .map(({ name, session: { address } }): PeerChange => ({ kind: "added", name, address }))
   return [...removed, ...added]
 }
 
 /**
  * Logs that a BGP peer was added or removed, with the same text as MetalLB. An unnumbered peer is identified by its interface.
  */
-export function logBgpPeerChange(log: Log, change: BgpPeerChange): void {
+export function logPeerChange(log: Log, change: PeerChange): void {
   const { kind, name, address: peer } = change
   if (kind === "added") return log.info("peer configured, starting BGP session", { event: "peerAdded", peer, name })
   const { reason } = change

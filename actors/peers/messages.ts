@@ -1,17 +1,8 @@
-import type { ValidatedBgpPeer } from "../../config/snapshot.ts"
-import type {
-  VersionedMapResyncRequest,
-  VersionedMapSnapshot,
-  VersionedMapUpdate,
-} from "../../supervision/desired-state.ts"
+import type { Peer } from "../../config/snapshot.ts"
+import type { ResyncRequest, SavedDesiredState, StateUpdate } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { BfdStatusReport, BfdSessionReport } from "../bfd/messages.ts"
-import type {
-  BgpBackendStatusReport,
-  DesiredBgpPeersWithoutRoutes,
-  AdvertisedRoutesForPrefix,
-  BgpSessionReport,
-} from "../session/messages.ts"
+import type { BfdReport, BfdSessionReport } from "../bfd/messages.ts"
+import type { BgpReport, PeerList, PrefixRoutes, BgpSessionReport } from "../session/messages.ts"
 
 /*
  * The `peers` actor sends the desired sessions and routes to the BGP and BFD threads:
@@ -23,35 +14,35 @@ import type {
  */
 
 /** The messages accepted by `/speaker/peers`, the actor that decides which BGP and BFD sessions run. */
-export type BgpPeerManagerCommand =
-  | AdvertisedRoutesUpdate
-  | VersionedMapResyncRequest
+export type PeersCommand =
+  | RoutesUpdate
+  | ResyncRequest
   /** The BGP or BFD thread has started or restarted, so the complete desired state must be sent to it. */
-  | { readonly kind: "thread-started"; readonly thread: BgpOrBfdThreadName }
-  | { readonly kind: "thread-ended"; readonly thread: BgpOrBfdThreadName }
+  | { readonly kind: "thread-started"; readonly thread: PeeringThreadName }
+  | { readonly kind: "thread-ended"; readonly thread: PeeringThreadName }
   /** Restores the desired peers and routes that this actor had before it restarted. They are used until new routes arrive. */
   | {
       readonly kind: "restore"
-      readonly saved: VersionedMapSnapshot<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
+      readonly saved: SavedDesiredState<PeerList, string, PrefixRoutes>
     }
   | { readonly kind: "reports-started" }
-  | { readonly kind: "status"; readonly replyTo: ActorRef<BgpPeeringStatus> }
-  | BgpBackendStatusReport
-  | BfdStatusReport
+  | { readonly kind: "status"; readonly replyTo: ActorRef<PeersStatus> }
+  | BgpReport
+  | BfdReport
 
 /** The name of a worker thread that the speaker starts only when BGP peers need it. */
-export type BgpOrBfdThreadName = "bgp" | "bfd"
+export type PeeringThreadName = "bgp" | "bfd"
 
 /** An update of the routes that this node advertises, by prefix. */
-export interface AdvertisedRoutesUpdate {
+export interface RoutesUpdate {
   readonly kind: "advertise"
-  readonly update: VersionedMapUpdate<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
+  readonly update: StateUpdate<BgpSettings, string, PrefixRoutes>
 }
 
 /** The inputs from which this node's BGP sessions are derived. */
-export interface BgpPeerSelectionInputs {
+export interface BgpSettings {
   /** The BGPPeers of the active configuration. */
-  readonly peers: readonly ValidatedBgpPeer[]
+  readonly peers: readonly Peer[]
   /** The names of all BGPPeer objects, including invalid ones. They are used to log why a session was removed. */
   readonly configured: ReadonlySet<string>
   /** The labels of this node. */
@@ -61,7 +52,7 @@ export interface BgpPeerSelectionInputs {
 }
 
 /** Asks the speaker to start or stop its BGP and BFD threads, depending on whether this node has peers that need them. */
-export interface StartOrStopBgpAndBfdThreadsMessage {
+export interface ThreadDemand {
   readonly kind: "bgp-needed"
   readonly hasPeers: boolean
   /** True if a peer uses BFD. Absent if that is not known yet. */
@@ -69,10 +60,10 @@ export interface StartOrStopBgpAndBfdThreadsMessage {
 }
 
 /** The status of this node's BGP and BFD sessions, as last reported by the BGP and BFD threads. */
-export interface BgpPeeringStatus extends Pick<BgpBackendStatusReport, "listeners" | "kernel" | "problem"> {
+export interface PeersStatus extends Pick<BgpReport, "listeners" | "kernel" | "problem"> {
   readonly sessions: readonly BgpSessionReport[]
   /** The BFD sessions. BGP peers that differ only in their TCP port share one BFD session. */
   readonly bfd: readonly BfdSessionReport[]
   /** The number of packets to BFD's ports that belong to no session, by reason. */
-  readonly bfdDropped?: BfdStatusReport["dropped"]
+  readonly bfdDropped?: BfdReport["dropped"]
 }

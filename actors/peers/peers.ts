@@ -1,79 +1,68 @@
 import { isDeepStrictEqual } from "node:util"
-import type { KubernetesWatchAndWriteApi } from "../../config/cluster-api.ts"
+import type { ClusterApi } from "../../config/cluster-api.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
-import {
-  VersionedMapPublisher,
-  VersionedMapReplica,
-  versionedMapSyncCheckIntervalMs,
-} from "../../supervision/desired-state.ts"
+import { DesiredState, DesiredStateReplica, versionCheckIntervalMs } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { BfdCommand, BfdStatusReport } from "../bfd/messages.ts"
-import type { EventHistoryActorCommand } from "../history/messages.ts"
-import type { SpeakerStatusReporterCommand } from "../reports/messages.ts"
-import type {
-  BgpCommand,
-  BgpBackendStatusReport,
-  BfdStatesByBgpPeer,
-  DesiredBgpPeersWithoutRoutes,
-  DesiredBgpPeersUpdate,
-  AdvertisedRoutesForPrefix,
-} from "../session/messages.ts"
+import type { BfdCommand, BfdReport } from "../bfd/messages.ts"
+import type { HistoryCommand } from "../history/messages.ts"
+import type { ReportsCommand } from "../reports/messages.ts"
+import type { BgpCommand, BgpReport, BfdPathStates, PeerList, PeersUpdate, PrefixRoutes } from "../session/messages.ts"
 import {
   listBfdSessions,
-  type LinkLocalAddressesByPeerName,
-  addUnnumberedPeerAddresses,
-  getBfdStatesByBgpPeer,
+  type RouterAddressByPeer,
+  addRouterAddresses,
+  mapBfdPathStates,
   type BfdSessionsByPeer,
   selectBfdSessions,
 } from "./bfd-paths.ts"
-import { logBgpPeerChange, diffDesiredBgpPeers } from "./changes.ts"
+import { logPeerChange, diffPeers } from "./changes.ts"
 import type {
-  AdvertisedRoutesUpdate,
-  BgpPeerSelectionInputs,
-  BgpOrBfdThreadName,
-  StartOrStopBgpAndBfdThreadsMessage,
-  BgpPeerManagerCommand,
-  BgpPeeringStatus,
+  RoutesUpdate,
+  BgpSettings,
+  PeeringThreadName,
+  ThreadDemand,
+  PeersCommand,
+  PeersStatus,
 } from "./messages.ts"
-import { selectDesiredBgpPeers, type ComponentThatReadsBgpPasswords } from "./sessions.ts"
-import { listBgpAndBfdStatusPerPeer, type BgpSessionStatesByPeer, buildBgpSessionStates } from "./session-states.ts"
+import { selectDesiredPeers, type PasswordReader } from "./sessions.ts"
+import { summarizeSessionStates, type SessionStates, buildSessionStates } from "./session-states.ts"
 
-export interface BgpPeerManagerConfig {
+export interface PeersConfig {
   readonly nodeName: string
-  readonly api: Pick<KubernetesWatchAndWriteApi, "setDesiredSessionStates" | "reportConfiguration" | "recordNodeEvent">
+  readonly api: Pick<ClusterApi, "setDesiredSessionStates" | "reportConfiguration" | "recordNodeEvent">
   readonly bgp: ActorRef<BgpCommand>
   readonly bfd: ActorRef<BfdCommand>
-  readonly reports: ActorRef<SpeakerStatusReporterCommand>
+  readonly reports: ActorRef<ReportsCommand>
   /** The actor that records the speaker's decisions for the `troupe history` command. Absent if recording is disabled. */
-  readonly history?: ActorRef<EventHistoryActorCommand>
+  readonly history?: ActorRef<HistoryCommand>
   /**
    * The speaker's root actor. It starts the BGP and BFD threads, and saves the desired peers and routes for crash
    * recovery.
    */
-  readonly stateHolder: ActorRef<StartOrStopBgpAndBfdThreadsMessage | DesiredBgpPeersUpdate>
-  readonly secrets?: ComponentThatReadsBgpPasswords
+  readonly stateHolder: ActorRef<ThreadDemand | PeersUpdate>
+  readonly secrets?: PasswordReader
 }
 
-type Message = BgpPeerManagerCommand | { readonly kind: "write-session-states" | "check-versions" }
+type Message = PeersCommand | { readonly kind: "write-session-states" | "check-versions" }
 
 interface PeersState {
-  readonly config: BgpPeerManagerConfig
-  readonly running: ReadonlySet<BgpOrBfdThreadName>
-  readonly advertised: VersionedMapReplica<BgpPeerSelectionInputs, string, AdvertisedRoutesForPrefix>
+  readonly config: PeersConfig
+  readonly running: ReadonlySet<PeeringThreadName>
+  readonly advertised: DesiredStateReplica<BgpSettings, string, PrefixRoutes>
   /** The desired peers and routes, which are replicated to the BGP thread. */
-  readonly desired: VersionedMapPublisher<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
+  readonly desired: DesiredState<PeerList, string, PrefixRoutes>
   /**
    * The desired BFD session of each peer. It is undefined until the first BGP settings arrive. Until then, the BFD thread keeps
    * its existing sessions.
    */
   readonly bfdSessions: BfdSessionsByPeer | undefined
-  readonly routerAddresses: LinkLocalAddressesByPeerName
-  readonly paths: BfdStatesByBgpPeer
-  readonly bgp: BgpBackendStatusReport | undefined
-  readonly bfd: BfdStatusReport | undefined
+  readonly routerAddresses: RouterAddressByPeer
+  readonly paths: BfdPathStates
+  readonly bgp: BgpReport | undefined
+  readonly bfd: BfdReport | undefined
   /** The BGPSessionStates that were last written. */
-  readonly written: BgpSessionStatesByPeer | undefined
+  readonly written: SessionStates | undefined
   /** The delay of the pending write of the BGPSessionState objects, in milliseconds. Undefined if no write is pending. */
   readonly writeInMs: number | undefined
 }
@@ -82,15 +71,15 @@ interface PeersState {
  * The actor that decides which BGP and BFD sessions run and which routes they advertise. It is separate from the actor that
  * announces Services, so that a BGP failure does not delay a layer 2 failover.
  */
-export const bgpPeerManagerActor: Actor<BgpPeerManagerConfig, PeersState, Message> = {
+export const peersActor: Actor<PeersConfig, PeersState, Message> = {
   kind: "peers",
   start(config, context) {
-    context.timers.every("check-versions", versionedMapSyncCheckIntervalMs, { kind: "check-versions" })
+    context.timers.every("check-versions", versionCheckIntervalMs, { kind: "check-versions" })
     return {
       config,
       running: new Set(),
-      advertised: new VersionedMapReplica(),
-      desired: new VersionedMapPublisher(context.self, "peers"),
+      advertised: new DesiredStateReplica(),
+      desired: new DesiredState(context.self, "peers"),
       bfdSessions: undefined,
       routerAddresses: new Map(),
       paths: {},
@@ -133,7 +122,7 @@ export const bgpPeerManagerActor: Actor<BgpPeerManagerConfig, PeersState, Messag
             {
               ...state,
               bgp: message,
-              routerAddresses: addUnnumberedPeerAddresses(state.routerAddresses, message.sessions),
+              routerAddresses: addRouterAddresses(state.routerAddresses, message.sessions),
             },
             context,
           ),
@@ -156,7 +145,7 @@ export const bgpPeerManagerActor: Actor<BgpPeerManagerConfig, PeersState, Messag
   },
 }
 
-function advertise(state: PeersState, { update }: AdvertisedRoutesUpdate, context: ActorContext<Message>): PeersState {
+function advertise(state: PeersState, { update }: RoutesUpdate, context: ActorContext<Message>): PeersState {
   const { advertised, desired, config } = state
   const restored = advertised.header === undefined ? [...desired.entries.keys()] : []
   const previous = advertised.apply(update, context)
@@ -164,32 +153,27 @@ function advertise(state: PeersState, { update }: AdvertisedRoutesUpdate, contex
   if (previous === undefined || settings === undefined) return state
   for (const prefix of [...restored, ...previous.keys()]) desired.set(prefix, advertised.entries.get(prefix))
   const before = desired.header
-  const peers = selectDesiredBgpPeers(settings, config.nodeName, config.secrets)
+  const peers = selectDesiredPeers(settings, config.nodeName, config.secrets)
   publish(state, desired.commit(peers), context)
   if (desired.header === before) return publishBfdSessions(state, context)
-  for (const change of diffDesiredBgpPeers(before ?? [], peers, settings.configured))
-    logBgpPeerChange(context.log, change)
+  for (const change of diffPeers(before ?? [], peers, settings.configured)) logPeerChange(context.log, change)
   publishThreadDemand(state, context)
   return publishBfdSessions(scheduleWrite(state, context), context)
 }
 
 function publish(
   { config, running }: PeersState,
-  update: DesiredBgpPeersUpdate["update"] | undefined,
+  update: PeersUpdate["update"] | undefined,
   context: ActorContext<Message>,
 ): void {
   if (update === undefined) return
-  const message: DesiredBgpPeersUpdate = { kind: "peers-update", update }
+  const message: PeersUpdate = { kind: "peers-update", update }
   if (running.has("bgp")) context.send(config.bgp, message)
   context.send(config.reports, message)
   context.send(config.stateHolder, message)
 }
 
-function sendFullState(
-  { desired }: PeersState,
-  to: ActorRef<DesiredBgpPeersUpdate>,
-  context: ActorContext<Message>,
-): void {
+function sendFullState({ desired }: PeersState, to: ActorRef<PeersUpdate>, context: ActorContext<Message>): void {
   const update = desired.fullUpdate()
   if (update !== undefined) context.send(to, { kind: "peers-update", update })
 }
@@ -217,14 +201,14 @@ function publishBfdSessions(state: PeersState, context: ActorContext<Message>): 
 
 /** Sends the BFD states to the BGP thread if they changed. */
 function publishBfdStates(state: PeersState, context: ActorContext<Message>): PeersState {
-  const paths = getBfdStatesByBgpPeer(state.bfdSessions ?? new Map(), state.bfd)
+  const paths = mapBfdPathStates(state.bfdSessions ?? new Map(), state.bfd)
   if (isDeepStrictEqual(paths, state.paths)) return state
   if (state.running.has("bgp")) context.send(state.config.bgp, { kind: "bfd-states", states: paths })
   return { ...state, paths }
 }
 
 /** Subscribes to the BGP or BFD thread after it has started or restarted, and sends the thread its full desired state. */
-function onThreadStarted(state: PeersState, thread: BgpOrBfdThreadName, context: ActorContext<Message>): PeersState {
+function onThreadStarted(state: PeersState, thread: PeeringThreadName, context: ActorContext<Message>): PeersState {
   const { config, paths, bfdSessions } = state
   if (thread === "bfd") {
     context.send(config.bfd, { kind: "subscribe", subscriber: context.self })
@@ -264,7 +248,7 @@ function reportFrrError(
   })
 }
 
-const buildStatus = ({ bgp, bfd }: PeersState): BgpPeeringStatus =>
+const buildStatus = ({ bgp, bfd }: PeersState): PeersStatus =>
   omitUndefined({
     sessions: bgp?.sessions ?? [],
     bfd: bfd?.sessions ?? [],
@@ -287,7 +271,7 @@ function scheduleWrite(state: PeersState, context: ActorContext<Message>): Peers
   const { written, writeInMs } = state
   if (states === undefined || isDeepStrictEqual(states, written)) return state
   const inMs =
-    written !== undefined && isDeepStrictEqual(listBgpAndBfdStatusPerPeer(states), listBgpAndBfdStatusPerPeer(written))
+    written !== undefined && isDeepStrictEqual(summarizeSessionStates(states), summarizeSessionStates(written))
       ? longWriteDelayMs
       : shortWriteDelayMs
   if (writeInMs !== undefined && writeInMs <= inMs) return state
@@ -300,8 +284,8 @@ const computeSessionStates = ({
   bgp,
   bfdSessions,
   bfd,
-}: PeersState): BgpSessionStatesByPeer | undefined =>
-  peers && buildBgpSessionStates(peers, bgp?.sessions ?? [], bfdSessions, bfd?.sessions ?? [])
+}: PeersState): SessionStates | undefined =>
+  peers && buildSessionStates(peers, bgp?.sessions ?? [], bfdSessions, bfd?.sessions ?? [])
 
 function writeSessionStates(state: PeersState): PeersState {
   const sessions = computeSessionStates(state)

@@ -1,10 +1,10 @@
-import type { DesiredBgpSessionStates, BgpSessionStatus } from "../../config/cluster-api.ts"
+import type { DesiredSessionStates, SessionState } from "../../config/cluster-api.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { toBfdSessionKey, type BfdSessionReport } from "../bfd/messages.ts"
-import type { DesiredBgpPeersWithoutRoutes, BgpSessionReport } from "../session/messages.ts"
+import type { PeerList, BgpSessionReport } from "../session/messages.ts"
 import type { BfdSessionsByPeer } from "./bfd-paths.ts"
 
-export type BgpSessionStatesByPeer = DesiredBgpSessionStates["sessions"]
+export type SessionStates = DesiredSessionStates["sessions"]
 
 const bgpStatuses = {
   idle: "Idle",
@@ -13,25 +13,25 @@ const bgpStatuses = {
   "open-sent": "OpenSent",
   "open-confirm": "OpenConfirm",
   established: "Established",
-} as const satisfies Record<BgpSessionReport["state"], BgpSessionStatus["bgpStatus"]>
+} as const satisfies Record<BgpSessionReport["state"], SessionState["bgpStatus"]>
 
 const bfdStatuses = {
   up: "up",
   down: "down",
   init: "init",
   "admin-down": "adminDown",
-} as const satisfies Record<BfdSessionReport["state"], BgpSessionStatus["bfdStatus"]>
+} as const satisfies Record<BfdSessionReport["state"], SessionState["bfdStatus"]>
 
 /**
  * Returns the BGPSessionState of each desired BGP session. A session that has not reported yet is shown as Idle, so that its
  * object is not deleted when the BGP thread restarts.
  */
-export function buildBgpSessionStates(
-  peers: DesiredBgpPeersWithoutRoutes,
+export function buildSessionStates(
+  peers: PeerList,
   reports: readonly BgpSessionReport[],
   bfdSessions: BfdSessionsByPeer | undefined,
   bfdReports: readonly BfdSessionReport[],
-): BgpSessionStatesByPeer {
+): SessionStates {
   const byName = new Map(reports.map((report) => [report.name, report]))
   return new Map(
     peers.map(({ name, session: { address, vrf } }) => {
@@ -40,7 +40,7 @@ export function buildBgpSessionStates(
       const bfdState =
         reportedBfd ??
         (path === undefined ? undefined : bfdReports.find(({ key }) => key === toBfdSessionKey(path))?.state)
-      const status: BgpSessionStatus = omitUndefined({
+      const status: SessionState = omitUndefined({
         peer: address,
         vrf,
         bgpStatus: bgpStatuses[state],
@@ -57,7 +57,7 @@ export function buildBgpSessionStates(
  * Summarizes each peer as its name, whether its BGP session is Established, and its BFD status. Callers compare two summaries to
  * detect that a session went up or down.
  */
-export const listBgpAndBfdStatusPerPeer = (
-  sessions: BgpSessionStatesByPeer,
-): readonly (readonly [peerName: string, isEstablished: boolean, bfdStatus: BgpSessionStatus["bfdStatus"]])[] =>
+export const summarizeSessionStates = (
+  sessions: SessionStates,
+): readonly (readonly [peerName: string, isEstablished: boolean, bfdStatus: SessionState["bfdStatus"]])[] =>
   [...sessions].map(([name, { bgpStatus, bfdStatus }]) => [name, bgpStatus === "Established", bfdStatus])

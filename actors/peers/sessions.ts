@@ -1,12 +1,12 @@
-import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
-import type { ValidatedBgpPeer, BgpPeerSessionSettings } from "../../config/snapshot.ts"
+import { selectorsAllow } from "../../config/selector.ts"
+import type { Peer, PeerSession } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { DesiredBgpPeersWithoutRoutes, BgpPeerSettings } from "../session/messages.ts"
-import type { BgpPeerSelectionInputs } from "./messages.ts"
+import type { PeerList, BgpPeerSettings } from "../session/messages.ts"
+import type { BgpSettings } from "./messages.ts"
 import { deriveRouterId } from "./router-id.ts"
 
 /** The component that reads the Secrets with BGP passwords: the speaker, frr-k8s or both. */
-export type ComponentThatReadsBgpPasswords =
+export type PasswordReader =
   | "speaker"
   /** The speaker validates the Secret and passes its name to frr-k8s, which reads the BGP password. */
   | "speaker-and-frr-k8s"
@@ -14,17 +14,17 @@ export type ComponentThatReadsBgpPasswords =
   | "frr-k8s-only"
 
 /** Returns the peers that select this node, with their session settings. */
-export function selectDesiredBgpPeers(
-  { peers, labels, isDrained }: Pick<BgpPeerSelectionInputs, "peers" | "labels" | "isDrained">,
+export function selectDesiredPeers(
+  { peers, labels, isDrained }: Pick<BgpSettings, "peers" | "labels" | "isDrained">,
   nodeName: string,
-  secrets: ComponentThatReadsBgpPasswords = "speaker",
-): DesiredBgpPeersWithoutRoutes {
+  secrets: PasswordReader = "speaker",
+): PeerList {
   return (
     peers
-      .filter(({ nodeSelectors }) => hasNoSelectorsOrMatchesAny(nodeSelectors, labels))
+      .filter(({ nodeSelectors }) => selectorsAllow(nodeSelectors, labels))
       .map((peer) => (secrets === "speaker" ? dropSecretReference(peer) : dropPlainPassword(peer)))
       // Skip a peer whose password cannot be read, so that its session never starts unauthenticated.
-      .filter(({ isPasswordSecretNotLoaded }) => isPasswordSecretNotLoaded !== true)
+      .filter(({ isPasswordUnread }) => isPasswordUnread !== true)
       .map((peer) =>
         omitUndefined({
           name: peer.name,
@@ -38,7 +38,7 @@ export function selectDesiredBgpPeers(
 
 /** Returns the session settings with the secrets in plain text. */
 function buildSessionSettings(
-  { password, authentication, ...settings }: BgpPeerSessionSettings,
+  { password, authentication, ...settings }: PeerSession,
   nodeName: string,
 ): BgpPeerSettings {
   return omitUndefined({
@@ -50,16 +50,16 @@ function buildSessionSettings(
 }
 
 /** Returns the peer without its reference to a password Secret. The password itself is kept. */
-function dropSecretReference(peer: ValidatedBgpPeer): ValidatedBgpPeer {
+function dropSecretReference(peer: Peer): Peer {
   if (peer.frr?.passwordSecret === undefined) return peer
   const { passwordSecret: _, ...frr } = peer.frr
   return { ...peer, frr }
 }
 
 /** Removes the plain-text password from a BGP peer whose FRR settings refer to a password Secret. */
-function dropPlainPassword(peer: ValidatedBgpPeer): ValidatedBgpPeer {
+function dropPlainPassword(peer: Peer): Peer {
   if (peer.frr?.passwordSecret === undefined) return peer
-  const { isPasswordSecretNotLoaded: _, session, ...rest } = peer
+  const { isPasswordUnread: _, session, ...rest } = peer
   const { password: __, ...unsigned } = session
   return { ...rest, session: unsigned }
 }

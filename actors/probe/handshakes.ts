@@ -1,17 +1,11 @@
 import type { NetworkError, PacketSocket } from "../../common/host-network.ts"
-import type { ConnectionProbeResult, PortProbeResult, DiagnosticProbeResult } from "../../diagnosis/observations.ts"
+import type { ConnectionAttempt, PortProbeResult, ProbeResult } from "../../diagnosis/observations.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
-import { type PortProbeResponse, decodeTcpOrIcmpProbeResponse, type TcpFlow } from "../../protocols/tcp/answer.ts"
-import { buildUdpFrameWithoutPayload, type TcpSegment, buildTcpFrame } from "../../protocols/tcp/packet.ts"
-import type { ActorEnvironment } from "../../supervision/environment.ts"
-import {
-  type InterfaceWithArpNdpCapability,
-  type DiagnosticProbeContext,
-  convertErrnoToProbeFailure,
-  toProbeSuccess,
-  roundToTenthOfMs,
-} from "./context.ts"
+import { type ProbeResponse, decodeProbeResponse, type TcpFlow } from "../../protocols/tcp/answer.ts"
+import { buildEmptyUdpFrame, type TcpSegment, buildTcpFrame } from "../../protocols/tcp/packet.ts"
+import type { Environment } from "../../supervision/environment.ts"
+import { type ProbeLink, type ProbeContext, toProbeSystemError, toProbeSuccess, roundMs } from "./context.ts"
 import type { Result } from "../../common/result.ts"
 
 /** The first source port of TCP probes, above Linux's ephemeral range. The socket filter passes only the probes' ports. */
@@ -23,7 +17,7 @@ let probesSent = 0
 const timeoutMs = 500
 
 /** The addresses and port of one TCP SYN or UDP probe that is sent as a raw frame. */
-export interface TcpUdpPortProbeTarget {
+export interface HandshakeTarget {
   /** The source address of the probe, which is an address of this node. */
   readonly source: Ip
   readonly destination: Ip
@@ -34,8 +28,8 @@ export interface TcpUdpPortProbeTarget {
   readonly mac: Uint8Array
 }
 
-export interface TcpUdpPortProbeOutcome extends Omit<ConnectionProbeResult, "outcome"> {
-  readonly outcome: ConnectionProbeResult["outcome"] | "looped-back"
+export interface HandshakeResult extends Omit<ConnectionAttempt, "outcome"> {
+  readonly outcome: ConnectionAttempt["outcome"] | "looped-back"
   /** The source MAC of the frame that answered the port probe. */
   readonly mac?: string
 }
@@ -43,25 +37,20 @@ export interface TcpUdpPortProbeOutcome extends Omit<ConnectionProbeResult, "out
 interface Waiting {
   readonly segment: TcpSegment
   readonly isUdp: boolean
-  readonly end: (result: Omit<TcpUdpPortProbeOutcome, "afterMs">) => void
+  readonly end: (result: Omit<HandshakeResult, "afterMs">) => void
 }
 
 /**
  * Probes TCP and UDP ports with raw frames. With an ordinary socket, kube-proxy would intercept packets to a Service
  * address.
  */
-export class TcpUdpPortProber {
-  readonly #link: InterfaceWithArpNdpCapability
-  readonly #environment: ActorEnvironment
+export class HandshakeProber {
+  readonly #link: ProbeLink
+  readonly #environment: Environment
   readonly #socket: PacketSocket
   readonly #waiting: Set<Waiting>
 
-  constructor(
-    link: InterfaceWithArpNdpCapability,
-    environment: ActorEnvironment,
-    socket: PacketSocket,
-    waiting: Set<Waiting>,
-  ) {
+  constructor(link: ProbeLink, environment: Environment, socket: PacketSocket, waiting: Set<Waiting>) {
     this.#link = link
     this.#environment = environment
     this.#socket = socket
@@ -69,13 +58,7 @@ export class TcpUdpPortProber {
   }
 
   /** Sends one SYN or datagram, and repeats it once if there is no response. */
-  async probe({
-    source,
-    destination,
-    port,
-    mac,
-    isUdp = false,
-  }: TcpUdpPortProbeTarget): Promise<TcpUdpPortProbeOutcome> {
+  async probe({ source, destination, port, mac, isUdp = false }: HandshakeTarget): Promise<HandshakeResult> {
     const { clock, timers, random } = this.#environment
     const segment: TcpSegment = {
       source,
@@ -88,11 +71,11 @@ export class TcpUdpPortProber {
       ack: false,
       rst: false,
     }
-    const frame = (isUdp ? buildUdpFrameWithoutPayload : buildTcpFrame)(mac, this.#link.mac, segment)
+    const frame = (isUdp ? buildEmptyUdpFrame : buildTcpFrame)(mac, this.#link.mac, segment)
     const sentMs = clock.monotonicMs()
-    const result = await new Promise<TcpUdpPortProbeOutcome>((resolve) => {
-      const end = (outcome: Omit<TcpUdpPortProbeOutcome, "afterMs">) => {
-        const afterMs = roundToTenthOfMs(clock.monotonicMs() - sentMs)
+    const result = await new Promise<HandshakeResult>((resolve) => {
+      const end = (outcome: Omit<HandshakeResult, "afterMs">) => {
+        const afterMs = roundMs(clock.monotonicMs() - sentMs)
         // Resolve the promise from the event loop. If a packet handler resolved it, the awaiting code would resume
         // late, because this thread's custom event loop runs no microtasks after a packet handler.
         this.#environment.immediate(() => resolve({ ...outcome, afterMs }))
@@ -126,22 +109,22 @@ export class TcpUdpPortProber {
 }
 
 /** Opens a packet socket on one interface to probe TCP and UDP ports with raw frames. The caller must close the prober. */
-export function openTcpUdpPortProber(
-  link: InterfaceWithArpNdpCapability,
+export function openHandshakeProber(
+  link: ProbeLink,
   family: "ipv4" | "ipv6",
-  environment: ActorEnvironment,
-): Result<TcpUdpPortProber, NetworkError> {
+  environment: Environment,
+): Result<HandshakeProber, NetworkError> {
   const waiting = new Set<Waiting>()
   const opened = environment.packets.open(
     { interfaceIndex: link.index, frames: family === "ipv4" ? "connection" : "connection-ipv6" },
     {
       frame(bytes) {
-        const answer = decodeTcpOrIcmpProbeResponse(bytes)
+        const answer = decodeProbeResponse(bytes)
         if (!answer.ok) return
         const isUdp = answer.value.kind === "undelivered" && answer.value.isUdp === true
         for (const probe of waiting) {
           if (probe.isUdp !== isUdp) continue
-          const outcome = classifyPortProbeResponse(probe.segment, answer.value)
+          const outcome = classifyResponse(probe.segment, answer.value)
           if (outcome === undefined) continue
           waiting.delete(probe)
           probe.end(outcome)
@@ -150,24 +133,24 @@ export function openTcpUdpPortProber(
       error: () => undefined,
     },
   )
-  return opened.ok ? { ok: true, value: new TcpUdpPortProber(link, environment, opened.value, waiting) } : opened
+  return opened.ok ? { ok: true, value: new HandshakeProber(link, environment, opened.value, waiting) } : opened
 }
 
 /**
  * Probes every port of the Service with packets to the MAC address `mac`. If there is no source IP address, nothing is sent, and
  * each port gets the outcome `no-source`.
  */
-export async function probeServicePortsAtMacAddress(
-  link: InterfaceWithArpNdpCapability,
-  frameAddresses: Pick<TcpUdpPortProbeTarget, "destination" | "mac"> & { readonly source: Ip | undefined },
-  { environment, subject }: DiagnosticProbeContext,
-): Promise<DiagnosticProbeResult<readonly Omit<PortProbeResult, "mac">[]>> {
+export async function probePorts(
+  link: ProbeLink,
+  frameAddresses: Pick<HandshakeTarget, "destination" | "mac"> & { readonly source: Ip | undefined },
+  { environment, subject }: ProbeContext,
+): Promise<ProbeResult<readonly Omit<PortProbeResult, "mac">[]>> {
   const { source, destination, mac } = frameAddresses
   const targets = subject.ports.map((port) => ({ ...port, address: destination, interface: link.name }))
   if (source === undefined)
     return toProbeSuccess(targets.map((target) => ({ ...target, outcome: "no-source", afterMs: 0 })))
-  const handshakes = openTcpUdpPortProber(link, getIpFamily(destination), environment)
-  if (!handshakes.ok) return convertErrnoToProbeFailure(handshakes.error)
+  const handshakes = openHandshakeProber(link, getIpFamily(destination), environment)
+  if (!handshakes.ok) return toProbeSystemError(handshakes.error)
   const probes = targets.map(async (target) => ({
     ...target,
     source,
@@ -183,10 +166,10 @@ export async function probeServicePortsAtMacAddress(
 }
 
 /** Classifies a response to a probe (RFC 9293 §3.10.7.3). Returns undefined if it belongs to another probe. */
-export function classifyPortProbeResponse(
+export function classifyResponse(
   sent: TcpSegment,
-  answer: PortProbeResponse,
-): Omit<TcpUdpPortProbeOutcome, "afterMs"> | undefined {
+  answer: ProbeResponse,
+): Omit<HandshakeResult, "afterMs"> | undefined {
   if (answer.kind === "undelivered") {
     const { by, reason, flow } = answer
     return isSameFlow(sent, flow) ? { outcome: "unreachable", unreachable: { by, reason } } : undefined

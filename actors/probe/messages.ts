@@ -1,51 +1,46 @@
-import type {
-  NodeDiagnosticProbeResults,
-  DiagnosticProbeRequestOptions,
-  DiagnosticProbeName,
-  ServicePort,
-} from "../../diagnosis/observations.ts"
+import type { Observations, ProbeTargets, ProbeName, ServicePort } from "../../diagnosis/observations.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { BgpSessionReport } from "../session/messages.ts"
 
 /** A request from the /debug/probe endpoint to run diagnostic network probes for one Service. */
-export interface RunDiagnosticProbesCommand {
+export interface ProbeCommand {
   readonly kind: "run-probes"
   /** The Service, as `namespace/name`. */
   readonly service: string
-  readonly probeNames: readonly DiagnosticProbeName[]
-  readonly targets?: DiagnosticProbeRequestOptions
-  readonly replyTo: ActorRef<RunDiagnosticProbesReply>
+  readonly probeNames: readonly ProbeName[]
+  readonly targets?: ProbeTargets
+  readonly replyTo: ActorRef<ProbeReply>
 }
 
-/** The reply to a `RunDiagnosticProbesCommand`. */
-export type RunDiagnosticProbesReply =
-  | { readonly kind: "observed"; readonly observations: NodeDiagnosticProbeResults }
+/** The reply to a `ProbeCommand`. */
+export type ProbeReply =
+  | { readonly kind: "observed"; readonly observations: Observations }
   /** This speaker manages no Service of that name. */
   | { readonly kind: "unknown-service" }
 
 /** The names of the `troupe diagnose` probes that run in a worker thread. Reading ARP and NDP statistics needs no such thread. */
-export type ActiveNetworkProbeName = Exclude<DiagnosticProbeName, ArpNdpStatisticName>
-export type ArpNdpStatisticName = "receivedRequests" | "clients"
+export type ObserverProbeName = Exclude<ProbeName, ArrivalProbeName>
+export type ArrivalProbeName = "receivedRequests" | "clients"
 
 /** A request to the probe thread to run probes. The thread sends packets only to the addresses in `subject`. */
-export interface RunNetworkProbesRequest {
+export interface ObserverRequest {
   readonly kind: "observe"
-  readonly probeNames: readonly ActiveNetworkProbeName[]
-  readonly subject: ServiceDiagnosticProbeTargets
-  readonly replyTo: ActorRef<NetworkProbeResultsReply>
+  readonly probeNames: readonly ObserverProbeName[]
+  readonly subject: ProbeSubject
+  readonly replyTo: ActorRef<ObserverReply>
 }
 
-export interface NetworkProbeResultsReply {
+export interface ObserverReply {
   readonly kind: "observations"
-  readonly answers: NodeDiagnosticProbeResults["answers"]
+  readonly answers: Observations["answers"]
 }
 
 /** Everything that the probes of one Service may send packets to. */
-export interface ServiceDiagnosticProbeTargets {
+export interface ProbeSubject {
   readonly addresses: readonly string[]
   /** The Service's TCP and UDP ports. */
   readonly ports: readonly ServicePort[]
-  readonly endpoints: readonly ServiceEndpointToProbe[]
+  readonly endpoints: readonly EndpointTarget[]
   /** The number of endpoint ports that are not probed, because there are more than the limit. */
   readonly omittedEndpoints: number
   /** The node that should answer ARP and NDP, if one is known. */
@@ -56,7 +51,7 @@ export interface ServiceDiagnosticProbeTargets {
 }
 
 /** One TCP port of an endpoint. */
-export interface ServiceEndpointToProbe {
+export interface EndpointTarget {
   readonly address: string
   readonly port: number
   readonly node?: string

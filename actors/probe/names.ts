@@ -1,15 +1,11 @@
-import type {
-  ArpNdpProbeOutcome,
-  NodeDiagnosticProbeResults,
-  ArpNdpResolutionTestResult,
-} from "../../diagnosis/observations.ts"
+import type { ArpNdpProbeOutcome, Observations, ResolutionObservation } from "../../diagnosis/observations.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /** Adds the node name to each ARP or NDP reply. `findNode` returns undefined for a MAC outside the cluster. */
-export function addNodeNamesToArpNdpReplies(
-  probeResults: NodeDiagnosticProbeResults["answers"],
+export function addNodeNamesToReplies(
+  probeResults: Observations["answers"],
   findNode: (mac: string) => string | undefined,
-): NodeDiagnosticProbeResults["answers"] {
+): Observations["answers"] {
   const { answerers } = probeResults
   if (answerers === undefined || "error" in answerers) return probeResults
   const addNodeNames = <Some extends ArpNdpProbeOutcome>(exchange: Some): Some => ({
@@ -20,7 +16,7 @@ export function addNodeNamesToArpNdpReplies(
     }),
   })
   const observation = answerers.observation.map(({ byBroadcast, byUnicast, forNodeAddress, ...rest }) =>
-    omitUndefined<ArpNdpResolutionTestResult>({
+    omitUndefined<ResolutionObservation>({
       ...rest,
       byBroadcast: addNodeNames(byBroadcast),
       byUnicast: byUnicast && addNodeNames(byUnicast),

@@ -1,47 +1,37 @@
-import type {
-  NodeDiagnosticProbeResults,
-  DiagnosticProbeRequestOptions,
-  DiagnosticProbeName,
-} from "../../diagnosis/observations.ts"
-import type { Actor, ActorContext, ThreadEntryPoint } from "../../supervision/actor.ts"
-import { formatThrownError } from "../../supervision/describe.ts"
+import type { Observations, ProbeTargets, ProbeName } from "../../diagnosis/observations.ts"
+import type { Actor, ActorContext, ThreadEntry } from "../../supervision/actor.ts"
+import { describeThrown } from "../../supervision/describe.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { ServiceStateSeenBySpeaker, ServiceIpsPortsAndEndpoints } from "../announcer/service-details.ts"
-import type { AnnouncerInputMessage } from "../announcer/messages.ts"
+import type { ServiceDetails, ProbedService } from "../announcer/service-details.ts"
+import type { AnnouncerCommand } from "../announcer/messages.ts"
 import type { Layer2Command } from "../layer2/messages.ts"
-import type { BgpPeerManagerCommand, BgpPeeringStatus } from "../peers/messages.ts"
-import { queryArpNdpRequestStatistics } from "./arrivals.ts"
-import { buildFailedDiagnosticProbeResults } from "./context.ts"
-import type {
-  ArpNdpStatisticName,
-  RunNetworkProbesRequest,
-  ActiveNetworkProbeName,
-  RunDiagnosticProbesCommand,
-  NetworkProbeResultsReply,
-} from "./messages.ts"
-import { addNodeNamesToArpNdpReplies } from "./names.ts"
-import { buildServiceProbeTargets } from "./subject.ts"
+import type { PeersCommand, PeersStatus } from "../peers/messages.ts"
+import { readArrivedRequests } from "./arrivals.ts"
+import { failAllProbes } from "./context.ts"
+import type { ArrivalProbeName, ObserverRequest, ObserverProbeName, ProbeCommand, ObserverReply } from "./messages.ts"
+import { addNodeNamesToReplies } from "./names.ts"
+import { buildProbeSubject } from "./subject.ts"
 
 /** The settings of the actor that runs the probes of `troupe diagnose`, including the other actors that it queries. */
-export interface DiagnosticProbeActorConfig {
+export interface ProbeConfig {
   readonly nodeName: string
-  readonly announcer: ActorRef<AnnouncerInputMessage>
-  readonly peers: ActorRef<BgpPeerManagerCommand>
+  readonly announcer: ActorRef<AnnouncerCommand>
+  readonly peers: ActorRef<PeersCommand>
   readonly layer2: ActorRef<Layer2Command>
   /** The entry point of the thread that sends the probes of `troupe diagnose`. The thread is started on demand. */
-  readonly observer: ThreadEntryPoint<RunNetworkProbesRequest>
+  readonly observer: ThreadEntry<ObserverRequest>
 }
 
-type Message = RunDiagnosticProbesCommand | { readonly kind: "unneeded" }
+type Message = ProbeCommand | { readonly kind: "unneeded" }
 
 interface ProbeState {
-  readonly config: DiagnosticProbeActorConfig
-  readonly observer: ActorRef<RunNetworkProbesRequest> | undefined
+  readonly config: ProbeConfig
+  readonly observer: ActorRef<ObserverRequest> | undefined
 }
 
-type KnownServiceDetails = Omit<ServiceStateSeenBySpeaker, "known"> & {
-  readonly known: ServiceIpsPortsAndEndpoints
-  readonly targets: DiagnosticProbeRequestOptions
+type KnownServiceDetails = Omit<ServiceDetails, "known"> & {
+  readonly known: ProbedService
+  readonly targets: ProbeTargets
 }
 
 /** The idle time after which the probe thread stops. The thread uses about 14 MB. */
@@ -52,7 +42,7 @@ const queryTimeoutMs = 2_000
 const probeTimeoutMs = 25_000
 
 /** Serves the probe requests of `troupe diagnose`. */
-export const diagnosticProbeActor: Actor<DiagnosticProbeActorConfig, ProbeState, Message> = {
+export const probeActor: Actor<ProbeConfig, ProbeState, Message> = {
   kind: "probe",
   supervision: {
     strategy: "one_for_one",
@@ -73,7 +63,7 @@ export const diagnosticProbeActor: Actor<DiagnosticProbeActorConfig, ProbeState,
     // Do not await the result, so that this actor can probe several Services at the same time.
     handleRequest({ config, observer }, message, context).catch((error: unknown) => {
       // Log the error and do not rethrow it. An unhandled rejection would terminate the speaker.
-      context.log.error("failed to probe a Service", { op: "probe", error: formatThrownError(error) })
+      context.log.error("failed to probe a Service", { op: "probe", error: describeThrown(error) })
     })
     return { config, observer }
   },
@@ -81,85 +71,68 @@ export const diagnosticProbeActor: Actor<DiagnosticProbeActorConfig, ProbeState,
 
 async function handleRequest(
   state: ProbeState,
-  { service, probeNames, targets = {}, replyTo }: RunDiagnosticProbesCommand,
+  { service, probeNames, targets = {}, replyTo }: ProbeCommand,
   context: ActorContext<Message>,
 ) {
   const { clock } = context.environment
   const { announcer, nodeName } = state.config
   const [atMs, fromMs] = [clock.wallMs(), clock.monotonicMs()]
-  const buildRequest = (to: ActorRef<ServiceStateSeenBySpeaker>): AnnouncerInputMessage => ({
+  const buildRequest = (to: ActorRef<ServiceDetails>): AnnouncerCommand => ({
     kind: "get-service-details",
     key: service,
     replyTo: to,
   })
-  const reply = await context.ask<AnnouncerInputMessage, ServiceStateSeenBySpeaker>(
-    announcer,
-    buildRequest,
-    queryTimeoutMs,
-  )
+  const reply = await context.ask<AnnouncerCommand, ServiceDetails>(announcer, buildRequest, queryTimeoutMs)
   const known = reply.ok ? reply.value.known : undefined
   if (reply.ok && known === undefined) return context.send(replyTo, { kind: "unknown-service" })
   const answers =
     reply.ok && known !== undefined
       ? await runProbes(state, probeNames, { ...reply.value, known, targets }, context)
-      : buildFailedDiagnosticProbeResults(
-          probeNames,
-          "the speaker did not return the Service's announcement state in time",
-        )
+      : failAllProbes(probeNames, "the speaker did not return the Service's announcement state in time")
   const durationMs = Math.round(clock.monotonicMs() - fromMs)
   context.send(replyTo, { kind: "observed", observations: { service, node: nodeName, atMs, durationMs, answers } })
 }
 
-const isArrivalProbe = (name: DiagnosticProbeName): name is ArpNdpStatisticName =>
-  name === "receivedRequests" || name === "clients"
+const isArrivalProbe = (name: ProbeName): name is ArrivalProbeName => name === "receivedRequests" || name === "clients"
 
 async function runProbes(
   { config, observer }: ProbeState,
-  probeNames: readonly DiagnosticProbeName[],
+  probeNames: readonly ProbeName[],
   details: KnownServiceDetails,
   context: ActorContext<Message>,
-): Promise<NodeDiagnosticProbeResults["answers"]> {
-  const others = probeNames.filter((name): name is ActiveNetworkProbeName => !isArrivalProbe(name))
+): Promise<Observations["answers"]> {
+  const others = probeNames.filter((name): name is ObserverProbeName => !isArrivalProbe(name))
   const [observed, arrived] = await Promise.all([
     observer && others.length > 0 ? observe(config, observer, others, details, context) : undefined,
-    queryArpNdpRequestStatistics(config.layer2, probeNames.filter(isArrivalProbe), details.known, details, context),
+    readArrivedRequests(config.layer2, probeNames.filter(isArrivalProbe), details.known, details, context),
   ])
   const answers = { ...observed, ...arrived }
   const nodes = new Map(
     [...details.members.values()].flatMap(({ name, nodeMeta }) => nodeMeta?.macs.map((mac) => [mac, name]) ?? []),
   )
-  return addNodeNamesToArpNdpReplies(answers, (mac) => nodes.get(mac))
+  return addNodeNamesToReplies(answers, (mac) => nodes.get(mac))
 }
 
 async function observe(
-  { peers, nodeName }: DiagnosticProbeActorConfig,
-  observer: ActorRef<RunNetworkProbesRequest>,
-  probeNames: readonly ActiveNetworkProbeName[],
+  { peers, nodeName }: ProbeConfig,
+  observer: ActorRef<ObserverRequest>,
+  probeNames: readonly ObserverProbeName[],
   details: KnownServiceDetails,
   context: ActorContext<Message>,
-): Promise<NodeDiagnosticProbeResults["answers"]> {
-  const buildStatusRequest = (to: ActorRef<BgpPeeringStatus>): BgpPeerManagerCommand => ({
+): Promise<Observations["answers"]> {
+  const buildStatusRequest = (to: ActorRef<PeersStatus>): PeersCommand => ({
     kind: "status",
     replyTo: to,
   })
-  const peersReply = await context.ask<BgpPeerManagerCommand, BgpPeeringStatus>(
-    peers,
-    buildStatusRequest,
-    queryTimeoutMs,
-  )
-  if (!peersReply.ok)
-    return buildFailedDiagnosticProbeResults(probeNames, "the state of the BGP sessions is not available")
-  const subject = buildServiceProbeTargets(details.known, details, peersReply.value.sessions, nodeName, details.targets)
-  const buildRequest = (to: ActorRef<NetworkProbeResultsReply>): RunNetworkProbesRequest => ({
+  const peersReply = await context.ask<PeersCommand, PeersStatus>(peers, buildStatusRequest, queryTimeoutMs)
+  if (!peersReply.ok) return failAllProbes(probeNames, "the state of the BGP sessions is not available")
+  const subject = buildProbeSubject(details.known, details, peersReply.value.sessions, nodeName, details.targets)
+  const buildRequest = (to: ActorRef<ObserverReply>): ObserverRequest => ({
     kind: "observe",
     probeNames,
     subject,
     replyTo: to,
   })
-  const reply = await context.ask<RunNetworkProbesRequest, NetworkProbeResultsReply>(
-    observer,
-    buildRequest,
-    probeTimeoutMs,
-  )
-  return reply.ok ? reply.value.answers : buildFailedDiagnosticProbeResults(probeNames, "the probe timed out")
+  const reply = await context.ask<ObserverRequest, ObserverReply>(observer, buildRequest, probeTimeoutMs)
+  return reply.ok ? reply.value.answers : failAllProbes(probeNames, "the probe timed out")
 }

@@ -1,4 +1,4 @@
-import type { ActorEnvironment } from "../../supervision/environment.ts"
+import type { Environment } from "../../supervision/environment.ts"
 
 /**
  * The rate limit for ARP and NDP probes. Switches with ARP inspection accept about 15 packets a second from a port, and
@@ -8,12 +8,12 @@ const maxRequestsPerSecond = 4
 const maxQueueLength = 15 * maxRequestsPerSecond
 
 /** Limits the rate at which this node's diagnostic probes send ARP and NDP requests. All interfaces share one limit. */
-export class ArpNdpProbeRateLimiter {
-  readonly #timers: ActorEnvironment["timers"]
+export class ProbeRateLimiter {
+  readonly #timers: Environment["timers"]
   readonly #queue: (() => void)[] = []
   #available = maxRequestsPerSecond
 
-  constructor(timers: ActorEnvironment["timers"]) {
+  constructor(timers: Environment["timers"]) {
     this.#timers = timers
   }
 

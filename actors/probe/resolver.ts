@@ -1,18 +1,14 @@
 import type { NetworkError, PacketSocket } from "../../common/host-network.ts"
-import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../protocols/arp/claim.ts"
+import { buildArpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
 import { formatMac, parseMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, ipFromBytes, parseIp } from "../../protocols/ip.ts"
-import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../protocols/ndp/claim.ts"
+import { decodeNdpClaim, buildSolicitationFrame } from "../../protocols/ndp/claim.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
-import type { ActorEnvironment } from "../../supervision/environment.ts"
-import {
-  type InterfaceWithArpNdpCapability,
-  type DiagnosticProbeContext,
-  sleepOnRealOrSimulatedClock,
-} from "./context.ts"
+import type { Environment } from "../../supervision/environment.ts"
+import { type ProbeLink, type ProbeContext, sleepInProbe } from "./context.ts"
 import type { Result } from "../../common/result.ts"
 
-export interface ArpOrNdpReply {
+export interface NeighborReply {
   readonly ip: Ip
   readonly mac: string
   /** The sender address of the request that this reply answers. */
@@ -21,7 +17,7 @@ export interface ArpOrNdpReply {
 }
 
 /** The sender IP address and monotonic send time of an ARP or NDP request. They are used to match replies to the request. */
-export interface SentArpNdpRequest {
+export interface SentRequest {
   readonly sender: Ip
   readonly atMs: number
 }
@@ -30,18 +26,13 @@ const unspecified = "0.0.0.0" as Ip
 
 /** Sends ARP or NDP requests on one link and collects the replies. The caller must close it. */
 export class NeighborResolver {
-  readonly #link: InterfaceWithArpNdpCapability
-  readonly #environment: ActorEnvironment
-  readonly #budget: DiagnosticProbeContext["budget"]
+  readonly #link: ProbeLink
+  readonly #environment: Environment
+  readonly #budget: ProbeContext["budget"]
   readonly #socket: PacketSocket
-  readonly replies: ArpOrNdpReply[]
+  readonly replies: NeighborReply[]
 
-  constructor(
-    link: InterfaceWithArpNdpCapability,
-    { environment, budget }: DiagnosticProbeContext,
-    socket: PacketSocket,
-    replies: ArpOrNdpReply[],
-  ) {
+  constructor(link: ProbeLink, { environment, budget }: ProbeContext, socket: PacketSocket, replies: NeighborReply[]) {
     this.#link = link
     this.#environment = environment
     this.#budget = budget
@@ -53,16 +44,13 @@ export class NeighborResolver {
    * Sends one ARP or NDP request as soon as the rate limit allows. It is unicast only if `to` gives a destination MAC.
    * @throws {Error} if the request cannot be sent.
    */
-  async request(target: Ip, to?: string, hasSender = false): Promise<SentArpNdpRequest> {
+  async request(target: Ip, to?: string, hasSender = false): Promise<SentRequest> {
     const { mac } = this.#link
-    const [own, destination] = [
-      findOwnAddressInSameSubnet(this.#link, target),
-      to === undefined ? undefined : parseMac(to),
-    ]
+    const [own, destination] = [findSourceAddress(this.#link, target), to === undefined ? undefined : parseMac(to)]
     const isIpv6 = getIpFamily(target) === "ipv6"
     // By default, an ARP request has the sender IP 0.0.0.0, which changes no host's ARP cache (RFC 5227 §2.1.1).
     const sender = isIpv6
-      ? (own ?? findOwnAddressInSameSubnet(this.#link, linkLocal))
+      ? (own ?? findSourceAddress(this.#link, linkLocal))
       : ((hasSender ? own : undefined) ?? unspecified)
     if (sender === undefined) throw new Error(`${this.#link.name} has no IPv6 address`)
     await this.#budget.acquire()
@@ -71,7 +59,7 @@ export class NeighborResolver {
     // The NDP nonce marks the solicitation as a probe of `troupe diagnose`, so that the announcing speaker can count it.
     const nonce = this.#environment.random.bytes(6)
     const sent = this.#socket.send(
-      isIpv6 ? buildNeighborSolicitationFrame({ ...request, nonce }) : buildArpRequestFrame(request),
+      isIpv6 ? buildSolicitationFrame({ ...request, nonce }) : buildArpRequestFrame(request),
     )
     if (!sent.ok) throw new Error(sent.error.message)
     return { sender, atMs }
@@ -84,16 +72,14 @@ export class NeighborResolver {
 
 /** Opens a packet socket for ARP or NDP on one link. The caller must close the resolver. */
 export function openNeighborResolver(
-  link: InterfaceWithArpNdpCapability,
+  link: ProbeLink,
   family: "ipv4" | "ipv6",
-  context: DiagnosticProbeContext,
+  context: ProbeContext,
 ): Result<NeighborResolver, NetworkError> {
   const { environment } = context
-  const replies: ArpOrNdpReply[] = []
+  const replies: NeighborReply[] = []
   const [frames, decode] =
-    family === "ipv4"
-      ? (["arp-claim", decodeArpIpMacBinding] as const)
-      : (["neighbor-advertisement", decodeNdpIpMacBinding] as const)
+    family === "ipv4" ? (["arp-claim", decodeArpClaim] as const) : (["neighbor-advertisement", decodeNdpClaim] as const)
   const opened = environment.packets.open(
     { interfaceIndex: link.index, frames },
     {
@@ -121,18 +107,14 @@ const resolveTimeoutMs = 200
  * Resolves a neighbor's MAC with at most two requests. Returns undefined if it does not reply.
  * @throws {Error} if no request can be sent.
  */
-export async function resolveMac(
-  link: InterfaceWithArpNdpCapability,
-  target: Ip,
-  context: DiagnosticProbeContext,
-): Promise<string | undefined> {
+export async function resolveMac(link: ProbeLink, target: Ip, context: ProbeContext): Promise<string | undefined> {
   const opened = openNeighborResolver(link, getIpFamily(target), context)
   if (!opened.ok) throw new Error(opened.error.message)
   const findMac = () => opened.value.replies.find(({ ip }) => ip === target)?.mac
   try {
     for (let attempt = 0; attempt < 2 && findMac() === undefined; attempt++) {
       await opened.value.request(target, undefined, true)
-      await sleepOnRealOrSimulatedClock(context.environment, resolveTimeoutMs)
+      await sleepInProbe(context.environment, resolveTimeoutMs)
     }
     return findMac()
   } finally {
@@ -150,10 +132,7 @@ const linkLocal = "fe80::1" as Ip
 const maxReplies = 1_000
 
 /** Returns the link's address in the subnet of `target`, if it has one. */
-export const findOwnAddressInSameSubnet = (
-  { addresses }: Pick<InterfaceWithArpNdpCapability, "addresses">,
-  target: Ip,
-): Ip | undefined =>
+export const findSourceAddress = ({ addresses }: Pick<ProbeLink, "addresses">, target: Ip): Ip | undefined =>
   addresses
     .filter(({ address, prefixLength, tentative }) => {
       const subnet = parsePrefix(`${address}/${prefixLength}`)

@@ -1,31 +1,31 @@
-import type { DiagnosticProbeResult } from "../../diagnosis/observations.ts"
+import type { ProbeResult } from "../../diagnosis/observations.ts"
 import { parseMac } from "../../protocols/ethernet/mac.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type IpFamily, getIpFamily, type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
 import type { BgpSessionReport } from "../session/messages.ts"
 import {
   toProbeFailure,
-  type InterfaceWithArpNdpCapability,
-  type DiagnosticProbeContext,
-  convertErrnoToProbeFailure,
+  type ProbeLink,
+  type ProbeContext,
+  toProbeSystemError,
   toProbeSuccess,
-  maxNeighborEntriesToRead,
+  maxNeighborsRead,
 } from "./context.ts"
-import { findOwnAddressInSameSubnet, resolveMac } from "./resolver.ts"
+import { findSourceAddress, resolveMac } from "./resolver.ts"
 
 /** The egress interface and next hop towards a BGP peer. */
-export interface NextHopToBgpPeer {
-  readonly link: InterfaceWithArpNdpCapability
+export interface RouterPath {
+  readonly link: ProbeLink
   readonly peer: Ip
   /** The next hop toward the peer. Absent if the peer is directly connected. */
   readonly gateway?: Ip
 }
 
 /** Looks up the route to a BGP peer in the kernel. Sends no packets. */
-export function findNextHopToBgpPeer(
+export function findRouterPath(
   { transport, address }: Pick<BgpSessionReport, "transport" | "address">,
-  { host, links }: Pick<DiagnosticProbeContext, "host" | "links">,
-): DiagnosticProbeResult<NextHopToBgpPeer> {
+  { host, links }: Pick<ProbeContext, "host" | "links">,
+): ProbeResult<RouterPath> {
   const peer = parseIp(transport.remote.address) ?? parseIp(address)
   if (peer === undefined) return toProbeFailure("not-known", "the unnumbered BGP peer has not been discovered yet")
   // If the BGP session names its interface, use that interface. A route lookup cannot find a link-local peer.
@@ -33,7 +33,7 @@ export function findNextHopToBgpPeer(
   if (named !== undefined) return toProbeSuccess({ link: named, peer })
   const path = host.reach(peer, transport.vrf)
   if (!path.ok && /^E(NET|HOST)UNREACH$/.test(path.error.code)) return toProbeFailure("no-route", path.error.message)
-  if (!path.ok) return convertErrnoToProbeFailure(path.error)
+  if (!path.ok) return toProbeSystemError(path.error)
   const link = links.find(({ index }) => index === path.value.interfaceIndex)
   const gateway = path.value.gateway === undefined ? undefined : parseIp(path.value.gateway)
   if (link === undefined) return toProbeFailure("failed", "the interface that leads to the BGP peer no longer exists")
@@ -42,11 +42,11 @@ export function findNextHopToBgpPeer(
 
 /** Resolves the MAC of the peer or its gateway, from the neighbor table if possible. */
 export async function resolveNextHopMac(
-  { link, peer, gateway }: NextHopToBgpPeer,
-  context: DiagnosticProbeContext,
-): Promise<DiagnosticProbeResult<Uint8Array>> {
+  { link, peer, gateway }: RouterPath,
+  context: ProbeContext,
+): Promise<ProbeResult<Uint8Array>> {
   const near = gateway ?? peer
-  const neighbors = context.host.neighbors(maxNeighborEntriesToRead)
+  const neighbors = context.host.neighbors(maxNeighborsRead)
   const cached = (neighbors.ok ? neighbors.value : []).find(
     ({ address, interfaceIndex, mac }) => address === near && interfaceIndex === link.index && mac.length === 6,
   )
@@ -59,12 +59,8 @@ export async function resolveNextHopMac(
 }
 
 /** Selects a source address: one in the subnet of `target`, or else any that is not link-local. */
-export const selectSourceAddress = (
-  link: InterfaceWithArpNdpCapability,
-  family: IpFamily,
-  target: Ip,
-): Ip | undefined =>
-  (getIpFamily(target) === family ? findOwnAddressInSameSubnet(link, target) : undefined) ??
+export const selectSourceAddress = (link: ProbeLink, family: IpFamily, target: Ip): Ip | undefined =>
+  (getIpFamily(target) === family ? findSourceAddress(link, target) : undefined) ??
   link.addresses
     .filter(({ tentative }) => !tentative)
     .flatMap(({ address }) => parseIp(address) ?? [])

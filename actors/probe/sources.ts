@@ -1,4 +1,4 @@
-import type { RouteToClientSubnet } from "../../diagnosis/observations.ts"
+import type { SourceRoute } from "../../diagnosis/observations.ts"
 import { type Ip, ipFromNumber } from "../../protocols/ip.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
@@ -10,7 +10,7 @@ const martians = ["0.0.0.0/8", "127.0.0.0/8", "224.0.0.0/3"].flatMap((text) => p
  * Picks an address in `prefix` to use as an example client when testing the route to that prefix. Skips excluded
  * addresses, and addresses that a more specific route covers. Returns undefined if no address is left.
  */
-export function pickExampleClientIpInPrefix(
+export function pickAddressInPrefix(
   prefix: Prefix,
   competingRoutes: readonly Prefix[],
   excludedAddresses: ReadonlySet<string> = new Set(),
@@ -34,10 +34,8 @@ export function pickExampleClientIpInPrefix(
  * Removes each route to a client subnet that behaves the same as the route to its enclosing subnet. Returns the rest,
  * longest prefix first.
  */
-export function removeRedundantReturnRoutes(
-  routesBackToClients: readonly RouteToClientSubnet[],
-): readonly RouteToClientSubnet[] {
-  const parsed = routesBackToClients.flatMap((source) => {
+export function aggregateSourceRoutes(routes: readonly SourceRoute[]): readonly SourceRoute[] {
+  const parsed = routes.flatMap((source) => {
     const prefix = parsePrefix(source.prefix)
     return prefix === undefined ? [] : [{ source, prefix }]
   })
@@ -54,7 +52,7 @@ export function removeRedundantReturnRoutes(
  * Returns true if this node treats two client subnets alike: `rp_filter` gives the same result for both, and replies
  * leave through the same interface.
  */
-const hasSameResult = (a: RouteToClientSubnet, b: RouteToClientSubnet): boolean =>
+const hasSameResult = (a: SourceRoute, b: SourceRoute): boolean =>
   // Two routes count as equal despite different gateways if `rp_filter` accepts packets from both subnets.
   // Each node's Pod subnet has its own gateway, so the diagnosis would otherwise list one route per node.
   a.accepted === b.accepted && a.returnInterface === b.returnInterface && (a.accepted || a.gateway === b.gateway)

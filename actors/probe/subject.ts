@@ -1,8 +1,8 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { DiagnosticProbeRequestOptions } from "../../diagnosis/observations.ts"
-import type { ServiceStateSeenBySpeaker, ServiceIpsPortsAndEndpoints } from "../announcer/service-details.ts"
+import type { ProbeTargets } from "../../diagnosis/observations.ts"
+import type { ServiceDetails, ProbedService } from "../announcer/service-details.ts"
 import type { BgpSessionReport } from "../session/messages.ts"
-import type { ServiceEndpointToProbe, AnnouncingNode, ServiceDiagnosticProbeTargets } from "./messages.ts"
+import type { EndpointTarget, AnnouncingNode, ProbeSubject } from "./messages.ts"
 
 /** The maximum number of endpoints to probe. This and the following limits bound a probe's duration and traffic. */
 const maxEndpoints = 512
@@ -10,21 +10,21 @@ const maxAddresses = 4
 const maxPorts = 128
 
 /** Collects the addresses, ports, endpoints and peers that may be probed for one Service. */
-export function buildServiceProbeTargets(
-  service: ServiceIpsPortsAndEndpoints,
-  cluster: Pick<ServiceStateSeenBySpeaker, "members" | "nodes">,
+export function buildProbeSubject(
+  service: ProbedService,
+  cluster: Pick<ServiceDetails, "members" | "nodes">,
   sessions: readonly BgpSessionReport[],
   nodeName: string,
-  requestOptions: DiagnosticProbeRequestOptions,
-): ServiceDiagnosticProbeTargets {
+  requestOptions: ProbeTargets,
+): ProbeSubject {
   const { members, nodes } = cluster
   const endpoints = service.endpoints.flatMap(({ addresses, tcpPorts = [], nodeName: node, ready = true }) =>
     addresses.flatMap((address) =>
-      tcpPorts.map((port): ServiceEndpointToProbe => omitUndefined({ address, port, ready, node })),
+      tcpPorts.map((port): EndpointTarget => omitUndefined({ address, port, ready, node })),
     ),
   )
   // Put this node's endpoints first, so that they are kept when the list is truncated to `maxEndpoints`.
-  const rankLocal = (endpoint: ServiceEndpointToProbe) => Number(endpoint.node === nodeName)
+  const rankLocal = (endpoint: EndpointTarget) => Number(endpoint.node === nodeName)
   endpoints.sort((a, b) => rankLocal(b) - rankLocal(a))
   return omitUndefined({
     addresses: service.addresses.slice(0, maxAddresses),
@@ -38,10 +38,10 @@ export function buildServiceProbeTargets(
 }
 
 function findAnnouncingNode(
-  service: ServiceIpsPortsAndEndpoints,
-  { leader: node = service.leader, interfaces }: DiagnosticProbeRequestOptions,
-  members: ServiceStateSeenBySpeaker["members"],
-  nodes: ServiceStateSeenBySpeaker["nodes"],
+  service: ProbedService,
+  { leader: node = service.leader, interfaces }: ProbeTargets,
+  members: ServiceDetails["members"],
+  nodes: ServiceDetails["nodes"],
   nodeName: string,
 ): AnnouncingNode | undefined {
   if (node === undefined) return undefined

@@ -1,20 +1,16 @@
 import { isDeepStrictEqual } from "node:util"
-import {
-  type KubernetesWatchAndWriteApi,
-  maxServiceProblemsPerReport,
-  type DetectedServiceProblem,
-} from "../../config/cluster-api.ts"
+import { type ClusterApi, maxServiceFindings, type ServiceFinding } from "../../config/cluster-api.ts"
 import type { Log } from "../../supervision/actor.ts"
 
 /** The Service problems that this speaker last reported to the controller in its ServiceReport object. */
-export interface LastWrittenServiceProblemsReport {
-  readonly findings: readonly DetectedServiceProblem[]
+export interface LastServiceReport {
+  readonly findings: readonly ServiceFinding[]
   readonly atMs: number
   /** The number of Service problems that did not fit into the ServiceReport. */
   readonly omittedCount: number
 }
 
-export const emptyServiceProblemsReport: LastWrittenServiceProblemsReport = {
+export const noServiceReport: LastServiceReport = {
   findings: [],
   atMs: Number.NEGATIVE_INFINITY,
   omittedCount: 0,
@@ -27,12 +23,12 @@ export const emptyServiceProblemsReport: LastWrittenServiceProblemsReport = {
 const repeatReportMs = 15_000
 
 /** Reports detected Service problems to the controller in a ServiceReport object: on change, and every 15 s while any remain. */
-export function reportServiceProblemsIfDue(
-  lastReport: LastWrittenServiceProblemsReport,
-  allProblems: readonly DetectedServiceProblem[],
+export function reportFindings(
+  lastReport: LastServiceReport,
+  allProblems: readonly ServiceFinding[],
   { self, nowMs, api, log }: ReportContext,
-): LastWrittenServiceProblemsReport {
-  const findings = allProblems.slice(0, maxServiceProblemsPerReport)
+): LastServiceReport {
+  const findings = allProblems.slice(0, maxServiceFindings)
   const omittedCount = allProblems.length - findings.length
   if (omittedCount > 0 && lastReport.omittedCount === 0)
     log.warn("this speaker found too many problems with Services, so it reports only some of them to the controller", {
@@ -49,6 +45,6 @@ export function reportServiceProblemsIfDue(
 interface ReportContext {
   readonly self: string
   readonly nowMs: number
-  readonly api: Pick<KubernetesWatchAndWriteApi, "reportServices">
+  readonly api: Pick<ClusterApi, "reportServices">
   readonly log: Log
 }

@@ -1,9 +1,9 @@
-import { describeNodeFailureCause } from "../../cluster/liveness/silence.ts"
-import type { IpFailoverOrConflictMessage } from "../layer2/messages.ts"
-import { describeSplitBrainDetectedByArpNdp } from "./split-texts.ts"
+import { describeCause } from "../../cluster/liveness/silence.ts"
+import type { Layer2Event } from "../layer2/messages.ts"
+import { describeGossipSplit } from "./split-texts.ts"
 
 /** A Kubernetes Event for the Services that have `ip`. */
-export interface KubernetesEventForServiceIp {
+export interface AddressEvent {
   readonly ip: string
   readonly type: "Normal" | "Warning"
   readonly reason: string
@@ -11,21 +11,21 @@ export interface KubernetesEventForServiceIp {
 }
 
 /** Converts a layer 2 event into a Kubernetes Event. Returns undefined for events that are only logged. */
-export function toKubernetesEventForServiceIp(
-  failoverOrConflict: IpFailoverOrConflictMessage,
+export function toAddressEvent(
+  failoverOrConflict: Layer2Event,
   nodeName: string,
-  reasonNodeIsIneligible?: string,
-): KubernetesEventForServiceIp | undefined {
+  handoverReason?: string,
+): AddressEvent | undefined {
   const { interface: name, mac: own, event } = failoverOrConflict
   switch (event.kind) {
     case "taken-over": {
       const { ip, from, cause } = event
-      const message = `node "${nodeName}" took over ${ip} on ${name} from node "${from}" because ${describeNodeFailureCause(cause)}`
+      const message = `node "${nodeName}" took over ${ip} on ${name} from node "${from}" because ${describeCause(cause)}`
       return { ip, type: "Normal", reason: "takenOver", message }
     }
     case "split-brain": {
       const { ip, node: other, mac } = event
-      const message = describeSplitBrainDetectedByArpNdp(nodeName, {
+      const message = describeGossipSplit(nodeName, {
         ip,
         node: other,
         mac,
@@ -43,7 +43,7 @@ export function toKubernetesEventForServiceIp(
     case "handed-over": {
       // Record a Kubernetes Event only if this node gave up the address because it may no longer announce, as in a
       // drain. A speaker shutdown is routine and needs no Event.
-      if (reasonNodeIsIneligible === undefined) return undefined
+      if (handoverReason === undefined) return undefined
       const { ip, to, mac } = event
       const outcome =
         mac === undefined
@@ -53,7 +53,7 @@ export function toKubernetesEventForServiceIp(
         ip,
         type: mac === undefined ? "Warning" : "Normal",
         reason: "handedOver",
-        message: `Node "${nodeName}" gave up ${ip} on ${name} because ${reasonNodeIsIneligible}. ${outcome}`,
+        message: `Node "${nodeName}" gave up ${ip} on ${name} because ${handoverReason}. ${outcome}`,
       }
     }
     case "yielded":

@@ -1,28 +1,28 @@
-import type { ServiceProblemReason, DetectedServiceProblem } from "../../config/cluster-api.ts"
+import type { FindingReason, ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import {
-  formatServiceFailureSummary,
-  summarizeMissingArpNdpReply,
-  describeLostArpNdpReplies,
-  describeLostArpNdpRequests,
-  type ServiceFailureSummary,
+  formatSummaryLine,
+  summarizeSilentLeader,
+  summarizeLostReplies,
+  summarizeLostRequests,
+  type FailureSummary,
 } from "../../diagnosis/summary-line.ts"
-import { serviceReachableCondition } from "../../decisions/service-conditions.ts"
-import type { ServiceAnnouncementSummary, SpeakerLayer2HealthSnapshot } from "./messages.ts"
+import { reachableCondition } from "../../decisions/service-conditions.ts"
+import type { ReportedService, Layer2NetworkState } from "./messages.ts"
 
 /** This node's ARP and NDP counters for each Service, sampled when the Service was first reported unreachable. */
-export type ArpNdpCountersAtStartOfOutage = ReadonlyMap<ServiceKey, RequestAndReplyCounts>
+export type CounterBaselines = ReadonlyMap<ServiceKey, CounterSample>
 
-interface RequestAndReplyCounts {
+interface CounterSample {
   readonly atMs: number
   readonly requests: number
   readonly replies: number
 }
 
-interface UnreachableServiceDiagnoses {
+interface LeaderProblems {
   /** The ARP and NDP counters at the start of each Service's outage. The next diagnosis counts packets from there. */
-  readonly baselines: ArpNdpCountersAtStartOfOutage
-  readonly findings: readonly DetectedServiceProblem[]
+  readonly baselines: CounterBaselines
+  readonly findings: readonly ServiceFinding[]
 }
 
 /** How long this node observes the ARP and NDP traffic of an unreachable Service, at least, before it reports a cause. */
@@ -31,25 +31,25 @@ const minObservationMs = 20_000
 const perServiceMs = 2_000
 
 /** Returns true if this node announces the Service by layer 2, but other nodes report that the Service is unreachable. */
-export const isServiceUnreachableFromOtherNodes = (service: ServiceAnnouncementSummary | undefined): boolean =>
-  service?.conditions?.[serviceReachableCondition.type]?.status === serviceReachableCondition.status &&
+export const isReportedUnreachable = (service: ReportedService | undefined): boolean =>
+  service?.conditions?.[reachableCondition.type]?.status === reachableCondition.status &&
   service.layer2?.interfacesMissing === false
 
 /**
  * Diagnoses Services that this node announces but other nodes report as unreachable. This node's ARP and NDP counters show
  * whether the requests or the replies are lost.
  */
-export function diagnoseUnreachableServices(
-  countersAtStart: ArpNdpCountersAtStartOfOutage,
-  unreachable: ReadonlyMap<ServiceKey, ServiceAnnouncementSummary>,
-  currentCounters: SpeakerLayer2HealthSnapshot["counters"],
+export function findLeaderProblems(
+  countersAtStart: CounterBaselines,
+  unreachable: ReadonlyMap<ServiceKey, ReportedService>,
+  currentCounters: Layer2NetworkState["counters"],
   ownNodeName: string,
   nowMs: number,
-): UnreachableServiceDiagnoses {
+): LeaderProblems {
   const sum = (counts: Readonly<Record<string, number>>, ips: readonly string[]) =>
     ips.reduce((total, ip) => total + (counts[ip] ?? 0), 0)
-  const baselines = new Map<ServiceKey, RequestAndReplyCounts>()
-  const findings: DetectedServiceProblem[] = []
+  const baselines = new Map<ServiceKey, CounterSample>()
+  const findings: ServiceFinding[] = []
   for (const [service, { uid, ips, conditions }] of unreachable) {
     const now = {
       atMs: nowMs,
@@ -61,11 +61,11 @@ export function diagnoseUnreachableServices(
     const baseline = known !== undefined && known.requests <= now.requests ? known : now
     baselines.set(service, baseline)
     if (nowMs - baseline.atMs < minObservationMs + perServiceMs * unreachable.size) continue
-    const message = conditions?.[serviceReachableCondition.type]?.message ?? ""
+    const message = conditions?.[reachableCondition.type]?.message ?? ""
     const address = ips.find((ip) => message.includes(` ${ip}:`)) ?? ips[0] ?? ""
     const [requests, replies] = [now.requests - baseline.requests, now.replies - baseline.replies]
     const [reason, description] = classifyLoss(service, address, ownNodeName, requests, replies)
-    findings.push({ service, uid, reason, message: formatServiceFailureSummary(description) })
+    findings.push({ service, uid, reason, message: formatSummaryLine(description) })
   }
   return { baselines, findings }
 }
@@ -76,8 +76,8 @@ function classifyLoss(
   ownNodeName: string,
   requests: number,
   replies: number,
-): readonly [ServiceProblemReason, ServiceFailureSummary] {
-  if (requests === 0) return ["RequestsLost", describeLostArpNdpRequests(service, address, ownNodeName)]
-  if (replies === 0) return ["NotAnswering", summarizeMissingArpNdpReply(service, address, ownNodeName)]
-  return ["RepliesLost", describeLostArpNdpReplies(service, address, ownNodeName, true)]
+): readonly [FindingReason, FailureSummary] {
+  if (requests === 0) return ["RequestsLost", summarizeLostRequests(service, address, ownNodeName)]
+  if (replies === 0) return ["NotAnswering", summarizeSilentLeader(service, address, ownNodeName)]
+  return ["RepliesLost", summarizeLostReplies(service, address, ownNodeName, true)]
 }

@@ -1,33 +1,33 @@
-import type { SplitBrainAddressConflict } from "../../cluster/witness/messages.ts"
+import type { WitnessConflict } from "../../cluster/witness/messages.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
-import type { VersionedMapUpdate } from "../../supervision/desired-state.ts"
-import type { IpFailoverOrConflictMessage } from "../layer2/messages.ts"
-import type { DesiredBgpPeersUpdate, BgpSessionReport } from "../session/messages.ts"
+import type { StateUpdate } from "../../supervision/desired-state.ts"
+import type { Layer2Event } from "../layer2/messages.ts"
+import type { PeersUpdate, BgpSessionReport } from "../session/messages.ts"
 
 /** The messages of the actor that writes the speaker's status objects and Events. None has a reply. */
-export type SpeakerStatusReporterCommand =
-  | ServiceAnnouncementsUpdate
-  | DesiredBgpPeersUpdate
+export type ReportsCommand =
+  | ServicesUpdate
+  | PeersUpdate
   /** The state of this node's BGP sessions. */
   | { readonly kind: "sessions"; readonly sessions: readonly BgpSessionReport[] }
-  | SpeakerLayer2HealthSnapshot
+  | Layer2NetworkState
   /** An event from the layer 2 thread, such as an address conflict or an address that moved between nodes. */
-  | IpFailoverOrConflictMessage
+  | Layer2Event
 
 /** An update of the Services that this node may announce. */
-export interface ServiceAnnouncementsUpdate {
+export interface ServicesUpdate {
   readonly kind: "services"
-  readonly update: VersionedMapUpdate<Layer2ResponderStartupStatus, ServiceKey, ServiceAnnouncementSummary>
+  readonly update: StateUpdate<ServicesUpdateHeader, ServiceKey, ReportedService>
 }
 
 /** Tells whether this node's ARP and NDP responder has been given the addresses to answer for. */
-export interface Layer2ResponderStartupStatus {
+export interface ServicesUpdateHeader {
   /** True once this speaker has computed its layer 2 addresses and sent them to the ARP and NDP responder. */
   readonly hasLayer2Table: boolean
 }
 
 /** A Service, and how this node announces it. */
-export interface ServiceAnnouncementSummary extends Pick<ParsedService, "uid" | "conditions"> {
+export interface ReportedService extends Pick<ParsedService, "uid" | "conditions"> {
   readonly ips: readonly string[]
   /** The layer 2 announcement of the Service. Absent if this node does not announce it by layer 2. */
   readonly layer2?: {
@@ -43,7 +43,7 @@ export interface ServiceAnnouncementSummary extends Pick<ParsedService, "uid" | 
 }
 
 /** The layer 2 state that a speaker uses to detect split brains and unreachable Services. */
-export interface SpeakerLayer2HealthSnapshot {
+export interface Layer2NetworkState {
   readonly kind: "network-state"
   /** The members that are not dead in gossip. */
   readonly liveMembers: ReadonlySet<string>
@@ -65,7 +65,7 @@ export interface SpeakerLayer2HealthSnapshot {
   /** The MACs of this node's interfaces. */
   readonly macs: readonly string[]
   /** The addresses that another node also announces, according to the external store (Redis) used to detect split brain. */
-  readonly conflicts: readonly SplitBrainAddressConflict[]
+  readonly conflicts: readonly WitnessConflict[]
   /** Why this node moves its addresses to other nodes, such as a drain. Absent in normal operation and during a shutdown. */
-  readonly handOverReason?: string
+  readonly handoverReason?: string
 }

@@ -1,19 +1,19 @@
-import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
+import type { ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
-import { formatServiceFailureSummary, describeLostArpNdpReplies } from "../../diagnosis/summary-line.ts"
-import type { ServiceAnnouncementSummary } from "./messages.ts"
+import { formatSummaryLine, summarizeLostReplies } from "../../diagnosis/summary-line.ts"
+import type { ReportedService } from "./messages.ts"
 
 /** Returns a problem report for each Service whose announcing node does not reply to ARP or NDP probes. */
-export const findServicesWithoutArpOrNdpReply = (
-  services: ReadonlyMap<ServiceKey, ServiceAnnouncementSummary>,
-  unresponsiveNodeByIp: ReadonlyMap<string, string>,
-): readonly DetectedServiceProblem[] =>
-  unresponsiveNodeByIp.size === 0
+export const findSilentLeaders = (
+  services: ReadonlyMap<ServiceKey, ReportedService>,
+  silentLeaders: ReadonlyMap<string, string>,
+): readonly ServiceFinding[] =>
+  silentLeaders.size === 0
     ? []
     : [...services].flatMap(([service, { uid, ips }]) => {
-        const ip = ips.find((address) => unresponsiveNodeByIp.has(address))
-        const leader = ip === undefined ? undefined : unresponsiveNodeByIp.get(ip)
+        const ip = ips.find((address) => silentLeaders.has(address))
+        const leader = ip === undefined ? undefined : silentLeaders.get(ip)
         if (ip === undefined || leader === undefined) return []
-        const message = formatServiceFailureSummary(describeLostArpNdpReplies(service, ip, leader, false))
+        const message = formatSummaryLine(summarizeLostReplies(service, ip, leader, false))
         return [{ service, uid, reason: "NoReply", message }]
       })

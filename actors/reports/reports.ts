@@ -1,63 +1,41 @@
 import { setOrDelete } from "../../common/collections.ts"
-import type { SplitBrainAddressConflict } from "../../cluster/witness/messages.ts"
-import type { KubernetesWatchAndWriteApi, DetectedServiceProblem } from "../../config/cluster-api.ts"
+import type { WitnessConflict } from "../../cluster/witness/messages.ts"
+import type { ClusterApi, ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
-import type { IpFailoverOrConflictMessage } from "../layer2/messages.ts"
-import {
-  type DetectedSplitBrains,
-  recordSplitBrain,
-  refreshDetectedSplitBrains,
-  listSplitBrainServiceProblems,
-} from "./split-brains.ts"
-import {
-  type ArpNdpCountersAtStartOfOutage,
-  isServiceUnreachableFromOtherNodes,
-  diagnoseUnreachableServices,
-} from "./leader-findings.ts"
-import {
-  emptyServiceProblemsReport,
-  type LastWrittenServiceProblemsReport,
-  reportServiceProblemsIfDue,
-} from "./findings.ts"
-import type {
-  ServiceAnnouncementSummary,
-  SpeakerLayer2HealthSnapshot,
-  SpeakerStatusReporterCommand,
-} from "./messages.ts"
-import { ServiceL2AndBgpStatusTracker } from "./service-statuses.ts"
-import {
-  initialBgpOutageTrackingState,
-  type BgpSessionOutages,
-  findServicesWithoutBgpSession,
-  updateBgpSessionOutages,
-} from "./sessions.ts"
-import { describeSplitBrainDetectedInRedis } from "./split-texts.ts"
-import { findServicesWithoutArpOrNdpReply } from "./no-reply.ts"
-import { toKubernetesEventForServiceIp, type KubernetesEventForServiceIp } from "./layer2-events.ts"
+import type { Layer2Event } from "../layer2/messages.ts"
+import { type SplitBrains, recordSplitBrain, renewSplitBrains, toSplitBrainFindings } from "./split-brains.ts"
+import { type CounterBaselines, isReportedUnreachable, findLeaderProblems } from "./leader-findings.ts"
+import { noServiceReport, type LastServiceReport, reportFindings } from "./findings.ts"
+import type { ReportedService, Layer2NetworkState, ReportsCommand } from "./messages.ts"
+import { ServiceStatuses } from "./service-statuses.ts"
+import { noSessionOutages, type SessionOutages, findSessionProblems, updateSessionOutages } from "./sessions.ts"
+import { describeWitnessConflict } from "./split-texts.ts"
+import { findSilentLeaders } from "./no-reply.ts"
+import { toAddressEvent, type AddressEvent } from "./layer2-events.ts"
 
-export interface SpeakerStatusReporterConfig {
+export interface ReportsConfig {
   readonly nodeName: string
-  readonly api: Pick<KubernetesWatchAndWriteApi, "setDesiredServiceStatuses" | "recordEvent" | "reportServices">
+  readonly api: Pick<ClusterApi, "setServiceStatuses" | "recordEvent" | "reportServices">
 }
 
-type Message = SpeakerStatusReporterCommand | { readonly kind: "write-statuses" | "check" | "check-sessions" }
+type Message = ReportsCommand | { readonly kind: "write-statuses" | "check" | "check-sessions" }
 
 interface ReportsState {
-  readonly config: SpeakerStatusReporterConfig
-  readonly statuses: ServiceL2AndBgpStatusTracker
+  readonly config: ReportsConfig
+  readonly statuses: ServiceStatuses
   /** The deadline for writing the ServiceL2Status and ServiceBGPStatus objects. Undefined if nothing has changed. */
   readonly writeByMs: number | undefined
-  readonly networkState: SpeakerLayer2HealthSnapshot
-  readonly sessions: BgpSessionOutages
+  readonly networkState: Layer2NetworkState
+  readonly sessions: SessionOutages
   /** The BGP-only Services whose sessions on this node were all down at the last check, each with an error message. */
-  readonly withoutSession: readonly DetectedServiceProblem[]
+  readonly withoutSession: readonly ServiceFinding[]
   readonly sessionsCheckedMs: number
-  readonly splits: DetectedSplitBrains
-  readonly reported: LastWrittenServiceProblemsReport
+  readonly splits: SplitBrains
+  readonly reported: LastServiceReport
   /** The Services that this node announces by layer 2 but that other nodes report as unreachable. */
-  readonly unreachable: Map<ServiceKey, ServiceAnnouncementSummary>
-  readonly baselines: ArpNdpCountersAtStartOfOutage
+  readonly unreachable: Map<ServiceKey, ReportedService>
+  readonly baselines: CounterBaselines
   readonly startedMs: number
   /** The time at which this actor last checked the Services for problems. */
   readonly checkedMs: number
@@ -65,7 +43,7 @@ interface ReportsState {
   readonly isCheckScheduled: boolean
 }
 
-const initialNetworkState: SpeakerLayer2HealthSnapshot = {
+const initialNetworkState: Layer2NetworkState = {
   kind: "network-state",
   liveMembers: new Set(),
   yielded: [],
@@ -94,18 +72,18 @@ const firstCheckMs = 12_000
  * The actor that writes a speaker's status objects and layer 2 Events to Kubernetes. A crash here does not delay a
  * failover.
  */
-export const speakerStatusReporterActor: Actor<SpeakerStatusReporterConfig, ReportsState, Message> = {
+export const reportsActor: Actor<ReportsConfig, ReportsState, Message> = {
   kind: "reports",
   start: (config, { environment }) => ({
     config,
-    statuses: new ServiceL2AndBgpStatusTracker(),
+    statuses: new ServiceStatuses(),
     writeByMs: undefined,
     networkState: initialNetworkState,
-    sessions: initialBgpOutageTrackingState,
+    sessions: noSessionOutages,
     withoutSession: [],
     sessionsCheckedMs: Number.NEGATIVE_INFINITY,
     splits: new Map(),
-    reported: emptyServiceProblemsReport,
+    reported: noServiceReport,
     unreachable: new Map(),
     baselines: new Map(),
     startedMs: environment.clock.monotonicMs(),
@@ -119,7 +97,7 @@ export const speakerStatusReporterActor: Actor<SpeakerStatusReporterConfig, Repo
         if (changed === undefined) return state
         for (const key of changed) {
           const service = state.statuses.services?.get(key)
-          setOrDelete(state.unreachable, key, isServiceUnreachableFromOtherNodes(service) ? service : undefined)
+          setOrDelete(state.unreachable, key, isReportedUnreachable(service) ? service : undefined)
         }
         return scheduleCheck(scheduleWrite(state, context), context)
       }
@@ -145,11 +123,11 @@ export const speakerStatusReporterActor: Actor<SpeakerStatusReporterConfig, Repo
 /** Stores the state of the BGP sessions, and schedules periodic checks while a session is down. */
 function onSessionsChanged(
   state: ReportsState,
-  changes: Parameters<typeof updateBgpSessionOutages>[1],
+  changes: Parameters<typeof updateSessionOutages>[1],
   context: ActorContext<Message>,
 ): ReportsState {
   const nowMs = context.environment.clock.monotonicMs()
-  const sessions = updateBgpSessionOutages(state.sessions, changes, nowMs)
+  const sessions = updateSessionOutages(state.sessions, changes, nowMs)
   if (sessions.missingSinceMs.size === 0) return scheduleCheck({ ...state, sessions, withoutSession: [] }, context)
   const dueMs = Math.max(nowMs, state.sessionsCheckedMs + checkIntervalMs, state.startedMs + firstCheckMs)
   context.timers.set("check-sessions", dueMs - nowMs, { kind: "check-sessions" })
@@ -161,7 +139,7 @@ function checkSessions(state: ReportsState, context: ActorContext<Message>): Rep
   const { services } = statuses
   const sessionsCheckedMs = context.environment.clock.monotonicMs()
   const withoutSession = services
-    ? findServicesWithoutBgpSession(services, (service) => statuses.listPeers(service), sessions, sessionsCheckedMs)
+    ? findSessionProblems(services, (service) => statuses.listPeers(service), sessions, sessionsCheckedMs)
     : []
   return onSessionsChanged(scheduleCheck({ ...state, sessionsCheckedMs, withoutSession }, context), {}, context)
 }
@@ -177,17 +155,13 @@ function scheduleWrite(state: ReportsState, context: ActorContext<Message>): Rep
 
 function writeStatuses(state: ReportsState): ReportsState {
   const { api, nodeName } = state.config
-  for (const changes of state.statuses.takeChanges()) api.setDesiredServiceStatuses({ ...changes, nodeName })
+  for (const changes of state.statuses.takeChanges()) api.setServiceStatuses({ ...changes, nodeName })
   return state
 }
 
-function onLayer2Event(
-  state: ReportsState,
-  message: IpFailoverOrConflictMessage,
-  context: ActorContext<Message>,
-): ReportsState {
+function onLayer2Event(state: ReportsState, message: Layer2Event, context: ActorContext<Message>): ReportsState {
   const { config, networkState } = state
-  const serviceEvent = toKubernetesEventForServiceIp(message, config.nodeName, networkState.handOverReason)
+  const serviceEvent = toAddressEvent(message, config.nodeName, networkState.handoverReason)
   if (serviceEvent !== undefined) recordEvent(state, serviceEvent)
   const nowMs = context.environment.clock.monotonicMs()
   const splits = recordSplitBrain(state.splits, message, networkState, config.nodeName, nowMs)
@@ -196,7 +170,7 @@ function onLayer2Event(
 
 function onNetworkState(
   state: ReportsState,
-  networkState: SpeakerLayer2HealthSnapshot,
+  networkState: Layer2NetworkState,
   context: ActorContext<Message>,
 ): ReportsState {
   const { config } = state
@@ -205,20 +179,16 @@ function onNetworkState(
     (conflict) => conflict.ownEpoch !== undefined && !known.has(getConflictKey(conflict)),
   )
   for (const conflict of changes) {
-    const message = describeSplitBrainDetectedInRedis(config.nodeName, networkState.macs, conflict)
+    const message = describeWitnessConflict(config.nodeName, networkState.macs, conflict)
     recordEvent(state, { ip: conflict.ip, type: "Warning", reason: "splitBrain", message })
   }
   return scheduleCheck({ ...state, networkState }, context)
 }
 
-const getConflictKey = ({ ip, node, ownEpoch }: SplitBrainAddressConflict): string =>
-  `${ip} ${node} ${ownEpoch !== undefined}`
+const getConflictKey = ({ ip, node, ownEpoch }: WitnessConflict): string => `${ip} ${node} ${ownEpoch !== undefined}`
 
 /** Records an Event on each Service that has the address. */
-function recordEvent(
-  { config, statuses }: ReportsState,
-  { ip, type, reason, message }: KubernetesEventForServiceIp,
-): void {
+function recordEvent({ config, statuses }: ReportsState, { ip, type, reason, message }: AddressEvent): void {
   for (const key of statuses.getServicesByAddress(ip)) {
     const uid = statuses.services?.get(key)?.uid ?? ""
     const target = { key, uid, component: "metallb-speaker", summaryNode: config.nodeName }
@@ -255,25 +225,19 @@ function checkFindings(before: ReportsState, context: ActorContext<Message>): Re
   const state = { ...before, checkedMs: nowMs, isCheckScheduled: false }
   // Postpone the check until the announcer actor has sent the state of the Services.
   if (services === undefined) return scheduleCheck(state, context)
-  const splits = refreshDetectedSplitBrains(state.splits, networkState, config.nodeName, nowMs)
-  const own = diagnoseUnreachableServices(
-    state.baselines,
-    state.unreachable,
-    networkState.counters,
-    config.nodeName,
-    nowMs,
-  )
+  const splits = renewSplitBrains(state.splits, networkState, config.nodeName, nowMs)
+  const own = findLeaderProblems(state.baselines, state.unreachable, networkState.counters, config.nodeName, nowMs)
   const { baselines } = own
   const findings = [
-    ...listSplitBrainServiceProblems(splits, services, networkState),
-    ...findServicesWithoutArpOrNdpReply(services, networkState.silentLeaders),
+    ...toSplitBrainFindings(splits, services, networkState),
+    ...findSilentLeaders(services, networkState.silentLeaders),
     ...own.findings,
     ...state.withoutSession,
     // The report to the controller has a size limit. Sort by Service, so that all speakers truncate to the same Services.
   ].sort((a, b) => Number(a.service > b.service) - Number(a.service < b.service))
   const reporting = { self: config.nodeName, nowMs, api: config.api, log: context.log }
   return scheduleCheck(
-    { ...state, splits, baselines, reported: reportServiceProblemsIfDue(state.reported, findings, reporting) },
+    { ...state, splits, baselines, reported: reportFindings(state.reported, findings, reporting) },
     context,
   )
 }

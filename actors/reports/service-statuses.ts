@@ -1,27 +1,19 @@
 import { isDeepStrictEqual } from "node:util"
-import { SecondaryIndex, setOrDelete, drainSetToArray } from "../../common/collections.ts"
-import type { DesiredServiceStatusObjects } from "../../config/cluster-api.ts"
+import { SecondaryIndex, setOrDelete, takeSetValues } from "../../common/collections.ts"
+import type { DesiredServiceStatuses } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
-import { VersionedMapReplica } from "../../supervision/desired-state.ts"
-import type {
-  DesiredBgpPeersWithoutRoutes,
-  DesiredBgpPeersUpdate,
-  AdvertisedRoutesForPrefix,
-} from "../session/messages.ts"
-import type {
-  ServiceAnnouncementSummary,
-  Layer2ResponderStartupStatus,
-  ServiceAnnouncementsUpdate,
-} from "./messages.ts"
+import { DesiredStateReplica } from "../../supervision/desired-state.ts"
+import type { PeerList, PeersUpdate, PrefixRoutes } from "../session/messages.ts"
+import type { ReportedService, ServicesUpdateHeader, ServicesUpdate } from "./messages.ts"
 
-type Kind = DesiredServiceStatusObjects["kind"]
+type Kind = DesiredServiceStatuses["kind"]
 type Sender = Pick<ActorContext<never>, "send">
 
 /** Keeps a copy of this node's Services and BGP routes, and derives the ServiceL2Status and ServiceBGPStatus objects from it. */
-export class ServiceL2AndBgpStatusTracker {
-  readonly #services = new VersionedMapReplica<Layer2ResponderStartupStatus, ServiceKey, ServiceAnnouncementSummary>()
-  readonly #routes = new VersionedMapReplica<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>()
+export class ServiceStatuses {
+  readonly #services = new DesiredStateReplica<ServicesUpdateHeader, ServiceKey, ReportedService>()
+  readonly #routes = new DesiredStateReplica<PeerList, string, PrefixRoutes>()
   readonly #byAddress = new SecondaryIndex<string>()
   readonly #byPrefix = new SecondaryIndex<string>()
   readonly #dirty = new Set<ServiceKey>()
@@ -32,16 +24,16 @@ export class ServiceL2AndBgpStatusTracker {
   readonly #written: { [K in Kind]?: Map<ServiceKey, readonly string[]> } = {}
 
   /** The Services that this node may announce. Undefined until the speaker has processed every Service after its start. */
-  get services(): ReadonlyMap<ServiceKey, ServiceAnnouncementSummary> | undefined {
+  get services(): ReadonlyMap<ServiceKey, ReportedService> | undefined {
     return this.#services.header && this.#services.entries
   }
 
-  get peers(): DesiredBgpPeersWithoutRoutes | undefined {
+  get peers(): PeerList | undefined {
     return this.#routes.header
   }
 
   /** Updates this actor's copy of the Services. Returns the changed keys, or undefined if nothing was applied. */
-  applyServices({ update }: ServiceAnnouncementsUpdate, context: Sender): readonly ServiceKey[] | undefined {
+  applyServices({ update }: ServicesUpdate, context: Sender): readonly ServiceKey[] | undefined {
     const previous = this.#services.apply(update, context)
     for (const [key, before] of previous ?? []) {
       const after = this.#services.entries.get(key)
@@ -53,7 +45,7 @@ export class ServiceL2AndBgpStatusTracker {
   }
 
   /** Updates this actor's copy of the BGP routes. Returns false if nothing was applied. */
-  applyRoutes({ update }: DesiredBgpPeersUpdate, context: Sender): boolean {
+  applyRoutes({ update }: PeersUpdate, context: Sender): boolean {
     const previous = this.#routes.apply(update, context)
     if (previous === undefined) return false
     const affected =
@@ -70,7 +62,7 @@ export class ServiceL2AndBgpStatusTracker {
   }
 
   /** Returns the BGP peers to which the Service's prefixes are advertised, whether or not their sessions are up. */
-  listPeers(service: ServiceAnnouncementSummary | undefined): DesiredBgpPeersWithoutRoutes {
+  listPeers(service: ReportedService | undefined): PeerList {
     // As in MetalLB, include the routes of other Services that share one of these prefixes.
     const routes = listPrefixes(service).flatMap((prefix) => this.#routes.entries.get(prefix) ?? [])
     return (this.peers ?? []).filter(({ name }) =>
@@ -79,12 +71,12 @@ export class ServiceL2AndBgpStatusTracker {
   }
 
   /** Returns the pending changes to the ServiceL2Status and ServiceBGPStatus objects. */
-  takeChanges(): readonly Omit<DesiredServiceStatusObjects, "nodeName">[] {
+  takeChanges(): readonly Omit<DesiredServiceStatuses, "nodeName">[] {
     const { header, entries } = this.#services
     if (header === undefined) return []
     // Keep the changed Services queued until this node knows which addresses it announces.
     // Their ServiceL2Status depends on that.
-    const dirty = header.hasLayer2Table ? drainSetToArray(this.#dirty) : [...this.#dirty]
+    const dirty = header.hasLayer2Table ? takeSetValues(this.#dirty) : [...this.#dirty]
     // Leave ServiceL2Status unchanged until this speaker has computed its layer 2 addresses.
     // After a restart of the announcer actor, the layer 2 thread may still announce the old ones.
     const isKnown = { layer2: header.hasLayer2Table, bgp: this.peers !== undefined }
@@ -107,7 +99,7 @@ export class ServiceL2AndBgpStatusTracker {
     })
   }
 
-  #buildStatus(kind: Kind, service: ServiceAnnouncementSummary | undefined): readonly string[] | undefined {
+  #buildStatus(kind: Kind, service: ReportedService | undefined): readonly string[] | undefined {
     if (kind === "bgp") {
       const names = this.listPeers(service).map(({ name }) => name)
       return names.length === 0 ? undefined : names.sort()
@@ -118,5 +110,5 @@ export class ServiceL2AndBgpStatusTracker {
   }
 }
 
-const listPrefixes = (service: ServiceAnnouncementSummary | undefined): readonly string[] =>
+const listPrefixes = (service: ReportedService | undefined): readonly string[] =>
   service?.bgp?.routes.map(({ prefix }) => prefix) ?? []

@@ -1,32 +1,32 @@
-import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
+import type { ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
-import { formatServiceFailureSummary } from "../../diagnosis/summary-line.ts"
-import { summarizeBgpSessionDown } from "../../diagnosis/session-error.ts"
-import { serviceReachableCondition } from "../../decisions/service-conditions.ts"
-import type { DesiredBgpPeersWithoutRoutes, BgpSessionReport } from "../session/messages.ts"
-import type { ServiceAnnouncementSummary } from "./messages.ts"
+import { formatSummaryLine } from "../../diagnosis/summary-line.ts"
+import { summarizeSessionDown } from "../../diagnosis/session-error.ts"
+import { reachableCondition } from "../../decisions/service-conditions.ts"
+import type { PeerList, BgpSessionReport } from "../session/messages.ts"
+import type { ReportedService } from "./messages.ts"
 
 /** The BGP sessions of this node, and since when each has been down. */
-export interface BgpSessionOutages {
+export interface SessionOutages {
   /** The desired BGP peers. Undefined before the first update. */
-  readonly peers: DesiredBgpPeersWithoutRoutes | undefined
+  readonly peers: PeerList | undefined
   readonly reports: readonly BgpSessionReport[]
   /** The time at which each session went down, by the name of its BGPPeer. */
   readonly missingSinceMs: ReadonlyMap<string, number>
 }
 
-export const initialBgpOutageTrackingState: BgpSessionOutages = {
+export const noSessionOutages: SessionOutages = {
   peers: undefined,
   reports: [],
   missingSinceMs: new Map(),
 }
 
 /** Updates the record of which BGP sessions are down, and since when, after the peers or session states have changed. */
-export function updateBgpSessionOutages(
-  before: BgpSessionOutages,
-  changes: Partial<Pick<BgpSessionOutages, "peers" | "reports">>,
+export function updateSessionOutages(
+  before: SessionOutages,
+  changes: Partial<Pick<SessionOutages, "peers" | "reports">>,
   nowMs: number,
-): BgpSessionOutages {
+): SessionOutages {
   const { peers, reports } = { ...before, ...changes }
   const up = new Set(reports.flatMap(({ name, state }) => (state === "established" ? [name] : [])))
   const missing = (peers ?? []).flatMap(({ name }) => (up.has(name) ? [] : [name]))
@@ -44,24 +44,24 @@ const minOutageMs = 60_000
  * Returns how long a session must be down before it is reported. With graceful restart it is longer, because the router
  * keeps the routes for some time.
  */
-const reportDelayMs = ({ session: { gracefulRestart } }: DesiredBgpPeersWithoutRoutes[number]): number =>
+const reportDelayMs = ({ session: { gracefulRestart } }: PeerList[number]): number =>
   minOutageMs + (gracefulRestart?.seconds ?? 0) * 1000
 
 /** Returns a problem report for each BGP-only Service whose sessions on this node have all been down for `reportDelayMs`. */
-export function findServicesWithoutBgpSession(
-  services: ReadonlyMap<ServiceKey, ServiceAnnouncementSummary>,
-  listPeers: (service: ServiceAnnouncementSummary) => DesiredBgpPeersWithoutRoutes,
-  { reports, missingSinceMs }: BgpSessionOutages,
+export function findSessionProblems(
+  services: ReadonlyMap<ServiceKey, ReportedService>,
+  listPeers: (service: ReportedService) => PeerList,
+  { reports, missingSinceMs }: SessionOutages,
   nowMs: number,
-): readonly DetectedServiceProblem[] {
+): readonly ServiceFinding[] {
   if (missingSinceMs.size === 0) return []
-  return [...services].flatMap(([service, known]): readonly DetectedServiceProblem[] => {
+  return [...services].flatMap(([service, known]): readonly ServiceFinding[] => {
     const { uid, ips, bgp, conditions } = known
     if (bgp?.bgpOnlyNodeCount === undefined) return []
     const carrying = listPeers(known)
-    const present = conditions?.[serviceReachableCondition.type]
-    const hasCondition = present?.status === serviceReachableCondition.status && present.reason === "NoSession"
-    const isLost = (peer: DesiredBgpPeersWithoutRoutes[number]) => {
+    const present = conditions?.[reachableCondition.type]
+    const hasCondition = present?.status === reachableCondition.status && present.reason === "NoSession"
+    const isLost = (peer: PeerList[number]) => {
       const sinceMs = missingSinceMs.get(peer.name)
       // A BGP session counts as lost after a grace period, or at once if the Service's status already shows the outage.
       return sinceMs !== undefined && (hasCondition || nowMs - sinceMs >= reportDelayMs(peer))
@@ -70,7 +70,7 @@ export function findServicesWithoutBgpSession(
     if (first === undefined || !carrying.every(isLost)) return []
     const { name: peer, session } = first
     const report = reports.find(({ name }) => name === peer) ?? session
-    const message = formatServiceFailureSummary(summarizeBgpSessionDown(service, ips, { ...report, peer }))
+    const message = formatSummaryLine(summarizeSessionDown(service, ips, { ...report, peer }))
     return [{ service, uid, reason: "NoSession", message, nodes: bgp.bgpOnlyNodeCount }]
   })
 }

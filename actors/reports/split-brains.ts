@@ -1,38 +1,34 @@
-import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
+import type { ServiceFinding } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
-import type { IpFailoverOrConflictMessage } from "../layer2/messages.ts"
-import { serviceSplitBrainCondition } from "../../decisions/service-conditions.ts"
-import type { ServiceAnnouncementSummary, SpeakerLayer2HealthSnapshot } from "./messages.ts"
-import {
-  describeSplitBrainDetectedInRedis,
-  describeSplitBrainDetectedByArpNdp,
-  type DetectedSplitBrain,
-} from "./split-texts.ts"
+import type { Layer2Event } from "../layer2/messages.ts"
+import { splitBrainCondition } from "../../decisions/service-conditions.ts"
+import type { ReportedService, Layer2NetworkState } from "./messages.ts"
+import { describeWitnessConflict, describeGossipSplit, type SplitBrainRecord } from "./split-texts.ts"
 
 /**
  * The detected split brains, in which this node and another node announce the same address. There is one entry per
  * address, other node and detection method.
  */
-export type DetectedSplitBrains = ReadonlyMap<string, DetectedSplitBrain>
+export type SplitBrains = ReadonlyMap<string, SplitBrainRecord>
 
 const maxSplits = 4096
 /** The time without new evidence after which a split brain counts as ended. */
 const expiryMs = 30_000
 
-const getSplitKey = ({ reason, ip, node }: Pick<DetectedSplitBrain, "reason" | "ip" | "node">): string =>
+const getSplitKey = ({ reason, ip, node }: Pick<SplitBrainRecord, "reason" | "ip" | "node">): string =>
   `${reason} ${ip} ${node}`
 
 /** Records a split brain if an event from the layer 2 thread shows that another node announces the same address. */
 export function recordSplitBrain(
-  splitBrains: DetectedSplitBrains,
-  { event, interface: name, mac: ownMac }: IpFailoverOrConflictMessage,
-  { liveMembers }: SpeakerLayer2HealthSnapshot,
+  splitBrains: SplitBrains,
+  { event, interface: name, mac: ownMac }: Layer2Event,
+  { liveMembers }: Layer2NetworkState,
   self: string,
   nowMs: number,
-): DetectedSplitBrains {
+): SplitBrains {
   if (event.kind === "split-brain") {
     const { ip, node, mac } = event
-    const message = describeSplitBrainDetectedByArpNdp(self, { ip, node, mac, interface: name, ownMac })
+    const message = describeGossipSplit(self, { ip, node, mac, interface: name, ownMac })
     return addSplits(splitBrains, [{ ip, node, reason: "GossipSplit", message, lastSeenMs: nowMs }])
   }
   if (event.kind !== "contested" && event.kind !== "yielded") return splitBrains
@@ -43,7 +39,7 @@ export function recordSplitBrain(
     : addSplits(splitBrains, [{ ...before, lastSeenMs: nowMs }])
 }
 
-function addSplits(known: DetectedSplitBrains, more: readonly DetectedSplitBrain[]): DetectedSplitBrains {
+function addSplits(known: SplitBrains, more: readonly SplitBrainRecord[]): SplitBrains {
   const splits = new Map(known)
   for (const split of more) {
     const key = getSplitKey(split)
@@ -53,14 +49,14 @@ function addSplits(known: DetectedSplitBrains, more: readonly DetectedSplitBrain
 }
 
 /** Updates the list of split brains: renews those that `evidence` still shows, and removes those that have expired. */
-export function refreshDetectedSplitBrains(
-  before: DetectedSplitBrains,
-  evidence: SpeakerLayer2HealthSnapshot,
+export function renewSplitBrains(
+  before: SplitBrains,
+  evidence: Layer2NetworkState,
   ownNodeName: string,
   nowMs: number,
-): DetectedSplitBrains {
+): SplitBrains {
   const { conflicts, macs, yielded, liveMembers } = evidence
-  const byWitness = conflicts.flatMap((conflict): readonly DetectedSplitBrain[] => {
+  const byWitness = conflicts.flatMap((conflict): readonly SplitBrainRecord[] => {
     if (conflict.ownEpoch === undefined) return []
     const { ip, node } = conflict
     return [
@@ -68,7 +64,7 @@ export function refreshDetectedSplitBrains(
         ip,
         node,
         reason: "BothAnnounce",
-        message: describeSplitBrainDetectedInRedis(ownNodeName, macs, conflict),
+        message: describeWitnessConflict(ownNodeName, macs, conflict),
         lastSeenMs: nowMs,
       },
     ]
@@ -85,11 +81,11 @@ export function refreshDetectedSplitBrains(
 }
 
 /** Returns a problem report for each Service with an address that two nodes announce (a split brain). */
-export function listSplitBrainServiceProblems(
-  splitBrains: DetectedSplitBrains,
-  services: ReadonlyMap<ServiceKey, ServiceAnnouncementSummary>,
-  networkState: SpeakerLayer2HealthSnapshot,
-): readonly DetectedServiceProblem[] {
+export function toSplitBrainFindings(
+  splitBrains: SplitBrains,
+  services: ReadonlyMap<ServiceKey, ReportedService>,
+  networkState: Layer2NetworkState,
+): readonly ServiceFinding[] {
   const yielded = new Set(networkState.yielded)
   if (splitBrains.size === 0 && yielded.size === 0) return []
   const splits = Map.groupBy(splitBrains.values(), ({ ip }) => ip)
@@ -101,12 +97,12 @@ export function listSplitBrainServiceProblems(
 
 /** Reads an ongoing split brain from the Service's status, so that a restarted speaker continues to report it. */
 function buildFindingFromCondition(
-  { conditions, ips }: ServiceAnnouncementSummary,
+  { conditions, ips }: ReportedService,
   yielded: ReadonlySet<string>,
-): Pick<DetectedServiceProblem, "reason" | "message"> | undefined {
-  const present = conditions?.[serviceSplitBrainCondition.type]
+): Pick<ServiceFinding, "reason" | "message"> | undefined {
+  const present = conditions?.[splitBrainCondition.type]
   // The Service's SplitBrain condition may be out of date, so check that the split brain continues.
   // It does while this node is elected for one of the addresses, but stays silent because another host announces it.
-  if (present?.status !== serviceSplitBrainCondition.status || !ips.some((ip) => yielded.has(ip))) return undefined
+  if (present?.status !== splitBrainCondition.status || !ips.some((ip) => yielded.has(ip))) return undefined
   return { reason: "GossipSplit", message: present.message }
 }

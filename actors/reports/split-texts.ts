@@ -1,8 +1,8 @@
-import type { SplitBrainAddressConflict } from "../../cluster/witness/messages.ts"
-import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
+import type { WitnessConflict } from "../../cluster/witness/messages.ts"
+import type { ServiceFinding } from "../../config/cluster-api.ts"
 
 /** A split brain between this node and another. */
-export interface DetectedSplitBrain extends Pick<DetectedServiceProblem, "reason" | "message"> {
+export interface SplitBrainRecord extends Pick<ServiceFinding, "reason" | "message"> {
   readonly ip: string
   /** The other node that announces the address. */
   readonly node: string
@@ -10,7 +10,7 @@ export interface DetectedSplitBrain extends Pick<DetectedServiceProblem, "reason
   readonly lastSeenMs: number
 }
 
-interface ConflictingArpNdpAnnouncement {
+interface ObservedClaim {
   readonly ip: string
   readonly node: string
   readonly mac: string
@@ -20,19 +20,16 @@ interface ConflictingArpNdpAnnouncement {
 }
 
 /** Builds the Event and condition message for a node that still announces an address although gossip considers it dead. */
-export const describeSplitBrainDetectedByArpNdp = (
-  ownNodeName: string,
-  announcement: ConflictingArpNdpAnnouncement,
-): string => {
+export const describeGossipSplit = (ownNodeName: string, announcement: ObservedClaim): string => {
   const { ip, node, mac, interface: name, ownMac } = announcement
   return `split brain: node "${node}" announces ${ip} with MAC ${mac}. Node "${ownNodeName}" saw the announcement on its interface ${name} (${ownMac}). Both nodes announce the address, because gossip on "${ownNodeName}" considers "${node}" dead`
 }
 
 /** Builds the message that tells users that, according to Redis, two nodes announce the same address (a split brain). */
-export const describeSplitBrainDetectedInRedis = (
+export const describeWitnessConflict = (
   ownNodeName: string,
   ownMacs: readonly string[],
-  conflict: SplitBrainAddressConflict,
+  conflict: WitnessConflict,
 ): string => {
   const { ip, node, macs, epoch, ownEpoch } = conflict
   const [own, other] = [`node "${ownNodeName}" (${ownMacs.join(", ")})`, `node "${node}" (${macs.join(", ")})`]

@@ -1,29 +1,29 @@
 import { isDeepStrictEqual } from "node:util"
 import {
-  type KubernetesWatchAndWriteApi,
+  type ClusterApi,
   type DesiredServiceConditions,
-  type ReceivedServiceProblemsReport,
-  serviceProblemsReportTtlMs,
+  type ReceivedServiceReport,
+  reportTtlMs,
 } from "../../config/cluster-api.ts"
 import type { ServiceCondition, ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
-import { type KubernetesWatchMessage, kubernetesWatchActor } from "../api.ts"
+import { type ApiMessage, apiActor } from "../api.ts"
 import {
-  serviceSplitBrainCondition,
-  type ServiceProblemReportedBySpeaker,
-  type ServiceConditionDefinition,
-  decideServiceCondition,
-  serviceReachableCondition,
+  splitBrainCondition,
+  type SpeakerFinding,
+  type ConditionDefinition,
+  decideCondition,
+  reachableCondition,
 } from "../../decisions/service-conditions.ts"
 
-export interface ServiceConditionsActorConfig {
-  readonly api: KubernetesWatchAndWriteApi
+export interface ServiceConditionsConfig {
+  readonly api: ClusterApi
 }
 
-type Message = KubernetesWatchMessage | { readonly kind: "reconcile" }
+type Message = ApiMessage | { readonly kind: "reconcile" }
 
 interface ReceivedReport {
-  readonly report: ReceivedServiceProblemsReport
+  readonly report: ReceivedServiceReport
   readonly atMs: number
   readonly isFresh: boolean
 }
@@ -35,7 +35,7 @@ interface KnownService {
 }
 
 interface ServiceConditionsState {
-  readonly api: KubernetesWatchAndWriteApi
+  readonly api: ClusterApi
   /**
    * The Services that currently have a status condition from Troupe, which reports a split brain or an unreachable
    * address.
@@ -55,16 +55,16 @@ interface ServiceConditionsState {
 
 // The Service conditions that the controller writes on behalf of the speakers.
 // If speakers could write Service status, a compromised node could redirect traffic.
-const kinds = [serviceSplitBrainCondition, serviceReachableCondition]
+const kinds = [splitBrainCondition, reachableCondition]
 const expiryCheckMs = 5_000
 
 /** Writes the problems that speakers report to each Service's status conditions. */
-export const serviceConditionsActor: Actor<ServiceConditionsActorConfig, ServiceConditionsState, Message> = {
+export const serviceConditionsActor: Actor<ServiceConditionsConfig, ServiceConditionsState, Message> = {
   kind: "service-conditions",
   start({ api }, context) {
     // Use a separate watch from the address allocator's, so that a crash here does not affect the allocator.
     const watched = { services: true, serviceReports: true }
-    context.spawn({ id: "api", actor: kubernetesWatchActor, config: { api, watched, subscriber: context.self } })
+    context.spawn({ id: "api", actor: apiActor, config: { api, watched, subscriber: context.self } })
     return {
       api,
       services: new Map(),
@@ -104,14 +104,14 @@ function updateService(
 
 function onReports(
   state: ServiceConditionsState,
-  reports: readonly ReceivedServiceProblemsReport[],
+  reports: readonly ReceivedServiceReport[],
   context: ActorContext<Message>,
 ): void {
   const { received, hasListedReports } = state
   const nowMs = context.environment.clock.monotonicMs()
   const reportingNodes = new Set(reports.map(({ nodeName }) => nodeName))
   for (const [node, { atMs }] of received)
-    if (!reportingNodes.has(node) && nowMs - atMs >= serviceProblemsReportTtlMs) received.delete(node)
+    if (!reportingNodes.has(node) && nowMs - atMs >= reportTtlMs) received.delete(node)
   for (const report of reports) {
     if (received.get(report.nodeName)?.report.renewed === report.renewed) continue
     received.set(report.nodeName, { report, atMs: nowMs, isFresh: hasListedReports })
@@ -122,7 +122,7 @@ function onReports(
 function reconcile(state: ServiceConditionsState, context: ActorContext<Message>): void {
   const nowMs = context.environment.clock.monotonicMs()
   const unexpired = [...state.received.values()].filter(
-    ({ report, atMs }) => report.findings.length > 0 && nowMs - atMs < serviceProblemsReportTtlMs,
+    ({ report, atMs }) => report.findings.length > 0 && nowMs - atMs < reportTtlMs,
   )
   for (const kind of kinds) {
     const services = decideConditions(kind, state, unexpired)
@@ -130,14 +130,14 @@ function reconcile(state: ServiceConditionsState, context: ActorContext<Message>
     if (isDeepStrictEqual(services, before)) continue
     recordEvents(kind, state, services, before)
     state.lastSent.set(kind.type, services)
-    state.api.setDesiredServiceConditions({ type: kind.type, services })
+    state.api.setServiceConditions({ type: kind.type, services })
   }
   if (unexpired.length > 0) context.timers.set("reconcile", expiryCheckMs, { kind: "reconcile" })
 }
 
 /** Records a Warning Event for each Service whose status condition has just started to report a problem. */
 function recordEvents(
-  { type, status, event }: ServiceConditionDefinition,
+  { type, status, event }: ConditionDefinition,
   { services, api }: ServiceConditionsState,
   wanted: DesiredServiceConditions["services"],
   before: DesiredServiceConditions["services"],
@@ -155,7 +155,7 @@ function recordEvents(
 }
 
 function decideConditions(
-  kind: ServiceConditionDefinition,
+  kind: ConditionDefinition,
   { services }: ServiceConditionsState,
   unexpired: readonly ReceivedReport[],
 ): DesiredServiceConditions["services"] {
@@ -168,8 +168,8 @@ function decideConditions(
     const known = services.get(key)
     const reported = claims.get(key) ?? []
     const uid = known?.uid ?? reported[0]?.uid
-    const matching: readonly ServiceProblemReportedBySpeaker[] = reported.filter((claim) => claim.uid === uid)
-    const condition = decideServiceCondition(kind, known?.conditions[kind.type], matching)
+    const matching: readonly SpeakerFinding[] = reported.filter((claim) => claim.uid === uid)
+    const condition = decideCondition(kind, known?.conditions[kind.type], matching)
     if (uid !== undefined && condition !== undefined) wanted.set(key, { uid, condition })
   }
   return wanted

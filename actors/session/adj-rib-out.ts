@@ -1,30 +1,30 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { routeRefreshSubtype } from "../../protocols/bgp/iana.ts"
+import { refreshSubtype } from "../../protocols/bgp/iana.ts"
 import { afiSafiByFamily } from "../../protocols/bgp/family.ts"
 import {
   diffAdjRibOut,
-  type OutgoingBgpUpdate,
-  buildBgpUpdates,
-  type UnadvertisableRoute,
-  type BgpUpdateEncodingParameters,
+  type RibOutUpdate,
+  buildUpdates,
+  type RefusedRoute,
+  type RibOutContext,
   type AdjRibOutSnapshot,
 } from "../../protocols/bgp/rib-out.ts"
-import { markSentRoutesForResend } from "../../protocols/bgp/rib-view.ts"
+import { markResend } from "../../protocols/bgp/rib-view.ts"
 import { buildEndOfRib } from "../../protocols/bgp/update.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
 import type { BgpConnection } from "./connection.ts"
-import type { BgpRoutesWithSameAttributes } from "./messages.ts"
+import type { RouteGroup } from "./messages.ts"
 
 /** Routes sent to this peer, and pending UPDATEs (RFC 4271 §3.2). Exists while the session is established. */
 export interface AdjRibOut {
-  readonly context: BgpUpdateEncodingParameters
+  readonly context: RibOutContext
   /**
    * Maps each sent prefix to a string that identifies its path attributes. The map is mutated in place, because copying it for
    * each UPDATE would be too slow.
    */
   readonly sent: Map<string, string>
   /** The UPDATEs that remain to be sent. Absent if there are none. */
-  readonly pending?: Iterator<OutgoingBgpUpdate>
+  readonly pending?: Iterator<RibOutUpdate>
   /** True while the socket's buffer is full, until the connection reports `drained`. */
   readonly isBlocked: boolean
   /** Families that get an End-of-RIB marker after the pending UPDATEs. */
@@ -36,7 +36,7 @@ export interface AdjRibOut {
    * place.
    */
   readonly lastRefresh: Map<IpFamily, { readonly atMs: number; isDue: boolean }>
-  readonly refused: readonly UnadvertisableRoute[]
+  readonly refused: readonly RefusedRoute[]
   /** The number of prefixes in the desired routes for the peer, including those that this session cannot advertise. */
   readonly wanted: number
   /** A snapshot of the routes advertised to the peer, including those in UPDATEs that are still queued. */
@@ -45,7 +45,7 @@ export interface AdjRibOut {
   readonly sentBaseline?: AdjRibOutSnapshot
 }
 
-export interface BgpUpdateBatchResult {
+export interface UpdateBatchResult {
   readonly ribOut: AdjRibOut
   readonly updatesSent: number
   /** True if UPDATEs remain for another batch. */
@@ -55,7 +55,7 @@ export interface BgpUpdateBatchResult {
 /** The number of UPDATEs in a batch, about 250 KB. Other sessions of the thread run between batches. */
 const updatesPerBatch = 64
 
-export const createAdjRibOut = (context: BgpUpdateEncodingParameters, endOfRibDue: readonly IpFamily[]): AdjRibOut => ({
+export const createAdjRibOut = (context: RibOutContext, endOfRibDue: readonly IpFamily[]): AdjRibOut => ({
   context,
   sent: new Map(),
   isBlocked: false,
@@ -67,7 +67,7 @@ export const createAdjRibOut = (context: BgpUpdateEncodingParameters, endOfRibDu
 })
 
 /** Sets the desired routes. Compares them with the routes already sent to compute the pending UPDATEs. */
-export function setRoutesToAdvertise(ribOut: AdjRibOut, routes: readonly BgpRoutesWithSameAttributes[]): AdjRibOut {
+export function setDesiredRoutes(ribOut: AdjRibOut, routes: readonly RouteGroup[]): AdjRibOut {
   const { context, sent } = ribOut
   const diff = diffAdjRibOut(routes, sent, context, ribOut.sentBaseline)
   const { refused, wanted, baseline } = diff
@@ -75,7 +75,7 @@ export function setRoutesToAdvertise(ribOut: AdjRibOut, routes: readonly BgpRout
     ...ribOut,
     sentBaseline: undefined,
     baseline,
-    pending: buildBgpUpdates(diff, context),
+    pending: buildUpdates(diff, context),
     refused,
     wanted,
   })
@@ -85,22 +85,22 @@ export function setRoutesToAdvertise(ribOut: AdjRibOut, routes: readonly BgpRout
  * Marks all routes of an address family to be sent again (RFC 2918 §4). With enhanced route refresh, it also sends the Beginning
  * of Route Refresh marker (RFC 7313 §4.1).
  */
-export function markRoutesForRefresh(
+export function markRefresh(
   ribOut: AdjRibOut,
   family: IpFamily,
   isEnhanced: boolean,
   connection: BgpConnection,
 ): AdjRibOut {
   const { sent, refreshEndDue } = ribOut
-  markSentRoutesForResend(sent, family)
+  markResend(sent, family)
   const { sentBaseline: _, ...rest } = ribOut
   if (!isEnhanced) return rest
-  connection.send({ kind: "route-refresh", ...afiSafiByFamily[family], subtype: routeRefreshSubtype.begin })
+  connection.send({ kind: "route-refresh", ...afiSafiByFamily[family], subtype: refreshSubtype.begin })
   return { ...rest, refreshEndDue: [...new Set([...refreshEndDue, family])] }
 }
 
 /** Sends one batch of pending UPDATEs. Stops early if the socket's buffer is full. */
-export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): BgpUpdateBatchResult {
+export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): UpdateBatchResult {
   const { pending, sent, endOfRibDue, refreshEndDue } = ribOut
   if (pending === undefined || ribOut.isBlocked) return { ribOut, updatesSent: 0, hasMore: false }
   let updatesSent = 0
@@ -109,7 +109,7 @@ export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): B
     if (next.done === true) {
       for (const family of endOfRibDue) connection.send(buildEndOfRib(family))
       for (const family of refreshEndDue) {
-        connection.send({ kind: "route-refresh", ...afiSafiByFamily[family], subtype: routeRefreshSubtype.end })
+        connection.send({ kind: "route-refresh", ...afiSafiByFamily[family], subtype: refreshSubtype.end })
       }
       const baseline = ribOut.baseline ?? ribOut.sentBaseline
       const done = omitUndefined<AdjRibOut>({

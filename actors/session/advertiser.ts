@@ -3,14 +3,14 @@ import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { DesiredBgpPeer } from "./messages.ts"
 import { describeNetworkError } from "./network-error.ts"
-import { isUnnumberedBgpPeer } from "./transport.ts"
+import { isUnnumbered } from "./transport.ts"
 
 /** The interface on which to send Router Advertisements. FRR discovers unnumbered neighbors through them. */
-export interface Ipv6RouterAdvertiserConfig {
+export interface RouterAdvertiserConfig {
   readonly device: string
 }
 
-export interface SendRouterAdvertisementMessage {
+export interface RouterAdvertiserMessage {
   readonly kind: "advertise"
 }
 
@@ -35,17 +35,13 @@ const maxIntervalMs = 10_000
 /** The delay before a Router Advertisement is retried while the link is down or its address is tentative. */
 const retryMs = 1_000
 
-export const ipv6RouterAdvertiserActor: Actor<
-  Ipv6RouterAdvertiserConfig,
-  AdvertiserState,
-  SendRouterAdvertisementMessage
-> = {
+export const routerAdvertiserActor: Actor<RouterAdvertiserConfig, AdvertiserState, RouterAdvertiserMessage> = {
   kind: "router-advertiser",
   start: ({ device }, context) => advertise({ device, sent: 0 }, context),
   receive: (state, _message, context) => advertise(state, context),
 }
 
-function advertise(state: AdvertiserState, context: ActorContext<SendRouterAdvertisementMessage>): AdvertiserState {
+function advertise(state: AdvertiserState, context: ActorContext<RouterAdvertiserMessage>): AdvertiserState {
   const { device } = state
   const { network, random } = context.environment
   const outcome = network.sendToAllNodes?.(device, encodeRouterAdvertisement())
@@ -77,24 +73,24 @@ function advertise(state: AdvertiserState, context: ActorContext<SendRouterAdver
 }
 
 /** The actors that send IPv6 Router Advertisements, by interface name. */
-export type RouterAdvertisersByInterface = ReadonlyMap<string, ActorRef<SendRouterAdvertisementMessage>>
+export type RouterAdvertisers = ReadonlyMap<string, ActorRef<RouterAdvertiserMessage>>
 
 /** Runs one Router Advertisement actor per interface that has an unnumbered BGP peer. Stops the actors of other interfaces. */
-export function reconcileRouterAdvertisers<M>(
-  advertisers: RouterAdvertisersByInterface,
+export function syncAdvertisers<M>(
+  advertisers: RouterAdvertisers,
   peers: readonly DesiredBgpPeer[],
   context: ActorContext<M>,
-): RouterAdvertisersByInterface {
+): RouterAdvertisers {
   if (context.environment.network.sendToAllNodes === undefined) return advertisers
-  const devices = new Set(peers.flatMap(({ session }) => (isUnnumberedBgpPeer(session) ? [session.address] : [])))
-  const next = new Map<string, ActorRef<SendRouterAdvertisementMessage>>()
+  const devices = new Set(peers.flatMap(({ session }) => (isUnnumbered(session) ? [session.address] : [])))
+  const next = new Map<string, ActorRef<RouterAdvertiserMessage>>()
   for (const [device, ref] of advertisers) {
     if (devices.has(device)) next.set(device, ref)
     else context.stop(ref)
   }
   for (const device of devices) {
     // The colon prevents a clash with the IDs of the peer actors, which are BGPPeer names.
-    const spec = { id: `advertiser:${device}`, actor: ipv6RouterAdvertiserActor, config: { device } }
+    const spec = { id: `advertiser:${device}`, actor: routerAdvertiserActor, config: { device } }
     if (!next.has(device)) next.set(device, context.spawn(spec))
   }
   return next

@@ -1,31 +1,31 @@
 import { ceaseSubcode } from "../../protocols/bgp/iana.ts"
-import { createCeaseNotification } from "../../protocols/bgp/notification.ts"
+import { createCease } from "../../protocols/bgp/notification.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Actor, ActorContext, ActorExit } from "../../supervision/actor.ts"
+import type { Actor, ActorContext, Exit } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { type RouterAdvertisersByInterface, reconcileRouterAdvertisers } from "./advertiser.ts"
+import { type RouterAdvertisers, syncAdvertisers } from "./advertiser.ts"
 import type {
   BgpCommand,
-  BgpBackendStatusReport,
+  BgpReport,
   DesiredBgpPeer,
   KernelRouteSyncStatus,
-  BfdStatesByBgpPeer,
+  BfdPathStates,
   BgpSessionReport,
 } from "./messages.ts"
-import { type KernelRouteSyncStatusMessage, kernelRoutesActor, type KernelRoutesActorMessage } from "./kernel-routes.ts"
-import type { RoutesImportedFromBgpPeer } from "./kernel-plan.ts"
-import type { BgpListenSocketStatusMessage } from "./listener.ts"
-import { type BgpListenersById, reconcileBgpListeners } from "./listeners.ts"
-import { emptyAdvertisedRoutesReport } from "./routes-report.ts"
-import { bgpPeerActor } from "./peer.ts"
-import type { BgpPeerActorMessage, BgpPeerActorEvent } from "./peer-state.ts"
-import { DesiredBgpPeerTable } from "./peer-table.ts"
-import { defaultConnectBackoff, type BgpConnectBackoff } from "./settings.ts"
+import { type KernelRoutesEvent, kernelRoutesActor, type KernelRoutesMessage } from "./kernel-routes.ts"
+import type { PeerImports } from "./kernel-plan.ts"
+import type { ListenerEvent } from "./listener.ts"
+import { type Listeners, reconcileBgpListeners } from "./listeners.ts"
+import { noRoutes } from "./routes-report.ts"
+import { peerActor } from "./peer.ts"
+import type { PeerMessage, PeerEvent } from "./peer-state.ts"
+import { PeerTable } from "./peer-table.ts"
+import { defaultConnectBackoff, type ConnectBackoff } from "./settings.ts"
 
 /** Options of the BGP thread. */
-export interface BgpPeerSupervisorConfig {
+export interface BgpConfig {
   /** Back-off between connection attempts. Default: MetalLB's. */
-  readonly retry?: BgpConnectBackoff
+  readonly retry?: ConnectBackoff
   /**
    * The time that peers get to find other routes before this node withdraws its own in a shutdown or drain (RFC 8326).
    * Default: 300 ms.
@@ -35,18 +35,18 @@ export interface BgpPeerSupervisorConfig {
 
 type Message =
   | BgpCommand
-  | BgpPeerActorEvent
-  | BgpListenSocketStatusMessage
-  | KernelRouteSyncStatusMessage
+  | PeerEvent
+  | ListenerEvent
+  | KernelRoutesEvent
   | { readonly kind: "kernel-started" }
   | { readonly kind: "listener-started"; readonly id: string }
   | { readonly kind: "peer-started"; readonly name: string }
-  | { readonly kind: "peer-exited"; readonly name: string; readonly exit: ActorExit }
+  | { readonly kind: "peer-exited"; readonly name: string; readonly exit: Exit }
   | { readonly kind: "report-due" }
-  | { readonly kind: "subscriber-exited"; readonly subscriber: ActorRef<BgpBackendStatusReport> }
+  | { readonly kind: "subscriber-exited"; readonly subscriber: ActorRef<BgpReport> }
 
 interface PeerEntry {
-  readonly ref: ActorRef<BgpPeerActorMessage>
+  readonly ref: ActorRef<PeerMessage>
   readonly desired: DesiredBgpPeer
   /** True if the BGP peer's actor is running, according to the latest start or exit notification. */
   readonly isAlive: boolean
@@ -54,22 +54,22 @@ interface PeerEntry {
   readonly isClosing: boolean
   readonly report?: BgpSessionReport
   /** Routes imported from the peer. Absent if there are none. */
-  readonly imports?: RoutesImportedFromBgpPeer
+  readonly imports?: PeerImports
   /** The reason for the last crash of the peer's actor. It is shown as the session's last error until a newer error occurs. */
   readonly crashReason?: string
 }
 
 interface BgpState {
-  readonly retry: BgpConnectBackoff
+  readonly retry: ConnectBackoff
   readonly drainMs: number
   readonly peers: ReadonlyMap<string, PeerEntry>
-  readonly table: DesiredBgpPeerTable
-  readonly listeners: BgpListenersById
-  readonly advertisers: RouterAdvertisersByInterface
+  readonly table: PeerTable
+  readonly listeners: Listeners
+  readonly advertisers: RouterAdvertisers
   /** The actor that installs imported routes. Absent if this thread does not change the kernel's routing. */
-  readonly kernel?: { readonly ref: ActorRef<KernelRoutesActorMessage>; readonly report?: KernelRouteSyncStatus }
-  readonly paths: BfdStatesByBgpPeer
-  readonly subscribers: readonly ActorRef<BgpBackendStatusReport>[]
+  readonly kernel?: { readonly ref: ActorRef<KernelRoutesMessage>; readonly report?: KernelRouteSyncStatus }
+  readonly paths: BfdPathStates
+  readonly subscribers: readonly ActorRef<BgpReport>[]
   readonly lastReportMs: number
   /** The callers that wait for the shutdown to complete. Once this is set, peer updates are ignored. */
   readonly shutdown?: readonly ActorRef<{ readonly kind: "shut-down" }>[]
@@ -88,7 +88,7 @@ const defaultDrainMs = 300
 const shutdownText = "speaker is shutting down"
 
 /** Root actor of the BGP thread, with one child per peer. It resends the desired state to a restarted child. */
-export const bgpPeerSupervisorActor: Actor<BgpPeerSupervisorConfig, BgpState, Message> = {
+export const bgpActor: Actor<BgpConfig, BgpState, Message> = {
   kind: "bgp",
   supervision: {
     strategy: "one_for_one",
@@ -102,7 +102,7 @@ export const bgpPeerSupervisorActor: Actor<BgpPeerSupervisorConfig, BgpState, Me
       retry: config.retry ?? defaultConnectBackoff,
       drainMs: config.drainMs ?? defaultDrainMs,
       peers: new Map(),
-      table: new DesiredBgpPeerTable(),
+      table: new PeerTable(),
       listeners: new Map(),
       advertisers: new Map(),
       paths: {},
@@ -111,9 +111,9 @@ export const bgpPeerSupervisorActor: Actor<BgpPeerSupervisorConfig, BgpState, Me
     }),
   receive(state, message, context) {
     switch (message.kind) {
-      case "replace-all-peers":
+      case "replace-peers":
       case "peers-update": {
-        const peers = message.kind === "replace-all-peers" ? message.peers : state.table.apply(message, context)
+        const peers = message.kind === "replace-peers" ? message.peers : state.table.apply(message, context)
         return state.shutdown === undefined && peers !== undefined ? setPeers(state, peers, context) : state
       }
       case "bfd-states":
@@ -123,7 +123,7 @@ export const bgpPeerSupervisorActor: Actor<BgpPeerSupervisorConfig, BgpState, Me
       case "routes": {
         const entry = state.peers.get(message.name)
         if (entry?.isAlive === true) context.send(entry.ref, { kind: "routes", replyTo: message.replyTo })
-        else context.send(message.replyTo, emptyAdvertisedRoutesReport)
+        else context.send(message.replyTo, noRoutes)
         return state
       }
       case "subscribe":
@@ -180,11 +180,11 @@ function setPeers(state: BgpState, desired: readonly DesiredBgpPeer[], context: 
   for (const name of peers.keys()) {
     if (!names.has(name)) next = close(next, name, deconfigured, context)
   }
-  return scheduleReport(syncKernelRoutes(reconcileListenersAndAdvertisers(next, desired, context), context), context)
+  return scheduleReport(syncKernelRoutes(syncListeners(next, desired, context), context), context)
 }
 
 /** Starts the actor that installs the routes imported from BGP peers in the kernel. */
-const spawnKernel = (context: BgpContext): ActorRef<KernelRoutesActorMessage> =>
+const spawnKernel = (context: BgpContext): ActorRef<KernelRoutesMessage> =>
   context.spawn({
     // The colon keeps this actor ID unique. The actors of BGP peers use BGPPeer names as IDs, and those contain no
     // colon.
@@ -194,12 +194,7 @@ const spawnKernel = (context: BgpContext): ActorRef<KernelRoutesActorMessage> =>
     started: () => ({ kind: "kernel-started" }),
   })
 
-function onImports(
-  state: BgpState,
-  name: string,
-  imports: RoutesImportedFromBgpPeer | undefined,
-  context: BgpContext,
-): BgpState {
+function onImports(state: BgpState, name: string, imports: PeerImports | undefined, context: BgpContext): BgpState {
   const entry = state.peers.get(name)
   if (entry === undefined || (entry.imports === undefined && imports === undefined)) return state
   const peers = new Map(state.peers).set(name, omitUndefined({ ...entry, imports }))
@@ -213,52 +208,43 @@ function syncKernelRoutes(state: BgpState, context: BgpContext): BgpState {
   const importedRoutes = wanted.flatMap((entry) => (entry.imports === undefined ? [] : [entry.imports]))
   // Collect the Service prefixes that are advertised to each BGP peer from which this node imports routes.
   // A Service's replies have a source IP in these prefixes. The kernel will route them with the imported routes.
-  const sourceRoutingPolicies = wanted.flatMap(({ desired: { session, routes } }) => {
+  const sourcePolicies = wanted.flatMap(({ desired: { session, routes } }) => {
     if (session.import === undefined) return []
     const { table, sources = [] } = session.import
     return [{ table, sources, prefixes: routes.flatMap(({ prefixes }) => prefixes) }]
   })
-  context.send(state.kernel.ref, { kind: "desired", importedRoutes, sourceRoutingPolicies })
+  context.send(state.kernel.ref, { kind: "desired", importedRoutes, sourcePolicies })
   return state
 }
 
-const reconcileListenersAndAdvertisers = (
-  state: BgpState,
-  desired: readonly DesiredBgpPeer[],
-  context: BgpContext,
-): BgpState => {
-  const getPeerRef = (name: string): ActorRef<BgpPeerActorMessage> | undefined => state.peers.get(name)?.ref
+const syncListeners = (state: BgpState, desired: readonly DesiredBgpPeer[], context: BgpContext): BgpState => {
+  const getPeerRef = (name: string): ActorRef<PeerMessage> | undefined => state.peers.get(name)?.ref
   const started = (id: string): Message => ({ kind: "listener-started", id })
   return {
     ...state,
     listeners: reconcileBgpListeners(state.listeners, desired, getPeerRef, context, started),
-    advertisers: reconcileRouterAdvertisers(state.advertisers, desired, context),
+    advertisers: syncAdvertisers(state.advertisers, desired, context),
   }
 }
 
-function sendPathState(
-  paths: BfdStatesByBgpPeer,
-  name: string,
-  ref: ActorRef<BgpPeerActorMessage>,
-  context: BgpContext,
-): void {
+function sendPathState(paths: BfdPathStates, name: string, ref: ActorRef<PeerMessage>, context: BgpContext): void {
   const path = paths[name]
   if (path !== undefined) context.send(ref, { kind: "path", path })
 }
 
-const spawnPeer = (state: BgpState, name: string, context: BgpContext): ActorRef<BgpPeerActorMessage> =>
+const spawnPeer = (state: BgpState, name: string, context: BgpContext): ActorRef<PeerMessage> =>
   context.spawn({
     id: name,
-    actor: bgpPeerActor,
+    actor: peerActor,
     config: { name, parent: context.self, retry: state.retry, drainMs: state.drainMs },
     started: () => ({ kind: "peer-started", name }),
   })
 
-type CloseRequest = Extract<BgpPeerActorMessage, { readonly kind: "close" | "close-for-restart" }>
+type CloseRequest = Extract<PeerMessage, { readonly kind: "close" | "close-for-restart" }>
 
 const deconfigured: CloseRequest = {
   kind: "close",
-  notification: createCeaseNotification(ceaseSubcode.peerDeconfigured),
+  notification: createCease(ceaseSubcode.peerDeconfigured),
   drainMs: 0,
 }
 
@@ -282,7 +268,7 @@ function onStarted(state: BgpState, name: string, context: BgpContext): BgpState
   return { ...state, peers: new Map(state.peers).set(name, { ...entry, isAlive: true }) }
 }
 
-function onExited(state: BgpState, name: string, exit: ActorExit, context: BgpContext): BgpState {
+function onExited(state: BgpState, name: string, exit: Exit, context: BgpContext): BgpState {
   const entry = state.peers.get(name)
   if (entry === undefined) return state
   if (entry.isClosing) return onClosed(state, name, context)
@@ -309,9 +295,9 @@ function onClosed(state: BgpState, name: string, context: BgpContext): BgpState 
 }
 
 function shutDown(state: BgpState, replyTo: ActorRef<{ readonly kind: "shut-down" }>, context: BgpContext): BgpState {
-  const notification = createCeaseNotification(ceaseSubcode.administrativeShutdown, shutdownText)
+  const notification = createCease(ceaseSubcode.administrativeShutdown, shutdownText)
   const shutdownRequest: CloseRequest = { kind: "close", notification, drainMs: state.drainMs }
-  let next = reconcileListenersAndAdvertisers({ ...state, shutdown: [...(state.shutdown ?? []), replyTo] }, [], context)
+  let next = syncListeners({ ...state, shutdown: [...(state.shutdown ?? []), replyTo] }, [], context)
   for (const [name, peer] of state.peers)
     next = close(next, name, shouldRetainRoutes(peer) ? { kind: "close-for-restart" } : shutdownRequest, context)
   return replyIfShutDown(next, context)
@@ -331,7 +317,7 @@ function replyIfShutDown(state: BgpState, context: BgpContext): BgpState {
   return { ...state, shutdown: [] }
 }
 
-function subscribe(state: BgpState, subscriber: ActorRef<BgpBackendStatusReport>, context: BgpContext): BgpState {
+function subscribe(state: BgpState, subscriber: ActorRef<BgpReport>, context: BgpContext): BgpState {
   const others = state.subscribers.filter((other) => !isSameRef(other, subscriber))
   context.watch(subscriber, () => ({ kind: "subscriber-exited", subscriber }))
   context.send(subscriber, buildReport(state))
@@ -366,7 +352,7 @@ function publish(state: BgpState, context: BgpContext): BgpState {
 }
 
 /** Builds the report of all BGP sessions. It omits peers that are closing or have not reported their session yet. */
-function buildReport(state: BgpState): BgpBackendStatusReport {
+function buildReport(state: BgpState): BgpReport {
   const sessions: BgpSessionReport[] = []
   for (const { report, isClosing } of state.peers.values())
     if (report !== undefined && !isClosing) sessions.push(report)

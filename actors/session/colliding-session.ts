@@ -1,10 +1,10 @@
 import {
-  type BgpFsmEffect,
-  type BgpFsmEvent,
+  type BgpEffect,
+  type BgpEvent,
   createBgpSession,
   type BgpSession,
-  type BgpSessionConfig,
-  stepBgpStateMachine,
+  type SessionConfig,
+  stepBgp,
 } from "../../protocols/bgp/session.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 import type { BgpConnection } from "./connection.ts"
@@ -15,7 +15,7 @@ import type { BgpConnection } from "./connection.ts"
  */
 export interface CollidingBgpSession {
   readonly session: BgpSession
-  /** The ID of this session's TCP connection. It is a key of the map `BgpPeerActorState.open`. */
+  /** The ID of this session's TCP connection. It is a key of the map `PeerState.open`. */
   readonly connectionId: number
 }
 
@@ -27,14 +27,14 @@ const timerNames: Readonly<Record<CollidingSessionTimer, string>> = {
 }
 
 /** A timer message: the hold or keepalive timer of the second connection in a BGP connection collision has expired. */
-export interface BgpCollisionTimerExpiredMessage {
+export interface CollisionTimer {
   readonly kind: "second-timer"
   readonly timer: CollidingSessionTimer
 }
 
 /** Creates the session for a colliding inbound connection, in the Active state. */
-export const createCollidingBgpSession = (
-  config: BgpSessionConfig,
+export const createCollidingSession = (
+  config: SessionConfig,
   wasEstablished: boolean,
   inboundConnectionId: number,
 ): CollidingBgpSession => ({
@@ -46,13 +46,13 @@ export const createCollidingBgpSession = (
  * Passes an event to the state machine of the second connection in a connection collision. Returns the updated session, or
  * undefined if the event has closed it.
  */
-export function stepCollidingBgpSessionFsm(
+export function stepCollidingSession(
   colliding: CollidingBgpSession,
-  event: BgpFsmEvent,
+  event: BgpEvent,
   connection: BgpConnection | undefined,
-  context: ActorContext<BgpCollisionTimerExpiredMessage>,
+  context: ActorContext<CollisionTimer>,
 ): CollidingBgpSession | undefined {
-  const [session, effects] = stepBgpStateMachine(colliding.session, event, context.environment.random.u32())
+  const [session, effects] = stepBgp(colliding.session, event, context.environment.random.u32())
   let isClosed = false
   for (const effect of effects) isClosed = perform(effect, connection, context) || isClosed
   return isClosed ? undefined : { ...colliding, session }
@@ -63,9 +63,9 @@ export function stepCollidingBgpSessionFsm(
  * Returns true if the action closes that connection.
  */
 function perform(
-  effect: BgpFsmEffect,
+  effect: BgpEffect,
   connection: BgpConnection | undefined,
-  context: ActorContext<BgpCollisionTimerExpiredMessage>,
+  context: ActorContext<CollisionTimer>,
 ): boolean {
   switch (effect.kind) {
     case "send":
@@ -82,7 +82,7 @@ function perform(
       return false
     }
     case "cancel-timers":
-      cancelTimersOfCollidingBgpSession(context)
+      cancelCollidingTimers(context)
       return false
     case "connect":
     case "refresh":
@@ -91,6 +91,6 @@ function perform(
   }
 }
 
-export function cancelTimersOfCollidingBgpSession({ timers }: ActorContext<BgpCollisionTimerExpiredMessage>): void {
+export function cancelCollidingTimers({ timers }: ActorContext<CollisionTimer>): void {
   for (const name of Object.values(timerNames)) timers.cancel(name)
 }

@@ -1,19 +1,19 @@
 import type { IpAndPort, NetworkError } from "../../common/host-network.ts"
-import { BgpMessageSplitter } from "../../protocols/bgp/framing.ts"
+import { FrameReader } from "../../protocols/bgp/framing.ts"
 import type { BgpNotification } from "../../protocols/bgp/notification.ts"
 import { supportsFourOctetAs } from "../../protocols/bgp/open.ts"
 import {
   decodeBgpMessage,
   encodeBgpMessage,
-  type OutgoingBgpMessage,
+  type OutgoingMessage,
   type ReceivedBgpMessage,
 } from "../../protocols/bgp/packet.ts"
-import type { BgpFsmEvent } from "../../protocols/bgp/session.ts"
+import type { BgpEvent } from "../../protocols/bgp/session.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
-import type { TcpConnection, TcpHandlers, TcpConnectOptions, ActorEnvironment } from "../../supervision/environment.ts"
-import type { BgpMessageCountersByDirection } from "./counters.ts"
-import type { InboundBgpConnection } from "./incoming.ts"
+import type { TcpConnection, TcpHandlers, TcpTarget, Environment } from "../../supervision/environment.ts"
+import type { MessageCounters } from "./counters.ts"
+import type { InboundConnection } from "./incoming.ts"
 import { describeNetworkError } from "./network-error.ts"
 
 /** A TCP connection to a BGP peer. It decodes the received bytes into events for the BGP state machine. */
@@ -25,7 +25,7 @@ export interface BgpConnection {
   readonly remoteEnd: IpAndPort
   /** All addresses of the interface that has this connection's local address. */
   readonly interfaceAddresses: readonly string[]
-  send(message: OutgoingBgpMessage): boolean
+  send(message: OutgoingMessage): boolean
   /**
    * Sends an encoded message. Returns false if the socket's buffer is full. The `drained` handler is called when it has space
    * again.
@@ -40,7 +40,7 @@ export interface BgpConnection {
 
 export interface BgpConnectionHandlers {
   /** The connection calls this with the next events for the BGP state machine, in order and always asynchronously. */
-  events(events: readonly BgpFsmEvent[]): void
+  events(events: readonly BgpEvent[]): void
   /** Called when the buffer has space again after `write` returned false. */
   drained(): void
   /** Called once when the connection has closed, even if this node closed it by calling `finish`. */
@@ -60,14 +60,14 @@ const lingerMs = 1_000
 const sendHoldMinutes = 8
 
 export interface BgpConnectionOptions {
-  readonly counters: BgpMessageCountersByDirection
+  readonly counters: MessageCounters
   /** If false, the content of received UPDATEs is discarded, and they are only counted. */
   readonly shouldKeepUpdates: boolean
 }
 
-export const openBgpConnection = (
-  environment: ActorEnvironment,
-  target: TcpConnectOptions,
+export const openConnection = (
+  environment: Environment,
+  target: TcpTarget,
   options: BgpConnectionOptions,
   handlers: BgpConnectionHandlers,
 ): BgpConnection =>
@@ -80,12 +80,12 @@ export const openBgpConnection = (
   )
 
 /** Takes over a connection that the peer has opened. `opened` is the event to pass to the BGP state machine. */
-export function adoptInboundBgpConnection(
-  environment: ActorEnvironment,
-  incoming: InboundBgpConnection,
+export function adoptConnection(
+  environment: Environment,
+  incoming: InboundConnection,
   options: BgpConnectionOptions,
   handlers: BgpConnectionHandlers,
-): { readonly connection: BgpConnection; readonly opened: BgpFsmEvent } {
+): { readonly connection: BgpConnection; readonly opened: BgpEvent } {
   const connection = createConnection(
     environment,
     options,
@@ -100,14 +100,14 @@ export function adoptInboundBgpConnection(
 const noLocalAddressError = "the TCP connection to the peer has no local address"
 
 function createConnection(
-  environment: ActorEnvironment,
+  environment: Environment,
   { counters, shouldKeepUpdates }: BgpConnectionOptions,
   handlers: BgpConnectionHandlers,
   startTcp: (handlers: TcpHandlers) => TcpConnection,
   explain: (error: NetworkError, isOpen: boolean) => string,
   isOpen = false,
-): BgpConnection & { readonly buildOpenedEvent: () => BgpFsmEvent | undefined } {
-  const reader = new BgpMessageSplitter()
+): BgpConnection & { readonly buildOpenedEvent: () => BgpEvent | undefined } {
+  const reader = new FrameReader()
   let fourOctet = false
   let isConnected = isOpen
   let ignoresInput = false
@@ -128,7 +128,7 @@ function createConnection(
     data(bytes) {
       if (ignoresInput) return
       const frames = reader.push(bytes)
-      const events: BgpFsmEvent[] = []
+      const events: BgpEvent[] = []
       for (const message of frames.messages) {
         const event = decodeEvent(message)
         // Merge a run of KEEPALIVEs, or of discarded UPDATEs, into one event. They only restart the hold timer, and a full
@@ -160,7 +160,7 @@ function createConnection(
     },
   })
 
-  function deliverLastEvents(events: readonly BgpFsmEvent[]): void {
+  function deliverLastEvents(events: readonly BgpEvent[]): void {
     ignoresInput = true
     handlers.events(events)
   }
@@ -170,7 +170,7 @@ function createConnection(
     tcp.destroy()
   }
 
-  function buildOpenedEvent(): BgpFsmEvent | undefined {
+  function buildOpenedEvent(): BgpEvent | undefined {
     const local = getLocalAddress()
     return local === undefined ? undefined : { kind: "tcp-opened", local, ...selectIdentifier() }
   }
@@ -201,7 +201,7 @@ function createConnection(
     cancelSendHold = undefined
   }
 
-  function decodeEvent(bytes: Uint8Array): BgpFsmEvent {
+  function decodeEvent(bytes: Uint8Array): BgpEvent {
     counters.received.count(bytes)
     const message = decodeBgpMessage(bytes, { fourOctet })
     if (!message.ok) return { kind: "protocol-error", error: message.error }
@@ -245,7 +245,7 @@ function createConnection(
   }
 }
 
-function toEvent(message: ReceivedBgpMessage): BgpFsmEvent {
+function toEvent(message: ReceivedBgpMessage): BgpEvent {
   switch (message.kind) {
     case "open":
       return { kind: "open", open: message }
@@ -259,7 +259,7 @@ function toEvent(message: ReceivedBgpMessage): BgpFsmEvent {
   }
 }
 
-function describeConnectionError(error: NetworkError, target: TcpConnectOptions, isOpen: boolean): string {
+function describeConnectionError(error: NetworkError, target: TcpTarget, isOpen: boolean): string {
   if (isOpen) return describeNetworkError(error)
   if (error.code === "EADDRNOTAVAIL" && target.sourceAddress !== undefined) {
     return `address "${target.sourceAddress}" doesn't exist on this host`

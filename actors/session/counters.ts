@@ -1,4 +1,4 @@
-import { bgpMessageType } from "../../protocols/bgp/iana.ts"
+import { messageType } from "../../protocols/bgp/iana.ts"
 import type { BgpMessageCounts } from "./messages.ts"
 
 /** Counts BGP messages by type, across all connections since the peer actor started. */
@@ -16,22 +16,22 @@ class BgpMessageCounter {
   get counts(): BgpMessageCounts {
     const getCount = (type: number): number => this.#byType.get(type) ?? 0
     return {
-      opens: getCount(bgpMessageType.open),
-      updates: getCount(bgpMessageType.update),
-      notifications: getCount(bgpMessageType.notification),
-      keepalives: getCount(bgpMessageType.keepalive),
-      routeRefreshes: getCount(bgpMessageType.routeRefresh),
+      opens: getCount(messageType.open),
+      updates: getCount(messageType.update),
+      notifications: getCount(messageType.notification),
+      keepalives: getCount(messageType.keepalive),
+      routeRefreshes: getCount(messageType.routeRefresh),
       total: this.#total,
     }
   }
 }
 
-export interface BgpMessageCountersByDirection {
+export interface MessageCounters {
   readonly sent: BgpMessageCounter
   readonly received: BgpMessageCounter
 }
 
-export const createBgpSentAndReceivedCounters = (): BgpMessageCountersByDirection => ({
+export const createMessageCounters = (): MessageCounters => ({
   sent: new BgpMessageCounter(),
   received: new BgpMessageCounter(),
 })

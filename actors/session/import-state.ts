@@ -1,27 +1,27 @@
-import type { PeerRouteImportSettings } from "../../config/snapshot.ts"
-import { ceaseSubcode, bgpErrorCode } from "../../protocols/bgp/iana.ts"
+import type { PeerImportSettings } from "../../config/snapshot.ts"
+import { ceaseSubcode, errorCode } from "../../protocols/bgp/iana.ts"
 import { afiSafiByFamily } from "../../protocols/bgp/family.ts"
 import { parsePrefixFilter } from "../../protocols/bgp/import-filter.ts"
 import type { NegotiatedBgpParameters } from "../../protocols/bgp/negotiation.ts"
 import { type BgpNotification, createNotification } from "../../protocols/bgp/notification.ts"
 import {
   createAdjRibIn,
-  type BgpSessionParametersForRouteImport,
-  type RouteImportPolicy,
-  type RejectedRouteCounts,
+  type ImportContext,
+  type ImportPolicy,
+  type RejectionCounts,
   type AdjRibIn,
 } from "../../protocols/bgp/rib-in.ts"
 import { encodeUint16, encodeUint32 } from "../../protocols/bgp/writer.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { IpFamily, Ip } from "../../protocols/ip.ts"
-import type { RoutesImportedFromBgpPeer } from "./kernel-plan.ts"
-import type { BgpRouteImportReport, BgpPeerSettings } from "./messages.ts"
+import type { PeerImports } from "./kernel-plan.ts"
+import type { ImportReport, BgpPeerSettings } from "./messages.ts"
 
 /** The Adj-RIB-In of a peer, with its import policy. Exists while the session is established. */
-export interface BgpRouteImportState {
-  readonly settings: PeerRouteImportSettings
-  readonly policy: RouteImportPolicy
-  readonly context: BgpSessionParametersForRouteImport
+export interface RouteImportState {
+  readonly settings: PeerImportSettings
+  readonly policy: ImportPolicy
+  readonly context: ImportContext
   /** The imported routes. Mutated in place. */
   readonly rib: AdjRibIn
   readonly publication: { isDue: boolean }
@@ -31,13 +31,13 @@ export interface BgpRouteImportState {
  * Creates the state that tracks the routes received from a BGP peer. Returns undefined if route import is not
  * configured.
  */
-export function createBgpRouteImportState(
+export function createImportState(
   { import: settings, myASN }: BgpPeerSettings,
   local: Ip,
   negotiated: NegotiatedBgpParameters,
   /** The numbers of routes from this peer that were rejected so far. These counters persist across BGP sessions. */
-  rejected: RejectedRouteCounts,
-): BgpRouteImportState | undefined {
+  rejected: RejectionCounts,
+): RouteImportState | undefined {
   if (settings === undefined) return undefined
   const ranges = settings.prefixes.map((text) => parsePrefixFilter(text))
   return {
@@ -56,12 +56,12 @@ export function createBgpRouteImportState(
 }
 
 /** Returns the routes to install in the kernel, or undefined if there are none. */
-export function collectRoutesImportedFromBgpPeer(
+export function collectPeerImports(
   peer: string,
   { interface: device }: BgpPeerSettings,
-  importing: BgpRouteImportState | undefined,
+  importing: RouteImportState | undefined,
   negotiated: NegotiatedBgpParameters | undefined,
-): RoutesImportedFromBgpPeer | undefined {
+): PeerImports | undefined {
   if (importing === undefined || negotiated === undefined || importing.rib.routes.size === 0) return undefined
   const { settings, context, rib } = importing
   return omitUndefined({
@@ -75,17 +75,17 @@ export function collectRoutesImportedFromBgpPeer(
 }
 
 /** Builds Cease/Maximum Number of Prefixes Reached (RFC 4486 §4). */
-export function buildMaxPrefixesNotification(family: IpFamily, maximum: number): BgpNotification {
+export function buildMaxPrefixCease(family: IpFamily, maximum: number): BgpNotification {
   const { afi, safi } = afiSafiByFamily[family]
   const data = Uint8Array.of(...encodeUint16(afi), safi, ...encodeUint32(maximum))
-  return createNotification(bgpErrorCode.cease, ceaseSubcode.maximumPrefixes, data)
+  return createNotification(errorCode.cease, ceaseSubcode.maximumPrefixes, data)
 }
 
-export const buildBgpRouteImportReport = (
-  { maximum }: PeerRouteImportSettings,
-  importing: BgpRouteImportState | undefined,
-  rejected: RejectedRouteCounts,
-): BgpRouteImportReport => ({
+export const buildImportReport = (
+  { maximum }: PeerImportSettings,
+  importing: RouteImportState | undefined,
+  rejected: RejectionCounts,
+): ImportReport => ({
   accepted: importing?.rib.routes.size ?? 0,
   maximum,
   surplus: importing?.rib.isOverLimit ?? false,

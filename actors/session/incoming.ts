@@ -1,10 +1,10 @@
 import type { IpAndPort, NetworkError } from "../../common/host-network.ts"
 import { encodeBgpMessage } from "../../protocols/bgp/packet.ts"
 import type { BgpNotification } from "../../protocols/bgp/notification.ts"
-import type { TcpConnection, TcpHandlers, ActorEnvironment } from "../../supervision/environment.ts"
+import type { TcpConnection, TcpHandlers, Environment } from "../../supervision/environment.ts"
 
 /** An accepted connection. It buffers input until a session adopts it. */
-export interface InboundBgpConnection {
+export interface InboundConnection {
   readonly remote: IpAndPort
   /** Hands the open TCP connection over to a BGP session. Call it only once. `handlers.opened` is not called. */
   take(handlers: TcpHandlers): TcpConnection
@@ -23,10 +23,10 @@ const lingerMs = 1_000
  * Returns the TCP handlers for a connection that a peer has opened. They pass the connection to `onOpen`, and buffer received
  * bytes until a BGP session takes it over.
  */
-export function createInboundTcpHandlers(
-  environment: ActorEnvironment,
+export function receiveConnection(
+  environment: Environment,
   tcp: TcpConnection,
-  onOpen: (incoming: InboundBgpConnection) => void,
+  onOpen: (incoming: InboundConnection) => void,
 ): TcpHandlers {
   let handlers: TcpHandlers | undefined
   let buffered: Uint8Array[] = []
@@ -40,7 +40,7 @@ export function createInboundTcpHandlers(
     if (closure !== undefined) handlers?.closed(closure.error)
   }
 
-  const incoming: InboundBgpConnection = {
+  const incoming: InboundConnection = {
     remote: tcp.remote,
     take(sessionHandlers) {
       stopWaiting()

@@ -1,6 +1,6 @@
 import type { KernelRoute, KernelRoutingRule, RoutingChange } from "../../common/host-network.ts"
-import { selectBestPaths, type BestPathCandidate } from "../../protocols/bgp/best-path.ts"
-import type { ImportedBgpRoute } from "../../protocols/bgp/rib-in.ts"
+import { selectBestPaths, type PathCandidate } from "../../protocols/bgp/best-path.ts"
+import type { ReceivedRoute } from "../../protocols/bgp/rib-in.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { aggregatePrefixes } from "../../protocols/prefix-cover.ts"
@@ -22,21 +22,21 @@ const maxNextHops = 16
 export const maxRoutingRules = 1_024
 
 /** The routes imported from one peer. */
-export interface RoutesImportedFromBgpPeer {
+export interface PeerImports {
   readonly peer: string
   readonly table: number
   readonly isExternal: boolean
   readonly peerRouterId: Ip
   /** Interface for link-local next hops. */
   readonly device?: string
-  readonly routes: readonly ImportedBgpRoute[]
+  readonly routes: readonly ReceivedRoute[]
 }
 
 /**
  * A source-based routing policy for one BGP peer. Packets with a source address in `prefixes` are routed by `table`. `prefixes`
  * are those advertised to the peer, and `table` holds the routes imported from the peer.
  */
-export interface SourceBasedRoutingPolicy {
+export interface PolicyRoutingSources {
   readonly table: number
   readonly prefixes: readonly string[]
   /**
@@ -49,13 +49,13 @@ export interface SourceBasedRoutingPolicy {
 type NextHop = KernelRoute["nextHops"][number]
 export type NextHopResolver = (nextHop: string, device: string | undefined) => Result<NextHop, string>
 
-/** A set of kernel routes and policy rules, keyed by `toKernelRouteKey` and `toRoutingRuleKey`. */
-export interface KernelRoutesAndRules {
+/** A set of kernel routes and policy rules, keyed by `toRouteKey` and `toRuleKey`. */
+export interface KernelState {
   readonly routes: ReadonlyMap<string, KernelRoute>
   readonly rules: ReadonlyMap<string, KernelRoutingRule>
 }
 
-export interface KernelRoutingPlan extends KernelRoutesAndRules {
+export interface KernelRoutingPlan extends KernelState {
   readonly unreachable: number
   /** The reason why the first unreachable next hop cannot be reached. Absent if all next hops are reachable. */
   readonly unreachableError?: string
@@ -63,21 +63,21 @@ export interface KernelRoutingPlan extends KernelRoutesAndRules {
   readonly omittedRules: number
 }
 
-export const toKernelRouteKey = ({ table, prefix, metric }: KernelRoute): string => `${table} ${prefix} ${metric}`
-export const toRoutingRuleKey = ({ from, table, priority, suppressPrefixLength }: KernelRoutingRule): string =>
+export const toRouteKey = ({ table, prefix, metric }: KernelRoute): string => `${table} ${prefix} ${metric}`
+export const toRuleKey = ({ from, table, priority, suppressPrefixLength }: KernelRoutingRule): string =>
   `${table} ${from} ${priority} ${suppressPrefixLength ?? ""}`
 
 /** Selects, for each prefix and table, the best route with a reachable next hop (RFC 4271 §9.1.2, §9.1.2.1). */
-export function selectBestBgpRoutesForKernel(
-  imports: readonly RoutesImportedFromBgpPeer[],
-  sourceRoutingPolicies: readonly SourceBasedRoutingPolicy[],
+export function planKernelRoutes(
+  imports: readonly PeerImports[],
+  sourcePolicies: readonly PolicyRoutingSources[],
   resolveNextHop: NextHopResolver,
 ): KernelRoutingPlan {
   const candidates = new Map<
     string,
-    { readonly table: number; readonly prefix: string; readonly paths: BestPathCandidate[] }
+    { readonly table: number; readonly prefix: string; readonly paths: PathCandidate[] }
   >()
-  const hops = new Map<BestPathCandidate, NextHop>()
+  const hops = new Map<PathCandidate, NextHop>()
   let unreachable = 0
   let unreachableError: string | undefined
   for (const { peer, table, isExternal, peerRouterId, device, routes } of imports) {
@@ -105,9 +105,9 @@ export function selectBestBgpRoutesForKernel(
       metric: importMetric,
       nextHops: selectDistinctHops(best.filter((hop) => hop !== undefined)),
     }
-    routes.set(toKernelRouteKey(route), route)
+    routes.set(toRouteKey(route), route)
   }
-  return omitUndefined({ routes, ...planRules(sourceRoutingPolicies), unreachable, unreachableError })
+  return omitUndefined({ routes, ...planRules(sourcePolicies), unreachable, unreachableError })
 }
 
 const toHopKey = ({ gateway, interfaceIndex }: NextHop): string => `${gateway} ${interfaceIndex}`
@@ -116,11 +116,11 @@ const selectDistinctHops = (hops: readonly NextHop[]): readonly NextHop[] =>
   [...new Map(hops.map((hop) => [toHopKey(hop), hop])).values()].slice(0, maxNextHops)
 
 /** Returns the policy routing rules for the given source prefixes, which are aggregated so that few rules are needed. */
-function planRules(policies: readonly SourceBasedRoutingPolicy[]): Pick<KernelRoutingPlan, "rules" | "omittedRules"> {
+function planRules(policies: readonly PolicyRoutingSources[]): Pick<KernelRoutingPlan, "rules" | "omittedRules"> {
   const rules = new Map<string, KernelRoutingRule>()
   let omittedRules = 0
   const add = (rule: KernelRoutingRule): void => {
-    if (rules.size < maxRoutingRules) rules.set(toRoutingRuleKey(rule), rule)
+    if (rules.size < maxRoutingRules) rules.set(toRuleKey(rule), rule)
     else omittedRules++
   }
   for (const [table, ofTable] of Map.groupBy(policies, (source) => source.table)) {
@@ -145,10 +145,7 @@ const aggregateCidrs = (texts: readonly string[]): readonly string[] =>
  * Returns the changes that lead from `current` to `wanted`. Additions come before removals, so that there is a route at
  * every moment.
  */
-export function diffKernelRoutesAndRules(
-  current: KernelRoutesAndRules,
-  wanted: KernelRoutesAndRules,
-): readonly RoutingChange[] {
+export function diffKernelState(current: KernelState, wanted: KernelState): readonly RoutingChange[] {
   const changes: RoutingChange[] = []
   for (const [key, route] of wanted.routes) {
     const known = current.routes.get(key)

@@ -6,33 +6,33 @@ import { isIpv6LinkLocal } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import {
-  type SourceBasedRoutingPolicy,
-  diffKernelRoutesAndRules,
+  type PolicyRoutingSources,
+  diffKernelState,
   type KernelRoutingPlan,
   maxRoutingRules,
-  type RoutesImportedFromBgpPeer,
-  selectBestBgpRoutesForKernel,
+  type PeerImports,
+  planKernelRoutes,
   type NextHopResolver,
-  toKernelRouteKey,
-  toRoutingRuleKey,
+  toRouteKey,
+  toRuleKey,
 } from "./kernel-plan.ts"
 import type { KernelRouteSyncStatus } from "./messages.ts"
 
-export interface KernelRoutesActorConfig {
-  readonly parent: ActorRef<KernelRouteSyncStatusMessage>
+export interface KernelRoutesConfig {
+  readonly parent: ActorRef<KernelRoutesEvent>
 }
 
-export interface KernelRouteSyncStatusMessage {
+export interface KernelRoutesEvent {
   readonly kind: "kernel"
   readonly report: KernelRouteSyncStatus
 }
 
-export type KernelRoutesActorMessage =
+export type KernelRoutesMessage =
   /** Sets the complete list of imported BGP routes and policy routing rules that the kernel should have. */
   | {
       readonly kind: "desired"
-      readonly importedRoutes: readonly RoutesImportedFromBgpPeer[]
-      readonly sourceRoutingPolicies: readonly SourceBasedRoutingPolicy[]
+      readonly importedRoutes: readonly PeerImports[]
+      readonly sourcePolicies: readonly PolicyRoutingSources[]
     }
   | { readonly kind: "reconcile" }
   | { readonly kind: "more" }
@@ -40,13 +40,13 @@ export type KernelRoutesActorMessage =
 
 /** The state of the kernel routes actor. It is mutated in place. */
 interface KernelRoutesState {
-  readonly config: KernelRoutesActorConfig
+  readonly config: KernelRoutesConfig
   /** Troupe's routes and rules as last known in the kernel. Undefined if they could not be read. */
   installed: { readonly routes: Map<string, KernelRoute>; readonly rules: Map<string, KernelRoutingRule> } | undefined
   desired:
     | {
-        readonly importedRoutes: readonly RoutesImportedFromBgpPeer[]
-        readonly sourceRoutingPolicies: readonly SourceBasedRoutingPolicy[]
+        readonly importedRoutes: readonly PeerImports[]
+        readonly sourcePolicies: readonly PolicyRoutingSources[]
       }
     | undefined
   plan: KernelRoutingPlan | undefined
@@ -58,7 +58,7 @@ interface KernelRoutesState {
   reported?: KernelRouteSyncStatus
 }
 
-type KernelContext = ActorContext<KernelRoutesActorMessage>
+type KernelContext = ActorContext<KernelRoutesMessage>
 
 /** The debounce delay before routes are written to the kernel, because UPDATEs arrive in bursts. */
 const debounceMs = 20
@@ -71,7 +71,7 @@ const changesPerBatch = 512
 const verifyEveryMs = 3_000
 
 /** Reconciles imported routes and their policy rules with the kernel, including those that a previous process left. */
-export const kernelRoutesActor: Actor<KernelRoutesActorConfig, KernelRoutesState, KernelRoutesActorMessage> = {
+export const kernelRoutesActor: Actor<KernelRoutesConfig, KernelRoutesState, KernelRoutesMessage> = {
   kind: "kernel-routes",
   start(config, context) {
     const state: KernelRoutesState = {
@@ -92,7 +92,7 @@ export const kernelRoutesActor: Actor<KernelRoutesActorConfig, KernelRoutesState
   receive(state, message, context) {
     switch (message.kind) {
       case "desired":
-        state.desired = { importedRoutes: message.importedRoutes, sourceRoutingPolicies: message.sourceRoutingPolicies }
+        state.desired = { importedRoutes: message.importedRoutes, sourcePolicies: message.sourcePolicies }
         scheduleReconcile(state, context)
         return state
       case "reconcile":
@@ -110,7 +110,7 @@ export const kernelRoutesActor: Actor<KernelRoutesActorConfig, KernelRoutesState
   /** Removes Troupe's routes and rules from the kernel, because they would become stale. */
   stop({ installed }, { environment }) {
     if (installed === undefined) return
-    environment.routing?.apply(diffKernelRoutesAndRules(installed, { routes: new Map(), rules: new Map() }))
+    environment.routing?.apply(diffKernelState(installed, { routes: new Map(), rules: new Map() }))
   },
 }
 
@@ -120,8 +120,8 @@ function read(state: KernelRoutesState, { environment, log }: KernelContext): vo
   if (!own.ok) return recordError(state, own.error.message, log)
   const { routes, rules } = own.value
   state.installed = {
-    routes: new Map(routes.map((route) => [toKernelRouteKey(route), route])),
-    rules: new Map(rules.map((rule) => [toRoutingRuleKey(rule), rule])),
+    routes: new Map(routes.map((route) => [toRouteKey(route), route])),
+    rules: new Map(rules.map((rule) => [toRuleKey(rule), rule])),
   }
 }
 
@@ -148,15 +148,11 @@ function reconcile(state: KernelRoutesState, context: KernelContext): void {
   const { routing } = context.environment
   const { desired, installed } = state
   if (routing === undefined || desired === undefined || installed === undefined) return
-  const plan = selectBestBgpRoutesForKernel(
-    desired.importedRoutes,
-    desired.sourceRoutingPolicies,
-    createResolver(routing),
-  )
+  const plan = planKernelRoutes(desired.importedRoutes, desired.sourcePolicies, createResolver(routing))
   state.plan = plan
   state.failed = 0
   state.error = undefined
-  state.pending = [...diffKernelRoutesAndRules(installed, plan)].reverse()
+  state.pending = [...diffKernelState(installed, plan)].reverse()
   if (plan.unreachableError !== undefined) recordError(state, plan.unreachableError, context.log)
   if (plan.omittedRules > 0) {
     const error = `${plan.omittedRules} policy routing rules for imported BGP routes were skipped because the limit is ${maxRoutingRules}. Advertise aggregated prefixes to need fewer rules.`
@@ -210,16 +206,16 @@ function applyBatch(state: KernelRoutesState, context: KernelContext): void {
 function recordChange(installed: NonNullable<KernelRoutesState["installed"]>, change: RoutingChange): void {
   switch (change.kind) {
     case "set-route":
-      installed.routes.set(toKernelRouteKey(change.route), change.route)
+      installed.routes.set(toRouteKey(change.route), change.route)
       return
     case "remove-route":
-      installed.routes.delete(toKernelRouteKey(change.route))
+      installed.routes.delete(toRouteKey(change.route))
       return
     case "set-rule":
-      installed.rules.set(toRoutingRuleKey(change.rule), change.rule)
+      installed.rules.set(toRuleKey(change.rule), change.rule)
       return
     case "remove-rule":
-      installed.rules.delete(toRoutingRuleKey(change.rule))
+      installed.rules.delete(toRuleKey(change.rule))
   }
 }
 
@@ -227,9 +223,9 @@ function recordChange(installed: NonNullable<KernelRoutesState["installed"]>, ch
 function recordError(state: KernelRoutesState, error: string, log: KernelContext["log"]): void {
   if (state.error !== undefined) return
   state.error = error
-  const { importedRoutes = [], sourceRoutingPolicies = [] } = state.desired ?? {}
+  const { importedRoutes = [], sourcePolicies = [] } = state.desired ?? {}
   // Log nothing if no BGP peer is configured to import routes.
-  if (importedRoutes.length + sourceRoutingPolicies.length === 0) return
+  if (importedRoutes.length + sourcePolicies.length === 0) return
   if (state.reported?.error !== error)
     log.error("failed to install imported routes from BGP peers in the kernel", { op: "import", error })
 }

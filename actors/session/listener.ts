@@ -2,11 +2,11 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, parseIp } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { TcpAuthenticationKey, TcpListenOptions, TcpListener } from "../../supervision/environment.ts"
-import { type InboundBgpConnection, createInboundTcpHandlers } from "./incoming.ts"
-import type { BgpListenSocketStatus } from "./messages.ts"
+import type { TcpKey, TcpListenOptions, TcpListener } from "../../supervision/environment.ts"
+import { type InboundConnection, receiveConnection } from "./incoming.ts"
+import type { ListenerReport } from "./messages.ts"
 import { describeNetworkError } from "./network-error.ts"
-import type { BgpPeerActorMessage } from "./peer-state.ts"
+import type { PeerMessage } from "./peer-state.ts"
 
 /*
  * This file accepts inbound BGP connections on one TCP socket, and passes each to the actor of the matching peer.
@@ -18,33 +18,33 @@ import type { BgpPeerActorMessage } from "./peer-state.ts"
  */
 
 /** One listening socket for all peers of one family, port and VRF that may connect to this node. */
-export interface BgpListenerConfig {
+export interface ListenerConfig {
   readonly id: string
   readonly at: Pick<TcpListenOptions, "address" | "port" | "device">
-  readonly parent: ActorRef<BgpListenSocketStatusMessage>
+  readonly parent: ActorRef<ListenerEvent>
 }
 
-export interface BgpListenSocketStatusMessage {
+export interface ListenerEvent {
   readonly kind: "listener"
   readonly id: string
-  readonly report: BgpListenSocketStatus
+  readonly report: ListenerReport
 }
 
 /** A peer that may connect, with the key that must sign its connection. */
-export interface AllowedInboundBgpPeer {
+export interface ConnectionAdmission {
   readonly name: string
   readonly address: string
-  readonly key: TcpAuthenticationKey
+  readonly key: TcpKey
   readonly minimumTtl?: number
-  readonly ref: ActorRef<BgpPeerActorMessage>
+  readonly ref: ActorRef<PeerMessage>
 }
 
-export type BgpListenerMessage =
+export type ListenerMessage =
   /** Sets the complete list of peers that may connect. */
-  | { readonly kind: "set-allowed-peers"; readonly allowedPeers: readonly AllowedInboundBgpPeer[] }
+  | { readonly kind: "set-allowed-peers"; readonly allowedPeers: readonly ConnectionAdmission[] }
   | {
-      readonly kind: "connection-accepted"
-      readonly incoming: InboundBgpConnection
+      readonly kind: "accepted"
+      readonly incoming: InboundConnection
       readonly secure: (minimumTtl: number) => string | undefined
     }
   | { readonly kind: "failed"; readonly error: string }
@@ -52,13 +52,13 @@ export type BgpListenerMessage =
   | { readonly kind: "check-device" }
 
 interface ListenerState {
-  readonly config: BgpListenerConfig
+  readonly config: ListenerConfig
   readonly listener?: TcpListener
   /** The ifindex that the socket is bound to. A recreated VRF has the same name and another index. */
   readonly deviceIndex?: number | undefined
   readonly error?: string
   /** The BGP peers that may connect to this listening socket, by IP address. */
-  readonly allowedByAddress: ReadonlyMap<string, AllowedInboundBgpPeer>
+  readonly allowedByAddress: ReadonlyMap<string, ConnectionAdmission>
   /** The addresses of the peers whose TCP MD5 or TCP-AO key is installed on the listening socket. */
   readonly keyed: ReadonlySet<string>
   readonly accepted: number
@@ -72,7 +72,7 @@ const refusalEveryMs = 10_000
 /** The TTL of the listener's packets. It is the maximum, so that peers with TTL security accept them (RFC 5082). */
 const maxTtl = 255
 
-export const bgpListenerActor: Actor<BgpListenerConfig, ListenerState, BgpListenerMessage> = {
+export const listenerActor: Actor<ListenerConfig, ListenerState, ListenerMessage> = {
   kind: "bgp-listener",
   async start(config, context) {
     if (config.at.device !== undefined) context.timers.every("check-device", retryMs, { kind: "check-device" })
@@ -93,7 +93,7 @@ export const bgpListenerActor: Actor<BgpListenerConfig, ListenerState, BgpListen
     switch (message.kind) {
       case "set-allowed-peers":
         return report(setAllowedPeers(state, message.allowedPeers, context), context)
-      case "connection-accepted":
+      case "accepted":
         return report(onAccept(state, message, context), context)
       case "failed":
         return report(state.listener === undefined ? state : { ...state, error: message.error }, context)
@@ -108,16 +108,16 @@ export const bgpListenerActor: Actor<BgpListenerConfig, ListenerState, BgpListen
   stop: ({ listener }) => listener?.close(),
 }
 
-const getDeviceIndex = ({ config: { at } }: ListenerState, { environment }: ActorContext<BgpListenerMessage>) =>
+const getDeviceIndex = ({ config: { at } }: ListenerState, { environment }: ActorContext<ListenerMessage>) =>
   at.device === undefined ? undefined : environment.network.interfaceIndex?.(at.device)
 
-async function reopen(state: ListenerState, context: ActorContext<BgpListenerMessage>): Promise<ListenerState> {
+async function reopen(state: ListenerState, context: ActorContext<ListenerMessage>): Promise<ListenerState> {
   state.listener?.close()
   const next = await open(state, context)
   return report(setAllowedPeers(next, [...next.allowedByAddress.values()], context), context)
 }
 
-async function open(state: ListenerState, context: ActorContext<BgpListenerMessage>): Promise<ListenerState> {
+async function open(state: ListenerState, context: ActorContext<ListenerMessage>): Promise<ListenerState> {
   const { environment, self } = context
   const { at } = state.config
   const hasOptions = environment.network.supportsTcpListening === true
@@ -129,9 +129,9 @@ async function open(state: ListenerState, context: ActorContext<BgpListenerMessa
   const deviceIndex = getDeviceIndex(state, context)
   const opened = await environment.network.listenTcp(options, {
     connection: (tcp) =>
-      createInboundTcpHandlers(environment, tcp, (incoming) =>
+      receiveConnection(environment, tcp, (incoming) =>
         context.send(self, {
-          kind: "connection-accepted",
+          kind: "accepted",
           incoming,
           secure(minimumTtl) {
             const result = tcp.setMinimumTtl?.(minimumTtl)
@@ -163,13 +163,13 @@ const buildLogFields = ({ config: { at } }: ListenerState): Readonly<Record<stri
  */
 function setAllowedPeers(
   state: ListenerState,
-  allowedPeers: readonly AllowedInboundBgpPeer[],
-  context: ActorContext<BgpListenerMessage>,
+  allowedPeers: readonly ConnectionAdmission[],
+  context: ActorContext<ListenerMessage>,
 ): ListenerState {
   const { listener } = state
-  const allowedByAddress = new Map<string, AllowedInboundBgpPeer>()
+  const allowedByAddress = new Map<string, ConnectionAdmission>()
   const keyed = new Set<string>()
-  const notify = ({ ref }: AllowedInboundBgpPeer, error: string | undefined): void =>
+  const notify = ({ ref }: ConnectionAdmission, error: string | undefined): void =>
     context.send(ref, omitUndefined({ kind: "listening", error }))
   for (const peer of allowedPeers) {
     const { address, key, name } = peer
@@ -193,8 +193,8 @@ function setAllowedPeers(
 
 function onAccept(
   state: ListenerState,
-  { incoming, secure }: Extract<BgpListenerMessage, { kind: "connection-accepted" }>,
-  context: ActorContext<BgpListenerMessage>,
+  { incoming, secure }: Extract<ListenerMessage, { kind: "accepted" }>,
+  context: ActorContext<ListenerMessage>,
 ): ListenerState {
   const { address } = incoming.remote
   const peer = state.allowedByAddress.get(address)
@@ -210,9 +210,9 @@ function onAccept(
 /** Closes an inbound connection. No NOTIFICATION is sent, so that an unknown host learns nothing about this speaker. */
 function refuse(
   state: ListenerState,
-  incoming: InboundBgpConnection,
+  incoming: InboundConnection,
   error: string,
-  { environment, log }: ActorContext<BgpListenerMessage>,
+  { environment, log }: ActorContext<ListenerMessage>,
 ): ListenerState {
   incoming.refuse()
   const refused = state.refused + 1
@@ -223,13 +223,13 @@ function refuse(
   return { ...state, refused, refusalLoggedMs: nowMs }
 }
 
-function report(state: ListenerState, context: ActorContext<BgpListenerMessage>): ListenerState {
+function report(state: ListenerState, context: ActorContext<ListenerMessage>): ListenerState {
   const { config, listener, error, allowedByAddress, accepted, refused } = state
   const { address, port, device } = config.at
   context.send(config.parent, {
     kind: "listener",
     id: config.id,
-    report: omitUndefined<BgpListenSocketStatus>({
+    report: omitUndefined<ListenerReport>({
       address,
       port: listener?.local.port ?? port,
       vrf: device,
@@ -243,7 +243,7 @@ function report(state: ListenerState, context: ActorContext<BgpListenerMessage>)
 }
 
 /** Returns the wildcard address of the same family, or undefined if `address` is not an IP address. */
-export const getWildcardAddressOfSameFamily = (address: string): "0.0.0.0" | "::" | undefined => {
+export const getWildcardAddress = (address: string): "0.0.0.0" | "::" | undefined => {
   const ip = parseIp(address)
   if (ip === undefined) return undefined
   return getIpFamily(ip) === "ipv4" ? "0.0.0.0" : "::"

@@ -1,7 +1,7 @@
-import type { BgpFsmEffect } from "../../protocols/bgp/session.ts"
-import type { UnadvertisableRoute } from "../../protocols/bgp/rib-out.ts"
+import type { BgpEffect } from "../../protocols/bgp/session.ts"
+import type { RefusedRoute } from "../../protocols/bgp/rib-out.ts"
 import { describeNotification } from "../../protocols/bgp/notification.ts"
-import { describeBgpSessionDownReason } from "../../protocols/bgp/down-reason.ts"
+import { describeDownReason } from "../../protocols/bgp/down-reason.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { DesiredBgpPeer } from "./messages.ts"
 
@@ -12,10 +12,10 @@ const buildLogFields = ({ session }: DesiredBgpPeer): Record<string, unknown> =>
   peerASN: session.peerASN,
 })
 
-export function logBgpStateChange(
+export function logStateChange(
   log: Log,
   peer: DesiredBgpPeer,
-  change: Extract<BgpFsmEffect, { kind: "state-changed" }>,
+  change: Extract<BgpEffect, { kind: "state-changed" }>,
 ): void {
   const { from, to, reason } = change
   if (to === "established") return log.info("BGP session established", { event: "sessionUp", ...buildLogFields(peer) })
@@ -24,24 +24,24 @@ export function logBgpStateChange(
     const error = describeNotification(reason.notification)
     log.error("peer sent notification, closing session", { event: "peerNotification", ...buildLogFields(peer), error })
   }
-  const error = describeBgpSessionDownReason(reason)
+  const error = describeDownReason(reason)
   if (from === "established") log.warn("BGP session down", { event: "sessionDown", ...buildLogFields(peer), error })
   else if (reason.kind !== "stopped" && reason.kind !== "restarting")
     log.error("failed to connect to peer", { op: "connect", ...buildLogFields(peer), error })
 }
 
 /** Logs that a session ended before all UPDATEs were sent. The routes are sent again when the session is reestablished. */
-export const logBgpUpdateSendFailure = (log: Log, peer: DesiredBgpPeer, error: string): void =>
+export const logUnsentRoutes = (log: Log, peer: DesiredBgpPeer, error: string): void =>
   log.error("failed to send BGP update", { op: "sendUpdate", ...buildLogFields(peer), error })
 
 /** Maximum number of refused prefixes that are logged individually. */
 const maxLoggedRefusals = 10
 
-export function logUnadvertisableRoutes(
+export function logRefusedRoutes(
   log: Log,
   peer: DesiredBgpPeer,
-  before: readonly UnadvertisableRoute[],
-  after: readonly UnadvertisableRoute[],
+  before: readonly RefusedRoute[],
+  after: readonly RefusedRoute[],
 ): void {
   const known = new Set(before.map(({ prefix, reason }) => `${prefix} ${reason}`))
   const fresh = after.filter(({ prefix, reason }) => !known.has(`${prefix} ${reason}`))
@@ -55,5 +55,5 @@ export function logUnadvertisableRoutes(
 }
 
 /** Logs that a peer exceeded its prefix limit. */
-export const logPrefixLimitExceeded = (log: Log, peer: DesiredBgpPeer, maximum: number): void =>
+export const logPrefixLimit = (log: Log, peer: DesiredBgpPeer, maximum: number): void =>
   log.warn("BGP peer exceeded the prefix limit for imported routes", { op: "import", ...buildLogFields(peer), maximum })

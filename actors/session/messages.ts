@@ -1,36 +1,36 @@
-import type { FrrPeerSettings, BgpPeerSessionSettings } from "../../config/snapshot.ts"
+import type { FrrPeerSettings, PeerSession } from "../../config/snapshot.ts"
 import type { AdvertisedRoute } from "../../decisions/announcement/route.ts"
-import type { RouteRejectionReason } from "../../protocols/bgp/rib-in.ts"
+import type { ImportRejection } from "../../protocols/bgp/rib-in.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
-import type { VersionedMapUpdate } from "../../supervision/desired-state.ts"
+import type { StateUpdate } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { TcpAoMasterKeyTuple } from "../../supervision/environment.ts"
 
 /** Commands for a BGP backend. */
 export type BgpCommand =
-  | DesiredBgpPeersUpdate
+  | PeersUpdate
   /** Replaces the complete list of BGP peers and their routes. Sessions to peers that are not listed are closed. */
-  | { readonly kind: "replace-all-peers"; readonly peers: readonly DesiredBgpPeer[] }
+  | { readonly kind: "replace-peers"; readonly peers: readonly DesiredBgpPeer[] }
   /** Notifies the BGP backend of the current state of each peer's BFD session. */
-  | { readonly kind: "bfd-states"; readonly states: BfdStatesByBgpPeer }
-  | { readonly kind: "subscribe"; readonly subscriber: ActorRef<BgpBackendStatusReport> }
+  | { readonly kind: "bfd-states"; readonly states: BfdPathStates }
+  | { readonly kind: "subscribe"; readonly subscriber: ActorRef<BgpReport> }
   /** Requests the routes of one peer. The report is empty for an unknown peer. */
-  | { readonly kind: "routes"; readonly name: string; readonly replyTo: ActorRef<AdvertisedRoutesReport> }
+  | { readonly kind: "routes"; readonly name: string; readonly replyTo: ActorRef<RoutesReport> }
   /** Closes all sessions, then replies. Sends Cease/Administrative Shutdown unless graceful restart keeps the routes. */
   | { readonly kind: "shutdown"; readonly replyTo: ActorRef<{ readonly kind: "shut-down" }> }
 
 /** An update of the desired BGP peers and routes. Sessions to peers that are no longer listed are closed. */
-export interface DesiredBgpPeersUpdate {
+export interface PeersUpdate {
   readonly kind: "peers-update"
   /** The complete list of BGP peers (`header`), and the routes of each prefix that has changed (`entries`). */
-  readonly update: VersionedMapUpdate<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>
+  readonly update: StateUpdate<PeerList, string, PrefixRoutes>
 }
 
 /** The desired BGP sessions, without their routes. */
-export type DesiredBgpPeersWithoutRoutes = readonly Omit<DesiredBgpPeer, "routes">[]
+export type PeerList = readonly Omit<DesiredBgpPeer, "routes">[]
 
 /** The distinct BGP routes to advertise for one prefix, ordered by the namespace and name of the Service that needs each. */
-export type AdvertisedRoutesForPrefix = readonly AdvertisedRoute[]
+export type PrefixRoutes = readonly AdvertisedRoute[]
 
 /** A BGP session to run, with its routes. */
 export interface DesiredBgpPeer {
@@ -41,7 +41,7 @@ export interface DesiredBgpPeer {
    * The routes to advertise, grouped by path attributes. A prefix that is in several groups gets the communities of all those
    * groups, and the other attributes of the first one.
    */
-  readonly routes: readonly BgpRoutesWithSameAttributes[]
+  readonly routes: readonly RouteGroup[]
   /**
    * True if the node is drained. Removed routes are then first advertised with GRACEFUL_SHUTDOWN (RFC 8326), and
    * withdrawn later.
@@ -52,7 +52,7 @@ export interface DesiredBgpPeer {
 }
 
 /** BFD state by peer name. */
-export type BfdStatesByBgpPeer = Readonly<Record<string, BgpPeerBfdState>>
+export type BfdPathStates = Readonly<Record<string, BgpPeerBfdState>>
 
 export interface BgpPeerBfdState {
   /** The number of times that BFD has detected a failure of the path to the peer. Each increase closes the BGP session. */
@@ -62,7 +62,7 @@ export interface BgpPeerBfdState {
 }
 
 /** The settings of a BGPPeer, with secrets in plain text. Never log them. */
-export interface BgpPeerSettings extends Omit<BgpPeerSessionSettings, "password" | "authentication"> {
+export interface BgpPeerSettings extends Omit<PeerSession, "password" | "authentication"> {
   readonly password?: string
   readonly authentication?: TcpAoMasterKeyTuple
   /** The BGP Identifier to use if there is neither a `routerId` nor an IPv4 address, as a dotted quad. */
@@ -70,7 +70,7 @@ export interface BgpPeerSettings extends Omit<BgpPeerSessionSettings, "password"
 }
 
 /** Prefixes that share their path attributes. Grouping makes messages between threads much cheaper. */
-export interface BgpRoutesWithSameAttributes {
+export interface RouteGroup {
   readonly localPref: number
   /** Sorted communities, such as `65000:1`. */
   readonly communities: readonly string[]
@@ -83,11 +83,11 @@ export interface BgpRoutesWithSameAttributes {
 }
 
 /** The state of all BGP sessions. Sent after each change, at most every 100 ms. */
-export interface BgpBackendStatusReport {
+export interface BgpReport {
   readonly kind: "bgp-report"
   readonly sessions: readonly BgpSessionReport[]
   /** The sockets that listen for inbound BGP connections. Absent if there are none. */
-  readonly listeners?: readonly BgpListenSocketStatus[]
+  readonly listeners?: readonly ListenerReport[]
   /** The state of the imported routes in the kernel. Absent if this backend does not manage kernel routes. */
   readonly kernel?: KernelRouteSyncStatus
   /** The reason why FRR has not applied its configuration, if any. */
@@ -95,13 +95,13 @@ export interface BgpBackendStatusReport {
 }
 
 /** Route import counters of one peer. */
-export interface BgpRouteImportReport {
+export interface ImportReport {
   readonly accepted: number
   readonly maximum: number
   /** True if the peer exceeded the prefix limit `maximum`, so that some routes were dropped. */
   readonly surplus: boolean
   /** The number of rejected routes by reason, since the peer actor started. */
-  readonly rejected: Readonly<Record<RouteRejectionReason, number>>
+  readonly rejected: Readonly<Record<ImportRejection, number>>
 }
 
 /** The imported routes and their policy rules, as installed in the kernel. */
@@ -116,7 +116,7 @@ export interface KernelRouteSyncStatus {
 }
 
 /** One listening socket for inbound BGP connections. */
-export interface BgpListenSocketStatus {
+export interface ListenerReport {
   readonly address: string
   readonly port: number
   readonly vrf?: string
@@ -160,10 +160,10 @@ export interface BgpSessionReport {
   readonly offered?: readonly BgpCapabilityReport[]
   readonly received?: readonly BgpCapabilityReport[]
   /** Negotiated parameters. Present while the session is established. */
-  readonly negotiated?: NegotiatedBgpParametersReport
-  readonly transport: BgpTcpConnectionReport
+  readonly negotiated?: NegotiatedReport
+  readonly transport: TransportReport
   /** The counters of routes imported from the peer. Present if route import is configured. */
-  readonly imported?: BgpRouteImportReport
+  readonly imported?: ImportReport
   /** BFD state. Present only if FRR runs BFD. */
   readonly bfd?: "up" | "down" | "init" | "admin-down"
   /** The last NOTIFICATION sent or received. It is kept after the session recovers. */
@@ -187,7 +187,7 @@ export interface BgpCapabilityReport {
 }
 
 /** The TCP parameters of a BGP session. Passwords and authentication keys are left out. */
-export interface BgpTcpConnectionReport {
+export interface TransportReport {
   /** The local address and port. Absent while there is no connection. */
   readonly local?: Endpoint
   /**
@@ -209,7 +209,7 @@ interface Endpoint {
 }
 
 /** The routes of one session, grouped by path attributes. */
-export interface AdvertisedRoutesReport {
+export interface RoutesReport {
   readonly kind: "routes-report"
   /** Next hop by family. Empty unless the session is established. */
   readonly nextHops: Partial<Readonly<Record<IpFamily, string>>>
@@ -218,7 +218,7 @@ export interface AdvertisedRoutesReport {
   readonly refused: readonly { readonly prefix: string; readonly reason: string }[]
 }
 
-interface SentRouteGroup extends Omit<BgpRoutesWithSameAttributes, "prefixes"> {
+interface SentRouteGroup extends Omit<RouteGroup, "prefixes"> {
   /** The prefixes that were advertised to the peer. */
   readonly sent: readonly string[]
   /** The prefixes that have not been advertised to the peer yet. */
@@ -226,7 +226,7 @@ interface SentRouteGroup extends Omit<BgpRoutesWithSameAttributes, "prefixes"> {
 }
 
 /** The parameters negotiated in the OPEN messages. */
-export interface NegotiatedBgpParametersReport {
+export interface NegotiatedReport {
   readonly peerASN: number
   /** The peer's BGP Identifier, as a dotted quad. */
   readonly peerRouterId: string

@@ -1,9 +1,9 @@
 import type { NegotiatedBgpParameters } from "../../protocols/bgp/negotiation.ts"
-import type { BgpNextHopSelection } from "../../protocols/bgp/rib-out.ts"
+import type { NextHop } from "../../protocols/bgp/rib-out.ts"
 import { type IpFamily, getIpFamily, type Ip, parseIp, isLinkLocal } from "../../protocols/ip.ts"
 import { toEnclosingPrefix } from "../../protocols/prefix.ts"
 import type { BgpPeerSettings } from "./messages.ts"
-import { listBgpSessionIpFamilies } from "./offer.ts"
+import { listSessionFamilies } from "./offer.ts"
 
 interface NextHopInputs {
   /** This node's address on the connection. */
@@ -17,7 +17,7 @@ interface NextHopInputs {
 }
 
 /** Selects the next hop for each family (RFC 4271 §5.1.3, RFC 4760 §3, RFC 2545 §3, RFC 8950 §3). */
-export function selectNextHops(inputs: NextHopInputs): Readonly<Record<IpFamily, BgpNextHopSelection>> {
+export function selectNextHops(inputs: NextHopInputs): Readonly<Record<IpFamily, NextHop>> {
   return { ipv4: selectNextHop("ipv4", inputs), ipv6: selectNextHop("ipv6", inputs) }
 }
 
@@ -25,13 +25,13 @@ export function selectNextHops(inputs: NextHopInputs): Readonly<Record<IpFamily,
  * Returns true if the session advertises an IP family other than that of its `local` address. The next hop for that family must
  * then be another address of the interface.
  */
-export const needsNextHopInOtherIpFamily = (settings: BgpPeerSettings, local: Ip): boolean =>
-  listBgpSessionIpFamilies(settings).some((family) => family !== getIpFamily(local))
+export const needsInterfaceAddress = (settings: BgpPeerSettings, local: Ip): boolean =>
+  listSessionFamilies(settings).some((family) => family !== getIpFamily(local))
 
 /** Returns true if the `candidate` next hop is usable, and the `advertised` one is unreachable or gone from the interface. */
 export function shouldReplaceNextHop(
-  candidate: BgpNextHopSelection,
-  advertised: BgpNextHopSelection,
+  candidate: NextHop,
+  advertised: NextHop,
   interfaceAddresses: readonly string[],
 ): boolean {
   if (candidate.kind !== "reachable" || advertised.kind === "family-disabled") return false
@@ -41,7 +41,7 @@ export function shouldReplaceNextHop(
 
 const familyNames: Readonly<Record<IpFamily, string>> = { ipv4: "IPv4", ipv6: "IPv6" }
 
-function selectNextHop(family: IpFamily, inputs: NextHopInputs): BgpNextHopSelection {
+function selectNextHop(family: IpFamily, inputs: NextHopInputs): NextHop {
   if (!inputs.families.includes(family)) return { kind: "family-disabled" }
   if (!inputs.negotiated.families.includes(family)) {
     return { kind: "unreachable", reason: `the peer does not support ${familyNames[family]} unicast` }
@@ -50,7 +50,7 @@ function selectNextHop(family: IpFamily, inputs: NextHopInputs): BgpNextHopSelec
 }
 
 /** Selects the next hop of IPv4 routes. It prefers an IPv4 address, which every router supports. */
-function selectIpv4NextHop(inputs: NextHopInputs): BgpNextHopSelection {
+function selectIpv4NextHop(inputs: NextHopInputs): NextHop {
   const { local, negotiated } = inputs
   if (getIpFamily(local) === "ipv4") return { kind: "reachable", nextHop: local }
   const own = listAddresses(inputs).find((ip) => getIpFamily(ip) === "ipv4" && !isLinkLocal(ip))
@@ -61,7 +61,7 @@ function selectIpv4NextHop(inputs: NextHopInputs): BgpNextHopSelection {
   return own === undefined ? { kind: "unreachable", reason } : { kind: "reachable", nextHop: own }
 }
 
-function selectIpv6NextHop(inputs: NextHopInputs): BgpNextHopSelection {
+function selectIpv6NextHop(inputs: NextHopInputs): NextHop {
   const { local, peer } = inputs
   const own = listAddresses(inputs).filter((ip) => getIpFamily(ip) === "ipv6")
   const global = getIpFamily(local) === "ipv6" && !isLinkLocal(local) ? local : own.find((ip) => !isLinkLocal(ip))

@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ConfiguredBgpCapabilities } from "../../protocols/bgp/session.ts"
+import type { LocalCapabilities } from "../../protocols/bgp/session.ts"
 import { type IpFamily, getIpFamily, parseIp } from "../../protocols/ip.ts"
 import type { BgpPeerSettings } from "./messages.ts"
 
@@ -10,12 +10,12 @@ const getTransportFamily = ({ address }: BgpPeerSettings): IpFamily => {
 }
 
 /** Returns the address families to advertise to the peer. */
-export const listBgpSessionIpFamilies = (settings: BgpPeerSettings): readonly IpFamily[] =>
+export const listSessionFamilies = (settings: BgpPeerSettings): readonly IpFamily[] =>
   settings.families ?? [getTransportFamily(settings)]
 
 /** Returns the capabilities for the OPEN to this peer. */
-export function selectBgpCapabilities(settings: BgpPeerSettings): ConfiguredBgpCapabilities {
-  const families = listBgpSessionIpFamilies(settings)
+export function selectCapabilities(settings: BgpPeerSettings): LocalCapabilities {
+  const families = listSessionFamilies(settings)
   const { gracefulRestart } = settings
   return omitUndefined({
     families,

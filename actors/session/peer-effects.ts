@@ -1,76 +1,49 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type BgpFsmEffect, type BgpFsmEvent, stepBgpStateMachine } from "../../protocols/bgp/session.ts"
-import { describeBgpSessionDownReason, type BgpSessionDownReason } from "../../protocols/bgp/down-reason.ts"
+import { type BgpEffect, type BgpEvent, stepBgp } from "../../protocols/bgp/session.ts"
+import { describeDownReason, type SessionDownReason } from "../../protocols/bgp/down-reason.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
-import {
-  setRoutesToAdvertise,
-  type AdjRibOut,
-  createAdjRibOut,
-  sendUpdateBatch,
-  markRoutesForRefresh,
-} from "./adj-rib-out.ts"
-import { type BgpConnection, type BgpConnectionHandlers, openBgpConnection } from "./connection.ts"
-import { createBgpRouteImportState, buildMaxPrefixesNotification } from "./import-state.ts"
-import { withdrawImportedRoutes, importRoutesFromBgpPeer } from "./peer-imports.ts"
-import { logBgpStateChange, logUnadvertisableRoutes, logBgpUpdateSendFailure } from "./log.ts"
-import { getCurrentBgpConnection, type BgpPeerActorContext, type BgpPeerActorState } from "./peer-state.ts"
+import { setDesiredRoutes, type AdjRibOut, createAdjRibOut, sendUpdateBatch, markRefresh } from "./adj-rib-out.ts"
+import { type BgpConnection, type BgpConnectionHandlers, openConnection } from "./connection.ts"
+import { createImportState, buildMaxPrefixCease } from "./import-state.ts"
+import { withdrawImportedRoutes, importPeerUpdate } from "./peer-imports.ts"
+import { logStateChange, logRefusedRoutes, logUnsentRoutes } from "./log.ts"
+import { getConnection, type PeerContext, type PeerState } from "./peer-state.ts"
 import { listCapabilities, extractLastNotification } from "./report.ts"
-import { needsNextHopInOtherIpFamily, shouldReplaceNextHop } from "./next-hops.ts"
-import { buildBgpUpdateEncodingParameters } from "./routes.ts"
+import { needsInterfaceAddress, shouldReplaceNextHop } from "./next-hops.ts"
+import { buildRibOutContext } from "./routes.ts"
 
 /** Passes an event to the BGP state machine and performs its effects. Does not resolve connection collisions. */
-export function stepBgpSession(
-  state: BgpPeerActorState,
-  event: BgpFsmEvent,
-  context: BgpPeerActorContext,
-): BgpPeerActorState {
+export function stepSession(state: PeerState, event: BgpEvent, context: PeerContext): PeerState {
   if (state.session === undefined) return state
-  const [session, effects] = stepBgpStateMachine(state.session, event, context.environment.random.u32())
+  const [session, effects] = stepBgp(state.session, event, context.environment.random.u32())
   const opens = event.kind === "open" ? { ...state.opens, received: listCapabilities(event.open) } : state.opens
-  const next = effects.reduce<BgpPeerActorState>(
-    (current, effect) => performBgpSessionEffect(current, effect, context),
-    {
-      ...state,
-      session,
-      opens,
-    },
-  )
+  const next = effects.reduce<PeerState>((current, effect) => performEffect(current, effect, context), {
+    ...state,
+    session,
+    opens,
+  })
   const violation =
-    event.kind === "update" && event.update !== undefined
-      ? importRoutesFromBgpPeer(next, event.update, context)
-      : undefined
+    event.kind === "update" && event.update !== undefined ? importPeerUpdate(next, event.update, context) : undefined
   return violation === undefined ? next : stopForPrefixLimit(violation.familyOverPrefixLimit, next, context)
 }
 
 /** Shuts the session down because the peer exceeded its prefix limit. */
-function stopForPrefixLimit(
-  family: IpFamily,
-  state: BgpPeerActorState,
-  context: BgpPeerActorContext,
-): BgpPeerActorState {
+function stopForPrefixLimit(family: IpFamily, state: PeerState, context: PeerContext): PeerState {
   const maximum = state.importing?.settings.maximum ?? 0
-  const ended = stepBgpSession(
-    state,
-    { kind: "stop", notification: buildMaxPrefixesNotification(family, maximum) },
-    context,
-  )
+  const ended = stepSession(state, { kind: "stop", notification: buildMaxPrefixCease(family, maximum) }, context)
   const lastError = `the peer exceeded the import limit of ${maximum} routes, so the session stays down until its settings change`
   return { ...ended, lastError }
 }
 
-export function performBgpSessionEffect(
-  state: BgpPeerActorState,
-  effect: BgpFsmEffect,
-  context: BgpPeerActorContext,
-): BgpPeerActorState {
+export function performEffect(state: PeerState, effect: BgpEffect, context: PeerContext): PeerState {
   switch (effect.kind) {
     case "connect":
       return connect(state, context)
     case "send":
-      getCurrentBgpConnection(state)?.send(effect.message)
+      getConnection(state)?.send(effect.message)
       return effect.message.kind === "open" ? { ...state, opens: { offered: listCapabilities(effect.message) } } : state
     case "close": {
-      getCurrentBgpConnection(state)?.finish()
+      getConnection(state)?.finish()
       const { connection: _, ...rest } = state
       return rest
     }
@@ -87,45 +60,41 @@ export function performBgpSessionEffect(
   }
 }
 
-function connect(state: BgpPeerActorState, context: BgpPeerActorContext): BgpPeerActorState {
+function connect(state: PeerState, context: PeerContext): PeerState {
   if (state.target === undefined) return state
   const id = state.connections + 1
-  const connection = openBgpConnection(
+  const connection = openConnection(
     context.environment,
     state.target,
-    getBgpConnectionOptions(state),
+    getConnectionOptions(state),
     createConnectionHandlers(id, context),
   )
-  return { ...withAddedBgpConnection(state, id, connection), connection: id, isInbound: false }
+  return { ...withConnection(state, id, connection), connection: id, isInbound: false }
 }
 
-export const getBgpConnectionOptions = ({ counters, desired }: BgpPeerActorState) => ({
+export const getConnectionOptions = ({ counters, desired }: PeerState) => ({
   counters,
   shouldKeepUpdates: desired?.session.import !== undefined,
 })
 
-export const createConnectionHandlers = (id: number, context: BgpPeerActorContext): BgpConnectionHandlers => ({
+export const createConnectionHandlers = (id: number, context: PeerContext): BgpConnectionHandlers => ({
   events: (events) => context.send(context.self, { kind: "received", connection: id, events }),
   drained: () => context.send(context.self, { kind: "drained", connection: id }),
   onClosed: () => context.send(context.self, { kind: "gone", connection: id }),
 })
 
-export const withAddedBgpConnection = (
-  state: BgpPeerActorState,
-  id: number,
-  connection: BgpConnection,
-): BgpPeerActorState => ({
+export const withConnection = (state: PeerState, id: number, connection: BgpConnection): PeerState => ({
   ...state,
   connections: id,
   open: new Map(state.open).set(id, connection),
 })
 
 function onStateChanged(
-  state: BgpPeerActorState,
-  effect: Extract<BgpFsmEffect, { kind: "state-changed" }>,
-  context: BgpPeerActorContext,
-): BgpPeerActorState {
-  if (state.desired !== undefined) logBgpStateChange(context.log, state.desired, effect)
+  state: PeerState,
+  effect: Extract<BgpEffect, { kind: "state-changed" }>,
+  context: PeerContext,
+): PeerState {
+  if (state.desired !== undefined) logStateChange(context.log, state.desired, effect)
   const sinceMs = context.environment.clock.wallMs()
   const ups = state.ups + Number(effect.to === "established")
   const downs = state.downs + Number(effect.from === "established")
@@ -135,7 +104,7 @@ function onStateChanged(
   if (effect.to === "established") return establish(next, context)
   if (effect.from !== "established") return next
   if (state.desired !== undefined && state.ribOut?.pending !== undefined) {
-    logBgpUpdateSendFailure(context.log, state.desired, next.lastError ?? "session ended")
+    logUnsentRoutes(context.log, state.desired, next.lastError ?? "session ended")
   }
   for (const timer of ["pump", "next-hops", "route-refresh ipv4", "route-refresh ipv6"]) context.timers.cancel(timer)
   const { ribOut: _, ...rest } = next
@@ -143,27 +112,27 @@ function onStateChanged(
 }
 
 /** Records why the BGP session went down. */
-function withLastError(state: BgpPeerActorState, reason: BgpSessionDownReason | undefined): BgpPeerActorState {
+function withLastError(state: PeerState, reason: SessionDownReason | undefined): PeerState {
   if (reason === undefined) return state
-  const text = describeBgpSessionDownReason(reason)
+  const text = describeDownReason(reason)
   if (reason.kind !== "connect-failed" && reason.kind !== "connection-lost")
     return { ...state, lastError: text, cause: text }
   // Add the original cause to a TCP error, because many routers refuse connections for a while after a NOTIFICATION.
   return { ...state, lastError: state.cause === undefined ? text : `${text}; before that: ${state.cause}` }
 }
 
-function establish(state: BgpPeerActorState, context: BgpPeerActorContext): BgpPeerActorState {
+function establish(state: PeerState, context: PeerContext): PeerState {
   const { desired, session } = state
-  const connection = getCurrentBgpConnection(state)
+  const connection = getConnection(state)
   const local = connection?.local
   const negotiated = session?.negotiated
   if (local === undefined || negotiated === undefined || desired === undefined) return state
   const { interfaceAddresses = [] } = connection ?? {}
-  const routeContext = buildBgpUpdateEncodingParameters(desired.session, { local, interfaceAddresses }, negotiated)
-  if (needsNextHopInOtherIpFamily(desired.session, local))
+  const routeContext = buildRibOutContext(desired.session, { local, interfaceAddresses }, negotiated)
+  if (needsInterfaceAddress(desired.session, local))
     context.timers.set("next-hops", nextHopCheckMs, { kind: "next-hops" })
   const ribOut = createAdjRibOut(routeContext, negotiated.endOfRib ? negotiated.families : [])
-  const importing = createBgpRouteImportState(desired.session, local, negotiated, state.rejected)
+  const importing = createImportState(desired.session, local, negotiated, state.rejected)
   return advertiseRoutes(omitUndefined({ ...state, cause: undefined, ribOut, importing }), context)
 }
 
@@ -171,18 +140,15 @@ function establish(state: BgpPeerActorState, context: BgpPeerActorContext): BgpP
 const nextHopCheckMs = 5_000
 
 /** Selects the BGP next hops again, as the interface's addresses may have changed. Readvertises routes whose next hop changed. */
-export function readvertiseRoutesIfNextHopChanged(
-  state: BgpPeerActorState,
-  context: BgpPeerActorContext,
-): BgpPeerActorState {
+export function recheckNextHops(state: PeerState, context: PeerContext): PeerState {
   const { ribOut, desired, session } = state
-  const connection = getCurrentBgpConnection(state)
+  const connection = getConnection(state)
   const negotiated = session?.negotiated
   if (ribOut === undefined || desired === undefined || connection === undefined) return state
   const { local, interfaceAddresses } = connection
   if (local === undefined || negotiated === undefined) return state
   context.timers.set("next-hops", nextHopCheckMs, { kind: "next-hops" })
-  const next = buildBgpUpdateEncodingParameters(desired.session, { local, interfaceAddresses }, negotiated)
+  const next = buildRibOutContext(desired.session, { local, interfaceAddresses }, negotiated)
   const { nextHops } = ribOut.context
   const changedFamilies = negotiated.families.filter((family) =>
     shouldReplaceNextHop(next.nextHops[family], nextHops[family], interfaceAddresses),
@@ -191,7 +157,7 @@ export function readvertiseRoutesIfNextHopChanged(
   const hops = Object.fromEntries(changedFamilies.map((family) => [family, next.nextHops[family]]))
   const moved: AdjRibOut = { ...ribOut, context: { ...ribOut.context, nextHops: { ...nextHops, ...hops } } }
   const refreshed = changedFamilies.reduce<AdjRibOut>(
-    (current, family) => markRoutesForRefresh(current, family, false, connection),
+    (current, family) => markRefresh(current, family, false, connection),
     moved,
   )
   return advertiseRoutes({ ...state, ribOut: refreshed }, context)
@@ -203,13 +169,9 @@ export function readvertiseRoutesIfNextHopChanged(
  */
 const minRefreshIntervalMs = 1_000
 
-export function handleRouteRefresh(
-  state: BgpPeerActorState,
-  family: IpFamily,
-  context: BgpPeerActorContext,
-): BgpPeerActorState {
+export function handleRouteRefresh(state: PeerState, family: IpFamily, context: PeerContext): PeerState {
   const { ribOut, session } = state
-  const connection = getCurrentBgpConnection(state)
+  const connection = getConnection(state)
   if (ribOut === undefined || connection === undefined) return state
   const nowMs = context.environment.clock.monotonicMs()
   const before = ribOut.lastRefresh.get(family)
@@ -223,20 +185,20 @@ export function handleRouteRefresh(
   }
   ribOut.lastRefresh.set(family, { atMs: nowMs, isDue: false })
   const isEnhanced = session?.negotiated?.routeRefresh === "enhanced"
-  return advertiseRoutes({ ...state, ribOut: markRoutesForRefresh(ribOut, family, isEnhanced, connection) }, context)
+  return advertiseRoutes({ ...state, ribOut: markRefresh(ribOut, family, isEnhanced, connection) }, context)
 }
 
 /** Computes the UPDATEs for the desired routes, and sends the first batch. */
-export function advertiseRoutes(state: BgpPeerActorState, context: BgpPeerActorContext): BgpPeerActorState {
+export function advertiseRoutes(state: PeerState, context: PeerContext): PeerState {
   const { ribOut, desired } = state
   if (ribOut === undefined || desired === undefined) return state
-  const updated = setRoutesToAdvertise(ribOut, [...desired.routes, ...(state.gracefulShutdownRoutes ?? [])])
-  logUnadvertisableRoutes(context.log, desired, ribOut.refused, updated.refused)
-  return sendPendingBgpUpdates({ ...state, ribOut: updated }, context)
+  const updated = setDesiredRoutes(ribOut, [...desired.routes, ...(state.gracefulShutdownRoutes ?? [])])
+  logRefusedRoutes(context.log, desired, ribOut.refused, updated.refused)
+  return flushUpdates({ ...state, ribOut: updated }, context)
 }
 
-export function sendPendingBgpUpdates(state: BgpPeerActorState, context: BgpPeerActorContext): BgpPeerActorState {
-  const connection = getCurrentBgpConnection(state)
+export function flushUpdates(state: PeerState, context: PeerContext): PeerState {
+  const connection = getConnection(state)
   if (state.ribOut === undefined || connection === undefined) return state
   const { ribOut, updatesSent, hasMore } = sendUpdateBatch(state.ribOut, connection)
   if (hasMore) context.timers.set("pump", 0, { kind: "pump" })

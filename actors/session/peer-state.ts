@@ -1,44 +1,44 @@
 import type { BgpNotification } from "../../protocols/bgp/notification.ts"
-import type { RejectedRouteCounts } from "../../protocols/bgp/rib-in.ts"
-import type { BgpFsmEvent, BgpSession, BgpSessionTimerName } from "../../protocols/bgp/session.ts"
+import type { RejectionCounts } from "../../protocols/bgp/rib-in.ts"
+import type { BgpEvent, BgpSession, BgpTimer } from "../../protocols/bgp/session.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { TcpConnectOptions } from "../../supervision/environment.ts"
+import type { TcpTarget } from "../../supervision/environment.ts"
 import type { AdjRibOut } from "./adj-rib-out.ts"
 import type { BgpConnection } from "./connection.ts"
-import type { BgpMessageCountersByDirection } from "./counters.ts"
-import type { BgpRouteImportState } from "./import-state.ts"
-import type { InboundBgpConnection } from "./incoming.ts"
-import type { RoutesImportedFromBgpPeer } from "./kernel-plan.ts"
+import type { MessageCounters } from "./counters.ts"
+import type { RouteImportState } from "./import-state.ts"
+import type { InboundConnection } from "./incoming.ts"
+import type { PeerImports } from "./kernel-plan.ts"
 import type {
   DesiredBgpPeer,
   LastBgpNotification,
   BgpPeerBfdState,
-  BgpRoutesWithSameAttributes,
-  AdvertisedRoutesReport,
+  RouteGroup,
+  RoutesReport,
   BgpSessionReport,
 } from "./messages.ts"
-import type { CollidingBgpSession, BgpCollisionTimerExpiredMessage } from "./colliding-session.ts"
-import type { BgpConnectBackoff } from "./settings.ts"
+import type { CollidingBgpSession, CollisionTimer } from "./colliding-session.ts"
+import type { ConnectBackoff } from "./settings.ts"
 
-export interface BgpPeerActorConfig {
+export interface PeerConfig {
   readonly name: string
-  readonly parent: ActorRef<BgpPeerActorEvent>
-  readonly retry: BgpConnectBackoff
+  readonly parent: ActorRef<PeerEvent>
+  readonly retry: ConnectBackoff
   /** How long a drained node advertises its routes with GRACEFUL_SHUTDOWN before it withdraws them. */
   readonly drainMs: number
 }
 
 /** Messages from a peer actor to its parent. */
-export type BgpPeerActorEvent =
+export type PeerEvent =
   | { readonly kind: "session"; readonly report: BgpSessionReport }
   /** The reply to `close`, sent when all connections are closed. */
   | { readonly kind: "closed"; readonly name: string }
   /** All routes imported from the peer. `imports` is absent if there are none. */
-  | { readonly kind: "imports"; readonly name: string; readonly imports?: RoutesImportedFromBgpPeer }
+  | { readonly kind: "imports"; readonly name: string; readonly imports?: PeerImports }
 
-type BgpPeerActorCommand =
+type PeerCommand =
   /** Replaces the BGP peer's desired settings and routes. If `close` has ended the session, the session starts again. */
   | { readonly kind: "desired"; readonly peer: DesiredBgpPeer }
   /** Closes the connection without a NOTIFICATION, so that the peer keeps the routes (RFC 4724 §4.2). */
@@ -47,17 +47,17 @@ type BgpPeerActorCommand =
   | { readonly kind: "close"; readonly notification: BgpNotification; readonly drainMs: number }
   /** Notifies the peer actor of the current state of its BFD session. */
   | { readonly kind: "path"; readonly path: BgpPeerBfdState }
-  | { readonly kind: "routes"; readonly replyTo: ActorRef<AdvertisedRoutesReport> }
+  | { readonly kind: "routes"; readonly replyTo: ActorRef<RoutesReport> }
 
-export type BgpPeerActorMessage =
-  | BgpPeerActorCommand
-  | BgpCollisionTimerExpiredMessage
+export type PeerMessage =
+  | PeerCommand
+  | CollisionTimer
   /** The peer has opened a connection to this node. */
-  | { readonly kind: "incoming"; readonly incoming: InboundBgpConnection }
+  | { readonly kind: "incoming"; readonly incoming: InboundConnection }
   /** The status of the socket that accepts this peer's connections. `error` is set if the peer cannot connect. */
   | { readonly kind: "listening"; readonly error?: string }
-  | { readonly kind: "timer"; readonly timer: BgpSessionTimerName }
-  | { readonly kind: "received"; readonly connection: number; readonly events: readonly BgpFsmEvent[] }
+  | { readonly kind: "timer"; readonly timer: BgpTimer }
+  | { readonly kind: "received"; readonly connection: number; readonly events: readonly BgpEvent[] }
   | { readonly kind: "gone"; readonly connection: number }
   | { readonly kind: "drained"; readonly connection: number }
   /** Sends the next batch of UPDATEs. */
@@ -74,10 +74,10 @@ export type BgpPeerActorMessage =
   /** Asks the peer to resend its routes, because routes that were dropped at the prefix limit may now be within the limit. */
   | { readonly kind: "request-refresh" }
 
-export interface BgpPeerActorState {
-  readonly config: BgpPeerActorConfig
+export interface PeerState {
+  readonly config: PeerConfig
   readonly desired?: DesiredBgpPeer
-  readonly target?: TcpConnectOptions
+  readonly target?: TcpTarget
   readonly path?: BgpPeerBfdState
   /** The BGP state machine. Absent until the actor has received the peer's settings, or if they are invalid. */
   readonly session?: BgpSession
@@ -91,11 +91,11 @@ export interface BgpPeerActorState {
   readonly open: ReadonlyMap<number, BgpConnection>
   readonly connections: number
   readonly ribOut?: AdjRibOut
-  readonly importing?: BgpRouteImportState
+  readonly importing?: RouteImportState
   /** The number of received routes that were rejected, by reason, across all sessions with this peer. Mutated in place. */
-  readonly rejected: RejectedRouteCounts
+  readonly rejected: RejectionCounts
   /** Routes that are advertised with GRACEFUL_SHUTDOWN before they are withdrawn (RFC 8326 §4). */
-  readonly gracefulShutdownRoutes?: readonly BgpRoutesWithSameAttributes[]
+  readonly gracefulShutdownRoutes?: readonly RouteGroup[]
   readonly isClosing: boolean
   readonly sinceMs: number
   readonly lostMs?: number
@@ -110,7 +110,7 @@ export interface BgpPeerActorState {
   readonly cause?: string
   readonly updatesSent: number
   /** The numbers of sent and received messages. Mutated in place. */
-  readonly counters: BgpMessageCountersByDirection
+  readonly counters: MessageCounters
   readonly ups: number
   readonly downs: number
   /** The capabilities in the last sent and received OPEN messages, already formatted for the session's report. */
@@ -119,7 +119,7 @@ export interface BgpPeerActorState {
   readonly reported?: BgpSessionReport
 }
 
-export type BgpPeerActorContext = ActorContext<BgpPeerActorMessage>
+export type PeerContext = ActorContext<PeerMessage>
 
-export const getCurrentBgpConnection = (state: BgpPeerActorState): BgpConnection | undefined =>
+export const getConnection = (state: PeerState): BgpConnection | undefined =>
   state.connection === undefined ? undefined : state.open.get(state.connection)

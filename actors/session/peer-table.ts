@@ -1,13 +1,7 @@
 import type { ActorContext } from "../../supervision/actor.ts"
-import { VersionedMapReplica } from "../../supervision/desired-state.ts"
-import type {
-  DesiredBgpPeer,
-  DesiredBgpPeersWithoutRoutes,
-  DesiredBgpPeersUpdate,
-  AdvertisedRoutesForPrefix,
-  BgpRoutesWithSameAttributes,
-} from "./messages.ts"
-import { applyPrefixChangesToRouteGroups, groupPeerRoutesByPathAttributes } from "./route-groups.ts"
+import { DesiredStateReplica } from "../../supervision/desired-state.ts"
+import type { DesiredBgpPeer, PeerList, PeersUpdate, PrefixRoutes, RouteGroup } from "./messages.ts"
+import { patchRouteGroups, groupPeerRoutes } from "./route-groups.ts"
 
 /**
  * A BGP peer's routes are grouped by path attributes. The groups are updated incrementally if at most this many prefixes changed.
@@ -16,15 +10,12 @@ import { applyPrefixChangesToRouteGroups, groupPeerRoutesByPathAttributes } from
 const maxPatchedPrefixes = 256
 
 /** Receives incremental route updates, which are keyed by prefix, and computes the desired routes of each BGP peer. */
-export class DesiredBgpPeerTable {
-  readonly #replica = new VersionedMapReplica<DesiredBgpPeersWithoutRoutes, string, AdvertisedRoutesForPrefix>()
+export class PeerTable {
+  readonly #replica = new DesiredStateReplica<PeerList, string, PrefixRoutes>()
   #peers: readonly DesiredBgpPeer[] = []
 
   /** Applies an update to the desired BGP peers and routes, and returns the new list of peers. */
-  apply(
-    { update }: DesiredBgpPeersUpdate,
-    context: Pick<ActorContext<never>, "send">,
-  ): readonly DesiredBgpPeer[] | undefined {
+  apply({ update }: PeersUpdate, context: Pick<ActorContext<never>, "send">): readonly DesiredBgpPeer[] | undefined {
     const previous = this.#replica.apply(update, context)
     // The table of BGP peers and routes is unchanged, so there is no new list to return.
     // Either the message was only a periodic sync check, or it was rejected because an earlier update is missing.
@@ -39,12 +30,8 @@ export class DesiredBgpPeerTable {
       const groups = known.get(peer.name)
       const routes =
         groups === undefined
-          ? groupPeerRoutesByPathAttributes(peer.name, [...entries.values()].flat())
-          : applyPrefixChangesToRouteGroups(
-              groups,
-              groupPeerRoutesByPathAttributes(peer.name, removed),
-              groupPeerRoutesByPathAttributes(peer.name, added),
-            )
+          ? groupPeerRoutes(peer.name, [...entries.values()].flat())
+          : patchRouteGroups(groups, groupPeerRoutes(peer.name, removed), groupPeerRoutes(peer.name, added))
       return { ...peer, routes }
     })
     return this.#peers.map((peer) => ({ ...peer, routes: withDefaultLocalPref(peer, peer.routes) }))
@@ -55,9 +42,9 @@ const defaultLocalPref = 100
 
 /** Sets the default LOCAL_PREF on iBGP routes that have none. Skipped for the FRR backend, which applies this default itself. */
 function withDefaultLocalPref(
-  { session, frr }: DesiredBgpPeersWithoutRoutes[number],
-  groups: readonly BgpRoutesWithSameAttributes[],
-): readonly BgpRoutesWithSameAttributes[] {
+  { session, frr }: PeerList[number],
+  groups: readonly RouteGroup[],
+): readonly RouteGroup[] {
   const isInternal = session.peerASN === "internal" || session.peerASN === session.myASN
   if (!isInternal || frr !== undefined) return groups
   return groups.map((group) => ({ ...group, localPref: group.localPref || defaultLocalPref }))

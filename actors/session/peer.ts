@@ -1,27 +1,22 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { isDeepStrictEqual } from "node:util"
 import { ceaseSubcode } from "../../protocols/bgp/iana.ts"
-import { createCeaseNotification, type BgpNotification } from "../../protocols/bgp/notification.ts"
-import { createRejectedRouteCounts } from "../../protocols/bgp/rib-in.ts"
+import { createCease, type BgpNotification } from "../../protocols/bgp/notification.ts"
+import { emptyRejectionCounts } from "../../protocols/bgp/rib-in.ts"
 import { createBgpSession } from "../../protocols/bgp/session.ts"
 import type { Actor } from "../../supervision/actor.ts"
-import { createBgpSentAndReceivedCounters } from "./counters.ts"
+import { createMessageCounters } from "./counters.ts"
 import type { DesiredBgpPeer } from "./messages.ts"
-import { selectBgpCapabilities } from "./offer.ts"
-import { convertBfdChangeToBgpEvents } from "./path.ts"
-import {
-  advertiseRoutes,
-  readvertiseRoutesIfNextHopChanged,
-  handleRouteRefresh,
-  sendPendingBgpUpdates,
-} from "./peer-effects.ts"
-import { requestRouteRefresh, publishRoutesImportedFromBgpPeer } from "./peer-imports.ts"
-import type { BgpPeerActorConfig, BgpPeerActorContext, BgpPeerActorMessage, BgpPeerActorState } from "./peer-state.ts"
-import { buildBgpSessionReport } from "./report.ts"
-import { buildAdvertisedRoutesReport } from "./routes-report.ts"
-import { markRoutesForGracefulShutdown, markRemovedRoutesForGracefulShutdown } from "./routes.ts"
-import { validateAndConvertBgpSettings, hasSameTcpAuthKeys, hasSameBgpPeerAddress } from "./settings.ts"
-import { dispatchBgpSessionEvent, dispatchEventToCollidingBgpSession, onInboundConnection } from "./collision.ts"
+import { selectCapabilities } from "./offer.ts"
+import { bfdChangeToBgpEvents } from "./path.ts"
+import { advertiseRoutes, recheckNextHops, handleRouteRefresh, flushUpdates } from "./peer-effects.ts"
+import { requestRouteRefresh, publishImportedRoutes } from "./peer-imports.ts"
+import type { PeerConfig, PeerContext, PeerMessage, PeerState } from "./peer-state.ts"
+import { buildSessionReport } from "./report.ts"
+import { buildRoutesReport } from "./routes-report.ts"
+import { tagGracefulShutdown, findDrainingRoutes } from "./routes.ts"
+import { resolveBgpSession, hasSameKeys, isSameRouter } from "./settings.ts"
+import { dispatchEvent, dispatchCollidingEvent, onInboundConnection } from "./collision.ts"
 
 /*
  * A peer actor runs the BGP session with one peer. Its parent sends it the desired settings and routes, and can ask it
@@ -33,7 +28,7 @@ import { dispatchBgpSessionEvent, dispatchEventToCollidingBgpSession, onInboundC
  *           session, closed                      messages
  */
 
-export const bgpPeerActor: Actor<BgpPeerActorConfig, BgpPeerActorState, BgpPeerActorMessage> = {
+export const peerActor: Actor<PeerConfig, PeerState, PeerMessage> = {
   kind: "bgp-session",
   start: (config, context) => ({
     config,
@@ -42,11 +37,11 @@ export const bgpPeerActor: Actor<BgpPeerActorConfig, BgpPeerActorState, BgpPeerA
     isClosing: false,
     sinceMs: context.environment.clock.wallMs(),
     updatesSent: 0,
-    counters: createBgpSentAndReceivedCounters(),
+    counters: createMessageCounters(),
     ups: 0,
     downs: 0,
     opens: {},
-    rejected: createRejectedRouteCounts(),
+    rejected: emptyRejectionCounts(),
   }),
   receive: (state, message, context) => report(handle(state, message, context), context),
   /** Drops all connections without a NOTIFICATION, as for a restart. For a clean shutdown, first send `close` to this actor. */
@@ -55,25 +50,21 @@ export const bgpPeerActor: Actor<BgpPeerActorConfig, BgpPeerActorState, BgpPeerA
   },
 }
 
-function handle(
-  state: BgpPeerActorState,
-  message: BgpPeerActorMessage,
-  context: BgpPeerActorContext,
-): BgpPeerActorState {
+function handle(state: PeerState, message: PeerMessage, context: PeerContext): PeerState {
   switch (message.kind) {
     case "desired":
       return configure(state, message.peer, context)
     case "close":
       return close({ ...state, isClosing: true }, message.notification, message.drainMs, context)
     case "close-for-restart":
-      return notifyIfClosed(dispatchBgpSessionEvent({ ...state, isClosing: true }, { kind: "stop" }, context), context)
+      return notifyIfClosed(dispatchEvent({ ...state, isClosing: true }, { kind: "stop" }, context), context)
     case "path":
-      return convertBfdChangeToBgpEvents(state.path, message.path, state.session).reduce<BgpPeerActorState>(
-        (next, event) => dispatchBgpSessionEvent(next, event, context),
+      return bfdChangeToBgpEvents(state.path, message.path, state.session).reduce<PeerState>(
+        (next, event) => dispatchEvent(next, event, context),
         { ...state, path: message.path },
       )
     case "routes":
-      context.send(message.replyTo, buildAdvertisedRoutesReport(state.desired, state.ribOut))
+      context.send(message.replyTo, buildRoutesReport(state.desired, state.ribOut))
       return state
     case "drained-out":
       return state.isClosing ? notifyIfClosed(stopSession(state, message.notification, context), context) : state
@@ -82,12 +73,12 @@ function handle(
       return advertiseRoutes(rest, context)
     }
     case "publish-imports":
-      return publishRoutesImportedFromBgpPeer(state, context)
+      return publishImportedRoutes(state, context)
     case "route-refresh":
       state.ribOut?.lastRefresh.delete(message.family)
       return handleRouteRefresh(state, message.family, context)
     case "next-hops":
-      return readvertiseRoutesIfNextHopChanged(state, context)
+      return recheckNextHops(state, context)
     case "request-refresh":
       return requestRouteRefresh(state)
     case "incoming":
@@ -95,18 +86,18 @@ function handle(
     case "listening":
       return omitUndefined({ ...state, listenError: message.error })
     case "second-timer":
-      return dispatchEventToCollidingBgpSession(state, { kind: `${message.timer}-timer` }, context)
+      return dispatchCollidingEvent(state, { kind: `${message.timer}-timer` }, context)
     case "timer":
-      return dispatchBgpSessionEvent(state, { kind: `${message.timer}-timer` }, context)
+      return dispatchEvent(state, { kind: `${message.timer}-timer` }, context)
     case "received":
       state.open.get(message.connection)?.acknowledge()
       return message.events.reduce(
         // Pass each received BGP event to its connection's state machine. Drop the event if that connection has closed.
         (next, event) =>
           next.connection === message.connection
-            ? dispatchBgpSessionEvent(next, event, context)
+            ? dispatchEvent(next, event, context)
             : next.second?.connectionId === message.connection
-              ? dispatchEventToCollidingBgpSession(next, event, context)
+              ? dispatchCollidingEvent(next, event, context)
               : next,
         state,
       )
@@ -117,36 +108,36 @@ function handle(
     }
     case "drained":
       if (state.ribOut === undefined || state.connection !== message.connection) return state
-      return sendPendingBgpUpdates({ ...state, ribOut: { ...state.ribOut, isBlocked: false } }, context)
+      return flushUpdates({ ...state, ribOut: { ...state.ribOut, isBlocked: false } }, context)
     case "pump":
-      return sendPendingBgpUpdates(state, context)
+      return flushUpdates(state, context)
   }
 }
 
-function configure(state: BgpPeerActorState, peer: DesiredBgpPeer, context: BgpPeerActorContext): BgpPeerActorState {
+function configure(state: PeerState, peer: DesiredBgpPeer, context: PeerContext): PeerState {
   context.timers.cancel("drain")
   const before = state.isClosing ? undefined : state.desired
-  const isRekeyed = before !== undefined && !hasSameTcpAuthKeys(before.session, peer.session)
+  const isRekeyed = before !== undefined && !hasSameKeys(before.session, peer.session)
   const passwordChangedMs = isRekeyed ? context.environment.clock.wallMs() : state.passwordChangedMs
-  const next = omitUndefined<BgpPeerActorState>({ ...state, desired: peer, isClosing: false, passwordChangedMs })
+  const next = omitUndefined<PeerState>({ ...state, desired: peer, isClosing: false, passwordChangedMs })
   if (before !== undefined && isDeepStrictEqual(before.session, peer.session))
     return advertiseRoutes(withGracefulShutdown(next, before, context), context)
-  const plan = validateAndConvertBgpSettings(peer.session, state.config.retry, context.environment.network)
+  const plan = resolveBgpSession(peer.session, state.config.retry, context.environment.network)
   const {
     session,
     target: _target,
     ...stopped
-  } = stopSession(next, createCeaseNotification(selectCeaseSubcode(before, peer)), context)
+  } = stopSession(next, createCease(selectCeaseSubcode(before, peer)), context)
   if (!plan.ok) return { ...stopped, lastError: plan.error }
-  const fresh: BgpPeerActorState = {
+  const fresh: PeerState = {
     ...stopped,
     session: {
-      ...createBgpSession({ ...plan.value.session, offer: selectBgpCapabilities(peer.session) }),
+      ...createBgpSession({ ...plan.value.session, offer: selectCapabilities(peer.session) }),
       wasEstablished: session?.wasEstablished ?? false,
     },
     target: plan.value.target,
   }
-  return dispatchBgpSessionEvent(fresh, { kind: "start" }, context)
+  return dispatchEvent(fresh, { kind: "start" }, context)
 }
 
 /**
@@ -154,7 +145,7 @@ function configure(state: BgpPeerActorState, peer: DesiredBgpPeer, context: BgpP
  * subcode is "Peer De-configured", so that the old router drops the routes instead of waiting for a graceful restart.
  */
 const selectCeaseSubcode = (before: DesiredBgpPeer | undefined, { session }: DesiredBgpPeer): number =>
-  before === undefined || hasSameBgpPeerAddress(before.session, session)
+  before === undefined || isSameRouter(before.session, session)
     ? ceaseSubcode.otherConfigurationChange
     : ceaseSubcode.peerDeconfigured
 
@@ -162,16 +153,12 @@ const selectCeaseSubcode = (before: DesiredBgpPeer | undefined, { session }: Des
  * On a drained node, delays the withdrawal of routes by `drainMs`. In the meantime, the routes are advertised with the
  * GRACEFUL_SHUTDOWN community. Further route changes do not extend the delay.
  */
-function withGracefulShutdown(
-  state: BgpPeerActorState,
-  before: DesiredBgpPeer,
-  context: BgpPeerActorContext,
-): BgpPeerActorState {
+function withGracefulShutdown(state: PeerState, before: DesiredBgpPeer, context: PeerContext): PeerState {
   const { gracefulShutdownRoutes: known, ...rest } = state
   const { desired, ribOut, config } = state
   const removed =
     desired?.isDrained === true && ribOut !== undefined && config.drainMs > 0
-      ? markRemovedRoutesForGracefulShutdown([...before.routes, ...(known ?? [])], desired.routes)
+      ? findDrainingRoutes([...before.routes, ...(known ?? [])], desired.routes)
       : []
   if (removed.length === 0) {
     context.timers.cancel("graceful-shutdown")
@@ -185,30 +172,22 @@ function withGracefulShutdown(
  * Closes the session. The routes are first advertised with GRACEFUL_SHUTDOWN for `drainMs`, so that the peer can switch to
  * other routes (RFC 8326 §4).
  */
-function close(
-  state: BgpPeerActorState,
-  notification: BgpNotification,
-  drainMs: number,
-  context: BgpPeerActorContext,
-): BgpPeerActorState {
+function close(state: PeerState, notification: BgpNotification, drainMs: number, context: PeerContext): PeerState {
   const { ribOut, desired } = state
   if (drainMs === 0 || desired === undefined || ribOut === undefined || ribOut.sent.size === 0) {
     return notifyIfClosed(stopSession(state, notification, context), context)
   }
   context.timers.set("drain", drainMs, { kind: "drained-out", notification })
   return advertiseRoutes(
-    { ...state, desired: { ...desired, routes: desired.routes.map(markRoutesForGracefulShutdown) } },
+    { ...state, desired: { ...desired, routes: desired.routes.map(tagGracefulShutdown) } },
     context,
   )
 }
 
-const stopSession = (
-  state: BgpPeerActorState,
-  notification: BgpNotification,
-  context: BgpPeerActorContext,
-): BgpPeerActorState => dispatchBgpSessionEvent(state, { kind: "stop", notification }, context)
+const stopSession = (state: PeerState, notification: BgpNotification, context: PeerContext): PeerState =>
+  dispatchEvent(state, { kind: "stop", notification }, context)
 
-function notifyIfClosed(state: BgpPeerActorState, context: BgpPeerActorContext): BgpPeerActorState {
+function notifyIfClosed(state: PeerState, context: PeerContext): PeerState {
   if (state.isClosing && state.open.size === 0) {
     context.send(state.config.parent, { kind: "closed", name: state.config.name })
   }
@@ -216,10 +195,10 @@ function notifyIfClosed(state: BgpPeerActorState, context: BgpPeerActorContext):
 }
 
 /** Sends the status of this BGP session to the root actor of the BGP thread, if the status has changed. */
-function report(state: BgpPeerActorState, context: BgpPeerActorContext): BgpPeerActorState {
+function report(state: PeerState, context: PeerContext): PeerState {
   const { desired, reported, config } = state
   if (desired === undefined) return state
-  const next = buildBgpSessionReport(state, desired)
+  const next = buildSessionReport(state, desired)
   if (isDeepStrictEqual(next, reported)) return state
   context.send(config.parent, { kind: "session", report: next })
   return { ...state, reported: next }

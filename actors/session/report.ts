@@ -2,27 +2,27 @@ import type { IpAndPort } from "../../common/host-network.ts"
 import { describeNotification } from "../../protocols/bgp/notification.ts"
 import { getCapabilityCode } from "../../protocols/bgp/capability.ts"
 import { describeCapability } from "../../protocols/bgp/capability-text.ts"
-import type { BgpOpenMessage } from "../../protocols/bgp/open.ts"
+import type { OpenMessage } from "../../protocols/bgp/open.ts"
 import { getKeepaliveSeconds, type BgpSession } from "../../protocols/bgp/session.ts"
-import type { BgpSessionDownReason } from "../../protocols/bgp/down-reason.ts"
+import type { SessionDownReason } from "../../protocols/bgp/down-reason.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { buildBgpRouteImportReport } from "./import-state.ts"
+import { buildImportReport } from "./import-state.ts"
 import type {
   BgpCapabilityReport,
   DesiredBgpPeer,
   LastBgpNotification,
-  NegotiatedBgpParametersReport,
+  NegotiatedReport,
   BgpSessionReport,
   BgpPeerSettings,
-  BgpTcpConnectionReport,
+  TransportReport,
 } from "./messages.ts"
-import { getCurrentBgpConnection, type BgpPeerActorState } from "./peer-state.ts"
-import { countPrefixesInPeerFamilies } from "./routes.ts"
+import { getConnection, type PeerState } from "./peer-state.ts"
+import { countPrefixes } from "./routes.ts"
 
 /** Builds the report on one BGP session, for status output and metrics. The report contains no password. */
-export function buildBgpSessionReport(state: BgpPeerActorState, desired: DesiredBgpPeer): BgpSessionReport {
+export function buildSessionReport(state: PeerState, desired: DesiredBgpPeer): BgpSessionReport {
   const { config, ribOut, session, counters, listenError, lastError } = state
-  const connection = getCurrentBgpConnection(state)
+  const connection = getConnection(state)
   return omitUndefined({
     name: config.name,
     address: desired.session.address,
@@ -36,7 +36,7 @@ export function buildBgpSessionReport(state: BgpPeerActorState, desired: Desired
     lastError: session?.state === "established" ? lastError : (listenError ?? lastError),
     // While the session is not established, the number of prefixes is only an estimate. A prefix with two sets of path
     // attributes may be counted twice.
-    prefixesDesired: ribOut?.wanted ?? countPrefixesInPeerFamilies(desired.session, desired.routes),
+    prefixesDesired: ribOut?.wanted ?? countPrefixes(desired.session, desired.routes),
     prefixesSent: ribOut?.sent.size ?? 0,
     updatesSent: state.updatesSent,
     messages: { sent: counters.sent.counts, received: counters.received.counts },
@@ -45,8 +45,7 @@ export function buildBgpSessionReport(state: BgpPeerActorState, desired: Desired
     ...state.opens,
     negotiated: buildNegotiatedReport(session),
     transport: buildTransportReport(desired.session, connection?.localEnd, connection?.remoteEnd),
-    imported:
-      desired.session.import && buildBgpRouteImportReport(desired.session.import, state.importing, state.rejected),
+    imported: desired.session.import && buildImportReport(desired.session.import, state.importing, state.rejected),
     lastNotification: state.lastNotification,
   })
 }
@@ -54,7 +53,7 @@ export function buildBgpSessionReport(state: BgpPeerActorState, desired: Desired
 /** The maximum number of BGP capabilities to report per OPEN. An OPEN can hold 2000, but real routers send fewer than 20. */
 const maxCapabilities = 64
 
-export const listCapabilities = ({ capabilities }: BgpOpenMessage): readonly BgpCapabilityReport[] =>
+export const listCapabilities = ({ capabilities }: OpenMessage): readonly BgpCapabilityReport[] =>
   capabilities
     .slice(0, maxCapabilities)
     .map((capability) => ({ code: getCapabilityCode(capability), text: describeCapability(capability) }))
@@ -63,7 +62,7 @@ function buildTransportReport(
   settings: BgpPeerSettings,
   local: IpAndPort | undefined,
   remote: IpAndPort = settings,
-): BgpTcpConnectionReport {
+): TransportReport {
   const { password, authentication, ttlSecurityHops, interface: device, vrf } = settings
   return omitUndefined({
     local: local && { address: local.address, port: local.port },
@@ -75,7 +74,7 @@ function buildTransportReport(
   })
 }
 
-function buildNegotiatedReport(session: BgpSession | undefined): NegotiatedBgpParametersReport | undefined {
+function buildNegotiatedReport(session: BgpSession | undefined): NegotiatedReport | undefined {
   if (session?.state !== "established" || session.negotiated === undefined) return undefined
   const { peerASN, peerIdentifier, holdSeconds, families, fourOctet, ...rest } = session.negotiated
   const { extendedMessage, extendedNextHop, routeRefresh, gracefulRestart } = rest
@@ -96,7 +95,7 @@ function buildNegotiatedReport(session: BgpSession | undefined): NegotiatedBgpPa
 
 /** Returns the NOTIFICATION that caused a change of state, if any. */
 export function extractLastNotification(
-  reason: BgpSessionDownReason | undefined,
+  reason: SessionDownReason | undefined,
   atMs: number,
 ): LastBgpNotification | undefined {
   if (reason === undefined || !("notification" in reason)) return undefined

@@ -1,17 +1,14 @@
-import { findLowerBoundIndex, setOrDelete } from "../../common/collections.ts"
-import type { BgpRoutesWithSameAttributes } from "./messages.ts"
+import { lowerBound, setOrDelete } from "../../common/collections.ts"
+import type { RouteGroup } from "./messages.ts"
 import type { AdvertisedRoute } from "../../decisions/announcement/route.ts"
 
-type Attributes = Omit<BgpRoutesWithSameAttributes, "prefixes">
+type Attributes = Omit<RouteGroup, "prefixes">
 
 /**
  * Groups a peer's routes by path attributes, in a deterministic order. Routes for the same prefix are merged into one, which has
  * all their communities, the first LOCAL_PREF, the lowest MED and the fewest AS path prepends.
  */
-export function groupPeerRoutesByPathAttributes(
-  peer: string,
-  advertised: Iterable<AdvertisedRoute>,
-): readonly BgpRoutesWithSameAttributes[] {
+export function groupPeerRoutes(peer: string, advertised: Iterable<AdvertisedRoute>): readonly RouteGroup[] {
   const byPrefix = new Map<string, Attributes>()
   for (const route of advertised) {
     const { prefix, peers } = route
@@ -39,19 +36,16 @@ const toGroupKey = ({ localPref, communities, med, prepend }: Attributes): strin
  * Removes the prefixes in `removed` from the route groups, and adds the prefixes in `added`. Unchanged groups are returned as
  * the same objects.
  */
-export function applyPrefixChangesToRouteGroups(
-  groups: readonly BgpRoutesWithSameAttributes[],
-  removed: readonly BgpRoutesWithSameAttributes[],
-  added: readonly BgpRoutesWithSameAttributes[],
-): readonly BgpRoutesWithSameAttributes[] {
+export function patchRouteGroups(
+  groups: readonly RouteGroup[],
+  removed: readonly RouteGroup[],
+  added: readonly RouteGroup[],
+): readonly RouteGroup[] {
   const byKey = new Map(groups.map((group) => [toGroupKey(group), group]))
-  const patch = (
-    change: BgpRoutesWithSameAttributes,
-    edit: (prefixes: string[], index: number, prefix: string) => unknown,
-  ) => {
+  const patch = (change: RouteGroup, edit: (prefixes: string[], index: number, prefix: string) => unknown) => {
     const key = toGroupKey(change)
     const prefixes = byKey.get(key)?.prefixes.slice() ?? []
-    for (const prefix of change.prefixes) edit(prefixes, findLowerBoundIndex(prefixes, prefix), prefix)
+    for (const prefix of change.prefixes) edit(prefixes, lowerBound(prefixes, prefix), prefix)
     setOrDelete(byKey, key, prefixes.length === 0 ? undefined : { ...change, prefixes })
   }
   for (const group of removed) patch(group, (prefixes, index) => prefixes.splice(index, 1))

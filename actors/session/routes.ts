@@ -1,31 +1,31 @@
 import type { NegotiatedBgpParameters } from "../../protocols/bgp/negotiation.ts"
-import { maxExtendedBgpMessageBytes, maxBgpMessageLength } from "../../protocols/bgp/packet.ts"
-import type { BgpUpdateEncodingParameters } from "../../protocols/bgp/rib-out.ts"
+import { maxExtendedMessageLength, maxBgpMessageLength } from "../../protocols/bgp/packet.ts"
+import type { RibOutContext } from "../../protocols/bgp/rib-out.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { BgpRoutesWithSameAttributes, BgpPeerSettings } from "./messages.ts"
+import type { RouteGroup, BgpPeerSettings } from "./messages.ts"
 import { selectNextHops } from "./next-hops.ts"
-import { listBgpSessionIpFamilies } from "./offer.ts"
+import { listSessionFamilies } from "./offer.ts"
 
-interface BgpSessionLocalAddresses {
+interface LocalAddresses {
   readonly local: Ip
   readonly interfaceAddresses: readonly string[]
 }
 
 /** Returns the session parameters that are needed to encode UPDATEs. */
-export const buildBgpUpdateEncodingParameters = (
+export const buildRibOutContext = (
   settings: BgpPeerSettings,
-  { local, interfaceAddresses }: BgpSessionLocalAddresses,
+  { local, interfaceAddresses }: LocalAddresses,
   negotiated: NegotiatedBgpParameters,
-): BgpUpdateEncodingParameters => ({
+): RibOutContext => ({
   myASN: settings.myASN,
   peerASN: negotiated.peerASN,
   fourOctet: negotiated.fourOctet,
-  limit: negotiated.extendedMessage ? maxExtendedBgpMessageBytes : maxBgpMessageLength,
+  limit: negotiated.extendedMessage ? maxExtendedMessageLength : maxBgpMessageLength,
   nextHops: selectNextHops({
     local,
     peer: settings.address,
     interfaceAddresses,
-    families: listBgpSessionIpFamilies(settings),
+    families: listSessionFamilies(settings),
     negotiated,
   }),
 })
@@ -34,30 +34,27 @@ export const buildBgpUpdateEncodingParameters = (
 const gracefulShutdown = "65535:0"
 
 /** Gives routes the lowest preference: LOCAL_PREF 0 for iBGP, and the GRACEFUL_SHUTDOWN community for eBGP. */
-export const markRoutesForGracefulShutdown = (group: BgpRoutesWithSameAttributes): BgpRoutesWithSameAttributes => ({
+export const tagGracefulShutdown = (group: RouteGroup): RouteGroup => ({
   ...group,
   localPref: 0,
   communities: [...new Set([...group.communities, gracefulShutdown])],
 })
 
 /** Returns the advertised routes that are no longer desired, marked with GRACEFUL_SHUTDOWN. */
-export function markRemovedRoutesForGracefulShutdown(
-  before: readonly BgpRoutesWithSameAttributes[],
-  wanted: readonly BgpRoutesWithSameAttributes[],
-): readonly BgpRoutesWithSameAttributes[] {
+export function findDrainingRoutes(
+  before: readonly RouteGroup[],
+  wanted: readonly RouteGroup[],
+): readonly RouteGroup[] {
   const desiredPrefixes = new Set(wanted.flatMap(({ prefixes }) => prefixes))
   return before.flatMap((group) => {
     const prefixes = group.prefixes.filter((prefix) => !desiredPrefixes.has(prefix))
-    return prefixes.length === 0 ? [] : [markRoutesForGracefulShutdown({ ...group, prefixes })]
+    return prefixes.length === 0 ? [] : [tagGracefulShutdown({ ...group, prefixes })]
   })
 }
 
 /** Counts the prefixes in `routes` whose address family is enabled for the peer. */
-export function countPrefixesInPeerFamilies(
-  settings: BgpPeerSettings,
-  routes: readonly BgpRoutesWithSameAttributes[],
-): number {
-  const families = listBgpSessionIpFamilies(settings)
+export function countPrefixes(settings: BgpPeerSettings, routes: readonly RouteGroup[]): number {
+  const families = listSessionFamilies(settings)
   const all = routes.reduce((sum, { prefixes }) => sum + prefixes.length, 0)
   if (families.length === 2) return all
   const isIpv6 = families.includes("ipv6")

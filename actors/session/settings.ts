@@ -1,32 +1,32 @@
 import { isDeepStrictEqual } from "node:util"
-import type { BgpSessionConfig } from "../../protocols/bgp/session.ts"
+import type { SessionConfig } from "../../protocols/bgp/session.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { SocketApi, TcpConnectOptions } from "../../supervision/environment.ts"
+import type { SocketApi, TcpTarget } from "../../supervision/environment.ts"
 import type { BgpPeerSettings } from "./messages.ts"
-import { buildBgpTcpConnectOptions } from "./transport.ts"
+import { resolveTcpTarget } from "./transport.ts"
 
-export type BgpConnectBackoff = BgpSessionConfig["retry"]
+export type ConnectBackoff = SessionConfig["retry"]
 /** MetalLB's connect back-off: 0, 1, 2, 4 … 120 seconds. */
-export const defaultConnectBackoff: BgpConnectBackoff = { firstMs: 1_000, maxMs: 120_000 }
+export const defaultConnectBackoff: ConnectBackoff = { firstMs: 1_000, maxMs: 120_000 }
 
 /** The maximum back-off of a passive BGP session. It is short, because the peer's connections are refused meanwhile. */
 const maxPassiveIdleMs = 8_000
 
-export interface ValidatedBgpSessionSettings {
-  readonly session: BgpSessionConfig
-  readonly target: TcpConnectOptions
+export interface ResolvedBgpSession {
+  readonly session: SessionConfig
+  readonly target: TcpTarget
 }
 
 /** Validates the settings, and converts them for the state machine and the socket. The error contains no secret. */
-export function validateAndConvertBgpSettings(
+export function resolveBgpSession(
   settings: BgpPeerSettings,
-  retry: BgpConnectBackoff,
+  retry: ConnectBackoff,
   network: SocketApi,
-): Result<ValidatedBgpSessionSettings, string> {
+): Result<ResolvedBgpSession, string> {
   const { myASN, peerASN, holdSeconds, keepaliveSeconds, connectSeconds, routerId, fallbackRouterId } = settings
-  const target = buildBgpTcpConnectOptions(settings, network)
+  const target = resolveTcpTarget(settings, network)
   if (!target.ok) return target
   if (routerId !== undefined && !isIpv4(routerId)) return err(`router ID "${routerId}" is not an IPv4 address`)
   // If a connect time is configured, it is used as a constant ConnectRetryTime (RFC 4271 §8.2.1.4) instead of the back-off.
@@ -57,9 +57,9 @@ function isIpv4(text: string): boolean {
   return ip !== undefined && ip === text && getIpFamily(ip) === "ipv4"
 }
 
-export const hasSameBgpPeerAddress = (a: BgpPeerSettings, b: BgpPeerSettings): boolean =>
+export const isSameRouter = (a: BgpPeerSettings, b: BgpPeerSettings): boolean =>
   a.address === b.address && a.interface === b.interface && a.vrf === b.vrf
 
 /** Returns true if the TCP MD5 passwords and TCP-AO keys are equal. */
-export const hasSameTcpAuthKeys = (a: BgpPeerSettings, b: BgpPeerSettings): boolean =>
+export const hasSameKeys = (a: BgpPeerSettings, b: BgpPeerSettings): boolean =>
   a.password === b.password && isDeepStrictEqual(a.authentication, b.authentication)

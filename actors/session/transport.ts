@@ -1,7 +1,7 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, isIpv6LinkLocal, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { SocketApi, TcpConnectOptions } from "../../supervision/environment.ts"
+import type { SocketApi, TcpTarget } from "../../supervision/environment.ts"
 import type { BgpPeerSettings } from "./messages.ts"
 
 /** Timeout of one connection attempt, as in MetalLB. */
@@ -14,12 +14,9 @@ const maxTtl = 255
  * Validates the TCP settings of a BGP peer and returns the socket options. Error messages never contain a secret.
  * As in MetalLB's native mode, `ebgpMultiHop` does not change the TTL. Only TTL security does (RFC 5082 §3).
  */
-export function buildBgpTcpConnectOptions(
-  settings: BgpPeerSettings,
-  network: SocketApi,
-): Result<TcpConnectOptions, string> {
+export function resolveTcpTarget(settings: BgpPeerSettings, network: SocketApi): Result<TcpTarget, string> {
   const { address, port, sourceAddress, interface: device, vrf, password, authentication, ttlSecurityHops } = settings
-  const hasNoAddress = isUnnumberedBgpPeer(settings)
+  const hasNoAddress = isUnnumbered(settings)
   const family = getCanonicalFamily(address)
   if (!hasNoAddress && family === undefined) return err(`peer address "${address}" is not an IP address`)
   if (!hasNoAddress && isIpv6LinkLocal(address) && device === undefined) {
@@ -68,17 +65,17 @@ export function buildBgpTcpConnectOptions(
       // If both an interface and a VRF are configured, bind to the interface, which already determines the VRF.
       device: bound,
       ttl: ttlSecurityHops === undefined ? undefined : maxTtl,
-      minimumTtl: ttlSecurityHops === undefined ? undefined : computeGtsmMinimumTtl(ttlSecurityHops),
+      minimumTtl: ttlSecurityHops === undefined ? undefined : computeMinimumTtl(ttlSecurityHops),
     }),
   )
 }
 
 /** Returns true if the peer is configured by interface instead of address. */
-export const isUnnumberedBgpPeer = ({ address, interface: device }: BgpPeerSettings): boolean =>
+export const isUnnumbered = ({ address, interface: device }: BgpPeerSettings): boolean =>
   device !== undefined && address === device
 
 /** Returns the lowest TTL to accept from a peer that is `hops` away (RFC 5082 §3). */
-export const computeGtsmMinimumTtl = (hops: number): number => maxTtl + 1 - hops
+export const computeMinimumTtl = (hops: number): number => maxTtl + 1 - hops
 
 function getCanonicalFamily(text: string): "ipv4" | "ipv6" | undefined {
   const ip = parseIp(text)

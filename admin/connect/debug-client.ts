@@ -1,19 +1,15 @@
 import http from "node:http"
 import type { Duplex } from "node:stream"
-import type { NodeDrainStatus } from "../../actors/announcer/drain-messages.ts"
-import type { ServiceAnnouncementStatus, SpeakerStatus, SpeakerStatusQuery } from "../../actors/announcer/messages.ts"
+import type { DrainStatus } from "../../actors/announcer/drain-messages.ts"
+import type { ServiceStatus, SpeakerStatus, StatusQuery } from "../../actors/announcer/messages.ts"
 import type { CapturedFrames } from "../../actors/capture/messages.ts"
-import type { DeadNodeDetectionStatus } from "../../actors/dead-nodes/messages.ts"
-import type { TimestampedEventHistory } from "../../actors/history/merge.ts"
-import type { EventHistoryHttpResponse } from "../../actors/history/messages.ts"
-import type { AdvertisedRoutesReport } from "../../actors/session/messages.ts"
+import type { DeadNodesStatus } from "../../actors/dead-nodes/messages.ts"
+import type { FetchedHistory } from "../../actors/history/merge.ts"
+import type { History } from "../../actors/history/messages.ts"
+import type { RoutesReport } from "../../actors/session/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type {
-  NodeDiagnosticProbeResults,
-  DiagnosticProbeRequestOptions,
-  DiagnosticProbeName,
-} from "../../diagnosis/observations.ts"
-import type { ActorSystemCounters, ActorTreeNode } from "../../supervision/introspection.ts"
+import type { Observations, ProbeTargets, ProbeName } from "../../diagnosis/observations.ts"
+import type { SystemCounters, ActorTreeNode } from "../../supervision/introspection.ts"
 import { UserError } from "../../common/user-error.ts"
 import { describeSystemError } from "../../common/output.ts"
 
@@ -21,30 +17,30 @@ import { describeSystemError } from "../../common/output.ts"
  * Where to send a daemon's debug requests: a Unix socket path, the host and port of its health server, or a port-forwarded
  * connection. All requests in this file throw a UserError if they fail.
  */
-export type DaemonDebugEndpoint =
+export type DebugEndpoint =
   | string
-  | { readonly host: string; readonly port: number; readonly token?: BearerTokenProvider }
-  | { readonly name: string; readonly connect: () => Promise<Duplex>; readonly token?: BearerTokenProvider }
+  | { readonly host: string; readonly port: number; readonly token?: TokenSource }
+  | { readonly name: string; readonly connect: () => Promise<Duplex>; readonly token?: TokenSource }
 
 /**
  * Returns the bearer token, if any, that authorizes packet captures and network probes on a speaker. Rejects with a UserError if
  * the user lacks the RBAC permission.
  */
-export type BearerTokenProvider = () => Promise<string | undefined>
+export type TokenSource = () => Promise<string | undefined>
 
 /** The daemon's rate limit has rejected a request (HTTP 429). The request can be retried. */
 export class RateLimitError extends UserError {}
 
 /** The response of `GET /debug/actors`. */
-export interface DebugActorTreeResponse {
+export interface ActorsResponse {
   /** Troupe's version. */
   readonly version?: string
-  readonly counters: ActorSystemCounters
+  readonly counters: SystemCounters
   readonly tree: ActorTreeNode
 }
 
 /** Reads a daemon's version, actor tree and counters. */
-export const fetchActorTree = (endpoint: DaemonDebugEndpoint): Promise<DebugActorTreeResponse> =>
+export const fetchActorTree = (endpoint: DebugEndpoint): Promise<ActorsResponse> =>
   requestJson(endpoint, "GET", "/debug/actors")
 
 /**
@@ -52,10 +48,10 @@ export const fetchActorTree = (endpoint: DaemonDebugEndpoint): Promise<DebugActo
  * null if the speaker did not answer in time.
  */
 export async function fetchSpeakerStatus(
-  endpoint: DaemonDebugEndpoint,
-  query: SpeakerStatusQuery = { services: "none" },
+  endpoint: DebugEndpoint,
+  query: StatusQuery = { services: "none" },
 ): Promise<SpeakerStatus | null> {
-  const services: ServiceAnnouncementStatus[] = []
+  const services: ServiceStatus[] = []
   const parameters = new URLSearchParams({ ...query })
   for (;;) {
     const page = await requestJson<SpeakerStatus | null>(endpoint, "GET", `/debug/status?${parameters.toString()}`)
@@ -67,24 +63,21 @@ export async function fetchSpeakerStatus(
 }
 
 /** Reads the routes of one peer. Returns null if the speaker timed out. */
-export const fetchBgpRoutes = (endpoint: DaemonDebugEndpoint, peer: string): Promise<AdvertisedRoutesReport | null> =>
+export const fetchBgpRoutes = (endpoint: DebugEndpoint, peer: string): Promise<RoutesReport | null> =>
   requestJson(endpoint, "GET", `/debug/bgp/routes?peer=${encodeURIComponent(peer)}`)
 
 /**
  * Asks the controller which nodes it considers dead. The response covers `node` and all nodes that are dead or suspected. Returns
  * null if the controller timed out.
  */
-export const fetchDeadNodeDetectionStatus = (
-  endpoint: DaemonDebugEndpoint,
-  node: string,
-): Promise<DeadNodeDetectionStatus | null> =>
+export const fetchDeadNodes = (endpoint: DebugEndpoint, node: string): Promise<DeadNodesStatus | null> =>
   requestJson(endpoint, "GET", `/debug/dead-nodes?node=${encodeURIComponent(node)}`)
 
 /**
  * Makes one actor of a daemon crash.
  * @throws {UserError} if it does not exist or the daemon forbids it.
  */
-export async function killActor(endpoint: DaemonDebugEndpoint, path: string): Promise<void> {
+export async function killActor(endpoint: DebugEndpoint, path: string): Promise<void> {
   await sendRequest(endpoint, "POST", `/debug/actors/kill?path=${encodeURIComponent(path)}`)
 }
 
@@ -92,11 +85,11 @@ export async function killActor(endpoint: DaemonDebugEndpoint, path: string): Pr
  * Drains or undrains a speaker, or reads its drain status. Draining and undraining work only over the speaker's Unix socket.
  * @throws {UserError} if the speaker refuses.
  */
-export async function sendNodeDrainOperation(
-  endpoint: DaemonDebugEndpoint,
+export async function requestDrain(
+  endpoint: DebugEndpoint,
   operation: "status" | "drain" | "undo",
   isForced: boolean,
-): Promise<NodeDrainStatus> {
+): Promise<DrainStatus> {
   const method = { status: "GET", drain: "POST", undo: "DELETE" }[operation]
   return requestJson(endpoint, method, `/debug/drain${isForced ? "?force=true" : ""}`)
 }
@@ -105,13 +98,13 @@ export async function sendNodeDrainOperation(
  * Requests probes of a Service from a speaker, and returns their results.
  * @throws {UserError} if the speaker refuses or does not respond.
  */
-export async function requestServiceDiagnosticProbes(
-  endpoint: DaemonDebugEndpoint,
+export async function requestProbe(
+  endpoint: DebugEndpoint,
   service: string,
-  probeNames: readonly DiagnosticProbeName[],
-  targets: DiagnosticProbeRequestOptions = {},
+  probeNames: readonly ProbeName[],
+  targets: ProbeTargets = {},
   signal?: AbortSignal,
-): Promise<NodeDiagnosticProbeResults> {
+): Promise<Observations> {
   const query = new URLSearchParams({ service, probes: probeNames.join() })
   for (const [name, value] of Object.entries(targets)) query.set(name, String(value))
   return requestJson(endpoint, "POST", `/debug/probe?${query.toString()}`, probeTimeoutMs, signal)
@@ -123,17 +116,13 @@ const probeTimeoutMs = 30_000
 /**
  * Returns the Ethernet frames that a speaker has captured for `address` since the previous request with the same capture `id`.
  */
-export async function fetchCapturedFrames(
-  endpoint: DaemonDebugEndpoint,
-  id: string,
-  address: string,
-): Promise<CapturedFrames> {
+export async function fetchCapture(endpoint: DebugEndpoint, id: string, address: string): Promise<CapturedFrames> {
   const query = new URLSearchParams({ id, address })
   return requestJson(endpoint, "POST", `/debug/capture?${query.toString()}`)
 }
 
 /** Selects entries of a daemon's history. */
-export interface DaemonEventHistoryQuery {
+export interface HistoryFetchOptions {
   /** Selects the history entries that mention any of these addresses, Services, nodes or BGPPeers. An empty list selects all. */
   readonly subjects: readonly string[]
   /** If true, also fetches the cluster objects on which the daemon based each allocation and announcement. */
@@ -147,10 +136,10 @@ export interface DaemonEventHistoryQuery {
 }
 
 /** Reads a daemon's history. */
-export async function fetchDaemonEventHistory(
-  endpoint: DaemonDebugEndpoint,
-  { subjects, includesSnapshots = false, sinceMs, after, waitSeconds = 0, signal }: DaemonEventHistoryQuery,
-): Promise<TimestampedEventHistory & { readonly history: EventHistoryHttpResponse }> {
+export async function fetchHistory(
+  endpoint: DebugEndpoint,
+  { subjects, includesSnapshots = false, sinceMs, after, waitSeconds = 0, signal }: HistoryFetchOptions,
+): Promise<FetchedHistory & { readonly history: History }> {
   const query = new URLSearchParams()
   for (const name of subjects) query.append("subject", name)
   if (includesSnapshots) query.set("facts", "true")
@@ -160,7 +149,7 @@ export async function fetchDaemonEventHistory(
   const requestedAtMs = Date.now()
   const timeoutMs = defaultTimeoutMs + waitSeconds * 1000
   const body = await sendRequest(endpoint, "GET", `/debug/history?${query.toString()}`, timeoutMs, signal)
-  return { requestedAtMs, receivedAtMs: Date.now(), history: JSON.parse(body) as EventHistoryHttpResponse }
+  return { requestedAtMs, receivedAtMs: Date.now(), history: JSON.parse(body) as History }
 }
 
 const defaultTimeoutMs = 5_000
@@ -169,7 +158,7 @@ const requestJson = async <Body>(...request: Parameters<typeof sendRequest>): Pr
   JSON.parse(await sendRequest(...request)) as Body
 
 async function sendRequest(
-  at: DaemonDebugEndpoint,
+  at: DebugEndpoint,
   method: string,
   path: string,
   timeoutMs = defaultTimeoutMs,

@@ -1,5 +1,5 @@
 /** Reads a stream, and returns its last `limitBytes` as text with the number of bytes left out. */
-export async function readStreamTail(
+export async function readTail(
   stream: AsyncIterable<Uint8Array>,
   limitBytes: number,
 ): Promise<{ readonly text: string; readonly omittedBytes: number }> {
@@ -25,5 +25,5 @@ export async function readStreamTail(
 }
 
 /** Returns `text`. If its start was cut off, prepends a line with the number of omitted bytes. */
-export const prependTruncationNote = ({ text, omittedBytes }: Awaited<ReturnType<typeof readStreamTail>>): string =>
+export const withTruncationNote = ({ text, omittedBytes }: Awaited<ReturnType<typeof readTail>>): string =>
   omittedBytes === 0 ? text : `[the first ${omittedBytes} bytes were omitted]\n${text}`

@@ -1,4 +1,4 @@
-import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
+import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import {
   isObject,
   type JsonObject,
@@ -7,11 +7,11 @@ import {
   asStringMap,
   asString,
   asStringArray,
-} from "../../kubernetes/client/json.ts"
-import { readStreamTail, prependTruncationNote } from "./log-text.ts"
+} from "../../kubernetes/client/connection/json.ts"
+import { readTail, withTruncationNote } from "./log-text.ts"
 
 /** A controller or speaker Pod. */
-export interface ControllerOrSpeakerPod {
+export interface DaemonPod {
   readonly name: string
   /** The Pod's node. It is empty until the Pod is scheduled. */
   readonly node: string
@@ -26,7 +26,7 @@ export interface ControllerOrSpeakerPod {
 const components = ["controller", "speaker"] as const
 
 /** Selects controller and speaker Pods by their component label or container name. */
-export function selectControllerAndSpeakerPods(pods: readonly JsonObject[]): readonly ControllerOrSpeakerPod[] {
+export function selectDaemonPods(pods: readonly JsonObject[]): readonly DaemonPod[] {
   return pods.flatMap((pod) => {
     const metadata = getObjectAt(pod, "metadata")
     const labels = asStringMap(metadata["labels"])
@@ -62,7 +62,7 @@ export function selectControllerAndSpeakerPods(pods: readonly JsonObject[]): rea
 }
 
 /** Returns the value of a command-line flag of a container, or undefined if it is not set. */
-export function readContainerFlag(container: JsonObject, flag: string): string | undefined {
+export function readPodFlag(container: JsonObject, flag: string): string | undefined {
   const words = [...asStringArray(container["command"]), ...asStringArray(container["args"])]
   for (const [i, word] of words.entries()) {
     const parts = /^--?([^=]+)(?:=(.*))?$/s.exec(word)
@@ -72,24 +72,24 @@ export function readContainerFlag(container: JsonObject, flag: string): string |
 }
 
 function readHealthPort(container: JsonObject): number {
-  const port = Number(readContainerFlag(container, "health-probe-port") ?? "17472")
+  const port = Number(readPodFlag(container, "health-probe-port") ?? "17472")
   return Number.isInteger(port) && port > 0 && port < 65_536 ? port : 17472
 }
 
 /** Selects the part of a log to read. `limitBytes` keeps the newest part. */
-export interface ContainerLogOptions {
+export interface LogOptions {
   readonly namespace: string
   readonly sinceSeconds: number | undefined
   readonly limitBytes: number
 }
 
 /** Reads a container's log through the API server. Returns errors as `failure`. */
-export async function readContainerLog(
-  cluster: Pick<ApiServerClient, "open">,
+export async function readLog(
+  cluster: Pick<ApiClient, "open">,
   pod: string,
   container: string,
   isPrevious: boolean,
-  { namespace, sinceSeconds, limitBytes }: ContainerLogOptions,
+  { namespace, sinceSeconds, limitBytes }: LogOptions,
 ): Promise<{ readonly text: string } | { readonly failure: string }> {
   const opened = await cluster.open({
     verb: "get",
@@ -100,7 +100,7 @@ export async function readContainerLog(
   })
   if (!opened.ok) return { failure: opened.error.message }
   try {
-    return { text: prependTruncationNote(await readStreamTail(opened.value, limitBytes)) }
+    return { text: withTruncationNote(await readTail(opened.value, limitBytes)) }
   } catch {
     return { failure: "the log stream was interrupted" }
   }

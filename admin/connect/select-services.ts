@@ -1,15 +1,15 @@
 import type { KubeObject } from "../../api-server/index.ts"
 import { parseLabelSelector } from "../../api-server/selectors.ts"
 import { UsageError, UserError } from "../../common/user-error.ts"
-import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
-import { serviceCollection } from "../../kubernetes/client/collections.ts"
-import { type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
+import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
+import { serviceCollection } from "../../kubernetes/client/connection/collections.ts"
+import { type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import { listApiCollectionOrThrow } from "../manifests/cluster.ts"
+import { requireCollection } from "../manifests/cluster.ts"
 import { parseServiceName } from "./service-name.ts"
 
 /** The flags -n, -A and -l, with the same meaning as in kubectl. */
-export interface ServiceFilterOptions {
+export interface ServiceScope {
   readonly namespace?: string
   readonly allNamespaces?: boolean
   readonly selector?: string
@@ -22,7 +22,7 @@ export function getServiceKey(service: JsonObject): string {
 }
 
 /** Returns the addresses in a Service's `status.loadBalancer.ingress`. */
-export const getLoadBalancerIngressIps = (service: JsonObject | undefined): readonly string[] =>
+export const getIngressAddresses = (service: JsonObject | undefined): readonly string[] =>
   asArray(getObjectAt(service, "status", "loadBalancer")["ingress"]).flatMap(
     (ingress) => asString(getObjectAt(ingress)["ip"]) || [],
   )
@@ -32,10 +32,7 @@ export const getLoadBalancerIngressIps = (service: JsonObject | undefined): read
  *
  * @throws {UsageError} if the selector is malformed.
  */
-export function createServiceFilter({
-  namespace,
-  selector = "",
-}: ServiceFilterOptions): (object: JsonObject) => boolean {
+export function createScopeFilter({ namespace, selector = "" }: ServiceScope): (object: JsonObject) => boolean {
   try {
     const hasLabels = parseLabelSelector(selector)
     return (object) =>
@@ -54,18 +51,18 @@ export function selectServices(
   objects: Iterable<JsonObject>,
   /** A Service name, `namespace/name` or an IP address. Undefined selects all LoadBalancer Services. */
   name: string | undefined,
-  scope: ServiceFilterOptions,
+  scope: ServiceScope,
   /** The namespace in which to look up a Service name if neither -n nor -A is given. */
   defaultNamespace: string,
 ): readonly JsonObject[] {
-  const inScope = [...objects].filter(({ kind }) => kind === "Service").filter(createServiceFilter(scope))
+  const inScope = [...objects].filter(({ kind }) => kind === "Service").filter(createScopeFilter(scope))
   if (name === undefined) return inScope.filter((service) => getObjectAt(service, "spec")["type"] === "LoadBalancer")
   const ip = parseIp(name)
   const key = resolveServiceKey(name, scope, defaultNamespace)
   const namesakes = inScope.filter((service) => getServiceKey(service).endsWith(`/${name}`))
   const found =
     ip !== undefined
-      ? inScope.filter((service) => getLoadBalancerIngressIps(service).some((address) => parseIp(address) === ip))
+      ? inScope.filter((service) => getIngressAddresses(service).some((address) => parseIp(address) === ip))
       : key === undefined
         ? namesakes
         : inScope.filter((service) => getServiceKey(service) === key)
@@ -82,9 +79,9 @@ export function selectServices(
  * @throws {UserError} if the list fails, or `name` matches no Service.
  */
 export async function fetchServices(
-  cluster: ApiServerClient,
+  cluster: ApiClient,
   name: string | undefined,
-  scope: ServiceFilterOptions,
+  scope: ServiceScope,
 ): Promise<readonly JsonObject[]> {
   const defaultNamespace = cluster.namespace ?? "default"
   const namespace =
@@ -92,14 +89,14 @@ export async function fetchServices(
     scope.namespace
   const path =
     namespace === undefined ? serviceCollection.path : `/api/v1/namespaces/${encodeURIComponent(namespace)}/services`
-  const services = await listApiCollectionOrThrow(cluster, { ...serviceCollection, path })
+  const services = await requireCollection(cluster, { ...serviceCollection, path })
   return selectServices(services, name, scope, defaultNamespace)
 }
 
 /** Resolves a command-line argument to a Service's `namespace/name`. Returns undefined if it could match several Services. */
 function resolveServiceKey(
   name: string,
-  { namespace, allNamespaces }: ServiceFilterOptions,
+  { namespace, allNamespaces }: ServiceScope,
   defaultNamespace: string,
 ): string | undefined {
   if (parseIp(name) !== undefined || (allNamespaces === true && !name.includes("/"))) return undefined

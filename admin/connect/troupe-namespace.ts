@@ -1,10 +1,10 @@
 import { UserError } from "../../common/user-error.ts"
-import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
-import { daemonSetCollection, podCollection } from "../../kubernetes/client/collections.ts"
-import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { listApiCollection } from "../manifests/cluster.ts"
-import { type ClusterSelectionOptions, withClusterClient } from "./cluster.ts"
-import { selectControllerAndSpeakerPods } from "./pods.ts"
+import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
+import { daemonSetCollection, podCollection } from "../../kubernetes/client/connection/collections.ts"
+import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
+import { listCollection } from "../manifests/cluster.ts"
+import { type ClusterOptions, withCluster } from "./cluster.ts"
+import { selectDaemonPods } from "./pods.ts"
 
 /** The namespace in which Troupe is installed by default. It is the same as MetalLB's. */
 export const defaultInstallNamespace = "metallb-system"
@@ -16,11 +16,11 @@ const timeoutMs = 10_000
  * @throws {UserError} if there are several installations and the kubeconfig's context selects none of them.
  */
 export async function findInstallNamespace(
-  options: ClusterSelectionOptions & { readonly troupeNamespace?: string },
+  options: ClusterOptions & { readonly troupeNamespace?: string },
   fallback = defaultInstallNamespace,
 ): Promise<string> {
   if (options.troupeNamespace !== undefined) return options.troupeNamespace
-  const found = await withClusterClient(options, listSpeakerNamespaces).catch((error: unknown) => {
+  const found = await withCluster(options, listSpeakerNamespaces).catch((error: unknown) => {
     // Ignore an unreachable cluster here. The caller reports that error.
     if (error instanceof UserError) return []
     throw error
@@ -30,25 +30,24 @@ export async function findInstallNamespace(
   if (found[0] !== undefined || fallback === defaultInstallNamespace) return found[0] ?? fallback
   // The search above can miss speakers: a local test cluster has no DaemonSets, and the user may not be allowed to list them.
   // As a last resort, look for speaker Pods in Troupe's default namespace.
-  const listed = await withClusterClient(options, (cluster) =>
-    listApiCollection(cluster, podCollection(defaultInstallNamespace, "")),
+  const listed = await withCluster(options, (cluster) =>
+    listCollection(cluster, podCollection(defaultInstallNamespace, "")),
   )
   return "objects" in listed && listed.objects.some(runsSpeaker) ? defaultInstallNamespace : fallback
 }
 
-async function listSpeakerNamespaces(cluster: ApiServerClient): Promise<readonly string[]> {
+async function listSpeakerNamespaces(cluster: ApiClient): Promise<readonly string[]> {
   const { namespace: current } = cluster
   const signal = AbortSignal.timeout(timeoutMs)
-  const limited: Pick<ApiServerClient, "request"> = { request: (request) => cluster.request({ ...request, signal }) }
-  let listed = await listApiCollection(limited, daemonSetCollection)
+  const limited: Pick<ApiClient, "request"> = { request: (request) => cluster.request({ ...request, signal }) }
+  let listed = await listCollection(limited, daemonSetCollection)
   // A user without cluster-wide RBAC permissions may still be allowed to read the namespace of the kubeconfig context.
-  if ("failure" in listed && current !== undefined)
-    listed = await listApiCollection(limited, podCollection(current, ""))
+  if ("failure" in listed && current !== undefined) listed = await listCollection(limited, podCollection(current, ""))
   if ("failure" in listed) return []
   const all = listed.objects.filter(runsSpeaker).map((object) => asString(getObjectAt(object, "metadata")["namespace"]))
   return current !== undefined && all.includes(current) ? [current] : [...new Set(all)].sort()
 }
 
 const runsSpeaker = (object: JsonObject): boolean =>
-  selectControllerAndSpeakerPods([object["kind"] === "Pod" ? object : getObjectAt(object, "spec", "template")])[0]
-    ?.component === "speaker"
+  selectDaemonPods([object["kind"] === "Pod" ? object : getObjectAt(object, "spec", "template")])[0]?.component ===
+  "speaker"

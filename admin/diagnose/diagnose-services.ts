@@ -1,23 +1,19 @@
 import { setMaxListeners } from "node:events"
 import { UserError } from "../../common/user-error.ts"
 import type { ServiceKey } from "../../config/objects.ts"
-import { mergeDiagnosisWithItsRetry, isDiagnosisConclusive } from "../../diagnosis/attempts.ts"
-import type { ServiceReachabilityDiagnosis } from "../../diagnosis/diagnosis.ts"
-import { diagnoseServiceReachability } from "../../diagnosis/diagnose.ts"
-import type { ServiceDiagnosisInput } from "../../diagnosis/input.ts"
+import { combineAttempts, isDiagnosisConclusive } from "../../diagnosis/attempts.ts"
+import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
+import { diagnose } from "../../diagnosis/diagnose.ts"
+import type { DiagnosisInput } from "../../diagnosis/input.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import {
-  type ClusterSelectionOptions,
-  selectKubeconfigOrRunningTestLab,
-  withClusterClient,
-} from "../connect/cluster.ts"
+import { type ClusterOptions, selectCluster, withCluster } from "../connect/cluster.ts"
 import { parseServiceName } from "../connect/service-name.ts"
 import { gatherClusterState } from "./gather.ts"
-import { buildDiagnosisInputsForAllServices } from "./diagnosis-index.ts"
-import { ServiceReachabilityProber } from "./prober.ts"
+import { buildDiagnosisIndex } from "./diagnosis-index.ts"
+import { SpeakerProber } from "./prober.ts"
 
 /** Selects the cluster and the Services to diagnose, and controls the probes. */
-export interface ServiceDiagnosisRequest extends ClusterSelectionOptions {
+export interface DiagnoseRequest extends ClusterOptions {
   /** The namespace of the Services. */
   readonly namespace?: string
   /** Restricts the diagnosis to these Services. */
@@ -39,30 +35,30 @@ export interface ServiceDiagnosisRequest extends ClusterSelectionOptions {
  */
 export async function diagnoseServices(
   name: string | undefined,
-  request: ServiceDiagnosisRequest,
-): Promise<readonly ServiceReachabilityDiagnosis[]> {
+  request: DiagnoseRequest,
+): Promise<readonly Diagnosis[]> {
   const { namespace, only, from, lbClass, signal = new AbortController().signal } = request
   const installNamespace = request.troupeNamespace
   const parsedName = name === undefined ? undefined : parseServiceName(name, namespace)
   const client = from === undefined ? undefined : parseIp(from)
   if (from !== undefined && client === undefined) throw new UserError(`--from ${from} is not an IP address`)
   setMaxListeners(0, signal)
-  const selection = await selectKubeconfigOrRunningTestLab(request)
-  return withClusterClient(request, async (cluster) => {
+  const selection = await selectCluster(request)
+  return withCluster(request, async (cluster) => {
     const service = parsedName?.toNamespacedName(cluster.namespace ?? "default")
     const isSelected = (key: ServiceKey) =>
       (only?.has(key) ?? true) && (namespace === undefined || key.startsWith(`${namespace}/`))
-    const attempts = new Map<ServiceKey, readonly ServiceReachabilityDiagnosis[]>()
+    const attempts = new Map<ServiceKey, readonly Diagnosis[]>()
     let pending: Set<ServiceKey> | undefined
     // Test failing Services again, so that a lost packet, a rollout or a failover is not reported as a lasting failure.
     do {
       const gathered = await gatherClusterState(cluster, selection, { installNamespace, lbClass, client, service })
-      const index = buildDiagnosisInputsForAllServices(gathered)
+      const index = buildDiagnosisIndex(gathered)
       if (namespace !== undefined && !index.hasNamespace(namespace))
         throw new UserError(`Namespace ${namespace} not found.`)
       const keys = (pending ??= new Set(service === undefined ? index.services.filter(isSelected) : [service]))
       const skipped = request.probe === false ? "--no-probe" : gathered.unreachable
-      const prober = new ServiceReachabilityProber(gathered.speakers, signal)
+      const prober = new SpeakerProber(gathered.speakers, signal)
       for (const key of keys) attempts.set(key, attempts.get(key) ?? [])
       const tests = [...keys].map(async (key) => {
         const input = index.getInput(key)
@@ -73,7 +69,7 @@ export async function diagnoseServices(
         const found =
           skipped === undefined
             ? await probeAndDiagnose(input, prober, earlier.at(-1))
-            : diagnoseServiceReachability({ ...input, network: { kind: "skipped", reason: skipped } })
+            : diagnose({ ...input, network: { kind: "skipped", reason: skipped } })
         const all = [...earlier, { ...found, warnings: [...found.warnings, ...gathered.unread] }]
         attempts.set(key, all)
         if (skipped !== undefined || isDiagnosisConclusive(all)) keys.delete(key)
@@ -81,19 +77,19 @@ export async function diagnoseServices(
       })
       await Promise.all(tests)
     } while (pending.size > 0 && !signal.aborted)
-    return [...attempts.values()].map((all) => all.reduce(mergeDiagnosisWithItsRetry))
+    return [...attempts.values()].map((all) => all.reduce(combineAttempts))
   })
 }
 
 async function probeAndDiagnose(
-  input: ServiceDiagnosisInput,
-  prober: ServiceReachabilityProber,
-  previous: ServiceReachabilityDiagnosis | undefined,
-): Promise<ServiceReachabilityDiagnosis> {
-  const fromState = diagnoseServiceReachability(input)
+  input: DiagnosisInput,
+  prober: SpeakerProber,
+  previous: Diagnosis | undefined,
+): Promise<Diagnosis> {
+  const fromState = diagnose(input)
   const isAnnounced = fromState.steps.some(({ step, result }) => step === "announced" && result === "passed")
   if (!isAnnounced && fromState.cause !== "bgp-session-down") return fromState
-  return diagnoseServiceReachability({
+  return diagnose({
     ...input,
     network: await prober.probe(input, previous?.cause?.startsWith("arp-") === true),
   })

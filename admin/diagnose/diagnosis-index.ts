@@ -1,13 +1,8 @@
-import { findPoolForServiceAddresses } from "../../decisions/announcement/service-pool.ts"
+import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
-import type {
-  PredictedIpAllocationForService,
-  NodesAnnouncingService,
-  ServiceDiagnosisInput,
-  NodeBgpSession,
-} from "../../diagnosis/input.ts"
+import type { Pool } from "../../config/snapshot.ts"
+import type { AllocationState, ServiceAnnouncers, DiagnosisInput, NodeSession } from "../../diagnosis/input.ts"
 import {
   isObject,
   type JsonObject,
@@ -16,69 +11,62 @@ import {
   getObjectAt,
   asString,
   asStringArray,
-} from "../../kubernetes/client/json.ts"
-import { parseEndpointSlice } from "../../kubernetes/client/parse/endpoints.ts"
+} from "../../kubernetes/client/connection/json.ts"
+import { parseEndpointSlice } from "../../kubernetes/client/watch/parse/endpoints.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
-import { selectControllerAndSpeakerPods } from "../connect/pods.ts"
-import { type ParsedClusterObjects, parseClusterObjects } from "../manifests/parse-objects.ts"
-import { type KubernetesObjectMap } from "../manifests/objects.ts"
-import { type SpeakerReportedBgpSession, readBgpSessionsAndAnnouncingNodes } from "../manifests/reported-status.ts"
-import { IpAllocationDryRun } from "../planning/allocation.ts"
-import {
-  predictServiceAnnouncingNodes,
-  buildSpeakerConfigurationsByNode,
-  type AnnouncingNodePredictionInputs,
-} from "../planning/announcements.ts"
-import { indexSpeakerStatusesByNode } from "../planning/live-state.ts"
-import type { EventHistoryHttpResponse } from "../../actors/history/messages.ts"
+import { selectDaemonPods } from "../connect/pods.ts"
+import { type ParsedCluster, parseClusterObjects } from "../manifests/parse-objects.ts"
+import { type ObjectSet } from "../manifests/objects.ts"
+import { type ReportedSession, readReportedStatus } from "../manifests/reported-status.ts"
+import { AllocationSimulator } from "../planning/allocation.ts"
+import { predictAnnouncements, compileActiveConfig, type SpeakerContext } from "../planning/announcements.ts"
+import { collectLiveState } from "../planning/live-state.ts"
+import type { History } from "../../actors/history/messages.ts"
 import { listServiceAddresses, deduplicate } from "../../diagnosis/text.ts"
-import { listSuspectOrDeadMembers } from "../status/checks.ts"
-import { findGossipPartitions, correctAnnouncingNodesFromSpeakerStatus } from "./speaker-views.ts"
-import { findPastServiceInterruptions } from "./disruptions.ts"
+import { listLostMembers } from "../status/checks.ts"
+import { findGossipPartitions, withObservedLeader } from "./speaker-views.ts"
+import { findDisruptions } from "./disruptions.ts"
 import { getServiceKey } from "../connect/select-services.ts"
 
 /** The objects of a cluster and the reports of its daemons. */
-export interface ClusterObjectsAndDaemonStatuses {
-  readonly objects: KubernetesObjectMap
+export interface ClusterState {
+  readonly objects: ObjectSet
   /** The namespace in which Troupe is installed. */
   readonly installNamespace: string
   readonly loadBalancerClass: string
-  readonly controller: ServiceDiagnosisInput["controller"]
+  readonly controller: DiagnosisInput["controller"]
   /** The statuses of the speakers that responded. */
   readonly statuses: readonly SpeakerStatus[]
   /** The error of each speaker that did not respond, by node. */
   readonly silent: ReadonlyMap<string, string>
-  readonly histories?: readonly Pick<EventHistoryHttpResponse, "name" | "nowMs" | "entries">[]
+  readonly histories?: readonly Pick<History, "name" | "nowMs" | "entries">[]
   readonly missingHistories?: readonly string[]
-  readonly misplaced?: ServiceDiagnosisInput["misplaced"]
+  readonly misplaced?: DiagnosisInput["misplaced"]
   readonly nowMs: number
   readonly client?: Ip
 }
 
-/** Provides the input of `diagnoseServiceReachability` for each Service, from one snapshot of the cluster. */
-export interface DiagnosisInputsForAllServices
-  extends Pick<ServiceDiagnosisInput, "configurationErrors" | "gossipPartitions"> {
+/** Provides the input of `diagnose` for each Service, from one snapshot of the cluster. */
+export interface DiagnosisIndex extends Pick<DiagnosisInput, "configurationErrors" | "gossipPartitions"> {
   readonly hasNamespace: (name: string) => boolean
   /** The keys of all LoadBalancer Services, sorted. */
   readonly services: readonly ServiceKey[]
-  /** Returns the input for `diagnoseServiceReachability`, without probe results, or undefined if the Service does not exist. */
-  readonly getInput: (service: ServiceKey) => ServiceDiagnosisInput | undefined
+  /** Returns the input for `diagnose`, without probe results, or undefined if the Service does not exist. */
+  readonly getInput: (service: ServiceKey) => DiagnosisInput | undefined
 }
 
-/** Returns a lookup of the `ServiceDiagnosisInput` of each Service. Data that all Services share is computed only once. */
-export function buildDiagnosisInputsForAllServices(
-  gathered: ClusterObjectsAndDaemonStatuses,
-): DiagnosisInputsForAllServices {
+/** Returns a lookup of the `DiagnosisInput` of each Service. Data that all Services share is computed only once. */
+export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
   const { objects, installNamespace, loadBalancerClass, statuses, silent, controller, client, nowMs } = gathered
   const parsedObjects = parseClusterObjects(objects, installNamespace)
-  const allocation = new IpAllocationDryRun({ loadBalancerClass, namespace: installNamespace, objects })
+  const allocation = new AllocationSimulator({ loadBalancerClass, namespace: installNamespace, objects })
   const poolErrors = allocation.start(parsedObjects.services.values(), parsedObjects.configuration)
-  const active = buildSpeakerConfigurationsByNode(parsedObjects, installNamespace)
-  const live = indexSpeakerStatusesByNode(statuses)
-  const { sessions } = readBgpSessionsAndAnnouncingNodes(objects.values())
+  const active = compileActiveConfig(parsedObjects, installNamespace)
+  const live = collectLiveState(statuses)
+  const { sessions } = readReportedStatus(objects.values())
   const speakers = filterReadySpeakers(parsedObjects.speakers, objects)
-  const disruptions = findPastServiceInterruptions(gathered.histories ?? [])
+  const disruptions = findDisruptions(gathered.histories ?? [])
   const listKind = (kind: string) => objects.values().filter((object) => object["kind"] === kind)
   const manifests = new Map(listKind("Service").map((object) => [getServiceKey(object), object]))
   const slices = Map.groupBy(listKind("EndpointSlice"), (slice) => parseEndpointSlice(slice)?.service)
@@ -96,11 +84,11 @@ export function buildDiagnosisInputsForAllServices(
     configurationErrors: rejected.length > 0 ? rejected : errors,
     speakers: [...statuses.map(({ node }) => node), ...silent.keys()].sort(),
     silentSpeakers: silent,
-    lostMembers: new Map(statuses.map((status) => [status.node, listSuspectOrDeadMembers(status)])),
+    lostMembers: new Map(statuses.map((status) => [status.node, listLostMembers(status)])),
     gossipPartitions: findGossipPartitions(statuses),
   }
 
-  function predictAllocation(service: ParsedService): PredictedIpAllocationForService {
+  function predictAllocation(service: ParsedService): AllocationState {
     if ((service.loadBalancerClass ?? "") !== loadBalancerClass)
       return { kind: "other-class", serviceClass: service.loadBalancerClass ?? "" }
     if (allocation.pools === undefined)
@@ -108,11 +96,11 @@ export function buildDiagnosisInputsForAllServices(
     return { kind: "decided", verdict: allocation.preview(service) }
   }
 
-  function findPool({ ingress, labels }: ParsedService): ValidatedAddressPool | undefined {
+  function findPool({ ingress, labels }: ParsedService): Pool | undefined {
     const ips = ingress.flatMap(({ ip }) => parseIp(ip) ?? [])
     return ips.length === 0 || active.clusterWide === undefined
       ? undefined
-      : findPoolForServiceAddresses(ips, active.clusterWide, labels)
+      : findServicePool(ips, active.clusterWide, labels)
   }
 
   return {
@@ -126,15 +114,15 @@ export function buildDiagnosisInputsForAllServices(
       const service = parsedObjects.services.get(key)
       if (service === undefined) return undefined
       const endpoints = parsedObjects.endpoints.get(key)
-      const speakerContext = omitUndefined<AnnouncingNodePredictionInputs>({
+      const speakerContext = omitUndefined<SpeakerContext>({
         nodes: parsedObjects.nodes,
         speakers,
         loadBalancerClass,
         live,
       })
-      const elected = predictServiceAnnouncingNodes(service, endpoints, active, speakerContext)
+      const elected = predictAnnouncements(service, endpoints, active, speakerContext)
       const pool = findPool(service)
-      const announcement = correctAnnouncingNodesFromSpeakerStatus(elected, service, pool, statuses)
+      const announcement = withObservedLeader(elected, service, pool, statuses)
       const known = listSessions(announcement, statuses, sessions)
       const spec = getObjectAt(manifests.get(key), "spec")
       const ownSlices = slices.get(key) ?? []
@@ -171,14 +159,11 @@ export function buildDiagnosisInputsForAllServices(
 }
 
 /** Keeps only the nodes with at least one ready speaker Pod. During a rollout, a node can have both an old and a new Pod. */
-function filterReadySpeakers(
-  speakers: ParsedClusterObjects["speakers"],
-  objects: KubernetesObjectMap,
-): ParsedClusterObjects["speakers"] {
+function filterReadySpeakers(speakers: ParsedCluster["speakers"], objects: ObjectSet): ParsedCluster["speakers"] {
   if (speakers === "off") return speakers
   const ready = new Set(
     [...objects.values()].flatMap((object) => {
-      const [pod] = object["kind"] === "Pod" ? selectControllerAndSpeakerPods([object]) : []
+      const [pod] = object["kind"] === "Pod" ? selectDaemonPods([object]) : []
       const conditions = asArray(getObjectAt(object, "status")["conditions"]).filter(isObject)
       const isUnready = conditions.some(({ type, status }) => type === "Ready" && status === "False")
       return pod?.component === "speaker" && !isUnready ? [pod.node] : []
@@ -192,12 +177,12 @@ function filterReadySpeakers(
  * BGPSessionState objects otherwise.
  */
 function listSessions(
-  { bgp }: NodesAnnouncingService,
+  { bgp }: ServiceAnnouncers,
   statuses: readonly SpeakerStatus[],
-  written: readonly SpeakerReportedBgpSession[],
-): readonly NodeBgpSession[] {
+  written: readonly ReportedSession[],
+): readonly NodeSession[] {
   const pairs = new Set(bgp.flatMap(({ node, peers }) => peers.map((peer) => `${node}\n${peer}`)))
-  return [...pairs].flatMap((pair): readonly NodeBgpSession[] => {
+  return [...pairs].flatMap((pair): readonly NodeSession[] => {
     const [node = "", peer = ""] = pair.split("\n")
     const session = statuses.find((status) => status.node === node)?.sessions.find(({ name }) => name === peer)
     if (session !== undefined) {
@@ -230,7 +215,7 @@ function mapPodNames(slices: readonly JsonObject[]): ReadonlyMap<string, string>
 }
 
 /** Matches the ports of a Service with those of its EndpointSlices by name and protocol, as kube-proxy does. */
-function listBackedPorts(spec: JsonObject, slices: readonly JsonObject[]): ServiceDiagnosisInput["backedPorts"] {
+function listBackedPorts(spec: JsonObject, slices: readonly JsonObject[]): DiagnosisInput["backedPorts"] {
   const listPorts = ({ ports }: JsonObject) =>
     asArray(ports)
       .filter(isObject)

@@ -1,15 +1,15 @@
-import type { EventHistoryEntry } from "../../actors/history/entry.ts"
-import type { EventHistoryHttpResponse } from "../../actors/history/messages.ts"
-import type { PastServiceInterruptionEvent } from "../../diagnosis/input.ts"
+import type { HistoryEntry } from "../../actors/history/entry.ts"
+import type { History } from "../../actors/history/messages.ts"
+import type { Disruption } from "../../diagnosis/input.ts"
 
 /**
  * Finds past traffic interruptions in the event histories of the controllers and speakers.
  * @returns The interruptions, grouped by Service (`namespace/name`), IP address or BGP session.
  */
-export function findPastServiceInterruptions(
-  histories: readonly Pick<EventHistoryHttpResponse, "name" | "nowMs" | "entries">[],
-): ReadonlyMap<string, readonly PastServiceInterruptionEvent[]> {
-  const index = new Map<string, PastServiceInterruptionEvent[]>()
+export function findDisruptions(
+  histories: readonly Pick<History, "name" | "nowMs" | "entries">[],
+): ReadonlyMap<string, readonly Disruption[]> {
+  const index = new Map<string, Disruption[]>()
   for (const { name, nowMs, entries } of histories)
     for (const entry of entries)
       for (const [key, disruption] of classify(entry, name)) {
@@ -19,10 +19,7 @@ export function findPastServiceInterruptions(
   return index
 }
 
-function classify(
-  entry: EventHistoryEntry,
-  node: string,
-): readonly (readonly [string, Omit<PastServiceInterruptionEvent, "agoMs">])[] {
+function classify(entry: HistoryEntry, node: string): readonly (readonly [string, Omit<Disruption, "agoMs">])[] {
   const reason = entry.reason ?? ""
   if ("overwrittenBy" in entry)
     return [[entry.service, { kind: "overwritten", by: entry.overwrittenBy ?? "", reason: "" }]]

@@ -1,26 +1,26 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { ServiceKey } from "../../config/objects.ts"
-import { serviceFlapDetectionWindowMs } from "../../diagnosis/flapping.ts"
-import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
-import { getMetallbConfigApiCollections } from "../../kubernetes/client/parse/configuration.ts"
+import { flappingWindowMs } from "../../diagnosis/flapping.ts"
+import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
+import { configurationCollections } from "../../kubernetes/client/watch/parse/configuration.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { SelectedKubernetesCluster } from "../connect/cluster.ts"
-import { type ControllerOrSpeakerProcess, findDaemons, type DaemonsTargetedByCliCommand } from "../connect/daemons.ts"
-import { selectControllerAndSpeakerPods } from "../connect/pods.ts"
-import { fetchDaemonHistories } from "../history.ts"
-import { listApiCollection, listClusterObjects } from "../manifests/cluster.ts"
+import type { ClusterSelection } from "../connect/cluster.ts"
+import { type Daemon, findDaemons, type FoundDaemons } from "../connect/daemons.ts"
+import { selectDaemonPods } from "../connect/pods.ts"
+import { fetchHistories } from "../history.ts"
+import { listCollection, listClusterObjects } from "../manifests/cluster.ts"
 import { findLoadBalancerClass } from "../manifests/load-balancer-class.ts"
-import { getKubernetesObjectId, createKubernetesObjectMap } from "../manifests/objects.ts"
-import { listApiResourcesWrittenBySpeakers } from "../manifests/reported-status.ts"
+import { getObjectId, createObjectSet } from "../manifests/objects.ts"
+import { listStatusCollections } from "../manifests/reported-status.ts"
 import { readSpeakerStatuses } from "../status/read.ts"
-import type { ClusterObjectsAndDaemonStatuses } from "./diagnosis-index.ts"
+import type { ClusterState } from "./diagnosis-index.ts"
 
 /** The maximum number of speakers from which `troupe diagnose` fetches the full list of Services. */
 const maxFullStatuses = 8
 
 /** Options that tell `gatherClusterState` which Troupe installation and which Services to read. */
-export interface ClusterStateQueryOptions {
+export interface GatherClusterOptions {
   /** The namespace in which Troupe is installed. */
   readonly installNamespace: string
   readonly lbClass?: string | undefined
@@ -30,8 +30,8 @@ export interface ClusterStateQueryOptions {
 }
 
 /** The cluster state that `troupe diagnose` has read, the speakers that can run probes, and a list of what it could not read. */
-export interface ClusterStateGatheredForDiagnosis extends ClusterObjectsAndDaemonStatuses {
-  readonly speakers: readonly ControllerOrSpeakerProcess[]
+export interface GatheredClusterState extends ClusterState {
+  readonly speakers: readonly Daemon[]
   /** Describes each daemon whose Pod is not running. */
   readonly missing: readonly string[]
   /** One message for each data source of the diagnosis that could not be read. */
@@ -45,12 +45,12 @@ export interface ClusterStateGatheredForDiagnosis extends ClusterObjectsAndDaemo
  * @throws {UserError} if essential objects cannot be listed.
  */
 export async function gatherClusterState(
-  cluster: ApiServerClient,
-  selection: SelectedKubernetesCluster,
-  { installNamespace, lbClass, client, service }: ClusterStateQueryOptions,
-): Promise<ClusterStateGatheredForDiagnosis> {
+  cluster: ApiClient,
+  selection: ClusterSelection,
+  { installNamespace, lbClass, client, service }: GatherClusterOptions,
+): Promise<GatheredClusterState> {
   const [listed, found, misplaced] = await Promise.all([
-    listClusterObjects(cluster, installNamespace, "everything", listApiResourcesWrittenBySpeakers(installNamespace)),
+    listClusterObjects(cluster, installNamespace, "everything", listStatusCollections(installNamespace)),
     findDaemons(cluster, selection, { troupeNamespace: installNamespace }).catch(toMissingDaemons),
     listMisplacedResources(cluster, installNamespace),
   ])
@@ -61,17 +61,17 @@ export async function gatherClusterState(
       // The diagnosis computes what the other speakers announce.
       service === undefined ? { services: speakers.indexOf(daemon) < maxFullStatuses ? "all" : "none" } : { service },
     ),
-    fetchDaemonHistories(found.daemons, { subjects: [], sinceMs: Date.now() - serviceFlapDetectionWindowMs }),
+    fetchHistories(found.daemons, { subjects: [], sinceMs: Date.now() - flappingWindowMs }),
   ])
   const hasControllerPod =
     found.lab === undefined &&
-    selectControllerAndSpeakerPods(listed.objects.filter(({ kind }) => kind === "Pod")).some(
+    selectDaemonPods(listed.objects.filter(({ kind }) => kind === "Pod")).some(
       ({ component, isRunning }) => component === "controller" && isRunning,
     )
   const canListPods = !listed.listErrors.has("pods")
   const hasController = responses.some(({ history }) => history.component === "controller")
   return omitUndefined({
-    objects: createKubernetesObjectMap(listed.objects, installNamespace),
+    objects: createObjectSet(listed.objects, installNamespace),
     installNamespace,
     loadBalancerClass: lbClass ?? findLoadBalancerClass(listed.objects, installNamespace),
     controller: hasController ? "runs" : hasControllerPod || !canListPods ? "not-known" : "does-not-run",
@@ -100,21 +100,21 @@ const isRelevant = (resource: string, hasStatuses: boolean): boolean =>
   // The diagnosis works without ServiceCIDRs. It needs BGPSessionState objects only if no speaker has answered.
   resource !== "servicecidrs" && !(hasStatuses && resource === "bgpsessionstates")
 
-function toMissingDaemons(thrown: unknown): DaemonsTargetedByCliCommand {
+function toMissingDaemons(thrown: unknown): FoundDaemons {
   if (!(thrown instanceof UserError)) throw thrown
   return { daemons: [], missing: [thrown.message] }
 }
 
 /** Lists configuration resources outside Troupe's namespace, as far as the user may list them. */
-async function listMisplacedResources(cluster: ApiServerClient, installNamespace: string) {
-  const lists = Object.values(getMetallbConfigApiCollections(installNamespace)).map((collection) =>
-    listApiCollection(cluster, {
+async function listMisplacedResources(cluster: ApiClient, installNamespace: string) {
+  const lists = Object.values(configurationCollections(installNamespace)).map((collection) =>
+    listCollection(cluster, {
       ...collection,
       path: collection.path.replace(`/namespaces/${installNamespace}/`, "/"),
     }),
   )
   return (await Promise.all(lists))
     .flatMap((listed) => ("objects" in listed ? listed.objects : []))
-    .map((object) => getKubernetesObjectId(object, installNamespace))
+    .map((object) => getObjectId(object, installNamespace))
     .filter(({ namespace }) => namespace !== installNamespace)
 }

@@ -1,16 +1,12 @@
 import { setTimeout } from "node:timers/promises"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
-import type { ServiceDiagnosisInput, NetworkProbeResults } from "../../diagnosis/input.ts"
-import type {
-  NodeDiagnosticProbeResults,
-  DiagnosticProbeRequestOptions,
-  DiagnosticProbeName,
-} from "../../diagnosis/observations.ts"
-import { planDiagnosisProbes } from "../../diagnosis/plan.ts"
+import type { DiagnosisInput, NetworkEvidence } from "../../diagnosis/input.ts"
+import type { Observations, ProbeTargets, ProbeName } from "../../diagnosis/observations.ts"
+import { planProbes } from "../../diagnosis/plan.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
-import type { ControllerOrSpeakerProcess } from "../connect/daemons.ts"
-import { RateLimitError, requestServiceDiagnosticProbes } from "../connect/debug-client.ts"
+import type { Daemon } from "../connect/daemons.ts"
+import { RateLimitError, requestProbe } from "../connect/debug-client.ts"
 
 /** The pause per ARP or NDP probe that keeps `troupe diagnose` below a speaker's limit of 10 requests per second. */
 const packetIntervalMs = 150
@@ -21,14 +17,14 @@ const maxBusyRetries = 5
 const timedOut = "--timeout was reached"
 
 /** Asks the speakers to run the network probes for Services, and paces the requests to stay within the speakers' rate limits. */
-export class ServiceReachabilityProber {
-  readonly #speakers: readonly ControllerOrSpeakerProcess[]
+export class SpeakerProber {
+  readonly #speakers: readonly Daemon[]
   readonly #signal: AbortSignal
   readonly #freeAtMs = new Map<string, number>()
   readonly #running = new Map<Promise<unknown>, readonly string[]>()
   #queue: Promise<unknown> = Promise.resolve()
 
-  constructor(speakers: readonly ControllerOrSpeakerProcess[], signal: AbortSignal) {
+  constructor(speakers: readonly Daemon[], signal: AbortSignal) {
     this.#speakers = speakers
     this.#signal = signal
   }
@@ -37,7 +33,7 @@ export class ServiceReachabilityProber {
    * Runs the network probes for one Service, as soon as the speakers' rate and concurrency limits allow.
    * @param shouldCountRequests If true, also asks the announcing node how many ARP and NDP requests it received.
    */
-  async probe(input: ServiceDiagnosisInput, shouldCountRequests: boolean): Promise<NetworkProbeResults> {
+  async probe(input: DiagnosisInput, shouldCountRequests: boolean): Promise<NetworkEvidence> {
     const finished = Promise.withResolvers<void>()
     this.#queue = this.#queue.then(() => this.#admit(input, finished.promise))
     await this.#queue
@@ -50,8 +46,8 @@ export class ServiceReachabilityProber {
     }
   }
 
-  async #admit(input: ServiceDiagnosisInput, finished: Promise<void>): Promise<void> {
-    const { probeNames, leader, resolvers } = planDiagnosisProbes(input)
+  async #admit(input: DiagnosisInput, finished: Promise<void>): Promise<void> {
+    const { probeNames, leader, resolvers } = planProbes(input)
     const nodes = [...probeNames.keys()]
     const isBusy = (node: string) =>
       [...this.#running.values()].filter((used) => used.includes(node)).length >= maxServicesPerNode
@@ -69,13 +65,10 @@ export class ServiceReachabilityProber {
     return setTimeout(ms, undefined, { signal: this.#signal }).catch(() => undefined)
   }
 
-  async #run(
-    input: ServiceDiagnosisInput,
-    shouldCountRequests: boolean,
-  ): Promise<readonly NodeDiagnosticProbeResults[]> {
-    const { probeNames, leader, nextHops } = planDiagnosisProbes(input)
+  async #run(input: DiagnosisInput, shouldCountRequests: boolean): Promise<readonly Observations[]> {
+    const { probeNames, leader, nextHops } = planProbes(input)
     const { interfaces } = input.announced.layer2 ?? {}
-    const getTargets = (node: string): DiagnosticProbeRequestOptions =>
+    const getTargets = (node: string): ProbeTargets =>
       omitUndefined({
         leader,
         interfaces: interfaces === "all" ? undefined : interfaces,
@@ -90,13 +83,13 @@ export class ServiceReachabilityProber {
   }
 
   async #request(
-    input: ServiceDiagnosisInput,
+    input: DiagnosisInput,
     node: string,
-    probeNames: readonly DiagnosticProbeName[],
-    targets: DiagnosticProbeRequestOptions,
-  ): Promise<NodeDiagnosticProbeResults> {
+    probeNames: readonly ProbeName[],
+    targets: ProbeTargets,
+  ): Promise<Observations> {
     const service = input.service.key
-    const buildFailure = (message: string): NodeDiagnosticProbeResults => {
+    const buildFailure = (message: string): Observations => {
       const answers = Object.fromEntries(probeNames.map((name) => [name, { error: { reason: "failed", message } }]))
       return { service, node, atMs: Date.now(), durationMs: 0, answers }
     }
@@ -104,7 +97,7 @@ export class ServiceReachabilityProber {
     if (speaker === undefined || input.silentSpeakers.has(node)) return buildFailure("the speaker does not respond")
     for (let retries = 0; ; retries++) {
       try {
-        return await requestServiceDiagnosticProbes(speaker.at, service, probeNames, targets, this.#signal)
+        return await requestProbe(speaker.at, service, probeNames, targets, this.#signal)
       } catch (thrown) {
         if (!(thrown instanceof UserError)) throw thrown
         if (this.#signal.aborted) return buildFailure(timedOut)
@@ -117,10 +110,7 @@ export class ServiceReachabilityProber {
 }
 
 /** Subtracts two readings of a node's ARP and NDP probe counters. Returns an empty list if either reading is missing. */
-function subtractCounters(
-  before: NodeDiagnosticProbeResults,
-  after: NodeDiagnosticProbeResults,
-): readonly NodeDiagnosticProbeResults[] {
+function subtractCounters(before: Observations, after: Observations): readonly Observations[] {
   const [old, now] = [before.answers.receivedRequests, after.answers.receivedRequests]
   if (old === undefined || now === undefined || !("observation" in old) || !("observation" in now)) return []
   const observation = now.observation.map((counts) => ({

@@ -1,16 +1,16 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { ParsedService } from "../../config/objects.ts"
-import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
-import { mergeAdvertisementInterfaces } from "../../decisions/announcement/interfaces.ts"
-import type { NodesAnnouncingService, ServiceDiagnosisInput } from "../../diagnosis/input.ts"
+import { selectorsAllow } from "../../config/selector.ts"
+import type { Pool } from "../../config/snapshot.ts"
+import { mergeInterfaces } from "../../decisions/announcement/interfaces.ts"
+import type { ServiceAnnouncers, DiagnosisInput } from "../../diagnosis/input.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 
 const listAliveMembers = ({ gossip }: SpeakerStatus): readonly string[] =>
   typeof gossip === "string" ? [] : gossip.speakers
 
 /** Finds the pairs of speakers in which at least one does not list the other as a live gossip member. */
-export function findGossipPartitions(statuses: readonly SpeakerStatus[]): ServiceDiagnosisInput["gossipPartitions"] {
+export function findGossipPartitions(statuses: readonly SpeakerStatus[]): DiagnosisInput["gossipPartitions"] {
   const views = statuses
     .filter(({ gossip }) => typeof gossip !== "string")
     .map((status) => ({ node: status.node, alive: new Set(listAliveMembers(status)) }))
@@ -23,12 +23,12 @@ export function findGossipPartitions(statuses: readonly SpeakerStatus[]): Servic
  * Replaces the computed winner of a Service's layer 2 election with the node that the speakers report.
  * The two can differ after a failover.
  */
-export function correctAnnouncingNodesFromSpeakerStatus(
-  prediction: NodesAnnouncingService,
+export function withObservedLeader(
+  prediction: ServiceAnnouncers,
   service: ParsedService,
-  pool: ValidatedAddressPool | undefined,
+  pool: Pool | undefined,
   statuses: readonly SpeakerStatus[],
-): NodesAnnouncingService {
+): ServiceAnnouncers {
   const [address] = listServiceAddresses({ service })
   const hasTaken = ({ liveness }: SpeakerStatus) => liveness?.report?.taken.some((ip) => ip === address) === true
   function isElected({ node, liveness }: SpeakerStatus): boolean {
@@ -41,10 +41,10 @@ export function correctAnnouncingNodesFromSpeakerStatus(
   const node = claimants.toSorted((a, b) => listAliveMembers(b).length - listAliveMembers(a).length)[0]?.node
   if (node === undefined || prediction.layer2 === undefined || node === prediction.layer2.node) return prediction
   const covering = pool?.l2Advertisements.filter(
-    ({ nodes, serviceSelectors }) => nodes.has(node) && hasNoSelectorsOrMatchesAny(serviceSelectors, service.labels),
+    ({ nodes, serviceSelectors }) => nodes.has(node) && selectorsAllow(serviceSelectors, service.labels),
   )
   return {
     ...prediction,
-    layer2: { node, interfaces: covering?.length ? mergeAdvertisementInterfaces(covering) : "all" },
+    layer2: { node, interfaces: covering?.length ? mergeInterfaces(covering) : "all" },
   }
 }

@@ -1,26 +1,16 @@
-import type {
-  TroubleshootingAdvice,
-  ServiceReachabilityDiagnosis,
-  ServiceTroubleshootingStep,
-} from "../../diagnosis/diagnosis.ts"
-import { summarizeDiagnosticChecks } from "../../diagnosis/summary.ts"
-import {
-  formatList,
-  pluralize,
-  capitalizeAndAddPeriod,
-  deduplicate,
-  selectSingularOrPlural,
-} from "../../diagnosis/text.ts"
+import type { Advice, Diagnosis, DiagnosisStep } from "../../diagnosis/diagnosis.ts"
+import { summarizeChecks } from "../../diagnosis/summary.ts"
+import { formatList, pluralize, toSentence, deduplicate, inflect } from "../../diagnosis/text.ts"
 import { wrapText } from "../../common/plain-text.ts"
 
 const signs = { passed: "ok", failed: "FAIL", unknown: "?", "not-applicable": "-" } as const
 
 /** Formats one diagnosis. Commands are never wrapped, so that they can be copied. */
-export function describeDiagnosis(diagnosis: ServiceReachabilityDiagnosis, width: number, isVerbose: boolean): string {
+export function describeDiagnosis(diagnosis: Diagnosis, width: number, isVerbose: boolean): string {
   const { state, line, steps, evidence, candidates, fix, commands, warnings } = diagnosis
   const shown = state !== "works" || isVerbose ? steps : []
   const column = Math.max(...shown.map(({ step }) => step.length)) + 2
-  const formatSection = (title: string, items: readonly TroubleshootingAdvice[]) =>
+  const formatSection = (title: string, items: readonly Advice[]) =>
     items.length === 0 ? [] : [`${title}:`, ...items.flatMap((item) => describeAdvice(item, width))]
   const toAdvice = (texts: readonly string[]) => texts.map((text) => ({ text }))
   return [
@@ -38,8 +28,8 @@ export function describeDiagnosis(diagnosis: ServiceReachabilityDiagnosis, width
 
 /** Groups the Services by the text that `getReason` returns, and formats one line for each group. */
 function formatByReason(
-  all: readonly ServiceReachabilityDiagnosis[],
-  getReason: (diagnosis: ServiceReachabilityDiagnosis) => string | undefined,
+  all: readonly Diagnosis[],
+  getReason: (diagnosis: Diagnosis) => string | undefined,
   describeGroup: (count: number, reason: string | undefined) => string,
 ): readonly string[] {
   return [...Map.groupBy(all, getReason)].flatMap(([reason, group]) => {
@@ -50,9 +40,7 @@ function formatByReason(
 }
 
 /** Describes the broken Services, with one line for each cause. */
-export const formatUnreachableServicesGroupedByCause = (
-  diagnoses: readonly ServiceReachabilityDiagnosis[],
-): readonly string[] =>
+export const formatFailureLines = (diagnoses: readonly Diagnosis[]): readonly string[] =>
   formatByReason(
     diagnoses.filter(({ state }) => state === "broken"),
     ({ reason }) => reason,
@@ -60,33 +48,29 @@ export const formatUnreachableServicesGroupedByCause = (
   )
 
 /** Formats the output of `troupe diagnose` for several Services: failures, untested Services, warnings and a summary line. */
-export function describeDiagnoses(
-  diagnoses: readonly ServiceReachabilityDiagnosis[],
-  width: number,
-  isVerbose: boolean,
-): string {
+export function describeDiagnoses(diagnoses: readonly Diagnosis[], width: number, isVerbose: boolean): string {
   if (diagnoses.length === 0) return "No LoadBalancer Services found. Nothing was tested."
   const { works = [], broken = [], unknown = [], unmanaged = [] } = Object.groupBy(diagnoses, ({ state }) => state)
   const details = isVerbose
     ? diagnoses.map((diagnosis) => `${describeDiagnosis(diagnosis, width, true)}\n`)
     : [
-        ...formatUnreachableServicesGroupedByCause(diagnoses),
+        ...formatFailureLines(diagnoses),
         ...formatByReason(
           unknown,
-          ({ checks }) => summarizeDiagnosticChecks(checks).unknown[0],
+          ({ checks }) => summarizeChecks(checks).unknown[0],
           (count, reason) => `${count} Services were not fully tested because ${reason}`,
         ),
         ...formatWarnings(diagnoses),
       ]
   const counts = (
     [
-      [works, selectSingularOrPlural(works, "works", "work")],
+      [works, inflect(works, "works", "work")],
       [broken, "broken"],
       [unknown, "not fully tested"],
       [unmanaged, "not managed by Troupe"],
     ] as const
   ).flatMap(([group, state]) => (group.length === 0 ? [] : `${group.length} ${state}`))
-  const { untestable } = summarizeDiagnosticChecks(works.flatMap(({ checks }) => checks))
+  const { untestable } = summarizeChecks(works.flatMap(({ checks }) => checks))
   const omitted = untestable.length - maxUntestable
   const summary = [
     `${pluralize(diagnoses.length, "Service")}: ${counts.join(", ")}.`,
@@ -102,30 +86,24 @@ export function describeDiagnoses(
 const maxUntestable = 4
 const maxWarnings = 5
 
-function formatWarnings(all: readonly ServiceReachabilityDiagnosis[]): readonly string[] {
+function formatWarnings(all: readonly Diagnosis[]): readonly string[] {
   const warnings = deduplicate(all.flatMap((diagnosis) => diagnosis.warnings))
   const lines = warnings.slice(0, maxWarnings).map((warning) => {
     const services = all.flatMap((diagnosis) => (diagnosis.warnings.includes(warning) ? diagnosis.service : []))
-    return `Warning${services.length === all.length ? "" : ` for ${formatList(services, 2)}`}: ${capitalizeAndAddPeriod(warning)}`
+    return `Warning${services.length === all.length ? "" : ` for ${formatList(services, 2)}`}: ${toSentence(warning)}`
   })
   return warnings.length > maxWarnings ? [...lines, `Use --verbose to see all ${warnings.length} warnings.`] : lines
 }
 
-function describeStep(
-  { step: name, result, text }: ServiceTroubleshootingStep,
-  column: number,
-  width: number,
-): readonly string[] {
+function describeStep({ step: name, result, text }: DiagnosisStep, column: number, width: number): readonly string[] {
   const head = `  ${signs[result].padEnd(6)}${name.padEnd(column)}`
   return wrapText(text, width - head.length, "", "").map(
     (line, i) => `${i === 0 ? head : " ".repeat(head.length)}${line}`,
   )
 }
 
-function describeAdvice({ text, run }: TroubleshootingAdvice, width: number): readonly string[] {
+function describeAdvice({ text, run }: Advice, width: number): readonly string[] {
   const lines =
-    text === undefined
-      ? []
-      : wrapText(run === undefined ? capitalizeAndAddPeriod(text) : `${text}:`, width, "  - ", "    ")
+    text === undefined ? [] : wrapText(run === undefined ? toSentence(text) : `${text}:`, width, "  - ", "    ")
   return run === undefined ? lines : [...lines, `      ${run}`]
 }

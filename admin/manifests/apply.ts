@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from "node:util"
-import { isObject, type JsonObject, getObjectAt, asString, parseJson } from "../../kubernetes/client/json.ts"
+import { isObject, type JsonObject, getObjectAt, asString, parseJson } from "../../kubernetes/client/connection/json.ts"
 
 const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
 
 /** Simulates the three-way merge of `kubectl apply`. Lists are replaced, and the manifest's status is ignored. */
-export function simulateKubectlApply(present: JsonObject | undefined, manifest: JsonObject): JsonObject {
+export function applyManifest(present: JsonObject | undefined, manifest: JsonObject): JsonObject {
   const { status: _, metadata, ...rest } = manifest
   // Record the manifest for the next merge, as kubectl does.
   const annotations = { ...getObjectAt(metadata, "annotations"), [lastApplied]: JSON.stringify(manifest) }
@@ -16,7 +16,7 @@ export function simulateKubectlApply(present: JsonObject | undefined, manifest: 
 }
 
 /** Compares two objects, ignoring metadata other than labels and annotations. Also ignores `last-applied-configuration`. */
-export const hasSameObjectContent = (a: JsonObject, b: JsonObject): boolean =>
+export const isSameObject = (a: JsonObject, b: JsonObject): boolean =>
   isDeepStrictEqual(selectComparableFields(a), selectComparableFields(b))
 
 function selectComparableFields(object: JsonObject): JsonObject {

@@ -3,36 +3,36 @@ import { checkCelRules } from "../../api-server/schema/cel.ts"
 import { pruneUnknownFields } from "../../api-server/schema/prune.ts"
 import { validateAgainstSchema } from "../../api-server/schema/validate.ts"
 import type { OpenApiSchema } from "../../api-server/definition.ts"
-import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { customResourceDefinitions } from "../../kubernetes/resources/definitions.ts"
-import { getKubernetesObjectId, isMetalLBResource } from "./objects.ts"
+import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
+import { crds } from "../../kubernetes/resources/definitions.ts"
+import { getObjectId, isMetalLBResource } from "./objects.ts"
 
 /** An error or warning about one field of an object. */
-export interface ResourceFieldError {
+export interface ObjectError {
   /** The path of the field, such as `spec.addresses[0]`. It is empty for the object itself. */
   readonly path: string
   readonly text: string
 }
 
-export interface ResourceValidationResult {
-  readonly errors: readonly ResourceFieldError[]
-  readonly warnings: readonly ResourceFieldError[]
+export interface ObjectCheck {
+  readonly errors: readonly ObjectError[]
+  readonly warnings: readonly ObjectError[]
   /** True if the object matches its CRD schema. Only such objects become part of the configuration. */
   readonly isReadable: boolean
 }
 
-const passed: ResourceValidationResult = { errors: [], warnings: [], isReadable: true }
-const failWith = (path: string, text: string): ResourceValidationResult => ({
+const passed: ObjectCheck = { errors: [], warnings: [], isReadable: true }
+const failWith = (path: string, text: string): ObjectCheck => ({
   errors: [{ path, text }],
   warnings: [],
   isReadable: false,
 })
 
 /** Validates a `metallb.io` object as the API server would (name, schema, unknown fields, CEL). Other objects pass. */
-export function validateMetallbResource(object: JsonObject): ResourceValidationResult {
+export function checkObject(object: JsonObject): ObjectCheck {
   if (!isMetalLBResource(object)) return passed
   const { apiVersion, kind } = object
-  const found = customResourceDefinitions.find(({ spec }) => spec.names.kind === kind)
+  const found = crds.find(({ spec }) => spec.names.kind === kind)
   if (found === undefined) return failWith("kind", describeUnknownKind(asString(kind)))
   const version = found.spec.versions.find(({ name }) => `${metallbApiGroup}/${name}` === apiVersion)
   if (version === undefined) {
@@ -62,11 +62,8 @@ export function validateMetallbResource(object: JsonObject): ResourceValidationR
  * Returns an error if a MetalLB resource is outside Troupe's namespace. The error's first line is the same as the admission
  * webhook's message.
  */
-export const checkMetallbResourceNamespace = (
-  object: JsonObject,
-  installNamespace: string,
-): readonly ResourceFieldError[] =>
-  isMetalLBResource(object) && getKubernetesObjectId(object, installNamespace).namespace !== installNamespace
+export const checkNamespace = (object: JsonObject, installNamespace: string): readonly ObjectError[] =>
+  isMetalLBResource(object) && getObjectId(object, installNamespace).namespace !== installNamespace
     ? [
         {
           path: "metadata.namespace",
@@ -81,7 +78,7 @@ const describeUnknownKind = (kind: string): string =>
     : `the API group ${metallbApiGroup} has no kind ${kind}`
 
 /** Checks that the name is an RFC 1123 subdomain. */
-function validateName(object: JsonObject): ResourceFieldError[] {
+function validateName(object: JsonObject): ObjectError[] {
   const name = asString(getObjectAt(object, "metadata")["name"])
   if (name === "") return [{ path: "metadata.name", text: "Required value: name or generateName is required" }]
   const label = "[a-z0-9]([-a-z0-9]*[a-z0-9])?"

@@ -1,24 +1,18 @@
 import { compileConfiguration } from "../../config/compile.ts"
-import type { MetallbConfigResources, ParsedNode } from "../../config/objects.ts"
+import type { ConfigResources, ParsedNode } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
-import { type BgpMode, findBgpModeWarnings } from "../../config/modes.ts"
-import { getObjectAt, asString } from "../../kubernetes/client/json.ts"
+import { type BgpMode, findModeWarnings } from "../../config/modes.ts"
+import { getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { checkMetallbResourceNamespace, validateMetallbResource } from "./check-object.ts"
+import { checkNamespace, checkObject } from "./check-object.ts"
 import { parseClusterObjects } from "./parse-objects.ts"
-import {
-  getKubernetesObjectId,
-  formatKubernetesObjectId,
-  isMetalLBResource,
-  toKubernetesObjectKey,
-  type KubernetesObjectId,
-} from "./objects.ts"
-import type { ManifestObjectInFile, ParsedManifests } from "./parse.ts"
-import type { ManifestNeedsRenderingError } from "./unrendered.ts"
-import { findConfigurationWarnings } from "./warnings.ts"
+import { getObjectId, formatObjectId, isMetalLBResource, toObjectKey, type ObjectId } from "./objects.ts"
+import type { Manifest, ParsedManifests } from "./parse.ts"
+import type { UnrenderedDocument } from "./unrendered.ts"
+import { findConfigWarnings } from "./warnings.ts"
 
 /** An error or warning of `troupe config check`. */
-export interface ManifestCheckFinding {
+export interface ManifestFinding {
   readonly severity: "error" | "warning"
   /** The file that contains the object. Absent for an object from the cluster. */
   readonly file?: string
@@ -31,7 +25,7 @@ export interface ManifestCheckFinding {
 }
 
 /** The result of `troupe config check`. */
-export interface ConfigValidationReport {
+export interface ManifestReport {
   readonly valid: boolean
   readonly mode: BgpMode
   /** How many resources of `metallb.io` were checked. */
@@ -39,7 +33,7 @@ export interface ConfigValidationReport {
   /** The number of manifests that could not be checked fully, because they are kustomize patches or contain variables. */
   readonly unrendered: number
   /** The errors and warnings, in the order of files and lines. */
-  readonly findings: readonly ManifestCheckFinding[]
+  readonly findings: readonly ManifestFinding[]
 }
 
 /** Options for validating Kubernetes manifests, including the settings of the Troupe installation that will use them. */
@@ -53,42 +47,37 @@ export interface ManifestCheckOptions {
    * Manifests that cannot be checked fully because they are patches or templates. If there are any, references to missing objects
    * are not reported.
    */
-  readonly unrendered?: readonly ManifestNeedsRenderingError[]
+  readonly unrendered?: readonly UnrenderedDocument[]
 }
 
 /** An object with its source location. Objects from the cluster have no file. */
-export type ObjectWithFileLocation = Omit<ManifestObjectInFile, "file"> & { readonly file?: string }
+export type ObjectWithSource = Omit<Manifest, "file"> & { readonly file?: string }
 
 /**
  * Validates each object as the API server would, and the whole configuration as the daemons would. The report includes
  * the parse errors.
  */
 export function checkManifests(
-  manifests: readonly ObjectWithFileLocation[],
+  manifests: readonly ObjectWithSource[],
   errors: ParsedManifests["errors"],
   { mode, installNamespace, isComplete, unrendered = [] }: ManifestCheckOptions,
-): ConfigValidationReport {
-  const findings: ManifestCheckFinding[] = errors.map((error) => ({ severity: "error", ...error }))
+): ManifestReport {
+  const findings: ManifestFinding[] = errors.map((error) => ({ severity: "error", ...error }))
   for (const { errors, ...warning } of unrendered)
     findings.push(
       { severity: "warning", ...warning },
-      ...errors.map((error): ManifestCheckFinding => ({ severity: "error", ...error })),
+      ...errors.map((error): ManifestFinding => ({ severity: "error", ...error })),
     )
   const isPartial = unrendered.length > 0
-  const known = new Map<string, ObjectWithFileLocation>()
-  const add = (
-    severity: ManifestCheckFinding["severity"],
-    manifest: ObjectWithFileLocation,
-    field: string,
-    text: string,
-  ) => findings.push(createFinding(severity, manifest, installNamespace, field, text))
+  const known = new Map<string, ObjectWithSource>()
+  const add = (severity: ManifestFinding["severity"], manifest: ObjectWithSource, field: string, text: string) =>
+    findings.push(createFinding(severity, manifest, installNamespace, field, text))
   for (const manifest of manifests) {
-    const key = toKubernetesObjectKey(getKubernetesObjectId(manifest.object, installNamespace))
-    const { errors, warnings, isReadable } = validateMetallbResource(manifest.object)
+    const key = toObjectKey(getObjectId(manifest.object, installNamespace))
+    const { errors, warnings, isReadable } = checkObject(manifest.object)
     for (const { path, text } of errors) add("error", manifest, path, text)
     for (const { path, text } of warnings) add("warning", manifest, path, text)
-    for (const { path, text } of checkMetallbResourceNamespace(manifest.object, installNamespace))
-      add("error", manifest, path, text)
+    for (const { path, text } of checkNamespace(manifest.object, installNamespace)) add("error", manifest, path, text)
     const before = known.get(key)
     if (before !== undefined && isMetalLBResource(manifest.object)) {
       const location = before.file === undefined ? "" : `, first at ${before.file}:${before.findLine("")}`
@@ -101,11 +90,11 @@ export function checkManifests(
     installNamespace,
     true,
   ).configuration
-  const findManifest = (id: KubernetesObjectId) => known.get(toKubernetesObjectKey(id))
+  const findManifest = (id: ObjectId) => known.get(toObjectKey(id))
   for (const error of compileErrors(resources, mode, installNamespace))
     if (!(isPartial && error.isTransient))
       findings.push(toConfigurationFinding(error, findManifest, installNamespace, isComplete))
-  const warnings = [...(isPartial ? [] : findConfigurationWarnings(resources)), ...findBgpModeWarnings(mode, resources)]
+  const warnings = [...(isPartial ? [] : findConfigWarnings(resources)), ...findModeWarnings(mode, resources)]
   for (const { object, field, text } of warnings) {
     const manifest = findManifest({ ...object, namespace: installNamespace })
     findings.push(createFinding("warning", manifest, installNamespace, field, text, object, toFieldPath(field)))
@@ -128,10 +117,10 @@ export function checkManifests(
 
 function toConfigurationFinding(
   error: ValidationError,
-  findManifest: (id: KubernetesObjectId) => ObjectWithFileLocation | undefined,
+  findManifest: (id: ObjectId) => ObjectWithSource | undefined,
   installNamespace: string,
   isComplete: boolean,
-): ManifestCheckFinding {
+): ManifestFinding {
   const { object, field, text, isTransient = false, other } = error
   const isMissing = isTransient && !isComplete
   const hint = isMissing
@@ -147,18 +136,14 @@ function toConfigurationFinding(
   const second = findManifest({ kind: object.kind, namespace: installNamespace, name: other })
   const [first, rest] =
     located?.file === undefined && second?.file !== undefined ? [second, located] : [located, second]
-  const named = rest === undefined ? { ...object, name: other } : getKubernetesObjectId(rest.object, installNamespace)
+  const named = rest === undefined ? { ...object, name: other } : getObjectId(rest.object, installNamespace)
   const location = rest?.file === undefined ? "in the cluster" : `${rest.file}:${rest.findLine(toFieldPath(field))}`
-  const both = `${text}\nit conflicts with ${formatKubernetesObjectId({ ...named, namespace: installNamespace })}, ${location}`
+  const both = `${text}\nit conflicts with ${formatObjectId({ ...named, namespace: installNamespace })}, ${location}`
   return createFinding(severity, first, installNamespace, field ?? "", both, object, toFieldPath(field))
 }
 
 /** Compiles the MetalLB resources and returns their validation errors, without duplicates. */
-function compileErrors(
-  resources: MetallbConfigResources,
-  mode: BgpMode,
-  namespace: string,
-): readonly ValidationError[] {
+function compileErrors(resources: ConfigResources, mode: BgpMode, namespace: string): readonly ValidationError[] {
   const nodes: readonly ParsedNode[] = [{ name: "any", labels: {}, networkUnavailable: false, internalIPs: [] }]
   const first = compileConfiguration(resources, { mode, namespace })
   // Conflicts between advertisements are found per node. So add a dummy Node if the manifests contain none.
@@ -177,41 +162,41 @@ function toFieldPath(field = ""): string {
 }
 
 function createFinding(
-  severity: ManifestCheckFinding["severity"],
-  manifest: ObjectWithFileLocation | undefined,
+  severity: ManifestFinding["severity"],
+  manifest: ObjectWithSource | undefined,
   installNamespace: string,
   field: string,
   text: string,
   named?: { readonly kind: string; readonly name: string },
   path = field,
-): ManifestCheckFinding {
+): ManifestFinding {
   const id = manifest
-    ? getKubernetesObjectId(manifest.object, installNamespace)
+    ? getObjectId(manifest.object, installNamespace)
     : named && { ...named, namespace: installNamespace }
   const file = manifest?.file
   return omitUndefined({
     severity,
     file,
     line: file === undefined ? undefined : (manifest?.findLine(path) ?? 1),
-    object: id && formatKubernetesObjectId(id),
+    object: id && formatObjectId(id),
     field: field === "" ? undefined : path,
     text,
   })
 }
 
-function isOldConfiguration({ object }: ObjectWithFileLocation): boolean {
+function isOldConfiguration({ object }: ObjectWithSource): boolean {
   const config = asString(getObjectAt(object, "data")["config"])
   return object["kind"] === "ConfigMap" && /^[ \t]*address-pools:/m.test(config)
 }
 
 /** Returns true for a non-empty ConfigMap `bgpextras`, which only FRR mode reads. */
-function isBgpExtras({ object }: ObjectWithFileLocation, installNamespace: string): boolean {
-  const { kind, namespace, name } = getKubernetesObjectId(object, installNamespace)
+function isBgpExtras({ object }: ObjectWithSource, installNamespace: string): boolean {
+  const { kind, namespace, name } = getObjectId(object, installNamespace)
   if (kind !== "ConfigMap" || name !== "bgpextras" || namespace !== installNamespace) return false
   return asString(getObjectAt(object, "data")["extras"]).trim() !== ""
 }
 
-function compareByLocation(a: ManifestCheckFinding, b: ManifestCheckFinding): number {
+function compareByLocation(a: ManifestFinding, b: ManifestFinding): number {
   const [fileA = "", fileB = ""] = [a.file, b.file]
   return fileA === fileB ? (a.line ?? 0) - (b.line ?? 0) : fileA < fileB ? -1 : 1
 }

@@ -1,21 +1,21 @@
 import { UserError } from "../../common/user-error.ts"
-import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
+import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import {
-  type ApiResourceCollection,
+  type Collection,
   endpointSliceCollection,
   namespaceCollection,
   nodeCollection,
   podCollection,
   secretCollection,
   serviceCollection,
-} from "../../kubernetes/client/collections.ts"
-import { getMetallbConfigApiCollections } from "../../kubernetes/client/parse/configuration.ts"
-import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { type ClusterSelectionOptions, withClusterClient } from "../connect/cluster.ts"
-import { controllerConfigMapCollection } from "../../kubernetes/client/config-map-store.ts"
+} from "../../kubernetes/client/connection/collections.ts"
+import { configurationCollections } from "../../kubernetes/client/watch/parse/configuration.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
+import { type ClusterOptions, withCluster } from "../connect/cluster.ts"
+import { controllerConfigMaps } from "../../kubernetes/client/writers/config-map-store.ts"
 
 /** The objects that were read from a cluster. */
-export interface ListedKubernetesObjects {
+export interface ClusterObjects {
   /** The default namespace of the kubeconfig's context. */
   readonly namespace: string
   readonly objects: readonly JsonObject[]
@@ -24,7 +24,7 @@ export interface ListedKubernetesObjects {
 }
 
 /** The ServiceCIDR collection, which shows the cluster's IP families. It exists since Kubernetes 1.33. */
-const serviceCidrs: ApiResourceCollection = {
+const serviceCidrs: Collection = {
   path: "/apis/networking.k8s.io/v1/servicecidrs",
   resource: "servicecidrs",
   kind: "ServiceCIDR",
@@ -39,24 +39,24 @@ const maxPages = 400
  * `extraCollections`, but does not fail if it cannot.
  * @throws {UserError} if the connection or an essential list fails.
  */
-export const connectAndListClusterObjects = (
-  options: ClusterSelectionOptions,
+export const readCluster = (
+  options: ClusterOptions,
   installNamespace: string,
   scope: "everything" | "configuration",
-  extraCollections: readonly ApiResourceCollection[] = [],
-): Promise<ListedKubernetesObjects> =>
-  withClusterClient(options, (cluster) => listClusterObjects(cluster, installNamespace, scope, extraCollections))
+  extraCollections: readonly Collection[] = [],
+): Promise<ClusterObjects> =>
+  withCluster(options, (cluster) => listClusterObjects(cluster, installNamespace, scope, extraCollections))
 
 /**
  * Returns the API collections to read in order to predict address allocation and announcements. The `essential` collections are
  * required, and the `useful` ones are optional.
  */
-export function listApiResourcesToReadForDryRun(installNamespace: string, scope: "everything" | "configuration") {
-  const resources = Object.values(getMetallbConfigApiCollections(installNamespace))
+export function listCollectionsToRead(installNamespace: string, scope: "everything" | "configuration") {
+  const resources = Object.values(configurationCollections(installNamespace))
   return scope === "everything"
     ? {
         essential: [serviceCollection, endpointSliceCollection, nodeCollection, namespaceCollection, ...resources],
-        useful: [podCollection(installNamespace, ""), serviceCidrs, controllerConfigMapCollection(installNamespace)],
+        useful: [podCollection(installNamespace, ""), serviceCidrs, controllerConfigMaps(installNamespace)],
       }
     : { essential: [nodeCollection, namespaceCollection, ...resources], useful: [secretCollection(installNamespace)] }
 }
@@ -66,15 +66,15 @@ export function listApiResourcesToReadForDryRun(installNamespace: string, scope:
  * @throws {UserError} if an essential list fails.
  */
 export async function listClusterObjects(
-  cluster: ApiServerClient,
+  cluster: ApiClient,
   installNamespace: string,
   scope: "everything" | "configuration",
-  extraCollections: readonly ApiResourceCollection[] = [],
-): Promise<ListedKubernetesObjects> {
-  const { essential, useful: optional } = listApiResourcesToReadForDryRun(installNamespace, scope)
+  extraCollections: readonly Collection[] = [],
+): Promise<ClusterObjects> {
+  const { essential, useful: optional } = listCollectionsToRead(installNamespace, scope)
   const useful = [...optional, ...extraCollections]
-  const listAll = (collections: readonly ApiResourceCollection[]) =>
-    Promise.all(collections.map((collection) => listApiCollection(cluster, collection)))
+  const listAll = (collections: readonly Collection[]) =>
+    Promise.all(collections.map((collection) => listCollection(cluster, collection)))
   const [needed, others] = await Promise.all([listAll(essential), listAll(useful)])
   const failed = needed.filter((found) => "failure" in found)
   const forbidden = failed.filter(({ failure }) => failure.startsWith("forbidden"))
@@ -93,7 +93,7 @@ export async function listClusterObjects(
 }
 
 /** The objects of a collection, or the error that prevented listing it. */
-export type ApiCollectionListResult =
+export type CollectionListing =
   | { readonly objects: readonly JsonObject[] }
   | { readonly resource: string; readonly failure: string }
 
@@ -101,11 +101,11 @@ export type ApiCollectionListResult =
  * Lists all objects of an API collection, following pagination. The list is empty if the resource's CRD is not installed. With
  * `hasExactIntegers`, integers that are too large for a JavaScript number become BigInt.
  */
-export async function listApiCollection(
-  cluster: Pick<ApiServerClient, "request">,
-  { path, resource, kind, apiVersion, labelSelector, fieldSelector }: ApiResourceCollection,
+export async function listCollection(
+  cluster: Pick<ApiClient, "request">,
+  { path, resource, kind, apiVersion, labelSelector, fieldSelector }: Collection,
   hasExactIntegers = false,
-): Promise<ApiCollectionListResult> {
+): Promise<CollectionListing> {
   const objects: JsonObject[] = []
   let next: string | undefined
   for (let page = 0; page < maxPages; page++) {
@@ -133,11 +133,11 @@ export async function listApiCollection(
  * Lists all objects of a collection.
  * @throws {UserError} if the list fails.
  */
-export async function listApiCollectionOrThrow(
-  cluster: Pick<ApiServerClient, "request">,
-  collection: ApiResourceCollection,
+export async function requireCollection(
+  cluster: Pick<ApiClient, "request">,
+  collection: Collection,
 ): Promise<readonly JsonObject[]> {
-  const listed = await listApiCollection(cluster, collection)
+  const listed = await listCollection(cluster, collection)
   if ("failure" in listed) throw new UserError(`cannot list ${listed.resource}: ${listed.failure}`)
   return listed.objects
 }
@@ -147,7 +147,7 @@ function describeListPermission({
   path,
   resource,
   apiVersion,
-}: Pick<ApiResourceCollection, "path" | "resource" | "apiVersion">): string {
+}: Pick<Collection, "path" | "resource" | "apiVersion">): string {
   const group = apiVersion.split("/").slice(0, -1)
   const namespace = /\/namespaces\/([^/]+)\//.exec(path)?.[1]
   return `list ${[resource, ...group].join(".")} ${namespace === undefined ? "cluster-wide" : `in namespace ${namespace}`}`

@@ -5,8 +5,8 @@ import {
   getObjectAt,
   asString,
   asStringArray,
-} from "../../kubernetes/client/json.ts"
-import type { KubernetesObjectMap } from "./objects.ts"
+} from "../../kubernetes/client/connection/json.ts"
+import type { ObjectSet } from "./objects.ts"
 
 /** The IP families of a cluster, primary first. */
 export type ClusterIpFamilies = readonly ["IPv4" | "IPv6"] | readonly ["IPv4" | "IPv6", "IPv4" | "IPv6"]
@@ -15,7 +15,7 @@ export type ClusterIpFamilies = readonly ["IPv4" | "IPv6"] | readonly ["IPv4" | 
  * Infers the cluster's IP families, primary first, from ServiceCIDRs, Pod CIDRs and cluster IPs. `isCertain` is false if
  * single-stack is only assumed.
  */
-export function inferClusterIpFamilies(objects: KubernetesObjectMap): {
+export function inferClusterFamilies(objects: ObjectSet): {
   readonly families: ClusterIpFamilies
   readonly isCertain: boolean
 } {

@@ -1,17 +1,23 @@
-import { isObject, type JsonObject, asArray, getObjectAt, asStringArray } from "../../kubernetes/client/json.ts"
-import { readContainerFlag } from "../connect/pods.ts"
+import {
+  isObject,
+  type JsonObject,
+  asArray,
+  getObjectAt,
+  asStringArray,
+} from "../../kubernetes/client/connection/json.ts"
+import { readPodFlag } from "../connect/pods.ts"
 
 /** Returns the controller's `--lb-class` from its Pod or Deployment, or an empty string if it has none or is not found. */
 export function findLoadBalancerClass(objects: Iterable<JsonObject>, installNamespace: string): string {
   return (
     listDaemonContainers(objects, installNamespace, "controller").flatMap(
-      (container) => readContainerFlag(container, "lb-class") ?? [],
+      (container) => readPodFlag(container, "lb-class") ?? [],
     )[0] ?? ""
   )
 }
 
 /** Returns true if a speaker Pod or DaemonSet in the namespace has `--ignore-exclude-lb`. */
-export const doSpeakersIgnoreExcludeFromLbLabel = (objects: Iterable<JsonObject>, installNamespace: string): boolean =>
+export const ignoresExcludeLabel = (objects: Iterable<JsonObject>, installNamespace: string): boolean =>
   listDaemonContainers(objects, installNamespace, "speaker").some(({ command, args }) =>
     [...asStringArray(command), ...asStringArray(args)].some((word) =>
       /^--?ignore-exclude-lb(=(1|t|true))?$/i.test(word),

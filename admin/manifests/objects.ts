@@ -1,8 +1,8 @@
 import { metallbApiGroup } from "../../kubernetes/resources/kind.ts"
-import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
+import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
 
 /** Identifies an object regardless of its API version. */
-export interface KubernetesObjectId {
+export interface ObjectId {
   readonly kind: string
   /** The object's namespace. It is empty for cluster-scoped kinds. */
   readonly namespace: string
@@ -15,7 +15,7 @@ const clusterScoped = new Set(["Node", "Namespace", "ServiceCIDR"])
  * Returns an object's ID. The namespace defaults to `installNamespace` for MetalLB resources and Secrets, and to
  * `default` otherwise.
  */
-export function getKubernetesObjectId(object: JsonObject, installNamespace: string): KubernetesObjectId {
+export function getObjectId(object: JsonObject, installNamespace: string): ObjectId {
   const metadata = getObjectAt(object, "metadata")
   const kind = asString(object["kind"])
   const declared = asString(metadata["namespace"])
@@ -23,12 +23,11 @@ export function getKubernetesObjectId(object: JsonObject, installNamespace: stri
   return { kind, namespace: clusterScoped.has(kind) ? "" : declared || fallback, name: asString(metadata["name"]) }
 }
 
-/** Returns the key of an object in a `KubernetesObjectMap`. */
-export const toKubernetesObjectKey = ({ kind, namespace, name }: KubernetesObjectId): string =>
-  `${kind} ${namespace}/${name}`
+/** Returns the key of an object in a `ObjectSet`. */
+export const toObjectKey = ({ kind, namespace, name }: ObjectId): string => `${kind} ${namespace}/${name}`
 
 /** Formats an ID for output: `IPAddressPool metallb-system/blue`. */
-export const formatKubernetesObjectId = ({ kind, namespace, name }: KubernetesObjectId): string =>
+export const formatObjectId = ({ kind, namespace, name }: ObjectId): string =>
   `${kind} ${namespace === "" ? name : `${namespace}/${name}`}`
 
 /** Returns the API group, which is empty for the core group. */
@@ -40,20 +39,15 @@ const getApiGroup = ({ apiVersion }: JsonObject): string => {
 /** Returns true for an object of the group `metallb.io`. */
 export const isMetalLBResource = (object: JsonObject): boolean => getApiGroup(object) === metallbApiGroup
 
-/** The objects of a cluster, by `toKubernetesObjectKey`. */
-export type KubernetesObjectMap = ReadonlyMap<string, JsonObject>
+/** The objects of a cluster, by `toObjectKey`. */
+export type ObjectSet = ReadonlyMap<string, JsonObject>
 
-/** Indexes objects by `toKubernetesObjectKey`. The last of two duplicates wins. */
-export const createKubernetesObjectMap = (
-  objects: Iterable<JsonObject>,
-  installNamespace: string,
-): KubernetesObjectMap =>
-  new Map(
-    [...objects].map((object) => [toKubernetesObjectKey(getKubernetesObjectId(object, installNamespace)), object]),
-  )
+/** Indexes objects by `toObjectKey`. The last of two duplicates wins. */
+export const createObjectSet = (objects: Iterable<JsonObject>, installNamespace: string): ObjectSet =>
+  new Map([...objects].map((object) => [toObjectKey(getObjectId(object, installNamespace)), object]))
 
 /** Returns the namespace of the MetalLB resources, or undefined if none has one. Among several, metallb-system wins. */
 export function inferInstallNamespace(objects: readonly JsonObject[]): string | undefined {
-  const namespaces = objects.filter(isMetalLBResource).map((object) => getKubernetesObjectId(object, "").namespace)
+  const namespaces = objects.filter(isMetalLBResource).map((object) => getObjectId(object, "").namespace)
   return namespaces.includes("metallb-system") ? "metallb-system" : namespaces.find((name) => name !== "")
 }

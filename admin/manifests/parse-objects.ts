@@ -1,37 +1,32 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type {
-  MetallbConfigResources,
+  ConfigResources,
   EndpointSliceEntry,
   ServiceEndpoints,
   ParsedNamespace,
   ParsedNode,
-  ParsedCustomResource,
+  ParsedResource,
   ParsedSecret,
   ParsedService,
   ServiceKey,
 } from "../../config/objects.ts"
-import { parseKubernetesNamespace, parseKubernetesNode } from "../../kubernetes/client/parse/cluster.ts"
-import { getMetallbConfigApiCollections } from "../../kubernetes/client/parse/configuration.ts"
-import { parseEndpointSlice } from "../../kubernetes/client/parse/endpoints.ts"
-import { parseConfigurationResource } from "../../kubernetes/client/parse/resource.ts"
-import { createPasswordSecretParser } from "../../kubernetes/client/parse/secret.ts"
-import { parseKubernetesService } from "../../kubernetes/client/parse/service.ts"
-import { type JsonObject, getObjectAt, asStringMap, asString } from "../../kubernetes/client/json.ts"
-import { convertBGPPeerToApiVersion } from "../../kubernetes/resources/convert.ts"
-import { doSpeakersIgnoreExcludeFromLbLabel } from "./load-balancer-class.ts"
-import {
-  getKubernetesObjectId,
-  isMetalLBResource,
-  type KubernetesObjectId,
-  type KubernetesObjectMap,
-} from "./objects.ts"
+import { parseNamespace, parseNode } from "../../kubernetes/client/watch/parse/cluster.ts"
+import { configurationCollections } from "../../kubernetes/client/watch/parse/configuration.ts"
+import { parseEndpointSlice } from "../../kubernetes/client/watch/parse/endpoints.ts"
+import { parseResource } from "../../kubernetes/client/watch/parse/resource.ts"
+import { createSecretParser } from "../../kubernetes/client/watch/parse/secret.ts"
+import { parseService } from "../../kubernetes/client/watch/parse/service.ts"
+import { type JsonObject, getObjectAt, asStringMap, asString } from "../../kubernetes/client/connection/json.ts"
+import { convertBGPPeer } from "../../kubernetes/resources/convert.ts"
+import { ignoresExcludeLabel } from "./load-balancer-class.ts"
+import { getObjectId, isMetalLBResource, type ObjectId, type ObjectSet } from "./objects.ts"
 
 /** A snapshot of the cluster data that determines which addresses Services get and which nodes announce them. */
-export interface ParsedClusterObjects {
+export interface ParsedCluster {
   readonly services: ReadonlyMap<ServiceKey, ParsedService>
   readonly endpoints: ReadonlyMap<ServiceKey, ServiceEndpoints>
   readonly nodes: ReadonlyMap<string, ParsedNode>
-  readonly configuration: MetallbConfigResources
+  readonly configuration: ConfigResources
   /**
    * The nodes that have a speaker Pod with an IP address.
    * "off" means that none was found, so every node is assumed to run a speaker.
@@ -40,32 +35,32 @@ export interface ParsedClusterObjects {
   /** True if the speakers run with `--ignore-exclude-lb`. */
   readonly ignoresExcludeLabel: boolean
   /** Resources that fail schema validation, and are ignored. */
-  readonly unreadable: readonly { readonly id: KubernetesObjectId; readonly text: string }[]
+  readonly unreadable: readonly { readonly id: ObjectId; readonly text: string }[]
 }
 
 /** Extracts the inputs of allocation and announcement decisions from Kubernetes objects, with the same code as the daemons. */
 export function parseClusterObjects(
-  objects: KubernetesObjectMap,
+  objects: ObjectSet,
   installNamespace: string,
   includesSecrets = false,
-): ParsedClusterObjects {
+): ParsedCluster {
   const services = new Map<ServiceKey, ParsedService>()
   const endpoints = new Map<ServiceKey, EndpointSliceEntry[]>()
   const nodes = new Map<string, ParsedNode>()
   const namespaces: ParsedNamespace[] = []
   const secrets: ParsedSecret[] = []
   const speakers = new Set<string>()
-  const readSecret = createPasswordSecretParser()
+  const readSecret = createSecretParser()
   for (const object of objects.values()) {
-    const { kind, namespace, name } = getKubernetesObjectId(object, installNamespace)
+    const { kind, namespace, name } = getObjectId(object, installNamespace)
     const whole = { ...object, metadata: { ...getObjectAt(object, "metadata"), namespace } }
     if (isMetalLBResource(object)) continue
-    if (kind === "Service") services.set(`${namespace}/${name}`, parseKubernetesService(whole))
+    if (kind === "Service") services.set(`${namespace}/${name}`, parseService(whole))
     else if (kind === "EndpointSlice") {
       const slice = parseEndpointSlice(whole)
       if (slice) endpoints.set(slice.service, [...(endpoints.get(slice.service) ?? []), ...slice.endpoints])
-    } else if (kind === "Node") nodes.set(name, parseKubernetesNode(object))
-    else if (kind === "Namespace") namespaces.push(parseKubernetesNamespace(object))
+    } else if (kind === "Node") nodes.set(name, parseNode(object))
+    else if (kind === "Namespace") namespaces.push(parseNamespace(object))
     else if (kind === "Secret" && namespace === installNamespace) secrets.push(readSecret(encodePassword(object)))
     else if (kind === "Pod" && namespace === installNamespace && isSpeaker(object))
       speakers.add(asString(getObjectAt(object, "spec")["nodeName"]))
@@ -82,29 +77,29 @@ export function parseClusterObjects(
       namespaces,
     }),
     speakers: speakers.size === 0 ? "off" : speakers,
-    ignoresExcludeLabel: doSpeakersIgnoreExcludeFromLbLabel(objects.values(), installNamespace),
+    ignoresExcludeLabel: ignoresExcludeLabel(objects.values(), installNamespace),
     unreadable,
   }
 }
 
-type Resources = Omit<MetallbConfigResources, "nodes" | "namespaces" | "passwordSecrets">
+type Resources = Omit<ConfigResources, "nodes" | "namespaces" | "passwordSecrets">
 
-function readResources(objects: KubernetesObjectMap, installNamespace: string) {
-  const unreadable: { readonly id: KubernetesObjectId; readonly text: string }[] = []
-  const found: Record<string, ParsedCustomResource[]> = {}
-  for (const [list, { kind }] of Object.entries(getMetallbConfigApiCollections(installNamespace))) {
-    const all: ParsedCustomResource[] = []
+function readResources(objects: ObjectSet, installNamespace: string) {
+  const unreadable: { readonly id: ObjectId; readonly text: string }[] = []
+  const found: Record<string, ParsedResource[]> = {}
+  for (const [list, { kind }] of Object.entries(configurationCollections(installNamespace))) {
+    const all: ParsedResource[] = []
     found[list] = all
     for (const object of objects.values()) {
-      const id = getKubernetesObjectId(object, installNamespace)
+      const id = getObjectId(object, installNamespace)
       if (!isMetalLBResource(object) || id.kind !== kind || id.namespace !== installNamespace) continue
-      const current = kind === "BGPPeer" ? convertBGPPeerToApiVersion(object, "v1beta2") : object
-      const parsed = parseConfigurationResource(current, kind)
+      const current = kind === "BGPPeer" ? convertBGPPeer(object, "v1beta2") : object
+      const parsed = parseResource(current, kind)
       if (parsed.ok) all.push(parsed.value)
       else unreadable.push({ id, text: parsed.error.map(({ message }) => message).join("; ") })
     }
   }
-  // `parseConfigurationResource` has validated each spec against the schema of its kind.
+  // `parseResource` has validated each spec against the schema of its kind.
   return { configuration: found as unknown as Resources, unreadable }
 }
 

@@ -10,16 +10,16 @@ import {
   type Tags,
   visit,
 } from "yaml"
-import { isObject, type JsonObject, parseJson } from "../../kubernetes/client/json.ts"
+import { isObject, type JsonObject, parseJson } from "../../kubernetes/client/connection/json.ts"
 
 /** The content of a file or of standard input. */
-export interface ManifestFileContent {
+export interface ManifestSource {
   readonly name: string
   readonly text: string
 }
 
 /** One object of a file. Each item of a List is a separate manifest. */
-export interface ManifestObjectInFile {
+export interface Manifest {
   readonly file: string
   readonly object: JsonObject
   /** Returns the line of a field such as `spec.addresses[0]`, or of its closest existing parent. */
@@ -27,7 +27,7 @@ export interface ManifestObjectInFile {
 }
 
 /** An error at a line of a file. Lines start at 1. */
-export interface ManifestFileError {
+export interface FileError {
   readonly file: string
   readonly line: number
   readonly text: string
@@ -35,37 +35,33 @@ export interface ManifestFileError {
 
 /** The objects that could be parsed, and the errors of the other documents. */
 export interface ParsedManifests {
-  readonly manifests: readonly ManifestObjectInFile[]
-  readonly errors: readonly ManifestFileError[]
+  readonly manifests: readonly Manifest[]
+  readonly errors: readonly FileError[]
 }
 
 /** The error message for a document that is a kustomize patch instead of a complete object. */
-export const unrenderedPatchMessage =
+export const patchDocumentMessage =
   "This is a kustomize patch. Render it with `kubectl kustomize`, and pass the output with `-f -`."
 
 /** The error message for a document that contains template expressions (`{{ … }}`), as in Helm or Ansible. */
-export const unrenderedTemplateMessage =
+export const templateDocumentMessage =
   "This is a template. Render it, for example with `helm template`, and pass the output with `-f -`."
 
 const maxObjects = 100_000
 
 /** Parses YAML or JSON documents and flattens Lists. Returns errors with their line. Never throws. */
-export function parseManifests(sources: readonly ManifestFileContent[]): ParsedManifests {
-  const manifests: ManifestObjectInFile[] = []
-  const errors: ManifestFileError[] = []
+export function parseManifests(sources: readonly ManifestSource[]): ParsedManifests {
+  const manifests: Manifest[] = []
+  const errors: FileError[] = []
   for (const source of sources) parseSource(source, manifests, errors)
   return { manifests, errors }
 }
 
 type LineFinder = (path: string) => number
 
-function parseSource(
-  { name: file, text }: ManifestFileContent,
-  manifests: ManifestObjectInFile[],
-  errors: ManifestFileError[],
-): void {
+function parseSource({ name: file, text }: ManifestSource, manifests: Manifest[], errors: FileError[]): void {
   const add = (value: unknown, findLine: LineFinder) => {
-    if (isJsonPatch(value)) errors.push({ file, line: findLine(""), text: unrenderedPatchMessage })
+    if (isJsonPatch(value)) errors.push({ file, line: findLine(""), text: patchDocumentMessage })
     else if (isObject(value) && /(^|[/\\])kustomization\.ya?ml$/.test(file))
       manifests.push({
         file,
@@ -97,7 +93,7 @@ function parseSource(
     const [syntaxError] = document.errors
     const templateAt = text.indexOf("{{", document.range[0])
     if (templateAt >= 0 && templateAt < document.range[2] && (syntaxError || hasMapAsKey(document))) {
-      errors.push({ file, line: counter.linePos(templateAt).line, text: unrenderedTemplateMessage })
+      errors.push({ file, line: counter.linePos(templateAt).line, text: templateDocumentMessage })
       continue
     }
     if (syntaxError) {
@@ -145,8 +141,8 @@ function addObject(
   file: string,
   value: unknown,
   findLine: LineFinder,
-  manifests: ManifestObjectInFile[],
-  errors: ManifestFileError[],
+  manifests: Manifest[],
+  errors: FileError[],
 ): void {
   const addError = (text: string) => void errors.push({ file, line: findLine(""), text })
   if (!isObject(value)) return addError("the document is not a Kubernetes object")

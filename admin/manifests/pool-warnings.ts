@@ -1,7 +1,7 @@
-import type { MetallbConfigResources } from "../../config/objects.ts"
-import { parseIpAddressPools } from "../../config/pools.ts"
-import { isIpv4EndingIn0Or255 } from "../../decisions/allocation/capacity.ts"
-import { findIpsTakenByNodesAndBgpPeers } from "../../decisions/allocation/addresses-in-use.ts"
+import type { ConfigResources } from "../../config/objects.ts"
+import { parsePools } from "../../config/pools.ts"
+import { isBuggyAddress } from "../../decisions/allocation/capacity.ts"
+import { findConfiguredAddresses } from "../../decisions/allocation/addresses-in-use.ts"
 import { getIpFamily, type Ip, ipToNumber } from "../../protocols/ip.ts"
 import { type Prefix, prefixContains } from "../../protocols/prefix.ts"
 import { apiGroup } from "../../common/api-group.ts"
@@ -11,9 +11,9 @@ const maxListed = 5
 const contains = (prefixes: readonly Prefix[], ip: Ip) => prefixes.some((prefix) => prefixContains(prefix, ip))
 
 /** Warns if a pool contains the address of a node or BGP peer, or if its `troupe.dev/exclude` lists addresses outside it. */
-export function* findAddressPoolWarnings(resources: MetallbConfigResources) {
-  const uses = [...findIpsTakenByNodesAndBgpPeers(resources)]
-  for (const { name, blocks, excluded = [], avoidBuggyIPs } of parseIpAddressPools(
+export function* findPoolWarnings(resources: ConfigResources) {
+  const uses = [...findConfiguredAddresses(resources)]
+  for (const { name, blocks, excluded = [], avoidBuggyIPs } of parsePools(
     resources.pools,
     resources.namespaces,
     [],
@@ -21,7 +21,7 @@ export function* findAddressPoolWarnings(resources: MetallbConfigResources) {
     const object = { kind: "IPAddressPool", name } as const
     const inUse = uses
       .filter(([ip]) => contains(blocks, ip) && !contains(excluded, ip))
-      .filter(([ip]) => !(avoidBuggyIPs && isIpv4EndingIn0Or255(ipToNumber(ip), getIpFamily(ip))))
+      .filter(([ip]) => !(avoidBuggyIPs && isBuggyAddress(ipToNumber(ip), getIpFamily(ip))))
     if (inUse.length > 0) {
       const lines = inUse.slice(0, maxListed).map(([, use]) => `${use}.`)
       if (inUse.length > maxListed) lines.push(`There are ${inUse.length - maxListed} more.`)

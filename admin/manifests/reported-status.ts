@@ -1,22 +1,22 @@
 import type { ServiceKey } from "../../config/objects.ts"
 import {
-  type ApiResourceCollection,
+  type Collection,
   metallbCollection,
-  bgpSessionStateCollection,
-} from "../../kubernetes/client/collections.ts"
-import { type JsonObject, getObjectAt, asString, asStringArray } from "../../kubernetes/client/json.ts"
+  sessionStateCollection,
+} from "../../kubernetes/client/connection/collections.ts"
+import { type JsonObject, getObjectAt, asString, asStringArray } from "../../kubernetes/client/connection/json.ts"
 
 /**
  * The BGP sessions and announcements that speakers report in status resources. They reflect the configuration that the speakers
  * use, which may be older than the one in the cluster.
  */
-export interface StatusReportedBySpeakers {
-  readonly sessions: readonly SpeakerReportedBgpSession[]
-  readonly announced: ReadonlyMap<ServiceKey, NodesReportingServiceAnnouncement>
+export interface ReportedStatus {
+  readonly sessions: readonly ReportedSession[]
+  readonly announced: ReadonlyMap<ServiceKey, ReportedAnnouncements>
 }
 
 /** A BGP session as its BGPSessionState reports it. */
-export interface SpeakerReportedBgpSession {
+export interface ReportedSession {
   readonly node: string
   /** Name of the BGPPeer. */
   readonly peer: string
@@ -27,23 +27,23 @@ export interface SpeakerReportedBgpSession {
 }
 
 /** The nodes that report announcing a Service. */
-export interface NodesReportingServiceAnnouncement {
+export interface ReportedAnnouncements {
   /** The nodes that answer ARP and NDP for the Service's addresses. There is usually one. */
   readonly layer2: readonly string[]
   readonly bgp: readonly { readonly node: string; readonly peers: readonly string[] }[]
 }
 
 /** Returns the API collections of the status resources that speakers write, such as BGPSessionState. */
-export const listApiResourcesWrittenBySpeakers = (installNamespace: string): readonly ApiResourceCollection[] => [
-  bgpSessionStateCollection(installNamespace),
+export const listStatusCollections = (installNamespace: string): readonly Collection[] => [
+  sessionStateCollection(installNamespace),
   metallbCollection(installNamespace, "servicel2statuses", "ServiceL2Status"),
   metallbCollection(installNamespace, "servicebgpstatuses", "ServiceBGPStatus"),
 ]
 
 /** Collects sessions and announcements from status objects. Other kinds are ignored. */
-export function readBgpSessionsAndAnnouncingNodes(objects: Iterable<JsonObject>): StatusReportedBySpeakers {
-  const sessions: SpeakerReportedBgpSession[] = []
-  const announced = new Map<ServiceKey, NodesReportingServiceAnnouncement>()
+export function readReportedStatus(objects: Iterable<JsonObject>): ReportedStatus {
+  const sessions: ReportedSession[] = []
+  const announced = new Map<ServiceKey, ReportedAnnouncements>()
   for (const object of objects) {
     const { kind } = object
     if (kind === "BGPSessionState") sessions.push(readSession(getObjectAt(object, "status")))
@@ -58,7 +58,7 @@ export function readBgpSessionsAndAnnouncingNodes(objects: Iterable<JsonObject>)
 
 interface ServiceEntry {
   readonly key: ServiceKey
-  readonly reported: NodesReportingServiceAnnouncement
+  readonly reported: ReportedAnnouncements
 }
 
 /** Caches parsed status objects by identity. The dashboard rereads up to ten thousand objects after each change. */
@@ -69,7 +69,7 @@ function readAnnouncement(object: JsonObject): ServiceEntry {
   if (before !== undefined) return before
   const { node: name, serviceNamespace, serviceName, peers } = getObjectAt(object, "status")
   const node = asString(name)
-  const reported: NodesReportingServiceAnnouncement =
+  const reported: ReportedAnnouncements =
     object["kind"] === "ServiceL2Status"
       ? { layer2: [node], bgp: [] }
       : { layer2: [], bgp: [{ node, peers: asStringArray(peers) }] }
@@ -78,15 +78,12 @@ function readAnnouncement(object: JsonObject): ServiceEntry {
   return entry
 }
 
-const mergeAnnouncements = (
-  a: NodesReportingServiceAnnouncement,
-  b: NodesReportingServiceAnnouncement,
-): NodesReportingServiceAnnouncement => ({
+const mergeAnnouncements = (a: ReportedAnnouncements, b: ReportedAnnouncements): ReportedAnnouncements => ({
   layer2: [...a.layer2, ...b.layer2].sort(),
   bgp: [...a.bgp, ...b.bgp],
 })
 
-const readSession = (status: JsonObject): SpeakerReportedBgpSession => ({
+const readSession = (status: JsonObject): ReportedSession => ({
   node: asString(status["node"]),
   peer: asString(status["peerName"]),
   address: asString(status["peer"]),

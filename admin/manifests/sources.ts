@@ -2,8 +2,8 @@ import fs from "node:fs"
 import path from "node:path"
 import { UserError } from "../../common/user-error.ts"
 import { describeSystemError } from "../../common/output.ts"
-import { parseManifests, type ManifestFileContent } from "./parse.ts"
-import { type ManifestsWithPatchesAndTemplates, setAsideHelmTemplatesAndKustomizePatches } from "./unrendered.ts"
+import { parseManifests, type ManifestSource } from "./parse.ts"
+import { type ClassifiedManifests, classifyManifests } from "./unrendered.ts"
 
 const maxBytes = 64 * 1024 * 1024
 const maxFiles = 10_000
@@ -12,11 +12,8 @@ const maxFiles = 10_000
  * Reads files and directories as `kubectl -f` does. `-` is standard input.
  * @throws {UserError} if a path cannot be read or a size limit is exceeded.
  */
-export async function readManifestFileContents(
-  paths: readonly string[],
-  isRecursive: boolean,
-): Promise<ManifestFileContent[]> {
-  const sources: ManifestFileContent[] = []
+export async function readManifestSources(paths: readonly string[], isRecursive: boolean): Promise<ManifestSource[]> {
+  const sources: ManifestSource[] = []
   let left = maxBytes
   for (const file of paths.flatMap((argument) => listFiles(argument, isRecursive))) {
     const name = file === "-" ? "standard input" : file
@@ -33,21 +30,18 @@ export async function readManifestFileContents(
  * Reads, parses and classifies manifests. Also reads nearby kustomization files to find out which manifests are patches.
  * @throws {UserError} if a file cannot be read.
  */
-export async function loadManifests(
-  paths: readonly string[],
-  isRecursive: boolean,
-): Promise<ManifestsWithPatchesAndTemplates> {
-  const sources = await readManifestFileContents(paths, isRecursive)
+export async function loadManifests(paths: readonly string[], isRecursive: boolean): Promise<ClassifiedManifests> {
+  const sources = await readManifestSources(paths, isRecursive)
   const candidates = sources.flatMap(({ name }) =>
     ["kustomization.yaml", "kustomization.yml", "../kustomization.yaml"].map((file) =>
       path.join(path.dirname(name), file),
     ),
   )
-  const nearby = await readManifestFileContents(
+  const nearby = await readManifestSources(
     [...new Set(candidates)].filter((file) => fs.existsSync(file)),
     false,
   )
-  return setAsideHelmTemplatesAndKustomizePatches(parseManifests(sources), parseManifests(nearby).manifests)
+  return classifyManifests(parseManifests(sources), parseManifests(nearby).manifests)
 }
 
 /**

@@ -8,26 +8,26 @@ import {
   getObjectAt,
   asString,
   asStringArray,
-} from "../../kubernetes/client/json.ts"
-import { validateMetallbResource, type ResourceFieldError } from "./check-object.ts"
+} from "../../kubernetes/client/connection/json.ts"
+import { checkObject, type ObjectError } from "./check-object.ts"
 import { isMetalLBResource, inferInstallNamespace } from "./objects.ts"
 import {
-  type ManifestFileError,
-  type ManifestObjectInFile,
+  type FileError,
+  type Manifest,
   type ParsedManifests,
-  unrenderedPatchMessage,
-  unrenderedTemplateMessage,
+  patchDocumentMessage,
+  templateDocumentMessage,
 } from "./parse.ts"
 
 /** A document that cannot be applied as is, such as a kustomize patch or a template. `text` explains how to render it. */
-export interface ManifestNeedsRenderingError extends ManifestFileError {
+export interface UnrenderedDocument extends FileError {
   /** The schema errors in this document that would remain even after a tool such as kustomize has rendered it. */
-  readonly errors: readonly ManifestFileError[]
+  readonly errors: readonly FileError[]
 }
 
 /** Parsed manifests. Documents that are not complete objects yet, such as templates and kustomize patches, are listed apart. */
-export interface ManifestsWithPatchesAndTemplates extends ParsedManifests {
-  readonly unrendered: readonly ManifestNeedsRenderingError[]
+export interface ClassifiedManifests extends ParsedManifests {
+  readonly unrendered: readonly UnrenderedDocument[]
   /** The namespace of the MetalLB resources. Undefined if no file names one. */
   readonly namespace: string | undefined
 }
@@ -35,28 +35,26 @@ export interface ManifestsWithPatchesAndTemplates extends ParsedManifests {
 /** Matches `${NAME}`, `$(NAME)` and `$NAME`. */
 const variablePattern = /\$(?:[{(]|(?=[A-Z]))(\w+)/
 
-const needsRendering = ({ text }: ManifestFileError): boolean =>
-  text === unrenderedPatchMessage || text === unrenderedTemplateMessage
+const needsRendering = ({ text }: FileError): boolean =>
+  text === patchDocumentMessage || text === templateDocumentMessage
 
 /** Separates complete Kubernetes objects from incomplete documents, such as kustomize patches and templates. */
-export function setAsideHelmTemplatesAndKustomizePatches(
+export function classifyManifests(
   parsed: ParsedManifests,
   /** The kustomization files near the manifests. They list which manifest files are patches. */
-  kustomizationFiles: readonly ManifestObjectInFile[] = [],
-): ManifestsWithPatchesAndTemplates {
+  kustomizationFiles: readonly Manifest[] = [],
+): ClassifiedManifests {
   const { manifests, errors: parseErrors } = parsed
   const kustomizations = [...manifests, ...kustomizationFiles].filter(isKustomization)
   const patchFiles = new Set(
     kustomizations.flatMap((kustomization) => listReferencedFiles(kustomization, "patches", "patchesStrategicMerge")),
   )
-  const complete: ManifestObjectInFile[] = []
-  const unrendered: ManifestNeedsRenderingError[] = parseErrors
-    .filter(needsRendering)
-    .map((patch) => ({ ...patch, errors: [] }))
+  const complete: Manifest[] = []
+  const unrendered: UnrenderedDocument[] = parseErrors.filter(needsRendering).map((patch) => ({ ...patch, errors: [] }))
   for (const manifest of manifests) {
     const { file, object, findLine } = manifest
-    const schemaErrors = validateMetallbResource(object).errors
-    const skip = (field: string, text: string, isRepaired: (error: ResourceFieldError) => boolean) => {
+    const schemaErrors = checkObject(object).errors
+    const skip = (field: string, text: string, isRepaired: (error: ObjectError) => boolean) => {
       const errors = schemaErrors
         .filter((error) => !isRepaired(error))
         .map((error) => ({ file, line: findLine(error.path), text: `${error.path}: ${error.text}` }))
@@ -70,13 +68,13 @@ export function setAsideHelmTemplatesAndKustomizePatches(
     const [first] = variables
     if (isKustomization(manifest)) {
       if (asArray(object["patches"]).some((patch) => "patch" in getObjectAt(patch)))
-        skip("patches", unrenderedPatchMessage, () => true)
+        skip("patches", patchDocumentMessage, () => true)
     } else if (isPatch)
-      skip("", unrenderedPatchMessage, ({ text }) => !text.startsWith("unknown field") || text.includes("$"))
+      skip("", patchDocumentMessage, ({ text }) => !text.startsWith("unknown field") || text.includes("$"))
     else if (first !== undefined) {
       const text =
         first.name === undefined
-          ? unrenderedTemplateMessage
+          ? templateDocumentMessage
           : `The variable \${${first.name}} has not been substituted. Render the manifest, for example with envsubst, and pass the output with \`-f -\`.`
       skip(first.field, text, (error) => variables.some(({ field }) => field.startsWith(error.path)))
     } else complete.push(withKustomizedNamespace(manifest, kustomizations))
@@ -85,20 +83,17 @@ export function setAsideHelmTemplatesAndKustomizePatches(
   return { manifests: complete, errors: parseErrors.filter((error) => !needsRendering(error)), unrendered, namespace }
 }
 
-const isKustomization = ({ object }: ManifestObjectInFile): boolean =>
+const isKustomization = ({ object }: Manifest): boolean =>
   asString(object["apiVersion"]).startsWith("kustomize.config.k8s.io/")
 
 /** Returns the absolute paths of the files that a kustomization lists in the given fields, such as `patches`. */
-const listReferencedFiles = ({ file, object }: ManifestObjectInFile, ...lists: readonly string[]): readonly string[] =>
+const listReferencedFiles = ({ file, object }: Manifest, ...lists: readonly string[]): readonly string[] =>
   asStringArray(
     lists.flatMap((list) => asArray(object[list])).map((item) => (isObject(item) ? item["path"] : item)),
   ).map((name) => path.resolve(path.dirname(file), name))
 
 /** Applies the namespace of the manifest's kustomization, which overrides the manifest's own. */
-function withKustomizedNamespace(
-  manifest: ManifestObjectInFile,
-  kustomizations: readonly ManifestObjectInFile[],
-): ManifestObjectInFile {
+function withKustomizedNamespace(manifest: Manifest, kustomizations: readonly Manifest[]): Manifest {
   const parent = kustomizations.find((kustomization) =>
     listReferencedFiles(kustomization, "resources").includes(path.resolve(manifest.file)),
   )

@@ -1,8 +1,8 @@
-import { annotationDescriptionsByKind } from "../../config/annotations.ts"
-import type { MetallbConfigResources, LabelSelector, ParsedCustomResource } from "../../config/objects.ts"
+import { troupeAnnotations } from "../../config/annotations.ts"
+import type { ConfigResources, LabelSelector, ParsedResource } from "../../config/objects.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import { matchesAnySelector } from "../../config/selector.ts"
-import { findAddressPoolWarnings } from "./pool-warnings.ts"
+import { findPoolWarnings } from "./pool-warnings.ts"
 
 /** A setting that is valid, but probably a mistake. */
 export interface ConfigurationWarning {
@@ -23,7 +23,7 @@ const selectsAllPools = ({ ipAddressPools = [], ipAddressPoolSelectors = [] }: P
  * Warns about references to missing objects (which MetalLB silently ignores), pools that nothing advertises, and unknown
  * annotations.
  */
-export function* findConfigurationWarnings(resources: MetallbConfigResources): Iterable<ConfigurationWarning> {
+export function* findConfigWarnings(resources: ConfigResources): Iterable<ConfigurationWarning> {
   const pools = new Set(resources.pools.map(({ name }) => name))
   const peers = new Set(resources.peers.map(({ name }) => name))
   const advertisements = [
@@ -61,7 +61,7 @@ export function* findConfigurationWarnings(resources: MetallbConfigResources): I
         field: "",
         text: "this advertisement has no effect because there is no BGPPeer",
       }
-  yield* findAddressPoolWarnings(resources)
+  yield* findPoolWarnings(resources)
   yield* findUnknownAnnotations("IPAddressPool", resources.pools)
   yield* findUnknownAnnotations("L2Advertisement", resources.l2Advertisements)
   yield* findUnknownAnnotations("BGPAdvertisement", resources.bgpAdvertisements)
@@ -71,9 +71,9 @@ export function* findConfigurationWarnings(resources: MetallbConfigResources): I
 /** Warns about annotations that have Troupe's prefix but that Troupe does not support on this kind. */
 function* findUnknownAnnotations(
   kind: ConfigurationKind,
-  all: readonly ParsedCustomResource<unknown>[],
+  all: readonly ParsedResource<unknown>[],
 ): Iterable<ConfigurationWarning> {
-  const known = Object.keys(annotationDescriptionsByKind[kind] ?? {})
+  const known = Object.keys(troupeAnnotations[kind] ?? {})
   for (const { name, annotations = {} } of all)
     for (const annotation of Object.keys(annotations)) {
       if (known.includes(annotation)) continue

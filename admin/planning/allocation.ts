@@ -1,46 +1,43 @@
 import { isDeepStrictEqual } from "node:util"
-import { sortServicesByAddressCount } from "../../actors/allocator/allocator-state.ts"
-import { needsAllocationReconcile } from "../../actors/allocator/allocator.ts"
-import { readAddressAssignment } from "../../actors/allocator/service.ts"
+import { sortByAddressCount } from "../../actors/allocator/allocator-state.ts"
+import { needsReconcile } from "../../actors/allocator/allocator.ts"
+import { readAssignment } from "../../actors/allocator/service.ts"
 import { parseDurationMs } from "../../common/duration.ts"
-import { decodeDetectedAddressConflicts, addressConflictProbeConfigMapName } from "../../config/address-probes.ts"
-import { parseIpReservationsByService, serviceIpReservationsConfigMapName } from "../../config/address-records.ts"
-import { compileConfiguration, omitSpeakerOnlyConfiguration } from "../../config/compile.ts"
-import type { MetallbConfigResources, ParsedService, ServiceKey } from "../../config/objects.ts"
+import { decodeProbeConflicts, probeConfigMap } from "../../config/address-probes.ts"
+import { parseAddressRecords, retentionConfigMap } from "../../config/address-records.ts"
+import { compileConfiguration, omitSpeakerConfig } from "../../config/compile.ts"
+import type { ConfigResources, ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
-import { IpAllocationTable } from "../../decisions/allocation/allocation-table.ts"
-import { groupAddressesByPermittedPool } from "../../decisions/allocation/assign.ts"
-import { decideAllocation, hasReleasedAddressOrPort } from "../../decisions/allocation/decide.ts"
-import { buildDesiredServiceStatus, applyPendingServiceStatusWrite } from "../../decisions/allocation/pending-write.ts"
-import {
-  findIpsTakenByNodesAndBgpPeers,
-  findPotentialIpConflictsWithService,
-} from "../../decisions/allocation/addresses-in-use.ts"
-import type { AllocationDecisionWithReasons } from "../../decisions/allocation/outcome.ts"
-import { ServiceReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
-import { parseServiceStatusAddresses } from "../../decisions/allocation/request.ts"
-import { AddressReservationTracker } from "../../decisions/allocation/reservations.ts"
-import { asStringMap } from "../../kubernetes/client/json.ts"
-import { toKubernetesObjectKey, type KubernetesObjectMap } from "../manifests/objects.ts"
+import type { Pool } from "../../config/snapshot.ts"
+import { AllocationTable } from "../../decisions/allocation/allocation-table.ts"
+import { findPools } from "../../decisions/allocation/assign.ts"
+import { decideAllocation, releasesAddress } from "../../decisions/allocation/decide.ts"
+import { buildDesiredStatus, applyPendingWrite } from "../../decisions/allocation/pending-write.ts"
+import { findConfiguredAddresses, findServiceAddresses } from "../../decisions/allocation/addresses-in-use.ts"
+import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
+import { ReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
+import { parseCurrentAddresses } from "../../decisions/allocation/request.ts"
+import { Reservations } from "../../decisions/allocation/reservations.ts"
+import { asStringMap } from "../../kubernetes/client/connection/json.ts"
+import { toObjectKey, type ObjectSet } from "../manifests/objects.ts"
 
 /** The controller's allocation decision from one simulated reconcile of a Service. */
-export interface IpAllocationDryRunResult {
+export interface SimulatedReconcile {
   readonly key: ServiceKey
-  readonly verdict: AllocationDecisionWithReasons
+  readonly verdict: AllocationVerdict
 }
 
 interface SimulatedService {
   /** The Service, with the status and annotations from its latest simulated reconcile. */
   service: ParsedService
-  last: AllocationDecisionWithReasons | undefined
+  last: AllocationVerdict | undefined
 }
 
 interface SimulationOptions {
   readonly loadBalancerClass: string
   readonly namespace: string
   /** The cluster's objects, including the controller's ConfigMaps of reserved and conflicting addresses. */
-  readonly objects?: KubernetesObjectMap
+  readonly objects?: ObjectSet
 }
 
 /** The maximum number of reconciles per Service in a simulated allocation, so that Services cannot requeue each other forever. */
@@ -52,41 +49,39 @@ const nowMs = Number.MAX_SAFE_INTEGER
  * Simulates the controller's IP address allocation in memory. It calls the controller's own allocation functions in the same
  * order.
  */
-export class IpAllocationDryRun {
+export class AllocationSimulator {
   readonly #services = new Map<ServiceKey, SimulatedService>()
   readonly #options: SimulationOptions
-  readonly #reservations: AddressReservationTracker
-  readonly #queue: ServiceReconcileQueue
-  #pools: ReadonlyMap<string, ValidatedAddressPool> | undefined
-  #table = new IpAllocationTable(new Map())
+  readonly #reservations: Reservations
+  readonly #queue: ReconcileQueue
+  #pools: ReadonlyMap<string, Pool> | undefined
+  #table = new AllocationTable(new Map())
 
   constructor(options: SimulationOptions) {
     const { namespace, objects } = options
     const readConfigMap = (name: string) =>
-      asStringMap(objects?.get(toKubernetesObjectKey({ kind: "ConfigMap", namespace, name }))?.["data"])
+      asStringMap(objects?.get(toObjectKey({ kind: "ConfigMap", namespace, name }))?.["data"])
     // Read the controller's address reservations.
     // `troupe addresses import` stores no retention period, so assume the controller's default of 7 days.
-    const { assignments = "", retention = assignments === "" ? "0" : "168h" } = readConfigMap(
-      serviceIpReservationsConfigMapName,
-    )
+    const { assignments = "", retention = assignments === "" ? "0" : "168h" } = readConfigMap(retentionConfigMap)
     this.#options = options
-    this.#reservations = new AddressReservationTracker(parseDurationMs(retention) ?? 0)
-    this.#reservations.retention.merge(new Map(), parseIpReservationsByService(assignments).records, nowMs)
-    for (const [address, mac] of decodeDetectedAddressConflicts(readConfigMap(addressConflictProbeConfigMapName)))
+    this.#reservations = new Reservations(parseDurationMs(retention) ?? 0)
+    this.#reservations.retention.merge(new Map(), parseAddressRecords(assignments).records, nowMs)
+    for (const [address, mac] of decodeProbeConflicts(readConfigMap(probeConfigMap)))
       this.#reservations.setProbeStatus(address, { kind: "conflict", mac })
-    this.#queue = new ServiceReconcileQueue(this.#reservations.retention)
+    this.#queue = new ReconcileQueue(this.#reservations.retention)
   }
 
   /** Loads the Services and the configuration, as the controller does at startup. Returns the validation errors of the pools. */
-  start(services: Iterable<ParsedService>, configuration: MetallbConfigResources): readonly ValidationError[] {
+  start(services: Iterable<ParsedService>, configuration: ConfigResources): readonly ValidationError[] {
     for (const service of services) this.updateService(service)
     return this.configure(configuration)
   }
 
   /** Applies a configuration. If the pools are invalid, returns their errors and keeps the previous pools. */
-  configure(configuration: MetallbConfigResources): readonly ValidationError[] {
-    this.#reservations.setKnownUses("configuration", findIpsTakenByNodesAndBgpPeers(configuration))
-    const compiled = compileConfiguration(omitSpeakerOnlyConfiguration(configuration), {
+  configure(configuration: ConfigResources): readonly ValidationError[] {
+    this.#reservations.setKnownUses("configuration", findConfiguredAddresses(configuration))
+    const compiled = compileConfiguration(omitSpeakerConfig(configuration), {
       namespace: this.#options.namespace,
     })
     if (!compiled.ok) return compiled.error
@@ -99,11 +94,8 @@ export class IpAllocationDryRun {
     const { key } = service
     const { loadBalancerClass } = this.#options
     const entry = this.#services.get(key)
-    this.#reservations.setKnownUses(key, findPotentialIpConflictsWithService(service, loadBalancerClass))
-    if (
-      (service.loadBalancerClass ?? "") !== loadBalancerClass ||
-      (entry === undefined && !needsAllocationReconcile(service))
-    ) {
+    this.#reservations.setKnownUses(key, findServiceAddresses(service, loadBalancerClass))
+    if ((service.loadBalancerClass ?? "") !== loadBalancerClass || (entry === undefined && !needsReconcile(service))) {
       this.#services.delete(key)
       this.#reservations.retention.release(key, nowMs)
       if (this.#table.release(key)) this.#requeueWaiting()
@@ -117,8 +109,8 @@ export class IpAllocationDryRun {
    * Allocates addresses to the queued Services, and returns the decisions.
    * @param options.expectsPools True if the caller may add more IPAddressPools later.
    */
-  settle({ expectsPools = false } = {}): readonly IpAllocationDryRunResult[] {
-    const results: IpAllocationDryRunResult[] = []
+  settle({ expectsPools = false } = {}): readonly SimulatedReconcile[] {
+    const results: SimulatedReconcile[] = []
     const deferred: ParsedService[] = []
     const pools = this.#pools
     if (pools === undefined) return results
@@ -137,16 +129,16 @@ export class IpAllocationDryRun {
       const verdict = this.#decide(entry.service)
       entry.last = verdict
       entry.service = applyVerdict(entry.service, verdict)
-      this.#reservations.retention.update(entry.service, parseServiceStatusAddresses(entry.service), pools, nowMs)
+      this.#reservations.retention.update(entry.service, parseCurrentAddresses(entry.service), pools, nowMs)
       results.push({ key, verdict })
-      if (hasReleasedAddressOrPort(before, this.#table.getAssignment(key))) this.#requeueWaiting()
+      if (releasesAddress(before, this.#table.getAssignment(key))) this.#requeueWaiting()
     }
     for (const service of deferred) this.#queue.add(service)
     return results
   }
 
   /** Returns the addresses that the controller would allocate to a Service, with the reasons. The allocation is not kept. */
-  preview(service: ParsedService): AllocationDecisionWithReasons {
+  preview(service: ParsedService): AllocationVerdict {
     const assignment = this.#table.getAssignment(service.key)
     const verdict = this.#decide(service)
     this.#table.release(service.key)
@@ -155,7 +147,7 @@ export class IpAllocationDryRun {
   }
 
   /** The active pools by name. Undefined until a configuration is valid. */
-  get pools(): ReadonlyMap<string, ValidatedAddressPool> | undefined {
+  get pools(): ReadonlyMap<string, Pool> | undefined {
     return this.#pools
   }
 
@@ -168,7 +160,7 @@ export class IpAllocationDryRun {
     return this.#services.get(key)?.service
   }
 
-  #decide(service: ParsedService): AllocationDecisionWithReasons {
+  #decide(service: ParsedService): AllocationVerdict {
     this.#table.reserve(this.#reservations.takeChanges(this.#table.pools))
     return decideAllocation(service, this.#table, this.#reservations.getHints(service))
   }
@@ -179,13 +171,13 @@ export class IpAllocationDryRun {
   }
 
   /** Switches to new pools. Keeps the existing address assignments, and queues every Service for a reconcile. */
-  #replacePools(pools: ReadonlyMap<string, ValidatedAddressPool>): void {
+  #replacePools(pools: ReadonlyMap<string, Pool>): void {
     const before = this.#table
-    this.#table = new IpAllocationTable(pools)
+    this.#table = new AllocationTable(pools)
     this.#pools = pools
     this.#reservations.markAllChanged()
     this.#queue.clear()
-    for (const key of sortServicesByAddressCount(
+    for (const key of sortByAddressCount(
       [...this.#services].map(([key, { service }]) => [
         key,
         { service, last: { assignment: before.getAssignment(key) } },
@@ -194,14 +186,13 @@ export class IpAllocationDryRun {
       const service = this.service(key)
       if (service === undefined) continue
       this.#queue.add(service)
-      const assignment = before.getAssignment(key) ?? readAddressAssignment(service)
-      if (assignment !== undefined && groupAddressesByPermittedPool(service, pools, assignment.addresses).ok)
-        this.#table.adopt(assignment)
+      const assignment = before.getAssignment(key) ?? readAssignment(service)
+      if (assignment !== undefined && findPools(service, pools, assignment.addresses).ok) this.#table.adopt(assignment)
     }
   }
 }
 
-function applyVerdict(service: ParsedService, { decision }: AllocationDecisionWithReasons): ParsedService {
-  const desired = decision.hasChanged ? buildDesiredServiceStatus(service, service, decision, false) : undefined
-  return desired === undefined ? service : applyPendingServiceStatusWrite(service, { desired })
+function applyVerdict(service: ParsedService, { decision }: AllocationVerdict): ParsedService {
+  const desired = decision.hasChanged ? buildDesiredStatus(service, service, decision, false) : undefined
+  return desired === undefined ? service : applyPendingWrite(service, { desired })
 }

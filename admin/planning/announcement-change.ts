@@ -1,37 +1,31 @@
-import { describeBgpAnnouncementReason } from "../../decisions/announcement/bgp.ts"
-import {
-  describeLayer2AnnouncementReason,
-  type Layer2AnnouncementReason,
-} from "../../decisions/announcement/layer2-reasons.ts"
-import { describeBgpAndLayer2DecisionReason } from "../../decisions/announcement/service.ts"
-import type { NodesAnnouncingService } from "../../diagnosis/input.ts"
+import { describeBgpReason } from "../../decisions/announcement/bgp.ts"
+import { describeLayer2Reason, type Layer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
+import { describeServiceReason } from "../../decisions/announcement/service.ts"
+import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { listBgpAnnouncementReasons, listLayer2AnnouncementReasons } from "../../diagnosis/steps/unannounced/reasons.ts"
+import { listBgpReasons, listLayer2Reasons } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { deduplicate } from "../../diagnosis/text.ts"
 
 /** How new manifests would change one Service's announcing node (layer 2) and BGP routes. `changes` is true if either differs. */
-export interface PredictedServiceAnnouncementChange {
+export interface AnnouncementChange {
   readonly changes: boolean
   readonly layer2: { readonly before?: string; readonly after?: string; readonly reasons: readonly string[] }
   readonly bgp: {
-    readonly starts: readonly PrefixAdvertisedByNodes[]
-    readonly stops: readonly PrefixAdvertisedByNodes[]
+    readonly starts: readonly PlannedRoute[]
+    readonly stops: readonly PlannedRoute[]
     readonly reasons: readonly string[]
   }
 }
 
 /** A prefix that several nodes advertise to the same peers. */
-export interface PrefixAdvertisedByNodes {
+export interface PlannedRoute {
   readonly prefix: string
   readonly peers: readonly string[]
   readonly nodes: readonly string[]
 }
 
 /** Compares the announcements of one Service before and after a change, and gives the reasons for each difference. */
-export function diffServiceAnnouncements(
-  before: NodesAnnouncingService,
-  after: NodesAnnouncingService,
-): PredictedServiceAnnouncementChange {
+export function compareAnnouncements(before: ServiceAnnouncers, after: ServiceAnnouncers): AnnouncementChange {
   const starts = subtractRoutes(after.bgp, before.bgp)
   const stops = subtractRoutes(before.bgp, after.bgp)
   const [oldLeader, newLeader] = [before.layer2?.node, after.layer2?.node]
@@ -49,16 +43,14 @@ export function diffServiceAnnouncements(
       stops: groupRoutes(stops),
       reasons: deduplicate(
         [...changed].flatMap(
-          (node) =>
-            describeRejection(after, node) ??
-            listBgpAnnouncementReasons(after.verdicts.get(node)).map(describeBgpAnnouncementReason),
+          (node) => describeRejection(after, node) ?? listBgpReasons(after.verdicts.get(node)).map(describeBgpReason),
         ),
       ),
     },
   }
 }
 
-type Routes = NodesAnnouncingService["bgp"]
+type Routes = ServiceAnnouncers["bgp"]
 
 /** Returns the BGP routes that are in `routes` but not in `others`. A route is identified by its node, prefix and peer. */
 const subtractRoutes = (routes: Routes, others: Routes): Routes => {
@@ -70,32 +62,29 @@ const subtractRoutes = (routes: Routes, others: Routes): Routes => {
   })
 }
 
-const groupRoutes = (routes: Routes): readonly PrefixAdvertisedByNodes[] =>
+const groupRoutes = (routes: Routes): readonly PlannedRoute[] =>
   [...Map.groupBy(routes, ({ prefix, peers }) => `${prefix} ${peers.join(",")}`).values()].flatMap((same) => {
     const [first] = same
     return first ? [{ prefix: first.prefix, peers: first.peers, nodes: same.map(({ node }) => node) }] : []
   })
 
 /** Explains the layer 2 election: why the winner announces the address or, without a winner, why no node does. */
-function describeLayer2Reasons(after: NodesAnnouncingService): readonly string[] {
+function describeLayer2Reasons(after: ServiceAnnouncers): readonly string[] {
   const leader = after.layer2?.node
-  if (leader !== undefined)
-    return listLayer2AnnouncementReasons(after.verdicts.get(leader)).map(describeLayer2AnnouncementReason)
-  const describeKnown = (reason: Layer2AnnouncementReason) =>
-    reason.rule === "members-unknown" ? [] : [describeLayer2AnnouncementReason(reason)]
+  if (leader !== undefined) return listLayer2Reasons(after.verdicts.get(leader)).map(describeLayer2Reason)
+  const describeKnown = (reason: Layer2Reason) =>
+    reason.rule === "members-unknown" ? [] : [describeLayer2Reason(reason)]
   return deduplicate(
     [...after.verdicts.keys()].flatMap(
-      (node) =>
-        describeRejection(after, node) ??
-        listLayer2AnnouncementReasons(after.verdicts.get(node)).flatMap(describeKnown),
+      (node) => describeRejection(after, node) ?? listLayer2Reasons(after.verdicts.get(node)).flatMap(describeKnown),
     ),
   )
 }
 
 /** Returns the protocol-independent reasons why a node does not announce the Service, or undefined if there are none. */
-function describeRejection({ verdicts }: NodesAnnouncingService, node: string): readonly string[] | undefined {
+function describeRejection({ verdicts }: ServiceAnnouncers, node: string): readonly string[] | undefined {
   const verdict = verdicts.get(node)
   return verdict === undefined || verdict.decision.kind === "considered"
     ? undefined
-    : verdict.reasons.map(describeBgpAndLayer2DecisionReason)
+    : verdict.reasons.map(describeServiceReason)
 }

@@ -1,36 +1,33 @@
-import type { ClusterStateSeenBySpeaker } from "../../decisions/announcement/cluster-view.ts"
-import {
-  decideServiceAnnouncement,
-  type AnnouncementDecisionWithReasons,
-} from "../../decisions/announcement/service.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import { decideService, type ServiceVerdict } from "../../decisions/announcement/service.ts"
 import {
   type ServiceWithEndpoints,
-  findServicesSharingAddresses,
-  groupServicesSharingOneIp,
+  findSharingServices,
+  buildSharedAddress,
 } from "../../decisions/announcement/shared-address.ts"
 import { SecondaryIndex } from "../../common/collections.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { compileConfiguration } from "../../config/compile.ts"
-import type { MetallbConfigResources, ServiceEndpoints, ParsedNode, ParsedService } from "../../config/objects.ts"
+import type { ConfigResources, ServiceEndpoints, ParsedNode, ParsedService } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
-import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
-import type { ValidatedLoadBalancerConfig } from "../../config/snapshot.ts"
-import type { NodesAnnouncingService } from "../../diagnosis/input.ts"
+import { selectorsAllow } from "../../config/selector.ts"
+import type { ConfigSnapshot } from "../../config/snapshot.ts"
+import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ParsedClusterObjects } from "../manifests/parse-objects.ts"
-import type { AnnouncementsReportedBySpeakers } from "./live-state.ts"
-import { listLayer2LeaderAndStandbys } from "../../diagnosis/steps/unannounced/reasons.ts"
+import type { ParsedCluster } from "../manifests/parse-objects.ts"
+import type { LiveSpeakerState } from "./live-state.ts"
+import { listCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
 
 /** The configuration that each node's speaker should be running, compiled from the resources. Used to predict announcements. */
-export interface SpeakerConfigurationsByNode extends Pick<ParsedClusterObjects, "ignoresExcludeLabel"> {
-  readonly snapshots: ReadonlyMap<string, ValidatedLoadBalancerConfig>
+export interface ActiveConfiguration extends Pick<ParsedCluster, "ignoresExcludeLabel"> {
+  readonly snapshots: ReadonlyMap<string, ConfigSnapshot>
   /** Returns the other Services that share an IP address, and therefore a layer 2 election, with this Service. */
-  readonly listServicesSharingIp: (service: ParsedService) => readonly ServiceWithEndpoints[]
+  readonly listSharers: (service: ParsedService) => readonly ServiceWithEndpoints[]
   /**
    * The configuration for the whole cluster, with the BGPPeers and BGPAdvertisements of all nodes. Absent if no valid
    * configuration can be built.
    */
-  readonly clusterWide?: ValidatedLoadBalancerConfig
+  readonly clusterWide?: ConfigSnapshot
   /** The validation errors in the current MetalLB resources, for the whole cluster. */
   readonly errors: readonly ValidationError[]
   /** The invalid objects that were left out of the compiled configuration, as `Kind name`. Absent if there are none. */
@@ -38,13 +35,13 @@ export interface SpeakerConfigurationsByNode extends Pick<ParsedClusterObjects, 
 }
 
 /** Compiles the MetalLB resources into one speaker configuration per node. */
-export function buildSpeakerConfigurationsByNode(
-  parsedObjects: ParsedClusterObjects,
+export function compileActiveConfig(
+  parsedObjects: ParsedCluster,
   namespace: string,
   /** The previous configurations. A node keeps its previous configuration if the new one is invalid. */
-  before?: SpeakerConfigurationsByNode,
-): SpeakerConfigurationsByNode {
-  const snapshots = new Map<string, ValidatedLoadBalancerConfig>()
+  before?: ActiveConfiguration,
+): ActiveConfiguration {
+  const snapshots = new Map<string, ConfigSnapshot>()
   const { peers, bgpAdvertisements } = parsedObjects.configuration
   const variesByNode = [...peers, ...bgpAdvertisements].some(({ spec }) => (spec.nodeSelectors ?? []).length > 0)
   const everywhere = compileConfiguration(parsedObjects.configuration, { namespace })
@@ -61,24 +58,21 @@ export function buildSpeakerConfigurationsByNode(
   return omitUndefined({
     snapshots,
     ignoresExcludeLabel: parsedObjects.ignoresExcludeLabel,
-    listServicesSharingIp: createSharerLookup(parsedObjects),
+    listSharers: createSharerLookup(parsedObjects),
     clusterWide: everywhere.ok ? everywhere.value : (before?.clusterWide ?? validSubset?.snapshot),
     errors: everywhere.ok ? [] : everywhere.error,
     omitted: validSubset?.without,
   })
 }
 
-function createSharerLookup({
-  services,
-  endpoints,
-}: ParsedClusterObjects): SpeakerConfigurationsByNode["listServicesSharingIp"] {
+function createSharerLookup({ services, endpoints }: ParsedCluster): ActiveConfiguration["listSharers"] {
   const listAddresses = (service: ParsedService | undefined) =>
     service?.ingress.flatMap(({ ip }) => parseIp(ip) ?? []) ?? []
   const byAddress = new SecondaryIndex<Ip>()
   for (const [key, service] of services) byAddress.update(key, [], listAddresses(service))
   return (own) =>
     [
-      ...findServicesSharingAddresses(
+      ...findSharingServices(
         listAddresses(own),
         (ip) => byAddress.get(ip),
         (key) => listAddresses(services.get(key)),
@@ -90,7 +84,7 @@ function createSharerLookup({
 }
 
 /** Removes invalid MetalLB resources until the rest compiles. Returns undefined if no valid configuration remains. */
-function compileValidSubset(configuration: MetallbConfigResources, namespace: string) {
+function compileValidSubset(configuration: ConfigResources, namespace: string) {
   const lists = {
     IPAddressPool: "pools",
     L2Advertisement: "l2Advertisements",
@@ -115,50 +109,50 @@ function compileValidSubset(configuration: MetallbConfigResources, namespace: st
 }
 
 /** The cluster state that is needed to predict which nodes announce a Service. */
-export interface AnnouncingNodePredictionInputs {
+export interface SpeakerContext {
   readonly nodes: ReadonlyMap<string, ParsedNode>
   readonly speakers: ReadonlySet<string> | "off"
   readonly loadBalancerClass: string
   /** The state that running speakers reported. Absent if none was queried. */
-  readonly live?: AnnouncementsReportedBySpeakers
+  readonly live?: LiveSpeakerState
 }
 
 /** An empty result, in which no node announces the Service. It is used for a Service that does not exist. */
-export const noAnnouncingNodes: NodesAnnouncingService = { bgp: [], verdicts: new Map() }
+export const noAnnouncements: ServiceAnnouncers = { bgp: [], verdicts: new Map() }
 
 /**
  * Predicts which nodes announce a Service, by computing each speaker's decision. All speakers elect the same layer 2
- * node, so by default the election is not repeated for each of them. Set `repeatLeaderElectionPerNode` to repeat it.
+ * node, so by default the election is not repeated for each of them. Set `electsOnEveryNode` to repeat it.
  */
-export function predictServiceAnnouncingNodes(
+export function predictAnnouncements(
   service: ParsedService,
   endpoints: ServiceEndpoints | undefined,
-  configurations: SpeakerConfigurationsByNode,
-  clusterState: AnnouncingNodePredictionInputs,
-  repeatLeaderElectionPerNode = false,
-): NodesAnnouncingService {
-  const { snapshots, listServicesSharingIp, ignoresExcludeLabel } = configurations
-  const verdicts = new Map<string, AnnouncementDecisionWithReasons>()
-  const bgp: NodesAnnouncingService["bgp"][number][] = []
+  configurations: ActiveConfiguration,
+  clusterState: SpeakerContext,
+  electsOnEveryNode = false,
+): ServiceAnnouncers {
+  const { snapshots, listSharers, ignoresExcludeLabel } = configurations
+  const verdicts = new Map<string, ServiceVerdict>()
+  const bgp: ServiceAnnouncers["bgp"][number][] = []
   let leader: string | undefined
-  let layer2: NodesAnnouncingService["layer2"]
+  let layer2: ServiceAnnouncers["layer2"]
   const speakers = listSpeakerNodes(clusterState, snapshots)
-  const group = [{ service, endpoints }, ...listServicesSharingIp(service)]
-  const decide = (on: ClusterStateSeenBySpeaker) =>
-    decideServiceAnnouncement(service, endpoints, on, {
-      shared: on.speakers === "unknown" ? undefined : groupServicesSharingOneIp(group, on),
+  const group = [{ service, endpoints }, ...listSharers(service)]
+  const decide = (on: ClusterView) =>
+    decideService(service, endpoints, on, {
+      shared: on.speakers === "unknown" ? undefined : buildSharedAddress(group, on),
     })
-  const decideOn = (nodeName: string, snapshot: ValidatedLoadBalancerConfig, shouldElect: boolean) =>
+  const decideOn = (nodeName: string, snapshot: ConfigSnapshot, shouldElect: boolean) =>
     clusterState.live?.getVerdict(nodeName, service.key) ??
     decide(buildClusterView(nodeName, snapshot, clusterState, shouldElect, ignoresExcludeLabel))
   for (const node of speakers) {
     const snapshot = snapshots.get(node)
     if (snapshot === undefined) continue
-    const verdict = decideOn(node, snapshot, repeatLeaderElectionPerNode || leader === undefined || leader === node)
+    const verdict = decideOn(node, snapshot, electsOnEveryNode || leader === undefined || leader === node)
     verdicts.set(node, verdict)
     const { decision } = verdict
     if (decision.kind !== "considered") continue
-    leader ??= listLayer2LeaderAndStandbys(verdict)[0]
+    leader ??= listCandidates(verdict)[0]
     if (decision.bgp.decision.kind !== "announce") continue
     for (const { prefix, peers } of decision.bgp.decision.routes) {
       const active = clusterState.live?.getPeers(node) ?? listNodePeers(snapshot, clusterState.nodes.get(node))
@@ -182,8 +176,8 @@ export function predictServiceAnnouncingNodes(
 
 /** Returns the nodes with a speaker, or all nodes if no speaker Pod is known. */
 function listSpeakerNodes(
-  { nodes, speakers, live }: AnnouncingNodePredictionInputs,
-  snapshots: SpeakerConfigurationsByNode["snapshots"],
+  { nodes, speakers, live }: SpeakerContext,
+  snapshots: ActiveConfiguration["snapshots"],
 ): readonly string[] {
   const all = live?.speakers ?? speakers
   return [...(all === "off" ? nodes.keys() : all)].filter((node) => snapshots.has(node)).sort()
@@ -191,11 +185,11 @@ function listSpeakerNodes(
 
 function buildClusterView(
   nodeName: string,
-  snapshot: ValidatedLoadBalancerConfig,
-  clusterState: AnnouncingNodePredictionInputs,
+  snapshot: ConfigSnapshot,
+  clusterState: SpeakerContext,
   shouldElect: boolean,
   ignoreExcludeLoadBalancer: boolean,
-): ClusterStateSeenBySpeaker {
+): ClusterView {
   const { nodes, loadBalancerClass, live } = clusterState
   const speakers = live?.speakers ?? clusterState.speakers
   return omitUndefined({
@@ -209,7 +203,7 @@ function buildClusterView(
 }
 
 /** Returns the names of the BGPPeers that select the node. */
-const listNodePeers = (snapshot: ValidatedLoadBalancerConfig, node: ParsedNode | undefined): readonly string[] =>
+const listNodePeers = (snapshot: ConfigSnapshot, node: ParsedNode | undefined): readonly string[] =>
   snapshot.peers
-    .filter(({ nodeSelectors }) => hasNoSelectorsOrMatchesAny(nodeSelectors, node?.labels ?? {}))
+    .filter(({ nodeSelectors }) => selectorsAllow(nodeSelectors, node?.labels ?? {}))
     .map(({ name }) => name)

@@ -1,52 +1,38 @@
-import { checkServiceMayUsePool, rankPoolsForAutoAssignment } from "../../decisions/allocation/compatibility.ts"
+import { checkPoolAccess, rankPools } from "../../decisions/allocation/compatibility.ts"
 import {
   type AllocationReason,
   describeAllocationReason,
-  describeAddressAllocationError,
-  assignmentMethodDescriptions,
+  describeRefusal,
+  assignmentMethodText,
 } from "../../decisions/allocation/reasons.ts"
 import {
-  allocatedFromPoolAnnotation,
+  poolAnnotation,
   parseRequestedAddresses,
   getRequestedPool,
-  getAddressSharingConstraints,
+  getSharingConstraints,
   getRequestedPools,
 } from "../../decisions/allocation/request.ts"
-import { describeBgpAnnouncementReason } from "../../decisions/announcement/bgp.ts"
-import { describeLayer2AnnouncementReason } from "../../decisions/announcement/layer2-reasons.ts"
-import {
-  describeBgpAndLayer2DecisionReason,
-  type AnnouncementDecisionWithReasons,
-} from "../../decisions/announcement/service.ts"
+import { describeBgpReason } from "../../decisions/announcement/bgp.ts"
+import { describeLayer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
+import { describeServiceReason, type ServiceVerdict } from "../../decisions/announcement/service.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
+import type { Pool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type ParsedClusterObjects, parseClusterObjects } from "../manifests/parse-objects.ts"
-import { formatKubernetesObjectId, type KubernetesObjectMap } from "../manifests/objects.ts"
-import {
-  type StatusReportedBySpeakers,
-  type SpeakerReportedBgpSession,
-  readBgpSessionsAndAnnouncingNodes,
-} from "../manifests/reported-status.ts"
+import { type ParsedCluster, parseClusterObjects } from "../manifests/parse-objects.ts"
+import { formatObjectId, type ObjectSet } from "../manifests/objects.ts"
+import { type ReportedStatus, type ReportedSession, readReportedStatus } from "../manifests/reported-status.ts"
 import { toSingleLine } from "../../common/plain-text.ts"
 import { findAnnotationWarnings } from "../../diagnosis/annotations.ts"
-import {
-  listLayer2LeaderAndStandbys,
-  listLayer2AnnouncementReasons,
-} from "../../diagnosis/steps/unannounced/reasons.ts"
-import { isBgpSessionEstablished } from "../status/session-states.ts"
-import { IpAllocationDryRun } from "./allocation.ts"
-import {
-  predictServiceAnnouncingNodes,
-  type SpeakerConfigurationsByNode,
-  buildSpeakerConfigurationsByNode,
-} from "./announcements.ts"
-import type { AnnouncementsReportedBySpeakers } from "./live-state.ts"
+import { listCandidates, listLayer2Reasons } from "../../diagnosis/steps/unannounced/reasons.ts"
+import { isSessionUp } from "../status/session-states.ts"
+import { AllocationSimulator } from "./allocation.ts"
+import { predictAnnouncements, type ActiveConfiguration, compileActiveConfig } from "./announcements.ts"
+import type { LiveSpeakerState } from "./live-state.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 
 /** The result of `troupe explain` for one Service. */
-export interface ServiceIpAndAnnouncementExplanation {
+export interface ServiceExplanation {
   readonly service: ServiceKey
   readonly addresses: readonly string[]
   /** The pool name in the Service's `metallb.io/ip-allocated-from-pool` annotation. */
@@ -70,12 +56,12 @@ export interface ServiceIpAndAnnouncementExplanation {
     /** The nodes that could announce the Service by layer 2: first the elected node, then the others in failover order. */
     readonly order: readonly string[]
     readonly election: readonly string[]
-    readonly nodes: readonly NodeAnnouncementExplanation[]
+    readonly nodes: readonly NodeExplanation[]
   }
   readonly notes: readonly string[]
 }
 
-interface NodeAnnouncementExplanation {
+interface NodeExplanation {
   readonly node: string
   readonly layer2: ProtocolExplanation
   readonly bgp: ProtocolExplanation
@@ -87,30 +73,30 @@ interface ProtocolExplanation {
 }
 
 /** The settings and live state of the Troupe installation that are needed to explain a Service. */
-export interface ExplainServiceOptions {
+export interface ExplainOptions {
   readonly installNamespace: string
   readonly loadBalancerClass: string
   /** The announcement state that the running speakers reported. Absent if no speaker was queried. */
-  readonly live?: AnnouncementsReportedBySpeakers
+  readonly live?: LiveSpeakerState
 }
 
 /** Explains a Service's addresses and announcements. Returns undefined if the Service does not exist. */
 export const explainService = (
-  objects: KubernetesObjectMap,
+  objects: ObjectSet,
   key: ServiceKey,
-  options: ExplainServiceOptions,
-): ServiceIpAndAnnouncementExplanation | undefined => createServiceExplainer(objects, options)(key)
+  options: ExplainOptions,
+): ServiceExplanation | undefined => createExplainer(objects, options)(key)
 
 /** Returns a function that explains one Service at a time. Unlike `explainService`, it analyzes the cluster only once. */
-export function createServiceExplainer(
-  objects: KubernetesObjectMap,
-  options: ExplainServiceOptions,
-): (key: ServiceKey) => ServiceIpAndAnnouncementExplanation | undefined {
+export function createExplainer(
+  objects: ObjectSet,
+  options: ExplainOptions,
+): (key: ServiceKey) => ServiceExplanation | undefined {
   const parsedObjects = parseClusterObjects(objects, options.installNamespace)
-  const allocation = new IpAllocationDryRun({ ...options, namespace: options.installNamespace, objects })
+  const allocation = new AllocationSimulator({ ...options, namespace: options.installNamespace, objects })
   const errors = allocation.start(parsedObjects.services.values(), parsedObjects.configuration)
-  const active = buildSpeakerConfigurationsByNode(parsedObjects, options.installNamespace)
-  const reported = readBgpSessionsAndAnnouncingNodes(objects.values())
+  const active = compileActiveConfig(parsedObjects, options.installNamespace)
+  const reported = readReportedStatus(objects.values())
   return (key) => {
     const service = parsedObjects.services.get(key)
     return service && explainOne(service, { parsedObjects, allocation, errors, active, reported }, options)
@@ -118,21 +104,21 @@ export function createServiceExplainer(
 }
 
 interface ExplainContext {
-  readonly parsedObjects: ParsedClusterObjects
-  readonly allocation: IpAllocationDryRun
+  readonly parsedObjects: ParsedCluster
+  readonly allocation: AllocationSimulator
   readonly errors: readonly ValidationError[]
-  readonly active: SpeakerConfigurationsByNode
-  readonly reported: StatusReportedBySpeakers
+  readonly active: ActiveConfiguration
+  readonly reported: ReportedStatus
 }
 
 function explainOne(
   service: ParsedService,
   { parsedObjects, allocation, errors, active, reported }: ExplainContext,
-  options: ExplainServiceOptions,
-): ServiceIpAndAnnouncementExplanation {
+  options: ExplainOptions,
+): ServiceExplanation {
   const { key } = service
   const addresses = listServiceAddresses({ service })
-  const pool = service.annotations[allocatedFromPoolAnnotation]
+  const pool = service.annotations[poolAnnotation]
   return omitUndefined({
     service: key,
     addresses,
@@ -152,7 +138,7 @@ function explainOne(
           `the controller keeps using the last valid pool configuration because ${object.kind} ${object.name} is invalid: ${text}`,
       ),
       ...parsedObjects.unreadable.map(
-        ({ id, text }) => `${formatKubernetesObjectId(id)} is ignored because it does not match its schema: ${text}`,
+        ({ id, text }) => `${formatObjectId(id)} is ignored because it does not match its schema: ${text}`,
       ),
       ...(active.omitted === undefined || options.live !== undefined
         ? []
@@ -168,12 +154,12 @@ function describeRequest(service: ParsedService): readonly string[] {
   const { type, loadBalancerClass, clusterIPs, ipFamilyPolicy, ipFamilies, externalTrafficPolicy } = service
   const requested = parseRequestedAddresses(service)
   const pool = getRequestedPool(service)
-  const { sharing, ports } = getAddressSharingConstraints(service)
+  const { sharing, ports } = getSharingConstraints(service)
   return [
     `type ${type}${loadBalancerClass === undefined ? "" : `, class ${loadBalancerClass}`}`,
     `${ipFamilyPolicy || "SingleStack"} ${ipFamilies.join(", ")}, cluster IPs ${clusterIPs.join(", ") || "none"}`,
     ...(requested.ok && requested.value.length > 0 ? [`addresses ${requested.value.join(", ")}`] : []),
-    ...(requested.ok ? [] : [describeAddressAllocationError(requested.error)]),
+    ...(requested.ok ? [] : [describeRefusal(requested.error)]),
     ...(pool === "" ? [] : [`pool ${pool}`]),
     ...(sharing === ""
       ? []
@@ -184,9 +170,9 @@ function describeRequest(service: ParsedService): readonly string[] {
 
 function explainAllocation(
   service: ParsedService,
-  allocation: IpAllocationDryRun,
-  { loadBalancerClass }: ExplainServiceOptions,
-): ServiceIpAndAnnouncementExplanation["allocation"] {
+  allocation: AllocationSimulator,
+  { loadBalancerClass }: ExplainOptions,
+): ServiceExplanation["allocation"] {
   const { pools } = allocation
   if ((service.loadBalancerClass ?? "") !== loadBalancerClass) {
     const serviceClass = service.loadBalancerClass ?? "none"
@@ -217,12 +203,8 @@ function explainAllocation(
 }
 
 /** Describes whether each pool could give the Service a new address, in the order in which the allocator tries them. */
-function explainPools(
-  service: ParsedService,
-  pools: ReadonlyMap<string, ValidatedAddressPool>,
-  reasons: readonly AllocationReason[],
-) {
-  const { pinned, open } = rankPoolsForAutoAssignment(service, pools)
+function explainPools(service: ParsedService, pools: ReadonlyMap<string, Pool>, reasons: readonly AllocationReason[]) {
+  const { pinned, open } = rankPools(service, pools)
   const tried = [...pinned, ...open]
   const order = [...tried, ...[...pools.values()].filter((pool) => !tried.includes(pool))]
   const requested = parseRequestedAddresses(service)
@@ -231,12 +213,12 @@ function explainPools(
   const noNewAddress = "the Service gets no new address from this pool"
   return order.map((pool) => {
     const refusals = reasons.filter((reason) => reason.kind === "pool-skipped" && reason.pool === pool.name)
-    const refused = checkServiceMayUsePool(pool, service)
+    const refused = checkPoolAccess(pool, service)
     const describeResult = (): string => {
       if (assigned?.pool.split(",").includes(pool.name))
-        return `would assign ${assigned.addresses.join(", ")} (${assignmentMethodDescriptions[assigned.method]})`
+        return `would assign ${assigned.addresses.join(", ")} (${assignmentMethodText[assigned.method]})`
       if (refusals.length > 0) return [...new Set(refusals.map(describeAllocationReason))].join("; ")
-      if (refused !== undefined) return describeAddressAllocationError(refused)
+      if (refused !== undefined) return describeRefusal(refused)
       if (requested.ok && requested.value.length > 0)
         return "this pool is skipped because the Service requests specific addresses"
       if (requestedName !== "" && !getRequestedPools(service).includes(pool.name))
@@ -257,13 +239,13 @@ function explainPools(
 
 function explainAnnouncements(
   service: ParsedService,
-  parsedObjects: ParsedClusterObjects,
-  active: SpeakerConfigurationsByNode,
-  reported: StatusReportedBySpeakers,
-  { loadBalancerClass, live }: ExplainServiceOptions,
-): ServiceIpAndAnnouncementExplanation["announcements"] {
+  parsedObjects: ParsedCluster,
+  active: ActiveConfiguration,
+  reported: ReportedStatus,
+  { loadBalancerClass, live }: ExplainOptions,
+): ServiceExplanation["announcements"] {
   const { nodes, speakers, endpoints } = parsedObjects
-  const { layer2, bgp, verdicts } = predictServiceAnnouncingNodes(
+  const { layer2, bgp, verdicts } = predictAnnouncements(
     service,
     endpoints.get(service.key),
     active,
@@ -276,16 +258,16 @@ function explainAnnouncements(
   const written = active.omitted === undefined || live !== undefined ? undefined : reported.announced.get(service.key)
   const leader = layer2?.node ?? written?.layer2[0]
   const decided = layer2 && verdicts.get(layer2.node)
-  const election = listLayer2AnnouncementReasons(decided)
+  const election = listLayer2Reasons(decided)
     .filter(({ rule }) => rule === "election" || rule === "candidate-excluded")
-    .map(describeLayer2AnnouncementReason)
+    .map(describeLayer2Reason)
   const unevaluated = [...nodes.keys()].filter((node) => !verdicts.has(node)).sort()
   return omitUndefined({
     layer2: leader,
-    order: listLayer2LeaderAndStandbys(decided),
+    order: listCandidates(decided),
     election,
     nodes: [
-      ...[...verdicts].map(([node, verdict]): NodeAnnouncementExplanation => {
+      ...[...verdicts].map(([node, verdict]): NodeExplanation => {
         const isLeader = node === layer2?.node
         const own = bgp.filter((route) => route.node === node)
         const down = own.length === 0 ? [] : listDownSessions(reported, node, own)
@@ -304,7 +286,7 @@ function explainAnnouncements(
           },
         }
       }),
-      ...unevaluated.map((node): NodeAnnouncementExplanation => {
+      ...unevaluated.map((node): NodeExplanation => {
         const reasons = [
           active.snapshots.has(node)
             ? "no speaker Pod runs on this node"
@@ -318,36 +300,34 @@ function explainAnnouncements(
 
 /** Returns the node's BGP sessions that should advertise these routes but are not established. */
 const listDownSessions = (
-  { sessions }: StatusReportedBySpeakers,
+  { sessions }: ReportedStatus,
   node: string,
   routes: readonly { readonly peers: readonly string[] }[],
-): readonly SpeakerReportedBgpSession[] =>
+): readonly ReportedSession[] =>
   sessions.filter(
     (session) =>
-      session.node === node &&
-      !isBgpSessionEstablished(session.state) &&
-      routes.some(({ peers }) => peers.includes(session.peer)),
+      session.node === node && !isSessionUp(session.state) && routes.some(({ peers }) => peers.includes(session.peer)),
   )
 
-const describeDownSession = ({ peer, state, lastError }: SpeakerReportedBgpSession): string =>
+const describeDownSession = ({ peer, state, lastError }: ReportedSession): string =>
   `BGP session to ${peer} is down (state ${state})${lastError === "" ? "" : `: ${lastError}`} (troupe status bgp ${peer})`
 
 /** Explains why a node does or does not announce a Service by layer 2. Omits the details of the election. */
 function describeLayer2Reasons(
-  verdict: AnnouncementDecisionWithReasons,
+  verdict: ServiceVerdict,
   isLeader: boolean,
   leader: string | undefined,
 ): readonly string[] {
-  if (verdict.decision.kind !== "considered") return verdict.reasons.map(describeBgpAndLayer2DecisionReason)
+  if (verdict.decision.kind !== "considered") return verdict.reasons.map(describeServiceReason)
   const own = verdict.decision.layer2.reasons.filter(
     ({ rule }) => rule !== "election" && (leader === undefined || rule !== "candidate-excluded"),
   )
-  return isLeader || own.length > 0 ? own.map(describeLayer2AnnouncementReason) : [`${leader ?? "no node"} is elected`]
+  return isLeader || own.length > 0 ? own.map(describeLayer2Reason) : [`${leader ?? "no node"} is elected`]
 }
 
-function describeBgpReasons(verdict: AnnouncementDecisionWithReasons, peers: number): readonly string[] {
-  if (verdict.decision.kind !== "considered") return verdict.reasons.map(describeBgpAndLayer2DecisionReason)
+function describeBgpReasons(verdict: ServiceVerdict, peers: number): readonly string[] {
+  if (verdict.decision.kind !== "considered") return verdict.reasons.map(describeServiceReason)
   const { decision, reasons } = verdict.decision.bgp
-  if (decision.kind === "withhold") return reasons.map(describeBgpAnnouncementReason)
+  if (decision.kind === "withhold") return reasons.map(describeBgpReason)
   return [peers === 0 ? "there is no BGPPeer for this node" : "none of the advertisement's BGPPeers selects this node"]
 }

@@ -1,66 +1,60 @@
 import { describeAllocationReason } from "../../decisions/allocation/reasons.ts"
-import { allocatedFromPoolAnnotation } from "../../decisions/allocation/request.ts"
+import { poolAnnotation } from "../../decisions/allocation/request.ts"
 import type { ServiceEndpoints, ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
-import type { NodesAnnouncingService } from "../../diagnosis/input.ts"
-import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
+import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
+import { type JsonObject, getObjectAt } from "../../kubernetes/client/connection/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { simulateKubectlApply, hasSameObjectContent } from "../manifests/apply.ts"
-import { checkMetallbResourceNamespace, validateMetallbResource } from "../manifests/check-object.ts"
-import { type ClusterIpFamilies, applyServiceDefaults, inferClusterIpFamilies } from "../manifests/complete-service.ts"
-import { type ParsedClusterObjects, parseClusterObjects } from "../manifests/parse-objects.ts"
+import { applyManifest, isSameObject } from "../manifests/apply.ts"
+import { checkNamespace, checkObject } from "../manifests/check-object.ts"
+import { type ClusterIpFamilies, applyServiceDefaults, inferClusterFamilies } from "../manifests/complete-service.ts"
+import { type ParsedCluster, parseClusterObjects } from "../manifests/parse-objects.ts"
+import { getObjectId, formatObjectId, isMetalLBResource, toObjectKey, type ObjectSet } from "../manifests/objects.ts"
+import type { Manifest } from "../manifests/parse.ts"
+import { AllocationSimulator, type SimulatedReconcile } from "./allocation.ts"
 import {
-  getKubernetesObjectId,
-  formatKubernetesObjectId,
-  isMetalLBResource,
-  toKubernetesObjectKey,
-  type KubernetesObjectMap,
-} from "../manifests/objects.ts"
-import type { ManifestObjectInFile } from "../manifests/parse.ts"
-import { IpAllocationDryRun, type IpAllocationDryRunResult } from "./allocation.ts"
-import {
-  predictServiceAnnouncingNodes,
-  type SpeakerConfigurationsByNode,
-  buildSpeakerConfigurationsByNode,
-  noAnnouncingNodes,
-  type AnnouncingNodePredictionInputs,
+  predictAnnouncements,
+  type ActiveConfiguration,
+  compileActiveConfig,
+  noAnnouncements,
+  type SpeakerContext,
 } from "./announcements.ts"
-import { type PredictedServiceAnnouncementChange, diffServiceAnnouncements } from "./announcement-change.ts"
+import { type AnnouncementChange, compareAnnouncements } from "./announcement-change.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 
 /** The settings of the Troupe installation that `troupe plan` simulates. */
-export interface ManifestChangePreviewOptions {
+export interface PlanOptions {
   /** The namespace in which Troupe is installed. */
   readonly installNamespace: string
   readonly loadBalancerClass: string
 }
 
 /** The result of `troupe plan`. */
-export interface PredictedEffectOfApplyingManifests {
+export interface Plan {
   /** True if the API server would accept every object, and the resulting configuration is valid. */
   readonly valid: boolean
-  readonly objects: readonly PlannedObjectChange[]
-  readonly errors: readonly ManifestPlanError[]
+  readonly objects: readonly ObjectChange[]
+  readonly errors: readonly PlanError[]
   /** The Services that would change if the manifests were applied, sorted by `namespace/name`. */
-  readonly services: readonly ServiceChangeInDryRun[]
+  readonly services: readonly ServiceChange[]
   /** The number of Services that Troupe manages and that would not change if the manifests were applied. */
   readonly unchanged: number
   readonly notes: readonly string[]
 }
 
-interface PlannedObjectChange {
+interface ObjectChange {
   readonly object: string
   readonly change: "create" | "change" | "none" | "refused"
 }
 
-interface ManifestPlanError {
+interface PlanError {
   readonly object: string
   readonly field?: string
   readonly text: string
 }
 
 /** The predicted changes to the addresses and announcements of one Service. */
-export interface ServiceChangeInDryRun {
+export interface ServiceChange {
   readonly service: ServiceKey
   readonly addresses: {
     readonly before: readonly string[]
@@ -68,24 +62,20 @@ export interface ServiceChangeInDryRun {
     readonly reasons: readonly string[]
   }
   readonly pool?: string
-  readonly announcements: PredictedServiceAnnouncementChange
+  readonly announcements: AnnouncementChange
   readonly notes: readonly string[]
 }
 
 /** Predicts the changes that applying `manifests` to the `present` objects would cause. Does no I/O. */
-export function planManifestChanges(
-  present: KubernetesObjectMap,
-  manifests: readonly ManifestObjectInFile[],
-  options: ManifestChangePreviewOptions,
-): PredictedEffectOfApplyingManifests {
+export function planChanges(present: ObjectSet, manifests: readonly Manifest[], options: PlanOptions): Plan {
   const { installNamespace } = options
   const current = parseClusterObjects(present, installNamespace)
-  const allocation = new IpAllocationDryRun({ ...options, namespace: installNamespace, objects: present })
+  const allocation = new AllocationSimulator({ ...options, namespace: installNamespace, objects: present })
   const initialErrors = allocation.start(current.services.values(), current.configuration)
   const due = new Set(allocation.settle().flatMap(({ key, verdict }) => (verdict.decision.hasChanged ? [key] : [])))
 
   const applying = applyAll(present, manifests, installNamespace)
-  const reconciles: IpAllocationDryRunResult[] = []
+  const reconciles: SimulatedReconcile[] = []
   const existingPools = allocation.pools
   let refused: readonly ValidationError[] = initialErrors
   for (const { key, object } of applying.steps) {
@@ -99,19 +89,19 @@ export function planManifestChanges(
   }
   reconciles.push(...allocation.settle())
   const planned = parseClusterObjects(applying.objects, installNamespace)
-  const before = buildSpeakerConfigurationsByNode(current, installNamespace)
-  const after = buildSpeakerConfigurationsByNode(planned, installNamespace, before)
+  const before = compileActiveConfig(current, installNamespace)
+  const after = compileActiveConfig(planned, installNamespace, before)
   const errors = [
     ...applying.errors,
     ...[...after.errors, ...refused]
       .map(({ object, field, text, other }) =>
-        omitUndefined<ManifestPlanError>({
-          object: formatKubernetesObjectId({ ...object, namespace: installNamespace }),
+        omitUndefined<PlanError>({
+          object: formatObjectId({ ...object, namespace: installNamespace }),
           field,
           text:
             other === undefined
               ? text
-              : `${text} of ${formatKubernetesObjectId({ ...object, namespace: installNamespace, name: other })}`,
+              : `${text} of ${formatObjectId({ ...object, namespace: installNamespace, name: other })}`,
         }),
       )
       .filter(({ object, text }, i, all) => all.findIndex((f) => f.object === object && f.text === text) === i),
@@ -119,7 +109,7 @@ export function planManifestChanges(
   const compare = createComparer(current, before, planned, after, allocation, reconciles, options)
   const keys = [...new Set([...current.services.keys(), ...planned.services.keys()])].sort()
   const changes = keys.flatMap((key) => compare(key) ?? [])
-  const startsToWait = ({ service, addresses }: ServiceChangeInDryRun) =>
+  const startsToWait = ({ service, addresses }: ServiceChange) =>
     addresses.after.length === 0 && isLoadBalancer(planned, service) && !isLoadBalancer(current, service)
   const moving = changes
     .filter((change) => isChange(change) || startsToWait(change))
@@ -140,7 +130,7 @@ export function planManifestChanges(
           ]
         : []),
       ...planned.unreadable.map(
-        ({ id, text }) => `${formatKubernetesObjectId(id)} is ignored because it does not match its schema: ${text}`,
+        ({ id, text }) => `${formatObjectId(id)} is ignored because it does not match its schema: ${text}`,
       ),
       ...(current.speakers === "off" ? ["no speaker Pod was found, so every node is assumed to run one"] : []),
       ...applying.notes,
@@ -150,51 +140,44 @@ export function planManifestChanges(
 }
 
 interface AppliedManifests {
-  readonly objects: KubernetesObjectMap
+  readonly objects: ObjectSet
   /** One element per applied manifest, in order. Each holds the object as it is after that manifest was applied. */
   readonly steps: readonly { readonly key: string; readonly object: JsonObject }[]
-  readonly changes: readonly PlannedObjectChange[]
-  readonly errors: readonly ManifestPlanError[]
+  readonly changes: readonly ObjectChange[]
+  readonly errors: readonly PlanError[]
   readonly notes: readonly string[]
   /**
    * Returns the MetalLB configuration that results from applying the manifests up to and including `key`
    * (`Kind namespace/name`).
    */
-  readonly getConfigurationAfter: (key: string) => ParsedClusterObjects["configuration"]
+  readonly getConfigurationAfter: (key: string) => ParsedCluster["configuration"]
 }
 
-function applyAll(
-  present: KubernetesObjectMap,
-  manifests: readonly ManifestObjectInFile[],
-  installNamespace: string,
-): AppliedManifests {
-  const { families, isCertain } = inferClusterIpFamilies(present)
+function applyAll(present: ObjectSet, manifests: readonly Manifest[], installNamespace: string): AppliedManifests {
+  const { families, isCertain } = inferClusterFamilies(present)
   const objects = new Map(present)
   const steps: { key: string; object: JsonObject }[] = []
-  const changes: PlannedObjectChange[] = []
-  const errors: ManifestPlanError[] = []
+  const changes: ObjectChange[] = []
+  const errors: PlanError[] = []
   const notes: string[] = []
   for (const { object: manifest } of manifests) {
-    const id = getKubernetesObjectId(manifest, installNamespace)
-    const key = toKubernetesObjectKey(id)
+    const id = getObjectId(manifest, installNamespace)
+    const key = toObjectKey(id)
     const existing = objects.get(key)
-    const schemaErrors = [
-      ...validateMetallbResource(manifest).errors,
-      ...checkMetallbResourceNamespace(manifest, installNamespace),
-    ]
+    const schemaErrors = [...checkObject(manifest).errors, ...checkNamespace(manifest, installNamespace)]
     for (const { path, text } of schemaErrors)
-      errors.push(omitUndefined({ object: formatKubernetesObjectId(id), field: path || undefined, text }))
-    const next = applyDefaults(simulateKubectlApply(existing, manifest), families, existing)
-    const isUnchanged = existing !== undefined && hasSameObjectContent(applyDefaults(existing, families), next)
+      errors.push(omitUndefined({ object: formatObjectId(id), field: path || undefined, text }))
+    const next = applyDefaults(applyManifest(existing, manifest), families, existing)
+    const isUnchanged = existing !== undefined && isSameObject(applyDefaults(existing, families), next)
     const change =
       schemaErrors.length > 0 ? "refused" : isUnchanged ? "none" : existing === undefined ? "create" : "change"
-    changes.push({ object: formatKubernetesObjectId(id), change })
+    changes.push({ object: formatObjectId(id), change })
     if (change === "refused" || change === "none") continue
     objects.set(key, next)
     steps.push({ key, object: next })
     if (!isCertain && getObjectAt(next, "spec")["ipFamilyPolicy"] === "PreferDualStack")
       notes.push(
-        `${formatKubernetesObjectId(id)} prefers dual-stack, but this plan assumes a single-stack cluster. No existing Service has a cluster IP of a second IP family`,
+        `${formatObjectId(id)} prefers dual-stack, but this plan assumes a single-stack cluster. No existing Service has a cluster IP of a second IP family`,
       )
   }
   const isConfiguration = (object: JsonObject) =>
@@ -214,7 +197,12 @@ const applyDefaults = (object: JsonObject, families: ClusterIpFamilies, before?:
   object["kind"] === "Service" ? applyServiceDefaults(object, families, before) : object
 
 /** Applies a Service manifest to the allocation simulator. An existing LoadBalancer Service keeps its assigned addresses. */
-function applyService(allocation: IpAllocationDryRun, key: string, object: JsonObject, installNamespace: string): void {
+function applyService(
+  allocation: AllocationSimulator,
+  key: string,
+  object: JsonObject,
+  installNamespace: string,
+): void {
   for (const service of parseClusterObjects(new Map([[key, object]]), installNamespace).services.values()) {
     const current = allocation.service(service.key)
     if (current === undefined || service.type !== "LoadBalancer") {
@@ -222,9 +210,8 @@ function applyService(allocation: IpAllocationDryRun, key: string, object: JsonO
       continue
     }
     const { ingress, conditions = service.conditions } = current
-    const pool = current.annotations[allocatedFromPoolAnnotation]
-    const annotations =
-      pool === undefined ? service.annotations : { ...service.annotations, [allocatedFromPoolAnnotation]: pool }
+    const pool = current.annotations[poolAnnotation]
+    const annotations = pool === undefined ? service.annotations : { ...service.annotations, [poolAnnotation]: pool }
     allocation.updateService(omitUndefined({ ...service, ingress, conditions, annotations }))
   }
 }
@@ -234,16 +221,16 @@ function applyService(allocation: IpAllocationDryRun, key: string, object: JsonO
  * function returns undefined for a Service that Troupe does not manage.
  */
 function createComparer(
-  current: ParsedClusterObjects,
-  before: SpeakerConfigurationsByNode,
-  planned: ParsedClusterObjects,
-  after: SpeakerConfigurationsByNode,
-  allocation: IpAllocationDryRun,
-  reconciles: readonly IpAllocationDryRunResult[],
-  { loadBalancerClass }: ManifestChangePreviewOptions,
-): (key: ServiceKey) => ServiceChangeInDryRun | undefined {
+  current: ParsedCluster,
+  before: ActiveConfiguration,
+  planned: ParsedCluster,
+  after: ActiveConfiguration,
+  allocation: AllocationSimulator,
+  reconciles: readonly SimulatedReconcile[],
+  { loadBalancerClass }: PlanOptions,
+): (key: ServiceKey) => ServiceChange | undefined {
   const reconcilesByService = Map.groupBy(reconciles, ({ key }) => key)
-  const toSpeakerContext = ({ nodes, speakers }: ParsedClusterObjects): AnnouncingNodePredictionInputs => ({
+  const toSpeakerContext = ({ nodes, speakers }: ParsedCluster): SpeakerContext => ({
     nodes,
     speakers,
     loadBalancerClass,
@@ -252,9 +239,9 @@ function createComparer(
   const predict = (
     service: ParsedService | undefined,
     endpoints: ServiceEndpoints | undefined,
-    active: SpeakerConfigurationsByNode,
-    at: AnnouncingNodePredictionInputs,
-  ) => (service === undefined ? noAnnouncingNodes : predictServiceAnnouncingNodes(service, endpoints, active, at))
+    active: ActiveConfiguration,
+    at: SpeakerContext,
+  ) => (service === undefined ? noAnnouncements : predictAnnouncements(service, endpoints, active, at))
   return (key) => {
     const previous = current.services.get(key)
     const written = planned.services.get(key)
@@ -266,9 +253,9 @@ function createComparer(
     if ((service?.loadBalancerClass ?? "") !== loadBalancerClass) return undefined
     const assumesEndpoints = previous === undefined && !planned.endpoints.has(key)
     const endpoints = assumesEndpoints ? assumeEndpointsOnAllNodes(key, planned) : planned.endpoints.get(key)
-    const old: NodesAnnouncingService = predict(previous, current.endpoints.get(key), before, contextBefore)
-    const next: NodesAnnouncingService = predict(service, endpoints, after, contextAfter)
-    const pool = service?.annotations[allocatedFromPoolAnnotation]
+    const old: ServiceAnnouncers = predict(previous, current.endpoints.get(key), before, contextBefore)
+    const next: ServiceAnnouncers = predict(service, endpoints, after, contextAfter)
+    const pool = service?.annotations[poolAnnotation]
     const addresses = listAddresses(service)
     return omitUndefined({
       service: key,
@@ -278,7 +265,7 @@ function createComparer(
         reasons: listReasons(reconcilesByService.get(key) ?? []),
       },
       pool,
-      announcements: diffServiceAnnouncements(old, next),
+      announcements: compareAnnouncements(old, next),
       notes:
         assumesEndpoints && addresses.length > 0
           ? ["the Service has no endpoints yet, so `troupe plan` assumes a ready endpoint on every node"]
@@ -290,25 +277,25 @@ function createComparer(
 const listAddresses = (service: ParsedService | undefined): readonly string[] =>
   service === undefined ? [] : listServiceAddresses({ service })
 
-const listReasons = (reconciles: readonly IpAllocationDryRunResult[]): readonly string[] => {
+const listReasons = (reconciles: readonly SimulatedReconcile[]): readonly string[] => {
   const changing = reconciles.filter(({ verdict }) => verdict.decision.hasChanged)
   return (changing.length > 0 ? changing : reconciles.slice(-1)).flatMap(({ verdict }) =>
     verdict.reasons.map(describeAllocationReason),
   )
 }
 
-function assumeEndpointsOnAllNodes(key: ServiceKey, { nodes }: ParsedClusterObjects): ServiceEndpoints {
+function assumeEndpointsOnAllNodes(key: ServiceKey, { nodes }: ParsedCluster): ServiceEndpoints {
   const endpoints = [...nodes.keys()].map((nodeName) => ({ nodeName, addresses: ["192.0.2.1"], ready: true }))
   return { key, endpoints }
 }
 
-const isLoadBalancer = ({ services }: ParsedClusterObjects, key: ServiceKey): boolean =>
+const isLoadBalancer = ({ services }: ParsedCluster, key: ServiceKey): boolean =>
   services.get(key)?.type === "LoadBalancer"
 
-const isChange = ({ addresses: { before, after }, announcements }: ServiceChangeInDryRun): boolean =>
+const isChange = ({ addresses: { before, after }, announcements }: ServiceChange): boolean =>
   before.length !== after.length || before.some((ip, i) => ip !== after[i]) || announcements.changes
 
-const withDue = (change: ServiceChangeInDryRun, due: ReadonlySet<ServiceKey>): ServiceChangeInDryRun =>
+const withDue = (change: ServiceChange, due: ReadonlySet<ServiceKey>): ServiceChange =>
   due.has(change.service)
     ? {
         ...change,
@@ -324,15 +311,15 @@ const withDue = (change: ServiceChangeInDryRun, due: ReadonlySet<ServiceKey>): S
  * The controller may see the applied manifests one by one or all at once.
  */
 function findOrderDependence(
-  objects: KubernetesObjectMap,
-  current: ParsedClusterObjects,
+  objects: ObjectSet,
+  current: ParsedCluster,
   applying: AppliedManifests,
-  stepwise: IpAllocationDryRun,
-  options: ManifestChangePreviewOptions,
+  stepwise: AllocationSimulator,
+  options: PlanOptions,
 ): readonly string[] {
   const last = applying.steps.findLast(({ object }) => object["kind"] !== "Service")
   if (applying.steps.length < 2) return []
-  const other = new IpAllocationDryRun({ ...options, namespace: options.installNamespace, objects })
+  const other = new AllocationSimulator({ ...options, namespace: options.installNamespace, objects })
   other.start(current.services.values(), current.configuration)
   other.settle()
   if (last !== undefined) other.configure(applying.getConfigurationAfter(last.key))

@@ -1,27 +1,27 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { BfdSessionReport } from "../../actors/bfd/messages.ts"
 import type {
-  NegotiatedBgpParametersReport,
+  NegotiatedReport,
   BgpMessageCounts,
-  AdvertisedRoutesReport,
+  RoutesReport,
   BgpSessionReport,
 } from "../../actors/session/messages.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
-import { formatElapsedTime } from "../../common/elapsed.ts"
+import { formatElapsed } from "../../common/elapsed.ts"
 import { formatTable, toKeyValueTableRows } from "../table.ts"
 
 /** One BGP session of one speaker, with its BFD sessions and routes. */
-export interface SpeakerBgpSession {
+export interface SessionView {
   readonly node: string
   readonly session: BgpSessionReport
   /** The BFD sessions to this peer. */
   readonly bfd: readonly BfdSessionReport[]
   /** The routes of the session. They are present only with `--routes`. */
-  readonly routes?: AdvertisedRoutesReport
+  readonly routes?: RoutesReport
 }
 
 /** Returns the BGP sessions of a speaker, sorted by peer name. */
-export const listSpeakerBgpSessions = ({ node, sessions, bfd }: SpeakerStatus): readonly SpeakerBgpSession[] =>
+export const listSessionViews = ({ node, sessions, bfd }: SpeakerStatus): readonly SessionView[] =>
   [...sessions]
     .sort((a, b) => (a.name < b.name ? -1 : 1))
     .map((session) => ({ node, session, bfd: bfd.filter((report) => monitorsPeer(report, session)) }))
@@ -30,14 +30,14 @@ const monitorsPeer = (bfd: BfdSessionReport, { address, transport }: BgpSessionR
   bfd.peer === address || (bfd.interface !== undefined && bfd.interface === transport.interface)
 
 /** Formats a table of sessions, followed by their last errors. */
-export function describeBgpSessions(sessions: readonly SpeakerBgpSession[], nowMs: number): string {
+export function describeSessions(sessions: readonly SessionView[], nowMs: number): string {
   const head = ["NODE", "PEER", "ADDRESS", "STATE", "SINCE", "LOST", "PREFIXES", "BFD"]
   const rows = sessions.map(({ node, session, bfd }) => [
     node,
     session.name,
     session.port === 179 ? session.address : formatHostPort(session),
     session.state,
-    formatElapsedTime(nowMs - session.sinceMs),
+    formatElapsed(nowMs - session.sinceMs),
     session.downs === 0 ? "-" : `${session.downs}x`,
     `${session.prefixesSent} of ${session.prefixesDesired}`,
     session.bfd ?? (bfd.map(({ state }) => state).join() || "-"),
@@ -52,12 +52,9 @@ const formatHostPort = ({ address, port }: { readonly address: string; readonly 
   address.includes(":") ? `[${address}]:${port}` : `${address}:${port}`
 
 /** Formats the details of one session. */
-export function describeBgpSession({ node, session, bfd, routes }: SpeakerBgpSession, nowMs: number): string {
+export function describeSession({ node, session, bfd, routes }: SessionView, nowMs: number): string {
   const { name, state, sinceMs } = session
-  const lines = [
-    `${name} on ${node}: ${state} for ${formatElapsedTime(nowMs - sinceMs)}, since ${formatTime(sinceMs)}`,
-    "",
-  ]
+  const lines = [`${name} on ${node}: ${state} for ${formatElapsed(nowMs - sinceMs)}, since ${formatTime(sinceMs)}`, ""]
   const items = [
     ...describePeer(session),
     ["came up", `${formatCount(session.ups)}, lost ${formatCount(session.downs)}`],
@@ -118,7 +115,7 @@ function describeLastNotification({ lastNotification }: BgpSessionReport): strin
   return [["last NOTIFICATION", `${direction} ${formatTime(atMs)}: ${text} (code ${code}, subcode ${subcode})`]]
 }
 
-function describeNegotiated(negotiated: NegotiatedBgpParametersReport): string[][] {
+function describeNegotiated(negotiated: NegotiatedReport): string[][] {
   const { holdSeconds, keepaliveSeconds, families, restart } = negotiated
   const timers =
     holdSeconds === 0
@@ -140,7 +137,7 @@ function describeNegotiated(negotiated: NegotiatedBgpParametersReport): string[]
   ]
 }
 
-function describeGracefulRestart(restart: NegotiatedBgpParametersReport["restart"]): string[] {
+function describeGracefulRestart(restart: NegotiatedReport["restart"]): string[] {
   if (restart === undefined) return ["disabled"]
   return [
     `the peer keeps routes for ${restart.seconds} s after the session drops`,
@@ -166,7 +163,7 @@ function describeBfd(
   nowMs: number,
 ): string[] {
   return [
-    `${state} for ${formatElapsedTime(nowMs - sinceMs)} (${diagnostic}), ${key}`,
+    `${state} for ${formatElapsed(nowMs - sinceMs)} (${diagnostic}), ${key}`,
     `this node sends a BFD packet every ${round(transmitIntervalMs)} ms`,
     ...(detectionTimeMs === undefined ? [] : [`the BFD detection time is ${round(detectionTimeMs)} ms`]),
   ]
@@ -187,7 +184,7 @@ function formatMessageCounts({ sent, received }: NonNullable<BgpSessionReport["m
   ])
 }
 
-function describeRoutes({ groups, refused, nextHops }: AdvertisedRoutesReport): string[] {
+function describeRoutes({ groups, refused, nextHops }: RoutesReport): string[] {
   const hops = Object.entries(nextHops).map(([family, hop]) => `${formatFamily(family as IpFamily)} by ${hop}`)
   const lines = [`  routes${hops.length === 0 ? "" : `, ${hops.join(", ")}`}`]
   for (const { localPref, communities, med, prepend, sent, waiting } of groups) {

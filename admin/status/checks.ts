@@ -1,35 +1,35 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
-import type { DiagnosticCheckOutcome } from "../../diagnosis/summary.ts"
+import type { CheckOutcome } from "../../diagnosis/summary.ts"
 import { formatList } from "../../diagnosis/text.ts"
 
 /**
  * Checks the status reports of the speakers for problems. A problem that several speakers share is reported once. A drained
  * speaker does not count as a problem.
  */
-export function checkSpeakerHealth(
+export function checkSpeakers(
   statuses: readonly SpeakerStatus[],
   silent: Iterable<string> = [],
-): readonly DiagnosticCheckOutcome[] {
+): readonly CheckOutcome[] {
   const problems = statuses.flatMap((status) => listProblems(status).map((text) => ({ node: status.node, text })))
   return [
     ...[...Map.groupBy(problems, ({ text }) => text)].map(
-      ([text, all]): DiagnosticCheckOutcome => ({
+      ([text, all]): CheckOutcome => ({
         result: "failed",
         message: `${formatList(all.map(({ node }) => node))}: ${text}`,
       }),
     ),
     ...statuses.map(
-      ({ node, synced }): DiagnosticCheckOutcome =>
+      ({ node, synced }): CheckOutcome =>
         synced
           ? { result: "passed", message: `the speaker on ${node} is running` }
           : { result: "unknown", message: `the speaker on ${node} has not synced with the API server yet` },
     ),
-    ...[...silent].map((message): DiagnosticCheckOutcome => ({ result: "unknown", message })),
+    ...[...silent].map((message): CheckOutcome => ({ result: "unknown", message })),
   ]
 }
 
 /** Lists the other speakers that are suspect or dead in this speaker's gossip view. */
-export const listSuspectOrDeadMembers = ({ gossip }: SpeakerStatus): readonly string[] =>
+export const listLostMembers = ({ gossip }: SpeakerStatus): readonly string[] =>
   typeof gossip === "string"
     ? []
     : gossip.members.flatMap(({ name, state }) => (state === "alive" || state === "left" ? [] : name))
@@ -39,7 +39,7 @@ const formatState = (state: string): string => state.replace(/(?:^|-)(.)/g, (_, 
 
 function listProblems(status: SpeakerStatus): readonly string[] {
   const { connection, configuration, missingToJoin, ineligibleReason, sessions, bfd, witness, problem } = status
-  const lost = listSuspectOrDeadMembers(status)
+  const lost = listLostMembers(status)
   return [
     connection?.connected === false && `The API server is unreachable (${connection.reason})`,
     ...configuration.errors.map((text) => `The configuration is invalid (${text})`),

@@ -1,11 +1,11 @@
-import { diagnoseServiceReachability } from "../../diagnosis/diagnose.ts"
-import type { DiagnosticCheckOutcome } from "../../diagnosis/summary.ts"
+import { diagnose } from "../../diagnosis/diagnose.ts"
+import type { CheckOutcome } from "../../diagnosis/summary.ts"
 import { describeGossipPartitions } from "../../diagnosis/warnings.ts"
 import { pluralize } from "../../diagnosis/text.ts"
-import type { ClusterStateGatheredForDiagnosis } from "../diagnose/gather.ts"
-import { buildDiagnosisInputsForAllServices } from "../diagnose/diagnosis-index.ts"
-import { formatUnreachableServicesGroupedByCause } from "../diagnose/text.ts"
-import { checkSpeakerHealth } from "./checks.ts"
+import type { GatheredClusterState } from "../diagnose/gather.ts"
+import { buildDiagnosisIndex } from "../diagnose/diagnosis-index.ts"
+import { formatFailureLines } from "../diagnose/text.ts"
+import { checkSpeakers } from "./checks.ts"
 
 const controllerChecks = {
   runs: { result: "passed", message: "a controller is running" },
@@ -17,19 +17,19 @@ const controllerChecks = {
  * Checks the health of the Services, the configuration, the controller and the speakers. The returned `healthyMessage` is the
  * summary line to print if all checks pass.
  */
-export function checkClusterHealth(gathered: ClusterStateGatheredForDiagnosis): {
+export function checkCluster(gathered: GatheredClusterState): {
   readonly healthyMessage: string
-  readonly checks: readonly DiagnosticCheckOutcome[]
+  readonly checks: readonly CheckOutcome[]
 } {
   const { statuses, silent, controller, missing, unreachable } = gathered
-  const { services, getInput, configurationErrors, gossipPartitions } = buildDiagnosisInputsForAllServices(gathered)
+  const { services, getInput, configurationErrors, gossipPartitions } = buildDiagnosisIndex(gathered)
   const diagnoses = services
     .flatMap((key) => getInput(key) ?? [])
-    .map(diagnoseServiceReachability)
+    .map(diagnose)
     .filter(({ state }) => state !== "unmanaged")
   const isReportedBySpeakers = statuses.some(({ configuration }) => configuration.errors.length > 0)
   const failures = [
-    ...formatUnreachableServicesGroupedByCause(diagnoses),
+    ...formatFailureLines(diagnoses),
     ...(isReportedBySpeakers ? [] : configurationErrors.map((error) => `the configuration is invalid (${error})`)),
     ...(gossipPartitions.length === 0 ? [] : [describeGossipPartitions(gossipPartitions)]),
     ...missing,
@@ -37,9 +37,9 @@ export function checkClusterHealth(gathered: ClusterStateGatheredForDiagnosis): 
   return {
     healthyMessage: `No problems found in ${pluralize(diagnoses.length, "Service")}, ${pluralize(statuses.length, "speaker")}, the controller and the configuration.`,
     checks: [
-      ...failures.map((message): DiagnosticCheckOutcome => ({ result: "failed", message })),
+      ...failures.map((message): CheckOutcome => ({ result: "failed", message })),
       controllerChecks[controller],
-      ...checkSpeakerHealth(statuses, unreachable === undefined ? silent.values() : [unreachable]),
+      ...checkSpeakers(statuses, unreachable === undefined ? silent.values() : [unreachable]),
     ],
   }
 }

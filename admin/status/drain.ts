@@ -1,9 +1,9 @@
-import type { NodeDrainProgressForService, NodeDrainStatus } from "../../actors/announcer/drain-messages.ts"
-import { describeNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import type { DrainedService, DrainStatus } from "../../actors/announcer/drain-messages.ts"
+import { describeIneligible } from "../../decisions/announcement/node-eligibility.ts"
 import { formatTable } from "../table.ts"
 
 /** Formats the progress of a drain: the node, each Service and protocol, and the routes that are not withdrawn yet. */
-export function describeDrainStatus(status: NodeDrainStatus): string {
+export function describeDrain(status: DrainStatus): string {
   const { services, routes } = status
   const rows = services.map((drained) => [
     `  ${drained.service}`,
@@ -20,13 +20,13 @@ export function describeDrainStatus(status: NodeDrainStatus): string {
   return [describeNode(status), ...(rows.length === 0 ? [] : [formatTable(rows)]), ...notes, ...left].join("\n")
 }
 
-function describeNode({ node, ineligibleReason, done }: NodeDrainStatus): string {
+function describeNode({ node, ineligibleReason, done }: DrainStatus): string {
   if (ineligibleReason === undefined) return `${node} is not drained and may announce Services`
-  const reason = describeNodeIneligibleReason(ineligibleReason)
+  const reason = describeIneligible(ineligibleReason)
   return done ? `${node} announces nothing: ${reason}` : `${node} is moving its Services to other nodes: ${reason}`
 }
 
-function describe({ state, to, isOnlyCandidate }: NodeDrainProgressForService): string {
+function describe({ state, to, isOnlyCandidate }: DrainedService): string {
   switch (state) {
     case "announced":
       return isOnlyCandidate ? "only this node can announce the Service" : `would move to ${to ?? "other nodes"}`

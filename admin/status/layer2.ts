@@ -1,12 +1,8 @@
-import type { Layer2HeartbeatStatus } from "../../cluster/liveness/segment.ts"
-import type {
-  Layer2ElectionPoliciesStatus,
-  SpeakerStatus,
-  SplitBrainDetectionStatus,
-} from "../../actors/announcer/messages.ts"
-import { describeNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import type { HeartbeatStatus } from "../../cluster/liveness/segment.ts"
+import type { ElectionPoliciesStatus, SpeakerStatus, WitnessStatus } from "../../actors/announcer/messages.ts"
+import { describeIneligible } from "../../decisions/announcement/node-eligibility.ts"
 import type { ServiceKey } from "../../config/objects.ts"
-import { listLayer2LeaderAndStandbys } from "../../diagnosis/steps/unannounced/reasons.ts"
+import { listCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { formatTable, toKeyValueTableRows } from "../table.ts"
 
 /** Which nodes announce one Service by layer 2, or why none does, merged from the status of all speakers. */
@@ -25,7 +21,7 @@ interface Layer2ServiceState {
 }
 
 /** Formats a table of layer 2 addresses, followed by the reasons for unannounced ones. Omits Services that use BGP only. */
-export function describeLayer2Status(statuses: readonly SpeakerStatus[]): string {
+export function describeLayer2(statuses: readonly SpeakerStatus[]): string {
   const byBgp = new Set(
     statuses.flatMap(({ services }) => services.flatMap(({ key, bgp }) => (bgp.announced ? key : []))),
   )
@@ -48,9 +44,7 @@ function mergeLayer2States(statuses: readonly SpeakerStatus[]): readonly Layer2S
       const nodes = announcing.length > 0 ? announcing.map(({ node }) => node) : [...new Set(leaders)]
       const { interfaces } = announcing[0]?.service.layer2 ?? {}
       const order =
-        views
-          .map((view) => listLayer2LeaderAndStandbys(view.service.verdict))
-          .find((candidates) => candidates.length > 0) ?? []
+        views.map((view) => listCandidates(view.service.verdict)).find((candidates) => candidates.length > 0) ?? []
       return {
         service,
         ips: views[0]?.service.ips ?? [],
@@ -64,7 +58,7 @@ function mergeLayer2States(statuses: readonly SpeakerStatus[]): readonly Layer2S
 }
 
 /** Formats the status of one speaker. */
-export function describeSpeakerStatus(status: SpeakerStatus): string {
+export function describeSpeaker(status: SpeakerStatus): string {
   const { node, synced, connection, configuration, gossip, counts, sessions, liveness, policies, witness } = status
   const configured = configuration.loaded
     ? configuration.stale
@@ -76,7 +70,7 @@ export function describeSpeakerStatus(status: SpeakerStatus): string {
     ["API server", describeConnection(synced, connection)],
     ...(status.ineligibleReason === undefined
       ? []
-      : [["announces", `no: ${describeNodeIneligibleReason(status.ineligibleReason)}`]]),
+      : [["announces", `no: ${describeIneligible(status.ineligibleReason)}`]]),
     ["configuration", [configured, ...configuration.errors].join("; ")],
     ["gossip", describeGossip(gossip)],
     ["liveness", liveness === undefined ? "disabled" : [liveness.state, liveness.reason].filter(Boolean).join(": ")],
@@ -92,7 +86,7 @@ export function describeSpeakerStatus(status: SpeakerStatus): string {
   return `${node}\n${formatTable(items.map(([label = "", text = ""]) => [`  ${label}`, text]))}`
 }
 
-function describeHeartbeats(interfaces: Readonly<Record<string, Layer2HeartbeatStatus>>): string[] {
+function describeHeartbeats(interfaces: Readonly<Record<string, HeartbeatStatus>>): string[] {
   const lines = Object.entries(interfaces).flatMap(([name, { responsive, unresponsive }]) => {
     if (responsive.length === 0)
       return [
@@ -109,7 +103,7 @@ function describeHeartbeats(interfaces: Readonly<Record<string, Layer2HeartbeatS
   return lines.length > 0 ? lines : ["this speaker sends no heartbeats to detect failed speakers"]
 }
 
-function describePolicies({ state, reason, claims }: Layer2ElectionPoliciesStatus): string[] {
+function describePolicies({ state, reason, claims }: ElectionPoliciesStatus): string[] {
   if (state === "off") return [`election policies (sticky, spread, subnet-aware) are off: ${reason}`]
   return [
     "election policies (sticky, spread, subnet-aware) are on",
@@ -117,7 +111,7 @@ function describePolicies({ state, reason, claims }: Layer2ElectionPoliciesStatu
   ]
 }
 
-function describeWitness({ displayUrl, up, claims, conflicts, yielded }: SplitBrainDetectionStatus): string[] {
+function describeWitness({ displayUrl, up, claims, conflicts, yielded }: WitnessStatus): string[] {
   if (up === undefined) return [`Redis has not answered yet at ${displayUrl}`]
   if (!up) return [`Redis does not answer at ${displayUrl}`]
   return [

@@ -1,11 +1,11 @@
-import type { SpeakerStatus, SpeakerStatusQuery } from "../../actors/announcer/messages.ts"
+import type { SpeakerStatus, StatusQuery } from "../../actors/announcer/messages.ts"
 import { UserError } from "../../common/user-error.ts"
-import type { ControllerOrSpeakerProcess } from "../connect/daemons.ts"
+import type { Daemon } from "../connect/daemons.ts"
 import { fetchSpeakerStatus } from "../connect/debug-client.ts"
 
 /** The status of each speaker that responded, and the error of each speaker that did not. */
-export interface SpeakerStatusesAndErrors {
-  readonly answers: readonly { readonly daemon: ControllerOrSpeakerProcess; readonly status: SpeakerStatus }[]
+export interface SpeakerStatuses {
+  readonly answers: readonly { readonly daemon: Daemon; readonly status: SpeakerStatus }[]
   /** The error of each speaker that did not respond, by node. */
   readonly silent: ReadonlyMap<string, string>
 }
@@ -15,12 +15,12 @@ const batchSize = 16
 
 /** Reads the status of each speaker. The answers are in the order of `speakers`. */
 export async function readSpeakerStatuses(
-  speakers: readonly ControllerOrSpeakerProcess[],
-  getQuery?: (daemon: ControllerOrSpeakerProcess) => SpeakerStatusQuery | undefined,
-): Promise<SpeakerStatusesAndErrors> {
-  const answers: SpeakerStatusesAndErrors["answers"][number][] = []
+  speakers: readonly Daemon[],
+  getQuery?: (daemon: Daemon) => StatusQuery | undefined,
+): Promise<SpeakerStatuses> {
+  const answers: SpeakerStatuses["answers"][number][] = []
   const silent = new Map<string, string>()
-  async function read(daemon: ControllerOrSpeakerProcess) {
+  async function read(daemon: Daemon) {
     try {
       const status = await fetchSpeakerStatus(daemon.at, getQuery?.(daemon))
       if (status !== null) return [{ daemon, status }]

@@ -1,5 +1,5 @@
-import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { formatElapsedTime } from "../../common/elapsed.ts"
+import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
+import { formatElapsed } from "../../common/elapsed.ts"
 import { formatTable } from "../table.ts"
 
 /** The status of a BGPSessionState. */
@@ -14,7 +14,7 @@ interface SessionStateFields {
 }
 
 /** Reads the status of a BGPSessionState object. Missing fields are empty. */
-export function parseBgpSessionState(object: JsonObject): SessionStateFields {
+export function parseSessionState(object: JsonObject): SessionStateFields {
   const status = getObjectAt(object, "status")
   const readField = (field: keyof SessionStateFields): string => asString(status[field])
   return {
@@ -29,27 +29,18 @@ export function parseBgpSessionState(object: JsonObject): SessionStateFields {
 }
 
 /** Formats a table of BGPSessionState objects, followed by their last errors. */
-export function describeBgpSessionStates(states: readonly SessionStateFields[], nowMs: number): string {
+export function describeSessionStates(states: readonly SessionStateFields[], nowMs: number): string {
   const sorted = [...states].sort((a, b) => (`${a.node} ${a.peerName}` < `${b.node} ${b.peerName}` ? -1 : 1))
   const rows = sorted.map(({ node, peerName, peer, bgpStatus, bfdStatus, establishedSince }) => {
     const sinceMs = Date.parse(establishedSince)
-    return [
-      node,
-      peerName,
-      peer,
-      bgpStatus,
-      Number.isNaN(sinceMs) ? "-" : formatElapsedTime(nowMs - sinceMs),
-      bfdStatus,
-    ]
+    return [node, peerName, peer, bgpStatus, Number.isNaN(sinceMs) ? "-" : formatElapsed(nowMs - sinceMs), bfdStatus]
   })
   const errors = sorted.flatMap(({ node, peerName, bgpStatus, lastError }) =>
-    lastError === ""
-      ? []
-      : [`${peerName} on ${node}${isBgpSessionEstablished(bgpStatus) ? " (resolved)" : ""}: ${lastError}`],
+    lastError === "" ? [] : [`${peerName} on ${node}${isSessionUp(bgpStatus) ? " (resolved)" : ""}: ${lastError}`],
   )
   const head = ["NODE", "PEER", "ADDRESS", "STATE", "SINCE", "BFD"]
   return [formatTable([head, ...rows]), ...(errors.length === 0 ? [] : ["", ...errors])].join("\n")
 }
 
 /** Returns true if the `bgpStatus` of a BGPSessionState is Established. */
-export const isBgpSessionEstablished = (bgpStatus: string): boolean => bgpStatus === "Established"
+export const isSessionUp = (bgpStatus: string): boolean => bgpStatus === "Established"

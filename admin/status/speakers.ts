@@ -1,20 +1,15 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import { toSingleLine } from "../../common/plain-text.ts"
-import { describeNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
-import type { DiagnosticCheckSummary } from "../../diagnosis/summary.ts"
-import { pluralize, capitalizeAndAddPeriod } from "../../diagnosis/text.ts"
+import { describeIneligible } from "../../decisions/announcement/node-eligibility.ts"
+import type { CheckSummary } from "../../diagnosis/summary.ts"
+import { pluralize, toSentence } from "../../diagnosis/text.ts"
 import { formatTable } from "../table.ts"
 
 /** Formats the health summary that `troupe status` prints. `healthyMessage` is its first line if all checks passed. */
-export function describeHealthCheckSummary(
-  { state, failed, unknown }: DiagnosticCheckSummary,
-  healthyMessage: string,
-): string {
+export function describeSummary({ state, failed, unknown }: CheckSummary, healthyMessage: string): string {
   if (state === "works") return `${healthyMessage}\nTraffic was not tested. To test it, run: troupe diagnose`
   const formatSection = (title: string, messages: readonly string[]) =>
-    messages.length === 0
-      ? []
-      : [title, ...messages.map((message) => `  ${capitalizeAndAddPeriod(toSingleLine(message))}`)]
+    messages.length === 0 ? [] : [title, ...messages.map((message) => `  ${toSentence(toSingleLine(message))}`)]
   return [
     ...formatSection(`${pluralize(failed.length, "problem")} found:`, failed),
     ...formatSection("Could not be checked:", unknown),
@@ -39,9 +34,7 @@ export function formatSpeakerTable(statuses: readonly SpeakerStatus[]): string {
     ]
   })
   const notes = statuses.flatMap(({ node, ineligibleReason }) =>
-    ineligibleReason === undefined
-      ? []
-      : `${node} announces nothing: ${describeNodeIneligibleReason(ineligibleReason)}`,
+    ineligibleReason === undefined ? [] : `${node} announces nothing: ${describeIneligible(ineligibleReason)}`,
   )
   return [
     formatTable([["NODE", "L2 SERVICES", "BGP SERVICES", "BGP SESSIONS", "GOSSIP MEMBERS"], ...rows]),

@@ -1,29 +1,20 @@
 import type { OpenApiSchema } from "../definition.ts"
-import { isJsonEqual, getOwnProperty, isMutableJsonObject } from "../object.ts"
-import {
-  getFieldSchema,
-  formatListItemKeyForManagedFields,
-  getFieldMergeStrategy,
-  toManagedFieldsKeyForSetItem,
-} from "../schema/shape.ts"
-import { FieldPathSet } from "./set.ts"
+import { isJsonEqual, getField, isJsonObject } from "../object.ts"
+import { getFieldSchema, toItemPathElement, getMergeShape, toValuePathElement } from "../schema/shape.ts"
+import { FieldSet } from "./set.ts"
 
-export interface KubeObjectFieldDiff {
-  readonly added: FieldPathSet
-  readonly removed: FieldPathSet
-  readonly modified: FieldPathSet
+export interface FieldChanges {
+  readonly added: FieldSet
+  readonly removed: FieldSet
+  readonly modified: FieldSet
 }
 
 /**
  * Compares two versions of an object, and returns the paths of the added, removed and modified fields. If a map or list was
  * added, the result includes its own path as well as those of its entries.
  */
-export function findChangedFields(
-  schema: OpenApiSchema | undefined,
-  before: unknown,
-  after: unknown,
-): KubeObjectFieldDiff {
-  const result = { added: new FieldPathSet(), removed: new FieldPathSet(), modified: new FieldPathSet() }
+export function compareFields(schema: OpenApiSchema | undefined, before: unknown, after: unknown): FieldChanges {
+  const result = { added: new FieldSet(), removed: new FieldSet(), modified: new FieldSet() }
   walk(schema, before, after, [], result)
   return result
 }
@@ -33,7 +24,7 @@ function walk(
   old: unknown,
   now: unknown,
   path: readonly string[],
-  out: KubeObjectFieldDiff,
+  out: FieldChanges,
 ): void {
   if (old === undefined || old === null) {
     if (now !== undefined && now !== null) insertAll(schema, now, path, out.added)
@@ -43,8 +34,8 @@ function walk(
     insertAll(schema, old, path, out.removed)
     return
   }
-  const shape = getFieldMergeStrategy(schema, now)
-  if (shape !== getFieldMergeStrategy(schema, old) || shape === "atomic") {
+  const shape = getMergeShape(schema, now)
+  if (shape !== getMergeShape(schema, old) || shape === "atomic") {
     if (!isJsonEqual(old, now)) out.modified.insert(path)
     return
   }
@@ -57,12 +48,7 @@ function walk(
 }
 
 /** Adds the field path of `value`, and the paths of all fields nested in it, to `result`. */
-function insertAll(
-  schema: OpenApiSchema | undefined,
-  value: unknown,
-  path: readonly string[],
-  result: FieldPathSet,
-): void {
+function insertAll(schema: OpenApiSchema | undefined, value: unknown, path: readonly string[], result: FieldSet): void {
   if (path.length > 0) result.insert(path)
   for (const [step, part] of listChildFields(schema, value)) {
     if (part.value !== undefined && part.value !== null) insertAll(part.schema, part.value, [...path, step], result)
@@ -73,8 +59,8 @@ function insertAll(
  * Returns the paths of the fields that a field manager owns after it applies `value` by server-side apply. For a map or list, the
  * result has the paths of the entries, but not the path of the map or list itself.
  */
-export function computeFieldsOwnedByApply(schema: OpenApiSchema | undefined, value: unknown): FieldPathSet {
-  const result = new FieldPathSet()
+export function computeAppliedFields(schema: OpenApiSchema | undefined, value: unknown): FieldSet {
+  const result = new FieldSet()
   const visit = (schema: OpenApiSchema | undefined, value: unknown, path: readonly string[]): void => {
     const parts = listChildFields(schema, value)
     const isListItem = /^[kv]:/.test(path.at(-1) ?? "")
@@ -87,7 +73,7 @@ export function computeFieldsOwnedByApply(schema: OpenApiSchema | undefined, val
   return result
 }
 
-interface FieldValueWithSchema {
+interface ChildField {
   readonly value: unknown
   readonly schema: OpenApiSchema | undefined
 }
@@ -96,18 +82,17 @@ interface FieldValueWithSchema {
  * Returns the fields or list items of `value` that can have their own field manager. Each key is a `managedFields` path element,
  * such as `f:name`. The result is empty for scalars and atomic values.
  */
-function listChildFields(schema: OpenApiSchema | undefined, value: unknown): Map<string, FieldValueWithSchema> {
-  const parts = new Map<string, FieldValueWithSchema>()
-  const shape = getFieldMergeStrategy(schema, value)
-  if (shape === "map" && isMutableJsonObject(value)) {
+function listChildFields(schema: OpenApiSchema | undefined, value: unknown): Map<string, ChildField> {
+  const parts = new Map<string, ChildField>()
+  const shape = getMergeShape(schema, value)
+  if (shape === "map" && isJsonObject(value)) {
     for (const key of Object.keys(value))
-      parts.set(`f:${key}`, { value: getOwnProperty(value, key), schema: getFieldSchema(schema, key) })
+      parts.set(`f:${key}`, { value: getField(value, key), schema: getFieldSchema(schema, key) })
   } else if (shape === "set" && Array.isArray(value)) {
-    for (const item of value) parts.set(toManagedFieldsKeyForSetItem(item), { value: item, schema: schema?.items })
+    for (const item of value) parts.set(toValuePathElement(item), { value: item, schema: schema?.items })
   } else if (shape === "keyed-list" && Array.isArray(value)) {
     for (const item of value)
-      if (isMutableJsonObject(item))
-        parts.set(formatListItemKeyForManagedFields(schema, item), { value: item, schema: schema?.items })
+      if (isJsonObject(item)) parts.set(toItemPathElement(schema, item), { value: item, schema: schema?.items })
   }
   return parts
 }

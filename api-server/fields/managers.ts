@@ -1,10 +1,10 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { OpenApiSchema } from "../definition.ts"
-import { isJsonEqual, isMutableJsonObject, type KubeObject, type ManagedFieldsEntry, omit } from "../object.ts"
+import { isJsonEqual, isJsonObject, type KubeObject, type ManagedFieldsEntry, omit } from "../object.ts"
 import { ApiError } from "../status.ts"
-import { computeFieldsOwnedByApply, findChangedFields } from "./compare.ts"
-import { mergeAppliedFields, pruneFieldsOmittedFromApply } from "./merge.ts"
-import { FieldPathSet } from "./set.ts"
+import { computeAppliedFields, compareFields } from "./compare.ts"
+import { mergeAppliedFields, removeFields } from "./merge.ts"
+import { FieldSet } from "./set.ts"
 
 // This file implements field ownership (`metadata.managedFields`) and server-side apply.
 
@@ -13,14 +13,14 @@ interface Manager {
   readonly operation: "Apply" | "Update"
   readonly apiVersion: string
   readonly subresource: string
-  fields: FieldPathSet
+  fields: FieldSet
   time: string | undefined
 }
 
 type Managers = Map<string, Manager>
 
 /** The details of a write that are recorded in `metadata.managedFields`. */
-export interface ManagedFieldsWriteContext {
+export interface FieldManagerWrite {
   readonly manager: string
   readonly apiVersion: string
   readonly subresource: string
@@ -53,14 +53,14 @@ const unowned = [
 export function updateManagedFields(
   old: KubeObject,
   updated: KubeObject,
-  write: ManagedFieldsWriteContext,
+  write: FieldManagerWrite,
 ): ManagedFieldsEntry[] {
   // Like kube-apiserver, ignore the `managedFields` in a request for a subresource.
   const submitted = write.subresource === "" ? updated.metadata.managedFields : undefined
   if (submitted?.length === 1 && submitted[0] !== undefined && Object.keys(submitted[0]).length === 0) return []
   let managers = decode(submitted)
   if (managers.size === 0) managers = decode(old.metadata.managedFields)
-  const changes = findChangedFields(write.schema, withoutManagedFields(old), withoutManagedFields(updated))
+  const changes = compareFields(write.schema, withoutManagedFields(old), withoutManagedFields(updated))
   const taken = selectOwnable(changes.added.union(changes.modified), write)
   const removed = selectOwnable(changes.removed, write)
   for (const manager of managers.values()) manager.fields = manager.fields.difference(taken).difference(removed)
@@ -86,13 +86,13 @@ export function updateManagedFields(
 export function serverSideApply(
   live: KubeObject,
   applied: KubeObject,
-  write: ManagedFieldsWriteContext,
+  write: FieldManagerWrite,
   shouldForce: boolean,
 ): KubeObject {
   const managers = decode(live.metadata.managedFields)
   const key = getManagerKey(write.manager, "Apply", write)
   const before = managers.get(key)
-  const fields = selectOwnable(computeFieldsOwnedByApply(write.schema, withoutManagedFields(applied)), write)
+  const fields = selectOwnable(computeAppliedFields(write.schema, withoutManagedFields(applied)), write)
   const own: Manager = {
     name: write.manager,
     operation: "Apply",
@@ -105,12 +105,12 @@ export function serverSideApply(
   const base = withoutManagedFields(live)
   let merged = mergeAppliedFields(write.schema, base, withoutManagedFields(applied))
   if (before !== undefined) {
-    const owned = [...managers.values()].reduce((all, manager) => all.union(manager.fields), new FieldPathSet())
-    merged = pruneFieldsOmittedFromApply(write.schema, merged, before.fields.difference(owned), owned)
+    const owned = [...managers.values()].reduce((all, manager) => all.union(manager.fields), new FieldSet())
+    merged = removeFields(write.schema, merged, before.fields.difference(owned), owned)
   }
-  const changes = findChangedFields(write.schema, base, merged)
+  const changes = compareFields(write.schema, base, merged)
   const changed = changes.added.union(changes.modified)
-  const clashes = new Map<Manager, FieldPathSet>()
+  const clashes = new Map<Manager, FieldSet>()
   for (const [other, manager] of managers) {
     const clash = manager.fields.intersection(changed)
     if (other !== key && !clash.isEmpty) clashes.set(manager, clash)
@@ -120,7 +120,7 @@ export function serverSideApply(
     if (other !== key) manager.fields = manager.fields.difference(clashes.get(manager)).difference(changes.removed)
   }
   if (!isJsonEqual(base, merged)) own.time = write.time
-  const result = (isMutableJsonObject(merged) ? merged : {}) as KubeObject
+  const result = (isJsonObject(merged) ? merged : {}) as KubeObject
   return {
     ...result,
     apiVersion: applied.apiVersion,
@@ -129,7 +129,7 @@ export function serverSideApply(
   }
 }
 
-function toConflictError(clashes: ReadonlyMap<Manager, FieldPathSet>): ApiError {
+function toConflictError(clashes: ReadonlyMap<Manager, FieldSet>): ApiError {
   const byManager = [...clashes]
     .map(([manager, fields]) => ({
       owner: formatManager(manager),
@@ -170,8 +170,8 @@ function withoutManagedFields(object: KubeObject): KubeObject {
   return { ...object, metadata: omit(object.metadata, "managedFields") }
 }
 
-function selectOwnable(fields: FieldPathSet, write: ManagedFieldsWriteContext): FieldPathSet {
-  const metadata = new FieldPathSet()
+function selectOwnable(fields: FieldSet, write: FieldManagerWrite): FieldSet {
+  const metadata = new FieldSet()
   metadata.insert(["f:metadata"])
   let result = fields.difference(metadata)
   for (const path of unowned) result = result.without(path)
@@ -195,7 +195,7 @@ function decode(entries: readonly ManagedFieldsEntry[] | undefined): Managers {
       operation: entry.operation,
       apiVersion,
       subresource,
-      fields: FieldPathSet.fromJson(entry.fieldsV1),
+      fields: FieldSet.fromJson(entry.fieldsV1),
       time: entry.time,
     })
   }

@@ -1,22 +1,17 @@
 import type { OpenApiSchema } from "../definition.ts"
-import { cloneJson, getOwnProperty, isMutableJsonObject, type MutableJsonObject, setOwnProperty } from "../object.ts"
-import {
-  getFieldSchema,
-  formatListItemKeyForManagedFields,
-  getFieldMergeStrategy,
-  toManagedFieldsKeyForSetItem,
-} from "../schema/shape.ts"
-import type { FieldPathSet } from "./set.ts"
+import { cloneJson, getField, isJsonObject, type JsonObject, setField } from "../object.ts"
+import { getFieldSchema, toItemPathElement, getMergeShape, toValuePathElement } from "../schema/shape.ts"
+import type { FieldSet } from "./set.ts"
 
 /** Merges the applied configuration into the live value. Maps and keyed lists are merged, and other values are replaced. */
 export function mergeAppliedFields(schema: OpenApiSchema | undefined, live: unknown, applied: unknown): unknown {
   if (live === undefined || live === null) return cloneJson(applied)
-  const shape = getFieldMergeStrategy(schema, applied)
-  if (shape === "atomic" || shape !== getFieldMergeStrategy(schema, live)) return cloneJson(applied)
-  if (shape === "map" && isMutableJsonObject(live) && isMutableJsonObject(applied)) {
-    const result: MutableJsonObject = cloneJson(live)
+  const shape = getMergeShape(schema, applied)
+  if (shape === "atomic" || shape !== getMergeShape(schema, live)) return cloneJson(applied)
+  if (shape === "map" && isJsonObject(live) && isJsonObject(applied)) {
+    const result: JsonObject = cloneJson(live)
     for (const [key, value] of Object.entries(applied)) {
-      setOwnProperty(result, key, mergeAppliedFields(getFieldSchema(schema, key), getOwnProperty(live, key), value))
+      setField(result, key, mergeAppliedFields(getFieldSchema(schema, key), getField(live, key), value))
     }
     return result
   }
@@ -32,17 +27,17 @@ export function mergeAppliedFields(schema: OpenApiSchema | undefined, live: unkn
 }
 
 /** Deletes the fields that a field manager has left out of its new server-side apply configuration. */
-export function pruneFieldsOmittedFromApply(
+export function removeFields(
   schema: OpenApiSchema | undefined,
   value: unknown,
   /** The fields that the field manager applied earlier, but no longer applies. */
-  removed: FieldPathSet,
+  removed: FieldSet,
   /** The fields that still have a field manager. Neither they nor their parent fields are deleted. */
-  kept: FieldPathSet | undefined,
+  kept: FieldSet | undefined,
 ): unknown {
-  const shape = getFieldMergeStrategy(schema, value)
-  if (shape === "map" && isMutableJsonObject(value)) {
-    const result: MutableJsonObject = {}
+  const shape = getMergeShape(schema, value)
+  if (shape === "map" && isJsonObject(value)) {
+    const result: JsonObject = {}
     for (const [key, item] of Object.entries(value)) {
       const step = `f:${key}`
       const left = removeFromChild(
@@ -51,7 +46,7 @@ export function pruneFieldsOmittedFromApply(
         removed.children.get(step),
         kept?.children.get(step),
       )
-      if (left !== undefined) setOwnProperty(result, key, left)
+      if (left !== undefined) setField(result, key, left)
     }
     return result
   }
@@ -67,20 +62,18 @@ export function pruneFieldsOmittedFromApply(
 function removeFromChild(
   schema: OpenApiSchema | undefined,
   value: unknown,
-  removed: FieldPathSet | undefined,
-  kept: FieldPathSet | undefined,
+  removed: FieldSet | undefined,
+  kept: FieldSet | undefined,
 ): unknown {
   if (removed === undefined) return value
   if (kept === undefined || kept.isEmpty) {
     if (removed.isMember) return undefined
-    const left = pruneFieldsOmittedFromApply(schema, value, removed, undefined)
-    const isEmptied = isMutableJsonObject(left)
-      ? Object.keys(left).length === 0
-      : Array.isArray(left) && left.length === 0
+    const left = removeFields(schema, value, removed, undefined)
+    const isEmptied = isJsonObject(left) ? Object.keys(left).length === 0 : Array.isArray(left) && left.length === 0
     return isEmptied ? undefined : left
   }
-  return pruneFieldsOmittedFromApply(schema, value, removed, kept)
+  return removeFields(schema, value, removed, kept)
 }
 
 const toPathElement = (schema: OpenApiSchema | undefined, item: unknown): string =>
-  isMutableJsonObject(item) ? formatListItemKeyForManagedFields(schema, item) : toManagedFieldsKeyForSetItem(item)
+  isJsonObject(item) ? toItemPathElement(schema, item) : toValuePathElement(item)

@@ -1,9 +1,9 @@
 import { type IpFamily, getIpFamily, type Ip, ipFromNumber, ipToNumber, parseIp } from "../../protocols/ip.ts"
-import { getAddressLengthInBits, parsePrefix, prefixContains, type Prefix } from "../../protocols/prefix.ts"
+import { getAddressBits, parsePrefix, prefixContains, type Prefix } from "../../protocols/prefix.ts"
 import { getValueAt, type KubeObject, getArrayAt, getStringAt } from "../object.ts"
 
 /** Allocates cluster IPs and node ports. It tracks the values in use by observing the stored Services, so none can leak. */
-export class ClusterIpAndNodePortAllocator {
+export class ServiceAllocator {
   readonly #networks: readonly Prefix[]
   readonly #ports: readonly [number, number]
   readonly #addresses = new Map<string, number>()
@@ -69,7 +69,7 @@ export class ClusterIpAndNodePortAllocator {
     const network = this.#networks.find((candidate) => candidate.family === wanted)
     if (network === undefined) return undefined
     const first = ipToNumber(network.address)
-    const bits = getAddressLengthInBits(wanted) - network.length
+    const bits = getAddressBits(wanted) - network.length
     const size = Number(1n << BigInt(Math.min(bits, 20)))
     // Never allocate the first two addresses of the CIDR: the network address, and the cluster IP of the `kubernetes` Service.
     const start = this.#advance()

@@ -1,14 +1,14 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { OpenApiSchema } from "../definition.ts"
-import type { MutableJsonObject } from "../object.ts"
-import type { ClusterIpAndNodePortAllocator } from "./allocator.ts"
+import type { JsonObject } from "../object.ts"
+import type { ServiceAllocator } from "./allocator.ts"
 import * as columns from "./columns.ts"
-import { coreEventCreateAndUpdateHooks, eventsV1CreateAndUpdateHooks } from "./events.ts"
-import type { TableColumn, ApiResourceDefinition, ApiServerCreateAndUpdateHooks } from "./kind.ts"
+import { eventRules, eventsGroupRules } from "./events.ts"
+import type { TableColumn, ServedKind, KindRules } from "./kind.ts"
 import * as rules from "./rules.ts"
 import * as workloads from "./workload-columns.ts"
 import * as schemas from "./schemas.ts"
-import { buildServiceCreateAndUpdateHooks } from "./service.ts"
+import { createServiceRules } from "./service.ts"
 
 const allVerbs = ["create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"]
 
@@ -18,15 +18,15 @@ interface Details {
   readonly subresources?: string
   readonly verbs?: readonly string[]
   readonly schema?: OpenApiSchema
-  readonly empty?: MutableJsonObject
+  readonly empty?: JsonObject
   readonly columns?: readonly TableColumn[]
-  readonly rules?: ApiServerCreateAndUpdateHooks
+  readonly rules?: KindRules
   readonly storageKey?: string
 }
 
 const splitWords = (text: string | undefined): string[] => text?.split(" ") ?? []
 
-type Row = (kind: string, resource: string, details?: Details) => ApiResourceDefinition
+type Row = (kind: string, resource: string, details?: Details) => ServedKind
 
 function defineGroup(group: string, version: string, isNamespaced: boolean): Row {
   return (kind, resource, details = {}) =>
@@ -46,37 +46,37 @@ function defineGroup(group: string, version: string, isNamespaced: boolean): Row
       isCustom: false,
       schema: details.schema,
       empty: details.empty ?? {},
-      columns: details.columns ?? columns.defaultTableColumns,
+      columns: details.columns ?? columns.defaultColumns,
       rules: details.rules ?? {},
     })
 }
 
 const emptyHalves = { spec: {}, status: {} }
-const status: Details = { subresources: "status", rules: rules.defaultHooksForKindsWithStatus, empty: emptyHalves }
+const status: Details = { subresources: "status", rules: rules.workloadRules, empty: emptyHalves }
 const create: Details = { verbs: ["create"] }
 const extensions: Details = { categories: "api-extensions" }
 
 /** Returns all built-in kinds, in the order in which API discovery lists them. */
-export function createBuiltinKinds(allocator: ClusterIpAndNodePortAllocator): ApiResourceDefinition[] {
+export function createBuiltinKinds(allocator: ServiceAllocator): ServedKind[] {
   return [
     ...createCoreKinds(allocator),
     defineGroup("apiregistration.k8s.io", "v1", false)("APIService", "apiservices", { ...status, ...extensions }),
     ...createWorkloadKinds(),
     defineGroup("events.k8s.io", "v1", true)("Event", "events", {
       short: "ev",
-      schema: schemas.schemaForEventsV1,
-      rules: eventsV1CreateAndUpdateHooks,
+      schema: schemas.eventsGroupEventSchema,
+      rules: eventsGroupRules,
       columns: columns.eventColumns,
       storageKey: "/events",
     }),
     ...createReviewKinds(),
     ...createNetworkKinds(),
     ...createPolicyKinds(),
-    ...createStorageAndSchedulingKinds(),
+    ...createMiscKinds(),
   ]
 }
 
-function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ApiResourceDefinition[] {
+function createCoreKinds(allocator: ServiceAllocator): ServedKind[] {
   const row = defineGroup("", "v1", true)
   const cluster = defineGroup("", "v1", false)
   return [
@@ -85,7 +85,7 @@ function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ApiResourceD
     row("ConfigMap", "configmaps", {
       short: "cm",
       schema: schemas.configMapSchema,
-      rules: rules.configMapCreateAndUpdateHooks,
+      rules: rules.configMapRules,
       columns: columns.configMapColumns,
     }),
     {
@@ -99,7 +99,7 @@ function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ApiResourceD
     row("Event", "events", {
       short: "ev",
       schema: schemas.coreEventSchema,
-      rules: coreEventCreateAndUpdateHooks,
+      rules: eventRules,
       columns: columns.eventColumns,
     }),
     row("LimitRange", "limitranges", { short: "limits" }),
@@ -108,7 +108,7 @@ function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ApiResourceD
       subresources: "finalize status",
       verbs: allVerbs.filter((verb) => verb !== "deletecollection"),
       schema: schemas.namespaceSchema,
-      rules: rules.namespaceCreateAndUpdateHooks,
+      rules: rules.namespaceRules,
       columns: columns.namespaceColumns,
       empty: emptyHalves,
     }),
@@ -116,7 +116,7 @@ function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ApiResourceD
       short: "no",
       subresources: "proxy status",
       schema: schemas.nodeSchema,
-      rules: rules.nodeCreateAndUpdateHooks,
+      rules: rules.nodeRules,
       columns: columns.nodeColumns,
       empty: { spec: {}, status: rules.emptyNodeStatus },
     }),
@@ -126,7 +126,7 @@ function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ApiResourceD
       short: "po",
       categories: "all",
       subresources: "attach binding ephemeralcontainers eviction exec log portforward proxy resize status",
-      rules: rules.podCreateAndUpdateHooks,
+      rules: rules.podRules,
       columns: columns.podColumns,
       empty: emptyHalves,
     }),
@@ -141,14 +141,14 @@ function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ApiResourceD
     row("ResourceQuota", "resourcequotas", { ...status, short: "quota" }),
     row("Secret", "secrets", {
       schema: schemas.secretSchema,
-      rules: rules.secretCreateAndUpdateHooks,
+      rules: rules.secretRules,
       columns: columns.secretColumns,
     }),
     row("ServiceAccount", "serviceaccounts", {
       short: "sa",
       subresources: "token",
       schema: schemas.serviceAccountSchema,
-      rules: rules.serviceAccountCreateAndUpdateHooks,
+      rules: rules.serviceAccountRules,
       columns: columns.serviceAccountColumns,
     }),
     row("Service", "services", {
@@ -156,14 +156,14 @@ function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ApiResourceD
       categories: "all",
       subresources: "proxy status",
       schema: schemas.serviceSchema,
-      rules: buildServiceCreateAndUpdateHooks(allocator),
+      rules: createServiceRules(allocator),
       columns: columns.serviceColumns,
       empty: { spec: {}, status: { loadBalancer: {} } },
     }),
   ]
 }
 
-function createWorkloadKinds(): ApiResourceDefinition[] {
+function createWorkloadKinds(): ServedKind[] {
   const apps = defineGroup("apps", "v1", true)
   const all: Details = { ...status, categories: "all" }
   const scaled: Details = { ...all, subresources: "scale status" }
@@ -182,7 +182,7 @@ function createWorkloadKinds(): ApiResourceDefinition[] {
   ]
 }
 
-function createReviewKinds(): ApiResourceDefinition[] {
+function createReviewKinds(): ServedKind[] {
   const authentication = defineGroup("authentication.k8s.io", "v1", false)
   const authorization = defineGroup("authorization.k8s.io", "v1", false)
   return [
@@ -195,7 +195,7 @@ function createReviewKinds(): ApiResourceDefinition[] {
   ]
 }
 
-function createNetworkKinds(): ApiResourceDefinition[] {
+function createNetworkKinds(): ServedKind[] {
   const row = defineGroup("networking.k8s.io", "v1", true)
   const cluster = defineGroup("networking.k8s.io", "v1", false)
   return [
@@ -206,19 +206,19 @@ function createNetworkKinds(): ApiResourceDefinition[] {
     cluster("ServiceCIDR", "servicecidrs", status),
     defineGroup("coordination.k8s.io", "v1", true)("Lease", "leases", {
       schema: schemas.leaseSchema,
-      rules: rules.leaseCreateAndUpdateHooks,
+      rules: rules.leaseRules,
       columns: columns.leaseColumns,
       empty: { spec: {} },
     }),
     defineGroup("discovery.k8s.io", "v1", true)("EndpointSlice", "endpointslices", {
       schema: schemas.endpointSliceSchema,
-      rules: rules.endpointSliceCreateAndUpdateHooks,
+      rules: rules.endpointSliceRules,
       columns: columns.endpointSliceColumns,
     }),
   ]
 }
 
-function createPolicyKinds(): ApiResourceDefinition[] {
+function createPolicyKinds(): ServedKind[] {
   const rbac = defineGroup("rbac.authorization.k8s.io", "v1", true)
   const rbacCluster = defineGroup("rbac.authorization.k8s.io", "v1", false)
   const named: Details = { rules: { names: "path" } }
@@ -239,7 +239,7 @@ function createPolicyKinds(): ApiResourceDefinition[] {
       ...status,
       ...extensions,
       short: "crd crds",
-      rules: rules.crdCreateAndUpdateHooks,
+      rules: rules.crdRules,
       columns: columns.crdTableColumns,
     }),
     defineGroup("certificates.k8s.io", "v1", false)("CertificateSigningRequest", "certificatesigningrequests", {
@@ -250,7 +250,7 @@ function createPolicyKinds(): ApiResourceDefinition[] {
   ]
 }
 
-function createStorageAndSchedulingKinds(): ApiResourceDefinition[] {
+function createMiscKinds(): ServedKind[] {
   const storage = defineGroup("storage.k8s.io", "v1", false)
   const flow = defineGroup("flowcontrol.apiserver.k8s.io", "v1", false)
   const resource = defineGroup("resource.k8s.io", "v1", true)

@@ -1,18 +1,11 @@
 import { formatAge } from "../duration.ts"
-import {
-  formatJsonValue,
-  getValueAt,
-  isMutableJsonObject,
-  type KubeObject,
-  getArrayAt,
-  getStringAt,
-} from "../object.ts"
+import { formatValue, getValueAt, isJsonObject, type KubeObject, getArrayAt, getStringAt } from "../object.ts"
 import type { TableColumn } from "./kind.ts"
 
 // This file defines the columns that `kubectl get` shows for each kind. They match those of kube-apiserver.
 
-export type TableCellRenderer = TableColumn["cell"]
-export const defineColumn = (name: string, cell: TableCellRenderer, type = "string", priority = 0): TableColumn => ({
+export type CellRenderer = TableColumn["cell"]
+export const defineColumn = (name: string, cell: CellRenderer, type = "string", priority = 0): TableColumn => ({
   name,
   type,
   format: "",
@@ -20,12 +13,12 @@ export const defineColumn = (name: string, cell: TableCellRenderer, type = "stri
   description: `${name} of the object.`,
   cell,
 })
-export const defineWideOutputColumn = (name: string, cell: TableCellRenderer, type = "string"): TableColumn =>
+export const defineWideColumn = (name: string, cell: CellRenderer, type = "string"): TableColumn =>
   defineColumn(name, cell, type, 1)
-export const formatEmptyAsNone = (text: string): string => (text === "" ? "<none>" : text)
+export const orNone = (text: string): string => (text === "" ? "<none>" : text)
 /** Returns a function that fills a table cell with the string at `path` in an object. */
-export const createStringCellRenderer =
-  (...path: readonly (string | number)[]): TableCellRenderer =>
+export const renderString =
+  (...path: readonly (string | number)[]): CellRenderer =>
   (object) =>
     getStringAt(object, ...path)
 
@@ -40,18 +33,18 @@ export const nameColumn: TableColumn = {
 }
 export const ageColumn = defineColumn("Age", (object, nowMs) => formatAge(object.metadata.creationTimestamp, nowMs))
 
-export const defaultTableColumns: readonly TableColumn[] = [nameColumn, ageColumn]
+export const defaultColumns: readonly TableColumn[] = [nameColumn, ageColumn]
 
 export function formatLabels(labels: unknown): string {
-  if (!isMutableJsonObject(labels)) return "<none>"
+  if (!isJsonObject(labels)) return "<none>"
   const parts = Object.keys(labels)
     .sort()
-    .map((key) => `${key}=${formatJsonValue(labels[key])}`)
-  return formatEmptyAsNone(parts.join(","))
+    .map((key) => `${key}=${formatValue(labels[key])}`)
+  return orNone(parts.join(","))
 }
 
 function renderExternalAddresses(object: KubeObject): string {
-  const external = getArrayAt(object, "spec", "externalIPs").map(formatJsonValue)
+  const external = getArrayAt(object, "spec", "externalIPs").map(formatValue)
   switch (getStringAt(object, "spec", "type")) {
     case "ExternalName":
       return getStringAt(object, "spec", "externalName")
@@ -64,7 +57,7 @@ function renderExternalAddresses(object: KubeObject): string {
       return all.length === 0 ? "<pending>" : all.join(",")
     }
     default:
-      return formatEmptyAsNone(external.join(","))
+      return orNone(external.join(","))
   }
 }
 
@@ -72,19 +65,19 @@ function renderServicePorts(object: KubeObject): string {
   const ports = getArrayAt(object, "spec", "ports").map((port) => {
     const node = getValueAt(port, "nodePort")
     const outside = typeof node === "number" && node > 0 ? `:${node}` : ""
-    return `${formatJsonValue(getValueAt(port, "port"))}${outside}/${getStringAt(port, "protocol")}`
+    return `${formatValue(getValueAt(port, "port"))}${outside}/${getStringAt(port, "protocol")}`
   })
-  return formatEmptyAsNone(ports.join(","))
+  return orNone(ports.join(","))
 }
 
 export const serviceColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Type", createStringCellRenderer("spec", "type")),
-  defineColumn("Cluster-IP", (object) => formatEmptyAsNone(getStringAt(object, "spec", "clusterIP"))),
+  defineColumn("Type", renderString("spec", "type")),
+  defineColumn("Cluster-IP", (object) => orNone(getStringAt(object, "spec", "clusterIP"))),
   defineColumn("External-IP", renderExternalAddresses),
   defineColumn("Port(s)", renderServicePorts),
   ageColumn,
-  defineWideOutputColumn("Selector", (object) => formatLabels(getValueAt(object, "spec", "selector"))),
+  defineWideColumn("Selector", (object) => formatLabels(getValueAt(object, "spec", "selector"))),
 ]
 
 function renderNodeStatus(object: KubeObject): string {
@@ -101,17 +94,17 @@ function renderNodeRoles(object: KubeObject): string {
     if (key.startsWith(prefix) && key.length > prefix.length) return [key.slice(prefix.length)]
     return key === "kubernetes.io/role" && value !== "" ? [value] : []
   })
-  return formatEmptyAsNone([...new Set(roles)].sort().join(","))
+  return orNone([...new Set(roles)].sort().join(","))
 }
 
 const renderNodeAddress =
-  (type: string): TableCellRenderer =>
+  (type: string): CellRenderer =>
   (object) => {
     const entry = getArrayAt(object, "status", "addresses").find((address) => getStringAt(address, "type") === type)
-    return formatEmptyAsNone(getStringAt(entry, "address"))
+    return orNone(getStringAt(entry, "address"))
   }
 const renderNodeInfo =
-  (name: string): TableCellRenderer =>
+  (name: string): CellRenderer =>
   (object) =>
     getStringAt(object, "status", "nodeInfo", name) || "<unknown>"
 
@@ -120,12 +113,12 @@ export const nodeColumns: readonly TableColumn[] = [
   defineColumn("Status", renderNodeStatus),
   defineColumn("Roles", renderNodeRoles),
   ageColumn,
-  defineColumn("Version", createStringCellRenderer("status", "nodeInfo", "kubeletVersion")),
-  defineWideOutputColumn("Internal-IP", renderNodeAddress("InternalIP")),
-  defineWideOutputColumn("External-IP", renderNodeAddress("ExternalIP")),
-  defineWideOutputColumn("OS-Image", renderNodeInfo("osImage")),
-  defineWideOutputColumn("Kernel-Version", renderNodeInfo("kernelVersion")),
-  defineWideOutputColumn("Container-Runtime", renderNodeInfo("containerRuntimeVersion")),
+  defineColumn("Version", renderString("status", "nodeInfo", "kubeletVersion")),
+  defineWideColumn("Internal-IP", renderNodeAddress("InternalIP")),
+  defineWideColumn("External-IP", renderNodeAddress("ExternalIP")),
+  defineWideColumn("OS-Image", renderNodeInfo("osImage")),
+  defineWideColumn("Kernel-Version", renderNodeInfo("kernelVersion")),
+  defineWideColumn("Container-Runtime", renderNodeInfo("containerRuntimeVersion")),
 ]
 
 function abbreviateList(items: readonly string[]): string {
@@ -135,14 +128,14 @@ function abbreviateList(items: readonly string[]): string {
 
 export const endpointSliceColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("AddressType", createStringCellRenderer("addressType")),
+  defineColumn("AddressType", renderString("addressType")),
   defineColumn("Ports", (object) => {
-    const ports = getArrayAt(object, "ports").map((port) => formatJsonValue(getValueAt(port, "port") ?? "*"))
+    const ports = getArrayAt(object, "ports").map((port) => formatValue(getValueAt(port, "port") ?? "*"))
     return abbreviateList(ports)
   }),
   defineColumn("Endpoints", (object) =>
     abbreviateList(
-      getArrayAt(object, "endpoints").flatMap((endpoint) => getArrayAt(endpoint, "addresses").map(formatJsonValue)),
+      getArrayAt(object, "endpoints").flatMap((endpoint) => getArrayAt(endpoint, "addresses").map(formatValue)),
     ),
   ),
   ageColumn,
@@ -154,7 +147,7 @@ export const endpointsColumns: readonly TableColumn[] = [
     const all = getArrayAt(object, "subsets").flatMap((subset) =>
       getArrayAt(subset, "addresses").flatMap((address) =>
         getArrayAt(subset, "ports").map(
-          (port) => `${getStringAt(address, "ip")}:${formatJsonValue(getValueAt(port, "port"))}`,
+          (port) => `${getStringAt(address, "ip")}:${formatValue(getValueAt(port, "port"))}`,
         ),
       ),
     )
@@ -183,26 +176,22 @@ export const podColumns: readonly TableColumn[] = [
     return String(containers.reduce<number>((sum, state) => sum + Number(getValueAt(state, "restartCount") ?? 0), 0))
   }),
   ageColumn,
-  defineWideOutputColumn("IP", (object) => formatEmptyAsNone(getStringAt(object, "status", "podIP"))),
-  defineWideOutputColumn("Node", (object) => formatEmptyAsNone(getStringAt(object, "spec", "nodeName"))),
-  defineWideOutputColumn("Nominated Node", (object) =>
-    formatEmptyAsNone(getStringAt(object, "status", "nominatedNodeName")),
-  ),
-  defineWideOutputColumn("Readiness Gates", () => "<none>"),
+  defineWideColumn("IP", (object) => orNone(getStringAt(object, "status", "podIP"))),
+  defineWideColumn("Node", (object) => orNone(getStringAt(object, "spec", "nodeName"))),
+  defineWideColumn("Nominated Node", (object) => orNone(getStringAt(object, "status", "nominatedNodeName"))),
+  defineWideColumn("Readiness Gates", () => "<none>"),
 ]
 
 export const namespaceColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Status", createStringCellRenderer("status", "phase")),
+  defineColumn("Status", renderString("status", "phase")),
   ageColumn,
 ]
 
 const renderKeyCount =
-  (...fields: readonly string[]): TableCellRenderer =>
+  (...fields: readonly string[]): CellRenderer =>
   (object) =>
-    String(
-      fields.reduce((sum, name) => sum + (isMutableJsonObject(object[name]) ? Object.keys(object[name]).length : 0), 0),
-    )
+    String(fields.reduce((sum, name) => sum + (isJsonObject(object[name]) ? Object.keys(object[name]).length : 0), 0))
 export const configMapColumns: readonly TableColumn[] = [
   nameColumn,
   defineColumn("Data", renderKeyCount("data", "binaryData")),
@@ -210,18 +199,18 @@ export const configMapColumns: readonly TableColumn[] = [
 ]
 export const secretColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Type", createStringCellRenderer("type")),
+  defineColumn("Type", renderString("type")),
   defineColumn("Data", renderKeyCount("data")),
   ageColumn,
 ]
 export const serviceAccountColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Secrets", (object) => formatJsonValue(getArrayAt(object, "secrets").length)),
+  defineColumn("Secrets", (object) => formatValue(getArrayAt(object, "secrets").length)),
   ageColumn,
 ]
 export const leaseColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Holder", createStringCellRenderer("spec", "holderIdentity")),
+  defineColumn("Holder", renderString("spec", "holderIdentity")),
   ageColumn,
 ]
 export const crdTableColumns: readonly TableColumn[] = [
@@ -236,25 +225,25 @@ function renderLastSeen(object: KubeObject, nowMs: number): string {
 
 export const eventColumns: readonly TableColumn[] = [
   defineColumn("Last Seen", renderLastSeen),
-  defineColumn("Type", createStringCellRenderer("type")),
-  defineColumn("Reason", createStringCellRenderer("reason")),
+  defineColumn("Type", renderString("type")),
+  defineColumn("Reason", renderString("reason")),
   defineColumn("Object", (object) => {
     const kind = getStringAt(object, "involvedObject", "kind").toLowerCase()
     const name = getStringAt(object, "involvedObject", "name")
     return name === "" ? kind : `${kind}/${name}`
   }),
-  defineWideOutputColumn("Subobject", createStringCellRenderer("involvedObject", "fieldPath")),
-  defineWideOutputColumn("Source", (object) => {
+  defineWideColumn("Subobject", renderString("involvedObject", "fieldPath")),
+  defineWideColumn("Source", (object) => {
     const component = getStringAt(object, "source", "component") || getStringAt(object, "reportingComponent")
     const host = getStringAt(object, "source", "host")
     return host === "" ? component : `${component}, ${host}`
   }),
   defineColumn("Message", (object) => getStringAt(object, "message").trim()),
-  defineWideOutputColumn("First Seen", (object, nowMs) =>
+  defineWideColumn("First Seen", (object, nowMs) =>
     formatAge(getStringAt(object, "firstTimestamp") || getStringAt(object, "eventTime"), nowMs),
   ),
-  defineWideOutputColumn("Count", (object) =>
-    formatJsonValue(getValueAt(object, "series", "count") ?? getValueAt(object, "count") ?? 1),
+  defineWideColumn("Count", (object) =>
+    formatValue(getValueAt(object, "series", "count") ?? getValueAt(object, "count") ?? 1),
   ),
-  { ...defineWideOutputColumn("Name", (object) => object.metadata.name ?? ""), format: "name" },
+  { ...defineWideColumn("Name", (object) => object.metadata.name ?? ""), format: "name" },
 ]

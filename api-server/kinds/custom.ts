@@ -1,21 +1,18 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { EmbeddedApiServerCrdVersion, EmbeddedApiServerCrd, OpenApiSchema } from "../definition.ts"
+import type { CrdVersion, Crd, OpenApiSchema } from "../definition.ts"
 import type { KubeObject } from "../object.ts"
 import { objectMetaSchema } from "../schema/shape.ts"
-import type { ApiResourceDefinition, ApiServerCreateAndUpdateHooks } from "./kind.ts"
+import type { ServedKind, KindRules } from "./kind.ts"
 import { enforceStatusSubresource } from "./rules.ts"
 
 /** Converts an object to another version of its resource. The caller sets `apiVersion`. */
-export type ApiVersionConverter = (object: KubeObject, toVersion: string) => KubeObject
+export type VersionConverter = (object: KubeObject, toVersion: string) => KubeObject
 
 const verbs = ["delete", "deletecollection", "get", "list", "patch", "create", "update", "watch"]
 const text: OpenApiSchema = { type: "string" }
 
-/** Returns one `ApiResourceDefinition` for each served version of a CRD. Objects are stored in the storage version. */
-export function createKindsFromCrd(
-  definition: EmbeddedApiServerCrd,
-  convert: ApiVersionConverter | undefined,
-): ApiResourceDefinition[] {
+/** Returns one `ServedKind` for each served version of a CRD. Objects are stored in the storage version. */
+export function createKindsFromCrd(definition: Crd, convert: VersionConverter | undefined): ServedKind[] {
   const { versions } = definition.spec
   const storage = versions.find((version) => version.storage)?.name ?? versions[0]?.name ?? ""
   return versions
@@ -24,11 +21,11 @@ export function createKindsFromCrd(
 }
 
 function createCustomKind(
-  definition: EmbeddedApiServerCrd,
-  version: EmbeddedApiServerCrdVersion,
+  definition: Crd,
+  version: CrdVersion,
   storage: string,
-  convert: ApiVersionConverter | undefined,
-): ApiResourceDefinition {
+  convert: VersionConverter | undefined,
+): ServedKind {
   const { group, names, scope } = definition.spec
   const apiVersion = `${group}/${version.name}`
   const hasStatus = version.subresources?.status !== undefined
@@ -58,7 +55,7 @@ function createCustomKind(
       { name: "Age", type: "date", jsonPath: ".metadata.creationTimestamp" },
     ],
     deprecationWarning: version.deprecated === true ? warning : undefined,
-    rules: omitUndefined<ApiServerCreateAndUpdateHooks>({
+    rules: omitUndefined<KindRules>({
       hasGeneration: true,
       needsResourceVersion: true,
       hasStatusSubresource: hasStatus,

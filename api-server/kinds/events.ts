@@ -1,6 +1,6 @@
-import { type ApiErrorStatusCause, type KubeObject, getStringAt } from "../object.ts"
-import { invalidValueFieldError } from "../status.ts"
-import type { ApiServerCreateAndUpdateHooks } from "./kind.ts"
+import { type StatusCause, type KubeObject, getStringAt } from "../object.ts"
+import { invalidValue } from "../status.ts"
+import type { KindRules } from "./kind.ts"
 
 // Events are stored as core v1. `events.k8s.io/v1` serves the same objects with other field names.
 
@@ -26,16 +26,16 @@ function renameFields(
   return { ...(Object.fromEntries(fields) as KubeObject), apiVersion }
 }
 
-function validate(event: KubeObject): ApiErrorStatusCause[] {
+function validate(event: KubeObject): StatusCause[] {
   const involvedNamespace = getStringAt(event, "involvedObject", "namespace")
   const own = event.metadata.namespace ?? ""
   if (involvedNamespace === own || (involvedNamespace === "" && own === "default")) return []
-  return [invalidValueFieldError("involvedObject.namespace", involvedNamespace, "does not match event.namespace")]
+  return [invalidValue("involvedObject.namespace", involvedNamespace, "does not match event.namespace")]
 }
 
 const selectReferenceField = (field: string) => (event: KubeObject) => getStringAt(event, "involvedObject", field)
 
-export const coreEventCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
+export const eventRules: KindRules = {
   prepare: (event) => {
     event["involvedObject"] ??= {}
     event["source"] ??= {}
@@ -59,10 +59,10 @@ export const coreEventCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
   },
 }
 
-export const eventsV1CreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
-  ...coreEventCreateAndUpdateHooks,
+export const eventsGroupRules: KindRules = {
+  ...eventRules,
   selectable: {
-    ...coreEventCreateAndUpdateHooks.selectable,
+    ...eventRules.selectable,
     ...Object.fromEntries(
       ["kind", "namespace", "name", "uid"].map((field) => [`regarding.${field}`, selectReferenceField(field)]),
     ),

@@ -1,22 +1,17 @@
 import {
   getValueAt,
-  type ApiErrorStatusCause,
+  type StatusCause,
   cloneJson,
-  formatJsonValue,
+  formatValue,
   isJsonEqual,
-  isMutableJsonObject,
+  isJsonObject,
   type KubeObject,
   getArrayAt,
   getStringAt,
 } from "../object.ts"
-import {
-  invalidValueFieldError,
-  unsupportedValueFieldError,
-  requiredFieldError,
-  forbiddenFieldError,
-} from "../status.ts"
+import { invalidValue, unsupportedValue, requiredField, forbiddenField } from "../status.ts"
 import { validateCrd } from "./definition-validation.ts"
-import type { ApiServerCreateAndUpdateHooks } from "./kind.ts"
+import type { KindRules } from "./kind.ts"
 
 // This file has the defaults and validation of the simpler built-in kinds. Services and Events have their own files.
 
@@ -32,10 +27,10 @@ export function enforceStatusSubresource(object: KubeObject, old: KubeObject | u
   else object[half] = cloneJson(before)
 }
 
-export const namespaceCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
+export const namespaceRules: KindRules = {
   names: "label",
   hasStatusSubresource: true,
-  shouldReturnDeletedObject: true,
+  returnsDeleted: true,
   applyDefaults: (namespace) => {
     const labels = (namespace.metadata.labels ??= {})
     if (namespace.metadata.name !== undefined) labels["kubernetes.io/metadata.name"] = namespace.metadata.name
@@ -69,7 +64,7 @@ const emptyNodeInfo = Object.fromEntries(
 )
 export const emptyNodeStatus = { daemonEndpoints: { kubeletEndpoint: { Port: 0 } }, nodeInfo: emptyNodeInfo }
 
-export const nodeCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
+export const nodeRules: KindRules = {
   hasStatusSubresource: true,
   prepare: (node, old, subresource) => {
     node.spec ??= {}
@@ -85,7 +80,7 @@ export const nodeCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
     if (!hasTaint && !isReady(node)) node.spec["taints"] = [...taints, notReady]
   },
   selectable: {
-    "spec.unschedulable": (node) => formatJsonValue(getValueAt(node, "spec", "unschedulable") === true),
+    "spec.unschedulable": (node) => formatValue(getValueAt(node, "spec", "unschedulable") === true),
   },
 }
 
@@ -95,21 +90,20 @@ function isReady(node: KubeObject): boolean {
   )
 }
 
-export const podCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
+export const podRules: KindRules = {
   hasStatusSubresource: true,
-  shouldReturnDeletedObject: true,
+  returnsDeleted: true,
   prepare: (pod, old, subresource) => {
     enforceStatusSubresource(pod, old, subresource)
     if (old === undefined) pod.status = { phase: "Pending", qosClass: "BestEffort" }
   },
-  validate: (pod) =>
-    getArrayAt(pod, "spec", "containers").length === 0 ? [requiredFieldError("spec.containers")] : [],
+  validate: (pod) => (getArrayAt(pod, "spec", "containers").length === 0 ? [requiredField("spec.containers")] : []),
   selectable: {
     "spec.nodeName": (pod) => getStringAt(pod, "spec", "nodeName"),
     "spec.restartPolicy": (pod) => getStringAt(pod, "spec", "restartPolicy"),
     "spec.schedulerName": (pod) => getStringAt(pod, "spec", "schedulerName"),
     "spec.serviceAccountName": (pod) => getStringAt(pod, "spec", "serviceAccountName"),
-    "spec.hostNetwork": (pod) => formatJsonValue(getValueAt(pod, "spec", "hostNetwork") === true),
+    "spec.hostNetwork": (pod) => formatValue(getValueAt(pod, "spec", "hostNetwork") === true),
     "status.phase": (pod) => getStringAt(pod, "status", "phase"),
     "status.podIP": (pod) => getStringAt(pod, "status", "podIP"),
     "status.nominatedNodeName": (pod) => getStringAt(pod, "status", "nominatedNodeName"),
@@ -118,47 +112,47 @@ export const podCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
 
 const base64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/
 
-function checkKeys(object: KubeObject, old: KubeObject | undefined): ApiErrorStatusCause[] {
-  const out: ApiErrorStatusCause[] = []
+function checkKeys(object: KubeObject, old: KubeObject | undefined): StatusCause[] {
+  const out: StatusCause[] = []
   for (const field of ["data", "binaryData"]) {
     const map = object[field]
-    if (!isMutableJsonObject(map)) continue
+    if (!isJsonObject(map)) continue
     for (const key of Object.keys(map)) {
       if (!/^[-._a-zA-Z0-9]+$/.test(key)) {
         const text =
           "a valid config key must consist of alphanumeric characters, '-', '_' or '.' (e.g. 'key.name',  or 'KEY_NAME',  or 'key-name', regex used for validation is '[-._a-zA-Z0-9]+')"
-        out.push(invalidValueFieldError(`${field}[${key}]`, key, text))
+        out.push(invalidValue(`${field}[${key}]`, key, text))
       }
     }
   }
   if (old?.["immutable"] === true) {
     for (const field of ["data", "binaryData", "immutable"]) {
       if (!isJsonEqual(object[field], old[field])) {
-        out.push(forbiddenFieldError(field, "field is immutable when `immutable` is set"))
+        out.push(forbiddenField(field, "field is immutable when `immutable` is set"))
       }
     }
   }
   return out
 }
 
-export const configMapCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = { validate: checkKeys }
+export const configMapRules: KindRules = { validate: checkKeys }
 
-export const secretCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
+export const secretRules: KindRules = {
   applyDefaults: (secret) => {
     secret["type"] ??= "Opaque"
     const plain = secret["stringData"]
-    if (!isMutableJsonObject(plain)) return
-    const data: Record<string, unknown> = isMutableJsonObject(secret["data"]) ? secret["data"] : {}
-    for (const [key, value] of Object.entries(plain)) data[key] = Buffer.from(formatJsonValue(value)).toString("base64")
+    if (!isJsonObject(plain)) return
+    const data: Record<string, unknown> = isJsonObject(secret["data"]) ? secret["data"] : {}
+    for (const [key, value] of Object.entries(plain)) data[key] = Buffer.from(formatValue(value)).toString("base64")
     secret["data"] = data
     delete secret["stringData"]
   },
   validate: (secret, old) => {
     const out = checkKeys(secret, old)
     if (old !== undefined && old["type"] !== secret["type"]) {
-      out.push(invalidValueFieldError("type", secret["type"], "field is immutable"))
+      out.push(invalidValue("type", secret["type"], "field is immutable"))
     }
-    for (const [key, value] of Object.entries(isMutableJsonObject(secret["data"]) ? secret["data"] : {})) {
+    for (const [key, value] of Object.entries(isJsonObject(secret["data"]) ? secret["data"] : {})) {
       // The error omits the value, which may be a secret.
       if (typeof value !== "string" || !base64.test(value))
         out.push({ message: "illegal base64 data", field: `data.${key}` })
@@ -168,60 +162,60 @@ export const secretCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
   selectable: { type: (secret) => getStringAt(secret, "type") },
 }
 
-export const serviceAccountCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = { shouldReturnDeletedObject: true }
+export const serviceAccountRules: KindRules = { returnsDeleted: true }
 
-export const endpointSliceCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
+export const endpointSliceRules: KindRules = {
   hasGeneration: true,
   applyDefaults: (slice) => {
     for (const port of getArrayAt(slice, "ports")) {
-      if (!isMutableJsonObject(port)) continue
+      if (!isJsonObject(port)) continue
       port["name"] ??= ""
       port["protocol"] ??= "TCP"
     }
   },
   validate: (slice, old) => {
-    const out: ApiErrorStatusCause[] = []
+    const out: StatusCause[] = []
     const type = getStringAt(slice, "addressType")
     const allowed = ["FQDN", "IPv4", "IPv6"]
-    if (type === "") out.push(requiredFieldError("addressType"))
-    else if (!allowed.includes(type)) out.push(unsupportedValueFieldError("addressType", type, allowed))
+    if (type === "") out.push(requiredField("addressType"))
+    else if (!allowed.includes(type)) out.push(unsupportedValue("addressType", type, allowed))
     if (old !== undefined && type !== getStringAt(old, "addressType")) {
-      out.push(invalidValueFieldError("addressType", type, "field is immutable"))
+      out.push(invalidValue("addressType", type, "field is immutable"))
     }
     for (const [i, endpoint] of getArrayAt(slice, "endpoints").entries()) {
       if (getArrayAt(endpoint, "addresses").length === 0) {
-        out.push(requiredFieldError(`endpoints[${i}].addresses`, "must contain at least 1 address"))
+        out.push(requiredField(`endpoints[${i}].addresses`, "must contain at least 1 address"))
       }
     }
     return out
   },
 }
 
-export const leaseCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
+export const leaseRules: KindRules = {
   canCreateOnUpdate: true,
   needsResourceVersion: true,
   validate: (lease) => {
-    const out: ApiErrorStatusCause[] = []
+    const out: StatusCause[] = []
     const seconds = getValueAt(lease, "spec", "leaseDurationSeconds")
     const transitions = getValueAt(lease, "spec", "leaseTransitions")
     if (seconds !== undefined && Number(seconds) <= 0) {
-      out.push(invalidValueFieldError("spec.leaseDurationSeconds", seconds, "must be greater than 0"))
+      out.push(invalidValue("spec.leaseDurationSeconds", seconds, "must be greater than 0"))
     }
     if (transitions !== undefined && Number(transitions) < 0) {
-      out.push(invalidValueFieldError("spec.leaseTransitions", transitions, "must be greater than or equal to 0"))
+      out.push(invalidValue("spec.leaseTransitions", transitions, "must be greater than or equal to 0"))
     }
     return out
   },
 }
 
-export const crdCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
+export const crdRules: KindRules = {
   hasGeneration: true,
   hasStatusSubresource: true,
   applyDefaults: (definition) => {
     const spec = (definition.spec ??= {})
     const conversion = (spec["conversion"] ??= { strategy: "None" })
     const service = getValueAt(conversion, "webhook", "clientConfig", "service")
-    if (isMutableJsonObject(service)) service["port"] ??= 443
+    if (isJsonObject(service)) service["port"] ??= 443
   },
   prepare: (definition, old, subresource) => {
     enforceStatusSubresource(definition, old, subresource)
@@ -251,7 +245,7 @@ export const crdCreateAndUpdateHooks: ApiServerCreateAndUpdateHooks = {
  * The behavior of kinds that have `metadata.generation` and a status subresource, such as Deployment, Ingress and
  * PersistentVolume. The embedded API server only stores these objects. No controller acts on them.
  */
-export const defaultHooksForKindsWithStatus: ApiServerCreateAndUpdateHooks = {
+export const workloadRules: KindRules = {
   hasGeneration: true,
   hasStatusSubresource: true,
   prepare: enforceStatusSubresource,

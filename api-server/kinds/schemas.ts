@@ -164,7 +164,7 @@ export const coreEventSchema = kubernetesObjectSchema({
   reportingInstance: text,
 })
 
-export const schemaForEventsV1 = kubernetesObjectSchema({
+export const eventsGroupEventSchema = kubernetesObjectSchema({
   regarding: reference,
   reason: text,
   note: text,

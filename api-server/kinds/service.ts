@@ -1,19 +1,19 @@
 import {
   getValueAt,
-  type ApiErrorStatusCause,
+  type StatusCause,
   cloneJson,
-  formatJsonValue,
+  formatValue,
   isJsonEqual,
-  isMutableJsonObject,
-  type MutableJsonObject,
+  isJsonObject,
+  type JsonObject,
   type KubeObject,
   getArrayAt,
   getStringAt,
 } from "../object.ts"
-import { ApiError, duplicateValueFieldError, invalidValueFieldError } from "../status.ts"
-import type { ClusterIpAndNodePortAllocator } from "./allocator.ts"
-import type { ApiServerCreateAndUpdateHooks } from "./kind.ts"
-import { validateService, isServiceExternallyAccessible, isHeadlessService } from "./service-validation.ts"
+import { ApiError, duplicateValue, invalidValue } from "../status.ts"
+import type { ServiceAllocator } from "./allocator.ts"
+import type { KindRules } from "./kind.ts"
+import { validateService, isExposed, isHeadless } from "./service-validation.ts"
 
 // This file implements the defaults of Services and their cluster IP and node port allocation, as in kube-apiserver.
 
@@ -29,13 +29,11 @@ const needsHealthPort = (service: KubeObject): boolean =>
 
 const hasSelector = (service: KubeObject): boolean => {
   const selector = getValueAt(service, "spec", "selector")
-  return isMutableJsonObject(selector) && Object.keys(selector).length > 0
+  return isJsonObject(selector) && Object.keys(selector).length > 0
 }
 
 /** Creates the REST strategy for Services. Cluster IPs and node ports come from `allocator`. */
-export function buildServiceCreateAndUpdateHooks(
-  allocator: ClusterIpAndNodePortAllocator,
-): ApiServerCreateAndUpdateHooks {
+export function createServiceRules(allocator: ServiceAllocator): KindRules {
   return {
     applyDefaults,
     prepare,
@@ -43,7 +41,7 @@ export function buildServiceCreateAndUpdateHooks(
     allocate: (object, old) => allocate(allocator, object, old),
     names: "rfc1035",
     canCreateOnUpdate: true,
-    shouldReturnDeletedObject: true,
+    returnsDeleted: true,
     hasStatusSubresource: true,
     selectable: {
       "spec.clusterIP": (object) => getStringAt(object, "spec", "clusterIP"),
@@ -52,13 +50,13 @@ export function buildServiceCreateAndUpdateHooks(
   }
 }
 
-function ensureSpec(service: KubeObject): MutableJsonObject {
+function ensureSpec(service: KubeObject): JsonObject {
   service.spec ??= {}
   return service.spec
 }
 
-function getPorts(service: KubeObject): MutableJsonObject[] {
-  return getArrayAt(service, "spec", "ports").filter(isMutableJsonObject)
+function getPorts(service: KubeObject): JsonObject[] {
+  return getArrayAt(service, "spec", "ports").filter(isJsonObject)
 }
 
 function applyDefaults(service: KubeObject): void {
@@ -71,16 +69,16 @@ function applyDefaults(service: KubeObject): void {
     port["protocol"] ??= "TCP"
     port["targetPort"] ??= port["port"]
   }
-  if (isServiceExternallyAccessible(service)) spec["externalTrafficPolicy"] ??= "Cluster"
+  if (isExposed(service)) spec["externalTrafficPolicy"] ??= "Cluster"
   if (hasClusterIp(service)) spec["internalTrafficPolicy"] ??= "Cluster"
   if (getType(service) === "LoadBalancer") {
     spec["allocateLoadBalancerNodePorts"] ??= true
     for (const entry of getArrayAt(service, "status", "loadBalancer", "ingress")) {
-      if (isMutableJsonObject(entry) && typeof entry["ip"] === "string") entry["ipMode"] ??= "VIP"
+      if (isJsonObject(entry) && typeof entry["ip"] === "string") entry["ipMode"] ??= "VIP"
     }
   }
   for (const condition of getArrayAt(service, "status", "conditions")) {
-    if (!isMutableJsonObject(condition)) continue
+    if (!isJsonObject(condition)) continue
     condition["lastTransitionTime"] ??= null
     condition["reason"] ??= ""
     condition["message"] ??= ""
@@ -91,7 +89,7 @@ function prepare(service: KubeObject, old: KubeObject | undefined, subresource: 
   if (subresource === "status") {
     if (old?.spec !== undefined) service.spec = cloneJson(old.spec)
     const status = (service.status ??= {})
-    if (!isMutableJsonObject(status["loadBalancer"])) status["loadBalancer"] = {}
+    if (!isJsonObject(status["loadBalancer"])) status["loadBalancer"] = {}
     return
   }
   service.status = old?.status === undefined ? { loadBalancer: {} } : cloneJson(old.status)
@@ -159,7 +157,7 @@ function dropForType(service: KubeObject, old: KubeObject): void {
     }
   }
   if (needsHealthPort(old) && !needsHealthPort(service)) drop("healthCheckNodePort")
-  if (isServiceExternallyAccessible(old) && !isServiceExternallyAccessible(service)) drop("externalTrafficPolicy")
+  if (isExposed(old) && !isExposed(service)) drop("externalTrafficPolicy")
   if (getType(old) === "LoadBalancer" && getType(service) !== "LoadBalancer") {
     drop("allocateLoadBalancerNodePorts")
     drop("loadBalancerClass")
@@ -167,15 +165,15 @@ function dropForType(service: KubeObject, old: KubeObject): void {
 }
 
 function allocate(
-  allocator: ClusterIpAndNodePortAllocator,
+  allocator: ServiceAllocator,
   service: KubeObject,
   old: KubeObject | undefined,
-): readonly ApiErrorStatusCause[] {
+): readonly StatusCause[] {
   const spec = ensureSpec(service)
   if (!hasClusterIp(service)) return []
   const causes = [...assignFamilies(allocator, service, old)]
   if (causes.length > 0) return causes
-  if (isHeadlessService(service)) spec["clusterIPs"] = ["None"]
+  if (isHeadless(service)) spec["clusterIPs"] = ["None"]
   else causes.push(...assignClusterIps(allocator, service, old))
   if (mayHaveNodePorts(service)) causes.push(...assignNodePorts(allocator, service, old))
   checkHealthPort(allocator, spec["healthCheckNodePort"])
@@ -186,7 +184,7 @@ function allocate(
 }
 
 /** Rejects a `healthCheckNodePort` outside the NodePort range with HTTP status 500, as kube-apiserver does. */
-function checkHealthPort({ portRange: [first, last] }: ClusterIpAndNodePortAllocator, port: unknown): void {
+function checkHealthPort({ portRange: [first, last] }: ServiceAllocator, port: unknown): void {
   if (typeof port !== "number" || (port >= first && port <= last)) return
   const range = `The range of valid ports is ${first}-${last}`
   const message = `failed to allocate requested HealthCheck NodePort ${port}: provided port is not in the valid range. ${range}`
@@ -194,36 +192,34 @@ function checkHealthPort({ portRange: [first, last] }: ClusterIpAndNodePortAlloc
 }
 
 function assignFamilies(
-  allocator: ClusterIpAndNodePortAllocator,
+  allocator: ServiceAllocator,
   service: KubeObject,
   old: KubeObject | undefined,
-): readonly ApiErrorStatusCause[] {
+): readonly StatusCause[] {
   const spec = ensureSpec(service)
   const [primary = "IPv4", secondary] = allocator.families
-  const wanted = getArrayAt(service, "spec", "ipFamilies").map(formatJsonValue)
+  const wanted = getArrayAt(service, "spec", "ipFamilies").map(formatValue)
   const clusterIps = getArrayAt(service, "spec", "clusterIPs")
-    .map(formatJsonValue)
+    .map(formatValue)
     .filter((address) => address !== "None")
   for (const [i, address] of (clusterIps.length > 0 ? clusterIps : [getStringAt(spec, "clusterIP")]).entries()) {
     if (address !== "" && address !== "None") wanted[i] ??= address.includes(":") ? "IPv6" : "IPv4"
   }
   for (const [i, family] of wanted.entries()) {
     if (family !== primary && family !== secondary) {
-      return [invalidValueFieldError(`spec.ipFamilies[${i}]`, family, "not configured on this cluster")]
+      return [invalidValue(`spec.ipFamilies[${i}]`, family, "not configured on this cluster")]
     }
   }
-  if (isHeadlessService(service) && !hasSelector(service)) return assignHeadlessFamilies(spec, wanted, primary)
+  if (isHeadless(service) && !hasSelector(service)) return assignHeadlessFamilies(spec, wanted, primary)
   const policy = spec["ipFamilyPolicy"] ?? (clusterIps.length > 1 ? "RequireDualStack" : "SingleStack")
   if (policy === "RequireDualStack" && secondary === undefined) {
-    return [
-      invalidValueFieldError("spec.ipFamilyPolicy", policy, "this cluster is not configured for dual-stack services"),
-    ]
+    return [invalidValue("spec.ipFamilyPolicy", policy, "this cluster is not configured for dual-stack services")]
   }
   if (policy === "SingleStack" && wanted.length > 1) {
     const before = getValueAt(old, "spec", "ipFamilyPolicy")
     if (old === undefined || before === "SingleStack") {
       const text = "must be 'RequireDualStack' or 'PreferDualStack' when multiple IP families are specified"
-      return [invalidValueFieldError("spec.ipFamilyPolicy", policy, text)]
+      return [invalidValue("spec.ipFamilyPolicy", policy, text)]
     }
     wanted.length = 1
     if (clusterIps.length > 1) spec["clusterIPs"] = clusterIps.slice(0, 1)
@@ -238,11 +234,7 @@ function assignFamilies(
 }
 
 /** Sets the IP families of a headless Service that has no selector. Such a Service can be dual-stack in any cluster. */
-function assignHeadlessFamilies(
-  spec: MutableJsonObject,
-  wanted: string[],
-  primary: string,
-): readonly ApiErrorStatusCause[] {
+function assignHeadlessFamilies(spec: JsonObject, wanted: string[], primary: string): readonly StatusCause[] {
   spec["ipFamilyPolicy"] ??= "RequireDualStack"
   if (wanted.length === 0) wanted.push(primary)
   if (spec["ipFamilyPolicy"] !== "SingleStack" && wanted.length === 1)
@@ -252,23 +244,23 @@ function assignHeadlessFamilies(
 }
 
 function assignClusterIps(
-  allocator: ClusterIpAndNodePortAllocator,
+  allocator: ServiceAllocator,
   service: KubeObject,
   old: KubeObject | undefined,
-): readonly ApiErrorStatusCause[] {
+): readonly StatusCause[] {
   const spec = ensureSpec(service)
-  const wanted = getArrayAt(service, "spec", "clusterIPs").map(formatJsonValue)
+  const wanted = getArrayAt(service, "spec", "clusterIPs").map(formatValue)
   if (wanted.length === 0 && getStringAt(spec, "clusterIP") !== "") wanted.push(getStringAt(spec, "clusterIP"))
   const previous = getArrayAt(old, "spec", "clusterIPs")
   const result: string[] = []
   const mismatches = findFamilyMismatches(service, wanted)
   if (mismatches.length > 0) return mismatches
-  for (const [i, family] of getArrayAt(service, "spec", "ipFamilies").map(formatJsonValue).entries()) {
+  for (const [i, family] of getArrayAt(service, "spec", "ipFamilies").map(formatValue).entries()) {
     const requested = wanted[i]
     if (requested !== undefined) {
       const isOwned = previous.includes(requested)
       const fail = (reason: string) =>
-        invalidValueFieldError("spec.clusterIPs", [requested], `failed to allocate IP ${requested}: ${reason}`)
+        invalidValue("spec.clusterIPs", [requested], `failed to allocate IP ${requested}: ${reason}`)
       if (!isOwned && !allocator.covers(requested)) {
         return [fail("the provided network does not match the current range")]
       }
@@ -278,7 +270,7 @@ function assignClusterIps(
     }
     const free = allocator.findFreeAddress(family === "IPv6" ? "IPv6" : "IPv4")
     if (free === undefined)
-      return [invalidValueFieldError(`spec.clusterIPs[${i}]`, "", "failed to allocate a serviceIP: range is full")]
+      return [invalidValue(`spec.clusterIPs[${i}]`, "", "failed to allocate a serviceIP: range is full")]
     result.push(free)
   }
   spec["clusterIPs"] = result
@@ -286,28 +278,28 @@ function assignClusterIps(
   return []
 }
 
-function findFamilyMismatches(service: KubeObject, wanted: readonly string[]): readonly ApiErrorStatusCause[] {
+function findFamilyMismatches(service: KubeObject, wanted: readonly string[]): readonly StatusCause[] {
   return getArrayAt(service, "spec", "ipFamilies")
-    .map(formatJsonValue)
+    .map(formatValue)
     .flatMap((family, i) => {
       const requested = wanted[i]
       if (requested === undefined || requested.includes(":") === (family === "IPv6")) return []
       const text = `expected an ${family} value as indicated by \`ipFamilies[${i}]\``
-      return [invalidValueFieldError(`spec.clusterIPs[${i}]`, requested, text)]
+      return [invalidValue(`spec.clusterIPs[${i}]`, requested, text)]
     })
 }
 
 function listUsedPorts(service: KubeObject): string[] {
   return getPorts(service)
     .filter((port) => port["nodePort"] !== undefined)
-    .map((port) => `${getStringAt(port, "protocol")}/${formatJsonValue(port["nodePort"])}`)
+    .map((port) => `${getStringAt(port, "protocol")}/${formatValue(port["nodePort"])}`)
 }
 
 function assignNodePorts(
-  allocator: ClusterIpAndNodePortAllocator,
+  allocator: ServiceAllocator,
   service: KubeObject,
   old: KubeObject | undefined,
-): readonly ApiErrorStatusCause[] {
+): readonly StatusCause[] {
   const previous = new Set(old === undefined ? [] : listUsedPorts(old))
   const own = new Set<string>()
   for (const [i, port] of getPorts(service).entries()) {
@@ -316,9 +308,9 @@ function assignNodePorts(
     const field = `spec.ports[${i}].nodePort`
     const protocol = getStringAt(port, "protocol")
     const id = `${protocol}/${number}`
-    if (own.has(id)) return [duplicateValueFieldError(field, number)]
+    if (own.has(id)) return [duplicateValue(field, number)]
     if (!previous.has(id) && allocator.isPortInUse(number, protocol)) {
-      return [invalidValueFieldError(field, number, "provided port is already allocated")]
+      return [invalidValue(field, number, "provided port is already allocated")]
     }
     own.add(id)
   }
@@ -332,7 +324,7 @@ function assignNodePorts(
       shared !== undefined && !own.has(`${protocol}/${shared}`) && !allocator.isPortInUse(shared, protocol)
     const free = isUsable ? shared : allocator.findFreeNodePort(protocol, own)
     if (free === undefined)
-      return [invalidValueFieldError(`spec.ports[${i}].nodePort`, 0, "failed to allocate a nodePort: range is full")]
+      return [invalidValue(`spec.ports[${i}].nodePort`, 0, "failed to allocate a nodePort: range is full")]
     port["nodePort"] = free
     own.add(`${protocol}/${free}`)
   }

@@ -1,46 +1,46 @@
 import { formatAge, formatHumanDuration } from "../duration.ts"
-import { getValueAt, formatJsonValue, getArrayAt, getStringAt } from "../object.ts"
+import { getValueAt, formatValue, getArrayAt, getStringAt } from "../object.ts"
 import {
   ageColumn,
-  type TableCellRenderer,
+  type CellRenderer,
   defineColumn,
   formatLabels,
   nameColumn,
-  formatEmptyAsNone,
-  defineWideOutputColumn,
-  createStringCellRenderer,
+  orNone,
+  defineWideColumn,
+  renderString,
 } from "./columns.ts"
 import type { TableColumn } from "./kind.ts"
 
 // This file defines the table columns of the workload kinds in `kubectl get all`.
 
 const renderNumber =
-  (...path: readonly (string | number)[]): TableCellRenderer =>
+  (...path: readonly (string | number)[]): CellRenderer =>
   (object) =>
     Number(getValueAt(object, ...path) ?? 0)
 /** Defines the Containers and Images columns. `path` locates the spec that contains the Pod template. */
 function defineTemplateColumns(...path: readonly string[]): TableColumn[] {
   const render =
-    (field: string): TableCellRenderer =>
+    (field: string): CellRenderer =>
     (object) =>
       getArrayAt(object, ...path, "template", "spec", "containers")
         .map((container) => getStringAt(container, field))
         .join(",")
-  return [defineWideOutputColumn("Containers", render("name")), defineWideOutputColumn("Images", render("image"))]
+  return [defineWideColumn("Containers", render("name")), defineWideColumn("Images", render("image"))]
 }
 
-const renderSelector: TableCellRenderer = (object) =>
+const renderSelector: CellRenderer = (object) =>
   formatLabels(getValueAt(object, "spec", "selector", "matchLabels") ?? getValueAt(object, "spec", "selector"))
 const template = defineTemplateColumns("spec")
-const selected = defineWideOutputColumn("Selector", renderSelector)
-const renderReadyReplicas: TableCellRenderer = (object) =>
+const selected = defineWideColumn("Selector", renderSelector)
+const renderReadyReplicas: CellRenderer = (object) =>
   `${Number(getValueAt(object, "status", "readyReplicas") ?? 0)}/${Number(getValueAt(object, "spec", "replicas") ?? 1)}`
 
 export const deploymentColumns: readonly TableColumn[] = [
   nameColumn,
   defineColumn("Ready", renderReadyReplicas),
-  defineColumn("Up-to-date", (o) => formatJsonValue(getValueAt(o, "status", "updatedReplicas") ?? 0)),
-  defineColumn("Available", (o) => formatJsonValue(getValueAt(o, "status", "availableReplicas") ?? 0)),
+  defineColumn("Up-to-date", (o) => formatValue(getValueAt(o, "status", "updatedReplicas") ?? 0)),
+  defineColumn("Available", (o) => formatValue(getValueAt(o, "status", "availableReplicas") ?? 0)),
   ageColumn,
   ...template,
   selected,
@@ -81,23 +81,23 @@ export const autoscalerColumns: readonly TableColumn[] = [
     return `${getStringAt(target, "kind")}/${getStringAt(target, "name")}`
   }),
   defineColumn("Targets", () => "<none>"),
-  defineColumn("MinPods", (o) => formatJsonValue(getValueAt(o, "spec", "minReplicas") ?? "<unset>")),
-  defineColumn("MaxPods", (o) => formatJsonValue(getValueAt(o, "spec", "maxReplicas") ?? 0)),
-  defineColumn("Replicas", (o) => formatJsonValue(getValueAt(o, "status", "currentReplicas") ?? 0)),
+  defineColumn("MinPods", (o) => formatValue(getValueAt(o, "spec", "minReplicas") ?? "<unset>")),
+  defineColumn("MaxPods", (o) => formatValue(getValueAt(o, "spec", "maxReplicas") ?? 0)),
+  defineColumn("Replicas", (o) => formatValue(getValueAt(o, "status", "currentReplicas") ?? 0)),
   ageColumn,
 ]
 export const cronJobColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Schedule", createStringCellRenderer("spec", "schedule")),
-  defineColumn("Timezone", (object) => formatEmptyAsNone(getStringAt(object, "spec", "timeZone"))),
+  defineColumn("Schedule", renderString("spec", "schedule")),
+  defineColumn("Timezone", (object) => orNone(getStringAt(object, "spec", "timeZone"))),
   defineColumn("Suspend", (object) => getValueAt(object, "spec", "suspend") === true, "boolean"),
   defineColumn("Active", (object) => getArrayAt(object, "status", "active").length, "integer"),
   defineColumn("Last Schedule", (object, nowMs) =>
-    formatEmptyAsNone(formatAge(getValueAt(object, "status", "lastScheduleTime"), nowMs).replace("<unknown>", "")),
+    orNone(formatAge(getValueAt(object, "status", "lastScheduleTime"), nowMs).replace("<unknown>", "")),
   ),
   ageColumn,
   ...defineTemplateColumns("spec", "jobTemplate", "spec"),
-  defineWideOutputColumn("Selector", () => "<none>"),
+  defineWideColumn("Selector", () => "<none>"),
 ]
 export const jobColumns: readonly TableColumn[] = [
   nameColumn,

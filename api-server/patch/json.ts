@@ -1,4 +1,4 @@
-import { cloneJson, isJsonEqual, isMutableJsonObject, type MutableJsonObject, setOwnProperty } from "../object.ts"
+import { cloneJson, isJsonEqual, isJsonObject, type JsonObject, setField } from "../object.ts"
 import { ApiError, badRequestError } from "../status.ts"
 
 const MAX_OPERATIONS = 10_000
@@ -17,13 +17,13 @@ export function applyJsonPatch(target: unknown, patch: unknown): unknown {
   }
   let document = cloneJson(target)
   for (const operation of patch) {
-    if (!isMutableJsonObject(operation)) throw badRequestError("error decoding patch: an operation is not an object")
+    if (!isJsonObject(operation)) throw badRequestError("error decoding patch: an operation is not an object")
     document = applyOperation(document, operation)
   }
   return document
 }
 
-function applyOperation(document: unknown, operation: MutableJsonObject): unknown {
+function applyOperation(document: unknown, operation: JsonObject): unknown {
   const path = parsePointer(operation["path"])
   const hasValue = Object.hasOwn(operation, "value")
   switch (operation["op"]) {
@@ -79,7 +79,7 @@ function read(document: unknown, path: readonly string[]): unknown {
   let current = document
   for (const step of path) {
     if (Array.isArray(current)) current = current[parseIndex(step, current.length - 1)]
-    else if (isMutableJsonObject(current) && Object.hasOwn(current, step)) current = current[step]
+    else if (isJsonObject(current) && Object.hasOwn(current, step)) current = current[step]
     else return undefined
   }
   return current
@@ -95,7 +95,7 @@ function add(document: unknown, path: readonly string[], value: unknown): unknow
   const { container, step } = findParent(document, path)
   if (Array.isArray(container)) {
     container.splice(step === "-" ? container.length : parseIndex(step, container.length), 0, value)
-  } else if (isMutableJsonObject(container)) setOwnProperty(container, step, value)
+  } else if (isJsonObject(container)) setField(container, step, value)
   else throw createRejection()
   return document
 }
@@ -104,7 +104,7 @@ function remove(document: unknown, path: readonly string[]): unknown {
   if (path.length === 0) return null
   const { container, step } = findParent(document, path)
   if (Array.isArray(container)) container.splice(parseIndex(step, container.length - 1), 1)
-  else if (isMutableJsonObject(container) && Object.hasOwn(container, step)) delete container[step]
+  else if (isJsonObject(container) && Object.hasOwn(container, step)) delete container[step]
   else throw createRejection()
   return document
 }

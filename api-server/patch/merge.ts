@@ -1,12 +1,12 @@
-import { cloneJson, getOwnProperty, isMutableJsonObject, type MutableJsonObject, setOwnProperty } from "../object.ts"
+import { cloneJson, getField, isJsonObject, type JsonObject, setField } from "../object.ts"
 
 /** Applies a JSON merge patch (RFC 7386). Null removes a field, objects are merged, and other values are replaced. */
 export function applyMergePatch(target: unknown, patch: unknown): unknown {
-  if (!isMutableJsonObject(patch)) return cloneJson(patch)
-  const result: MutableJsonObject = isMutableJsonObject(target) ? cloneJson(target) : {}
+  if (!isJsonObject(patch)) return cloneJson(patch)
+  const result: JsonObject = isJsonObject(target) ? cloneJson(target) : {}
   for (const [key, value] of Object.entries(patch)) {
     if (value === null) delete result[key]
-    else setOwnProperty(result, key, applyMergePatch(getOwnProperty(result, key), value))
+    else setField(result, key, applyMergePatch(getField(result, key), value))
   }
   return result
 }

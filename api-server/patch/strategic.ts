@@ -1,14 +1,6 @@
-import { stringifyLosslessJson } from "../../common/exact-json.ts"
+import { stringifyExactJson } from "../../common/exact-json.ts"
 import type { OpenApiSchema } from "../definition.ts"
-import {
-  cloneJson,
-  formatJsonValue,
-  isJsonEqual,
-  getOwnProperty,
-  isMutableJsonObject,
-  type MutableJsonObject,
-  setOwnProperty,
-} from "../object.ts"
+import { cloneJson, formatValue, isJsonEqual, getField, isJsonObject, type JsonObject, setField } from "../object.ts"
 import { getFieldSchema } from "../schema/shape.ts"
 import { badRequestError } from "../status.ts"
 
@@ -59,23 +51,19 @@ function getListRule(schema: OpenApiSchema | undefined, field: string, parent: O
  * @throws {ApiError} if the patch is malformed.
  */
 export function applyStrategicMergePatch(schema: OpenApiSchema | undefined, target: unknown, patch: unknown): unknown {
-  if (!isMutableJsonObject(patch)) throw badRequestError("error decoding patch: the patch is not an object")
-  return mergeMaps(schema, isMutableJsonObject(target) ? target : {}, patch)
+  if (!isJsonObject(patch)) throw badRequestError("error decoding patch: the patch is not an object")
+  return mergeMaps(schema, isJsonObject(target) ? target : {}, patch)
 }
 
-function mergeMaps(
-  schema: OpenApiSchema | undefined,
-  target: MutableJsonObject,
-  patch: MutableJsonObject,
-): MutableJsonObject {
-  const directive = getOwnProperty(patch, "$patch")
+function mergeMaps(schema: OpenApiSchema | undefined, target: JsonObject, patch: JsonObject): JsonObject {
+  const directive = getField(patch, "$patch")
   if (directive === "replace") return withoutDirectives(patch)
   if (directive === "delete") return {}
   if (directive !== undefined && directive !== "merge") {
-    throw badRequestError(`unknown patch type found: ${formatJsonValue(directive)}`)
+    throw badRequestError(`unknown patch type found: ${formatValue(directive)}`)
   }
-  const result: MutableJsonObject = cloneJson(target)
-  const retained = getOwnProperty(patch, "$retainKeys")
+  const result: JsonObject = cloneJson(target)
+  const retained = getField(patch, "$retainKeys")
   if (Array.isArray(retained)) {
     for (const key of Object.keys(result)) if (!retained.includes(key)) delete result[key]
   }
@@ -83,22 +71,21 @@ function mergeMaps(
     if (key === "$patch" || key === "$retainKeys") continue
     if (key.startsWith("$deleteFromPrimitiveList/")) {
       const field = key.slice("$deleteFromPrimitiveList/".length)
-      const list = getOwnProperty(result, field)
+      const list = getField(result, field)
       if (Array.isArray(list) && Array.isArray(value)) {
         const kept = list.filter((item: unknown) => !value.some((removed: unknown) => isJsonEqual(removed, item)))
-        setOwnProperty(result, field, kept)
+        setField(result, field, kept)
       }
       continue
     }
     if (key.startsWith("$setElementOrder/")) continue
     const below = getFieldSchema(schema, key)
     if (value === null) delete result[key]
-    else if (isMutableJsonObject(value)) {
-      const old = getOwnProperty(result, key)
-      setOwnProperty(result, key, mergeMaps(below, isMutableJsonObject(old) ? old : {}, value))
-    } else if (Array.isArray(value))
-      setOwnProperty(result, key, mergeLists(below, schema, key, getOwnProperty(result, key), value))
-    else setOwnProperty(result, key, value)
+    else if (isJsonObject(value)) {
+      const old = getField(result, key)
+      setField(result, key, mergeMaps(below, isJsonObject(old) ? old : {}, value))
+    } else if (Array.isArray(value)) setField(result, key, mergeLists(below, schema, key, getField(result, key), value))
+    else setField(result, key, value)
   }
   for (const [key, order] of Object.entries(patch)) {
     if (key.startsWith("$setElementOrder/")) reorder(schema, result, key.slice("$setElementOrder/".length), order)
@@ -114,11 +101,9 @@ function mergeLists(
   patch: readonly unknown[],
 ): unknown[] {
   const rule = getListRule(schema, field, parent)
-  const shouldReplace = patch.some((item) => isMutableJsonObject(item) && item["$patch"] === "replace")
+  const shouldReplace = patch.some((item) => isJsonObject(item) && item["$patch"] === "replace")
   if (!rule.shouldMerge || shouldReplace || !Array.isArray(old)) {
-    return patch
-      .filter((item) => !(isMutableJsonObject(item) && typeof item["$patch"] === "string"))
-      .map(copyPatchValue)
+    return patch.filter((item) => !(isJsonObject(item) && typeof item["$patch"] === "string")).map(copyPatchValue)
   }
   if (rule.key === undefined) {
     return [...cloneJson(old), ...patch.filter((item) => !old.some((previous: unknown) => isJsonEqual(previous, item)))]
@@ -127,21 +112,17 @@ function mergeLists(
   const result: unknown[] = cloneJson(old)
   const added: unknown[] = []
   for (const item of patch) {
-    const id = isMutableJsonObject(item) ? getOwnProperty(item, key) : undefined
-    if (!isMutableJsonObject(item) || id === undefined)
-      throw badRequestError(`map: ${stringifyLosslessJson(item)} does not contain declared merge key: ${key}`)
-    const position = result.findIndex(
-      (previous) => isMutableJsonObject(previous) && isJsonEqual(getOwnProperty(previous, key), id),
-    )
+    const id = isJsonObject(item) ? getField(item, key) : undefined
+    if (!isJsonObject(item) || id === undefined)
+      throw badRequestError(`map: ${stringifyExactJson(item)} does not contain declared merge key: ${key}`)
+    const position = result.findIndex((previous) => isJsonObject(previous) && isJsonEqual(getField(previous, key), id))
     const previous = result[position]
     if (item["$patch"] === "delete") {
       if (position >= 0) result.splice(position, 1)
-    } else if (isMutableJsonObject(previous)) result[position] = mergeMaps(schema?.items, previous, item)
+    } else if (isJsonObject(previous)) result[position] = mergeMaps(schema?.items, previous, item)
     else added.push(mergeMaps(schema?.items, {}, item))
   }
-  return sortInPatchOrder(result, added, patch, (item) =>
-    isMutableJsonObject(item) ? getOwnProperty(item, key) : undefined,
-  )
+  return sortInPatchOrder(result, added, patch, (item) => (isJsonObject(item) ? getField(item, key) : undefined))
 }
 
 /**
@@ -170,22 +151,21 @@ function sortInPatchOrder(
   return [...result, ...others.slice(next)]
 }
 
-function reorder(schema: OpenApiSchema | undefined, target: MutableJsonObject, field: string, order: unknown): void {
-  const list = getOwnProperty(target, field)
+function reorder(schema: OpenApiSchema | undefined, target: JsonObject, field: string, order: unknown): void {
+  const list = getField(target, field)
   if (!Array.isArray(list) || !Array.isArray(order)) return
   const { key } = getListRule(getFieldSchema(schema, field), field, schema)
-  const getId = (item: unknown) => (key !== undefined && isMutableJsonObject(item) ? getOwnProperty(item, key) : item)
-  setOwnProperty(target, field, sortInPatchOrder(list, [], order, getId))
+  const getId = (item: unknown) => (key !== undefined && isJsonObject(item) ? getField(item, key) : item)
+  setField(target, field, sortInPatchOrder(list, [], order, getId))
 }
 
-function withoutDirectives(value: MutableJsonObject): MutableJsonObject {
-  const result: MutableJsonObject = {}
+function withoutDirectives(value: JsonObject): JsonObject {
+  const result: JsonObject = {}
   for (const [key, item] of Object.entries(value)) {
     if (key.startsWith("$") || item === null) continue
-    setOwnProperty(result, key, Array.isArray(item) ? item.map(copyPatchValue) : copyPatchValue(item))
+    setField(result, key, Array.isArray(item) ? item.map(copyPatchValue) : copyPatchValue(item))
   }
   return result
 }
 
-const copyPatchValue = (value: unknown): unknown =>
-  isMutableJsonObject(value) ? withoutDirectives(value) : cloneJson(value)
+const copyPatchValue = (value: unknown): unknown => (isJsonObject(value) ? withoutDirectives(value) : cloneJson(value))

@@ -1,9 +1,9 @@
 import { isIP } from "node:net"
 import { Environment, type ParseResult } from "@marcbachmann/cel-js"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { addToBoundedCache } from "../cache.ts"
-import type { OpenApiSchema, CelValidationRule } from "../definition.ts"
-import { type ApiErrorStatusCause, getOwnProperty, isMutableJsonObject } from "../object.ts"
+import { addToCache } from "../cache.ts"
+import type { OpenApiSchema, ValidationRule } from "../definition.ts"
+import { type StatusCause, getField, isJsonObject } from "../object.ts"
 import { getFieldSchema } from "./shape.ts"
 
 const MAX_CAUSES = 100
@@ -25,8 +25,8 @@ export function checkCelRules(
   value: unknown,
   old: unknown,
   path: string,
-): ApiErrorStatusCause[] {
-  const causes: ApiErrorStatusCause[] = []
+): StatusCause[] {
+  const causes: StatusCause[] = []
   visit(schema, value, old, path, causes)
   return causes
 }
@@ -36,7 +36,7 @@ function visit(
   value: unknown,
   old: unknown,
   path: string,
-  out: ApiErrorStatusCause[],
+  out: StatusCause[],
 ): void {
   if (schema === undefined || value === undefined || value === null || out.length >= MAX_CAUSES) return
   for (const rule of schema["x-kubernetes-validations"] ?? []) checkRule(rule, schema, value, old, path, out)
@@ -44,30 +44,29 @@ function visit(
     const keys = schema["x-kubernetes-list-type"] === "map" ? (schema["x-kubernetes-list-map-keys"] ?? []) : []
     for (const [i, item] of value.entries())
       visit(schema.items, item, findOldItem(keys, item, old), `${path}[${i}]`, out)
-  } else if (isMutableJsonObject(value)) {
+  } else if (isJsonObject(value)) {
     for (const key of Object.keys(value)) {
-      const before = isMutableJsonObject(old) ? getOwnProperty(old, key) : undefined
-      visit(getFieldSchema(schema, key), getOwnProperty(value, key), before, path === "" ? key : `${path}.${key}`, out)
+      const before = isJsonObject(old) ? getField(old, key) : undefined
+      visit(getFieldSchema(schema, key), getField(value, key), before, path === "" ? key : `${path}.${key}`, out)
     }
   }
 }
 
 /** Finds the previous version of a list item in `old` by comparing the fields `keys`. Returns undefined if `keys` is empty. */
 function findOldItem(keys: readonly string[], item: unknown, old: unknown): unknown {
-  if (keys.length === 0 || !Array.isArray(old) || !isMutableJsonObject(item)) return undefined
+  if (keys.length === 0 || !Array.isArray(old) || !isJsonObject(item)) return undefined
   return old.find(
-    (before) =>
-      isMutableJsonObject(before) && keys.every((key) => getOwnProperty(before, key) === getOwnProperty(item, key)),
+    (before) => isJsonObject(before) && keys.every((key) => getField(before, key) === getField(item, key)),
   )
 }
 
 function checkRule(
-  rule: CelValidationRule,
+  rule: ValidationRule,
   schema: OpenApiSchema,
   value: unknown,
   old: unknown,
   path: string,
-  out: ApiErrorStatusCause[],
+  out: StatusCause[],
 ): void {
   const program = compile(rule.rule)
   const field = rule.fieldPath === undefined ? path : `${path}${rule.fieldPath}`
@@ -86,7 +85,7 @@ function checkRule(
   }
 }
 
-function formatRuleMessage(rule: CelValidationRule, context: Record<string, unknown>): string {
+function formatRuleMessage(rule: ValidationRule, context: Record<string, unknown>): string {
   if (rule.messageExpression !== undefined) {
     const program = compile(rule.messageExpression)
     try {
@@ -107,7 +106,7 @@ function compile(text: string): Compiled {
     } catch (error) {
       program = { error: describeError(error) }
     }
-    addToBoundedCache(compiled, text, program)
+    addToCache(compiled, text, program)
   }
   return program
 }
@@ -116,7 +115,7 @@ function compile(text: string): Compiled {
 function toCel(value: unknown): unknown {
   if (typeof value === "number") return Number.isInteger(value) ? BigInt(value) : value
   if (Array.isArray(value)) return value.map(toCel)
-  if (!isMutableJsonObject(value)) return value
+  if (!isJsonObject(value)) return value
   return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, toCel(item)]))
 }
 

@@ -1,5 +1,5 @@
 import type { OpenApiSchema } from "../definition.ts"
-import { getOwnProperty, isMutableJsonObject } from "../object.ts"
+import { getField, isJsonObject } from "../object.ts"
 import { matchesSchemaType } from "./validate.ts"
 import { getFieldSchema } from "./shape.ts"
 
@@ -7,21 +7,15 @@ import { getFieldSchema } from "./shape.ts"
  * Returns Go's JSON decoding error for the first field with a wrong type, or undefined. For built-in kinds, kube-apiserver
  * reports this as 400 Bad Request and not as a validation error (422).
  */
-export function findJsonTypeMismatch(
-  schema: OpenApiSchema | undefined,
-  value: unknown,
-  path: string,
-): string | undefined {
+export function findTypeError(schema: OpenApiSchema | undefined, value: unknown, path: string): string | undefined {
   if (schema === undefined || value === null || value === undefined) return undefined
   if (!matchesSchemaType(schema, value)) {
     return `json: cannot unmarshal ${getGoValueName(value)} into Go struct field ${path} of type ${getGoTypeName(schema)}`
   }
   if (Array.isArray(value)) return findFirstTypeError(value.map((item) => [schema.items, item, path] as const))
-  if (!isMutableJsonObject(value)) return undefined
+  if (!isJsonObject(value)) return undefined
   return findFirstTypeError(
-    Object.keys(value).map(
-      (key) => [getFieldSchema(schema, key), getOwnProperty(value, key), `${path}.${key}`] as const,
-    ),
+    Object.keys(value).map((key) => [getFieldSchema(schema, key), getField(value, key), `${path}.${key}`] as const),
   )
 }
 
@@ -29,7 +23,7 @@ function findFirstTypeError(
   parts: readonly (readonly [OpenApiSchema | undefined, unknown, string])[],
 ): string | undefined {
   for (const [schema, value, path] of parts) {
-    const error = findJsonTypeMismatch(schema, value, path)
+    const error = findTypeError(schema, value, path)
     if (error !== undefined) return error
   }
   return undefined

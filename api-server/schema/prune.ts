@@ -1,5 +1,5 @@
 import type { OpenApiSchema } from "../definition.ts"
-import { getOwnProperty, isMutableJsonObject, type MutableJsonObject, setOwnProperty } from "../object.ts"
+import { getField, isJsonObject, type JsonObject, setField } from "../object.ts"
 import { getFieldSchema } from "./shape.ts"
 
 /** Returns the value without the fields that its schema does not declare, and adds their paths to `unknown`. */
@@ -13,14 +13,14 @@ export function pruneUnknownFields(
   if (Array.isArray(value)) {
     return value.map((item: unknown, i) => pruneUnknownFields(schema.items, item, `${path}[${i}]`, unknown))
   }
-  if (!isMutableJsonObject(value)) return value
+  if (!isJsonObject(value)) return value
   const allowsUnknown = schema["x-kubernetes-preserve-unknown-fields"] === true || schema.additionalProperties === true
-  const result: MutableJsonObject = {}
+  const result: JsonObject = {}
   for (const [key, item] of Object.entries(value)) {
     const below = getFieldSchema(schema, key)
     const fieldPath = path === "" ? key : `${path}.${key}`
-    if (below !== undefined) setOwnProperty(result, key, pruneUnknownFields(below, item, fieldPath, unknown))
-    else if (allowsUnknown || isEmbeddedResourceField(schema, key)) setOwnProperty(result, key, item)
+    if (below !== undefined) setField(result, key, pruneUnknownFields(below, item, fieldPath, unknown))
+    else if (allowsUnknown || isEmbeddedResourceField(schema, key)) setField(result, key, item)
     else unknown.push(fieldPath)
   }
   return result
@@ -37,12 +37,12 @@ export function applySchemaDefaults(schema: OpenApiSchema | undefined, value: un
     for (const item of value) applySchemaDefaults(schema.items, item)
     return
   }
-  if (!isMutableJsonObject(value)) return
+  if (!isJsonObject(value)) return
   for (const [key, below] of Object.entries(schema.properties ?? {})) {
-    const present = getOwnProperty(value, key)
+    const present = getField(value, key)
     const isAbsent = present === undefined || (present === null && below.nullable !== true)
-    if (isAbsent && below.default !== undefined) setOwnProperty(value, key, structuredClone(below.default))
-    applySchemaDefaults(below, getOwnProperty(value, key))
+    if (isAbsent && below.default !== undefined) setField(value, key, structuredClone(below.default))
+    applySchemaDefaults(below, getField(value, key))
   }
   if (typeof schema.additionalProperties === "object") {
     for (const [key, item] of Object.entries(value)) {
@@ -52,23 +52,23 @@ export function applySchemaDefaults(schema: OpenApiSchema | undefined, value: un
 }
 
 /** Drops nulls and zero values, as Go's `omitempty` does. Nullable fields are pointers in Go and keep their zero values. */
-export function omitEmptyJsonFields(schema: OpenApiSchema | undefined, value: unknown): unknown {
-  if (Array.isArray(value)) return value.map((item: unknown) => omitEmptyJsonFields(schema?.items, item))
-  if (!isMutableJsonObject(value)) return value
-  const result: MutableJsonObject = {}
+export function dropZeroValues(schema: OpenApiSchema | undefined, value: unknown): unknown {
+  if (Array.isArray(value)) return value.map((item: unknown) => dropZeroValues(schema?.items, item))
+  if (!isJsonObject(value)) return value
+  const result: JsonObject = {}
   for (const [key, item] of Object.entries(value)) {
     const below = getFieldSchema(schema, key)
     const isDeclared = schema?.properties !== undefined && Object.hasOwn(schema.properties, key)
-    const left = omitEmptyJsonFields(below, item)
+    const left = dropZeroValues(below, item)
     if (left === null || left === undefined) continue
     if (isDeclared && below?.nullable !== true && isZero(left)) continue
-    setOwnProperty(result, key, left)
+    setField(result, key, left)
   }
   return result
 }
 
 function isZero(value: unknown): boolean {
   if (Array.isArray(value)) return value.length === 0
-  if (isMutableJsonObject(value)) return Object.keys(value).length === 0
+  if (isJsonObject(value)) return Object.keys(value).length === 0
   return value === "" || value === 0 || value === false
 }

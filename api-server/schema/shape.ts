@@ -1,6 +1,6 @@
-import { stringifyLosslessJson } from "../../common/exact-json.ts"
+import { stringifyExactJson } from "../../common/exact-json.ts"
 import type { OpenApiSchema } from "../definition.ts"
-import { getOwnProperty, isMutableJsonObject, type MutableJsonObject } from "../object.ts"
+import { getField, isJsonObject, type JsonObject } from "../object.ts"
 
 /** Returns the schema of an object's field, from `properties` or `additionalProperties`. */
 export function getFieldSchema(schema: OpenApiSchema | undefined, field: string): OpenApiSchema | undefined {
@@ -9,33 +9,33 @@ export function getFieldSchema(schema: OpenApiSchema | undefined, field: string)
   return typeof additionalProperties === "object" ? additionalProperties : undefined
 }
 
-export type FieldMergeStrategy = "map" | "set" | "keyed-list" | "atomic"
+export type MergeShape = "map" | "set" | "keyed-list" | "atomic"
 
 /** Returns how server-side apply merges a value and tracks its ownership: per field, per list item, or as a whole. */
-export function getFieldMergeStrategy(schema: OpenApiSchema | undefined, value: unknown): FieldMergeStrategy {
-  if (isMutableJsonObject(value)) return schema?.["x-kubernetes-map-type"] === "atomic" ? "atomic" : "map"
+export function getMergeShape(schema: OpenApiSchema | undefined, value: unknown): MergeShape {
+  if (isJsonObject(value)) return schema?.["x-kubernetes-map-type"] === "atomic" ? "atomic" : "map"
   if (!Array.isArray(value)) return "atomic"
   const type = schema?.["x-kubernetes-list-type"]
   if (type === "set") return "set"
-  return type === "map" && value.every(isMutableJsonObject) ? "keyed-list" : "atomic"
+  return type === "map" && value.every(isJsonObject) ? "keyed-list" : "atomic"
 }
 
 /**
  * Returns the `managedFields` path element of a list item, such as `k:{"port":80,"protocol":"TCP"}`. If the item lacks a key
  * field, the default from the schema is used.
  */
-export function formatListItemKeyForManagedFields(schema: OpenApiSchema | undefined, item: MutableJsonObject): string {
-  const keys: MutableJsonObject = {}
+export function toItemPathElement(schema: OpenApiSchema | undefined, item: JsonObject): string {
+  const keys: JsonObject = {}
   for (const key of [...(schema?.["x-kubernetes-list-map-keys"] ?? [])].sort()) {
-    const value = getOwnProperty(item, key) ?? getFieldSchema(schema?.items, key)?.default
+    const value = getField(item, key) ?? getFieldSchema(schema?.items, key)?.default
     if (value !== undefined) keys[key] = value
   }
-  return `k:${stringifyLosslessJson(keys)}`
+  return `k:${stringifyExactJson(keys)}`
 }
 
 /** Returns the `managedFields` key (`v:<JSON>`) for an item of a list with `x-kubernetes-list-type: set`. */
-export function toManagedFieldsKeyForSetItem(value: unknown): string {
-  return `v:${stringifyLosslessJson(value)}`
+export function toValuePathElement(value: unknown): string {
+  return `v:${stringifyExactJson(value)}`
 }
 
 const text: OpenApiSchema = { type: "string" }

@@ -1,30 +1,21 @@
 import { isIP } from "node:net"
-import { stringifyLosslessJson } from "../../common/exact-json.ts"
-import { addToBoundedCache } from "../cache.ts"
+import { stringifyExactJson } from "../../common/exact-json.ts"
+import { addToCache } from "../cache.ts"
 import type { OpenApiSchema } from "../definition.ts"
-import { type ApiErrorStatusCause, isJsonEqual, getOwnProperty, isMutableJsonObject } from "../object.ts"
-import {
-  duplicateValueFieldError,
-  invalidValueFieldError,
-  unsupportedValueFieldError,
-  requiredFieldError,
-} from "../status.ts"
+import { type StatusCause, isJsonEqual, getField, isJsonObject } from "../object.ts"
+import { duplicateValue, invalidValue, unsupportedValue, requiredField } from "../status.ts"
 
 const MAX_CAUSES = 100
 const patterns = new Map<string, RegExp | undefined>()
 
 /** Validates a value against its schema, with the same error messages as kube-apiserver. */
-export function validateAgainstSchema(
-  schema: OpenApiSchema | undefined,
-  value: unknown,
-  path: string,
-): ApiErrorStatusCause[] {
-  const causes: ApiErrorStatusCause[] = []
+export function validateAgainstSchema(schema: OpenApiSchema | undefined, value: unknown, path: string): StatusCause[] {
+  const causes: StatusCause[] = []
   check(schema, value, path, causes)
   return causes
 }
 
-function check(schema: OpenApiSchema | undefined, value: unknown, path: string, out: ApiErrorStatusCause[]): void {
+function check(schema: OpenApiSchema | undefined, value: unknown, path: string, out: StatusCause[]): void {
   if (schema === undefined || value === undefined || out.length >= MAX_CAUSES) return
   if (value === null && schema.nullable === true) return
   if (!matchesSchemaType(schema, value)) {
@@ -38,12 +29,12 @@ function check(schema: OpenApiSchema | undefined, value: unknown, path: string, 
     return
   }
   if (schema.enum !== undefined && !schema.enum.some((allowed) => isJsonEqual(allowed, value))) {
-    out.push(unsupportedValueFieldError(path, value, schema.enum))
+    out.push(unsupportedValue(path, value, schema.enum))
   }
   if (typeof value === "string") checkText(schema, value, path, out)
   if (typeof value === "number" || typeof value === "bigint") checkNumber(schema, value, path, out)
   if (Array.isArray(value)) checkList(schema, value, path, out)
-  if (isMutableJsonObject(value)) checkMap(schema, value, path, out)
+  if (isJsonObject(value)) checkMap(schema, value, path, out)
   checkCombinations(schema, value, path, out)
 }
 
@@ -64,21 +55,21 @@ export function matchesSchemaType(schema: OpenApiSchema, value: unknown): boolea
   return schema.type === type || (schema.type === "number" && type === "integer")
 }
 
-function checkText(schema: OpenApiSchema, value: string, path: string, out: ApiErrorStatusCause[]): void {
+function checkText(schema: OpenApiSchema, value: string, path: string, out: StatusCause[]): void {
   const length = Array.from(value).length
   const { minLength, maxLength, pattern, format } = schema
   if (maxLength !== undefined && length > maxLength) {
     out.push({ reason: "FieldValueTooLong", message: `Too long: may not be more than ${maxLength} bytes`, field: path })
   }
   if (minLength !== undefined && length < minLength) {
-    out.push(invalidValueFieldError(path, value, `${path} in body should be at least ${minLength} chars long`))
+    out.push(invalidValue(path, value, `${path} in body should be at least ${minLength} chars long`))
   }
   if (pattern !== undefined && compilePattern(pattern)?.test(value) === false) {
-    out.push(invalidValueFieldError(path, value, `${path} in body should match '${pattern}'`))
+    out.push(invalidValue(path, value, `${path} in body should match '${pattern}'`))
   }
   const form = format !== undefined && Object.hasOwn(formats, format) ? formats[format] : undefined
   if (form !== undefined && !form(value)) {
-    out.push(invalidValueFieldError(path, value, `${path} in body must be of type ${format}: "${value}"`))
+    out.push(invalidValue(path, value, `${path} in body must be of type ${format}: "${value}"`))
   }
 }
 
@@ -100,9 +91,9 @@ const formats: Readonly<Record<string, (text: string) => boolean>> = {
 function compilePattern(pattern: string): RegExp | undefined {
   if (!patterns.has(pattern)) {
     try {
-      addToBoundedCache(patterns, pattern, new RegExp(pattern, "u"))
+      addToCache(patterns, pattern, new RegExp(pattern, "u"))
     } catch {
-      addToBoundedCache(patterns, pattern, undefined)
+      addToCache(patterns, pattern, undefined)
     }
   }
   return patterns.get(pattern)
@@ -111,34 +102,34 @@ function compilePattern(pattern: string): RegExp | undefined {
 const isMultiple = (value: number | bigint, of: number): boolean =>
   typeof value === "bigint" && Number.isSafeInteger(of) ? value % BigInt(of) === 0n : Number(value) % of === 0
 
-function checkNumber(schema: OpenApiSchema, value: number | bigint, path: string, out: ApiErrorStatusCause[]): void {
+function checkNumber(schema: OpenApiSchema, value: number | bigint, path: string, out: StatusCause[]): void {
   const { minimum, maximum, exclusiveMinimum, exclusiveMaximum, multipleOf, format } = schema
   if (minimum !== undefined && (exclusiveMinimum === true ? value <= minimum : value < minimum)) {
     const message =
       exclusiveMinimum === true
         ? `${path} in body should be greater than ${minimum}`
         : `${path} in body should be greater than or equal to ${minimum}`
-    out.push(invalidValueFieldError(path, value, message))
+    out.push(invalidValue(path, value, message))
   }
   if (maximum !== undefined && (exclusiveMaximum === true ? value >= maximum : value > maximum)) {
     const message =
       exclusiveMaximum === true
         ? `${path} in body should be less than ${maximum}`
         : `${path} in body should be less than or equal to ${maximum}`
-    out.push(invalidValueFieldError(path, value, message))
+    out.push(invalidValue(path, value, message))
   }
   if (multipleOf !== undefined && !isMultiple(value, multipleOf)) {
-    out.push(invalidValueFieldError(path, value, `${path} in body should be a multiple of ${multipleOf}`))
+    out.push(invalidValue(path, value, `${path} in body should be a multiple of ${multipleOf}`))
   }
   if (format === "int32" && (value > 0x7fffffff || value < -0x80000000)) {
-    out.push(invalidValueFieldError(path, value, `Checked value must be of type integer with format int32`))
+    out.push(invalidValue(path, value, `Checked value must be of type integer with format int32`))
   }
 }
 
-function checkList(schema: OpenApiSchema, value: readonly unknown[], path: string, out: ApiErrorStatusCause[]): void {
+function checkList(schema: OpenApiSchema, value: readonly unknown[], path: string, out: StatusCause[]): void {
   const { minItems, maxItems, uniqueItems } = schema
   if (minItems !== undefined && value.length < minItems) {
-    out.push(invalidValueFieldError(path, value.length, `${path} in body should have at least ${minItems} items`))
+    out.push(invalidValue(path, value.length, `${path} in body should have at least ${minItems} items`))
   }
   if (maxItems !== undefined && value.length > maxItems) {
     const text = `Too many: ${value.length}: must have at most ${maxItems} items`
@@ -148,16 +139,16 @@ function checkList(schema: OpenApiSchema, value: readonly unknown[], path: strin
   const type = schema["x-kubernetes-list-type"]
   const keys = schema["x-kubernetes-list-map-keys"]
   const getIdentity = (item: unknown): unknown => {
-    if (type !== "map" || keys === undefined || !isMutableJsonObject(item)) return item
-    const entries = keys.map((key) => [key, getOwnProperty(item, key) ?? schema.items?.properties?.[key]?.default])
+    if (type !== "map" || keys === undefined || !isJsonObject(item)) return item
+    const entries = keys.map((key) => [key, getField(item, key) ?? schema.items?.properties?.[key]?.default])
     return Object.fromEntries(entries.filter(([, value]) => value !== undefined))
   }
   if (type !== "set" && type !== "map" && uniqueItems !== true) return
   const seen = new Set<string>()
   for (const [i, item] of value.entries()) {
     const id = getIdentity(item)
-    const text = stringifyLosslessJson(id)
-    if (seen.has(text)) out.push(duplicateValueFieldError(`${path}[${i}]`, id))
+    const text = stringifyExactJson(id)
+    if (seen.has(text)) out.push(duplicateValue(`${path}[${i}]`, id))
     seen.add(text)
     if (out.length >= MAX_CAUSES) return
   }
@@ -167,31 +158,31 @@ function checkMap(
   schema: OpenApiSchema,
   value: Readonly<Record<string, unknown>>,
   path: string,
-  out: ApiErrorStatusCause[],
+  out: StatusCause[],
 ): void {
   const { minProperties, maxProperties, properties, additionalProperties } = schema
   const getChildPath = (key: string) => (path === "" ? key : `${path}.${key}`)
   const size = Object.keys(value).length
   if (minProperties !== undefined && size < minProperties) {
-    out.push(invalidValueFieldError(path, size, `${path} in body should have at least ${minProperties} properties`))
+    out.push(invalidValue(path, size, `${path} in body should have at least ${minProperties} properties`))
   }
   if (maxProperties !== undefined && size > maxProperties) {
     const text = `Too many: ${size}: must have at most ${maxProperties} items`
     out.push({ reason: "FieldValueTooMany", message: text, field: path })
   }
   for (const key of schema.required ?? [])
-    if (getOwnProperty(value, key) === undefined) out.push(requiredFieldError(getChildPath(key)))
+    if (getField(value, key) === undefined) out.push(requiredField(getChildPath(key)))
   for (const [key, item] of Object.entries(value)) {
     if (properties !== undefined && Object.hasOwn(properties, key)) check(properties[key], item, getChildPath(key), out)
     else if (typeof additionalProperties === "object") check(additionalProperties, item, getChildPath(key), out)
   }
 }
 
-function checkCombinations(schema: OpenApiSchema, value: unknown, path: string, out: ApiErrorStatusCause[]): void {
+function checkCombinations(schema: OpenApiSchema, value: unknown, path: string, out: StatusCause[]): void {
   const fits = (part: OpenApiSchema) => validateAgainstSchema(part, value, path).length === 0
   for (const part of schema.allOf ?? []) check(part, value, path, out)
   if (schema.anyOf !== undefined && !schema.anyOf.some(fits)) {
-    out.push(invalidValueFieldError(path, "", `"${path}" must validate at least one schema (anyOf)`))
+    out.push(invalidValue(path, "", `"${path}" must validate at least one schema (anyOf)`))
     const first = schema.anyOf[0]
     if (first !== undefined) check(first, value, path, out)
   }
@@ -199,10 +190,10 @@ function checkCombinations(schema: OpenApiSchema, value: unknown, path: string, 
     const count = schema.oneOf.filter(fits).length
     if (count !== 1) {
       const found = count === 0 ? "Found none valid" : `Found ${count} valid alternatives`
-      out.push(invalidValueFieldError(path, "", `"${path}" must validate one and only one schema (oneOf). ${found}`))
+      out.push(invalidValue(path, "", `"${path}" must validate one and only one schema (oneOf). ${found}`))
     }
   }
   if (schema.not !== undefined && fits(schema.not)) {
-    out.push(invalidValueFieldError(path, "", `"${path}" must not validate the schema (not)`))
+    out.push(invalidValue(path, "", `"${path}" must not validate the schema (not)`))
   }
 }

@@ -2,8 +2,8 @@
 // each address since the previous line. Times are CLOCK_MONOTONIC.
 import { createInterface } from "node:readline"
 import { createPacketSocketApi } from "../../io/packet-port.ts"
-import { createSocketPollEventLoop } from "../../io/poll-loop.ts"
-import { decodeArpIpMacBinding } from "../../protocols/arp/claim.ts"
+import { createPollLoop } from "../../io/poll-loop.ts"
+import { decodeArpClaim } from "../../protocols/arp/claim.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 
 export interface FirstAnnouncements {
@@ -13,7 +13,7 @@ export interface FirstAnnouncements {
 }
 
 const [name] = process.argv.slice(2)
-const loop = createSocketPollEventLoop()
+const loop = createPollLoop()
 const port = createPacketSocketApi(loop)
 const links = port.interfaces()
 const link = links.ok ? links.value.find((one) => one.name === name) : undefined
@@ -26,7 +26,7 @@ const opened = port.open(
   { interfaceIndex: link.index, frames: "arp-claim" },
   {
     frame(bytes) {
-      const claim = decodeArpIpMacBinding(bytes)
+      const claim = decodeArpClaim(bytes)
       if (!claim.ok || !claim.value.gratuitous) return
       frames++
       const mac = formatMac(claim.value.mac)

@@ -1,4 +1,4 @@
-import { rankElectionCandidates } from "../../decisions/announcement/election.ts"
+import { rankCandidates } from "../../decisions/announcement/election.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { ip } from "../../test/support/announcer/objects.ts"
 
@@ -10,7 +10,7 @@ export function addressesLedBy(first: string, second: string, count: number): re
   const found: Ip[] = []
   for (let i = 1; found.length < count; i++) {
     const address = ip(`198.${18 + (i >> 16)}.${(i >> 8) & 255}.${i & 255}`)
-    const order = rankElectionCandidates(["node-1", "node-2", "node-3"], address, () => 0)
+    const order = rankCandidates(["node-1", "node-2", "node-3"], address, () => 0)
     if (order[0]?.node === first && order[1]?.node === second) found.push(address)
   }
   return found

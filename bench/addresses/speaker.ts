@@ -4,11 +4,11 @@ import type { Layer2ThreadConfig } from "../../daemon/threads/layer2.ts"
 import type { GossipThreadConfig } from "../../daemon/threads/gossip.ts"
 import { speakerActor } from "../../actors/speaker.ts"
 import type { BgpCommand } from "../../actors/session/messages.ts"
-import { gossipNodeMetaVersion } from "../../cluster/node-meta.ts"
-import { createSharedListOfOpenFileDescriptors } from "../../io/descriptors.ts"
-import { createTestLabTopology } from "../../lab/layout.ts"
+import { nodeMetaVersion } from "../../cluster/node-meta.ts"
+import { createDescriptorTable } from "../../io/descriptors.ts"
+import { createLabLayout } from "../../lab/layout.ts"
 import type { Actor, Log } from "../../supervision/actor.ts"
-import { createRealActorEnvironment } from "../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import { startActorSystem } from "../../supervision/system.ts"
 import { ip, node } from "../../test/support/announcer/objects.ts"
 import { pods, put } from "../../test/support/speaker/harness.ts"
@@ -17,7 +17,7 @@ import { MemoryClusterApi } from "../../test/support/memory-cluster-api.ts"
 import { addressesLedBy, network } from "./plan.ts"
 
 const [name = "", count = "1"] = process.argv.slice(2)
-const { nodes } = createTestLabTopology("addresses", 3)
+const { nodes } = createLabLayout("addresses", 3)
 const address = nodes.find((each) => each.name === name)?.address ?? ""
 const cluster = new MemoryClusterApi()
 for (const each of nodes) cluster.putNode(node(each.name, { internalIPs: [ip(each.address)] }))
@@ -43,14 +43,14 @@ const gossip: GossipThreadConfig = {
   bindPort: 7946,
   profile: "lan",
   isSilentUntilPeers: true,
-  nodeMeta: { version: gossipNodeMetaVersion, macs: [] },
+  nodeMeta: { version: nodeMetaVersion, macs: [] },
 }
 const layer2: Layer2ThreadConfig = {
   logLevel: "error",
-  descriptors: createSharedListOfOpenFileDescriptors(),
+  descriptors: createDescriptorTable(),
   excludeInterfaces: "^lo$",
 }
-startActorSystem({ name, environment: createRealActorEnvironment(), log }).spawn({
+startActorSystem({ name, environment: createRealEnvironment(), log }).spawn({
   id: "speaker",
   actor: speakerActor,
   config: {

@@ -3,9 +3,9 @@
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import type { Layer2Command } from "../../actors/layer2/messages.ts"
-import { createSharedListOfOpenFileDescriptors } from "../../io/descriptors.ts"
+import { createDescriptorTable } from "../../io/descriptors.ts"
 import type { Actor, Log } from "../../supervision/actor.ts"
-import { createRealActorEnvironment } from "../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { startActorSystem } from "../../supervision/system.ts"
 import { fullTable } from "../../test/support/speaker/tables.ts"
@@ -21,7 +21,7 @@ const parent: Actor<undefined, ActorRef<Layer2Command>, "up"> = {
       entry: {
         kind: "module",
         url: new URL("./thread.ts", import.meta.url).href,
-        config: { descriptors: createSharedListOfOpenFileDescriptors() },
+        config: { descriptors: createDescriptorTable() },
       },
       started: () => "up",
     }),
@@ -40,7 +40,7 @@ async function startC(program: string): Promise<number> {
 }
 
 function startTroupe(): number {
-  const system = startActorSystem({ name: "bench", environment: createRealActorEnvironment(), log: quiet })
+  const system = startActorSystem({ name: "bench", environment: createRealEnvironment(), log: quiet })
   system.spawn({ id: "speaker", actor: parent, config: undefined })
   return process.pid
 }

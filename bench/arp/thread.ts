@@ -1,25 +1,22 @@
 // The layer 2 thread, wired as in the speaker.
-import { type Layer2Config, type Layer2ActorMessage, layer2SupervisorActor } from "../../actors/layer2/layer2.ts"
-import type { Layer2ThreadState } from "../../actors/layer2/state.ts"
+import { type Layer2Config, type Layer2Message, layer2Actor } from "../../actors/layer2/layer2.ts"
+import type { Layer2State } from "../../actors/layer2/state.ts"
 import { createPacketSocketApi } from "../../io/packet-port.ts"
-import { createSocketPollEventLoop } from "../../io/poll-loop.ts"
+import { createPollLoop } from "../../io/poll-loop.ts"
 import type { Log } from "../../supervision/actor.ts"
-import { createRealActorEnvironment } from "../../supervision/real-environment.ts"
-import { runActorInThisThread } from "../../supervision/thread.ts"
+import { createRealEnvironment } from "../../supervision/real-environment.ts"
+import { serveThread } from "../../supervision/thread.ts"
 
 const quiet: Log = { debug: () => {}, info: () => {}, warn: console.error, error: console.error }
 
-runActorInThisThread<Layer2Config & { readonly descriptors: SharedArrayBuffer }, Layer2ThreadState, Layer2ActorMessage>(
-  layer2SupervisorActor,
-  {
-    environment({ descriptors }) {
-      const loop = createSocketPollEventLoop(descriptors)
-      return createRealActorEnvironment({
-        timers: loop.timers,
-        immediate: loop.immediate,
-        packets: createPacketSocketApi(loop),
-      })
-    },
-    log: () => quiet,
+serveThread<Layer2Config & { readonly descriptors: SharedArrayBuffer }, Layer2State, Layer2Message>(layer2Actor, {
+  environment({ descriptors }) {
+    const loop = createPollLoop(descriptors)
+    return createRealEnvironment({
+      timers: loop.timers,
+      immediate: loop.immediate,
+      packets: createPacketSocketApi(loop),
+    })
   },
-)
+  log: () => quiet,
+})

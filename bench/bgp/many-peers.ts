@@ -2,8 +2,8 @@
 // messages since the previous line.
 import net from "node:net"
 import { createInterface } from "node:readline"
-import { splitBgpMessages } from "../../protocols/bgp/framing.ts"
-import { bgpMessageType } from "../../protocols/bgp/iana.ts"
+import { takeFrames } from "../../protocols/bgp/framing.ts"
+import { messageType } from "../../protocols/bgp/iana.ts"
 import { buildOpenMessage } from "../../protocols/bgp/open.ts"
 import { encodeBgpMessage } from "../../protocols/bgp/packet.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -27,11 +27,11 @@ function serve(socket: net.Socket, address: string): void {
   socket.on("error", () => {})
   socket.on("close", () => clearInterval(beating))
   socket.on("data", (bytes) => {
-    const frames = splitBgpMessages(rest, bytes)
+    const frames = takeFrames(rest, bytes)
     rest = frames.rest
     const nowMs = performance.now()
     for (const frame of frames.messages) {
-      if (frame[18] === bgpMessageType.open) {
+      if (frame[18] === messageType.open) {
         socket.write(encodeBgpMessage(buildOpenMessage(64513, holdSeconds, address as Ip), { fourOctet: true }))
         socket.write(keepalive)
         beating = setInterval(() => socket.write(keepalive), (holdSeconds * 1000) / 3)

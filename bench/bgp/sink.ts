@@ -1,7 +1,7 @@
 import net from "node:net"
 import { once } from "node:events"
-import { splitBgpMessages } from "../../protocols/bgp/framing.ts"
-import { bgpMessageType } from "../../protocols/bgp/iana.ts"
+import { takeFrames } from "../../protocols/bgp/framing.ts"
+import { messageType } from "../../protocols/bgp/iana.ts"
 import { buildOpenMessage } from "../../protocols/bgp/open.ts"
 import { encodeBgpMessage } from "../../protocols/bgp/packet.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -31,13 +31,13 @@ export class Sink {
     socket.setNoDelay(true)
     socket.on("error", () => {})
     socket.on("data", (bytes) => {
-      const frames = splitBgpMessages(rest, bytes)
+      const frames = takeFrames(rest, bytes)
       rest = frames.rest
       for (const frame of frames.messages) {
-        if (frame[18] === bgpMessageType.open) {
+        if (frame[18] === messageType.open) {
           socket.write(encodeBgpMessage(buildOpenMessage(this.#asn, 90, "192.0.2.200" as Ip), { fourOctet: true }))
           socket.write(encodeBgpMessage({ kind: "keepalive" }, { fourOctet: true }))
-        } else if (frame[18] === bgpMessageType.update) {
+        } else if (frame[18] === messageType.update) {
           this.updates++
           this.octets += frame.length
           this.updated()

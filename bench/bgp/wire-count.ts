@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs"
-import { splitBgpMessages } from "../../protocols/bgp/framing.ts"
-import { bgpMessageType } from "../../protocols/bgp/iana.ts"
+import { takeFrames } from "../../protocols/bgp/framing.ts"
+import { messageType } from "../../protocols/bgp/iana.ts"
 
 /** Counts of the UPDATEs in one direction, by type. */
 export interface WireCount {
@@ -12,8 +12,8 @@ export interface WireCount {
 export function countUpdates(file: string): WireCount {
   const count = { announcing: { messages: 0, bytes: 0 }, withdrawing: { messages: 0, bytes: 0 } }
   for (const stream of streamsIn(readFileSync(file))) {
-    for (const frame of splitBgpMessages(new Uint8Array(0), stream).messages) {
-      if (frame[18] !== bgpMessageType.update) continue
+    for (const frame of takeFrames(new Uint8Array(0), stream).messages) {
+      if (frame[18] !== messageType.update) continue
       const withdrawn = ((frame[19] ?? 0) << 8) | (frame[20] ?? 0)
       const into = withdrawn > 0 ? count.withdrawing : count.announcing
       into.messages++

@@ -1,7 +1,7 @@
 import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
-import { getNodeCgroupPath } from "../../dev-cluster/node.ts"
+import { getCgroupPath } from "../../dev-cluster/node.ts"
 
 /** With `fence`, a cluster handles a lost node within this time, even if etcd must elect a leader. */
 const slotMs = 4_000
@@ -48,7 +48,7 @@ function setWeight(cluster: DevCluster, lostNode: string, { nice, shares }: Weig
   const parentV1 = /:cpu(?:,cpuacct)?:(.*)/.exec(fs.readFileSync("/proc/self/cgroup", "utf8"))?.[1]
   for (const { name } of layout.nodes) {
     if (name === lostNode) continue
-    const ofNode = getNodeCgroupPath(layout, name)
+    const ofNode = getCgroupPath(layout, name)
     if (parentV1 === undefined) fs.writeFileSync(`/sys/fs/cgroup/${ofNode}/cpu.weight.nice`, String(nice))
     else fs.writeFileSync(`/sys/fs/cgroup/cpu${parentV1}/${ofNode}/cpu.shares`, String(shares))
   }

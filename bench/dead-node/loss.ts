@@ -4,14 +4,10 @@ import { setTimeout } from "node:timers/promises"
 import { runProgram } from "../../lab/run.ts"
 import { pollUntil } from "../../lab/wait.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
-import { waitForHttpResponseFromEveryNode } from "../../dev-cluster/demo.ts"
-import { wrapCommandToDieWithParent, killAndWait } from "../../dev-cluster/process.ts"
-import {
-  type HttpPollResult,
-  mayMatchStaleConntrackEntry,
-  startHttpPollingClient,
-} from "../../dev-cluster/polling-client.ts"
-import { waitForSpeakerRollout } from "../../dev-cluster/troupe.ts"
+import { waitForAllBackends } from "../../dev-cluster/demo.ts"
+import { withParentDeathSignal, killAndWait } from "../../dev-cluster/process.ts"
+import { type HttpPollResult, mayHitConntrack, startPollingClient } from "../../dev-cluster/polling-client.ts"
+import { waitForSpeakers } from "../../dev-cluster/troupe.ts"
 import { loseExclusively } from "./exclusive.ts"
 
 export interface NodeLoss {
@@ -53,7 +49,7 @@ export async function lose(
 ): Promise<{ readonly loss: NodeLoss; readonly outcomes: readonly NodeLossResult[] }> {
   for (const ip of ips) await forgetConnections(cluster, ip)
   const pods = watchPods(cluster)
-  const clients = ips.map((ip) => startHttpPollingClient(cluster.layout.client.namespace, ip, "ephemeral"))
+  const clients = ips.map((ip) => startPollingClient(cluster.layout.client.namespace, ip, "ephemeral"))
   try {
     await setTimeout(settledMs)
     const loss = await choose()
@@ -75,9 +71,9 @@ export async function lose(
 /** Restores the node and waits until the cluster has recovered. The Pods of all nodes must be behind `ip`. */
 export async function restore(cluster: DevCluster, { node, loses }: NodeLoss, ip: string): Promise<void> {
   await (loses === "power" ? cluster.powerOn(node) : setLink(cluster, node, "up"))
-  await waitForSpeakerRollout(cluster)
+  await waitForSpeakers(cluster)
   await proxiesFollow(cluster)
-  await waitForHttpResponseFromEveryNode(cluster, ip)
+  await waitForAllBackends(cluster, ip)
 }
 
 /** Flushes conntrack entries, which last two minutes and would otherwise affect the next run. */
@@ -88,7 +84,7 @@ async function forgetConnections({ layout }: DevCluster, ip: string): Promise<vo
 
 /** Follows the condition `Ready` of the application's Pods. Each node has one Pod. */
 function watchPods({ kubeconfig }: DevCluster) {
-  const { command, args } = wrapCommandToDieWithParent("kubectl", [
+  const { command, args } = withParentDeathSignal("kubectl", [
     `--kubeconfig=${kubeconfig}`,
     "get",
     "pods",
@@ -115,7 +111,7 @@ function watchPods({ kubeconfig }: DevCluster) {
 function failures(all: readonly HttpPollResult[], fromMs: number, seconds: number): Omit<NodeLossResult, "notReadyMs"> {
   const results = all.filter(({ atMs }) => atMs >= fromMs && atMs < fromMs + seconds * 1000)
   const failed = results.filter(({ error }) => error !== undefined).toSorted((a, b) => a.atMs - b.atMs)
-  const reused = failed.filter((one) => mayMatchStaleConntrackEntry(one, failed))
+  const reused = failed.filter((one) => mayHitConntrack(one, failed))
   const times = (some: readonly HttpPollResult[]) => some.map(({ atMs }) => atMs - fromMs)
   return { requests: results.length, failedMs: times(failed), reusedPortMs: times(reused) }
 }

@@ -1,7 +1,7 @@
 // Finds and moves the roles of a stacked cluster, so that a run decides what fails together with the node.
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
-import { apiServerPort, runShellOnHost } from "../../dev-cluster/stacked.ts"
-import type { TestLabHost } from "../../lab/layout.ts"
+import { apiPort, runShellOnHost } from "../../dev-cluster/stacked.ts"
+import type { Host } from "../../lab/layout.ts"
 import { pollUntil } from "../../lab/wait.ts"
 
 const managerLease = ["--namespace=kube-system", "lease", "kube-controller-manager"]
@@ -42,12 +42,12 @@ export async function findLeaders(cluster: DevCluster) {
   }
 }
 
-export async function moveEtcdLeader(cluster: DevCluster, to: TestLabHost): Promise<void> {
+export async function moveEtcdLeader(cluster: DevCluster, to: Host): Promise<void> {
   await etcdctl(cluster, `move-leader ${(await etcdMembers(cluster)).find(({ name }) => name === to.name)?.id}`)
 }
 
 /** Stops the kube-controller-managers of these hosts until another one leads. */
-export async function moveManagerAway(cluster: DevCluster, from: readonly TestLabHost[]): Promise<void> {
+export async function moveManagerAway(cluster: DevCluster, from: readonly Host[]): Promise<void> {
   const names = from.map(({ name }) => name)
   const managers = names
     .flatMap((name) => cluster.listControlPlanePrograms(name))
@@ -64,7 +64,7 @@ export async function moveManagerAway(cluster: DevCluster, from: readonly TestLa
 }
 
 /** Returns, for each connection of a daemon on this host, the address of the API server that kube-proxy chose. */
-export async function apiServersOf(host: TestLabHost): Promise<readonly string[]> {
+export async function apiServersOf(host: Host): Promise<readonly string[]> {
   const entries = await runShellOnHost(
     host,
     `conntrack --dump --proto tcp --state ESTABLISHED --orig-dst ${apiService}`,
@@ -73,8 +73,8 @@ export async function apiServersOf(host: TestLabHost): Promise<readonly string[]
 }
 
 /** Makes the daemons on `host` reconnect to one API server. Returns a function that lets kube-proxy choose again. */
-export async function pinApiServer(host: TestLabHost, server: TestLabHost): Promise<() => Promise<unknown>> {
-  const rule = `ip daddr ${apiService} tcp dport 443 dnat to ${server.address}:${apiServerPort}`
+export async function pinApiServer(host: Host, server: Host): Promise<() => Promise<unknown>> {
+  const rule = `ip daddr ${apiService} tcp dport 443 dnat to ${server.address}:${apiPort}`
   const chains = ["output", "prerouting"].map(
     (hook) => `chain ${hook} { type nat hook ${hook} priority -110; ${rule}; };`,
   )

@@ -1,8 +1,8 @@
 import { setTimeout } from "node:timers/promises"
-import { testLabInstallNamespace } from "../../lab/objects.ts"
+import { systemNamespace } from "../../lab/objects.ts"
 import { runProgram } from "../../lab/run.ts"
 import { pollUntil } from "../../lab/wait.ts"
-import { didCommandSucceed } from "../../dev-cluster/administrator.ts"
+import { succeeds } from "../../dev-cluster/administrator.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { restartSpeakers } from "../../dev-cluster/troupe.ts"
 
@@ -18,7 +18,7 @@ type Disturb = (cluster: DevCluster, chance: SeededChoices) => Promise<string>
 /** An API server takes a minute to start where the processors are busy. */
 const startMs = 300_000
 
-const inSystem = ["--namespace", testLabInstallNamespace]
+const inSystem = ["--namespace", systemNamespace]
 /** The chart's default. */
 const controllerReplicas = 2
 
@@ -50,7 +50,7 @@ export const disturbances = {
     await pollUntil(
       "waiting for the API server",
       startMs,
-      () => didCommandSucceed(cluster.kubectl(["get", "--raw=/readyz"])),
+      () => succeeds(cluster.kubectl(["get", "--raw=/readyz"])),
       500,
     )
     return `API server restarted by ${signal}`
@@ -81,7 +81,7 @@ async function readyControllers(cluster: DevCluster): Promise<string[]> {
  */
 export async function waitForRecovery(cluster: DevCluster): Promise<void> {
   const isReady = async () =>
-    (await didCommandSucceed(cluster.kubectl(["wait", "nodes", "--all", "--for=condition=Ready"]))) &&
+    (await succeeds(cluster.kubectl(["wait", "nodes", "--all", "--for=condition=Ready"]))) &&
     (await readyControllers(cluster).catch(() => [])).length === controllerReplicas
   await pollUntil("waiting for all controllers and nodes to be ready", startMs, isReady, 2_000)
 }

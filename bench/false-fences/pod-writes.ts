@@ -1,7 +1,7 @@
 import fs from "node:fs"
-import { deadNodeConditionReason } from "../../kubernetes/client/pod-readiness.ts"
+import { deadNodeReason } from "../../kubernetes/client/writers/pod-readiness.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
-import { wrapCommandToDieWithParent } from "../../dev-cluster/process.ts"
+import { withParentDeathSignal } from "../../dev-cluster/process.ts"
 
 /**
  * Returns a function that counts how often a Pod was stored with Troupe's reason for a dead node. The count comes from etcd,
@@ -13,7 +13,7 @@ export function watchFencedPods({ layout, processes }: DevCluster): () => number
   processes.start({
     name,
     namespace,
-    ...wrapCommandToDieWithParent("etcdctl", ["watch", "--prefix", "/registry/pods/"]),
+    ...withParentDeathSignal("etcdctl", ["watch", "--prefix", "/registry/pods/"]),
   })
-  return () => fs.readFileSync(`${layout.directory}/${name}.log`, "latin1").split(deadNodeConditionReason).length - 1
+  return () => fs.readFileSync(`${layout.directory}/${name}.log`, "latin1").split(deadNodeReason).length - 1
 }

@@ -2,7 +2,7 @@
 // `ours` or `memberlist`. After the ring has converged, it prints the loopback traffic and the nodes' CPU time as JSON.
 import { readdirSync, readFileSync } from "node:fs"
 import { setTimeout } from "node:timers/promises"
-import { deriveLegacyGossipKey } from "../../protocols/memberlist/encryption.ts"
+import { deriveMetallbKey } from "../../protocols/memberlist/encryption.ts"
 import { endAll, type Peer, startTroupe, startMemberlist, until } from "../../test/support/gossip/processes.ts"
 
 export interface RingMeasurement {
@@ -21,7 +21,7 @@ async function start(i: number): Promise<Peer> {
   const [name, address] = [`node-${i}`, `127.0.${i >> 8}.${(i & 255) + 1}`]
   if (kind === "ours")
     return startTroupe({ name, bindAddress: address, bindPort: port, profile: "lan", secretKey: secret })
-  const key = Buffer.from(deriveLegacyGossipKey(Buffer.from(secret))).toString("hex")
+  const key = Buffer.from(deriveMetallbKey(Buffer.from(secret))).toString("hex")
   return startMemberlist(binary, name, address, ["-port", `${port}`, "-key", key])
 }
 

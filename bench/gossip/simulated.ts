@@ -2,9 +2,9 @@ import { gossipActor } from "../../cluster/gossip.ts"
 import type { GossipConfig } from "../../cluster/gossip-config.ts"
 import type { GossipCommand } from "../../cluster/messages.ts"
 import type { Log } from "../../supervision/actor.ts"
-import { createSimulator } from "../../supervision/simulator/environment.ts"
+import { simulate } from "../../supervision/simulator/environment.ts"
 import { createActorRef, startActorSystem } from "../../supervision/system.ts"
-import type { ActorEnvironment } from "../../supervision/environment.ts"
+import type { Environment } from "../../supervision/environment.ts"
 import type { RingMeasurement } from "./ring.ts"
 
 const silent: Log = { debug() {}, info() {}, warn() {}, error() {} }
@@ -16,7 +16,7 @@ const tcpHeaderBytes = 66
 
 /** Measures a ring on virtual time. The CPU time is that of this process, so it includes the simulator. */
 export async function simulatedRing(size: number, seconds: number): Promise<RingMeasurement> {
-  const sim = createSimulator(1)
+  const sim = simulate(1)
   let [bytes, packets] = [0, 0]
   const count = (length: number, more = 1) => {
     bytes += length
@@ -45,7 +45,7 @@ export async function simulatedRing(size: number, seconds: number): Promise<Ring
   return { bytes: bytes - before.bytes, packets: packets - before.packets, cpuSeconds: (user + system) / 1e6 }
 }
 
-function counting(environment: ActorEnvironment, count: (bytes: number, packets?: number) => void): ActorEnvironment {
+function counting(environment: Environment, count: (bytes: number, packets?: number) => void): Environment {
   const { network } = environment
   return {
     ...environment,

@@ -4,12 +4,12 @@ import dgram from "node:dgram"
 import net from "node:net"
 import tls from "node:tls"
 import { createPacketSocketApi } from "../../io/packet-port.ts"
-import { createSocketPollEventLoop } from "../../io/poll-loop.ts"
+import { createPollLoop } from "../../io/poll-loop.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import { encodeGossipUdpMessage } from "../../protocols/memberlist/message.ts"
-import { memberlistProtocolVersionBytes } from "../../protocols/memberlist/numbers.ts"
-import { buildUnsolicitedAdvertisementFrame } from "../../protocols/ndp/advertisement.ts"
-import { encodeGossipCompoundMessage, compressGossipMessage } from "../../protocols/memberlist/wrapping.ts"
+import { encodeMessage } from "../../protocols/memberlist/message.ts"
+import { memberlistVersionBytes } from "../../protocols/memberlist/numbers.ts"
+import { buildUnsolicitedFrame } from "../../protocols/ndp/advertisement.ts"
+import { encodeCompound, encodeCompressed } from "../../protocols/memberlist/wrapping.ts"
 
 const [kind = "", address = "", portText = "", secondsText = "", ...more] = process.argv.slice(2)
 const port = Number(portText)
@@ -50,7 +50,7 @@ async function datagrams(perSecond: number, packets: readonly Uint8Array[]): Pro
 /** Sends 2,000 ARP claims for the address per second, each with a different MAC. */
 async function forgedClaims(text: string): Promise<void> {
   const claimed = parseIp(text)
-  const packets = createPacketSocketApi(createSocketPollEventLoop())
+  const packets = createPacketSocketApi(createPollLoop())
   const links = packets.interfaces()
   const link = links.ok ? links.value.find(({ name }) => name === "eth0") : undefined
   if (claimed === undefined || link === undefined) throw new Error(`nothing to claim: ${text}`)
@@ -59,7 +59,7 @@ async function forgedClaims(text: string): Promise<void> {
   if (!opened.ok) throw new Error(opened.error.message)
   for (let i = 0; lasts(); await pause(10))
     for (const end = i + 20; i < end; i++)
-      opened.value.send(buildUnsolicitedAdvertisementFrame(Uint8Array.of(2, 0, 0, 9, (i >> 8) & 255, i & 255), claimed))
+      opened.value.send(buildUnsolicitedFrame(Uint8Array.of(2, 0, 0, 9, (i >> 8) & 255, i & 255), claimed))
 }
 
 /** Returns an encrypted stream frame of the given size without its last octet. */
@@ -72,19 +72,19 @@ function unfinishedFrame(bytes: number): Buffer {
 const frames = [unfinishedFrame(20 << 20), unfinishedFrame(128 << 10)]
 /** Forged alive messages, 250 in a packet of 2 KiB. */
 const manyMembers = (from: number): Uint8Array =>
-  compressGossipMessage(
-    encodeGossipCompoundMessage(
+  encodeCompressed(
+    encodeCompound(
       Array.from({ length: 250 }, (_, i) => {
         const addr = Uint8Array.of(10, 0, (from + i) >> 8, (from + i) & 255)
         const node = `made-up-${from + i}`
-        return encodeGossipUdpMessage({
+        return encodeMessage({
           kind: "alive",
           node,
           incarnation: 1,
           addr,
           port,
           meta: undefined,
-          vsn: memberlistProtocolVersionBytes,
+          vsn: memberlistVersionBytes,
         })
       }),
     ),
@@ -98,7 +98,7 @@ const attacks: Readonly<Record<string, () => Promise<void>>> = {
   dead: () =>
     datagrams(
       20,
-      names.map((node) => encodeGossipUdpMessage({ kind: "dead", node, from: "forger", incarnation: 0xffff_ffff })),
+      names.map((node) => encodeMessage({ kind: "dead", node, from: "forger", incarnation: 0xffff_ffff })),
     ),
   array: () =>
     connections(16, (socket) => {

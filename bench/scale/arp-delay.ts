@@ -1,11 +1,11 @@
 // `arp-delay.ts INTERFACE ADDRESS SECONDS`: sends an ARP request every 20 ms, and prints the longest wait for a reply in ms.
 import { createPacketSocketApi } from "../../io/packet-port.ts"
-import { createSocketPollEventLoop } from "../../io/poll-loop.ts"
-import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../protocols/arp/claim.ts"
+import { createPollLoop } from "../../io/poll-loop.ts"
+import { buildArpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
 import { parseIp } from "../../protocols/ip.ts"
 
 const [name, address = "", seconds] = process.argv.slice(2)
-const loop = createSocketPollEventLoop()
+const loop = createPollLoop()
 const port = createPacketSocketApi(loop)
 const links = port.interfaces()
 const link = links.ok ? links.value.find((one) => one.name === name) : undefined
@@ -22,7 +22,7 @@ const socket = port.open(
   { interfaceIndex: link.index, frames: "arp-claim" },
   {
     frame(bytes) {
-      const claim = decodeArpIpMacBinding(bytes)
+      const claim = decodeArpClaim(bytes)
       if (claim.ok && claim.value.ip === target && !claim.value.gratuitous) endWait()
     },
     error: (error) => console.error(error.message),

@@ -2,16 +2,11 @@
 import { execFileSync } from "node:child_process"
 import { dirname, join } from "node:path"
 import { findApiServerBinaries, startKubeApiServer } from "../../dev-cluster/programs/api-server.ts"
-import type { KubernetesApiRequest } from "../../kubernetes/client/cluster.ts"
-import { loadApiServerClient } from "../../kubernetes/client/load.ts"
-import { customResourceDefinitions } from "../../kubernetes/resources/definitions.ts"
-import { getApiCollectionPath, type KubernetesManifestJson } from "../../lab/kube.ts"
-import {
-  buildPoolWithL2Advertisement,
-  buildNamespaceManifest,
-  buildTestLabServiceManifest,
-  testLabInstallNamespace,
-} from "../../lab/objects.ts"
+import type { ApiRequest } from "../../kubernetes/client/connection/api-client.ts"
+import { loadApiClient } from "../../kubernetes/client/connection/load.ts"
+import { crds } from "../../kubernetes/resources/definitions.ts"
+import { getCollectionPath, type LabObject } from "../../lab/kube.ts"
+import { buildLayer2Pool, buildNamespace, buildService, systemNamespace } from "../../lab/objects.ts"
 import { pollUntil } from "../../lab/wait.ts"
 import { putObjects } from "./etcd.ts"
 
@@ -35,11 +30,11 @@ export async function startBenchCluster() {
   const found = await findApiServerBinaries()
   if (typeof found === "string") throw new Error(found)
   const server = await startKubeApiServer(found)
-  const loaded = await loadApiServerClient({ kubeconfig: server.kubeconfig })
+  const loaded = await loadApiClient({ kubeconfig: server.kubeconfig })
   if (!loaded.ok) throw new Error(loaded.error)
   const client = loaded.value
   // The server refuses requests while a CRD is not established, and when it is overloaded.
-  const request = async (details: Omit<KubernetesApiRequest, "resource">): Promise<void> => {
+  const request = async (details: Omit<ApiRequest, "resource">): Promise<void> => {
     let problem = ""
     const attempt = async () => {
       const answer = await client.request({ ...details, resource: "bench" })
@@ -51,30 +46,30 @@ export async function startBenchCluster() {
     )
   }
   const post = (path: string, body: unknown) => request({ verb: "create", path, body })
-  const create = (object: KubernetesManifestJson) =>
-    post(getApiCollectionPath({ ...object, namespace: object.metadata.namespace }), object)
+  const create = (object: LabObject) =>
+    post(getCollectionPath({ ...object, namespace: object.metadata.namespace }), object)
   const patch = (path: string, body: unknown) =>
     request({ verb: "patch", path, body, contentType: "application/merge-patch+json" })
 
-  for (const definition of customResourceDefinitions) {
+  for (const definition of crds) {
     await post("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", {
       ...definition,
       spec: { ...definition.spec, conversion: { strategy: "None" } },
     })
   }
-  await create(buildNamespaceManifest(testLabInstallNamespace))
-  await post(`/api/v1/namespaces/${testLabInstallNamespace}/serviceaccounts`, { metadata: { name: "default" } })
-  for (const object of buildPoolWithL2Advertisement("bench", ["198.18.0.0/16"])) await create(object)
+  await create(buildNamespace(systemNamespace))
+  await post(`/api/v1/namespaces/${systemNamespace}/serviceaccounts`, { metadata: { name: "default" } })
+  for (const object of buildLayer2Pool("bench", ["198.18.0.0/16"])) await create(object)
 
   const etcdSocket = join(dirname(server.kubeconfig), "etcd.sock:0")
-  const pathOf = (object: KubernetesManifestJson) =>
-    `${getApiCollectionPath({ ...object, namespace: object.metadata.namespace })}/${object.metadata.name}`
+  const pathOf = (object: LabObject) =>
+    `${getCollectionPath({ ...object, namespace: object.metadata.namespace })}/${object.metadata.name}`
   /** The first object exists already. The others are stored with the defaults and managed fields that the server gave it. */
-  async function storeCopies(prefix: string, [first, ...others]: readonly KubernetesManifestJson[]): Promise<void> {
+  async function storeCopies(prefix: string, [first, ...others]: readonly LabObject[]): Promise<void> {
     if (first === undefined) return
     const answer = await client.request({ verb: "get", path: pathOf(first), resource: "bench" })
     if (!answer.ok) throw new Error(answer.error.message)
-    const stored = answer.value as KubernetesManifestJson
+    const stored = answer.value as LabObject
     await putObjects(
       etcdSocket,
       prefix,
@@ -103,14 +98,14 @@ export async function startBenchCluster() {
     },
     /** Speakers with the same `ring` label join each other. */
     async addPod(index: number, ring: string): Promise<void> {
-      const metadata = { name: `pod-${index}`, namespace: testLabInstallNamespace, labels: { ring } }
+      const metadata = { name: `pod-${index}`, namespace: systemNamespace, labels: { ring } }
       await create({
         apiVersion: "v1",
         kind: "Pod",
         metadata,
         spec: { nodeName: `node-${index}`, containers: [{ name: "main", image: "none" }] },
       })
-      await patch(`/api/v1/namespaces/${testLabInstallNamespace}/pods/${metadata.name}/status`, {
+      await patch(`/api/v1/namespaces/${systemNamespace}/pods/${metadata.name}/status`, {
         status: { phase: "Running", podIP: nodeAddress(index) },
       })
     },
@@ -139,8 +134,8 @@ type ServiceType = "LoadBalancer" | "ClusterIP"
 const nameOf = (index: number): string => `service-${index}`
 const clusterIpOf = (index: number): string => `10.96.${32 + (index >> 7)}.${1 + (index & 127)}`
 
-const serviceObject = (index: number, type: ServiceType, onlyOn?: number): KubernetesManifestJson => ({
-  ...buildTestLabServiceManifest(nameOf(index)),
+const serviceObject = (index: number, type: ServiceType, onlyOn?: number): LabObject => ({
+  ...buildService(nameOf(index)),
   spec: {
     type,
     selector: { app: nameOf(index) },
@@ -169,7 +164,7 @@ const ipAddressObject = (index: number) => ({
   spec: { parentRef: { group: "", resource: "services", namespace: "default", name: nameOf(index) } },
 })
 
-const sliceObject = (index: number, onlyOn?: number): KubernetesManifestJson => ({
+const sliceObject = (index: number, onlyOn?: number): LabObject => ({
   apiVersion: "discovery.k8s.io/v1",
   kind: "EndpointSlice",
   metadata: { name: nameOf(index), namespace: "default", labels: { "kubernetes.io/service-name": nameOf(index) } },
@@ -192,7 +187,7 @@ const images = Array.from({ length: 30 }, (_, i) => ({
   sizeBytes: 50_000_000 + i,
 }))
 
-const nodeObject = (index: number): KubernetesManifestJson => ({
+const nodeObject = (index: number): LabObject => ({
   apiVersion: "v1",
   kind: "Node",
   metadata: {

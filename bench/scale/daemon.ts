@@ -7,7 +7,7 @@ import path from "node:path"
 import { createInterface } from "node:readline"
 import { setTimeout } from "node:timers/promises"
 import type * as imageProgram from "../../deploy/image/program.ts"
-import { testLabInstallNamespace } from "../../lab/objects.ts"
+import { systemNamespace } from "../../lab/objects.ts"
 import { pollUntil } from "../../lab/wait.ts"
 import { apiAddress, type BenchCluster, ip, nodeAddress } from "./cluster.ts"
 
@@ -23,13 +23,13 @@ export interface Program {
 
 async function writeBundle(project: string, directory: string): Promise<void> {
   const image = (await import(path.join(project, "deploy/image/program.ts"))) as typeof imageProgram
-  for (const file of await image.bundleJavaScriptForImage(project)) {
+  for (const file of await image.bundleProgram(project)) {
     if (!("content" in file)) continue
     fs.mkdirSync(path.dirname(path.join(directory, file.path)), { recursive: true })
     fs.writeFileSync(path.join(directory, file.path), file.content)
   }
   fs.symlinkSync(path.join(project, "node_modules"), path.join(directory, "node_modules"))
-  for (const file of image.buildContainerEntrypointScripts()) {
+  for (const file of image.buildLauncherFiles()) {
     if ("content" in file)
       fs.writeFileSync(
         path.join(directory, file.path),
@@ -72,7 +72,7 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
   const command = [
     coldIn === undefined ? executable : uncachedCopy(executable, path.join(coldIn, netns)),
     ...first,
-    `--namespace=${testLabInstallNamespace}`,
+    `--namespace=${systemNamespace}`,
     ...(role === "speaker" ? [`--node-name=${netns}`, `--pod-name=pod-${node}`] : ["--webhook-mode=disabled"]),
     // Several controllers run side by side, and a standby would use less than a leader.
     ...(role === "controller" && program.isTroupe ? ["--leader-elect=false"] : []),

@@ -1,8 +1,8 @@
-import { awaitUnlessAborted } from "../../lab/wait.ts"
-import { type DevCluster, startDevCluster } from "../../dev-cluster/cluster.ts"
-import { waitForHttpResponseFromEveryNode } from "../../dev-cluster/demo.ts"
-import { findMissingDevClusterRequirements } from "../../dev-cluster/requirements.ts"
-import { createDemoService, buildDemoDeployment, applyDemoPoolsAndBgpPeer } from "../../dev-cluster/troupe.ts"
+import { abortable } from "../../lab/wait.ts"
+import { type DevCluster, startCluster } from "../../dev-cluster/cluster.ts"
+import { waitForAllBackends } from "../../dev-cluster/demo.ts"
+import { findMissingRequirements } from "../../dev-cluster/requirements.ts"
+import { addClusterService, buildDemoDeployment, configureCluster } from "../../dev-cluster/troupe.ts"
 import { exitWithUsageError } from "./arguments.ts"
 
 interface Wanted {
@@ -19,15 +19,15 @@ export async function onClusters(
   { names, nodes = 3, stacked = false, needs }: Wanted,
   work: (clusters: readonly DevCluster[]) => Promise<unknown>,
 ): Promise<boolean> {
-  const missing = await findMissingDevClusterRequirements(needs)
+  const missing = await findMissingRequirements(needs)
   if (missing !== undefined) exitWithUsageError(`it ${missing}`)
   const stopped = new AbortController()
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => stopped.abort())
   const clusters: DevCluster[] = []
   try {
     for (const name of names)
-      clusters.push(await startDevCluster({ name, nodes, stacked, onProgress: console.log, stopped: stopped.signal }))
-    await awaitUnlessAborted(stopped.signal, work(clusters))
+      clusters.push(await startCluster({ name, nodes, stacked, onProgress: console.log, stopped: stopped.signal }))
+    await abortable(stopped.signal, work(clusters))
     return true
   } catch (error) {
     console.error(error)
@@ -44,8 +44,8 @@ export const onCluster = (name: string, work: (cluster: DevCluster) => Promise<v
 /** Adds a Service with a Pod on each node. Returns its IPv4 address once all Pods have responded. Troupe must be installed. */
 export async function addWeb(cluster: DevCluster): Promise<string> {
   await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])
-  await applyDemoPoolsAndBgpPeer(cluster)
-  const { ipv4 } = await createDemoService(cluster, "web")
-  await waitForHttpResponseFromEveryNode(cluster, ipv4)
+  await configureCluster(cluster)
+  const { ipv4 } = await addClusterService(cluster, "web")
+  await waitForAllBackends(cluster, ipv4)
   return ipv4
 }

@@ -1,15 +1,11 @@
 import type { CapturedFrame } from "../../actors/capture/messages.ts"
-import {
-  encodePcapngInterfaceBlock,
-  encodePcapngPacketBlock,
-  encodePcapngSectionHeader,
-} from "../../protocols/pcapng/blocks.ts"
+import { encodeInterfaceBlock, encodePacketBlock, encodeSectionHeader } from "../../protocols/pcapng/blocks.ts"
 
 /** Speakers truncate frames to this length. */
 const maxFrameBytes = 2048
 
 /** A captured frame with the node that captured it. */
-export interface FrameCapturedOnNode extends CapturedFrame {
+export interface NodeFrame extends CapturedFrame {
   readonly node: string
 }
 
@@ -20,13 +16,13 @@ export class PcapngWriter {
 
   constructor(write: (bytes: Uint8Array) => void) {
     this.#write = write
-    write(encodePcapngSectionHeader())
+    write(encodeSectionHeader())
   }
 
   /** Writes the captured frames to the pcapng output, sorted by time. */
-  add(frames: readonly FrameCapturedOnNode[]): void {
+  add(frames: readonly NodeFrame[]): void {
     for (const { node, interface: name, atMs, bytes } of frames.toSorted((a, b) => a.atMs - b.atMs))
-      this.#write(encodePcapngPacketBlock(this.#getInterfaceId(`${node} ${name}`), atMs, Buffer.from(bytes, "base64")))
+      this.#write(encodePacketBlock(this.#getInterfaceId(`${node} ${name}`), atMs, Buffer.from(bytes, "base64")))
   }
 
   #getInterfaceId(name: string): number {
@@ -34,7 +30,7 @@ export class PcapngWriter {
     if (known !== undefined) return known
     const number = this.#numbers.size
     this.#numbers.set(name, number)
-    this.#write(encodePcapngInterfaceBlock(name, maxFrameBytes))
+    this.#write(encodeInterfaceBlock(name, maxFrameBytes))
     return number
   }
 }

@@ -6,10 +6,10 @@ import {
   getObjectAt,
   asStringMap,
   asString,
-} from "../../kubernetes/client/json.ts"
-import { createMigrationFinding, type MetallbMigrationFinding } from "../migrate/finding.ts"
-import { detectLoadBalancerInstallation } from "../migrate/installed.ts"
-import { findClusterMigrationObstacles } from "../migrate/environment.ts"
+} from "../../kubernetes/client/connection/json.ts"
+import { createMigrationFinding, type MigrationFinding } from "../migrate/finding.ts"
+import { detectInstallation } from "../migrate/installed.ts"
+import { checkEnvironment } from "../migrate/environment.ts"
 
 export interface PreInstallCheckInput {
   readonly objects: readonly JsonObject[]
@@ -27,11 +27,7 @@ const podSecurity = "pod-security.kubernetes.io/enforce"
 const ports = [7946, 9120, 17472]
 
 /** Checks whether Troupe can be installed in this cluster. Yields each problem or note for the user. */
-export function* checkBeforeInstall({
-  objects,
-  version,
-  forbidden,
-}: PreInstallCheckInput): Iterable<MetallbMigrationFinding> {
+export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallCheckInput): Iterable<MigrationFinding> {
   const listKind = (kind: string) => objects.filter((object) => object["kind"] === kind)
   const { major, minor } = version
   if (major === 1 && minor < oldestMinor)
@@ -71,7 +67,7 @@ export function* checkBeforeInstall({
       `The speaker does not support ${asString(operatingSystem)} on ${asString(architecture)}.`,
     )
   }
-  const installed = detectLoadBalancerInstallation(objects)
+  const installed = detectInstallation(objects)
   if (installed !== undefined)
     yield createMigrationFinding(
       "different",
@@ -79,7 +75,7 @@ export function* checkBeforeInstall({
       "MetalLB or Troupe is already installed in this namespace. Check the migration first:",
       "troupe migrate check",
     )
-  yield* findClusterMigrationObstacles(objects)
+  yield* checkEnvironment(objects)
   const daemons = listKind("DaemonSet").map((daemonSet) => asString(getObjectAt(daemonSet, "metadata")["name"]))
   const definitions = listKind("CustomResourceDefinition").map((crd) => asString(getObjectAt(crd, "metadata")["name"]))
   const cni = daemons.includes("calico-node")
@@ -98,7 +94,7 @@ export function* checkBeforeInstall({
   if (installed === undefined) yield* checkHostPorts(listKind("Pod"))
 }
 
-function* checkHostPorts(pods: readonly JsonObject[]): Iterable<MetallbMigrationFinding> {
+function* checkHostPorts(pods: readonly JsonObject[]): Iterable<MigrationFinding> {
   const ownerByPort = new Map<number, string>()
   const hasEnded = (pod: JsonObject) => ["Succeeded", "Failed"].includes(asString(getObjectAt(pod, "status")["phase"]))
   for (const pod of pods.filter((pod) => !hasEnded(pod))) {

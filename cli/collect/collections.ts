@@ -1,19 +1,19 @@
-import type { ApiResourceCollection } from "../../kubernetes/client/collections.ts"
+import type { Collection } from "../../kubernetes/client/connection/collections.ts"
 
-export interface SupportArchiveResourceType extends ApiResourceCollection {
+export interface ArchivedCollection extends Collection {
   /** File name in the archive. */
   readonly file: string
 }
 
 /** Returns the Kubernetes resource types whose objects go into the support archive. */
-export function listResourceTypesForSupportArchive(namespace: string): readonly SupportArchiveResourceType[] {
+export function listArchivedCollections(namespace: string): readonly ArchivedCollection[] {
   const createCollection = (
     apiVersion: string,
     resource: string,
     kind: string,
     isNamespaced: boolean,
-    rest: Partial<SupportArchiveResourceType> = {},
-  ): SupportArchiveResourceType => {
+    rest: Partial<ArchivedCollection> = {},
+  ): ArchivedCollection => {
     const root = apiVersion.includes("/") ? `/apis/${apiVersion}` : `/api/${apiVersion}`
     const path = `${root}${isNamespaced ? `/namespaces/${namespace}` : ""}/${resource}`
     return { path, resource, kind, apiVersion, file: resource, ...rest }

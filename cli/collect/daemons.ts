@@ -1,16 +1,16 @@
 import http from "node:http"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
-import { readStreamTail } from "../../admin/connect/log-text.ts"
+import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
+import { readTail } from "../../admin/connect/log-text.ts"
 
 /** The ways to reach the debug endpoint of one controller or speaker, in order of preference. */
-export interface WaysToReachDaemonDebugEndpoint {
+export interface DaemonToCollect {
   readonly name: string
-  readonly transports: readonly DebugEndpointClient[]
+  readonly transports: readonly DebugTransport[]
 }
 
 /** A way to send GET requests to a daemon's debug endpoint. */
-export interface DebugEndpointClient {
+export interface DebugTransport {
   /** A description of the transport for error messages, such as `debug socket /run/…`. */
   readonly name: string
   readonly get: (path: string) => Promise<DebugResult>
@@ -34,7 +34,7 @@ const debugPaths = {
   "metrics.txt": "/metrics",
 } as const
 
-export interface DaemonFilesForSupportArchive {
+export interface DaemonFiles {
   readonly files: Readonly<Record<string, string>>
   readonly failures: readonly string[]
 }
@@ -49,7 +49,7 @@ const maxStatusPages = 100
 async function addStatusPages(
   files: Record<string, string>,
   name: string,
-  transport: DebugEndpointClient,
+  transport: DebugTransport,
 ): Promise<readonly string[]> {
   let body = files["status.json"] ?? ""
   for (let page = 2; ; page++) {
@@ -66,10 +66,7 @@ async function addStatusPages(
 }
 
 /** Fetches all debug HTTP endpoints of a daemon for the support archive. Uses the first connection method that works. */
-export async function collectDaemonDebugFiles({
-  name,
-  transports,
-}: WaysToReachDaemonDebugEndpoint): Promise<DaemonFilesForSupportArchive> {
+export async function collectDaemon({ name, transports }: DaemonToCollect): Promise<DaemonFiles> {
   const failures: string[] = []
   for (const transport of transports) {
     const files: Record<string, string> = {}
@@ -97,24 +94,24 @@ export async function collectDaemonDebugFiles({
 }
 
 /** Connects to a daemon's debug socket on this machine. */
-export const createUnixSocketDebugClient = (socketPath: string): DebugEndpointClient => ({
+export const createSocketTransport = (socketPath: string): DebugTransport => ({
   name: `debug socket ${socketPath}`,
   get: (path) => request({ socketPath, path }),
 })
 
 /** Connects directly to a daemon's health port. */
-export const connectToDebugApiOnHealthPort = (host: string, port: number): DebugEndpointClient => ({
+export const createTcpTransport = (host: string, port: number): DebugTransport => ({
   name: `${host}:${port}`,
   get: (path) => request({ host, port, path }),
 })
 
 /** Connects to a Pod's health port by port forwarding, which needs `create pods/portforward`. */
-export const createPortForwardDebugClient = (
-  cluster: Pick<ApiServerClient, "forward">,
+export const createForwardTransport = (
+  cluster: Pick<ApiClient, "forward">,
   namespace: string,
   pod: string,
   port: number,
-): DebugEndpointClient => ({
+): DebugTransport => ({
   name: "port forwarding",
   async get(path) {
     const forwarded = await cluster.forward({ namespace, pod, port })
@@ -130,12 +127,12 @@ export const createPortForwardDebugClient = (
 })
 
 /** Connects to a Pod's health port through the API server's proxy, which needs `get pods/proxy`. */
-export const createPodProxyDebugClient = (
-  cluster: Pick<ApiServerClient, "open">,
+export const createProxyTransport = (
+  cluster: Pick<ApiClient, "open">,
   namespace: string,
   pod: string,
   port: number,
-): DebugEndpointClient => ({
+): DebugTransport => ({
   name: "pods/proxy",
   async get(path) {
     const opened = await cluster.open({
@@ -150,7 +147,7 @@ export const createPodProxyDebugClient = (
       return isFromDaemon ? { status: error.status, body: `${error.message}\n` } : { failure: error.message }
     }
     try {
-      return { status: 200, body: (await readStreamTail(opened.value, bodyLimitBytes)).text }
+      return { status: 200, body: (await readTail(opened.value, bodyLimitBytes)).text }
     } catch {
       return { failure: "the Pod's HTTP response was cut off" }
     }
@@ -169,7 +166,7 @@ function request(options: http.RequestOptions): Promise<DebugResult> {
         signal: AbortSignal.timeout(timeoutMs),
       }),
       (response) => {
-        readStreamTail(response, bodyLimitBytes).then(
+        readTail(response, bodyLimitBytes).then(
           ({ text, omittedBytes }) =>
             resolve(
               omittedBytes > 0

@@ -1,16 +1,16 @@
-import { type JsonObject, asArray, getObjectAt } from "../../kubernetes/client/json.ts"
-import { formatServiceIpAndAnnouncementReasons } from "../commands/explain.ts"
-import { createKubernetesObjectMap } from "../../admin/manifests/objects.ts"
-import { createServiceExplainer, type ExplainServiceOptions } from "../../admin/planning/explain.ts"
+import { type JsonObject, asArray, getObjectAt } from "../../kubernetes/client/connection/json.ts"
+import { describeExplanation } from "../commands/explain.ts"
+import { createObjectSet } from "../../admin/manifests/objects.ts"
+import { createExplainer, type ExplainOptions } from "../../admin/planning/explain.ts"
 import { getServiceKey } from "../../admin/connect/select-services.ts"
 
 /** Maximum number of Services to explain. */
 const limit = 200
 
 /** Returns the output of `troupe explain` for each LoadBalancer Service, starting with those without an address. */
-export function explainEveryLoadBalancerService(
+export function explainAllServices(
   clusterObjects: readonly JsonObject[],
-  options: ExplainServiceOptions,
+  options: ExplainOptions,
 ): {
   readonly files: readonly { readonly name: string; readonly content: string }[]
   readonly failures: readonly string[]
@@ -30,11 +30,10 @@ export function explainEveryLoadBalancerService(
     )
   if (services.length === 0) return { files, failures }
   try {
-    const explain = createServiceExplainer(createKubernetesObjectMap(clusterObjects, options.installNamespace), options)
+    const explain = createExplainer(createObjectSet(clusterObjects, options.installNamespace), options)
     for (const { key } of services.slice(0, limit)) {
       const explanation = explain(key)
-      if (explanation)
-        files.push({ name: `${key}.txt`, content: `${formatServiceIpAndAnnouncementReasons(explanation)}\n` })
+      if (explanation) files.push({ name: `${key}.txt`, content: `${describeExplanation(explanation)}\n` })
     }
   } catch (error) {
     // Record the error and continue, so that invalid objects do not prevent the rest of the support archive from being written.

@@ -33,14 +33,14 @@ const files = [
 /** Per-interface sysctls that affect ARP and reverse path filtering. */
 const perInterface = ["arp_ignore", "arp_announce", "rp_filter", "accept_local", "forwarding"]
 
-export interface HostNetworkDumpForSupportArchive {
+export interface LocalFile {
   readonly file: string
   readonly content?: string
   readonly failure?: string
 }
 
 /** Yields this host's network state as files. `limitBytes` applies to each command's output. */
-export async function* readHostNetworkState(limitBytes: number): AsyncGenerator<HostNetworkDumpForSupportArchive> {
+export async function* readLocalFiles(limitBytes: number): AsyncGenerator<LocalFile> {
   for (const [file, program, ...args] of commands) {
     try {
       const options = { maxBuffer: limitBytes, timeout: 30_000 }

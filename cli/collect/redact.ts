@@ -1,4 +1,4 @@
-import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 // This file redacts secrets in objects and texts. A secret is recognized by its context, such as a field named `password`.
@@ -25,7 +25,7 @@ const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
 const publicKeys = new Set(["ca.crt", "tls.crt", "namespace", "username"])
 
 /** Returns a copy of the object without secrets and managedFields. */
-export function redactSecretsInObject(object: JsonObject, onSecret: RedactedSecretCallback): JsonObject {
+export function redactObject(object: JsonObject, onSecret: RedactedSecretCallback): JsonObject {
   const { apiVersion, kind: _kind, metadata: _metadata, ...rest } = object
   const { managedFields: _, ...metadata } = getObjectAt(object, "metadata")
   const kind = asString(object["kind"])
@@ -42,7 +42,7 @@ export function redactSecretsInObject(object: JsonObject, onSecret: RedactedSecr
 function redactAnnotations(annotations: JsonObject, onSecret: RedactedSecretCallback): JsonObject {
   const entries = Object.entries(annotations).map(([key, value]): [string, unknown] => {
     if (key === lastApplied) return [key, redactApplied(asString(value), onSecret)]
-    if (!isSecretName(key)) return [key, redactSecretsInText(asString(value), onSecret)]
+    if (!isSecretName(key)) return [key, redactText(asString(value), onSecret)]
     onSecret(asString(value), false)
     return [key, redactedPlaceholder]
   })
@@ -53,7 +53,7 @@ function redactAnnotations(annotations: JsonObject, onSecret: RedactedSecretCall
 function redactApplied(text: string, onSecret: RedactedSecretCallback): string {
   try {
     const applied: unknown = JSON.parse(text)
-    if (isObject(applied)) return `${JSON.stringify(redactSecretsInObject(applied, onSecret))}\n`
+    if (isObject(applied)) return `${JSON.stringify(redactObject(applied, onSecret))}\n`
   } catch {
     // The annotation is not valid JSON, so it cannot be searched for secrets. Redact all of it.
   }
@@ -84,7 +84,7 @@ function redactSecretData(secret: JsonObject, onSecret: RedactedSecretCallback):
 function redactConfigMapData(map: JsonObject, onSecret: RedactedSecretCallback): JsonObject {
   const { data, binaryData } = map
   const texts = Object.entries(isObject(data) ? data : {}).map(([key, value]): [string, string] => {
-    if (!isSecretName(key)) return [key, redactSecretsInText(asString(value), onSecret)]
+    if (!isSecretName(key)) return [key, redactText(asString(value), onSecret)]
     onSecret(asString(value), true)
     return [key, redactedPlaceholder]
   })
@@ -105,7 +105,7 @@ function redactConfigMapData(map: JsonObject, onSecret: RedactedSecretCallback):
  */
 function walk(value: unknown, onSecret: RedactedSecretCallback): unknown {
   if (Array.isArray(value)) return asArray(value).map((item) => walk(item, onSecret))
-  if (typeof value === "string") return redactSecretsInText(value, onSecret)
+  if (typeof value === "string") return redactText(value, onSecret)
   if (!isObject(value)) return value
   const variable = asString(value["name"])
   const entries = Object.entries(value).map(([key, member]): [string, unknown] => {
@@ -132,7 +132,7 @@ function redactArguments(values: readonly unknown[], onSecret: RedactedSecretCal
     }
     const parts = /^--?([^=]+)(?:=(.*))?$/s.exec(text)
     isNextSecret = parts !== null && parts[2] === undefined && isSecretName(parts[1] ?? "")
-    if (parts?.[2] === undefined || !isSecretName(parts[1] ?? "")) return redactSecretsInText(text, onSecret)
+    if (parts?.[2] === undefined || !isSecretName(parts[1] ?? "")) return redactText(text, onSecret)
     onSecret(parts[2], false)
     return `${text.slice(0, text.indexOf("="))}=${redactedPlaceholder}`
   })
@@ -168,7 +168,7 @@ function redactTokens(text: string, onSecret: RedactedSecretCallback): string {
 }
 
 /** Redacts keys, tokens and passwords in free text, such as logs and configuration files. */
-export function redactSecretsInText(text: string, onSecret: RedactedSecretCallback): string {
+export function redactText(text: string, onSecret: RedactedSecretCallback): string {
   const withoutKeys = text.replace(pem, (whole) => {
     onSecret(whole, false)
     return `-----${redactedPlaceholder} PRIVATE KEY-----`

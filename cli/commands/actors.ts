@@ -1,23 +1,23 @@
 import type { ActorTreeNode } from "../../supervision/introspection.ts"
 import { UserError } from "../../common/user-error.ts"
-import { type DebugActorTreeResponse, fetchActorTree, killActor } from "../../admin/connect/debug-client.ts"
+import { type ActorsResponse, fetchActorTree, killActor } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { printError, print } from "../../common/output.ts"
-import { type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/connect/daemons.ts"
-import type { CliOutputFormat } from "../connect-options.ts"
-import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
+import { type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
+import type { OutputFormat } from "../connect-options.ts"
+import { isStructuredOutput, printStructured } from "../output.ts"
 
-export interface ShowActorTreeOptions extends DaemonSelectionOptions {
-  readonly output: CliOutputFormat
+export interface ActorsOptions extends DaemonOptions {
+  readonly output: OutputFormat
 }
 
 /**
  * Runs `troupe actors` and returns the exit code.
  * @throws {UserError} if no daemon is found.
  */
-export const runShowActorTreeCommand = (options: ShowActorTreeOptions): Promise<number> =>
-  withSelectedDaemons(options, async ({ daemons, missing }) => {
-    const answers: Record<string, DebugActorTreeResponse> = {}
+export const runActorsCommand = (options: ActorsOptions): Promise<number> =>
+  withDaemons(options, async ({ daemons, missing }) => {
+    const answers: Record<string, ActorsResponse> = {}
     const silent = [...missing]
     for (const { name, at } of daemons) {
       try {
@@ -27,7 +27,7 @@ export const runShowActorTreeCommand = (options: ShowActorTreeOptions): Promise<
         silent.push(thrown.message)
       }
     }
-    if (isStructuredOutput(options.output)) printJsonOrYaml(options.output, answers)
+    if (isStructuredOutput(options.output)) printStructured(options.output, answers)
     else
       for (const [name, { tree, counters }] of Object.entries(answers)) {
         const { actors, messages, restarts, deadLetters } = counters
@@ -43,8 +43,8 @@ export const runShowActorTreeCommand = (options: ShowActorTreeOptions): Promise<
  * Crashes an actor and returns the command's exit code. `target` is the actor's path, optionally after a daemon name and a colon.
  * @throws {UserError} if the actor is ambiguous or does not exist.
  */
-export const runKillActorCommand = (target: string, options: DaemonSelectionOptions): Promise<number> =>
-  withSelectedDaemons(options, async ({ daemons }) => {
+export const runKillCommand = (target: string, options: DaemonOptions): Promise<number> =>
+  withDaemons(options, async ({ daemons }) => {
     const [process, path] = target.startsWith("/") ? ["", target] : target.split(":", 2)
     const chosen = daemons.length === 1 ? daemons[0] : daemons.find(({ name }) => name === process)
     if (!chosen || path === undefined) {

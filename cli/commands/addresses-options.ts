@@ -1,11 +1,11 @@
-import type { CliCommand } from "../command.ts"
-import { addNamespaceFlagsForKubectlCompatibility, addClusterAndNamespaceOptions } from "../connect-options.ts"
+import type { TroupeCommand } from "../command.ts"
+import { addClusterScopedOptions, addInstallationOptions } from "../connect-options.ts"
 
 /** Adds `troupe addresses export` and `troupe addresses import`. */
-export function addServiceIpExportImportCommands(program: CliCommand, exit: (code: number) => void): void {
+export function addAddressesCommands(program: TroupeCommand, exit: (code: number) => void): void {
   const addresses = program.command("addresses").description("Back up and restore the addresses of Services")
-  addNamespaceFlagsForKubectlCompatibility(
-    addClusterAndNamespaceOptions(
+  addClusterScopedOptions(
+    addInstallationOptions(
       addresses.command("export").description("Print the addresses of existing and recently deleted Services"),
     ),
     "refuse",
@@ -14,9 +14,9 @@ export function addServiceIpExportImportCommands(program: CliCommand, exit: (cod
 Also works in a cluster that runs MetalLB.
 
 Exit code: 0 exported; 1 the cluster could not be read.`)
-    .action(async (options) => exit(await (await import("./addresses.ts")).runExportServiceIpsCommand(options)))
-  addNamespaceFlagsForKubectlCompatibility(
-    addClusterAndNamespaceOptions(
+    .action(async (options) => exit(await (await import("./addresses.ts")).runExportCommand(options)))
+  addClusterScopedOptions(
+    addInstallationOptions(
       addresses.command("import").description("Read a backup file and reserve its addresses for their Services"),
     ),
     "refuse",
@@ -27,5 +27,5 @@ Import the backup file before you create the Services or the pools. A Service th
 
 Exit code: 0 all addresses were imported; 2 some addresses were skipped; 1 the file is invalid, or the cluster could
 not be updated.`)
-    .action(async (options) => exit(await (await import("./addresses.ts")).runImportServiceIpsCommand(options)))
+    .action(async (options) => exit(await (await import("./addresses.ts")).runImportCommand(options)))
 }

@@ -1,12 +1,12 @@
-import { backUpServiceIpAssignments, restoreServiceIpReservationsFromBackup } from "../../admin/addresses.ts"
-import { type ClusterSelectionOptions, withClusterClient } from "../../admin/connect/cluster.ts"
-import { readManifestFileContents } from "../../admin/manifests/sources.ts"
+import { exportAddresses, importAddresses } from "../../admin/addresses.ts"
+import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
+import { readManifestSources } from "../../admin/manifests/sources.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 import { UserError } from "../../common/user-error.ts"
-import { formatIpReservationsByService, parseIpReservationsByService } from "../../config/address-records.ts"
+import { formatAddressRecords, parseAddressRecords } from "../../config/address-records.ts"
 
-interface AddressesOptions extends ClusterSelectionOptions {
+interface AddressesOptions extends ClusterOptions {
   readonly troupeNamespace: string
 }
 
@@ -14,11 +14,9 @@ interface AddressesOptions extends ClusterSelectionOptions {
  * Runs `troupe addresses export` and returns the exit code.
  * @throws {UserError} if the cluster cannot be read.
  */
-export async function runExportServiceIpsCommand(options: AddressesOptions): Promise<number> {
-  const records = await withClusterClient(options, (cluster) =>
-    backUpServiceIpAssignments(cluster, options.troupeNamespace),
-  )
-  print(`# SERVICE ADDRESSES [RELEASED]\n${formatIpReservationsByService(records)}`.trimEnd())
+export async function runExportCommand(options: AddressesOptions): Promise<number> {
+  const records = await withCluster(options, (cluster) => exportAddresses(cluster, options.troupeNamespace))
+  print(`# SERVICE ADDRESSES [RELEASED]\n${formatAddressRecords(records)}`.trimEnd())
   return exitCode.ok
 }
 
@@ -26,19 +24,17 @@ export async function runExportServiceIpsCommand(options: AddressesOptions): Pro
  * Runs `troupe addresses import` and returns the exit code.
  * @throws {UserError} if the file is invalid, or the cluster cannot be updated.
  */
-export async function runImportServiceIpsCommand(
-  options: AddressesOptions & { readonly filename: string },
-): Promise<number> {
-  const [source] = await readManifestFileContents([options.filename], false)
+export async function runImportCommand(options: AddressesOptions & { readonly filename: string }): Promise<number> {
+  const [source] = await readManifestSources([options.filename], false)
   const { name, text } = source ?? { name: options.filename, text: "" }
-  const { records, invalidLines } = parseIpReservationsByService(text)
+  const { records, invalidLines } = parseAddressRecords(text)
   if (invalidLines.length > 0)
     throw new UserError(
       `${name}:${invalidLines[0]}: Expected NAMESPACE/NAME ADDRESS[,ADDRESS] [TIME]. Nothing was imported.`,
     )
   if (records.size === 0) throw new UserError(`${name} contains no assignments.`)
-  const skipped = await withClusterClient(options, (cluster) =>
-    restoreServiceIpReservationsFromBackup(cluster, options.troupeNamespace, records, Date.now()),
+  const skipped = await withCluster(options, (cluster) =>
+    importAddresses(cluster, options.troupeNamespace, records, Date.now()),
   )
   print([...skipped, `Imported ${records.size - skipped.length} of ${records.size} assignments.`].join("\n"))
   return skipped.length === 0 ? exitCode.ok : exitCode.failed

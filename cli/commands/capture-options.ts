@@ -1,10 +1,10 @@
-import { parseResourceArgument } from "../../admin/connect/target.ts"
-import type { CliCommand } from "../command.ts"
-import { addClusterAndNamespaceOptions, addServiceFilterOptions, daemonSelectionHelpText } from "../connect-options.ts"
+import { parseCommandTarget } from "../../admin/connect/target.ts"
+import type { TroupeCommand } from "../command.ts"
+import { addInstallationOptions, addServiceOptions, daemonSelectionHelp } from "../connect-options.ts"
 
 /** Adds `troupe capture`. */
-export function addCaptureCommand(program: CliCommand, exit: (code: number) => void): void {
-  addServiceFilterOptions(addClusterAndNamespaceOptions(program.command("capture <target...>")))
+export function addCaptureCommand(program: TroupeCommand, exit: (code: number) => void): void {
+  addServiceOptions(addInstallationOptions(program.command("capture <target...>")))
     .description("Capture an address's ARP, NDP, BGP and BFD packets")
     .option(
       "-w, --write <file>",
@@ -20,17 +20,14 @@ directions. The output is pcapng with one interface for each node.
   troupe capture 192.0.2.200 | tcpdump -r -
   troupe capture svc/web -n shop | wireshark -k -i -
   troupe capture peer/router --seconds 30 -w router.pcapng
-${daemonSelectionHelpText}
+${daemonSelectionHelp}
 
 Also needs create serviceaccounts/token in Troupe's namespace. A speaker with --capture=false refuses.
 
 Exit code: 0 all nodes captured; 1 a node did not.`)
     .action(async (words: string[], options) =>
       exit(
-        await (await import("./capture.ts")).runCaptureCommand(
-          parseResourceArgument(words, ["service", "peer"]),
-          options,
-        ),
+        await (await import("./capture.ts")).runCaptureCommand(parseCommandTarget(words, ["service", "peer"]), options),
       ),
     )
 }

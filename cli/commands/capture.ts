@@ -2,26 +2,18 @@ import { randomBytes } from "node:crypto"
 import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import { parseIp } from "../../protocols/ip.ts"
-import { type FrameCapturedOnNode, PcapngWriter } from "../capture/pcapng-writer.ts"
+import { type NodeFrame, PcapngWriter } from "../capture/pcapng-writer.ts"
 import { UsageError, UserError } from "../../common/user-error.ts"
-import { fetchCapturedFrames, fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
+import { fetchCapture, fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { printError, describeSystemError } from "../../common/output.ts"
-import {
-  type ControllerOrSpeakerProcess,
-  type DaemonSelectionOptions,
-  withSelectedDaemons,
-} from "../../admin/connect/daemons.ts"
-import { withClusterClient } from "../../admin/connect/cluster.ts"
-import type { CliResourceArgument } from "../../admin/connect/target.ts"
-import {
-  fetchServices,
-  getLoadBalancerIngressIps,
-  type ServiceFilterOptions,
-} from "../../admin/connect/select-services.ts"
-import { createAbortSignalForShutdown } from "../waiting.ts"
+import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
+import { withCluster } from "../../admin/connect/cluster.ts"
+import type { CommandTarget } from "../../admin/connect/target.ts"
+import { fetchServices, getIngressAddresses, type ServiceScope } from "../../admin/connect/select-services.ts"
+import { createStopSignal } from "../waiting.ts"
 
-export interface CaptureCommandOptions extends DaemonSelectionOptions, ServiceFilterOptions {
+export interface CaptureOptions extends DaemonOptions, ServiceScope {
   readonly write?: string
   readonly nodes?: string
   readonly seconds?: string
@@ -36,15 +28,15 @@ const responseTimeoutMs = 20_000
  * Runs `troupe capture` and returns the exit code.
  * @throws {UserError} if the target or a node is not found, or the output cannot be written.
  */
-export async function runCaptureCommand(target: CliResourceArgument, options: CaptureCommandOptions): Promise<number> {
+export async function runCaptureCommand(target: CommandTarget, options: CaptureOptions): Promise<number> {
   const maxPackets = parsePositiveInteger("--packets", options.packets)
   const seconds =
     options.seconds === undefined ? Number.POSITIVE_INFINITY : parsePositiveInteger("--seconds", options.seconds)
   const write = createWriter(options.write)
-  return withSelectedDaemons(options, async ({ daemons, missing }) => {
+  return withDaemons(options, async ({ daemons, missing }) => {
     const speakers = selectSpeakers(daemons, options.nodes)
     const address = await resolveTargetAddress(target, speakers, options)
-    const signal = createAbortSignalForShutdown()
+    const signal = createStopSignal()
     const id = randomBytes(8).toString("hex")
     const file = new PcapngWriter(write)
     const problems = new Map<string, string>()
@@ -54,11 +46,11 @@ export async function runCaptureCommand(target: CliResourceArgument, options: Ca
     while (!signal.aborted && packets < maxPackets) {
       const isLast = performance.now() >= endMs
       const refusing = new Set<string>()
-      const frames: FrameCapturedOnNode[] = []
+      const frames: NodeFrame[] = []
       await Promise.all(
         speakers.map(async ({ name: node, at }) => {
           try {
-            const response = await fetchCapturedFrames(at, id, address)
+            const response = await fetchCapture(at, id, address)
             dropped += response.dropped
             lastResponseMs = performance.now()
             if (response.problem === undefined) problems.delete(node)
@@ -111,10 +103,7 @@ function createWriter(file: string | undefined): (bytes: Uint8Array) => void {
   }
 }
 
-function selectSpeakers(
-  daemons: readonly ControllerOrSpeakerProcess[],
-  nodes: string | undefined,
-): readonly ControllerOrSpeakerProcess[] {
+function selectSpeakers(daemons: readonly Daemon[], nodes: string | undefined): readonly Daemon[] {
   const speakers = daemons.filter(({ component }) => component !== "controller")
   if (speakers.length === 0) throw new UserError("No speaker found.")
   if (nodes === undefined) return speakers
@@ -132,17 +121,17 @@ function selectSpeakers(
  * otherwise to a Service.
  */
 async function resolveTargetAddress(
-  { type, name }: CliResourceArgument,
-  speakers: readonly ControllerOrSpeakerProcess[],
-  options: CaptureCommandOptions,
+  { type, name }: CommandTarget,
+  speakers: readonly Daemon[],
+  options: CaptureOptions,
 ): Promise<string> {
   if (name === undefined) throw new UsageError("Name an address, a Service or a BGPPeer.")
   const isService = type === "service" || (type === undefined && options.namespace !== undefined)
   const known = parseIp(name) ?? (isService ? undefined : await findPeerAddress(name, speakers))
   if (known !== undefined) return known
   if (type === "peer") throw new UserError(`No speaker has a session with the BGPPeer ${name}.`)
-  const services = await withClusterClient(options, (cluster) => fetchServices(cluster, name, options))
-  const [first, ...others] = services.flatMap(getLoadBalancerIngressIps)
+  const services = await withCluster(options, (cluster) => fetchServices(cluster, name, options))
+  const [first, ...others] = services.flatMap(getIngressAddresses)
   if (first === undefined) throw new UserError(`Service ${name} has no address.`)
   if (others.length > 0)
     printError(`Capturing ${first}. To capture ${others.join(" or ")}, pass that address as the argument.`)
@@ -150,10 +139,7 @@ async function resolveTargetAddress(
 }
 
 /** Returns the peer's address from the first speaker that has a session with it. */
-async function findPeerAddress(
-  name: string,
-  speakers: readonly ControllerOrSpeakerProcess[],
-): Promise<string | undefined> {
+async function findPeerAddress(name: string, speakers: readonly Daemon[]): Promise<string | undefined> {
   for (const { at } of speakers) {
     const status = await fetchSpeakerStatus(at).catch(() => null)
     const session = status?.sessions.find((session) => session.name === name)

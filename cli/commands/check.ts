@@ -1,33 +1,33 @@
-import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
+import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import {
-  type ApiResourceCollection,
+  type Collection,
   configMapCollection,
   namespaceCollection,
   nodeCollection,
-  defineApiCollection,
+  defineCollection,
   crdCollection,
   daemonSetCollection,
   deploymentCollection,
-} from "../../kubernetes/client/collections.ts"
-import { getObjectAt, asString } from "../../kubernetes/client/json.ts"
+} from "../../kubernetes/client/connection/collections.ts"
+import { getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
 import { checkBeforeInstall } from "../check/before-install.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { listApiCollection } from "../../admin/manifests/cluster.ts"
-import { type MetallbMigrationFinding, formatMigrationFindingSection } from "../migrate/finding.ts"
+import { listCollection } from "../../admin/manifests/cluster.ts"
+import { type MigrationFinding, formatFindingSection } from "../migrate/finding.ts"
 import { print } from "../../common/output.ts"
-import { type ClusterSelectionOptions, withClusterClient } from "../../admin/connect/cluster.ts"
-import type { CliOutputFormat } from "../connect-options.ts"
-import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
+import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
+import type { OutputFormat } from "../connect-options.ts"
+import { isStructuredOutput, printStructured } from "../output.ts"
 
-export interface PreInstallCheckOptions extends ClusterSelectionOptions {
-  readonly output: CliOutputFormat
+export interface CheckOptions extends ClusterOptions {
+  readonly output: OutputFormat
 }
 
-const wanted: readonly ApiResourceCollection[] = [
+const wanted: readonly Collection[] = [
   nodeCollection,
   namespaceCollection,
-  defineApiCollection("v1", "pods", "Pod"),
+  defineCollection("v1", "pods", "Pod"),
   daemonSetCollection,
   deploymentCollection,
   crdCollection,
@@ -47,11 +47,11 @@ const created = [
  * Runs `troupe check --pre` and returns the exit code.
  * @throws {UserError} if the cluster cannot be read.
  */
-export function runPreInstallCheckCommand(options: PreInstallCheckOptions): Promise<number> {
-  return withClusterClient(options, async (cluster) => {
+export function runCheckCommand(options: CheckOptions): Promise<number> {
+  return withCluster(options, async (cluster) => {
     const [version, lists, denied] = await Promise.all([
       cluster.request({ verb: "get", path: "/version", resource: "version" }),
-      Promise.all(wanted.map((collection) => listApiCollection(cluster, collection))),
+      Promise.all(wanted.map((collection) => listCollection(cluster, collection))),
       Promise.all(created.map(([group, resource]) => isDenied(cluster, group, resource))),
     ])
     if (!version.ok) throw new UserError(version.error.message)
@@ -68,14 +68,14 @@ export function runPreInstallCheckCommand(options: PreInstallCheckOptions): Prom
       }),
     ]
     const isReady = findings.every(({ impact }) => impact !== "first")
-    if (isStructuredOutput(options.output)) printJsonOrYaml(options.output, { ready: isReady, findings })
-    else print(formatPreInstallCheckReport(findings))
+    if (isStructuredOutput(options.output)) printStructured(options.output, { ready: isReady, findings })
+    else print(describeFindings(findings))
     return isReady ? exitCode.ok : exitCode.failed
   })
 }
 
 /** Returns true only if a SelfSubjectAccessReview explicitly denies the user this RBAC permission. */
-async function isDenied(cluster: ApiServerClient, group: string, resource: string): Promise<boolean> {
+async function isDenied(cluster: ApiClient, group: string, resource: string): Promise<boolean> {
   const answer = await cluster.request({
     verb: "create",
     path: "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews",
@@ -90,13 +90,10 @@ async function isDenied(cluster: ApiServerClient, group: string, resource: strin
 }
 
 /** Formats the result of `troupe check --pre`. */
-export function formatPreInstallCheckReport(findings: readonly MetallbMigrationFinding[]): string {
+export function describeFindings(findings: readonly MigrationFinding[]): string {
   const { first = [], others = [] } = Object.groupBy(findings, ({ impact }) => (impact === "first" ? impact : "others"))
   const verdict =
     first.length === 0 ? "Troupe would work in this cluster" : "Troupe would not work in this cluster as it is"
-  const sections = [
-    formatMigrationFindingSection("DO THIS FIRST", first),
-    formatMigrationFindingSection("GOOD TO KNOW", others),
-  ]
+  const sections = [formatFindingSection("DO THIS FIRST", first), formatFindingSection("GOOD TO KNOW", others)]
   return [verdict, ...sections.flat()].join("\n")
 }

@@ -1,10 +1,10 @@
 import { apiGroup } from "../../common/api-group.ts"
-import type { CliCommand } from "../command.ts"
-import { addNamespaceFlagsForKubectlCompatibility, addClusterAndNamespaceOptions } from "../connect-options.ts"
+import type { TroupeCommand } from "../command.ts"
+import { addClusterScopedOptions, addInstallationOptions } from "../connect-options.ts"
 
 /** Adds `troupe cleanup`. */
-export function addCleanupAfterUninstallCommand(program: CliCommand, exit: (code: number) => void): void {
-  addNamespaceFlagsForKubectlCompatibility(addClusterAndNamespaceOptions(program.command("cleanup")), "refuse")
+export function addCleanupCommand(program: TroupeCommand, exit: (code: number) => void): void {
+  addClusterScopedOptions(addInstallationOptions(program.command("cleanup")), "refuse")
     .description("List or remove what an uninstalled Troupe left behind")
     .option("--yes", "Remove it")
     .notes(`
@@ -16,5 +16,5 @@ Use this command after going back to MetalLB. With --yes, it removes:
 Addresses, MetalLB's resources, Secrets, roles and your annotations are kept.
 
 Exit code: 0 nothing is left; 2 something is left; 1 the cluster could not be read, or Troupe is still running.`)
-    .action(async (options) => exit(await (await import("./cleanup.ts")).runCleanupAfterUninstallCommand(options)))
+    .action(async (options) => exit(await (await import("./cleanup.ts")).runCleanupCommand(options)))
 }

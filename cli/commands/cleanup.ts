@@ -1,22 +1,22 @@
 import { apiGroup } from "../../common/api-group.ts"
-import type { KubernetesApiRequest, ApiServerClient } from "../../kubernetes/client/cluster.ts"
+import type { ApiRequest, ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import {
-  type ApiResourceCollection,
+  type Collection,
   nodeCollection,
   serviceCollection,
   crdCollection,
   daemonSetCollection,
-} from "../../kubernetes/client/collections.ts"
-import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
+} from "../../kubernetes/client/connection/collections.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { listApiCollectionOrThrow } from "../../admin/manifests/cluster.ts"
-import { detectLoadBalancerInstallation } from "../migrate/installed.ts"
+import { requireCollection } from "../../admin/manifests/cluster.ts"
+import { detectInstallation } from "../migrate/installed.ts"
 import { printError, print } from "../../common/output.ts"
-import { type ClusterSelectionOptions, withClusterClient } from "../../admin/connect/cluster.ts"
-import { controllerConfigMapCollection } from "../../kubernetes/client/config-map-store.ts"
+import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
+import { controllerConfigMaps } from "../../kubernetes/client/writers/config-map-store.ts"
 
-export interface CleanupAfterUninstallOptions extends ClusterSelectionOptions {
+export interface CleanupOptions extends ClusterOptions {
   readonly troupeNamespace: string
   readonly yes?: boolean
 }
@@ -24,7 +24,7 @@ export interface CleanupAfterUninstallOptions extends ClusterSelectionOptions {
 /** An object, condition or taint that Troupe left in the cluster, with the API request that removes it. */
 interface Leftover {
   readonly subject: string
-  readonly removal: KubernetesApiRequest
+  readonly removal: ApiRequest
 }
 
 const isOwn = (name: unknown): boolean => asString(name).startsWith(`${apiGroup}/`)
@@ -36,11 +36,8 @@ const staleMs = 60_000
  * Runs `troupe cleanup` and returns the exit code.
  * @throws {UserError} if the cluster cannot be read, or Troupe is still running.
  */
-export function runCleanupAfterUninstallCommand({
-  yes = false,
-  ...options
-}: CleanupAfterUninstallOptions): Promise<number> {
-  return withClusterClient(options, async (cluster) => {
+export function runCleanupCommand({ yes = false, ...options }: CleanupOptions): Promise<number> {
+  return withCluster(options, async (cluster) => {
     const left = await listLeftovers(cluster, options.troupeNamespace)
     if (left.length === 0) {
       print("Troupe has left nothing behind in this cluster.")
@@ -60,25 +57,22 @@ export function runCleanupAfterUninstallCommand({
   })
 }
 
-async function listLeftovers(
-  cluster: Pick<ApiServerClient, "request">,
-  namespace: string,
-): Promise<readonly Leftover[]> {
-  const leases: ApiResourceCollection = {
+async function listLeftovers(cluster: Pick<ApiClient, "request">, namespace: string): Promise<readonly Leftover[]> {
+  const leases: Collection = {
     path: `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`,
     resource: "leases",
     kind: "Lease",
     apiVersion: "coordination.k8s.io/v1",
     fieldSelector: `metadata.name=${leaseName}`,
   }
-  const listAll = (collection: ApiResourceCollection) => listApiCollectionOrThrow(cluster, collection)
+  const listAll = (collection: Collection) => requireCollection(cluster, collection)
   const held = await listAll(leases)
   const holder = held.find(isHeld)
   if (holder !== undefined)
     throw new UserError(
       `Troupe's controller ${asString(getObjectAt(holder, "spec")["holderIdentity"])} is still running. Before you clean up, uninstall Troupe or go back to MetalLB (see docs/from-metallb.md).`,
     )
-  const speakers = detectLoadBalancerInstallation(await listAll(daemonSetCollection))
+  const speakers = detectInstallation(await listAll(daemonSetCollection))
   if (speakers?.isTroupe === true)
     throw new UserError(
       `Troupe's speakers are still running in ${speakers.namespace}. Before you clean up, uninstall Troupe or go back to MetalLB (see docs/from-metallb.md).`,
@@ -87,8 +81,8 @@ async function listLeftovers(
     ...(await listAll(serviceCollection)).flatMap(findLeftoverConditions),
     ...(await listAll(nodeCollection)).flatMap(findLeftoverTaints),
     ...held.map((lease) => toDeletion(leases, lease)),
-    ...(await listAll(controllerConfigMapCollection(namespace))).map((configMap) =>
-      toDeletion(controllerConfigMapCollection(namespace), configMap),
+    ...(await listAll(controllerConfigMaps(namespace))).map((configMap) =>
+      toDeletion(controllerConfigMaps(namespace), configMap),
     ),
     ...(await listAll(crdCollection))
       .filter((crd) => getObjectAt(crd, "spec")["group"] === apiGroup)
@@ -101,7 +95,7 @@ function isHeld(lease: JsonObject): boolean {
   return asString(holderIdentity) !== "" && Date.now() - Date.parse(asString(renewTime)) < staleMs
 }
 
-const toDeletion = ({ path, resource, kind }: ApiResourceCollection, object: JsonObject): Leftover => {
+const toDeletion = ({ path, resource, kind }: Collection, object: JsonObject): Leftover => {
   const name = asString(getObjectAt(object, "metadata")["name"])
   return { subject: `${kind} ${name}`, removal: { verb: "delete", path: `${path}/${name}`, resource } }
 }

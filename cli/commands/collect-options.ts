@@ -1,9 +1,9 @@
-import type { CliCommand } from "../command.ts"
-import { addNamespaceFlagsForKubectlCompatibility, addClusterAndNamespaceOptions } from "../connect-options.ts"
+import type { TroupeCommand } from "../command.ts"
+import { addClusterScopedOptions, addInstallationOptions } from "../connect-options.ts"
 
 /** Adds `troupe collect`. */
-export function addCollectSupportArchiveCommand(program: CliCommand, exit: (code: number) => void): void {
-  addNamespaceFlagsForKubectlCompatibility(addClusterAndNamespaceOptions(program.command("collect")))
+export function addCollectCommand(program: TroupeCommand, exit: (code: number) => void): void {
+  addClusterScopedOptions(addInstallationOptions(program.command("collect")))
     .description("Create a support archive, without secrets")
     .option("--out <file>", "Output file, or - for standard output (default: troupe-collect-<time>.tar.gz)")
     .option("--since <duration>", "Collect only logs newer than this duration, such as 90m (default: all)")
@@ -25,5 +25,5 @@ Secret data, passwords, tokens, private keys, and environment variables and anno
 wherever they occur, also in base64. Review the archive before you share it: it names your nodes, Services and addresses.
 
 Exit code: 0 the archive was written; 1 it was not.`)
-    .action(async (options) => exit(await (await import("./collect.ts")).runCollectSupportArchiveCommand(options)))
+    .action(async (options) => exit(await (await import("./collect.ts")).runCollectCommand(options)))
 }

@@ -2,45 +2,37 @@ import fs from "node:fs"
 import { stringify } from "yaml"
 import pkg from "../../package.json" with { type: "json" }
 import { parseDurationMs } from "../../common/duration.ts"
-import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
-import { stringifyLosslessJson } from "../../common/exact-json.ts"
-import type { JsonObject } from "../../kubernetes/client/json.ts"
-import { loadApiServerClient } from "../../kubernetes/client/load.ts"
-import { getTestLabDirectory } from "../../admin/connect/local-labs.ts"
+import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
+import { stringifyExactJson } from "../../common/exact-json.ts"
+import type { JsonObject } from "../../kubernetes/client/connection/json.ts"
+import { loadApiClient } from "../../kubernetes/client/connection/load.ts"
+import { getLabDirectory } from "../../admin/connect/local-labs.ts"
 import { pluralize } from "../../diagnosis/text.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type SupportArchive, startSupportArchive } from "../collect/archive.ts"
 import {
-  collectDaemonDebugFiles,
-  connectToDebugApiOnHealthPort,
-  createPortForwardDebugClient,
-  createPodProxyDebugClient,
-  createUnixSocketDebugClient,
-  type WaysToReachDaemonDebugEndpoint,
+  collectDaemon,
+  createTcpTransport,
+  createForwardTransport,
+  createProxyTransport,
+  createSocketTransport,
+  type DaemonToCollect,
 } from "../collect/daemons.ts"
-import { explainEveryLoadBalancerService } from "../collect/explanations.ts"
-import { readHostNetworkState } from "../collect/local.ts"
-import { readStreamTail, prependTruncationNote } from "../../admin/connect/log-text.ts"
-import {
-  type ControllerOrSpeakerPod,
-  selectControllerAndSpeakerPods,
-  readContainerLog,
-} from "../../admin/connect/pods.ts"
-import { redactSecretsInObject, redactSecretsInText } from "../collect/redact.ts"
+import { explainAllServices } from "../collect/explanations.ts"
+import { readLocalFiles } from "../collect/local.ts"
+import { readTail, withTruncationNote } from "../../admin/connect/log-text.ts"
+import { type DaemonPod, selectDaemonPods, readLog } from "../../admin/connect/pods.ts"
+import { redactObject, redactText } from "../collect/redact.ts"
 import { SecretScrubber } from "../collect/scrub.ts"
-import { listResourceTypesForSupportArchive } from "../collect/collections.ts"
+import { listArchivedCollections } from "../collect/collections.ts"
 import { UserError } from "../../common/user-error.ts"
-import { listApiCollection } from "../../admin/manifests/cluster.ts"
+import { listCollection } from "../../admin/manifests/cluster.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { printError, describeSystemError } from "../../common/output.ts"
-import {
-  type ClusterSelectionOptions,
-  type SelectedKubernetesCluster,
-  selectKubeconfigOrRunningTestLab,
-} from "../../admin/connect/cluster.ts"
+import { type ClusterOptions, type ClusterSelection, selectCluster } from "../../admin/connect/cluster.ts"
 import { exitCode } from "../../common/exit-code.ts"
 
-export interface CollectSupportArchiveOptions extends ClusterSelectionOptions {
+export interface CollectOptions extends ClusterOptions {
   readonly troupeNamespace: string
   readonly out?: string
   readonly since?: string
@@ -63,14 +55,14 @@ interface CollectContext {
  * Runs `troupe collect` and returns the exit code. The command succeeds even if some data cannot be collected.
  * @throws {UserError} if a flag is invalid, or the archive cannot be written.
  */
-export async function runCollectSupportArchiveCommand(options: CollectSupportArchiveOptions): Promise<number> {
+export async function runCollectCommand(options: CollectOptions): Promise<number> {
   const sinceSeconds = parseSinceSeconds(options.since)
   const logLimitBytes = parseMibAsBytes("--max-log-size", options.maxLogSize)
   const limitBytes = parseMibAsBytes("--max-size", options.maxSize)
   const now = new Date()
   const directory = `troupe-collect-${now.toISOString().slice(0, 19).replaceAll(/[-:]/g, "").replace("T", "-")}`
-  const selection = await selectKubeconfigOrRunningTestLab(options)
-  const lab = selection.lab === undefined ? undefined : getTestLabDirectory(selection.lab)
+  const selection = await selectCluster(options)
+  const lab = selection.lab === undefined ? undefined : getLabDirectory(selection.lab)
   const cluster = await connectToCluster(options, selection)
   const usesStdout = options.out === "-"
   const file = options.out ?? `${directory}.tar.gz`
@@ -103,9 +95,9 @@ function discard(file: string): void {
 
 async function collectAll(
   context: CollectContext,
-  options: CollectSupportArchiveOptions,
+  options: CollectOptions,
   lab: string | undefined,
-  connection: ApiServerClient | undefined,
+  connection: ApiClient | undefined,
   now: Date,
 ): Promise<void> {
   const { namespace } = context
@@ -117,23 +109,23 @@ async function collectAll(
   // Redact all objects before writing any, since a secret of a later object may appear in an earlier one.
   const redacted = lists.map(({ file, objects }) => ({
     file,
-    objects: objects.map((object) => redactSecretsInObject(object, createSecretRecorder(context))),
+    objects: objects.map((object) => redactObject(object, createSecretRecorder(context))),
   }))
   const about = describeCollection(context, options, connection, version?.ok ? version.value : undefined, now)
   await add(context, "about.json", about)
   for (const { file, objects } of redacted) await addObjects(context, file, objects)
   const all = lists.flatMap(({ objects }) => objects)
   if (all.length > 0) await addExplanations(context, all)
-  const pods = selectControllerAndSpeakerPods(lists.find(({ file }) => file === "pods")?.objects ?? [])
+  const pods = selectDaemonPods(lists.find(({ file }) => file === "pods")?.objects ?? [])
   if (cluster && lab === undefined) for (const pod of pods) await addLogs(context, cluster, pod)
   if (lab !== undefined) await addLabLogs(context, lab)
   const daemons = [
     ...(options.socket ?? []).map((path) => ({
       name: getSocketName(path),
-      transports: [createUnixSocketDebugClient(path)],
+      transports: [createSocketTransport(path)],
     })),
     ...(lab === undefined ? [] : listLabDaemons(context, lab)),
-    ...(options.local ? [{ name: "local", transports: [connectToDebugApiOnHealthPort("127.0.0.1", 17472)] }] : []),
+    ...(options.local ? [{ name: "local", transports: [createTcpTransport("127.0.0.1", 17472)] }] : []),
     ...(cluster && lab === undefined
       ? pods.filter(({ isRunning }) => isRunning).map(createPodConnector(cluster, namespace))
       : []),
@@ -165,8 +157,8 @@ const sanitizePath = (name: string): string =>
 
 function describeCollection(
   { namespace }: CollectContext,
-  options: CollectSupportArchiveOptions,
-  cluster: ApiServerClient | undefined,
+  options: CollectOptions,
+  cluster: ApiClient | undefined,
   kubernetes: unknown,
   now: Date,
 ): string {
@@ -190,12 +182,12 @@ interface ObjectsOfFile {
 }
 
 async function readObjects(
-  cluster: ApiServerClient,
+  cluster: ApiClient,
   { namespace, errors }: CollectContext,
 ): Promise<readonly ObjectsOfFile[]> {
   const lists: ObjectsOfFile[] = []
-  for (const wanted of listResourceTypesForSupportArchive(namespace)) {
-    const found = await listApiCollection(cluster, wanted, true)
+  for (const wanted of listArchivedCollections(namespace)) {
+    const found = await listCollection(cluster, wanted, true)
     if ("failure" in found) errors.push(`objects/${wanted.file}: ${found.failure}`)
     else if (found.objects.length > 0) lists.push({ file: wanted.file, objects: found.objects })
   }
@@ -211,14 +203,14 @@ async function addObjects(context: CollectContext, file: string, items: readonly
     const list = { apiVersion: "v1", kind: "List", items }
     await add(context, `objects/${file}.yaml`, stringify(list, { lineWidth: 0, aliasDuplicateObjects: false }))
   } else {
-    const lines = items.map(stringifyLosslessJson).join(",\n")
+    const lines = items.map(stringifyExactJson).join(",\n")
     await add(context, `objects/${file}.json`, `{"apiVersion":"v1","kind":"List","items":[\n${lines}\n]}\n`)
   }
 }
 
 async function addExplanations(context: CollectContext, all: readonly JsonObject[]): Promise<void> {
   const { namespace: installNamespace } = context
-  const result = explainEveryLoadBalancerService(all, {
+  const result = explainAllServices(all, {
     installNamespace,
     loadBalancerClass: findLoadBalancerClass(all, installNamespace),
   })
@@ -226,12 +218,12 @@ async function addExplanations(context: CollectContext, all: readonly JsonObject
   context.errors.push(...result.failures)
 }
 
-async function addLogs(context: CollectContext, cluster: ApiServerClient, pod: ControllerOrSpeakerPod): Promise<void> {
+async function addLogs(context: CollectContext, cluster: ApiClient, pod: DaemonPod): Promise<void> {
   const { namespace, sinceSeconds, logLimitBytes: limitBytes, errors } = context
   for (const container of pod.containers) {
     for (const isPrevious of pod.restarted.has(container) ? [false, true] : [false]) {
       const name = `pods/${pod.name}/${container}${isPrevious ? ".previous" : ""}.log`
-      const read = await readContainerLog(cluster, pod.name, container, isPrevious, {
+      const read = await readLog(cluster, pod.name, container, isPrevious, {
         namespace,
         sinceSeconds,
         limitBytes,
@@ -244,25 +236,25 @@ async function addLogs(context: CollectContext, cluster: ApiServerClient, pod: C
 
 async function addLabLogs(context: CollectContext, directory: string): Promise<void> {
   for (const file of listFiles(directory, ".log")) {
-    const tail = await readStreamTail(fs.createReadStream(`${directory}/${file}`), context.logLimitBytes)
-    await add(context, `pods/${file}`, redactAndRecord(context, prependTruncationNote(tail)))
+    const tail = await readTail(fs.createReadStream(`${directory}/${file}`), context.logLimitBytes)
+    await add(context, `pods/${file}`, redactAndRecord(context, withTruncationNote(tail)))
   }
 }
 
 const redactAndRecord = (context: CollectContext, text: string): string =>
-  redactSecretsInText(text, createSecretRecorder(context))
+  redactText(text, createSecretRecorder(context))
 const createSecretRecorder =
   ({ scrubber }: CollectContext) =>
   (secret: string, isCertain: boolean): void =>
     scrubber.add(secret, isCertain)
 
-function listLabDaemons({ errors }: CollectContext, directory: string): readonly WaysToReachDaemonDebugEndpoint[] {
+function listLabDaemons({ errors }: CollectContext, directory: string): readonly DaemonToCollect[] {
   const sockets = listFiles(directory, ".debug.sock")
   if (sockets.length === 0)
     errors.push(`cannot reach the speakers and the controller of the test lab: ${directory} contains no debug sockets`)
   return sockets.map((file) => ({
     name: getSocketName(file),
-    transports: [createUnixSocketDebugClient(`${directory}/${file}`)],
+    transports: [createSocketTransport(`${directory}/${file}`)],
   }))
 }
 
@@ -281,35 +273,32 @@ function listFiles(directory: string, ending: string): readonly string[] {
 
 /** Returns a function that lists the ways to connect to the debug endpoint of a controller or speaker Pod. */
 const createPodConnector =
-  (cluster: ApiServerClient, namespace: string) =>
-  ({ name, component, healthPort }: ControllerOrSpeakerPod): WaysToReachDaemonDebugEndpoint => ({
+  (cluster: ApiClient, namespace: string) =>
+  ({ name, component, healthPort }: DaemonPod): DaemonToCollect => ({
     name,
     transports: [
-      createPortForwardDebugClient(cluster, namespace, name, healthPort),
+      createForwardTransport(cluster, namespace, name, healthPort),
       // The API server's Pod proxy cannot reach a speaker, because a speaker's health port listens only on loopback.
-      ...(component === "controller" ? [createPodProxyDebugClient(cluster, namespace, name, healthPort)] : []),
+      ...(component === "controller" ? [createProxyTransport(cluster, namespace, name, healthPort)] : []),
     ],
   })
 
-async function addDaemon(context: CollectContext, daemon: WaysToReachDaemonDebugEndpoint): Promise<void> {
-  const { files, failures } = await collectDaemonDebugFiles(daemon)
+async function addDaemon(context: CollectContext, daemon: DaemonToCollect): Promise<void> {
+  const { files, failures } = await collectDaemon(daemon)
   for (const [file, content] of Object.entries(files))
     await add(context, `daemons/${daemon.name}/${file}`, redactAndRecord(context, content))
   context.errors.push(...failures.map((failure) => `daemons/${failure}`))
 }
 
 async function addLocal(context: CollectContext): Promise<void> {
-  for await (const { file, content, failure } of readHostNetworkState(context.logLimitBytes)) {
+  for await (const { file, content, failure } of readLocalFiles(context.logLimitBytes)) {
     if (content !== undefined) await add(context, `local/${file}`, content)
     if (failure !== undefined) context.errors.push(`local/${file}: ${failure}`)
   }
 }
 
-async function connectToCluster(
-  options: CollectSupportArchiveOptions,
-  { kubeconfig, context }: SelectedKubernetesCluster,
-) {
-  const cluster = await loadApiServerClient(omitUndefined({ kubeconfig, context }))
+async function connectToCluster(options: CollectOptions, { kubeconfig, context }: ClusterSelection) {
+  const cluster = await loadApiClient(omitUndefined({ kubeconfig, context }))
   // Fail if the cluster cannot be loaded, unless --socket or --local provides another source of data.
   if (!cluster.ok && options.socket === undefined && options.local !== true) throw new UserError(cluster.error)
   return cluster

@@ -2,29 +2,29 @@ import { metallbApiGroup } from "../../kubernetes/resources/kind.ts"
 import { pluralize } from "../../diagnosis/text.ts"
 import type { BgpMode } from "../../config/modes.ts"
 import {
-  type ObjectWithFileLocation,
+  type ObjectWithSource,
   checkManifests,
-  type ConfigValidationReport,
-  type ManifestCheckFinding,
+  type ManifestReport,
+  type ManifestFinding,
 } from "../../admin/manifests/check.ts"
-import { asString } from "../../kubernetes/client/json.ts"
+import { asString } from "../../kubernetes/client/connection/json.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { getKubernetesObjectId, isMetalLBResource, toKubernetesObjectKey } from "../../admin/manifests/objects.ts"
-import type { ManifestObjectInFile } from "../../admin/manifests/parse.ts"
+import { getObjectId, isMetalLBResource, toObjectKey } from "../../admin/manifests/objects.ts"
+import type { Manifest } from "../../admin/manifests/parse.ts"
 import { loadManifests } from "../../admin/manifests/sources.ts"
 import { printError, print } from "../../common/output.ts"
-import type { ClusterSelectionOptions } from "../../admin/connect/cluster.ts"
-import type { CliOutputFormat } from "../connect-options.ts"
-import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
+import type { ClusterOptions } from "../../admin/connect/cluster.ts"
+import type { OutputFormat } from "../connect-options.ts"
+import { isStructuredOutput, printStructured } from "../output.ts"
 import { defaultInstallNamespace, findInstallNamespace } from "../../admin/connect/troupe-namespace.ts"
 
-export interface ConfigCheckOptions extends ClusterSelectionOptions {
+export interface ConfigCheckOptions extends ClusterOptions {
   readonly filename?: readonly string[]
   readonly recursive?: boolean
   readonly troupeNamespace?: string
   readonly mode: BgpMode
-  readonly output: CliOutputFormat
+  readonly output: OutputFormat
 }
 
 /**
@@ -41,17 +41,11 @@ export async function runConfigCheckCommand(options: ConfigCheckOptions): Promis
   const installNamespace =
     options.troupeNamespace ?? (usesCluster ? await findInstallNamespace(options, fileNamespace) : fileNamespace)
   const cluster = usesCluster
-    ? await (await import("../../admin/manifests/cluster.ts")).connectAndListClusterObjects(
-        options,
-        installNamespace,
-        "configuration",
-      )
+    ? await (await import("../../admin/manifests/cluster.ts")).readCluster(options, installNamespace, "configuration")
     : undefined
-  const written = new Set(
-    parsed.manifests.map(({ object }) => toKubernetesObjectKey(getKubernetesObjectId(object, installNamespace))),
-  )
-  const present: readonly ObjectWithFileLocation[] = (cluster?.objects ?? [])
-    .filter((object) => !written.has(toKubernetesObjectKey(getKubernetesObjectId(object, installNamespace))))
+  const written = new Set(parsed.manifests.map(({ object }) => toObjectKey(getObjectId(object, installNamespace))))
+  const present: readonly ObjectWithSource[] = (cluster?.objects ?? [])
+    .filter((object) => !written.has(toObjectKey(getObjectId(object, installNamespace))))
     .map((object) => ({ object, findLine: () => 1 }))
   const isComplete = cluster !== undefined && cluster.listErrors.size === 0
   const report = checkManifests([...present, ...parsed.manifests], parsed.errors, {
@@ -60,7 +54,7 @@ export async function runConfigCheckCommand(options: ConfigCheckOptions): Promis
     isComplete,
     unrendered,
   })
-  const warnings: readonly ManifestCheckFinding[] = [...(cluster?.listErrors.values() ?? [])].map((text) => ({
+  const warnings: readonly ManifestFinding[] = [...(cluster?.listErrors.values() ?? [])].map((text) => ({
     severity: "warning",
     text,
   }))
@@ -75,19 +69,19 @@ export async function runConfigCheckCommand(options: ConfigCheckOptions): Promis
         : `No ${metallbApiGroup} resources found in ${filename.join(", ")}${describeKinds(parsed.manifests)}.`,
     )
   }
-  if (isStructuredOutput(output)) printJsonOrYaml(output, whole)
+  if (isStructuredOutput(output)) printStructured(output, whole)
   else print(describeReport(whole))
   return report.valid ? exitCode.ok : exitCode.failed
 }
 
 /** Lists the Kubernetes kinds in the manifests for an error message, so that users notice if they passed the wrong file. */
-function describeKinds(manifests: readonly ManifestObjectInFile[]): string {
+function describeKinds(manifests: readonly Manifest[]): string {
   const kinds = [...new Set(manifests.map(({ object }) => asString(object["kind"])))].sort()
   const more = kinds.length > 5 ? ", …" : ""
   return kinds.length === 0 ? "" : ` (only ${kinds.slice(0, 5).join(", ")}${more})`
 }
 
-function describeReport({ valid, mode, resources, unrendered, findings }: ConfigValidationReport): string {
+function describeReport({ valid, mode, resources, unrendered, findings }: ManifestReport): string {
   const errors = findings.filter(({ severity }) => severity === "error").length
   const counted = [pluralize(errors, "error"), pluralize(findings.length - errors, "warning")]
   const success = unrendered === 0 ? "valid" : "partly checked"
@@ -101,7 +95,7 @@ function describeReport({ valid, mode, resources, unrendered, findings }: Config
   return lines.join("\n")
 }
 
-function describeFinding({ severity, file, line, object, field, text }: ManifestCheckFinding): string {
+function describeFinding({ severity, file, line, object, field, text }: ManifestFinding): string {
   const location = file === undefined ? "" : `${file}:${line}: `
   const noun = [object, field].filter((part) => part !== undefined).join(", ")
   const label = severity === "warning" ? "warning: " : ""

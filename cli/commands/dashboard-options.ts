@@ -1,20 +1,15 @@
 import { Option } from "commander"
 import { apiGroup } from "../../common/api-group.ts"
-import type { CliCommand } from "../command.ts"
-import {
-  addClusterAndNamespaceOptions,
-  createLoadBalancerClassCliFlag,
-  addServiceFilterOptions,
-  clusterSelectionHelpText,
-} from "../connect-options.ts"
+import type { TroupeCommand } from "../command.ts"
+import { addInstallationOptions, classOption, addServiceOptions, clusterSelectionHelp } from "../connect-options.ts"
 
 /** Adds `troupe dashboard`. */
-export function addDashboardCommand(program: CliCommand, exit: (code: number) => void): void {
-  addServiceFilterOptions(addClusterAndNamespaceOptions(program.command("dashboard")))
+export function addDashboardCommand(program: TroupeCommand, exit: (code: number) => void): void {
+  addServiceOptions(addInstallationOptions(program.command("dashboard")))
     .description("Show nodes, Services, pools and BGP sessions in a browser")
-    .addOption(createLoadBalancerClassCliFlag())
+    .addOption(classOption())
     .addOption(new Option("--port <port>", "Port on 127.0.0.1").default("0", "any free port"))
-    .notes(`${clusterSelectionHelpText}
+    .notes(`${clusterSelectionHelp}
 
 Serves a read-only page on this machine and prints its URL. The page uses your permissions, so keep the URL private. It shows the
 Services of all namespaces unless you use -n or -l.

@@ -2,10 +2,10 @@ import { runDashboard } from "../../ui/web/run.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
-import type { ClusterSelectionOptions } from "../../admin/connect/cluster.ts"
-import { createAbortSignalForShutdown } from "../waiting.ts"
+import type { ClusterOptions } from "../../admin/connect/cluster.ts"
+import { createStopSignal } from "../waiting.ts"
 
-export interface DashboardOptions extends ClusterSelectionOptions {
+export interface DashboardOptions extends ClusterOptions {
   readonly troupeNamespace: string
   readonly lbClass?: string
   readonly port: string
@@ -20,6 +20,6 @@ export async function runDashboardCommand(options: DashboardOptions): Promise<nu
   if (!Number.isInteger(port) || port < 0 || port > 65_535)
     throw new UserError(`--port ${options.port}: expected a port from 0 to 65535`)
   const printUrl = (url: string) => print(`${url}\nOpen this URL in a browser. Press Ctrl-C to stop.`)
-  await runDashboard({ ...options, port }, printUrl, createAbortSignalForShutdown())
+  await runDashboard({ ...options, port }, printUrl, createStopSignal())
   return exitCode.ok
 }

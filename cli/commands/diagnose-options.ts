@@ -1,17 +1,17 @@
-import type { CliCommand } from "../command.ts"
+import type { TroupeCommand } from "../command.ts"
 import {
-  serviceArgumentHelpText,
-  addClusterAndNamespaceOptions,
-  createLoadBalancerClassCliFlag,
-  createOutputFormatCliFlag,
-  addServiceFilterOptions,
+  serviceNamingHelp,
+  addInstallationOptions,
+  classOption,
+  outputOption,
+  addServiceOptions,
 } from "../connect-options.ts"
 
 /** Adds `troupe diagnose`. */
-export function addDiagnoseCommand(program: CliCommand, exit: (code: number) => void): void {
-  addServiceFilterOptions(addClusterAndNamespaceOptions(program.command("diagnose [service...]")))
+export function addDiagnoseCommand(program: TroupeCommand, exit: (code: number) => void): void {
+  addServiceOptions(addInstallationOptions(program.command("diagnose [service...]")))
     .description("Test Services, and show the cause and fix of each failure")
-    .addOption(createLoadBalancerClassCliFlag())
+    .addOption(classOption())
     .option(
       "--from <ip>",
       "Check that the nodes have a route back to this client IP address (default: the client that last sent an ARP request for the Service's address)",
@@ -20,8 +20,8 @@ export function addDiagnoseCommand(program: CliCommand, exit: (code: number) => 
     .option("--wait", "Repeat the checks until all pass")
     .option("--timeout <duration>", "Time limit for all checks. If unset, --wait retries for up to 5m.")
     .option("--verbose", "Also show the checks that passed (same as -o wide)")
-    .addOption(createOutputFormatCliFlag())
-    .notes(`${serviceArgumentHelpText}
+    .addOption(outputOption())
+    .notes(`${serviceNamingHelp}
 Without a name, tests the LoadBalancer Services of all namespaces, or those that -n and -l select.
 
 Follows the path of a client's packet: address, announcement, ARP, NDP or route, ingress, endpoints, return path.
@@ -31,10 +31,7 @@ pods/portforward and serviceaccounts/token. The output names missing permissions
 
 Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be completed.`)
     .action(async (words: string[], options) => {
-      const { name, ...selection } = await (await import("./diagnose-target.ts")).resolveServicesToDiagnose(
-        words,
-        options,
-      )
+      const { name, ...selection } = await (await import("./diagnose-target.ts")).resolveDiagnoseTarget(words, options)
       const verbose = options.verbose === true || options.output === "wide"
       exit(await (await import("./diagnose.ts")).runDiagnoseCommand(name, { ...options, ...selection, verbose }))
     })

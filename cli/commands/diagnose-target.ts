@@ -1,6 +1,6 @@
-import { type ClusterSelectionOptions, withClusterClient } from "../../admin/connect/cluster.ts"
-import { fetchServices, type ServiceFilterOptions, getServiceKey } from "../../admin/connect/select-services.ts"
-import { parseResourceArgument } from "../../admin/connect/target.ts"
+import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
+import { fetchServices, type ServiceScope, getServiceKey } from "../../admin/connect/select-services.ts"
+import { parseCommandTarget } from "../../admin/connect/target.ts"
 import { UserError } from "../../common/user-error.ts"
 
 /**
@@ -8,13 +8,13 @@ import { UserError } from "../../common/user-error.ts"
  * Services, or `{}` for all Services.
  * @throws {UserError} if the name or the selector matches no Service.
  */
-export async function resolveServicesToDiagnose(
+export async function resolveDiagnoseTarget(
   words: readonly string[],
-  options: ClusterSelectionOptions & ServiceFilterOptions,
+  options: ClusterOptions & ServiceScope,
 ): Promise<{ readonly name?: string; readonly only?: ReadonlySet<string> }> {
-  const { name } = parseResourceArgument(words, ["service"])
+  const { name } = parseCommandTarget(words, ["service"])
   if (name === undefined && options.selector === undefined) return {}
-  const keys = (await withClusterClient(options, (cluster) => fetchServices(cluster, name, options))).map(getServiceKey)
+  const keys = (await withCluster(options, (cluster) => fetchServices(cluster, name, options))).map(getServiceKey)
   if (keys[0] === undefined) throw new UserError(`No LoadBalancer Service matches -l ${options.selector}.`)
   return name !== undefined && keys.length === 1 ? { name: keys[0] } : { only: new Set(keys) }
 }

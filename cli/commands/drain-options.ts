@@ -1,26 +1,22 @@
-import { parseResourceArgument } from "../../admin/connect/target.ts"
+import { parseCommandTarget } from "../../admin/connect/target.ts"
 import { apiGroup } from "../../common/api-group.ts"
-import type { CliCommand } from "../command.ts"
-import {
-  addNamespaceFlagsForKubectlCompatibility,
-  addDaemonSelectionOptions,
-  createOutputFormatCliFlag,
-} from "../connect-options.ts"
+import type { TroupeCommand } from "../command.ts"
+import { addClusterScopedOptions, addDaemonOptions, outputOption } from "../connect-options.ts"
 
 const codes = `Exit code: 0 the drain or undrain has started (with --wait: is complete); 2 --wait timed out; 1 the request was
 refused, or the speaker did not respond.`
 
 /** Returns the node name from the arguments `NAME`, `node NAME` or `node/NAME`. The word `node` alone is taken as the name. */
 const parseNodeName = (words: readonly string[]): string | undefined =>
-  parseResourceArgument(words, ["node"]).name ?? words[0]
+  parseCommandTarget(words, ["node"]).name ?? words[0]
 
 /** Adds `troupe drain` and `troupe undrain`. */
-export function addDrainCommands(program: CliCommand, exit: (code: number) => void): void {
-  const addCommonOptions = (command: CliCommand): CliCommand =>
-    addNamespaceFlagsForKubectlCompatibility(addDaemonSelectionOptions(command))
+export function addDrainCommands(program: TroupeCommand, exit: (code: number) => void): void {
+  const addCommonOptions = (command: TroupeCommand): TroupeCommand =>
+    addClusterScopedOptions(addDaemonOptions(command))
       .option("--wait", "Wait until the drain or undrain is complete")
       .option("--timeout <duration>", "Time limit for --wait", "30s")
-      .addOption(createOutputFormatCliFlag())
+      .addOption(outputOption())
   addCommonOptions(program.command("drain [node...]"))
     .description("Move a node's addresses and routes to other nodes")
     .option("--undo", "Same as undrain")

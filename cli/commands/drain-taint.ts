@@ -1,6 +1,6 @@
 import { drainTaint } from "../../decisions/announcement/node-eligibility.ts"
-import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
-import { isObject, asArray, getObjectAt } from "../../kubernetes/client/json.ts"
+import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
+import { isObject, asArray, getObjectAt } from "../../kubernetes/client/connection/json.ts"
 import { UserError } from "../../common/user-error.ts"
 
 const tries = 5
@@ -10,7 +10,7 @@ const tries = 5
  * @throws {UserError} if the Node cannot be read or patched.
  */
 export async function setDrainTaint(
-  cluster: Pick<ApiServerClient, "request">,
+  cluster: Pick<ApiClient, "request">,
   node: string,
   isDrained: boolean,
 ): Promise<void> {

@@ -1,34 +1,27 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
-import { diagnoseServiceReachability } from "../../diagnosis/diagnose.ts"
+import { diagnose } from "../../diagnosis/diagnose.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import { fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
-import {
-  type ClusterObjectsAndDaemonStatuses,
-  buildDiagnosisInputsForAllServices,
-} from "../../admin/diagnose/diagnosis-index.ts"
+import { type ClusterState, buildDiagnosisIndex } from "../../admin/diagnose/diagnosis-index.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
-import { listApiResourcesWrittenBySpeakers } from "../../admin/manifests/reported-status.ts"
-import { explainService, type ServiceIpAndAnnouncementExplanation } from "../../admin/planning/explain.ts"
-import { indexSpeakerStatusesByNode } from "../../admin/planning/live-state.ts"
-import { selectKubeconfigOrRunningTestLab } from "../../admin/connect/cluster.ts"
-import { type ServiceFilterOptions, selectServices, getServiceKey } from "../../admin/connect/select-services.ts"
-import { type ControllerOrSpeakerProcess, withSelectedDaemons } from "../../admin/connect/daemons.ts"
-import type { CliOutputFormat } from "../connect-options.ts"
-import {
-  type ObjectsListedFromLiveCluster,
-  readObjectsFromClusterOrFiles,
-  type ClusterStateSourceOptions,
-} from "./plan.ts"
-import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
+import { listStatusCollections } from "../../admin/manifests/reported-status.ts"
+import { explainService, type ServiceExplanation } from "../../admin/planning/explain.ts"
+import { collectLiveState } from "../../admin/planning/live-state.ts"
+import { selectCluster } from "../../admin/connect/cluster.ts"
+import { type ServiceScope, selectServices, getServiceKey } from "../../admin/connect/select-services.ts"
+import { type Daemon, withDaemons } from "../../admin/connect/daemons.ts"
+import type { OutputFormat } from "../connect-options.ts"
+import { type CurrentObjects, readCurrentObjects, type SourceOptions } from "./plan.ts"
+import { isStructuredOutput, printStructured } from "../output.ts"
 
-export interface ExplainCommandOptions extends ClusterStateSourceOptions, ServiceFilterOptions {
+export interface ExplainCommandOptions extends SourceOptions, ServiceScope {
   readonly troupeNamespace: string
   readonly lbClass?: string
   readonly socket?: readonly string[]
-  readonly output: CliOutputFormat
+  readonly output: OutputFormat
 }
 
 /** One speaker's report of whether it announces the Service by layer 2 and BGP, and why. */
@@ -49,30 +42,26 @@ export async function runExplainServiceCommand(
   options: ExplainCommandOptions,
 ): Promise<number> {
   const { troupeNamespace: installNamespace, output } = options
-  const present = await readObjectsFromClusterOrFiles(
-    options,
-    installNamespace,
-    listApiResourcesWrittenBySpeakers(installNamespace),
-  )
+  const present = await readCurrentObjects(options, installNamespace, listStatusCollections(installNamespace))
   const keys = selectServices(present.objects.values(), name, options, present.namespace).map(getServiceKey)
   if (keys.length === 0) throw new UserError(`No LoadBalancer Service matches -l ${options.selector}.`)
-  const all: ExplainCommandResult[] = []
+  const all: FullExplanation[] = []
   for (const key of keys) all.push(await explainOne(key, present, options))
-  if (isStructuredOutput(output)) printJsonOrYaml(output, name !== undefined && all.length === 1 ? all[0] : all)
-  else print(all.map(formatServiceIpAndAnnouncementReasons).join("\n\n"))
+  if (isStructuredOutput(output)) printStructured(output, name !== undefined && all.length === 1 ? all[0] : all)
+  else print(all.map(describeExplanation).join("\n\n"))
   return all.every(isServed) ? exitCode.ok : exitCode.failed
 }
 
 async function explainOne(
   key: string,
-  { objects, warnings }: ObjectsListedFromLiveCluster,
+  { objects, warnings }: CurrentObjects,
   options: ExplainCommandOptions,
-): Promise<ExplainCommandResult> {
+): Promise<FullExplanation> {
   const { troupeNamespace: installNamespace } = options
   const responses = await querySpeakers(options, key)
   const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects.values(), installNamespace)
   const statuses = responses.flatMap((response) => ("status" in response ? [response.status] : []))
-  const live = indexSpeakerStatusesByNode(statuses)
+  const live = collectLiveState(statuses)
   const explanation = explainService(objects, key, omitUndefined({ installNamespace, loadBalancerClass, live }))
   if (explanation === undefined) throw new UserError(`Service ${key} not found.`)
   const reports = responses.map((response) => ("status" in response ? toSpeakerReport(response.status, key) : response))
@@ -88,21 +77,21 @@ async function explainOne(
 /** Returns the failure that `troupe diagnose --no-probe` would report, if any. */
 function findProblem(
   key: string,
-  gathered: Pick<ClusterObjectsAndDaemonStatuses, "objects" | "installNamespace" | "loadBalancerClass" | "statuses">,
+  gathered: Pick<ClusterState, "objects" | "installNamespace" | "loadBalancerClass" | "statuses">,
 ) {
-  const index = buildDiagnosisInputsForAllServices({
+  const index = buildDiagnosisIndex({
     ...gathered,
     controller: "not-known",
     silent: new Map(),
     nowMs: Date.now(),
   })
   const input = index.getInput(key)
-  const found = input && diagnoseServiceReachability(input)
+  const found = input && diagnose(input)
   return found?.state === "broken" ? found.line : undefined
 }
 
 /** Returns true if the Service is announced, or needs no address from Troupe. */
-function isServed({ allocation, announcements }: ServiceIpAndAnnouncementExplanation): boolean {
+function isServed({ allocation, announcements }: ServiceExplanation): boolean {
   if (allocation.state === "waiting") return false
   const isAnnounced = announcements.layer2 !== undefined || announcements.nodes.some(({ bgp }) => bgp.announces)
   return allocation.state !== "assigned" || isAnnounced
@@ -114,9 +103,9 @@ function isServed({ allocation, announcements }: ServiceIpAndAnnouncementExplana
  */
 async function querySpeakers(options: ExplainCommandOptions, service: string): Promise<readonly Answer[]> {
   const { socket = [], state } = options
-  const named = socket.map((path): ControllerOrSpeakerProcess => ({ name: path, at: path }))
-  const { lab } = state === undefined ? await selectKubeconfigOrRunningTestLab(options) : {}
-  const labDaemons = lab === undefined ? [] : await withSelectedDaemons({ lab }, async ({ daemons }) => daemons)
+  const named = socket.map((path): Daemon => ({ name: path, at: path }))
+  const { lab } = state === undefined ? await selectCluster(options) : {}
+  const labDaemons = lab === undefined ? [] : await withDaemons({ lab }, async ({ daemons }) => daemons)
   const speakers = [...named, ...labDaemons.filter(({ component }) => component === "speaker")]
   return Promise.all(speakers.map((speaker) => querySpeaker(speaker, service)))
 }
@@ -129,7 +118,7 @@ interface SpeakerError {
 }
 
 /** Reads a speaker's status for one Service. Returns an error as `failure` instead of throwing it. */
-async function querySpeaker({ name, at }: ControllerOrSpeakerProcess, service: string): Promise<Answer> {
+async function querySpeaker({ name, at }: Daemon, service: string): Promise<Answer> {
   try {
     const status = await fetchSpeakerStatus(at, { service })
     return status === null ? { speaker: name, failure: "the request timed out" } : { status }
@@ -150,14 +139,14 @@ function toSpeakerReport(status: SpeakerStatus, key: string): SpeakerReport {
   }
 }
 
-type ExplainCommandResult = ServiceIpAndAnnouncementExplanation & {
+type FullExplanation = ServiceExplanation & {
   /** The failure that `troupe diagnose` finds for the Service, if any. */
   readonly problem?: string
   readonly live?: readonly (SpeakerReport | SpeakerError)[]
 }
 
 /** Formats the explanation of one Service as text. */
-export function formatServiceIpAndAnnouncementReasons(explanation: ExplainCommandResult): string {
+export function describeExplanation(explanation: FullExplanation): string {
   const { problem, service, addresses, pool, request, allocation, sharesWith, announcements, notes } = explanation
   const { live = [] } = explanation
   const assignment = addresses.length === 0 ? "has no address" : `has ${addresses.join(", ")}`

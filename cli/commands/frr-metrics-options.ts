@@ -1,7 +1,7 @@
-import type { CliCommand } from "../command.ts"
+import type { TroupeCommand } from "../command.ts"
 
 /** Adds `troupe frr-metrics`. */
-export function addServeFrrMetricsCommand(program: CliCommand, exit: (code: number) => void): void {
+export function addFrrMetricsCommand(program: TroupeCommand, exit: (code: number) => void): void {
   program
     .command("frr-metrics")
     .description("Export FRR's metrics under MetalLB's names")

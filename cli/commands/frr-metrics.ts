@@ -1,13 +1,13 @@
-import { createTokenAuthorizer } from "../../kubernetes/client/access.ts"
-import { loadApiServerClient } from "../../kubernetes/client/load.ts"
+import { createAccessCheck } from "../../kubernetes/client/connection/access.ts"
+import { loadApiClient } from "../../kubernetes/client/connection/load.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
-import { collectPrometheusMetrics } from "../../daemon/metrics/metrics.ts"
+import { scrape } from "../../daemon/metrics/metrics.ts"
 import { createMetricsHandler, startMetricsServer } from "../../daemon/http/metrics-port.ts"
-import { HttpListenerSet } from "../../daemon/http/ports.ts"
+import { HttpPorts } from "../../daemon/http/ports.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { parseTlsSettings } from "../../daemon/flags/tls.ts"
-import { type FrrCommandRunner, createFrrLivenessHandler, exportFrrMetrics } from "../../daemon/frr/metrics.ts"
+import { type FrrQuery, createFrrLivenessHandler, exportFrrMetrics } from "../../daemon/frr/metrics.ts"
 import { queryFrr } from "../../daemon/frr/vty.ts"
 import { createJsonLogger } from "../../daemon/logging.ts"
 
@@ -32,19 +32,19 @@ export async function runFrrMetricsCommand(options: FrrMetricsOptions): Promise<
     throw new UserError(`--metrics-port ${options.metricsPort}: expected a port from 0 to 65535`)
   const settings = parseTlsSettings(options.tlsCipherSuites, options.tlsCurvePreferences, options.tlsMinVersion)
   if (!settings.ok) throw new UserError(`failed to parse TLS configuration: ${settings.error}`)
-  const cluster = await loadApiServerClient(omitUndefined({ kubeconfig: options.kubeconfig }))
+  const cluster = await loadApiClient(omitUndefined({ kubeconfig: options.kubeconfig }))
   if (!cluster.ok) throw new UserError(`failed to create k8s client: ${cluster.error}`)
   const log = createJsonLogger("info")
-  const query: FrrCommandRunner = (daemon, command) => queryFrr(options.frrDirectory, daemon, command)
-  const ports = new HttpListenerSet(log)
+  const query: FrrQuery = (daemon, command) => queryFrr(options.frrDirectory, daemon, command)
+  const ports = new HttpPorts(log)
   const open = () =>
     startMetricsServer({
       host: options.metricsBindAddress,
       port,
       certDirectory: options.metricsCertDir,
       settings: settings.value,
-      access: createTokenAuthorizer({ cluster: cluster.value, nonResourceURL: "/metrics" }),
-      metrics: createMetricsHandler(() => collectPrometheusMetrics((to) => exportFrrMetrics(to, query, log))),
+      access: createAccessCheck({ cluster: cluster.value, nonResourceURL: "/metrics" }),
+      metrics: createMetricsHandler(() => scrape((to) => exportFrrMetrics(to, query, log))),
       others: [createFrrLivenessHandler(query)],
       log,
     })

@@ -1,18 +1,13 @@
-import type { CliCommand } from "../command.ts"
-import {
-  addClusterAndNamespaceOptions,
-  createLoadBalancerClassCliFlag,
-  createOutputFormatCliFlag,
-  addServiceFilterOptions,
-} from "../connect-options.ts"
+import type { TroupeCommand } from "../command.ts"
+import { addInstallationOptions, classOption, outputOption, addServiceOptions } from "../connect-options.ts"
 
 /** Adds `troupe get`. */
-export function addGetCommand(program: CliCommand, exit: (code: number) => void): void {
-  addServiceFilterOptions(addClusterAndNamespaceOptions(program.command("get <type> [name]")))
+export function addGetCommand(program: TroupeCommand, exit: (code: number) => void): void {
+  addServiceOptions(addInstallationOptions(program.command("get <type> [name]")))
     .description("List services, pools, peers or nodes")
-    .addOption(createLoadBalancerClassCliFlag())
+    .addOption(classOption())
     .option("--no-headers", "Omit the header line")
-    .addOption(createOutputFormatCliFlag())
+    .addOption(outputOption())
     .notes(`
   troupe get services -A -l team=payments
   troupe get svc/web -n shop -o yaml

@@ -1,6 +1,6 @@
-import type { CliResourceType } from "../../admin/connect/target.ts"
-import type { BgpSessionDashboardViewModel, ClusterDashboardViewModel } from "../../ui/model/view-model.ts"
-import { formatServiceAge, formatAnnouncingNodes, getServiceStatus } from "../../ui/terminal/service-text.ts"
+import type { ResourceType } from "../../admin/connect/target.ts"
+import type { SessionModel, ViewModel } from "../../ui/model/view-model.ts"
+import { formatServiceAge, formatAnnouncers, getServiceStatus } from "../../ui/terminal/service-text.ts"
 
 /** Values by column title. Undefined is printed as `<unknown>`, an empty string as `<none>`. */
 type Cells = Readonly<Record<string, string | number | undefined>>
@@ -12,7 +12,7 @@ interface Row {
   readonly wide: Cells
 }
 
-type Listing = (model: ClusterDashboardViewModel, couldRead: (...kinds: readonly string[]) => boolean) => readonly Row[]
+type Listing = (model: ViewModel, couldRead: (...kinds: readonly string[]) => boolean) => readonly Row[]
 
 const listServices: Listing = (model, couldRead) =>
   model.services.map((service) => {
@@ -37,7 +37,7 @@ const listServices: Listing = (model, couldRead) =>
         NAME: name,
         STATUS: status,
         ADDRESS: addresses.join(),
-        VIA: known && formatAnnouncingNodes(known),
+        VIA: known && formatAnnouncers(known),
         PORTS: ports?.join(),
         AGE: formatServiceAge(service, model.atMs),
       },
@@ -108,11 +108,11 @@ const listNodes: Listing = (model, couldRead) =>
     }
   })
 
-const formatSessionsUp = (sessions: readonly BgpSessionDashboardViewModel[]): string =>
+const formatSessionsUp = (sessions: readonly SessionModel[]): string =>
   `${sessions.filter(({ up }) => up).length}/${sessions.length}`
 
 /** The functions that build the table rows of `troupe get`, by resource type. */
-export const tableBuildersByResourceType: Readonly<Record<CliResourceType, Listing>> = {
+export const resourceListings: Readonly<Record<ResourceType, Listing>> = {
   service: listServices,
   pool: listPools,
   peer: listPeers,

@@ -1,54 +1,50 @@
-import { type ClusterSelectionOptions, withClusterClient } from "../../admin/connect/cluster.ts"
-import { fetchServices, type ServiceFilterOptions, createServiceFilter } from "../../admin/connect/select-services.ts"
-import {
-  parseResourceArgument,
-  type CliResourceType,
-  createUnknownResourceTypeError,
-} from "../../admin/connect/target.ts"
-import { listApiCollection } from "../../admin/manifests/cluster.ts"
+import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
+import { fetchServices, type ServiceScope, createScopeFilter } from "../../admin/connect/select-services.ts"
+import { parseCommandTarget, type ResourceType, unknownTypeError } from "../../admin/connect/target.ts"
+import { listCollection } from "../../admin/manifests/cluster.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
-import { createKubernetesObjectMap } from "../../admin/manifests/objects.ts"
-import { listApiResourcesWrittenBySpeakers } from "../../admin/manifests/reported-status.ts"
+import { createObjectSet } from "../../admin/manifests/objects.ts"
+import { listStatusCollections } from "../../admin/manifests/reported-status.ts"
 import { formatTable } from "../../admin/table.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { printError, print } from "../../common/output.ts"
 import { UserError } from "../../common/user-error.ts"
-import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
+import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import {
-  type ApiResourceCollection,
+  type Collection,
   nodeCollection,
   podCollection,
   serviceCollection,
-  unresponsiveNodesReportCollection,
-} from "../../kubernetes/client/collections.ts"
-import { getMetallbConfigApiCollections } from "../../kubernetes/client/parse/configuration.ts"
-import type { JsonObject } from "../../kubernetes/client/json.ts"
+  silentNodeCollection,
+} from "../../kubernetes/client/connection/collections.ts"
+import { configurationCollections } from "../../kubernetes/client/watch/parse/configuration.ts"
+import type { JsonObject } from "../../kubernetes/client/connection/json.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import { buildClusterViewModel } from "../../ui/model/build-view-model.ts"
-import type { CliOutputFormat } from "../connect-options.ts"
-import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
-import { tableBuildersByResourceType } from "./get-tables.ts"
+import { buildViewModel } from "../../ui/model/build-view-model.ts"
+import type { OutputFormat } from "../connect-options.ts"
+import { isStructuredOutput, printStructured } from "../output.ts"
+import { resourceListings } from "./get-tables.ts"
 
-export interface GetCommandOptions extends ClusterSelectionOptions, ServiceFilterOptions {
+export interface GetOptions extends ClusterOptions, ServiceScope {
   readonly troupeNamespace: string
   readonly lbClass?: string
   readonly headers: boolean
-  readonly output: CliOutputFormat
+  readonly output: OutputFormat
 }
 
-const types: readonly CliResourceType[] = ["service", "pool", "peer", "node"]
+const types: readonly ResourceType[] = ["service", "pool", "peer", "node"]
 
 /**
  * Runs `troupe get` and returns the exit code.
  * @throws {UserError} if the type is unknown, the list fails, or the name is not found.
  */
-export function runGetCommand(words: readonly string[], options: GetCommandOptions): Promise<number> {
+export function runGetCommand(words: readonly string[], options: GetOptions): Promise<number> {
   const { troupeNamespace: installNamespace, output } = options
-  const { type: named, name } = parseResourceArgument(words, types)
+  const { type: named, name } = parseCommandTarget(words, types)
   const isQualified = name !== undefined && (name.includes("/") || parseIp(name) !== undefined)
-  if (named === undefined && !isQualified) throw createUnknownResourceTypeError(name ?? "", types)
+  if (named === undefined && !isQualified) throw unknownTypeError(name ?? "", types)
   const type = named ?? "service"
-  return withClusterClient(options, async (cluster) => {
+  return withCluster(options, async (cluster) => {
     const spansNamespaces = options.allNamespaces === true || isQualified
     const scope = spansNamespaces
       ? options
@@ -63,14 +59,13 @@ export function runGetCommand(words: readonly string[], options: GetCommandOptio
       answering: new Map(),
       subnets: new Map(),
     }
-    const model = buildClusterViewModel(createKubernetesObjectMap(objects, installNamespace), {
+    const model = buildViewModel(createObjectSet(objects, installNamespace), {
       ...context,
       readErrors,
     })
-    const rows = tableBuildersByResourceType[type](
-      model,
-      (...kinds) => !kinds.some((kind) => readErrors.has(kind)),
-    ).filter(({ item }) => type === "service" || name === undefined || item.name === name)
+    const rows = resourceListings[type](model, (...kinds) => !kinds.some((kind) => readErrors.has(kind))).filter(
+      ({ item }) => type === "service" || name === undefined || item.name === name,
+    )
     for (const error of readErrors.values()) printError(`Warning: ${error}`)
     if (name !== undefined && rows.length === 0)
       throw new UserError(
@@ -78,7 +73,7 @@ export function runGetCommand(words: readonly string[], options: GetCommandOptio
       )
     const items = rows.map(({ item }) => item)
     if (isStructuredOutput(output))
-      printJsonOrYaml(output, name !== undefined && items.length === 1 ? items[0] : { items })
+      printStructured(output, name !== undefined && items.length === 1 ? items[0] : { items })
     else if (rows.length === 0)
       printError(
         type === "service" && !spansNamespaces
@@ -109,18 +104,13 @@ export function runGetCommand(words: readonly string[], options: GetCommandOptio
  * Lists the resources of the requested type, and the related kinds that the table's columns need. Errors for the related kinds
  * are returned in `readErrors`.
  */
-async function read(
-  cluster: ApiServerClient,
-  type: CliResourceType,
-  name: string | undefined,
-  options: GetCommandOptions,
-) {
+async function read(cluster: ApiClient, type: ResourceType, name: string | undefined, options: GetOptions) {
   const { troupeNamespace: installNamespace, selector = "" } = options
-  const { pools, peers } = getMetallbConfigApiCollections(installNamespace)
+  const { pools, peers } = configurationCollections(installNamespace)
   const statuses = [
     podCollection(installNamespace, ""),
-    unresponsiveNodesReportCollection(installNamespace),
-    ...listApiResourcesWrittenBySpeakers(installNamespace),
+    silentNodeCollection(installNamespace),
+    ...listStatusCollections(installNamespace),
   ]
   const related = {
     service: statuses,
@@ -129,8 +119,8 @@ async function read(
     node: [serviceCollection, ...statuses],
   }[type]
   const readErrors = new Map<string, string>()
-  async function listOne(collection: ApiResourceCollection): Promise<readonly JsonObject[]> {
-    const listed = await listApiCollection(cluster, collection)
+  async function listOne(collection: Collection): Promise<readonly JsonObject[]> {
+    const listed = await listCollection(cluster, collection)
     if ("objects" in listed) return listed.objects
     const error = `cannot list ${listed.resource}: ${listed.failure}`
     if (!related.includes(collection)) throw new UserError(error)
@@ -141,7 +131,7 @@ async function read(
     type === "service"
       ? await fetchServices(cluster, name, options)
       : (await listOne({ pool: pools, peer: peers, node: nodeCollection }[type])).filter(
-          createServiceFilter({ selector }),
+          createScopeFilter({ selector }),
         )
   return { objects: [...listed, ...(await Promise.all(related.map(listOne))).flat()], readErrors }
 }

@@ -1,15 +1,10 @@
-import { parseResourceArgument } from "../../admin/connect/target.ts"
-import type { CliCommand } from "../command.ts"
-import {
-  addDaemonSelectionOptions,
-  createOutputFormatCliFlag,
-  addServiceFilterOptions,
-  daemonSelectionHelpText,
-} from "../connect-options.ts"
+import { parseCommandTarget } from "../../admin/connect/target.ts"
+import type { TroupeCommand } from "../command.ts"
+import { addDaemonOptions, outputOption, addServiceOptions, daemonSelectionHelp } from "../connect-options.ts"
 
 /** Adds `troupe history` and `troupe history replay`. */
-export function addEventHistoryCommand(program: CliCommand, exit: (code: number) => void): void {
-  const history = addServiceFilterOptions(addDaemonSelectionOptions(program.command("history [target...]")))
+export function addHistoryCommand(program: TroupeCommand, exit: (code: number) => void): void {
+  const history = addServiceOptions(addDaemonOptions(program.command("history [target...]")))
     .description("Show past address assignments, failovers and BGP session changes")
     .option("--since <duration>", "Only entries newer than a duration (90s, 15m, 7d) or a time (see --at)", "24h")
     .option(
@@ -17,26 +12,26 @@ export function addEventHistoryCommand(program: CliCommand, exit: (code: number)
       'Show the announcements at a past time, such as "2026-12-17 03:12" (local time unless you add a UTC offset)',
     )
     .option("--follow", "Keep printing new entries")
-    .addOption(createOutputFormatCliFlag())
+    .addOption(outputOption())
     .notes(`
 TARGET is an address, a Service (web, svc/web, shop/web), a node or a BGPPeer. Without -n, a name matches in every namespace.
 Without a target, -n and -l select among the Services that exist now.
 
 Merges the histories of all daemons. Each keeps 10,000 entries by default, and loses them when its Pod is deleted.
-${daemonSelectionHelpText}
+${daemonSelectionHelp}
 
 Exit code: 0 every daemon responded; 1 a daemon did not.`)
     .action(async (words: string[], options) =>
       exit(
-        await (await import("./history.ts")).runShowEventHistoryCommand(
-          parseResourceArgument(words, ["service", "node", "peer"]),
+        await (await import("./history.ts")).runHistoryCommand(
+          parseCommandTarget(words, ["service", "node", "peer"]),
           options,
         ),
       ),
     )
-  addDaemonSelectionOptions(history.command("replay [files...]"))
+  addDaemonOptions(history.command("replay [files...]"))
     .description("Recompute past address assignments and announcements, and show those whose result differs now")
-    .addOption(createOutputFormatCliFlag())
+    .addOption(outputOption())
     .notes(`
 The daemons record the inputs of each decision. This command recomputes from them which address a Service gets and which node
 announces it. It uses the recorded state of the pools.
@@ -44,7 +39,7 @@ announces it. It uses the recorded state of the pools.
 FILES come from --history-dir, or are the history.json files of troupe collect. Without files, queries the daemons.
 
 Exit code: 0 all decisions match; 2 some differ; 1 a daemon did not respond, or no decision was recorded.`)
-    .action(async (files: readonly string[], _: unknown, command: CliCommand) =>
-      exit(await (await import("./history-replay.ts")).runReplayEventHistoryCommand(files, command.optsWithGlobals())),
+    .action(async (files: readonly string[], _: unknown, command: TroupeCommand) =>
+      exit(await (await import("./history-replay.ts")).runHistoryReplayCommand(files, command.optsWithGlobals())),
     )
 }

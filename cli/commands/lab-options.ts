@@ -1,8 +1,8 @@
 import { Option } from "commander"
-import type { CliCommand } from "../command.ts"
+import type { TroupeCommand } from "../command.ts"
 
 /** Adds `troupe lab`. */
-export function addTestLabCommand(program: CliCommand, exit: (code: number) => void): void {
+export function addLabCommand(program: TroupeCommand, exit: (code: number) => void): void {
   program
     .command("lab")
     .description("Run Troupe in a test lab on this machine, without Kubernetes")
@@ -22,5 +22,5 @@ and sends real packets. You do not need root if user namespaces are allowed. To 
 On other systems, the nodes use a simulated network that carries ARP, NDP and gossip.
 
 Exit code: 0 the test lab was stopped, or every step of the --script scenario passed; 1 otherwise.`)
-    .action(async (options) => exit(await (await import("../../lab/command.ts")).runTestLabCommand(options)))
+    .action(async (options) => exit(await (await import("../../lab/command.ts")).runLabCommand(options)))
 }

@@ -1,44 +1,40 @@
 import pkg from "../../package.json" with { type: "json" }
 import {
-  type ApiResourceCollection,
+  type Collection,
   configMapCollection,
   metallbCollection,
-  defineApiCollection,
+  defineCollection,
   crdCollection,
   daemonSetCollection,
   deploymentCollection,
-} from "../../kubernetes/client/collections.ts"
-import type { JsonObject } from "../../kubernetes/client/json.ts"
-import { listResourceTypesForSupportArchive } from "../collect/collections.ts"
+} from "../../kubernetes/client/connection/collections.ts"
+import type { JsonObject } from "../../kubernetes/client/connection/json.ts"
+import { listArchivedCollections } from "../collect/collections.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { listApiCollection } from "../../admin/manifests/cluster.ts"
-import { type MigrationCheckResult, checkMigrationFromMetallb } from "../migrate/check.ts"
-import {
-  type MetallbMigrationFindingCategory,
-  metallbMigrationFindingCategories,
-  formatMigrationFindingSection,
-} from "../migrate/finding.ts"
-import { detectLoadBalancerInstallation } from "../migrate/installed.ts"
+import { listCollection } from "../../admin/manifests/cluster.ts"
+import { type MigrationCheck, checkMigration } from "../migrate/check.ts"
+import { type MigrationImpact, migrationImpacts, formatFindingSection } from "../migrate/finding.ts"
+import { detectInstallation } from "../migrate/installed.ts"
 import { print } from "../../common/output.ts"
-import { type ClusterSelectionOptions, withClusterClient } from "../../admin/connect/cluster.ts"
-import type { CliOutputFormat } from "../connect-options.ts"
-import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
+import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
+import type { OutputFormat } from "../connect-options.ts"
+import { isStructuredOutput, printStructured } from "../output.ts"
 
-export interface PreMigrationCheckOptions extends ClusterSelectionOptions {
+export interface MigrateCheckOptions extends ClusterOptions {
   readonly troupeNamespace: string
-  readonly output: CliOutputFormat
+  readonly output: OutputFormat
 }
 
 /**
  * Runs `troupe migrate check` and returns the exit code.
  * @throws {UserError} if the cluster cannot be read.
  */
-export function runPreMigrationCheckCommand(options: PreMigrationCheckOptions): Promise<number> {
-  return withClusterClient(options, async (cluster) => {
+export function runMigrateCheckCommand(options: MigrateCheckOptions): Promise<number> {
+  return withCluster(options, async (cluster) => {
     const objects: JsonObject[] = []
-    const read = async (collections: readonly ApiResourceCollection[]) => {
-      for (const found of await Promise.all(collections.map((collection) => listApiCollection(cluster, collection))))
+    const read = async (collections: readonly Collection[]) => {
+      for (const found of await Promise.all(collections.map((collection) => listCollection(cluster, collection))))
         if ("failure" in found) throw new UserError(`cannot list ${found.resource}: ${found.failure}`)
         else objects.push(...found.objects)
     }
@@ -49,26 +45,26 @@ export function runPreMigrationCheckCommand(options: PreMigrationCheckOptions): 
       crdCollection,
       { ...configMapCollection("kube-system"), fieldSelector: "metadata.name=kube-proxy" },
     ])
-    const namespace = detectLoadBalancerInstallation(objects)?.namespace ?? options.troupeNamespace
+    const namespace = detectInstallation(objects)?.namespace ?? options.troupeNamespace
     const known = new Set(["DaemonSet", "Deployment", "Event", "Lease", "ValidatingWebhookConfiguration"])
-    await read(listResourceTypesForSupportArchive(namespace).filter(({ kind }) => !known.has(kind)))
+    await read(listArchivedCollections(namespace).filter(({ kind }) => !known.has(kind)))
     const unreadable: string[] = []
     for (const optional of [
-      defineApiCollection("monitoring.coreos.com/v1", "prometheusrules", "PrometheusRule"),
+      defineCollection("monitoring.coreos.com/v1", "prometheusrules", "PrometheusRule"),
       metallbCollection(namespace, "addresspools", "AddressPool"),
     ]) {
-      const found = await listApiCollection(cluster, optional)
+      const found = await listCollection(cluster, optional)
       if ("failure" in found) unreadable.push(`Cannot list ${found.resource}: ${found.failure}`)
       else objects.push(...found.objects)
     }
-    const check = checkMigrationFromMetallb(objects, namespace, pkg.version, unreadable)
-    if (isStructuredOutput(options.output)) printJsonOrYaml(options.output, check)
-    else print(describeMigrationCheck(check))
+    const check = checkMigration(objects, namespace, pkg.version, unreadable)
+    if (isStructuredOutput(options.output)) printStructured(options.output, check)
+    else print(describeMigration(check))
     return check.ready ? exitCode.ok : exitCode.failed
   })
 }
 
-const titles: Readonly<Record<MetallbMigrationFindingCategory, string>> = {
+const titles: Readonly<Record<MigrationImpact, string>> = {
   first: "DO THIS FIRST",
   lost: "LOST",
   ignored: "IGNORED",
@@ -78,13 +74,11 @@ const titles: Readonly<Record<MetallbMigrationFindingCategory, string>> = {
 }
 
 /** Formats the result of `troupe migrate check`. */
-export function describeMigrationCheck({ installed, findings, ready, next }: MigrationCheckResult): string {
+export function describeMigration({ installed, findings, ready, next }: MigrationCheck): string {
   const byImpact = Object.groupBy(findings, ({ impact }) => impact)
   return [
     describeInstallation(installed),
-    ...metallbMigrationFindingCategories.flatMap((impact) =>
-      formatMigrationFindingSection(titles[impact], byImpact[impact] ?? []),
-    ),
+    ...migrationImpacts.flatMap((impact) => formatFindingSection(titles[impact], byImpact[impact] ?? [])),
     "",
     ready ? "Nothing was changed. Next step:" : "Nothing was changed. Resolve the findings above before this step:",
     next.replace(/^/gm, "  "),
@@ -97,7 +91,7 @@ const installMethods = {
   manifests: "MetalLB was installed from plain YAML manifests.",
 } as const
 
-function describeInstallation(installed: MigrationCheckResult["installed"]): string {
+function describeInstallation(installed: MigrationCheck["installed"]): string {
   if (installed === undefined) return "There is no MetalLB in this cluster."
   const { version, namespace, by, bgp, isTroupe } = installed
   if (isTroupe) return `Troupe ${version} is already running in ${namespace}.`

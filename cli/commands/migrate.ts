@@ -1,12 +1,12 @@
 import { stringify } from "yaml"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { readManifestFileContents } from "../../admin/manifests/sources.ts"
+import { readManifestSources } from "../../admin/manifests/sources.ts"
 import { printError, writeOutputFile } from "../../common/output.ts"
-import type { JsonObject } from "../../kubernetes/client/json.ts"
-import { convertLegacyConfigMap } from "../migrate/configmap.ts"
+import type { JsonObject } from "../../kubernetes/client/connection/json.ts"
+import { migrateConfigMap } from "../migrate/configmap.ts"
 
-export interface MigrateConfigMapOptions {
+export interface MigrateOptions {
   readonly filename: string
   readonly onlyData?: boolean
   readonly out?: string
@@ -16,9 +16,9 @@ export interface MigrateConfigMapOptions {
  * Runs `troupe migrate configmap` and returns the exit code.
  * @throws {UserError} if the input cannot be read or converted.
  */
-export async function runConvertLegacyConfigMapCommand(options: MigrateConfigMapOptions): Promise<number> {
-  const [source] = await readManifestFileContents([options.filename], false)
-  const migrated = convertLegacyConfigMap(source?.text ?? "", options.onlyData ?? false)
+export async function runMigrateCommand(options: MigrateOptions): Promise<number> {
+  const [source] = await readManifestSources([options.filename], false)
+  const migrated = migrateConfigMap(source?.text ?? "", options.onlyData ?? false)
   if (!migrated.ok) throw new UserError(`failed to generate resources: ${migrated.error}`)
   for (const change of migrated.value.changes) printError(change)
   for (const key of migrated.value.unknown)

@@ -1,33 +1,25 @@
-import type { ApiResourceCollection } from "../../kubernetes/client/collections.ts"
+import type { Collection } from "../../kubernetes/client/connection/collections.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
-import {
-  inferInstallNamespace,
-  createKubernetesObjectMap,
-  type KubernetesObjectMap,
-} from "../../admin/manifests/objects.ts"
-import { type ManifestFileError, parseManifests, type ManifestObjectInFile } from "../../admin/manifests/parse.ts"
-import { loadManifests, readManifestFileContents } from "../../admin/manifests/sources.ts"
+import { inferInstallNamespace, createObjectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
+import { type FileError, parseManifests, type Manifest } from "../../admin/manifests/parse.ts"
+import { loadManifests, readManifestSources } from "../../admin/manifests/sources.ts"
 import { print } from "../../common/output.ts"
-import type { PrefixAdvertisedByNodes } from "../../admin/planning/announcement-change.ts"
-import {
-  planManifestChanges,
-  type PredictedEffectOfApplyingManifests,
-  type ServiceChangeInDryRun,
-} from "../../admin/planning/plan.ts"
-import type { ClusterSelectionOptions } from "../../admin/connect/cluster.ts"
-import type { CliOutputFormat } from "../connect-options.ts"
-import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
+import type { PlannedRoute } from "../../admin/planning/announcement-change.ts"
+import { planChanges, type Plan, type ServiceChange } from "../../admin/planning/plan.ts"
+import type { ClusterOptions } from "../../admin/connect/cluster.ts"
+import type { OutputFormat } from "../connect-options.ts"
+import { isStructuredOutput, printStructured } from "../output.ts"
 import { defaultInstallNamespace, findInstallNamespace } from "../../admin/connect/troupe-namespace.ts"
-import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
+import { type JsonObject, getObjectAt } from "../../kubernetes/client/connection/json.ts"
 
 /** Options that say where to read objects from: a cluster, or the files given with `--state`. */
-export interface ClusterStateSourceOptions extends ClusterSelectionOptions {
+export interface SourceOptions extends ClusterOptions {
   readonly state?: readonly string[]
 }
 
-export interface PlanConfigChangeOptions extends ClusterStateSourceOptions {
+export interface PlanCommandOptions extends SourceOptions {
   /** The namespace for Services whose manifest names none. */
   readonly namespace?: string
   readonly troupeNamespace?: string
@@ -35,14 +27,14 @@ export interface PlanConfigChangeOptions extends ClusterStateSourceOptions {
   readonly recursive?: boolean
   readonly lbClass?: string
   readonly exitCode?: boolean
-  readonly output: CliOutputFormat
+  readonly output: OutputFormat
 }
 
 /**
  * Runs `troupe plan` and returns the exit code.
  * @throws {UserError} if the files are unreadable, empty or unrendered templates, or if the cluster cannot be read.
  */
-export async function runPlanConfigChangeCommand(options: PlanConfigChangeOptions): Promise<number> {
+export async function runPlanCommand(options: PlanCommandOptions): Promise<number> {
   const { output } = options
   const files = await loadManifests(options.filename, options.recursive ?? false)
   const { manifests, namespace: fileNamespace = defaultInstallNamespace } = files
@@ -55,82 +47,75 @@ export async function runPlanConfigChangeCommand(options: PlanConfigChangeOption
     (state ? (inferInstallNamespace(state) ?? fileNamespace) : await findInstallNamespace(options, fileNamespace))
   const { objects, warnings, namespace } = state
     ? toCurrentObjects(state, installNamespace)
-    : await readObjectsFromClusterOrFiles(options, installNamespace)
+    : await readCurrentObjects(options, installNamespace)
   const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects.values(), installNamespace)
-  const result = planManifestChanges(
+  const result = planChanges(
     objects,
     manifests.map((manifest) => withNamespace(manifest, options.namespace ?? namespace)),
     { installNamespace, loadBalancerClass },
   )
   const whole = { ...result, notes: [...warnings, ...result.notes] }
-  if (isStructuredOutput(output)) printJsonOrYaml(output, whole)
+  if (isStructuredOutput(output)) printStructured(output, whole)
   else print(describePlan(whole))
   const hasFailed = !result.valid || (options.exitCode === true && result.services.length > 0)
   return hasFailed ? exitCode.failed : exitCode.ok
 }
 
-function withNamespace(manifest: ManifestObjectInFile, namespace: string): ManifestObjectInFile {
+function withNamespace(manifest: Manifest, namespace: string): Manifest {
   const { object } = manifest
   if (object["kind"] !== "Service" && object["kind"] !== "EndpointSlice") return manifest
   return { ...manifest, object: { ...object, metadata: { namespace, ...getObjectAt(object, "metadata") } } }
 }
 
 /** Throws the first file error, if there is one. A plan that skipped the invalid files would be misleading. */
-function throwFirst([error]: readonly ManifestFileError[]): void {
+function throwFirst([error]: readonly FileError[]): void {
   if (error) throw new UserError(`${error.file}:${error.line}: ${error.text}`)
 }
 
 async function readState(files: readonly string[]): Promise<readonly JsonObject[]> {
-  const { manifests, errors } = parseManifests(await readManifestFileContents(files, true))
+  const { manifests, errors } = parseManifests(await readManifestSources(files, true))
   throwFirst(errors)
   return manifests.map(({ object }) => object)
 }
 
-const toCurrentObjects = (objects: readonly JsonObject[], installNamespace: string): ObjectsListedFromLiveCluster => ({
-  objects: createKubernetesObjectMap(objects, installNamespace),
+const toCurrentObjects = (objects: readonly JsonObject[], installNamespace: string): CurrentObjects => ({
+  objects: createObjectSet(objects, installNamespace),
   namespace: "default",
   warnings: [],
 })
 
 /** Reads the current Kubernetes objects from the cluster, or from the files given with --state. */
-export async function readObjectsFromClusterOrFiles(
-  options: ClusterStateSourceOptions,
+export async function readCurrentObjects(
+  options: SourceOptions,
   installNamespace: string,
-  extraCollections: readonly ApiResourceCollection[] = [],
-): Promise<ObjectsListedFromLiveCluster> {
+  extraCollections: readonly Collection[] = [],
+): Promise<CurrentObjects> {
   const { state } = options
   if (state !== undefined) return toCurrentObjects(await readState(state), installNamespace)
   // Load the Kubernetes client only here, because it is not needed when --state reads the objects from files.
-  const { connectAndListClusterObjects } = await import("../../admin/manifests/cluster.ts")
-  const { objects, namespace, listErrors } = await connectAndListClusterObjects(
+  const { readCluster } = await import("../../admin/manifests/cluster.ts")
+  const { objects, namespace, listErrors } = await readCluster(
     options,
     installNamespace,
     "everything",
     extraCollections,
   )
   return {
-    objects: createKubernetesObjectMap(objects, installNamespace),
+    objects: createObjectSet(objects, installNamespace),
     namespace,
     warnings: [...listErrors.values()],
   }
 }
 
 /** The current objects of a cluster. `warnings` has an error message for each optional kind that could not be listed. */
-export interface ObjectsListedFromLiveCluster {
-  readonly objects: KubernetesObjectMap
+export interface CurrentObjects {
+  readonly objects: ObjectSet
   /** The default namespace for Services. */
   readonly namespace: string
   readonly warnings: readonly string[]
 }
 
-function describePlan({
-  valid,
-  objects,
-  errors,
-  services,
-  unchanged,
-  notes,
-}: PredictedEffectOfApplyingManifests): string {
+function describePlan({ valid, objects, errors, services, unchanged, notes }: Plan): string {
   const sign = { create: "+", change: "~", none: " ", refused: "!" } as const
   const lines = objects.map(
     ({ object, change }) => `${sign[change]} ${object}${change === "none" ? " (unchanged)" : ""}`,
@@ -147,7 +132,7 @@ function describePlan({
   return [...lines, ...(valid ? [] : ["The planned configuration is invalid. Fix the errors listed above."])].join("\n")
 }
 
-function describeChange({ service, addresses, pool, announcements, notes }: ServiceChangeInDryRun): readonly string[] {
+function describeChange({ service, addresses, pool, announcements, notes }: ServiceChange): readonly string[] {
   const { before, after, reasons } = addresses
   const list = (ips: readonly string[]) => (ips.length === 0 ? "none" : ips.join(", "))
   const hasMoved = before.join() !== after.join()
@@ -171,7 +156,7 @@ function describeChange({ service, addresses, pool, announcements, notes }: Serv
 
 /** Formats a Service's old and new layer 2 announcing node. Returns no line if neither the node nor the addresses change. */
 function describeLayer2Change(
-  { before, after }: ServiceChangeInDryRun["announcements"]["layer2"],
+  { before, after }: ServiceChange["announcements"]["layer2"],
   hasMoved: boolean,
 ): readonly string[] {
   if (before !== after) return [`  layer 2  ${before ?? "none"} -> ${after ?? "none"}`]
@@ -180,5 +165,5 @@ function describeLayer2Change(
 
 const indent = (text: string): string => `           ${text.replaceAll("\n", "\n           ")}`
 
-const formatRoute = ({ prefix, peers, nodes }: PrefixAdvertisedByNodes): string =>
+const formatRoute = ({ prefix, peers, nodes }: PlannedRoute): string =>
   `${prefix} to ${peers.join(", ")} from ${nodes.join(", ")}`

@@ -1,38 +1,38 @@
 import { Option } from "commander"
-import { parseResourceArgument } from "../../admin/connect/target.ts"
+import { parseCommandTarget } from "../../admin/connect/target.ts"
 import { UsageError } from "../../common/user-error.ts"
 import { bgpModes } from "../../config/modes.ts"
-import type { CliCommand } from "../command.ts"
+import type { TroupeCommand } from "../command.ts"
 import {
-  clusterSelectionFlags,
-  addKubeconfigAndContextOptions,
-  addNamespaceFlagsForKubectlCompatibility,
-  serviceArgumentHelpText,
-  addClusterAndNamespaceOptions,
-  createLoadBalancerClassCliFlag,
-  createOutputFormatCliFlag,
-  addServiceFilterOptions,
-  createInstallNamespaceCliFlag,
-  clusterSelectionHelpText,
+  clusterFlags,
+  addClusterOptions,
+  addClusterScopedOptions,
+  serviceNamingHelp,
+  addInstallationOptions,
+  classOption,
+  outputOption,
+  addServiceOptions,
+  namespaceOption,
+  clusterSelectionHelp,
 } from "../connect-options.ts"
 
 const createFilesOption = (description: string) => new Option("-f, --filename <path...>", description)
 const createRecursiveOption = () => new Option("-R, --recursive", "Also read subdirectories")
 const createStateOption = () =>
   new Option("--state <path...>", "Read the cluster's objects from files, as saved by kubectl get -o yaml").conflicts(
-    clusterSelectionFlags,
+    clusterFlags,
   )
 
 /** Adds `troupe config check`, `troupe plan`, `troupe explain` and `troupe migrate`. */
-export function addDryRunCommands(program: CliCommand, exit: (code: number) => void): void {
+export function addPlanningCommands(program: TroupeCommand, exit: (code: number) => void): void {
   const config = program.command("config").description("Validate the configuration")
-  addNamespaceFlagsForKubectlCompatibility(addKubeconfigAndContextOptions(config.command("check")))
+  addClusterScopedOptions(addClusterOptions(config.command("check")))
     .description("Validate manifests or the resources in a cluster")
     .addOption(createFilesOption("Files, directories, or - (default: the cluster's resources)"))
     .addOption(createRecursiveOption())
-    .addOption(createInstallNamespaceCliFlag())
+    .addOption(namespaceOption())
     .addOption(new Option("--mode <mode>", "BGP implementation").choices(bgpModes).default("native"))
-    .addOption(createOutputFormatCliFlag())
+    .addOption(outputOption())
     .notes(`
 Finds invalid YAML, unknown fields, schema and CEL violations, and conflicts between resources. With files and --kubeconfig,
 --context or --lab, validates the result of applying the files to that cluster. Changes nothing.
@@ -43,45 +43,42 @@ for a cluster that runs both).
 Exit code: 0 valid, possibly with warnings; 2 invalid; 1 the input is unreadable or has nothing to check.`)
     .action(async (options) => exit(await (await import("./config-check.ts")).runConfigCheckCommand(options)))
 
-  addKubeconfigAndContextOptions(program.command("plan"))
+  addClusterOptions(program.command("plan"))
     .description("Show how applying manifests would change each Service")
     .addOption(createFilesOption("Files, directories, or -").makeOptionMandatory())
     .addOption(createRecursiveOption())
     .option("-n, --namespace <name>", "Default namespace for Services in the manifests")
-    .addOption(createInstallNamespaceCliFlag())
+    .addOption(namespaceOption())
     .addOption(createStateOption())
-    .addOption(createLoadBalancerClassCliFlag())
+    .addOption(classOption())
     .option("--exit-code", "Exit with code 2 if the output lists a change to any Service")
-    .addOption(createOutputFormatCliFlag())
-    .notes(`${clusterSelectionHelpText}
+    .addOption(outputOption())
+    .notes(`${clusterSelectionHelp}
 
 Simulates kubectl apply, one object at a time in file order, and changes nothing. The plan says so if applying all objects at
 once would give another result.
 
 Exit code: 0 the plan is complete; 2 the configuration is invalid or, with --exit-code, a Service would change; 1 the input
 could not be read.`)
-    .action(async (options) => exit(await (await import("./plan.ts")).runPlanConfigChangeCommand(options)))
+    .action(async (options) => exit(await (await import("./plan.ts")).runPlanCommand(options)))
 
-  addServiceFilterOptions(addClusterAndNamespaceOptions(program.command("explain [target...]")))
+  addServiceOptions(addInstallationOptions(program.command("explain [target...]")))
     .description("Explain a Service's address and nodes, or a node's liveness")
     .addOption(createStateOption())
-    .addOption(createLoadBalancerClassCliFlag())
+    .addOption(classOption())
     .option("--socket <path...>", "Also query the speakers at these debug sockets")
-    .addOption(createOutputFormatCliFlag())
-    .notes(`${serviceArgumentHelpText}
+    .addOption(outputOption())
+    .notes(`${serviceNamingHelp}
 The explanation is computed from the cluster's objects with the daemons' own rules. Nodes with a speaker Pod count as alive,
 or all nodes if there is no such Pod. In a lab, the speakers are queried too.
 
 troupe explain node NAME shows whether the controller considers the node dead, and why.
-${clusterSelectionHelpText}
+${clusterSelectionHelp}
 
 Exit code: 0 the Service is announced, or the node is alive; 2 the Service is pending or not announced, or the node is dead;
 1 the target was not found, or the cluster could not be read.`)
     .action(async (words: string[], options) => {
-      const { type, name } = parseResourceArgument(
-        words,
-        options.state === undefined ? ["service", "node"] : ["service"],
-      )
+      const { type, name } = parseCommandTarget(words, options.state === undefined ? ["service", "node"] : ["service"])
       if (type === "node" && name !== undefined)
         return exit(
           await (await import("./explain-node.ts")).runExplainNodeCommand(name, {
@@ -95,16 +92,16 @@ Exit code: 0 the Service is announced, or the node is alive; 2 the Service is pe
     })
 
   const migrate = program.command("migrate").description("Prepare a migration from MetalLB")
-  addNamespaceFlagsForKubectlCompatibility(addClusterAndNamespaceOptions(migrate.command("check")))
+  addClusterScopedOptions(addInstallationOptions(migrate.command("check")))
     .description("Show what changes when Troupe replaces the installed MetalLB")
-    .addOption(createOutputFormatCliFlag())
+    .addOption(outputOption())
     .notes(`
 Reads MetalLB's workloads, Helm values and configuration, and looks for other load balancers (k3s ServiceLB, kube-vip). Reports
 what stays the same, differs, is ignored, is lost, or could not be compared. Changes nothing. Needs administrator permissions,
 because Helm keeps the values in a Secret.
 
 Exit code: 0 ready; 2 action is needed first, or a setting would be lost; 1 the cluster could not be read.`)
-    .action(async (options) => exit(await (await import("./migrate-check.ts")).runPreMigrationCheckCommand(options)))
+    .action(async (options) => exit(await (await import("./migrate-check.ts")).runMigrateCheckCommand(options)))
   migrate
     .command("configmap")
     .description("Convert the ConfigMap of MetalLB before 0.13 to resources")
@@ -123,5 +120,5 @@ Exit code: 0 ready; 2 action is needed first, or a setting would be lost; 1 the 
 Reports renamed objects and ignored keys on standard error.
 
 Exit code: 0 the result is valid; 1 the conversion failed, and nothing was written.`)
-    .action(async (options) => exit(await (await import("./migrate.ts")).runConvertLegacyConfigMapCommand(options)))
+    .action(async (options) => exit(await (await import("./migrate.ts")).runMigrateCommand(options)))
 }

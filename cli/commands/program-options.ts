@@ -1,18 +1,13 @@
-import type { CliCommand } from "../command.ts"
-import {
-  addNamespaceFlagsForKubectlCompatibility,
-  addDaemonSelectionOptions,
-  createOutputFormatCliFlag,
-  daemonSelectionHelpText,
-} from "../connect-options.ts"
+import type { TroupeCommand } from "../command.ts"
+import { addClusterScopedOptions, addDaemonOptions, outputOption, daemonSelectionHelp } from "../connect-options.ts"
 
 /** Adds `troupe version` and `troupe completion`. */
-export function addVersionAndCompletionCommands(program: CliCommand, exit: (code: number) => void): void {
-  addNamespaceFlagsForKubectlCompatibility(addDaemonSelectionOptions(program.command("version")))
+export function addProgramCommands(program: TroupeCommand, exit: (code: number) => void): void {
+  addClusterScopedOptions(addDaemonOptions(program.command("version")))
     .description("Show the versions of this command and the daemons")
     .option("--client", "Show only the client version, without contacting the daemons")
-    .addOption(createOutputFormatCliFlag())
-    .notes(`${daemonSelectionHelpText}
+    .addOption(outputOption())
+    .notes(`${daemonSelectionHelp}
 
 Exit code: 0 the versions match; 2 they differ; 1 a daemon did not respond.`)
     .action(async (options) => exit(await (await import("./version.ts")).runVersionCommand(options)))

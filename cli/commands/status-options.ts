@@ -1,30 +1,30 @@
 import { Option } from "commander"
-import type { CliCommand } from "../command.ts"
+import type { TroupeCommand } from "../command.ts"
 import {
-  addNamespaceFlagsForKubectlCompatibility,
-  addDaemonSelectionOptions,
-  createOutputFormatCliFlag,
-  addWaitAndTimeoutCliFlags,
-  daemonSelectionHelpText,
+  addClusterScopedOptions,
+  addDaemonOptions,
+  outputOption,
+  addWaitOptions,
+  daemonSelectionHelp,
 } from "../connect-options.ts"
 
 const codes = `
 Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be completed.`
 
 /** Adds `troupe status` and its subcommands. */
-export function addStatusCommands(program: CliCommand, exit: (code: number) => void): void {
-  const addCommonOptions = (command: CliCommand): CliCommand =>
-    addWaitAndTimeoutCliFlags(addDaemonSelectionOptions(command)).addOption(createOutputFormatCliFlag())
+export function addStatusCommands(program: TroupeCommand, exit: (code: number) => void): void {
+  const addCommonOptions = (command: TroupeCommand): TroupeCommand =>
+    addWaitOptions(addDaemonOptions(command)).addOption(outputOption())
 
-  const status = addNamespaceFlagsForKubectlCompatibility(addCommonOptions(program.command("status")))
+  const status = addClusterScopedOptions(addCommonOptions(program.command("status")))
     .description("Show the health of the installation")
-    .notes(`${daemonSelectionHelpText}
+    .notes(`${daemonSelectionHelp}
 ${codes}`)
     .action(async (options) => exit(await (await import("./status.ts")).runStatusCommand(options)))
   addCommonOptions(status.command("layer2").description("Show the announcing and standby nodes of each address"))
-    .notes(`${daemonSelectionHelpText}
+    .notes(`${daemonSelectionHelp}
 ${codes}`)
-    .action(async (_: unknown, command: CliCommand) =>
+    .action(async (_: unknown, command: TroupeCommand) =>
       exit(await (await import("./status.ts")).runStatusLayer2Command(command.optsWithGlobals())),
     )
   addCommonOptions(status.command("bgp [peer]").description("Show all BGP sessions, or the details for one BGPPeer"))
@@ -35,9 +35,9 @@ ${codes}`)
         "address",
       ]),
     )
-    .notes(`${daemonSelectionHelpText}
+    .notes(`${daemonSelectionHelp}
 ${codes}`)
-    .action(async (peer: string | undefined, _: unknown, command: CliCommand) =>
+    .action(async (peer: string | undefined, _: unknown, command: TroupeCommand) =>
       exit(await (await import("./status.ts")).runStatusBgpCommand(peer, command.optsWithGlobals())),
     )
 }

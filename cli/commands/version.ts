@@ -3,20 +3,16 @@ import { UserError } from "../../common/user-error.ts"
 import { fetchActorTree } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { printError, print } from "../../common/output.ts"
-import { selectKubeconfigOrRunningTestLab } from "../../admin/connect/cluster.ts"
-import {
-  type ControllerOrSpeakerProcess,
-  type DaemonSelectionOptions,
-  withSelectedDaemons,
-} from "../../admin/connect/daemons.ts"
-import type { CliOutputFormat } from "../connect-options.ts"
+import { selectCluster } from "../../admin/connect/cluster.ts"
+import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
+import type { OutputFormat } from "../connect-options.ts"
 import { formatTable } from "../../admin/table.ts"
-import { findKubeconfigOrInClusterConfig } from "../../kubernetes/client/default-config.ts"
-import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
+import { findDefaultKubeconfig } from "../../kubernetes/client/connection/default-config.ts"
+import { isStructuredOutput, printStructured } from "../output.ts"
 
-export interface VersionCommandOptions extends DaemonSelectionOptions {
+export interface VersionOptions extends DaemonOptions {
   readonly client?: boolean
-  readonly output: CliOutputFormat
+  readonly output: OutputFormat
 }
 
 interface RunningVersion {
@@ -27,12 +23,12 @@ interface RunningVersion {
 }
 
 /** Runs `troupe version` and returns the exit code. */
-export async function runVersionCommand(options: VersionCommandOptions): Promise<number> {
+export async function runVersionCommand(options: VersionOptions): Promise<number> {
   const errors: string[] = []
   const daemons =
     options.client !== true && (await hasTarget(options)) ? await listRunningVersions(options, errors) : []
   if (isStructuredOutput(options.output))
-    printJsonOrYaml(options.output, { troupe: pkg.version, node: process.version, daemons })
+    printStructured(options.output, { troupe: pkg.version, node: process.version, daemons })
   else
     print(
       formatTable([
@@ -46,20 +42,17 @@ export async function runVersionCommand(options: VersionCommandOptions): Promise
 }
 
 /** Returns false if there is no cluster, lab or daemon to query. */
-async function hasTarget(options: VersionCommandOptions): Promise<boolean> {
-  if (options.socket !== undefined || options.address !== undefined || findKubeconfigOrInClusterConfig() !== undefined)
+async function hasTarget(options: VersionOptions): Promise<boolean> {
+  if (options.socket !== undefined || options.address !== undefined || findDefaultKubeconfig() !== undefined)
     return true
-  const { lab, kubeconfig, context } = await selectKubeconfigOrRunningTestLab(options)
+  const { lab, kubeconfig, context } = await selectCluster(options)
   return (lab ?? kubeconfig ?? context) !== undefined
 }
 
 /** Reads the daemons' versions. Errors are collected, so that the client's version is still printed. */
-async function listRunningVersions(
-  options: VersionCommandOptions,
-  errors: string[],
-): Promise<readonly RunningVersion[]> {
+async function listRunningVersions(options: VersionOptions, errors: string[]): Promise<readonly RunningVersion[]> {
   try {
-    return await withSelectedDaemons(options, async ({ daemons, missing }) => {
+    return await withDaemons(options, async ({ daemons, missing }) => {
       errors.push(...missing)
       const all = await Promise.all(daemons.map((daemon) => fetchVersion(daemon, errors)))
       const groups = Map.groupBy(all.flat(), ({ component, version }) => `${component} ${version}`)
@@ -75,10 +68,7 @@ async function listRunningVersions(
   }
 }
 
-async function fetchVersion(
-  { name, component, at }: ControllerOrSpeakerProcess,
-  errors: string[],
-): Promise<readonly RunningVersion[]> {
+async function fetchVersion({ name, component, at }: Daemon, errors: string[]): Promise<readonly RunningVersion[]> {
   try {
     const { version = "unknown", tree } = await fetchActorTree(at)
     const own = tree.children.find(({ kind }) => kind === "controller" || kind === "speaker")

@@ -1,9 +1,9 @@
 import { mergeHistories } from "../../actors/history/merge.ts"
 import { printError, print } from "../../common/output.ts"
-import type { CliOutputFormat } from "../connect-options.ts"
-import { tryFetchDaemonEventHistory, type EventHistoryFetchedFromDaemon } from "../../admin/history.ts"
+import type { OutputFormat } from "../connect-options.ts"
+import { tryFetchHistory, type HistoryResponse } from "../../admin/history.ts"
 import { formatHistoryEntries } from "./text.ts"
-import { isStructuredOutput, printJsonOrYamlStreamItem } from "../output.ts"
+import { isStructuredOutput, printStreamItem } from "../output.ts"
 
 const waitSeconds = 20
 const retryMs = 2_000
@@ -11,23 +11,23 @@ const retryMs = 2_000
 const gatherMs = 200
 
 /** Long-polls the histories of these daemons, and prints new entries until the process ends. */
-export async function followDaemonEventHistories(
-  responses: readonly EventHistoryFetchedFromDaemon[],
+export async function followHistories(
+  responses: readonly HistoryResponse[],
   subjects: readonly string[],
-  output: CliOutputFormat,
+  output: OutputFormat,
 ): Promise<void> {
-  let gathered: EventHistoryFetchedFromDaemon[] = []
+  let gathered: HistoryResponse[] = []
   const show = () => {
     const entries = mergeHistories(gathered)
     gathered = []
-    if (isStructuredOutput(output)) for (const entry of entries) printJsonOrYamlStreamItem(output, entry)
+    if (isStructuredOutput(output)) for (const entry of entries) printStreamItem(output, entry)
     else print(formatHistoryEntries(entries))
   }
-  async function follow({ daemon, history }: EventHistoryFetchedFromDaemon): Promise<never> {
+  async function follow({ daemon, history }: HistoryResponse): Promise<never> {
     let after = history.next
     let isErrorReported = false
     for (;;) {
-      const response = await tryFetchDaemonEventHistory(daemon, { subjects, after, waitSeconds })
+      const response = await tryFetchHistory(daemon, { subjects, after, waitSeconds })
       if (typeof response === "string") {
         if (!isErrorReported) printError(`troupe: ${response}. Retrying.`)
         isErrorReported = true

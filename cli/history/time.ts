@@ -3,7 +3,7 @@ import { UserError } from "../../common/user-error.ts"
 const unitMs: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 
 /** Parses an age such as `24h`, or a time, into Unix milliseconds. */
-export function parseSinceOptionToUnixMs(text: string, nowMs: number): number {
+export function parseSinceMs(text: string, nowMs: number): number {
   const parts = /^(\d{1,9})([smhd])$/.exec(text)
   return parts === null ? parseTimeMs("--since", text) : nowMs - Number(parts[1]) * (unitMs[parts[2] ?? ""] ?? 0)
 }

@@ -1,24 +1,20 @@
-import type { ParsedClusterObjects } from "../../admin/manifests/parse-objects.ts"
-import { predictServiceAnnouncingNodes, buildSpeakerConfigurationsByNode } from "../../admin/planning/announcements.ts"
+import type { ParsedCluster } from "../../admin/manifests/parse-objects.ts"
+import { predictAnnouncements, compileActiveConfig } from "../../admin/planning/announcements.ts"
 import type { BGPPeerSpec } from "../../config/objects.ts"
-import { excludeFromLoadBalancersLabel } from "../../decisions/announcement/node-eligibility.ts"
-import type { NodesAnnouncingService } from "../../diagnosis/input.ts"
-import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import {
-  type MetallbMigrationFindingCategory,
-  createMigrationFinding,
-  type MetallbMigrationFinding,
-} from "./finding.ts"
-import { type LoadBalancerInstallation, isInstallationOlderThan } from "./installed.ts"
-import type { DaemonFlagsAndEnv } from "./settings.ts"
-import type { MetallbWorkloadBeforeAndAfterMigration } from "./workloads.ts"
+import { excludeLabel } from "../../decisions/announcement/node-eligibility.ts"
+import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
+import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
+import { type MigrationImpact, createMigrationFinding, type MigrationFinding } from "./finding.ts"
+import { type DetectedInstallation, isOlderThan } from "./installed.ts"
+import type { WorkloadSettings } from "./settings.ts"
+import type { MigratedWorkload } from "./workloads.ts"
 
-/** The installed MetalLB and the cluster's objects, which `listBehaviorChangesFromMetallb` examines. */
-export interface MetallbClusterToMigrate {
-  readonly installed: LoadBalancerInstallation
+/** The installed MetalLB and the cluster's objects, which `checkBehaviorChanges` examines. */
+export interface BehaviorCheckInput {
+  readonly installed: DetectedInstallation
   readonly objects: readonly JsonObject[]
-  readonly parsedObjects: ParsedClusterObjects
-  readonly speaker: MetallbWorkloadBeforeAndAfterMigration
+  readonly parsedObjects: ParsedCluster
+  readonly speaker: MigratedWorkload
   /** True if the speakers will use the built-in BGP after the migration, so that no FRR remains. */
   readonly usesBuiltInBgp: boolean
 }
@@ -26,7 +22,7 @@ export interface MetallbClusterToMigrate {
 /** A behavior that differs between the installed MetalLB version and Troupe, according to MetalLB's release notes. */
 interface BehaviorChange {
   readonly isApplicable: boolean
-  readonly impact: MetallbMigrationFindingCategory
+  readonly impact: MigrationImpact
   readonly kind: string
   /** The names of the objects that behave differently after the migration. */
   readonly names: readonly string[]
@@ -34,15 +30,15 @@ interface BehaviorChange {
 }
 
 /** Lists how migrating from MetalLB changes behavior for this cluster's objects, and which Services stop being announced. */
-export function* listBehaviorChangesFromMetallb(input: MetallbClusterToMigrate): Iterable<MetallbMigrationFinding> {
+export function* checkBehaviorChanges(input: BehaviorCheckInput): Iterable<MigrationFinding> {
   const { installed, speaker } = input
-  if (!isInstallationOlderThan(installed, "0.17.0") || isInstallationOlderThan(installed, "0.13.0"))
+  if (!isOlderThan(installed, "0.17.0") || isOlderThan(installed, "0.13.0"))
     yield createMigrationFinding(
       "unknown",
       `MetalLB ${installed.version}`,
       "Troupe can list behavior changes only for a migration from MetalLB 0.13 to 0.16.",
     )
-  const wasLabelIgnored = isInstallationOlderThan(installed, "0.14.0") || ignoresExcludeLabel(speaker.before)
+  const wasLabelIgnored = isOlderThan(installed, "0.14.0") || ignoresExcludeLabel(speaker.before)
   const settingsAfter = speaker.after ?? speaker.before
   const before = predictAnnouncedServices(input, speaker.before, wasLabelIgnored)
   const after = predictAnnouncedServices(input, settingsAfter, ignoresExcludeLabel(settingsAfter))
@@ -54,16 +50,16 @@ export function* listBehaviorChangesFromMetallb(input: MetallbClusterToMigrate):
       yield createMigrationFinding("lost", `Service ${service}`, "No node would announce this Service.")
 }
 
-const ignoresExcludeLabel = (settings: DaemonFlagsAndEnv): boolean =>
+const ignoresExcludeLabel = (settings: WorkloadSettings): boolean =>
   /^(1|t|true)$/i.test(settings.get("--ignore-exclude-lb") ?? "")
 
 /** Predicts which Services at least one node announces if the speakers run with the flags and environment in `settings`. */
 function predictAnnouncedServices(
-  { parsedObjects, installed }: MetallbClusterToMigrate,
-  settings: DaemonFlagsAndEnv,
+  { parsedObjects, installed }: BehaviorCheckInput,
+  settings: WorkloadSettings,
   ignoresLabel: boolean,
-): ReadonlyMap<string, NodesAnnouncingService> {
-  const configuration = buildSpeakerConfigurationsByNode(
+): ReadonlyMap<string, ServiceAnnouncers> {
+  const configuration = compileActiveConfig(
     { ...parsedObjects, ignoresExcludeLabel: ignoresLabel },
     installed.namespace,
   )
@@ -78,7 +74,7 @@ function predictAnnouncedServices(
         ([key, service]) =>
           [
             key,
-            predictServiceAnnouncingNodes(service, parsedObjects.endpoints.get(key), configuration, speakerContext),
+            predictAnnouncements(service, parsedObjects.endpoints.get(key), configuration, speakerContext),
           ] as const,
       )
       .filter(([, { layer2, bgp }]) => layer2 !== undefined || bgp.length > 0),
@@ -86,8 +82,8 @@ function predictAnnouncedServices(
 }
 
 function listBehaviorChanges(
-  input: MetallbClusterToMigrate,
-  announcedBefore: ReadonlyMap<string, NodesAnnouncingService>,
+  input: BehaviorCheckInput,
+  announcedBefore: ReadonlyMap<string, ServiceAnnouncers>,
   startsExcluding: boolean,
 ): readonly BehaviorChange[] {
   const { installed, objects, parsedObjects, usesBuiltInBgp } = input
@@ -107,39 +103,39 @@ function listBehaviorChanges(
       isApplicable: startsExcluding,
       impact: "first",
       kind: "Node",
-      names: selectNames(nodes, ({ labels }) => excludeFromLoadBalancersLabel in labels),
-      text: `Your MetalLB ignores the label ${excludeFromLoadBalancersLabel}, but Troupe does not announce from nodes that have it. Remove the label, or give the speakers --ignore-exclude-lb (Helm value speaker.ignoreExcludeLB=true).`,
+      names: selectNames(nodes, ({ labels }) => excludeLabel in labels),
+      text: `Your MetalLB ignores the label ${excludeLabel}, but Troupe does not announce from nodes that have it. Remove the label, or give the speakers --ignore-exclude-lb (Helm value speaker.ignoreExcludeLB=true).`,
     },
     {
-      isApplicable: isInstallationOlderThan(installed, "0.13.10"),
+      isApplicable: isOlderThan(installed, "0.13.10"),
       impact: "first",
       kind: "Node",
       names: selectNames(nodes, ({ networkUnavailable }) => networkUnavailable),
       text: "A node with the condition NetworkUnavailable stops announcing Services, as in MetalLB 0.13.10 and later.",
     },
     {
-      isApplicable: isInstallationOlderThan(installed, "0.13.10"),
+      isApplicable: isOlderThan(installed, "0.13.10"),
       impact: "different",
       kind: "L2Advertisement",
       names: selectObjectNames("L2Advertisement", () => true),
       text: "After the migration, the speakers do not announce addresses on certain virtual interfaces, as in MetalLB 0.13.10 and later. The ConfigMap metallb-excludel2 lists the excluded interfaces.",
     },
     {
-      isApplicable: isInstallationOlderThan(installed, "0.14.0"),
+      isApplicable: isOlderThan(installed, "0.14.0"),
       impact: "first",
       kind: "AddressPool",
       names: selectObjectNames("AddressPool", () => true),
       text: "Troupe does not read AddressPools. MetalLB removed this kind in 0.14. Replace it with an IPAddressPool and an advertisement.",
     },
     {
-      isApplicable: isInstallationOlderThan(installed, "0.15.0") && !isInstallationOlderThan(installed, "0.14.9"),
+      isApplicable: isOlderThan(installed, "0.15.0") && !isOlderThan(installed, "0.14.9"),
       impact: "different",
       kind: "Node",
       names: selectObjectNames("Node", ({ unschedulable }) => unschedulable === true),
       text: "Cordoned nodes keep announcing, as in MetalLB 0.15 and later. To stop a node's announcements, use troupe drain.",
     },
     {
-      isApplicable: wasFrr && isInstallationOlderThan(installed, "0.15.0"),
+      isApplicable: wasFrr && isOlderThan(installed, "0.15.0"),
       impact: "lost",
       kind: "BGPPeer",
       names: selectNames(
@@ -149,7 +145,7 @@ function listBehaviorChanges(
       text: "After the migration, an IPv4 BGP peer gets only IPv4 routes and an IPv6 peer only IPv6 routes, as in MetalLB 0.15 and later. To keep advertising both IP families, set dualStackAddressFamily: true on the BGPPeer as soon as the new CRDs are installed.",
     },
     {
-      isApplicable: isInstallationOlderThan(installed, "0.15.0"),
+      isApplicable: isOlderThan(installed, "0.15.0"),
       impact: "different",
       kind: "IPAddressPool",
       names: selectNames(pools, ({ spec }) => Object.keys(spec.serviceAllocation ?? {}).join() === "priority"),
@@ -170,7 +166,7 @@ function listBehaviorChanges(
       text: "If localPref is not set, Troupe sends LOCAL_PREF 100, like MetalLB's FRR mode. MetalLB's native mode sends 0. During the rollout, iBGP peers therefore prefer the nodes that already run Troupe.",
     },
     {
-      isApplicable: wasFrr && usesBuiltInBgp && !isInstallationOlderThan(installed, "0.14.9"),
+      isApplicable: wasFrr && usesBuiltInBgp && !isOlderThan(installed, "0.14.9"),
       impact: "different",
       kind: "BGPPeer",
       names: selectNames(peers, ({ spec }) => (spec.holdTime ?? spec.keepaliveTime) === undefined),

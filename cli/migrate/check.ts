@@ -1,35 +1,25 @@
 import type { BgpMode } from "../../config/modes.ts"
-import { type JsonObject, getObjectAt, asStringMap, asString } from "../../kubernetes/client/json.ts"
+import { type JsonObject, getObjectAt, asStringMap, asString } from "../../kubernetes/client/connection/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type ObjectWithFileLocation, checkManifests } from "../../admin/manifests/check.ts"
-import {
-  getKubernetesObjectId,
-  formatKubernetesObjectId,
-  isMetalLBResource,
-  createKubernetesObjectMap,
-} from "../../admin/manifests/objects.ts"
-import { planManifestChanges } from "../../admin/planning/plan.ts"
-import { metallbMigrationFindingCategories, createMigrationFinding, type MetallbMigrationFinding } from "./finding.ts"
-import { type LoadBalancerInstallation, detectLoadBalancerInstallation } from "./installed.ts"
+import { type ObjectWithSource, checkManifests } from "../../admin/manifests/check.ts"
+import { getObjectId, formatObjectId, isMetalLBResource, createObjectSet } from "../../admin/manifests/objects.ts"
+import { planChanges } from "../../admin/planning/plan.ts"
+import { migrationImpacts, createMigrationFinding, type MigrationFinding } from "./finding.ts"
+import { type DetectedInstallation, detectInstallation } from "./installed.ts"
 import { parseClusterObjects } from "../../admin/manifests/parse-objects.ts"
-import { listBehaviorChangesFromMetallb } from "./behavior.ts"
-import { checkHelmUpgradeDeletions } from "./deletions.ts"
-import { findAlertRulesBrokenByMigration, checkMetricsScrapingAfterMigration } from "./monitoring.ts"
-import {
-  checkResourceLimits,
-  findPodSettingsLostInMigration,
-  readWorkloadsToMigrate,
-  findFlagsChangedByMigration,
-} from "./workloads.ts"
+import { checkBehaviorChanges } from "./behavior.ts"
+import { checkDeletions } from "./deletions.ts"
+import { checkPrometheusRules, checkScraping } from "./monitoring.ts"
+import { checkResourceLimits, checkPodSpec, readWorkloads, checkSettings } from "./workloads.ts"
 import { type HelmRelease, findHelmRelease } from "./release.ts"
-import { findClusterMigrationObstacles } from "./environment.ts"
-import { findUnsupportedHelmValues } from "./values.ts"
+import { checkEnvironment } from "./environment.ts"
+import { checkHelmValues } from "./values.ts"
 
 /** The result of `troupe migrate check`. */
-export interface MigrationCheckResult {
+export interface MigrationCheck {
   /** The installation that was found. Absent if neither MetalLB nor Troupe is installed. */
-  readonly installed?: LoadBalancerInstallation
-  readonly findings: readonly MetallbMigrationFinding[]
+  readonly installed?: DetectedInstallation
+  readonly findings: readonly MigrationFinding[]
   /** True if it is safe to migrate now: the user has nothing to fix beforehand, and no setting or object would be lost. */
   readonly ready: boolean
   /** The next step of the migration: a command, or instructions. */
@@ -40,30 +30,28 @@ export interface MigrationCheckResult {
  * Predicts what changes if Troupe `version` replaces the installed MetalLB. Performs no I/O.
  * `unreadable` holds the errors from listing optional resources, such as PrometheusRules.
  */
-export function checkMigrationFromMetallb(
+export function checkMigration(
   objects: readonly JsonObject[],
   namespace: string,
   version: string,
   unreadable: readonly string[] = [],
-): MigrationCheckResult {
-  const installed = detectLoadBalancerInstallation(objects)
+): MigrationCheck {
+  const installed = detectInstallation(objects)
   const installNamespace = installed?.namespace ?? namespace
   if (installed?.isTroupe) return { installed, findings: [], ready: true, next: "troupe status" }
   const release = typeof installed?.by === "object" ? findHelmRelease(objects, installed.by.release) : undefined
   const kept = findKeptFrr(release)
-  // Leave out the obsolete kind AddressPool, which Troupe does not read. `listBehaviorChangesFromMetallb` reports these objects.
+  // Leave out the obsolete kind AddressPool, which Troupe does not read. `checkBehaviorChanges` reports these objects.
   const current = objects.filter(({ kind }) => kind !== "AddressPool")
   const found = [
     ...unreadable.map((failure) => createMigrationFinding("unknown", "Cluster", failure)),
-    ...findClusterMigrationObstacles(objects),
+    ...checkEnvironment(objects),
     ...(installed === undefined ? [] : checkInstallation(installed, release, objects)),
     ...(kept === undefined ? checkCustomFrr(objects, installed) : []),
     ...checkConfiguration(current, installNamespace, kept ?? "native"),
     ...checkServices(current, installNamespace, installed?.loadBalancerClass ?? ""),
   ]
-  const findings = found.toSorted(
-    (a, b) => metallbMigrationFindingCategories.indexOf(a.impact) - metallbMigrationFindingCategories.indexOf(b.impact),
-  )
+  const findings = found.toSorted((a, b) => migrationImpacts.indexOf(a.impact) - migrationImpacts.indexOf(b.impact))
   const isReady = findings.every(({ impact }) => impact !== "first" && impact !== "lost")
   return omitUndefined({
     installed,
@@ -74,14 +62,13 @@ export function checkMigrationFromMetallb(
 }
 
 function* checkInstallation(
-  installed: LoadBalancerInstallation,
+  installed: DetectedInstallation,
   release: HelmRelease | undefined,
   objects: readonly JsonObject[],
-): Iterable<MetallbMigrationFinding> {
+): Iterable<MigrationFinding> {
   const { by, namespace } = installed
   const kept = findKeptFrr(release)
-  if (release !== undefined)
-    yield* [...checkHelmUpgradeDeletions(release, objects), ...findUnsupportedHelmValues(release)]
+  if (release !== undefined) yield* [...checkDeletions(release, objects), ...checkHelmValues(release)]
   else if (by !== "manifests" && by !== "operator")
     yield createMigrationFinding(
       "unknown",
@@ -94,15 +81,15 @@ function* checkInstallation(
       `Namespace ${namespace}`,
       `Troupe's manifests install into metallb-system. Change their namespace to ${namespace}, or Troupe would run alongside MetalLB.`,
     )
-  const parsedObjects = parseClusterObjects(createKubernetesObjectMap(objects, namespace), namespace)
+  const parsedObjects = parseClusterObjects(createObjectSet(objects, namespace), namespace)
   const serviceCount = objects.filter((object) => getObjectAt(object, "spec")["type"] === "LoadBalancer").length
-  for (const workload of readWorkloadsToMigrate(objects, installed, release)) {
-    yield* findFlagsChangedByMigration(workload, release)
-    if (release !== undefined || by === "manifests") yield* findPodSettingsLostInMigration(workload, release)
+  for (const workload of readWorkloads(objects, installed, release)) {
+    yield* checkSettings(workload, release)
+    if (release !== undefined || by === "manifests") yield* checkPodSpec(workload, release)
     yield* checkResourceLimits(workload, serviceCount, release)
-    yield* checkMetricsScrapingAfterMigration(workload, installed, release)
+    yield* checkScraping(workload, installed, release)
     if (workload.component === "speaker")
-      yield* listBehaviorChangesFromMetallb({
+      yield* checkBehaviorChanges({
         installed,
         objects,
         parsedObjects,
@@ -110,7 +97,7 @@ function* checkInstallation(
         usesBuiltInBgp: kept === undefined,
       })
   }
-  yield* findAlertRulesBrokenByMigration(objects, release, kept === "frr-k8s")
+  yield* checkPrometheusRules(objects, release, kept === "frr-k8s")
   if (installed.bgp === "frr" && kept === undefined && release?.subchartPath.length)
     yield createMigrationFinding(
       "unknown",
@@ -120,10 +107,7 @@ function* checkInstallation(
   yield* checkBgpBackend(installed, kept)
 }
 
-function* checkBgpBackend(
-  { bgp }: LoadBalancerInstallation,
-  kept: KeptFrr | undefined,
-): Iterable<MetallbMigrationFinding> {
+function* checkBgpBackend({ bgp }: DetectedInstallation, kept: KeptFrr | undefined): Iterable<MigrationFinding> {
   if (kept === "frr-k8s") yield createMigrationFinding("same", "BGP backend", "Your own frr-k8s stays.")
   else if (kept === "frr")
     yield createMigrationFinding(
@@ -159,10 +143,10 @@ const frrGroup = "frrk8s.metallb.io"
 /** Reports custom FRR configuration that would no longer apply after the migration to Troupe. */
 function* checkCustomFrr(
   objects: readonly JsonObject[],
-  installed: LoadBalancerInstallation | undefined,
-): Iterable<MetallbMigrationFinding> {
+  installed: DetectedInstallation | undefined,
+): Iterable<MigrationFinding> {
   for (const object of objects) {
-    const { kind, namespace, name } = getKubernetesObjectId(object, "")
+    const { kind, namespace, name } = getObjectId(object, "")
     const extras = asString(getObjectAt(object, "data")["extras"]).trim()
     if (kind === "ConfigMap" && name === "bgpextras" && extras !== "")
       yield createMigrationFinding(
@@ -179,7 +163,7 @@ function* checkCustomFrr(
   for (const object of own)
     yield createMigrationFinding(
       "lost",
-      formatKubernetesObjectId(getKubernetesObjectId(object, "")),
+      formatObjectId(getObjectId(object, "")),
       "This object has no effect without frr-k8s. BGPPeer annotations can replace most FRR settings (docs/annotations.md).",
     )
   const isOfChart = typeof installed?.by === "object" || installed?.by === "chart"
@@ -203,8 +187,8 @@ function* checkConfiguration(
   objects: readonly JsonObject[],
   installNamespace: string,
   mode: BgpMode,
-): Iterable<MetallbMigrationFinding> {
-  const manifests = objects.map((object): ObjectWithFileLocation => ({ object, findLine: () => 1 }))
+): Iterable<MigrationFinding> {
+  const manifests = objects.map((object): ObjectWithSource => ({ object, findLine: () => 1 }))
   const { findings, valid } = checkManifests(manifests, [], { mode, installNamespace, isComplete: true })
   for (const { severity, object = "configuration", field, text } of findings)
     if (severity === "error")
@@ -230,8 +214,8 @@ function* checkServices(
   objects: readonly JsonObject[],
   installNamespace: string,
   loadBalancerClass: string,
-): Iterable<MetallbMigrationFinding> {
-  const { services, unchanged } = planManifestChanges(createKubernetesObjectMap(objects, installNamespace), [], {
+): Iterable<MigrationFinding> {
+  const { services, unchanged } = planChanges(createObjectSet(objects, installNamespace), [], {
     installNamespace,
     loadBalancerClass,
   })
@@ -252,7 +236,7 @@ function* checkServices(
 }
 
 function describeNextStep(
-  installed: LoadBalancerInstallation | undefined,
+  installed: DetectedInstallation | undefined,
   release: HelmRelease | undefined,
   installNamespace: string,
   version: string,

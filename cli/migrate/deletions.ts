@@ -1,7 +1,7 @@
-import { getKubernetesObjectId, formatKubernetesObjectId, isMetalLBResource } from "../../admin/manifests/objects.ts"
-import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
-import { customResourceDefinitions } from "../../kubernetes/resources/definitions.ts"
-import { createMigrationFinding, type MetallbMigrationFinding } from "./finding.ts"
+import { getObjectId, formatObjectId, isMetalLBResource } from "../../admin/manifests/objects.ts"
+import { type JsonObject, getObjectAt } from "../../kubernetes/client/connection/json.ts"
+import { crds } from "../../kubernetes/resources/definitions.ts"
+import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import type { HelmRelease } from "./release.ts"
 
 const roles = /(:controller|:speaker|-controller|-pod-lister|-prometheus|-metrics-reader)$/
@@ -33,10 +33,7 @@ const upstreamTemplates =
  * Lists the objects that Helm deletes when Troupe's chart replaces MetalLB's. `liveObjects` are checked for the annotation
  * `helm.sh/resource-policy: keep`.
  */
-export function* checkHelmUpgradeDeletions(
-  release: HelmRelease,
-  liveObjects: readonly JsonObject[],
-): Iterable<MetallbMigrationFinding> {
+export function* checkDeletions(release: HelmRelease, liveObjects: readonly JsonObject[]): Iterable<MigrationFinding> {
   const { name, chart, subchartPath, objects, parentObjects } = release
   const kept = new Set(
     [...liveObjects, ...parentObjects, ...objects.map(({ object }) => object)].filter(hasKeepPolicy).map(describe),
@@ -76,11 +73,9 @@ export function* checkHelmUpgradeDeletions(
 }
 
 function isReplaced({ template, object }: HelmRelease["objects"][number], { values }: HelmRelease): boolean {
-  const { kind, name } = getKubernetesObjectId(object, "")
+  const { kind, name } = getObjectId(object, "")
   if (kind === "CustomResourceDefinition")
-    return (
-      name.endsWith(".frrk8s.metallb.io") || customResourceDefinitions.some(({ metadata }) => metadata.name === name)
-    )
+    return name.endsWith(".frrk8s.metallb.io") || crds.some(({ metadata }) => metadata.name === name)
   if (template.startsWith("charts/") || !upstreamTemplates.test(template)) return false
   if (name.endsWith("-frr-startup")) return getObjectAt(values, "speaker", "frr")["enabled"] === true
   return replacedNames[kind]?.test(name) === true
@@ -89,5 +84,4 @@ function isReplaced({ template, object }: HelmRelease["objects"][number], { valu
 const hasKeepPolicy = (object: JsonObject): boolean =>
   getObjectAt(object, "metadata", "annotations")["helm.sh/resource-policy"] === "keep"
 
-const describe = (object: JsonObject): string =>
-  formatKubernetesObjectId({ ...getKubernetesObjectId(object, ""), namespace: "" })
+const describe = (object: JsonObject): string => formatObjectId({ ...getObjectId(object, ""), namespace: "" })

@@ -1,12 +1,19 @@
 import { parse } from "yaml"
-import { isObject, type JsonObject, asArray, getObjectAt, asStringMap, asString } from "../../kubernetes/client/json.ts"
-import { formatKubernetesObjectId, getKubernetesObjectId } from "../../admin/manifests/objects.ts"
-import { createMigrationFinding, type MetallbMigrationFinding } from "./finding.ts"
+import {
+  isObject,
+  type JsonObject,
+  asArray,
+  getObjectAt,
+  asStringMap,
+  asString,
+} from "../../kubernetes/client/connection/json.ts"
+import { formatObjectId, getObjectId } from "../../admin/manifests/objects.ts"
+import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 
 /** Finds competing load balancers, and environments in which layer 2 mode cannot work. */
-export function* findClusterMigrationObstacles(objects: readonly JsonObject[]): Iterable<MetallbMigrationFinding> {
+export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<MigrationFinding> {
   const listKind = (kind: string) => objects.filter((object) => object["kind"] === kind)
-  const formatName = (object: JsonObject) => formatKubernetesObjectId(getKubernetesObjectId(object, ""))
+  const formatName = (object: JsonObject) => formatObjectId(getObjectId(object, ""))
 
   const klipper = listKind("DaemonSet").find(
     (daemonSet) =>

@@ -1,4 +1,11 @@
-import { isObject, type JsonObject, asArray, getObjectAt, asStringMap, asString } from "../../kubernetes/client/json.ts"
+import {
+  isObject,
+  type JsonObject,
+  asArray,
+  getObjectAt,
+  asStringMap,
+  asString,
+} from "../../kubernetes/client/connection/json.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 
 /** The names of MetalLB's two components, which are also the names of their containers. */
@@ -7,7 +14,7 @@ export const metallbComponents = ["controller", "speaker"] as const
 export type MetallbComponent = (typeof metallbComponents)[number]
 
 /** An installation of MetalLB or Troupe, as read from its workloads. */
-export interface LoadBalancerInstallation {
+export interface DetectedInstallation {
   readonly namespace: string
   /** The image's tag. */
   readonly version: string
@@ -20,7 +27,7 @@ export interface LoadBalancerInstallation {
 }
 
 /** Finds the installation by its speaker DaemonSet, in any namespace. Returns undefined if there is none. */
-export function detectLoadBalancerInstallation(objects: readonly JsonObject[]): LoadBalancerInstallation | undefined {
+export function detectInstallation(objects: readonly JsonObject[]): DetectedInstallation | undefined {
   const speaker = objects.find((object) => findDaemonContainer(object, "speaker") !== undefined)
   if (speaker === undefined) return undefined
   const container = findDaemonContainer(speaker, "speaker") ?? {}
@@ -52,12 +59,12 @@ export const findDaemonContainer = (workload: JsonObject, component: MetallbComp
     : undefined
 
 /** Returns true if the installed version is older than `otherVersion`. Returns false if the image tag is not a version. */
-export function isInstallationOlderThan({ version }: LoadBalancerInstallation, otherVersion: string): boolean {
+export function isOlderThan({ version }: DetectedInstallation, otherVersion: string): boolean {
   const number = /^v?(\d+\.\d+\.\d+)/.exec(version)?.[1]
   return number !== undefined && number.localeCompare(otherVersion, "en", { numeric: true }) < 0
 }
 
-function detectBgpBackend(speaker: JsonObject, container: JsonObject): LoadBalancerInstallation["bgp"] {
+function detectBgpBackend(speaker: JsonObject, container: JsonObject): DetectedInstallation["bgp"] {
   const type = asArray(container["env"]).find((variable) => getObjectAt(variable)["name"] === "METALLB_BGP_TYPE")
   const value = asString(getObjectAt(type)["value"])
   if (value.startsWith("frr-k8s")) return "frr-k8s"

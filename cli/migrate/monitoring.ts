@@ -1,21 +1,21 @@
-import { getKubernetesObjectId, formatKubernetesObjectId } from "../../admin/manifests/objects.ts"
-import { type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { createMigrationFinding, type MetallbMigrationFinding } from "./finding.ts"
-import { type LoadBalancerInstallation, isInstallationOlderThan } from "./installed.ts"
+import { getObjectId, formatObjectId } from "../../admin/manifests/objects.ts"
+import { type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
+import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
+import { type DetectedInstallation, isOlderThan } from "./installed.ts"
 import type { HelmRelease } from "./release.ts"
-import { getDaemonSettingOrDefault } from "./settings.ts"
-import type { MetallbWorkloadBeforeAndAfterMigration } from "./workloads.ts"
+import { getEffectiveValue } from "./settings.ts"
+import type { MigratedWorkload } from "./workloads.ts"
 
 /** Reports how the migration to Troupe changes a daemon's metrics endpoint and Prometheus scrape annotations. */
-export function* checkMetricsScrapingAfterMigration(
-  workload: MetallbWorkloadBeforeAndAfterMigration,
-  installed: LoadBalancerInstallation,
+export function* checkScraping(
+  workload: MigratedWorkload,
+  installed: DetectedInstallation,
   release: HelmRelease | undefined,
-): Iterable<MetallbMigrationFinding> {
+): Iterable<MigrationFinding> {
   const { component, live, before, after } = workload
-  const wasHttp = isInstallationOlderThan(installed, "0.16.0")
+  const wasHttp = isOlderThan(installed, "0.16.0")
   const oldPort = before.get("--port") ?? (wasHttp ? "7472" : "9120")
-  const port = after && getDaemonSettingOrDefault(component, after, "--port")
+  const port = after && getEffectiveValue(component, after, "--port")
   if (wasHttp)
     yield createMigrationFinding(
       "different",
@@ -69,22 +69,22 @@ const exportedMetrics = [
  * Checks whether the user's PrometheusRules use metrics that the migration removes. `keepsFrrK8s` is true if an external
  * frr-k8s stays installed and continues to export its metrics.
  */
-export function* findAlertRulesBrokenByMigration(
+export function* checkPrometheusRules(
   objects: readonly JsonObject[],
   release: HelmRelease | undefined,
   keepsFrrK8s: boolean,
-): Iterable<MetallbMigrationFinding> {
+): Iterable<MigrationFinding> {
   const isOfChart = (object: JsonObject) =>
     release?.objects.some(
       (rendered) =>
         rendered.object["kind"] === object["kind"] &&
-        getKubernetesObjectId(rendered.object, "").name === getKubernetesObjectId(object, "").name,
+        getObjectId(rendered.object, "").name === getObjectId(object, "").name,
     ) === true
   const rulesBySource = new Map(
     objects
       .filter((object) => object["kind"] === "PrometheusRule" && !isOfChart(object))
       .map((object) => [
-        formatKubernetesObjectId(getKubernetesObjectId(object, "")),
+        formatObjectId(getObjectId(object, "")),
         asArray(getObjectAt(object, "spec")["groups"]).flatMap((group) => asArray(getObjectAt(group)["rules"])),
       ]),
   ).set("value prometheus.prometheusRule.extraAlerts", [

@@ -1,22 +1,22 @@
-import { isObject } from "../../kubernetes/client/json.ts"
+import { isObject } from "../../kubernetes/client/connection/json.ts"
 
 /** An error in a legacy MetalLB ConfigMap (before 0.13) that aborts its conversion to custom resources. */
-export class LegacyConfigConversionError extends Error {}
+export class ConversionError extends Error {}
 
 /**
  * Reads a YAML mapping in a legacy MetalLB ConfigMap (before 0.13).
- * @throws {LegacyConfigConversionError} from any read method, if a value has the wrong type.
+ * @throws {ConversionError} from any read method, if a value has the wrong type.
  */
-export class LegacyMetallbYamlReader {
+export class LegacyConfigSection {
   /** The YAML values by lowercase key. As in MetalLB, keys are case-insensitive and unknown keys are ignored. */
   readonly #values: ReadonlyMap<string, unknown>
   readonly #readKeys = new Set<string>()
-  readonly #inside: LegacyMetallbYamlReader[] = []
+  readonly #inside: LegacyConfigSection[] = []
   readonly path: string
 
   constructor(value: unknown, path: string) {
     if (!isAbsent(value) && !isObject(value))
-      throw new LegacyConfigConversionError(`${path || "the configuration"} must be a mapping`)
+      throw new ConversionError(`${path || "the configuration"} must be a mapping`)
     const entries = isObject(value) ? Object.entries(value) : []
     this.#values = new Map(entries.map(([key, entry]) => [key.toLowerCase(), entry]))
     this.path = path
@@ -35,7 +35,7 @@ export class LegacyMetallbYamlReader {
   readText(key: string): string {
     const value = this.#get(key)
     if (isAbsent(value)) return ""
-    if (typeof value !== "string") throw new LegacyConfigConversionError(`${this.#getPath(key)} must be a string`)
+    if (typeof value !== "string") throw new ConversionError(`${this.#getPath(key)} must be a string`)
     return value
   }
 
@@ -43,7 +43,7 @@ export class LegacyMetallbYamlReader {
   readNumber(key: string): number | undefined {
     const text = this.readText(key)
     if (text === "") return undefined
-    if (!/^\d{1,15}$/.test(text)) throw new LegacyConfigConversionError(`${this.#getPath(key)} must be a whole number`)
+    if (!/^\d{1,15}$/.test(text)) throw new ConversionError(`${this.#getPath(key)} must be a whole number`)
     return Number(text)
   }
 
@@ -52,20 +52,19 @@ export class LegacyMetallbYamlReader {
     if (text === "") return undefined
     if (/^(?:true|yes|on)$/i.test(text)) return true
     if (/^(?:false|no|off)$/i.test(text)) return false
-    throw new LegacyConfigConversionError(`${this.#getPath(key)} must be true or false`)
+    throw new ConversionError(`${this.#getPath(key)} must be true or false`)
   }
 
   readTexts(key: string): readonly string[] {
     return this.#list(key).map((item) => {
-      if (typeof item !== "string")
-        throw new LegacyConfigConversionError(`${this.#getPath(key)} must be a list of strings`)
+      if (typeof item !== "string") throw new ConversionError(`${this.#getPath(key)} must be a list of strings`)
       return item
     })
   }
 
-  readSections(key: string): readonly LegacyMetallbYamlReader[] {
+  readSections(key: string): readonly LegacyConfigSection[] {
     const sections = this.#list(key).map(
-      (item, index) => new LegacyMetallbYamlReader(item, `${this.#getPath(key)}[${index}]`),
+      (item, index) => new LegacyConfigSection(item, `${this.#getPath(key)}[${index}]`),
     )
     this.#inside.push(...sections)
     return sections
@@ -75,11 +74,10 @@ export class LegacyMetallbYamlReader {
   readStringMap(key: string): Readonly<Record<string, string>> {
     const value = this.#get(key)
     if (isAbsent(value)) return {}
-    if (!isObject(value)) throw new LegacyConfigConversionError(`${this.#getPath(key)} must be a mapping`)
+    if (!isObject(value)) throw new ConversionError(`${this.#getPath(key)} must be a mapping`)
     return Object.fromEntries(
       Object.entries(value).map(([name, entry]) => {
-        if (typeof entry !== "string")
-          throw new LegacyConfigConversionError(`${this.#getPath(key)}.${name} must be a string`)
+        if (typeof entry !== "string") throw new ConversionError(`${this.#getPath(key)}.${name} must be a string`)
         return [name, entry]
       }),
     )
@@ -93,7 +91,7 @@ export class LegacyMetallbYamlReader {
   #list(key: string): readonly unknown[] {
     const value = this.#get(key)
     if (isAbsent(value)) return []
-    if (!Array.isArray(value)) throw new LegacyConfigConversionError(`${this.#getPath(key)} must be a list`)
+    if (!Array.isArray(value)) throw new ConversionError(`${this.#getPath(key)} must be a list`)
     return value
   }
 

@@ -7,7 +7,7 @@ import {
   parseJson,
   asStringMap,
   asString,
-} from "../../kubernetes/client/json.ts"
+} from "../../kubernetes/client/connection/json.ts"
 import { findDaemonContainer } from "./installed.ts"
 
 /** The parts of a Helm release that belong to MetalLB's chart, which may be a subchart. */

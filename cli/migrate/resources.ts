@@ -1,18 +1,18 @@
 import { formatDuration, parseDurationMs } from "../../common/duration.ts"
-import { quoteStringLikeGo } from "../../config/go-text.ts"
-import type { JsonObject } from "../../kubernetes/client/json.ts"
-import type { KubernetesObjectNameSanitizer } from "./names.ts"
-import { LegacyConfigConversionError, type LegacyMetallbYamlReader } from "./read.ts"
+import { quoteGoString } from "../../config/go-text.ts"
+import type { JsonObject } from "../../kubernetes/client/connection/json.ts"
+import type { NameSanitizer } from "./names.ts"
+import { ConversionError, type LegacyConfigSection } from "./read.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /**
  * Converts a legacy MetalLB configuration (before 0.13) to custom resources, in the same order as MetalLB's converter.
- * @throws {LegacyConfigConversionError} for an invalid value.
+ * @throws {ConversionError} for an invalid value.
  */
-export function convertLegacyConfigToResources(
-  config: LegacyMetallbYamlReader,
+export function convertToResources(
+  config: LegacyConfigSection,
   namespace: string,
-  names: KubernetesObjectNameSanitizer,
+  names: NameSanitizer,
 ): readonly JsonObject[] {
   const createResource = (kind: string, name: string, spec: JsonObject, version = "v1beta1"): JsonObject => ({
     apiVersion: `metallb.io/${version}`,
@@ -56,7 +56,7 @@ export function convertLegacyConfigToResources(
 
 const omitIfEmpty = <T>(list: readonly T[]): readonly T[] | undefined => (list.length === 0 ? undefined : list)
 
-function convertPeer(peer: LegacyMetallbYamlReader, names: KubernetesObjectNameSanitizer): JsonObject {
+function convertPeer(peer: LegacyConfigSection, names: NameSanitizer): JsonObject {
   const profile = peer.readText("bfd-profile")
   return {
     myASN: peer.readNumber("my-asn") ?? 0,
@@ -80,7 +80,7 @@ function convertHoldTime(text: string): string {
   if (text === "") return "1m30s"
   const seconds = parseWholeSeconds("hold", text)
   if (seconds !== 0 && seconds < 3)
-    throw new LegacyConfigConversionError(`invalid hold time ${quoteStringLikeGo(text)}: must be 0 or >=3s`)
+    throw new ConversionError(`invalid hold time ${quoteGoString(text)}: must be 0 or >=3s`)
   return formatDuration(seconds * 1000)
 }
 
@@ -90,13 +90,13 @@ const convertKeepaliveTime = (text: string): string | undefined =>
 function parseWholeSeconds(subject: string, text: string): number {
   const ms = parseDurationMs(text)
   if (ms === undefined) {
-    const inner = `time: invalid duration ${quoteStringLikeGo(text)}`
-    throw new LegacyConfigConversionError(`invalid ${subject} time ${quoteStringLikeGo(text)}: ${inner}`)
+    const inner = `time: invalid duration ${quoteGoString(text)}`
+    throw new ConversionError(`invalid ${subject} time ${quoteGoString(text)}: ${inner}`)
   }
   return Math.trunc(ms / 1000)
 }
 
-function convertSelector(section: LegacyMetallbYamlReader): JsonObject {
+function convertSelector(section: LegacyConfigSection): JsonObject {
   const labels = section.readStringMap("match-labels")
   const expressions = section.readSections("match-expressions").map((expression) =>
     omitUndefined<JsonObject>({
@@ -111,13 +111,13 @@ function convertSelector(section: LegacyMetallbYamlReader): JsonObject {
   })
 }
 
-const convertPool = (pool: LegacyMetallbYamlReader): JsonObject => ({
+const convertPool = (pool: LegacyConfigSection): JsonObject => ({
   addresses: pool.readTexts("addresses"),
   autoAssign: pool.readBoolean("auto-assign"),
   avoidBuggyIPs: pool.readBoolean("avoid-buggy-ips") || undefined,
 })
 
-const convertBgpAdvertisement = (advertisement: LegacyMetallbYamlReader, pool: string): JsonObject => ({
+const convertBgpAdvertisement = (advertisement: LegacyConfigSection, pool: string): JsonObject => ({
   aggregationLength: advertisement.readNumber("aggregation-length"),
   aggregationLengthV6: advertisement.readNumber("aggregation-length-v6"),
   localPref: advertisement.readNumber("localpref") || undefined,
@@ -125,7 +125,7 @@ const convertBgpAdvertisement = (advertisement: LegacyMetallbYamlReader, pool: s
   ipAddressPools: [pool],
 })
 
-const convertBfdProfile = (profile: LegacyMetallbYamlReader): JsonObject => ({
+const convertBfdProfile = (profile: LegacyConfigSection): JsonObject => ({
   receiveInterval: profile.readNumber("receive-interval"),
   transmitInterval: profile.readNumber("transmit-interval"),
   detectMultiplier: profile.readNumber("detect-multiplier"),

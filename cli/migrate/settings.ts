@@ -1,5 +1,5 @@
 import { controllerFlags, speakerFlags } from "../../daemon/flags/daemon.ts"
-import type { CommandLineFlag } from "../../daemon/flags/parse.ts"
+import type { Flag } from "../../daemon/flags/parse.ts"
 import {
   isObject,
   type JsonObject,
@@ -7,29 +7,26 @@ import {
   getObjectAt,
   asString,
   asStringArray,
-} from "../../kubernetes/client/json.ts"
+} from "../../kubernetes/client/connection/json.ts"
 import type { MetallbComponent } from "./installed.ts"
 
 /**
  * The flags (`--log-level`) and environment variables (`GOGC`) of a daemon, with their values. An environment variable that is
  * equivalent to a flag is stored under the flag's name. For a downward API variable, the value is the field path.
  */
-export type DaemonFlagsAndEnv = ReadonlyMap<string, string>
+export type WorkloadSettings = ReadonlyMap<string, string>
 
 const flags = { controller: controllerFlags, speaker: speakerFlags }
 
 /** Returns Troupe's flag definition for a `--flag` or its environment variable, or undefined if there is none. */
-export const findControllerOrSpeakerFlag = (
-  component: MetallbComponent,
-  flagOrEnvVarName: string,
-): CommandLineFlag | undefined =>
-  flags[component].find(({ name, alias, env }) => [`--${name}`, `--${alias}`, env].includes(flagOrEnvVarName))
+export const findFlag = (component: MetallbComponent, settingName: string): Flag | undefined =>
+  flags[component].find(({ name, alias, env }) => [`--${name}`, `--${alias}`, env].includes(settingName))
 
 /** Reads the settings from a container's `command`, `args` and `env`. */
-export function readDaemonSettings(component: MetallbComponent, container: JsonObject): DaemonFlagsAndEnv {
+export function readSettings(component: MetallbComponent, container: JsonObject): WorkloadSettings {
   const settings = new Map<string, string>()
   function set(setting: string, value: string): void {
-    const flag = findControllerOrSpeakerFlag(component, setting)
+    const flag = findFlag(component, setting)
     settings.set(flag === undefined ? setting : `--${flag.name}`, value)
   }
   for (const { name, value, valueFrom } of asArray(container["env"]).filter(isObject))
@@ -49,7 +46,7 @@ export function readDaemonSettings(component: MetallbComponent, container: JsonO
 }
 
 /** Maps each command-line flag of a daemon to the key of the Helm value that sets the flag. */
-export const getHelmValueKeysByFlag = (component: MetallbComponent): Readonly<Record<string, string>> => ({
+export const getHelmValueKeys = (component: MetallbComponent): Readonly<Record<string, string>> => ({
   "--port": "prometheus.metricsPort",
   "--health-probe-port": `${component}.livenessProbe.port`,
   "--log-level": `${component}.logLevel`,
@@ -72,7 +69,7 @@ export const getHelmValueKeysByFlag = (component: MetallbComponent): Readonly<Re
 })
 
 /** The release name, chart name and values with which Helm would render Troupe's chart. */
-export interface HelmChartRenderInput {
+export interface HelmChartInput {
   readonly releaseName: string
   /** The chart's name: `metallb`, or the alias of the subchart. */
   readonly chartName: string
@@ -83,11 +80,11 @@ export interface HelmChartRenderInput {
  * Predicts a daemon's flags and environment variables after Troupe replaces MetalLB.
  * A test checks the result against Helm.
  */
-export function predictDaemonSettingsAfterMigration(
+export function predictSettings(
   component: MetallbComponent,
   /** The user's Helm release name and values. Omit this argument for an installation from plain YAML manifests. */
-  chart?: HelmChartRenderInput,
-): DaemonFlagsAndEnv {
+  chart?: HelmChartInput,
+): WorkloadSettings {
   const readValue = (key: string): string => {
     const found = key.split(".").reduce<unknown>((at, name) => getObjectAt(at)[name], chart?.values)
     return typeof found === "number" || found === true ? String(found) : asString(found)
@@ -113,21 +110,19 @@ export function predictDaemonSettingsAfterMigration(
           "--ml-secret-key-path": "/etc/ml_secret_key",
         }),
   }
-  const fromValues = Object.entries(getHelmValueKeysByFlag(component)).map(
-    ([flag, key]) => [flag, readValue(key)] as const,
-  )
+  const fromValues = Object.entries(getHelmValueKeys(component)).map(([flag, key]) => [flag, readValue(key)] as const)
   const isRendered = (setting: string) =>
     setting === "--bgp-debounce-timeout"
       ? defaults.METALLB_BGP_TYPE === "frr"
       : hasGossip || !/^--(ml-(?!wan)|deployment)/.test(setting)
   return new Map([
     ...[...Object.entries(defaults), ...fromValues].filter(([setting, text]) => text !== "" && isRendered(setting)),
-    ...readDaemonSettings(component, { args: own["extraArgs"], env: component === "speaker" ? own["extraEnv"] : [] }),
+    ...readSettings(component, { args: own["extraArgs"], env: component === "speaker" ? own["extraEnv"] : [] }),
   ])
 }
 
 /** Computes the chart's name prefix and speaker labels, as `templates/_names.tpl` does. */
-function computeChartNames(chart: HelmChartRenderInput | undefined): {
+function computeChartNames(chart: HelmChartInput | undefined): {
   readonly prefix: string
   readonly labels: string
 } {
@@ -140,8 +135,8 @@ function computeChartNames(chart: HelmChartRenderInput | undefined): {
 }
 
 /** Returns the value of a daemon's flag or environment variable, or Troupe's default if it is not set. */
-export const getDaemonSettingOrDefault = (
+export const getEffectiveValue = (
   component: MetallbComponent,
-  settings: DaemonFlagsAndEnv,
+  settings: WorkloadSettings,
   setting: string,
-): string | undefined => settings.get(setting) ?? findControllerOrSpeakerFlag(component, setting)?.default
+): string | undefined => settings.get(setting) ?? findFlag(component, setting)?.default

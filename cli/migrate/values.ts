@@ -1,7 +1,7 @@
 import { Compile } from "typebox/schema"
 import schema from "../../deploy/chart/values.schema.json" with { type: "json" }
-import { isObject, type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { createMigrationFinding, type MetallbMigrationFinding } from "./finding.ts"
+import { isObject, type JsonObject, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
+import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import { metallbComponents } from "./installed.ts"
 import type { HelmRelease } from "./release.ts"
 
@@ -12,13 +12,13 @@ export function formatHelmSetOption({ subchartPath }: HelmRelease, key: string, 
 }
 
 /** Reports the Helm values that Troupe's chart rejects or ignores. Mirrors the chart's own checks. */
-export function* findUnsupportedHelmValues(release: HelmRelease): Iterable<MetallbMigrationFinding> {
+export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFinding> {
   const { values } = release
   const reportRejected = (key: string, text: string, replacement: string) =>
     createMigrationFinding("first", `value ${key}`, text, formatHelmSetOption(release, key, replacement))
   const reportIgnored = (key: string, text: string) => createMigrationFinding("ignored", `value ${key}`, text)
 
-  if (values["configInline"] && isHelmValueSet(values["configInline"]))
+  if (values["configInline"] && isValueSet(values["configInline"]))
     yield reportRejected(
       "configInline",
       "Convert configInline to custom resources with `troupe migrate configmap`. Then add this option to helm upgrade:",
@@ -28,7 +28,7 @@ export function* findUnsupportedHelmValues(release: HelmRelease): Iterable<Metal
   const { enabled, external } = getObjectAt(values, "frrk8s")
   if (enabled === true && external !== true)
     yield reportIgnored("frrk8s.enabled", "Troupe's speakers implement BGP themselves and do not need frr-k8s.")
-  if (isHelmValueSet(bgpDebounceTimeout) && getObjectAt(frr)["enabled"] !== true)
+  if (isValueSet(bgpDebounceTimeout) && getObjectAt(frr)["enabled"] !== true)
     yield reportIgnored(
       "speaker.bgpDebounceTimeout",
       "The BGP debounce timeout has no effect, because it applies only to FRR and speaker.frr.enabled is not true.",
@@ -62,7 +62,7 @@ export function* findUnsupportedHelmValues(release: HelmRelease): Iterable<Metal
 }
 
 /** Returns true if a Helm value is present and is not an empty string, list or map. */
-export const isHelmValueSet = (value: unknown): boolean =>
+export const isValueSet = (value: unknown): boolean =>
   typeof value === "object" ? Object.keys(value ?? {}).length > 0 : value !== undefined && value !== ""
 
 function findUnknownKeys(values: unknown, { properties }: JsonObject): readonly string[] {
@@ -70,6 +70,6 @@ function findUnknownKeys(values: unknown, { properties }: JsonObject): readonly 
   return Object.entries(values).flatMap(([key, value]) => {
     if (Object.hasOwn(properties, key))
       return findUnknownKeys(value, getObjectAt(properties, key)).map((inner) => `${key}.${inner}`)
-    return isHelmValueSet(value) && !key.startsWith("x-") ? [key] : []
+    return isValueSet(value) && !key.startsWith("x-") ? [key] : []
   })
 }

@@ -1,41 +1,48 @@
 import { estimateSpeakerMemoryMib } from "../../daemon/memory-limit.ts"
-import { isObject, type JsonObject, asArray, getObjectAt, parseJson, asString } from "../../kubernetes/client/json.ts"
-import { createMigrationFinding, type MetallbMigrationFinding } from "./finding.ts"
+import {
+  isObject,
+  type JsonObject,
+  asArray,
+  getObjectAt,
+  parseJson,
+  asString,
+} from "../../kubernetes/client/connection/json.ts"
+import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import {
   type MetallbComponent,
   metallbComponents,
   listContainers,
   findDaemonContainer,
-  type LoadBalancerInstallation,
+  type DetectedInstallation,
 } from "./installed.ts"
 import type { HelmRelease } from "./release.ts"
 import {
-  getDaemonSettingOrDefault,
-  findControllerOrSpeakerFlag,
-  predictDaemonSettingsAfterMigration,
-  readDaemonSettings,
-  type DaemonFlagsAndEnv,
-  getHelmValueKeysByFlag,
+  getEffectiveValue,
+  findFlag,
+  predictSettings,
+  readSettings,
+  type WorkloadSettings,
+  getHelmValueKeys,
 } from "./settings.ts"
-import { isHelmValueSet, formatHelmSetOption } from "./values.ts"
+import { isValueSet, formatHelmSetOption } from "./values.ts"
 
 /** The Deployment or DaemonSet of a daemon, before and after the migration. */
-export interface MetallbWorkloadBeforeAndAfterMigration {
+export interface MigratedWorkload {
   readonly component: MetallbComponent
   readonly live: JsonObject
   /** The workload manifest that Helm or kubectl last applied. If none is recorded, this is the live object. */
   readonly applied: JsonObject
-  readonly before: DaemonFlagsAndEnv
+  readonly before: WorkloadSettings
   /** The predicted settings after the migration. Undefined if the Helm values are not stored in the cluster. */
-  readonly after: DaemonFlagsAndEnv | undefined
+  readonly after: WorkloadSettings | undefined
 }
 
 /** Finds MetalLB's workloads, and predicts their settings after the migration. */
-export function readWorkloadsToMigrate(
+export function readWorkloads(
   objects: readonly JsonObject[],
-  { namespace, by }: LoadBalancerInstallation,
+  { namespace, by }: DetectedInstallation,
   release: HelmRelease | undefined,
-): readonly MetallbWorkloadBeforeAndAfterMigration[] {
+): readonly MigratedWorkload[] {
   return metallbComponents.flatMap((component) => {
     const candidates = objects.filter(
       (object) =>
@@ -50,21 +57,21 @@ export function readWorkloadsToMigrate(
     const lastApplied = getObjectAt(live, "metadata", "annotations")["kubectl.kubernetes.io/last-applied-configuration"]
     const rendered = release?.objects.find(({ object }) => findDaemonContainer(object, component) !== undefined)?.object
     const applied = rendered ?? getObjectAt(parseJson(asString(lastApplied)) ?? live)
-    const before = readDaemonSettings(component, findDaemonContainer(live, component) ?? {})
+    const before = readSettings(component, findDaemonContainer(live, component) ?? {})
     const workload = { component, live, applied, before }
     if (by === "operator") return { ...workload, after: before }
     if (by !== "manifests" && release === undefined) return { ...workload, after: undefined }
     // Find the environment variables that were added by hand.
     // They survive the upgrade, because Kubernetes merges `env` lists.
     const readVariables = (object: JsonObject) =>
-      readDaemonSettings(component, { env: findDaemonContainer(object, component)?.["env"] })
+      readSettings(component, { env: findDaemonContainer(object, component)?.["env"] })
     const addedManually = [...readVariables(live)].filter(([name]) => !readVariables(applied).has(name))
     const chart = release && {
       releaseName: release.name,
       chartName: release.subchartPath.at(-1) ?? "metallb",
       values: release.values,
     }
-    return { ...workload, after: new Map([...addedManually, ...predictDaemonSettingsAfterMigration(component, chart)]) }
+    return { ...workload, after: new Map([...addedManually, ...predictSettings(component, chart)]) }
   })
 }
 
@@ -74,10 +81,10 @@ const harmlessSettings =
   /^(--(port|host|log-level|tls-min-version|tls-cipher-suites|health-probe-port|pprof-bind-address|bgp-debounce-timeout|frrk8s-namespace)|METALLB_(BGP_TYPE|ML_SECRET_KEY)|FRR_\w+|GO[A-Z]+)$/
 
 /** Compares each flag and environment variable of MetalLB's running Pods with its value after the migration to Troupe. */
-export function* findFlagsChangedByMigration(
-  { component, before, after }: MetallbWorkloadBeforeAndAfterMigration,
+export function* checkSettings(
+  { component, before, after }: MigratedWorkload,
   release: HelmRelease | undefined,
-): Iterable<MetallbMigrationFinding> {
+): Iterable<MigrationFinding> {
   const subject = `${component} flags and variables`
   if (after === undefined) {
     const flags = [...before.keys()].join(", ")
@@ -90,7 +97,7 @@ export function* findFlagsChangedByMigration(
   let unchanged = 0
   let extraArgs = asArray(getObjectAt(release?.values, component)["extraArgs"]).length
   for (const [setting, value] of before) {
-    const next = getDaemonSettingOrDefault(component, after, setting)
+    const next = getEffectiveValue(component, after, setting)
     const isFlag = setting.startsWith("--")
     // Do not print the value of an environment variable, because it may be a credential.
     const subject = isFlag
@@ -102,7 +109,7 @@ export function* findFlagsChangedByMigration(
       ? "The migration removes this environment variable."
       : "The migration changes the value of this environment variable."
     const change = isFlag ? flagChange : variableChange
-    if (isFlag && findControllerOrSpeakerFlag(component, setting) === undefined)
+    if (isFlag && findFlag(component, setting) === undefined)
       yield createMigrationFinding("lost", subject, "Troupe has no such flag.")
     else if (next === value) unchanged++
     else if (harmlessSettings.test(setting)) yield createMigrationFinding("different", subject, change)
@@ -119,7 +126,7 @@ export function* findFlagsChangedByMigration(
         `${change} To keep the current value, set the environment variable ${setting} again after the upgrade.`,
       )
     else {
-      const key = getHelmValueKeysByFlag(component)[setting]
+      const key = getHelmValueKeys(component)[setting]
       const option =
         key === undefined
           ? formatHelmSetOption(release, `${component}.extraArgs[${extraArgs++}]`, `${setting}=${value}`)
@@ -147,10 +154,10 @@ export function* findFlagsChangedByMigration(
 }
 
 /** Reports the user's custom Pod settings, such as affinity and tolerations, that the migration to Troupe would remove. */
-export function* findPodSettingsLostInMigration(
-  { component, live, applied }: MetallbWorkloadBeforeAndAfterMigration,
+export function* checkPodSpec(
+  { component, live, applied }: MigratedWorkload,
   release: HelmRelease | undefined,
-): Iterable<MetallbMigrationFinding> {
+): Iterable<MigrationFinding> {
   const getPodSpec = (workload: JsonObject) => getObjectAt(workload, "spec", "template", "spec")
   const { affinity, nodeSelector, imagePullSecrets } = getPodSpec(applied)
   const builtIn = /^((metallb-)?(controller|speaker)|frr|reloader|frr-metrics|kube-rbac-proxy.*)$/
@@ -169,7 +176,7 @@ export function* findPodSettingsLostInMigration(
   }
   const values = { ...release?.values, ...getObjectAt(release?.values, component) }
   for (const [field, value] of Object.entries(customized))
-    if (isHelmValueSet(value) && !isHelmValueSet(values[field]))
+    if (isValueSet(value) && !isValueSet(values[field]))
       yield createMigrationFinding(
         "first",
         `${component} ${field}`,
@@ -192,10 +199,10 @@ const unitBytes: Readonly<Record<string, number>> = {
 
 /** Compares the limits of a daemon's container with what Troupe needs for this many Services. */
 export function* checkResourceLimits(
-  { component, live }: MetallbWorkloadBeforeAndAfterMigration,
+  { component, live }: MigratedWorkload,
   serviceCount: number,
   release: HelmRelease | undefined,
-): Iterable<MetallbMigrationFinding> {
+): Iterable<MigrationFinding> {
   const { memory, cpu } = getObjectAt(findDaemonContainer(live, component), "resources", "limits")
   const [, amount, unit = ""] = /^([\d.]+(?:e\d+)?)(\w*)$/.exec(asString(memory)) ?? []
   const neededMib = component === "speaker" ? estimateSpeakerMemoryMib(serviceCount) : controllerMemoryMib

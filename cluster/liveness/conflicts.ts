@@ -1,8 +1,8 @@
 import type { Ip } from "../../protocols/ip.ts"
-import type { HeartbeatFailureDetector } from "./detector.ts"
-import type { Layer2AddressOwnershipTracker } from "./ownership.ts"
-import { minIntervalBetweenDefensiveArpsMs, maxSpeakerStallWithoutFailoverMs } from "./settings.ts"
-import type { ReceivedArpNdpReplyOrAnnouncement, SpeakerLivenessMonitorSharedState } from "./state.ts"
+import type { FailureDetector } from "./detector.ts"
+import type { AddressOwnership } from "./ownership.ts"
+import { defendIntervalMs, pauseToleranceMs } from "./settings.ts"
+import type { AddressClaim, SegmentContext } from "./state.ts"
 
 /** An address conflict: another host has recently claimed one of this node's addresses in an ARP or NDP packet. */
 interface Dispute {
@@ -10,7 +10,7 @@ interface Dispute {
    * The ARP or NDP packet in which another host claimed this node's address.
    * Undefined once the packet has been handled.
    */
-  claim: ReceivedArpNdpReplyOrAnnouncement | undefined
+  claim: AddressClaim | undefined
   dueMs: number
   defendedMs: number
   reportedMs: number
@@ -38,22 +38,18 @@ const lookupValidMs = 60_000
  * Handles ARP and NDP packets in which another host claims an address of this node. Such packets can divert traffic, because
  * clients use the MAC from the latest one.
  */
-export class ArpNdpAddressConflictHandler {
+export class ConflictHandler {
   dueMs = Infinity
-  readonly #context: SpeakerLivenessMonitorSharedState
-  readonly #detector: HeartbeatFailureDetector
-  readonly #ownership: Layer2AddressOwnershipTracker
+  readonly #context: SegmentContext
+  readonly #detector: FailureDetector
+  readonly #ownership: AddressOwnership
   readonly #disputes = new Map<Ip, Dispute>()
   /** ARP or NDP lookups for the gossip members that do not publish their MACs. The key is the member's IP address. */
   readonly #lookups = new Map<Ip, { readonly name: string; readonly sentMs: number; mac?: string }>()
   /** A cache of member names by MAC, built on demand. */
   #names: Map<string, string> | undefined
 
-  constructor(
-    context: SpeakerLivenessMonitorSharedState,
-    detector: HeartbeatFailureDetector,
-    ownership: Layer2AddressOwnershipTracker,
-  ) {
+  constructor(context: SegmentContext, detector: FailureDetector, ownership: AddressOwnership) {
     this.#context = context
     this.#detector = detector
     this.#ownership = ownership
@@ -66,7 +62,7 @@ export class ArpNdpAddressConflictHandler {
       if (this.#context.members.get(name)?.address !== ip) this.#lookups.delete(ip)
   }
 
-  onClaim(claim: ReceivedArpNdpReplyOrAnnouncement): void {
+  onClaim(claim: AddressClaim): void {
     const { ip, mac, gratuitous } = claim
     const lookup = this.#lookups.get(ip)
     if (lookup !== undefined && lookup.mac !== mac) {
@@ -133,7 +129,7 @@ export class ArpNdpAddressConflictHandler {
       !peer.isFiltered &&
       // Require that the peer has been silent for a while before blaming the network for dropping its heartbeats.
       // If its heartbeats arrive but it answers no pings, it cannot receive packets, so it still counts as down.
-      this.#context.host.nowMs() - peer.lastSeenMs > maxSpeakerStallWithoutFailoverMs
+      this.#context.host.nowMs() - peer.lastSeenMs > pauseToleranceMs
     ) {
       peer.isFiltered = true
       // This peer's heartbeats do not arrive. So use TCP probes to notice if its node fails.
@@ -144,7 +140,7 @@ export class ArpNdpAddressConflictHandler {
     this.#detector.probe(name)
   }
 
-  #resolve(dispute: Dispute, claim: ReceivedArpNdpReplyOrAnnouncement, nowMs: number): void {
+  #resolve(dispute: Dispute, claim: AddressClaim, nowMs: number): void {
     const { ip, mac, gratuitous } = claim
     const name = this.#findMemberName(mac)
     if (gratuitous) this.#ownership.onSuccessor(ip, name, mac)
@@ -157,11 +153,11 @@ export class ArpNdpAddressConflictHandler {
       else if (gratuitous && this.#context.config.liveness) this.#onContest(dispute, claim, name, nowMs)
     }
     dispute.claim = undefined
-    dispute.dueMs = nowMs + (this.#ownership.getState(ip) === "ceased" ? ceaseMs : minIntervalBetweenDefensiveArpsMs)
+    dispute.dueMs = nowMs + (this.#ownership.getState(ip) === "ceased" ? ceaseMs : defendIntervalMs)
   }
 
   /** Handles another speaker's announcement of an address that this node holds. Defends the address by announcing it again. */
-  #onContest(dispute: Dispute, { ip, mac }: ReceivedArpNdpReplyOrAnnouncement, by: string, nowMs: number): void {
+  #onContest(dispute: Dispute, { ip, mac }: AddressClaim, by: string, nowMs: number): void {
     const { host, counts, members } = this.#context
     // True if the other speaker ranks higher in the election, and none of its heartbeats has arrived.
     // Without heartbeats, rank alone settles the conflict.
@@ -177,7 +173,7 @@ export class ArpNdpAddressConflictHandler {
       dispute.defendedMs = nowMs
       this.#ownership.reclaim(ip)
     }
-    if (nowMs - dispute.reportedMs < minIntervalBetweenDefensiveArpsMs) return
+    if (nowMs - dispute.reportedMs < defendIntervalMs) return
     dispute.reportedMs = nowMs
     host.report({ kind: "contested", ip, by, mac, defended })
     // The other speaker is evidently running. If gossip lists it as dead, gossip is partitioned (a split brain).
@@ -190,10 +186,10 @@ export class ArpNdpAddressConflictHandler {
   }
 
   /** Handles a host outside the cluster that uses the address (RFC 5227 §2.4). */
-  #onConflict(dispute: Dispute, { ip, mac }: ReceivedArpNdpReplyOrAnnouncement, nowMs: number): void {
+  #onConflict(dispute: Dispute, { ip, mac }: AddressClaim, nowMs: number): void {
     const { host, counts, config } = this.#context
     counts.conflicts++
-    if (nowMs - dispute.defendedMs >= minIntervalBetweenDefensiveArpsMs || dispute.defences > 0) {
+    if (nowMs - dispute.defendedMs >= defendIntervalMs || dispute.defences > 0) {
       dispute.defendedMs = nowMs
       dispute.defences = 0
       host.announce(ip, "once")

@@ -1,42 +1,37 @@
-import type { SpeakerHeartbeatMessage, UnresponsiveNodeAlert } from "../../protocols/heartbeat/message.ts"
+import type { Heartbeat, HeartbeatSuspect } from "../../protocols/heartbeat/message.ts"
+import { computeDeadlineMs, type SilenceEvidence, classifySilence, computeRetryIntervalMs } from "./silence.ts"
+import { ForwardingMonitor } from "./forwarding.ts"
+import { HeartbeatOutbox } from "./outbox.ts"
+import { MonitoredPeer, type PeerSuspicion } from "./peer.ts"
 import {
-  computeHeartbeatFailureTimeoutMs,
-  type MissedHeartbeatEvidence,
-  diagnoseNodeFailureFromHeartbeats,
-  computeHeartbeatPingRetryIntervalMs,
-} from "./silence.ts"
-import { FailedSpeakerTracker } from "./forwarding.ts"
-import { HeartbeatSendQueue } from "./outbox.ts"
-import { RemoteSpeakerLivenessState, type NodeFailureEvidence } from "./peer.ts"
-import {
-  layer2HeartbeatIntervalMs,
-  processPauseDetectionThresholdMs,
-  minMissedHeartbeatsToDeclareNodeDown,
-  minHeartbeatAckTimeoutMs,
-  numberOfSpeakersMonitoringEachNode,
-  maxSpeakerStallWithoutFailoverMs,
+  heartbeatIntervalMs,
+  maxTimerLagMs,
+  minMissedPings,
+  minAckTimeoutMs,
+  monitorsPerNode,
+  pauseToleranceMs,
 } from "./settings.ts"
-import type { RemoteSpeakerGossipMember, SpeakerLivenessMonitorSharedState } from "./state.ts"
+import type { SegmentMember, SegmentContext } from "./state.ts"
 
 /** The callbacks through which the heartbeat failure detector reports failed speakers and asks about Service addresses. */
-export interface HeartbeatFailureDetectorListener {
+export interface FailureDetectorListener {
   /** Returns true if a failure or recovery of the named speaker could move a Service address to or from this node. */
   dependsOn(name: string): boolean
   /** Returns true if this node is next in line for at least one Service address of the named speaker. */
   isNextAfter(name: string): boolean
   /** Returns the speakers that this node still has to ask, in a heartbeat ping, whether they announce an address. */
   listQueriedPeers(): Iterable<string>
-  buildPingPayload(name: string): SpeakerHeartbeatMessage["addresses"]
-  buildAckPayload(ping: SpeakerHeartbeatMessage): Pick<SpeakerHeartbeatMessage, "addresses" | "sample">
+  buildPingPayload(name: string): Heartbeat["addresses"]
+  buildAckPayload(ping: Heartbeat): Pick<Heartbeat, "addresses" | "sample">
   /** Called for each ack that answers a recent ping. */
-  onAck(ack: SpeakerHeartbeatMessage): void
+  onAck(ack: Heartbeat): void
   /** Called when a peer has appeared, failed or recovered. */
-  onPeerChange(peer: RemoteSpeakerLivenessState): void
+  onPeerChange(peer: MonitoredPeer): void
   /** Called when this node is back after it was isolated or declared down. Clients may have switched to another node. */
   onRejoin(): void
 }
 
-export interface HeartbeatFailureDetectorOptions {
+export interface FailureDetectorOptions {
   /**
    * A random 32-bit session ID. Each ping carries it and each ack echoes it, so acks for pings from before a restart can be
    * ignored.
@@ -51,28 +46,28 @@ const maxAgeMs = 2000
 const portProbeIntervalMs = 10_000
 
 /** Uses heartbeats to detect failed speakers on one layer 2 network. See cluster/liveness/README.md for the protocol. */
-export class HeartbeatFailureDetector {
-  readonly peers = new Map<string, RemoteSpeakerLivenessState>()
-  readonly forwarding: FailedSpeakerTracker
+export class FailureDetector {
+  readonly peers = new Map<string, MonitoredPeer>()
+  readonly forwarding: ForwardingMonitor
   /** Until this time, this node ignores heartbeat pings, so that other nodes declare it down and take over its addresses. */
   mutedUntilMs = 0
-  readonly #context: SpeakerLivenessMonitorSharedState
-  readonly #listener: HeartbeatFailureDetectorListener
-  readonly #options: HeartbeatFailureDetectorOptions
-  readonly #outbox: HeartbeatSendQueue
+  readonly #context: SegmentContext
+  readonly #listener: FailureDetectorListener
+  readonly #options: FailureDetectorOptions
+  readonly #outbox: HeartbeatOutbox
   /** The speakers whose heartbeat ping is deferred until the rate limit has spare capacity, oldest first. */
-  readonly #deferred = new Set<RemoteSpeakerLivenessState>()
+  readonly #deferred = new Set<MonitoredPeer>()
   /** Peers with an unanswered ping that are not down yet. */
-  readonly #suspects = new Set<RemoteSpeakerLivenessState>()
+  readonly #suspects = new Set<MonitoredPeer>()
   /**
    * The other live speakers on this layer 2 network, in name order.
    * The list starts after this node's name and wraps around.
    */
-  #ring: RemoteSpeakerLivenessState[] = []
+  #ring: MonitoredPeer[] = []
   /** The speakers that this node monitors with heartbeat pings. */
-  #subjects: readonly RemoteSpeakerLivenessState[] = []
+  #subjects: readonly MonitoredPeer[] = []
   /** The speakers that monitor this node with heartbeat pings. */
-  #monitors: readonly RemoteSpeakerLivenessState[] = []
+  #monitors: readonly MonitoredPeer[] = []
   /**
    * True if this process was paused, for example by CPU starvation, while no monitored speaker answered its pings.
    * The next heartbeat reply clears the flag and makes this node announce its addresses again.
@@ -80,18 +75,14 @@ export class HeartbeatFailureDetector {
   #wasIsolatedBeforePause = false
   #nextRoundMs = Infinity
   #nextHelloMs = 0
-  #helloIntervalMs = layer2HeartbeatIntervalMs
+  #helloIntervalMs = heartbeatIntervalMs
 
-  constructor(
-    context: SpeakerLivenessMonitorSharedState,
-    listener: HeartbeatFailureDetectorListener,
-    options: HeartbeatFailureDetectorOptions,
-  ) {
+  constructor(context: SegmentContext, listener: FailureDetectorListener, options: FailureDetectorOptions) {
     this.#context = context
     this.#listener = listener
     this.#options = options
-    this.forwarding = new FailedSpeakerTracker(context)
-    this.#outbox = new HeartbeatSendQueue(context.host)
+    this.forwarding = new ForwardingMonitor(context)
+    this.#outbox = new HeartbeatOutbox(context.host)
   }
 
   get dueMs(): number {
@@ -125,7 +116,7 @@ export class HeartbeatFailureDetector {
   }
 
   /** Updates the monitored peers after the gossip members or the configuration have changed. */
-  update(before: ReadonlyMap<string, RemoteSpeakerGossipMember>): void {
+  update(before: ReadonlyMap<string, SegmentMember>): void {
     const { config, members } = this.#context
     for (const peer of this.peers.values()) {
       const member = members.get(peer.name)
@@ -160,8 +151,7 @@ export class HeartbeatFailureDetector {
     // Otherwise the LAN may have no other speakers at all, so wait for a discovery broadcast from one.
     const peer = this.#ring.length > 0 ? this.#getPeer(name) : this.peers.get(name)
     if (peer === undefined) return
-    const pauseMs =
-      peer.suspicion === undefined && peer.failure === undefined ? minHeartbeatAckTimeoutMs : layer2HeartbeatIntervalMs
+    const pauseMs = peer.suspicion === undefined && peer.failure === undefined ? minAckTimeoutMs : heartbeatIntervalMs
     if (this.#context.host.nowMs() - peer.pingedMs < pauseMs) return
     if (when === "now") this.#ping(peer)
     else this.#defer(peer)
@@ -179,7 +169,7 @@ export class HeartbeatFailureDetector {
     const lateMs = nowMs - this.dueMs
     this.#outbox.flush()
     if (!config.liveness) return
-    if (lateMs > processPauseDetectionThresholdMs && this.#ring.length > 0) {
+    if (lateMs > maxTimerLagMs && this.#ring.length > 0) {
       counts.pauses++
       this.#wasIsolatedBeforePause ||= this.responsive.length === 0
       host.report({ kind: "paused", lateMs })
@@ -195,7 +185,7 @@ export class HeartbeatFailureDetector {
   }
 
   /** Handles an authenticated heartbeat. Only an ack proves that the sender is alive, because other kinds can be replayed. */
-  receive(message: SpeakerHeartbeatMessage): void {
+  receive(message: Heartbeat): void {
     const { self } = this.#context.config
     if (message.from === self || (message.to !== "" && message.to !== self)) return
     const peer = this.#getPeer(message.from)
@@ -240,14 +230,13 @@ export class HeartbeatFailureDetector {
 
   #pingRound(nowMs: number): void {
     // All nodes ping at the same wall-clock instants, so one CPU wake-up handles several heartbeats.
-    this.#nextRoundMs =
-      nowMs + layer2HeartbeatIntervalMs - ((nowMs + this.#options.clockOffsetMs) % layer2HeartbeatIntervalMs)
+    this.#nextRoundMs = nowMs + heartbeatIntervalMs - ((nowMs + this.#options.clockOffsetMs) % heartbeatIntervalMs)
     for (const peer of this.#subjects) this.#ping(peer)
     // Ping each speaker that should monitor this node, if it has sent a discovery broadcast since the last ping.
     // That speaker may not have discovered this node yet, and the ping introduces this node to it.
     for (const peer of this.#monitors) if (peer.helloMs > peer.pingedMs) this.#defer(peer)
     const queried = [...this.#listener.listQueriedPeers()].flatMap((name) => this.peers.get(name) ?? [])
-    for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, numberOfSpeakersMonitoringEachNode))
+    for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, monitorsPerNode))
       if (peer.suspicion === undefined && peer.failure === undefined) this.#defer(peer)
   }
 
@@ -266,11 +255,11 @@ export class HeartbeatFailureDetector {
   }
 
   #scheduleHello(): void {
-    this.#helloIntervalMs = layer2HeartbeatIntervalMs
+    this.#helloIntervalMs = heartbeatIntervalMs
     this.#nextHelloMs = Math.min(this.#nextHelloMs, this.#context.host.nowMs())
   }
 
-  #defer(peer: RemoteSpeakerLivenessState): void {
+  #defer(peer: MonitoredPeer): void {
     this.#deferred.add(peer)
     this.#pingDeferred()
   }
@@ -285,7 +274,7 @@ export class HeartbeatFailureDetector {
     }
   }
 
-  #ping(peer: RemoteSpeakerLivenessState): void {
+  #ping(peer: MonitoredPeer): void {
     const { host, counts } = this.#context
     const nowMs = host.nowMs()
     if (peer.failure === undefined && (peer.suspicion?.pings ?? 0) === 0) {
@@ -299,14 +288,14 @@ export class HeartbeatFailureDetector {
     peer.unansweredPings++
     counts.probesSent++
     if (isOverdue) counts.probesMissed++
-    const suspects: UnresponsiveNodeAlert[] = []
+    const suspects: HeartbeatSuspect[] = []
     for (const other of this.#suspects) {
       const isSuspected = (other.suspicion?.pings ?? 0) > (this.#subjects.includes(other) ? 2 : 1)
       if (other !== peer && isSuspected && this.#isRelevant(other)) suspects.push({ name: other.name })
     }
     const addresses = this.#listener.buildPingPayload(peer.name)
     // Send one retry of an unanswered heartbeat ping as a broadcast, in case the peer's MAC address has changed.
-    this.#send("ping", pings === minMissedHeartbeatsToDeclareNodeDown - 1 ? undefined : peer.mac, {
+    this.#send("ping", pings === minMissedPings - 1 ? undefined : peer.mac, {
       to: peer.name,
       suspects,
       addresses,
@@ -314,21 +303,21 @@ export class HeartbeatFailureDetector {
     if (isOverdue && pings > 2 && peer.cause === undefined && this.#isRelevant(peer)) this.#probePort(peer)
   }
 
-  #probePort({ name }: RemoteSpeakerLivenessState): void {
+  #probePort({ name }: MonitoredPeer): void {
     const member = this.#context.members.get(name)
     if (member !== undefined) this.#context.host.probePort(member)
   }
 
-  #acknowledge(ping: SpeakerHeartbeatMessage, sender: RemoteSpeakerLivenessState | undefined): void {
+  #acknowledge(ping: Heartbeat, sender: MonitoredPeer | undefined): void {
     const nowMs = this.#context.host.nowMs()
     if (nowMs < this.mutedUntilMs) return
-    const suspects: UnresponsiveNodeAlert[] = []
+    const suspects: HeartbeatSuspect[] = []
     for (const { name } of ping.suspects) {
       const peer = this.#getPeer(name)
       if (peer === undefined) continue
       // True if other speakers have asked twice in a short time whether this peer is down.
       // A single question may be due to one late reply.
-      const isRepeated = nowMs - peer.queriedMs < 2 * layer2HeartbeatIntervalMs
+      const isRepeated = nowMs - peer.queriedMs < 2 * heartbeatIntervalMs
       peer.queriedMs = nowMs
       if (peer.failure !== undefined) suspects.push({ name, cause: peer.failure.cause, isConfirmed: true })
       else if (peer.cause !== undefined) suspects.push({ name, cause: peer.cause })
@@ -339,7 +328,7 @@ export class HeartbeatFailureDetector {
     this.#send("ack", ping.mac, { to, session, sentMs, downCount, suspects, ...this.#listener.buildAckPayload(ping) })
   }
 
-  #onAck(peer: RemoteSpeakerLivenessState, ack: SpeakerHeartbeatMessage): void {
+  #onAck(peer: MonitoredPeer, ack: Heartbeat): void {
     const nowMs = this.#context.host.nowMs()
     if (ack.session !== this.#options.session || ack.sentMs <= peer.ackedMs || nowMs - ack.sentMs > maxAgeMs) return
     const { isResponsive: wasResponsive, cause } = peer
@@ -376,7 +365,7 @@ export class HeartbeatFailureDetector {
    * Handles an alert in which the speaker `monitor` reports an unresponsive node.
    * This node verifies the alert with its own pings.
    */
-  #onAlert(monitor: RemoteSpeakerLivenessState, [suspect]: readonly UnresponsiveNodeAlert[]): void {
+  #onAlert(monitor: MonitoredPeer, [suspect]: readonly HeartbeatSuspect[]): void {
     const peer = suspect && this.peers.get(suspect.name)
     if (peer === undefined || peer.failure !== undefined || !this.#isRelevant(peer)) return
     this.probe(peer.name)
@@ -388,12 +377,12 @@ export class HeartbeatFailureDetector {
     // A node that does not monitor the peer asks only if it would take over one of the peer's addresses.
     // Otherwise, all nodes would flood the alert's sender.
     else if (this.#listener.isNextAfter(peer.name)) {
-      suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-numberOfSpeakersMonitoringEachNode)
+      suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-monitorsPerNode)
       this.#probePort(peer)
     }
   }
 
-  #confirm(by: string, suspects: readonly UnresponsiveNodeAlert[], nowMs: number): void {
+  #confirm(by: string, suspects: readonly HeartbeatSuspect[], nowMs: number): void {
     for (const { name, cause, isConfirmed = false } of suspects) {
       const suspicion = this.peers.get(name)?.suspicion
       if (suspicion === undefined || cause === undefined || suspicion.confirmation?.isConfirmed === true) continue
@@ -403,7 +392,7 @@ export class HeartbeatFailureDetector {
   }
 
   /** Pings a suspected speaker again. Declares it down if it stays silent and this node's own link is ruled out as the cause. */
-  #investigate(peer: RemoteSpeakerLivenessState, suspicion: NodeFailureEvidence, nowMs: number): void {
+  #investigate(peer: MonitoredPeer, suspicion: PeerSuspicion, nowMs: number): void {
     if (suspicion.hasLinkTestFailed === true && this.#context.host.receivedMs() >= (suspicion.linkTestMs ?? 0)) {
       // This node's own link has recovered.
       // The outage explains the missed heartbeats, so restart the heartbeat timeouts.
@@ -412,14 +401,14 @@ export class HeartbeatFailureDetector {
       return this.#listener.onRejoin()
     }
     const isSubject = this.#subjects.includes(peer)
-    const evidence: MissedHeartbeatEvidence = {
+    const evidence: SilenceEvidence = {
       missedPings: suspicion.pings,
       silentMs: nowMs - suspicion.sinceMs,
       timeoutMs: this.#getTimeoutMs(peer),
       port: peer.isPortOpen ? (suspicion.port ?? "no-answer") : "unknown",
       wasSeen: peer.mac !== undefined,
     }
-    const verdict = suspicion.cause === undefined ? diagnoseNodeFailureFromHeartbeats(evidence) : undefined
+    const verdict = suspicion.cause === undefined ? classifySilence(evidence) : undefined
     if (verdict !== undefined) {
       suspicion.cause = verdict
       if (isSubject) this.#send("suspect-node-alert", undefined, { suspects: [{ name: peer.name }] })
@@ -444,10 +433,9 @@ export class HeartbeatFailureDetector {
     if (verdict !== undefined) this.#listener.onPeerChange(peer)
     if (cause !== undefined && !this.#isRelevant(peer) && nowMs - peer.queriedMs > maxAgeMs)
       return this.#endSuspicion(peer)
-    const isRetry = suspicion.pings < minMissedHeartbeatsToDeclareNodeDown
-    const isRecent = evidence.silentMs < computeHeartbeatFailureTimeoutMs(evidence) + maxSpeakerStallWithoutFailoverMs
-    suspicion.dueMs =
-      nowMs + (isRecent ? computeHeartbeatPingRetryIntervalMs(evidence.timeoutMs) : layer2HeartbeatIntervalMs)
+    const isRetry = suspicion.pings < minMissedPings
+    const isRecent = evidence.silentMs < computeDeadlineMs(evidence) + pauseToleranceMs
+    suspicion.dueMs = nowMs + (isRecent ? computeRetryIntervalMs(evidence.timeoutMs) : heartbeatIntervalMs)
     const monitor = suspicion.monitors?.[(this.#options.session + suspicion.pings) % suspicion.monitors.length]
     if (isRetry && (isSubject || monitor !== undefined)) this.#ping(peer)
     else if (isRetry || (!isSubject && nowMs - peer.pingedMs >= evidence.silentMs / 4)) this.#defer(peer)
@@ -455,7 +443,7 @@ export class HeartbeatFailureDetector {
     // If the silent speaker's gossip port accepted the last TCP probe, probe the port again.
     // The port can stay open for a moment after the process is killed, so only a later probe reveals the crash.
     if (suspicion.port !== "accepts" || cause !== undefined || nowMs < peer.nextPortProbeMs) return
-    peer.nextPortProbeMs = nowMs + 2 * computeHeartbeatPingRetryIntervalMs(evidence.timeoutMs)
+    peer.nextPortProbeMs = nowMs + 2 * computeRetryIntervalMs(evidence.timeoutMs)
     this.#probePort(peer)
   }
 
@@ -464,9 +452,9 @@ export class HeartbeatFailureDetector {
    * own link has. Returns a description of the evidence, or undefined if there is none.
    */
   #findConfirmation(
-    peer: RemoteSpeakerLivenessState,
-    suspicion: NodeFailureEvidence,
-    { silentMs, timeoutMs }: MissedHeartbeatEvidence,
+    peer: MonitoredPeer,
+    suspicion: PeerSuspicion,
+    { silentMs, timeoutMs }: SilenceEvidence,
   ): string | undefined {
     const { host, members } = this.#context
     const { cause, confirmation, linkTestMs } = suspicion
@@ -474,15 +462,12 @@ export class HeartbeatFailureDetector {
     const member = members.get(peer.name)
     if (member?.state !== "alive") return `gossip does not list ${peer.name} as alive`
     const isOnlyPeer = this.#ring.length === 1 && this.#ring[0] === peer && peer.ackedMs > -Infinity
-    if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= maxSpeakerStallWithoutFailoverMs)) return undefined
+    if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= pauseToleranceMs)) return undefined
     // A packet has arrived since the link test began, so this node's own link is not the cause of the missed
     // heartbeats.
     if (linkTestMs !== undefined && host.receivedMs() >= linkTestMs)
       return "this node still receives ARP or NDP packets, so its own network link works"
-    if (
-      linkTestMs === undefined ||
-      host.nowMs() - linkTestMs >= Math.max(maxSpeakerStallWithoutFailoverMs, timeoutMs, silentMs / 8)
-    ) {
+    if (linkTestMs === undefined || host.nowMs() - linkTestMs >= Math.max(pauseToleranceMs, timeoutMs, silentMs / 8)) {
       suspicion.hasLinkTestFailed = linkTestMs !== undefined
       suspicion.linkTestMs = host.nowMs()
       host.testLink(member.address)
@@ -490,24 +475,24 @@ export class HeartbeatFailureDetector {
     return undefined
   }
 
-  #endSuspicion(peer: RemoteSpeakerLivenessState): void {
+  #endSuspicion(peer: MonitoredPeer): void {
     peer.suspicion = undefined
     this.#suspects.delete(peer)
   }
 
-  #retestPort(peer: RemoteSpeakerLivenessState): void {
+  #retestPort(peer: MonitoredPeer): void {
     peer.isPortOpen = false
     peer.nextPortProbeMs = 0
   }
 
-  #isRelevant(peer: RemoteSpeakerLivenessState): boolean {
+  #isRelevant(peer: MonitoredPeer): boolean {
     return this.#subjects.includes(peer) || this.#listener.dependsOn(peer.name)
   }
 
   /** Returns how long to wait for `peer` to answer a heartbeat ping, based on recent round-trip times. */
-  #getTimeoutMs(peer: RemoteSpeakerLivenessState): number {
+  #getTimeoutMs(peer: MonitoredPeer): number {
     if (peer.ackedMs === -Infinity && peer.mac !== undefined && this.#subjects.includes(peer))
-      return layer2HeartbeatIntervalMs
+      return heartbeatIntervalMs
     // A peer that this node monitors has its own timeout, which is computed from the round-trip times of regular pings.
     // Other peers are pinged too rarely for that, so they use the timeout of a monitored peer.
     return this.#subjects.includes(peer) ? peer.timeoutMs : (this.#subjects.at(-1) ?? peer).timeoutMs
@@ -517,14 +502,13 @@ export class HeartbeatFailureDetector {
    * Returns the heartbeat state of another speaker. Missing state is created only if heartbeats are enabled and the speaker is a
    * gossip member, so the map stays bounded.
    */
-  #getPeer(name: string): RemoteSpeakerLivenessState | undefined {
+  #getPeer(name: string): MonitoredPeer | undefined {
     const { config, members } = this.#context
-    if (!this.peers.has(name) && config.liveness && members.has(name))
-      this.peers.set(name, new RemoteSpeakerLivenessState(name))
+    if (!this.peers.has(name) && config.liveness && members.has(name)) this.peers.set(name, new MonitoredPeer(name))
     return this.peers.get(name)
   }
 
-  #onChange(peer: RemoteSpeakerLivenessState): void {
+  #onChange(peer: MonitoredPeer): void {
     if (this.#ring.length === 0) this.#scheduleHello()
     const { self } = this.#context.config
     let [low, high] = [0, this.#ring.length]
@@ -541,8 +525,8 @@ export class HeartbeatFailureDetector {
   }
 
   #updateSubjects(): void {
-    this.#subjects = this.#ring.slice(0, numberOfSpeakersMonitoringEachNode)
-    this.#monitors = this.#ring.slice(-numberOfSpeakersMonitoringEachNode)
+    this.#subjects = this.#ring.slice(0, monitorsPerNode)
+    this.#monitors = this.#ring.slice(-monitorsPerNode)
     if (this.#ring.length === 0) this.#nextRoundMs = Infinity
     else if (this.#nextRoundMs === Infinity) this.#nextRoundMs = this.#context.host.nowMs()
     this.#publishNodes()
@@ -553,11 +537,7 @@ export class HeartbeatFailureDetector {
     this.#context.host.onNodesChange({ responsive: this.responsive, silent: silent.map(({ name }) => name) })
   }
 
-  #send(
-    kind: SpeakerHeartbeatMessage["kind"],
-    mac: string | undefined,
-    fields: Partial<SpeakerHeartbeatMessage>,
-  ): void {
+  #send(kind: Heartbeat["kind"], mac: string | undefined, fields: Partial<Heartbeat>): void {
     const { config, host } = this.#context
     const { to = "", session = this.#options.session, sentMs = host.nowMs(), downCount = 0, sample } = fields
     const { suspects = [], addresses = [] } = fields

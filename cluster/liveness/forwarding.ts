@@ -1,58 +1,57 @@
-import type { RemoteSpeakerLivenessState } from "./peer.ts"
-import { layer2HeartbeatIntervalMs, maxGratuitousArpDelayAfterFailoverMs } from "./settings.ts"
-import type { SpeakerLivenessMonitorSharedState } from "./state.ts"
+import type { MonitoredPeer } from "./peer.ts"
+import { heartbeatIntervalMs, maxUnannouncedMs } from "./settings.ts"
+import type { SegmentContext } from "./state.ts"
 
 /**
  * Tracks nodes whose speaker has failed but whose kernel still forwards traffic.
  * Open connections through such a node keep working.
  */
-export class FailedSpeakerTracker {
+export class ForwardingMonitor {
   /** The time of the next round of TCP probes. The caller must call `tick` then. */
   dueMs = Infinity
   /** When this node last received a heartbeat reply. A recent reply shows that this node's own link works. */
   lastAckMs = -Infinity
-  readonly #context: SpeakerLivenessMonitorSharedState
-  readonly #peers = new Map<RemoteSpeakerLivenessState, { readonly endMs: number; silentMs: number }>()
+  readonly #context: SegmentContext
+  readonly #peers = new Map<MonitoredPeer, { readonly endMs: number; silentMs: number }>()
   #probedMs = 0
 
-  constructor(context: SpeakerLivenessMonitorSharedState) {
+  constructor(context: SegmentContext) {
     this.#context = context
   }
 
-  has(peer: RemoteSpeakerLivenessState | undefined): boolean {
+  has(peer: MonitoredPeer | undefined): boolean {
     return peer !== undefined && this.#peers.has(peer)
   }
 
   /** Returns true if the peer's kernel has recently answered a TCP probe of its gossip port. */
-  hasAnswered(peer: RemoteSpeakerLivenessState): boolean {
+  hasAnswered(peer: MonitoredPeer): boolean {
     return this.#context.host.nowMs() - peer.kernelSeenMs <= getMaxSilenceMs(peer)
   }
 
   /** Starts periodic TCP probes that check whether the peer's node is still up although its heartbeats have stopped. */
-  track(peer: RemoteSpeakerLivenessState): void {
+  track(peer: MonitoredPeer): void {
     const nowMs = this.#context.host.nowMs()
     if (!this.has(peer) && !this.hasAnswered(peer)) peer.kernelSeenMs = -Infinity
-    this.#peers.set(peer, { endMs: nowMs + maxGratuitousArpDelayAfterFailoverMs, silentMs: 0 })
-    this.dueMs = Math.min(this.dueMs, nowMs + layer2HeartbeatIntervalMs)
+    this.#peers.set(peer, { endMs: nowMs + maxUnannouncedMs, silentMs: 0 })
+    this.dueMs = Math.min(this.dueMs, nowMs + heartbeatIntervalMs)
   }
 
   /** Stops the TCP probes of a peer. From then on, only heartbeats decide whether the peer is up. */
-  forget(peer: RemoteSpeakerLivenessState): void {
+  forget(peer: MonitoredPeer): void {
     this.#peers.delete(peer)
     peer.kernelSeenMs = -Infinity
     peer.isFiltered = false
   }
 
   /** Sends a TCP probe to each tracked node whose speaker has failed. Returns the nodes that this call stopped tracking. */
-  tick(): readonly RemoteSpeakerLivenessState[] {
+  tick(): readonly MonitoredPeer[] {
     const { host, members } = this.#context
     const nowMs = host.nowMs()
     if (nowMs < this.dueMs) return []
-    const ended: RemoteSpeakerLivenessState[] = []
+    const ended: MonitoredPeer[] = []
     for (const [peer, watch] of this.#peers) {
       if (peer.kernelSeenMs > this.#probedMs) watch.silentMs = 0
-      else if (this.lastAckMs > this.#probedMs && peer.kernelSeenMs > -Infinity)
-        watch.silentMs += layer2HeartbeatIntervalMs
+      else if (this.lastAckMs > this.#probedMs && peer.kernelSeenMs > -Infinity) watch.silentMs += heartbeatIntervalMs
       const member = members.get(peer.name)
       // The node has stopped answering TCP probes. So assume that it no longer forwards traffic.
       if (watch.silentMs >= getMaxSilenceMs(peer)) this.forget(peer)
@@ -62,10 +61,10 @@ export class FailedSpeakerTracker {
       if (!this.has(peer)) ended.push(peer)
     }
     this.#probedMs = nowMs
-    this.dueMs = this.#peers.size === 0 ? Infinity : nowMs + layer2HeartbeatIntervalMs
+    this.dueMs = this.#peers.size === 0 ? Infinity : nowMs + heartbeatIntervalMs
     return ended
   }
 }
 
 /** Returns how long TCP probes may go unanswered before the peer's whole machine, not just its speaker, counts as down. */
-const getMaxSilenceMs = (peer: RemoteSpeakerLivenessState): number => 2 * layer2HeartbeatIntervalMs + peer.timeoutMs
+const getMaxSilenceMs = (peer: MonitoredPeer): number => 2 * heartbeatIntervalMs + peer.timeoutMs

@@ -1,24 +1,24 @@
-import { countHeartbeatsThatFitInFrame } from "../../protocols/heartbeat/frame.ts"
-import type { SpeakerHeartbeatMessage } from "../../protocols/heartbeat/message.ts"
-import { heartbeatRateLimitBurstFrames, maxHeartbeatFramesPerSecond } from "./settings.ts"
-import type { SpeakerLivenessMonitorCallbacks } from "./state.ts"
+import { countHeartbeatsPerFrame } from "../../protocols/heartbeat/frame.ts"
+import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
+import { heartbeatBurstFrames, heartbeatFramesPerSecond } from "./settings.ts"
+import type { SegmentEnvironment } from "./state.ts"
 
 interface Queued {
-  readonly message: SpeakerHeartbeatMessage
+  readonly message: Heartbeat
   readonly mac: string | undefined
 }
 
-const frameIntervalMs = 1000 / maxHeartbeatFramesPerSecond
+const frameIntervalMs = 1000 / heartbeatFramesPerSecond
 const maxQueued = 1024
 
 /** Limits the rate of heartbeat frames on one interface with a token bucket. Heartbeats over the limit wait in a queue. */
-export class HeartbeatSendQueue {
-  readonly #host: Pick<SpeakerLivenessMonitorCallbacks, "nowMs" | "send" | "countDrop">
+export class HeartbeatOutbox {
+  readonly #host: Pick<SegmentEnvironment, "nowMs" | "send" | "countDrop">
   readonly #queues = { high: new Map<string, Queued>(), normal: new Map<string, Queued>() }
   /** The time at which the token bucket that limits heartbeats was empty. Tokens accumulate from this time on. */
   #emptyMs: number
 
-  constructor(host: Pick<SpeakerLivenessMonitorCallbacks, "nowMs" | "send" | "countDrop">) {
+  constructor(host: Pick<SegmentEnvironment, "nowMs" | "send" | "countDrop">) {
     this.#host = host
     // Start with an empty token bucket, so that repeated restarts cannot exceed the heartbeat rate limit.
     this.#emptyMs = host.nowMs()
@@ -31,11 +31,11 @@ export class HeartbeatSendQueue {
 
   /** The earliest time at which a low-priority ping can be sent without delaying the regular heartbeats. */
   get spareMs(): number {
-    return this.#emptyMs + (heartbeatRateLimitBurstFrames - 1) * frameIntervalMs
+    return this.#emptyMs + (heartbeatBurstFrames - 1) * frameIntervalMs
   }
 
   /** Sends a heartbeat to `mac`, or broadcasts it. Above the rate limit it is queued, or dropped if the queue is full. */
-  send(message: SpeakerHeartbeatMessage, mac: string | undefined, priority: "high" | "normal"): void {
+  send(message: Heartbeat, mac: string | undefined, priority: "high" | "normal"): void {
     if (this.dueMs === Infinity && this.#takeToken()) return this.#host.send([message], mac)
     const queue = this.#queues[priority]
     // Queue only the newest heartbeat of each kind for each recipient.
@@ -54,7 +54,7 @@ export class HeartbeatSendQueue {
       )
       // Pack as many queued heartbeats as possible into one frame.
       // Broadcast the frame if they have different recipients.
-      const batch = waiting.slice(0, countHeartbeatsThatFitInFrame(waiting.map(({ message }) => message)))
+      const batch = waiting.slice(0, countHeartbeatsPerFrame(waiting.map(({ message }) => message)))
       for (const { queue, key } of batch) queue.delete(key)
       const [mac, ...others] = new Set(batch.map((each) => each.mac))
       this.#host.send(
@@ -67,7 +67,7 @@ export class HeartbeatSendQueue {
   #takeToken(): boolean {
     const nowMs = this.#host.nowMs()
     if (nowMs < this.#emptyMs + frameIntervalMs) return false
-    this.#emptyMs = Math.max(this.#emptyMs, nowMs - heartbeatRateLimitBurstFrames * frameIntervalMs) + frameIntervalMs
+    this.#emptyMs = Math.max(this.#emptyMs, nowMs - heartbeatBurstFrames * frameIntervalMs) + frameIntervalMs
     return true
   }
 }

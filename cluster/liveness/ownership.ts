@@ -1,21 +1,21 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import {
-  type ServiceIpAnnouncementStatus,
-  type SpeakerHeartbeatMessage,
-  maxServiceIpsPerHeartbeat,
-  ipConflictPrecedencesLowToHigh,
+  type HeartbeatAddressState,
+  type Heartbeat,
+  maxHeartbeatAddresses,
+  claimPrecedences,
 } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { HeartbeatFailureDetector } from "./detector.ts"
-import type { DetectedSpeakerFailure, RemoteSpeakerLivenessState } from "./peer.ts"
+import type { FailureDetector } from "./detector.ts"
+import type { PeerFailure, MonitoredPeer } from "./peer.ts"
 import {
-  minIntervalBetweenDefensiveArpsMs,
-  expectedGossipConvergenceMs,
-  ipHandoverTimeoutAfterLostElectionMs,
-  ipHandoverTimeoutForIneligibleNodeMs,
-  minMissedHeartbeatsToDeclareNodeDown,
+  defendIntervalMs,
+  gossipConvergenceMs,
+  handoverTimeoutMs,
+  ineligibleHandoverMs,
+  minMissedPings,
 } from "./settings.ts"
-import type { IpFailoverState, SpeakerLivenessMonitorSharedState, LocalNodeRankInLayer2Election } from "./state.ts"
+import type { ElectionOverrides, SegmentContext, RankedAddress } from "./state.ts"
 
 /** Whether and why this node answers ARP and NDP for one address. */
 type Entry =
@@ -24,7 +24,7 @@ type Entry =
   | { readonly state: "yielded"; readonly holder: string; readonly sinceMs: number; isReported?: true }
   /** This node has given up the address because of an address conflict. */
   | { readonly state: "ceased" }
-  | HandOver
+  | Handover
 
 interface Active {
   /**
@@ -39,7 +39,7 @@ interface Active {
   competitor?: { readonly name: string; readonly sinceMs: number }
 }
 
-interface HandOver {
+interface Handover {
   readonly state: "handing-over"
   readonly sinceMs: number
   /** The recovered node to which this node returns the address. Undefined if this is not a failback. */
@@ -63,14 +63,14 @@ const isActive = (entry: Entry | undefined): entry is Active => entry?.state ===
  * Decides for which addresses this node answers ARP and NDP on one layer 2 segment, based on the election results and on which
  * peers have failed.
  */
-export class Layer2AddressOwnershipTracker {
-  readonly table = new Map<Ip, LocalNodeRankInLayer2Election>()
+export class AddressOwnership {
+  readonly table = new Map<Ip, RankedAddress>()
   /** For each peer node, the addresses to ask about in a heartbeat, to learn whether that peer announces them. */
   readonly queries = new Map<string, Set<Ip>>()
   /** The time of the next scheduled action: ending an address hand-over, or repeating a gratuitous announcement. */
   dueMs = Infinity
-  readonly #context: SpeakerLivenessMonitorSharedState
-  readonly #detector: HeartbeatFailureDetector
+  readonly #context: SegmentContext
+  readonly #detector: FailureDetector
   /**
    * Whether and why this node answers ARP and NDP for each address.
    * An address has no entry while this node is only a standby for it.
@@ -88,12 +88,12 @@ export class Layer2AddressOwnershipTracker {
   #dependencies = new Set<string>()
   #previousDependencies = new Set<string>()
 
-  constructor(context: SpeakerLivenessMonitorSharedState, detector: HeartbeatFailureDetector) {
+  constructor(context: SegmentContext, detector: FailureDetector) {
     this.#context = context
     this.#detector = detector
   }
 
-  get answering(): IpFailoverState {
+  get answering(): ElectionOverrides {
     const { taken, unannounced, yielded, handingOver } = this.#deviations
     return omitUndefined({
       taken: new Set(taken),
@@ -136,7 +136,7 @@ export class Layer2AddressOwnershipTracker {
    * Stores this node's position in the layer 2 election for one address.
    * @param wasAnswered True to keep answering ARP and NDP for the address after a restart.
    */
-  upsert(watched: LocalNodeRankInLayer2Election, wasAnswered: boolean): void {
+  upsert(watched: RankedAddress, wasAnswered: boolean): void {
     if (wasAnswered && !this.table.has(watched.ip)) this.#set(watched.ip, { state: "own", announcedMs: -Infinity })
     this.table.set(watched.ip, watched)
   }
@@ -162,7 +162,7 @@ export class Layer2AddressOwnershipTracker {
     const entry = this.#entries.get(ip)
     if (watched === undefined) return
     if (watched.role === "own") return this.#acquire(watched, entry, "own")
-    let replaced: (DetectedSpeakerFailure & { from: string }) | undefined
+    let replaced: (PeerFailure & { from: string }) | undefined
     let isForwarded = true
     for (const name of watched.ahead) {
       if (this.#context.members.get(name)?.state !== "alive") continue
@@ -182,7 +182,7 @@ export class Layer2AddressOwnershipTracker {
   }
 
   /** Decides again which addresses this node announces, after another speaker has appeared, failed or recovered. */
-  onPeerChange({ name }: RemoteSpeakerLivenessState): void {
+  onPeerChange({ name }: MonitoredPeer): void {
     if (this.dependsOn(name) || this.#dependencies.size === 0) this.evaluateAll()
     // Ask the peer whether it also announces this node's addresses. Skip those for which this node surely ranks higher.
     for (const [ip, entry] of this.#entries)
@@ -198,10 +198,10 @@ export class Layer2AddressOwnershipTracker {
    * Returns the Service addresses to list in the next heartbeat ping.
    * The ping asks the speaker `name` whether it announces them.
    */
-  buildPingPayload(name: string): readonly ServiceIpAnnouncementStatus[] {
+  buildPingPayload(name: string): readonly HeartbeatAddressState[] {
     const ips = this.queries.get(name)
     if (ips === undefined) return []
-    const next = ips.values().take(maxServiceIpsPerHeartbeat).toArray()
+    const next = ips.values().take(maxHeartbeatAddresses).toArray()
     // A ping has room for only some of the queued addresses. Rotate the queue, so that every address gets a turn.
     for (const ip of next) if (ips.delete(ip)) ips.add(ip)
     return next.map((ip) => ({ ip, precedence: this.#getPrecedence(ip, name) }))
@@ -211,7 +211,7 @@ export class Layer2AddressOwnershipTracker {
    * Builds the reply to another speaker's heartbeat ping. For each address in the ping, the reply says whether this
    * node answers ARP or NDP for it, and which of the two nodes ranks higher in the election.
    */
-  buildAckPayload({ from, addresses }: SpeakerHeartbeatMessage): readonly ServiceIpAnnouncementStatus[] {
+  buildAckPayload({ from, addresses }: Heartbeat): readonly HeartbeatAddressState[] {
     return addresses.map(({ ip, precedence }) => {
       if (precedence === "stopped-announcing") this.#onReleased(ip)
       else if (
@@ -224,7 +224,7 @@ export class Layer2AddressOwnershipTracker {
     })
   }
 
-  onAck({ from, mac, addresses }: SpeakerHeartbeatMessage): void {
+  onAck({ from, mac, addresses }: Heartbeat): void {
     for (const { ip, precedence } of addresses) {
       const entry = this.#entries.get(ip)
       const watched = this.table.get(ip)
@@ -315,7 +315,7 @@ export class Layer2AddressOwnershipTracker {
           // This node has given up its last address, but no other speaker has taken the address over.
           // The others probably still think that this node announces it.
           // Stop answering their heartbeats, so that they declare this node down and take over.
-          this.#detector.mutedUntilMs = nowMs + ipHandoverTimeoutAfterLostElectionMs
+          this.#detector.mutedUntilMs = nowMs + handoverTimeoutMs
         if (entry.returnsTo !== undefined) this.#reportYield(ip, entry.returnsTo, entry.successor?.mac ?? "")
         else host.report({ kind: "handed-over", ip, afterMs: nowMs - entry.sinceMs, ...entry.successor })
       }
@@ -341,7 +341,7 @@ export class Layer2AddressOwnershipTracker {
    * Returns the failure that heartbeats have detected for the node `name`.
    * Undefined if the node is up or its state is unknown.
    */
-  #getFailure(name: string, { ip, elsewhere }: LocalNodeRankInLayer2Election): DetectedSpeakerFailure | undefined {
+  #getFailure(name: string, { ip, elsewhere }: RankedAddress): PeerFailure | undefined {
     const { peers } = this.#detector
     if (peers.size === 0) return undefined
     const peer = peers.get(name)
@@ -356,10 +356,10 @@ export class Layer2AddressOwnershipTracker {
   }
 
   #acquire(
-    watched: LocalNodeRankInLayer2Election,
+    watched: RankedAddress,
     entry: Entry | undefined,
     state: Active["state"],
-    replaced?: DetectedSpeakerFailure & { from: string },
+    replaced?: PeerFailure & { from: string },
   ): void {
     const { ip } = watched
     if (entry === undefined) return this.#succeed(watched, replaced?.from, replaced, 0, state)
@@ -378,16 +378,15 @@ export class Layer2AddressOwnershipTracker {
 
   /** Starts answering ARP and NDP for the address, unless a higher-ranked node turns out to be alive. */
   #succeed(
-    { ip, role, ahead }: LocalNodeRankInLayer2Election,
+    { ip, role, ahead }: RankedAddress,
     from: string | undefined,
-    failure: DetectedSpeakerFailure | undefined,
+    failure: PeerFailure | undefined,
     firstIndex = ahead.indexOf(from ?? "") + 1,
     state: Active["state"] = role === "own" ? "own" : "taken",
   ): void {
     const { host, members, counts } = this.#context
     const isPresent = (name: string) =>
-      this.#isReachable(name) &&
-      (this.#detector.peers.get(name)?.unansweredPings ?? 0) < minMissedHeartbeatsToDeclareNodeDown
+      this.#isReachable(name) && (this.#detector.peers.get(name)?.unansweredPings ?? 0) < minMissedPings
     // Find a node that beats this node in the election and still answers heartbeats, although gossip lists it as dead.
     const holder = ahead.find((name, i) => i >= firstIndex && members.get(name)?.state === "dead" && isPresent(name))
     if (holder !== undefined) {
@@ -419,11 +418,11 @@ export class Layer2AddressOwnershipTracker {
       return this.#reportYield(ip, to, mac ?? "")
     }
     const returnsTo = isTakenOver(entry) ? to : undefined
-    const next: HandOver =
+    const next: Handover =
       entry.state === "handing-over"
         ? entry
         : { state: "handing-over", sinceMs: this.#context.host.nowMs(), endMs: Infinity, returnsTo }
-    const timeoutMs = role === "standby" ? ipHandoverTimeoutAfterLostElectionMs : ipHandoverTimeoutForIneligibleNodeMs
+    const timeoutMs = role === "standby" ? handoverTimeoutMs : ineligibleHandoverMs
     next.endMs = Math.min(next.endMs, next.sinceMs + timeoutMs)
     this.dueMs = Math.min(this.dueMs, next.endMs)
     this.#set(ip, next)
@@ -438,28 +437,27 @@ export class Layer2AddressOwnershipTracker {
   #contest(
     ip: Ip,
     entry: Active,
-    { from, mac }: Pick<SpeakerHeartbeatMessage, "from" | "mac">,
-    peerPrecedence: ServiceIpAnnouncementStatus["precedence"],
+    { from, mac }: Pick<Heartbeat, "from" | "mac">,
+    peerPrecedence: HeartbeatAddressState["precedence"],
   ) {
     const { host, config } = this.#context
     const ownPrecedence = this.#getPrecedence(ip, from)
-    const lead =
-      ipConflictPrecedencesLowToHigh.indexOf(ownPrecedence) - ipConflictPrecedencesLowToHigh.indexOf(peerPrecedence)
+    const lead = claimPrecedences.indexOf(ownPrecedence) - claimPrecedences.indexOf(peerPrecedence)
     if (ownPrecedence === "ranks-above-peer" || lead > 0 || (lead === 0 && config.self < from)) return false
     const nowMs = host.nowMs()
     if (ownPrecedence === "may-rank-above-peer") {
-      if (entry.competitor?.name !== from || nowMs - entry.competitor.sinceMs > minIntervalBetweenDefensiveArpsMs) {
+      if (entry.competitor?.name !== from || nowMs - entry.competitor.sinceMs > defendIntervalMs) {
         entry.competitor = { name: from, sinceMs: nowMs }
         host.report({ kind: "contested", ip, by: from, mac, defended: false })
       }
-      if (nowMs - entry.competitor.sinceMs < expectedGossipConvergenceMs) return true
+      if (nowMs - entry.competitor.sinceMs < gossipConvergenceMs) return true
     }
     this.#set(ip, { state: "yielded", holder: from, sinceMs: nowMs })
     this.#reportYield(ip, from, mac)
     return true
   }
 
-  #getPrecedence(ip: Ip, peer: string): ServiceIpAnnouncementStatus["precedence"] {
+  #getPrecedence(ip: Ip, peer: string): HeartbeatAddressState["precedence"] {
     const entry = this.#entries.get(ip)
     const watched = this.table.get(ip)
     if (isActive(entry) && watched !== undefined) return this.#rank(watched, peer)
@@ -468,7 +466,7 @@ export class Layer2AddressOwnershipTracker {
   }
 
   #rank(
-    { role, ahead, aheadWithStaleGossip }: LocalNodeRankInLayer2Election,
+    { role, ahead, aheadWithStaleGossip }: RankedAddress,
     peer: string,
   ): "ranks-below-peer" | "may-rank-above-peer" | "ranks-above-peer" {
     if (ahead.includes(peer)) return "ranks-below-peer"
@@ -485,9 +483,9 @@ export class Layer2AddressOwnershipTracker {
     this.#context.host.report({ kind: "yielded", ip, to, mac })
   }
 
-  #reportSplit({ ip, role }: LocalNodeRankInLayer2Election, entry: Entry & { state: "yielded" }, mac: string): void {
+  #reportSplit({ ip, role }: RankedAddress, entry: Entry & { state: "yielded" }, mac: string): void {
     const { host, counts } = this.#context
-    if (entry.isReported === true || host.nowMs() - entry.sinceMs < 1.5 * expectedGossipConvergenceMs) return
+    if (entry.isReported === true || host.nowMs() - entry.sinceMs < 1.5 * gossipConvergenceMs) return
     entry.isReported = true
     if (role !== "own") return
     counts.splits++

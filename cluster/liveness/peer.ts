@@ -1,18 +1,18 @@
-import type { NodeFailureCause } from "../../protocols/heartbeat/message.ts"
-import { minHeartbeatAckTimeoutMs } from "./settings.ts"
+import type { FailureCause } from "../../protocols/heartbeat/message.ts"
+import { minAckTimeoutMs } from "./settings.ts"
 
 /**
  * The evidence that a peer speaker has failed. It is collected from the first unanswered heartbeat ping until the speaker answers
  * or is declared down.
  */
-export interface NodeFailureEvidence {
+export interface PeerSuspicion {
   readonly sinceMs: number
   pings: number
   /** When to next ping the unresponsive speaker or declare it down. */
   dueMs: number
   port?: "accepts" | "refused"
   /** The type of failure that this node's pings and TCP probes indicate. Absent while it is too early to tell. */
-  cause?: NodeFailureCause
+  cause?: FailureCause
   /** When this node last checked that its own network link works, by sending ARP or NDP requests to its neighbors. */
   linkTestMs?: number
   /** True if this node has tested its own link with ARP or NDP requests and got no reply. */
@@ -21,24 +21,24 @@ export interface NodeFailureEvidence {
    * The other speakers that monitor the suspected speaker and have broadcast an alert that it is unresponsive.
    * An attacker could replay an old alert, so this node pings these speakers to get a fresh confirmation.
    */
-  monitors?: readonly RemoteSpeakerLivenessState[]
+  monitors?: readonly MonitoredPeer[]
   /**
    * A report from another node (`by`) that also cannot reach the suspected speaker. `isConfirmed` is true if the reporting node
    * has already declared that speaker down.
    */
-  confirmation?: { readonly by: string; readonly cause: NodeFailureCause; readonly isConfirmed: boolean }
+  confirmation?: { readonly by: string; readonly cause: FailureCause; readonly isConfirmed: boolean }
 }
 
 /** Why another speaker is considered down on a layer 2 network segment. */
-export interface DetectedSpeakerFailure {
-  readonly cause: NodeFailureCause
+export interface PeerFailure {
+  readonly cause: FailureCause
   readonly reasons: readonly string[]
 }
 
 const roundTripSamples = 8
 
 /** The failure detector's state for one other speaker on one segment. */
-export class RemoteSpeakerLivenessState {
+export class MonitoredPeer {
   readonly name: string
   /** The peer's MAC. Undefined until one of its heartbeats has been seen. */
   mac: string | undefined
@@ -54,8 +54,8 @@ export class RemoteSpeakerLivenessState {
   unansweredPings = 0
   /** When this node was last asked to confirm that this speaker is down. */
   queriedMs = -Infinity
-  suspicion: NodeFailureEvidence | undefined
-  failure: DetectedSpeakerFailure | undefined
+  suspicion: PeerSuspicion | undefined
+  failure: PeerFailure | undefined
   /** True if the network seems to drop this speaker's heartbeats. Missing heartbeats then cause no failover. */
   isFiltered = false
   /**
@@ -85,11 +85,11 @@ export class RemoteSpeakerLivenessState {
 
   /** The ack timeout: one and a half times the longest recent round trip. */
   get timeoutMs(): number {
-    return Math.max(minHeartbeatAckTimeoutMs, 1.5 * Math.max(...this.#roundTripsMs))
+    return Math.max(minAckTimeoutMs, 1.5 * Math.max(...this.#roundTripsMs))
   }
 
   /** The confirmed or suspected cause of the peer's failure to answer this node. Undefined while the peer answers. */
-  get cause(): NodeFailureCause | undefined {
+  get cause(): FailureCause | undefined {
     return this.failure?.cause ?? this.suspicion?.cause
   }
 

@@ -1,10 +1,10 @@
-import type { SpeakerHeartbeatMessage } from "../../protocols/heartbeat/message.ts"
+import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { Layer2AddressOwnershipTracker } from "./ownership.ts"
-import type { SpeakerLivenessMonitorSharedState } from "./state.ts"
+import type { AddressOwnership } from "./ownership.ts"
+import type { SegmentContext } from "./state.ts"
 
 /** The results of the test ARP and NDP requests that this node sends for other nodes' Service addresses. */
-export interface ArpNdpReachabilityResult {
+export interface ReachabilityResult {
   /** The Service addresses that get no ARP or NDP reply although their node is up. Each value is the node's name. */
   readonly addresses: ReadonlyMap<Ip, string>
   /** The nodes that reply to this node's test ARP or NDP requests. */
@@ -20,9 +20,9 @@ const maxUnanswered = 1024
  * Detects switches that drop ARP or NDP for Service addresses, by sending test requests to another speaker.
  * Causes no failover.
  */
-export class ArpNdpReachabilityChecker {
-  readonly #context: SpeakerLivenessMonitorSharedState
-  readonly #ownership: Layer2AddressOwnershipTracker
+export class ReachabilityChecker {
+  readonly #context: SegmentContext
+  readonly #ownership: AddressOwnership
   #samples: Iterator<Ip, undefined> | undefined
   #nextSampleMs = 0
   /** The speaker to which this node sends test ARP or NDP requests. Missing replies suggest that a switch drops them. */
@@ -41,12 +41,12 @@ export class ArpNdpReachabilityChecker {
     | undefined
   readonly #unanswered = new Map<Ip, { readonly sinceMs: number; readonly misses: number }>()
 
-  constructor(context: SpeakerLivenessMonitorSharedState, ownership: Layer2AddressOwnershipTracker) {
+  constructor(context: SegmentContext, ownership: AddressOwnership) {
     this.#context = context
     this.#ownership = ownership
   }
 
-  get result(): ArpNdpReachabilityResult {
+  get result(): ReachabilityResult {
     const nowMs = this.#context.host.nowMs()
     const subject = this.#subject
     if (subject === undefined || nowMs - subject.sampledMs > reportAfterMs)
@@ -73,7 +73,7 @@ export class ArpNdpReachabilityChecker {
     return ip
   }
 
-  onAck({ from, mac, sample, addresses }: SpeakerHeartbeatMessage): void {
+  onAck({ from, mac, sample, addresses }: Heartbeat): void {
     const { host } = this.#context
     for (const { ip, precedence } of from === this.#subject?.name ? addresses : [])
       if (precedence === "not-announcing") this.#unanswered.delete(ip)

@@ -1,26 +1,22 @@
-import type { SpeakerHeartbeatMessage } from "../../protocols/heartbeat/message.ts"
+import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import { ArpNdpAddressConflictHandler } from "./conflicts.ts"
+import { ConflictHandler } from "./conflicts.ts"
+import { FailureDetector, type FailureDetectorListener, type FailureDetectorOptions } from "./detector.ts"
+import { AddressOwnership } from "./ownership.ts"
+import { ReachabilityChecker, type ReachabilityResult } from "./reachability.ts"
+import { heartbeatIntervalMs } from "./settings.ts"
 import {
-  HeartbeatFailureDetector,
-  type HeartbeatFailureDetectorListener,
-  type HeartbeatFailureDetectorOptions,
-} from "./detector.ts"
-import { Layer2AddressOwnershipTracker } from "./ownership.ts"
-import { ArpNdpReachabilityChecker, type ArpNdpReachabilityResult } from "./reachability.ts"
-import { layer2HeartbeatIntervalMs } from "./settings.ts"
-import {
-  type IpFailoverState,
-  type ReceivedArpNdpReplyOrAnnouncement,
-  type SpeakerLivenessMonitorConfig,
-  type Layer2FailoverCounters,
-  initialLayer2FailoverCounters,
-  type SpeakerLivenessMonitorSharedState,
-  type SpeakerLivenessMonitorCallbacks,
+  type ElectionOverrides,
+  type AddressClaim,
+  type SegmentConfig,
+  type LivenessCounts,
+  noLivenessCounts,
+  type SegmentContext,
+  type SegmentEnvironment,
 } from "./state.ts"
 
 /** The state of heartbeats on one interface, for `troupe status`. */
-export interface Layer2HeartbeatStatus {
+export interface HeartbeatStatus {
   /** The names of the speakers that this node monitors and that answer its heartbeats. */
   readonly responsive: readonly string[]
   /** Live gossip members that do not answer on this interface. */
@@ -31,21 +27,21 @@ export interface Layer2HeartbeatStatus {
  * Detects failed speakers on one interface, and decides which addresses this node announces there.
  * Deterministic, with no I/O.
  */
-export class SpeakerLivenessMonitor {
-  readonly #context: SpeakerLivenessMonitorSharedState
-  readonly #detector: HeartbeatFailureDetector
-  readonly #ownership: Layer2AddressOwnershipTracker
-  readonly #conflicts: ArpNdpAddressConflictHandler
-  readonly #reachability: ArpNdpReachabilityChecker
-  #members: SpeakerLivenessMonitorConfig["members"] = []
+export class SegmentLiveness {
+  readonly #context: SegmentContext
+  readonly #detector: FailureDetector
+  readonly #ownership: AddressOwnership
+  readonly #conflicts: ConflictHandler
+  readonly #reachability: ReachabilityChecker
+  #members: SegmentConfig["members"] = []
 
-  constructor(host: SpeakerLivenessMonitorCallbacks, options: HeartbeatFailureDetectorOptions) {
+  constructor(host: SegmentEnvironment, options: FailureDetectorOptions) {
     const config = { self: "", mac: "", liveness: false, conflictPolicy: "defend" } as const
-    this.#context = { host, config, members: new Map(), counts: { ...initialLayer2FailoverCounters } }
-    this.#detector = new HeartbeatFailureDetector(this.#context, this.#createListener(), options)
-    this.#ownership = new Layer2AddressOwnershipTracker(this.#context, this.#detector)
-    this.#conflicts = new ArpNdpAddressConflictHandler(this.#context, this.#detector, this.#ownership)
-    this.#reachability = new ArpNdpReachabilityChecker(this.#context, this.#ownership)
+    this.#context = { host, config, members: new Map(), counts: { ...noLivenessCounts } }
+    this.#detector = new FailureDetector(this.#context, this.#createListener(), options)
+    this.#ownership = new AddressOwnership(this.#context, this.#detector)
+    this.#conflicts = new ConflictHandler(this.#context, this.#detector, this.#ownership)
+    this.#reachability = new ReachabilityChecker(this.#context, this.#ownership)
   }
 
   /** When the caller must next call `tick`, or Infinity if no timer is running. Any method call can change this time. */
@@ -57,15 +53,15 @@ export class SpeakerLivenessMonitor {
    * The sets of Service addresses that this node has taken over, has given up or is handing over.
    * These sets override the election result when this node decides whether to answer an ARP or NDP request.
    */
-  get answering(): IpFailoverState {
+  get answering(): ElectionOverrides {
     return this.#ownership.answering
   }
 
-  get reachability(): ArpNdpReachabilityResult {
+  get reachability(): ReachabilityResult {
     return this.#reachability.result
   }
 
-  get heartbeats(): Layer2HeartbeatStatus {
+  get heartbeats(): HeartbeatStatus {
     const { peers, responsive } = this.#detector
     const isAlive = (name: string) => this.#context.members.get(name)?.state === "alive"
     const silent = [...peers.values()].filter(({ name, cause }) => cause !== undefined && isAlive(name))
@@ -73,9 +69,9 @@ export class SpeakerLivenessMonitor {
   }
 
   /** Returns the numbers of address takeovers, conflicts, heartbeat pings and similar events since the previous call. */
-  takeCounts(): Layer2FailoverCounters {
+  takeCounts(): LivenessCounts {
     const counts = { ...this.#context.counts }
-    Object.assign(this.#context.counts, initialLayer2FailoverCounters)
+    Object.assign(this.#context.counts, noLivenessCounts)
     return counts
   }
 
@@ -84,7 +80,7 @@ export class SpeakerLivenessMonitor {
    * @param removed If given, the update is incremental and deletes these addresses.
    * Otherwise it replaces all addresses.
    */
-  update(desired: SpeakerLivenessMonitorConfig, removed?: readonly Ip[], inherited?: IpFailoverState): void {
+  update(desired: SegmentConfig, removed?: readonly Ip[], inherited?: ElectionOverrides): void {
     const { self, mac, liveness, conflictPolicy, members, addresses } = desired
     const { config, members: before } = this.#context
     const ownership = this.#ownership
@@ -114,12 +110,12 @@ export class SpeakerLivenessMonitor {
   }
 
   /** Handles a heartbeat whose authentication tag has been verified. */
-  onHeartbeat(message: SpeakerHeartbeatMessage): void {
+  onHeartbeat(message: Heartbeat): void {
     this.#detector.receive(message)
   }
 
   /** Handles an ARP or NDP packet that claims an address. The caller must drop packets that this node's other interfaces sent. */
-  onClaim(claim: ReceivedArpNdpReplyOrAnnouncement): void {
+  onClaim(claim: AddressClaim): void {
     if (claim.mac === this.#context.config.mac) return
     this.#reachability.onClaim(claim.ip)
     this.#conflicts.onClaim(claim)
@@ -139,10 +135,10 @@ export class SpeakerLivenessMonitor {
 
   #reannounce(): void {
     for (const ip of this.#ownership.listAnnounced())
-      if (this.#context.host.isOnLink(ip)) this.#ownership.reannounce(ip, layer2HeartbeatIntervalMs)
+      if (this.#context.host.isOnLink(ip)) this.#ownership.reannounce(ip, heartbeatIntervalMs)
   }
 
-  #createListener(): HeartbeatFailureDetectorListener {
+  #createListener(): FailureDetectorListener {
     return {
       dependsOn: (name) => this.#ownership.dependsOn(name),
       isNextAfter: (name) => this.#ownership.isNextAfter(name),
@@ -169,9 +165,9 @@ export class SpeakerLivenessMonitor {
  * Caches a lookup table by node name for each gossip member list, so that it is not rebuilt for every network
  * interface.
  */
-const indexes = new WeakMap<SpeakerLivenessMonitorConfig["members"], SpeakerLivenessMonitorSharedState["members"]>()
+const indexes = new WeakMap<SegmentConfig["members"], SegmentContext["members"]>()
 
-function indexByName(members: SpeakerLivenessMonitorConfig["members"]): SpeakerLivenessMonitorSharedState["members"] {
+function indexByName(members: SegmentConfig["members"]): SegmentContext["members"] {
   const index = indexes.get(members) ?? new Map(members.map((member) => [member.name, member]))
   indexes.set(members, index)
   return index

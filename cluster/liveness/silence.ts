@@ -1,14 +1,8 @@
-import type { NodeFailureCause } from "../../protocols/heartbeat/message.ts"
-import {
-  layer2HeartbeatIntervalMs,
-  minMissedHeartbeatsToDeclareNodeDown,
-  minHeartbeatAckTimeoutMs,
-  maxSpeakerStallWithoutFailoverMs,
-  extraTimeoutForFirstHeartbeatMs,
-} from "./settings.ts"
+import type { FailureCause } from "../../protocols/heartbeat/message.ts"
+import { heartbeatIntervalMs, minMissedPings, minAckTimeoutMs, pauseToleranceMs, peerDiscoveryMs } from "./settings.ts"
 
 /** This node's own observations of a peer that has stopped answering pings. */
-export interface MissedHeartbeatEvidence {
+export interface SilenceEvidence {
   readonly missedPings: number
   /** Time since the first unanswered ping. */
   readonly silentMs: number
@@ -25,30 +19,28 @@ export interface MissedHeartbeatEvidence {
 }
 
 /** Returns the interval between repeated pings to a peer that does not answer, for a given ack timeout. */
-export const computeHeartbeatPingRetryIntervalMs = (timeoutMs: number): number =>
-  Math.min(layer2HeartbeatIntervalMs, Math.max(minHeartbeatAckTimeoutMs, timeoutMs / 4))
+export const computeRetryIntervalMs = (timeoutMs: number): number =>
+  Math.min(heartbeatIntervalMs, Math.max(minAckTimeoutMs, timeoutMs / 4))
 
 /** Returns how long a peer speaker must leave heartbeat pings unanswered before this node considers it failed. */
-export function computeHeartbeatFailureTimeoutMs(silentPeer: MissedHeartbeatEvidence): number {
+export function computeDeadlineMs(silentPeer: SilenceEvidence): number {
   const { timeoutMs, port, wasSeen } = silentPeer
-  const retriesMs =
-    2 * timeoutMs + (minMissedHeartbeatsToDeclareNodeDown - 2) * computeHeartbeatPingRetryIntervalMs(timeoutMs)
-  if (!wasSeen) return retriesMs + extraTimeoutForFirstHeartbeatMs
+  const retriesMs = 2 * timeoutMs + (minMissedPings - 2) * computeRetryIntervalMs(timeoutMs)
+  if (!wasSeen) return retriesMs + peerDiscoveryMs
   // Allow extra time for a stalled speaker process, unless a TCP probe shows that the whole node is unreachable.
-  return port === "no-answer" ? retriesMs : retriesMs + maxSpeakerStallWithoutFailoverMs
+  return port === "no-answer" ? retriesMs : retriesMs + pauseToleranceMs
 }
 
 /** Returns why the peer has failed, as seen from this node, or undefined if it is too early to say. */
-export function diagnoseNodeFailureFromHeartbeats(evidence: MissedHeartbeatEvidence): NodeFailureCause | undefined {
+export function classifySilence(evidence: SilenceEvidence): FailureCause | undefined {
   const { missedPings, silentMs, port, wasSeen } = evidence
-  if (port === "refused" && missedPings >= minMissedHeartbeatsToDeclareNodeDown - 2) return "process-dead"
-  if (missedPings < minMissedHeartbeatsToDeclareNodeDown || silentMs < computeHeartbeatFailureTimeoutMs(evidence))
-    return undefined
+  if (port === "refused" && missedPings >= minMissedPings - 2) return "process-dead"
+  if (missedPings < minMissedPings || silentMs < computeDeadlineMs(evidence)) return undefined
   if (!wasSeen) return "not-on-segment"
   return port === "no-answer" ? "node-gone" : "heartbeat-timeout"
 }
 
-const causes: Readonly<Record<NodeFailureCause, string>> = {
+const causes: Readonly<Record<FailureCause, string>> = {
   "process-dead": "the speaker that announced the address has died",
   "node-gone": "the node that announced the address is unreachable",
   "heartbeat-timeout":
@@ -58,4 +50,4 @@ const causes: Readonly<Record<NodeFailureCause, string>> = {
 }
 
 /** Describes why a node lost an address to another node, as a clause for Kubernetes Events and the address history. */
-export const describeNodeFailureCause = (cause: NodeFailureCause): string => causes[cause]
+export const describeCause = (cause: FailureCause): string => causes[cause]

@@ -1,14 +1,14 @@
-import type { NodeFailureCause, SpeakerHeartbeatMessage } from "../../protocols/heartbeat/message.ts"
+import type { FailureCause, Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /** The inputs of failure detection on one layer 2 segment: its settings, the gossip members and the election results. */
-export interface SpeakerLivenessMonitorConfig {
+export interface SegmentConfig {
   readonly self: string
   /** The MAC of this node's interface on the monitored layer 2 segment. */
   readonly mac: string
   /** The other speakers. Reuse the same array while they are unchanged, because a new array causes extra work. */
-  readonly members: readonly RemoteSpeakerGossipMember[]
-  readonly addresses: readonly LocalNodeRankInLayer2Election[]
+  readonly members: readonly SegmentMember[]
+  readonly addresses: readonly RankedAddress[]
   /**
    * Enables failure detection by heartbeats. If false, only gossip detects failed speakers. Address hand-overs and conflict
    * detection still work.
@@ -22,7 +22,7 @@ export interface SpeakerLivenessMonitorConfig {
 }
 
 /** Another speaker's entry in the gossip member list. */
-export interface RemoteSpeakerGossipMember {
+export interface SegmentMember {
   readonly name: string
   /** The address of the member's gossip listener. */
   readonly address: Ip
@@ -34,7 +34,7 @@ export interface RemoteSpeakerGossipMember {
 }
 
 /** This node's position in the layer 2 election for one address. */
-export interface LocalNodeRankInLayer2Election {
+export interface RankedAddress {
   readonly ip: Ip
   /**
    * - `own`: this node is elected to announce the address.
@@ -57,24 +57,24 @@ export interface LocalNodeRankInLayer2Election {
 }
 
 /** An ARP reply, an ARP announcement or a Neighbor Advertisement. Any host can send one. */
-export interface ReceivedArpNdpReplyOrAnnouncement {
+export interface AddressClaim {
   readonly ip: Ip
   readonly mac: string
   readonly gratuitous: boolean
 }
 
 /**
- * The clock, network access and callbacks that a `SpeakerLivenessMonitor` uses. The methods must not call the `SpeakerLivenessMonitor`
+ * The clock, network access and callbacks that a `SegmentLiveness` uses. The methods must not call the `SegmentLiveness`
  * synchronously.
  */
-export interface SpeakerLivenessMonitorCallbacks {
+export interface SegmentEnvironment {
   nowMs(): number
   /** Sends one frame with these messages to `mac`, or broadcasts it. */
-  send(messages: readonly SpeakerHeartbeatMessage[], mac: string | undefined): void
+  send(messages: readonly Heartbeat[], mac: string | undefined): void
   /** Counts a heartbeat that was dropped because the send queue was full. */
   countDrop(reason: "heartbeat-queue-full"): void
-  /** Opens a TCP connection to the member's gossip port. The result goes to `SpeakerLivenessMonitor.onPortProbe`. */
-  probePort(member: RemoteSpeakerGossipMember): void
+  /** Opens a TCP connection to the member's gossip port. The result goes to `SegmentLiveness.onPortProbe`. */
+  probePort(member: SegmentMember): void
   /** Sends an ARP request or Neighbor Solicitation to `mac`, or to all hosts. Returns `limited` if the rate limit prevents it. */
   resolve(ip: Ip, mac: string | undefined): "sent" | "limited" | "failed"
   /**
@@ -100,18 +100,18 @@ export interface SpeakerLivenessMonitorCallbacks {
   isNeighbor(ip: Ip): boolean
   /** Called when a failover, handover or conflict changes the addresses that this node answers ARP and NDP for. */
   onAnsweringChange(): void
-  onNodesChange(nodes: NodeNamesByHeartbeatState): void
-  report(event: ServiceIpOwnershipEvent): void
+  onNodesChange(nodes: MonitoredNodes): void
+  report(event: LivenessEvent): void
 }
 
 /** The nodes that this node monitors, split into those that answer heartbeats and those that no longer answer. */
-export interface NodeNamesByHeartbeatState {
+export interface MonitoredNodes {
   readonly responsive: readonly string[]
   readonly silent: readonly string[]
 }
 
 /** The Service addresses that are in a failover, handover or conflict on this node. Normally there are none. */
-export interface IpFailoverState {
+export interface ElectionOverrides {
   /** The addresses that this node has taken over, because all higher-ranked nodes are down on this segment. */
   readonly taken: ReadonlySet<Ip>
   /**
@@ -126,8 +126,8 @@ export interface IpFailoverState {
 }
 
 /** Counts the takeovers, address conflicts, heartbeat pings and other events of layer 2 failure detection, for the metrics. */
-export interface Layer2FailoverCounters {
-  readonly takeovers: Readonly<Partial<Record<NodeFailureCause, number>>>
+export interface LivenessCounts {
+  readonly takeovers: Readonly<Partial<Record<FailureCause, number>>>
   /** How many times this node has stopped announcing an address in favor of another speaker. */
   readonly yields: number
   /** The number of times that another speaker has announced an address that this node answers for. */
@@ -142,15 +142,15 @@ export interface Layer2FailoverCounters {
 }
 
 /** The state that failure detection, address takeover and conflict handling share on one network interface. */
-export interface SpeakerLivenessMonitorSharedState {
-  readonly host: SpeakerLivenessMonitorCallbacks
-  readonly counts: { -readonly [Name in keyof Layer2FailoverCounters]: Layer2FailoverCounters[Name] }
-  config: Pick<SpeakerLivenessMonitorConfig, "self" | "mac" | "liveness" | "conflictPolicy">
-  members: ReadonlyMap<string, RemoteSpeakerGossipMember>
+export interface SegmentContext {
+  readonly host: SegmentEnvironment
+  readonly counts: { -readonly [Name in keyof LivenessCounts]: LivenessCounts[Name] }
+  config: Pick<SegmentConfig, "self" | "mac" | "liveness" | "conflictPolicy">
+  members: ReadonlyMap<string, SegmentMember>
 }
 
 /** The initial counts of layer 2 takeovers, address conflicts, heartbeat pings and related events. All are zero. */
-export const initialLayer2FailoverCounters: Layer2FailoverCounters = {
+export const noLivenessCounts: LivenessCounts = {
   takeovers: {},
   yields: 0,
   contests: 0,
@@ -165,12 +165,12 @@ export const initialLayer2FailoverCounters: Layer2FailoverCounters = {
  * A change of an address's owner, or a conflict over an address. It is recorded in logs, Kubernetes Events and the address
  * history.
  */
-export type ServiceIpOwnershipEvent =
+export type LivenessEvent =
   | {
       readonly kind: "taken-over"
       readonly ip: Ip
       readonly from: string
-      readonly cause: NodeFailureCause
+      readonly cause: FailureCause
       /** The evidence that the node `from` has failed, as short statements. */
       readonly reasons: readonly string[]
     }

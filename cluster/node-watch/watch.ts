@@ -1,7 +1,7 @@
-import type { NodeNamesByHeartbeatState } from "../liveness/state.ts"
+import type { MonitoredNodes } from "../liveness/state.ts"
 
 /** A speaker's schedule for the probes that check whether other nodes are alive. `actors/node-watch/` sends the probes. */
-export interface NodeLivenessProbeSchedule {
+export interface NodeWatchSchedule {
   /** The other nodes, sorted by name. The list starts with the name that follows this node's, and wraps around. */
   readonly others: readonly string[]
   /**
@@ -18,7 +18,7 @@ export interface NodeLivenessProbeSchedule {
 }
 
 /** The plan for the next round of probes that check whether other nodes are alive. */
-export interface NextNodesToProbeForLiveness {
+export interface ProbeRound {
   readonly nodes: readonly string[]
   /**
    * If true, each node is probed on several TCP ports and pinged through gossip, with one retry. If false, each node is
@@ -29,15 +29,15 @@ export interface NextNodesToProbeForLiveness {
 }
 
 /** The result of one round of probes that check whether other nodes are alive: which nodes answered, and the timing. */
-export interface NodeLivenessProbeRoundResult {
-  readonly probeRound: NextNodesToProbeForLiveness
+export interface ProbeRoundResult {
+  readonly probeRound: ProbeRound
   readonly answered: ReadonlySet<string>
   readonly requestedAtMs: number
   readonly nowMs: number
 }
 
 /** The nodes that did and did not answer a round of probes, as reported to the controller. */
-export interface NodeLivenessProbeSummary {
+export interface NodeSilence {
   /** For each unresponsive node, how long it has been unresponsive. Empty if all nodes answer. */
   readonly silentForMs: ReadonlyMap<string, number>
   /** The nodes that answered in this round of liveness probes. */
@@ -46,12 +46,12 @@ export interface NodeLivenessProbeSummary {
 
 /** The schedule of node liveness probes after a change, and the round of probes to run next. */
 export interface UpdatedNodeProbeSchedule {
-  readonly schedule: NodeLivenessProbeSchedule
-  readonly nextRound: NextNodesToProbeForLiveness
+  readonly schedule: NodeWatchSchedule
+  readonly nextRound: ProbeRound
 }
 
 /** The timeout of one round of the probes that check whether other nodes are alive. */
-export const nodeLivenessProbeTimeoutMs = 250
+export const nodeProbeTimeoutMs = 250
 /**
  * The number of nodes that each speaker routinely probes. So each node is also probed by three speakers.
  * If one of them restarts, two can still confirm a failure.
@@ -92,7 +92,7 @@ const fullRoundIntervalMs = 60_000
 const maxLatenessMs = 100
 
 /** The initial schedule of the probes that check whether other nodes are alive. It lists no nodes yet. */
-export const initialNodeLivenessProbeSchedule: NodeLivenessProbeSchedule = {
+export const initialNodeWatch: NodeWatchSchedule = {
   others: [],
   answeredMs: new Map(),
   silentSinceMs: new Map(),
@@ -101,13 +101,13 @@ export const initialNodeLivenessProbeSchedule: NodeLivenessProbeSchedule = {
 }
 
 /** Sets the nodes that this speaker probes to check that they are alive. */
-export function setNodesToProbeForLiveness(
-  schedule: NodeLivenessProbeSchedule,
+export function withWatchedNodes(
+  schedule: NodeWatchSchedule,
   ownNodeName: string,
   nodes: readonly string[],
   /** All nodes in the cluster, including those that this speaker does not probe. */
   existingNodes: ReadonlySet<string>,
-): NodeLivenessProbeSchedule {
+): NodeWatchSchedule {
   const sorted = nodes.filter((name) => name !== ownNodeName).toSorted()
   const after = sorted.findIndex((name) => name > ownNodeName)
   const others = after < 0 ? sorted : [...sorted.slice(after), ...sorted.slice(0, after)]
@@ -128,9 +128,9 @@ export function setNodesToProbeForLiveness(
 }
 
 /** Records which nodes answer layer 2 heartbeats. If a node has just stopped answering, schedules immediate TCP probes. */
-export function scheduleNodeProbesIfHeartbeatsStop(
-  previous: NodeLivenessProbeSchedule,
-  nodes: NodeNamesByHeartbeatState,
+export function applyHeartbeats(
+  previous: NodeWatchSchedule,
+  nodes: MonitoredNodes,
   nowMs: number,
 ): UpdatedNodeProbeSchedule {
   const { responsive, silent } = nodes
@@ -138,21 +138,18 @@ export function scheduleNodeProbesIfHeartbeatsStop(
   const hasBecomeSilent = silent.some((name) => previous.responsive.has(name) && previous.answeredMs.has(name))
   return {
     schedule,
-    nextRound: hasBecomeSilent ? planImmediateRound(schedule) : planNodeLivenessProbeRound(schedule, nowMs),
+    nextRound: hasBecomeSilent ? planImmediateRound(schedule) : planProbeRound(schedule, nowMs),
   }
 }
 
-const planImmediateRound = ({ others }: NodeLivenessProbeSchedule): NextNodesToProbeForLiveness => ({
+const planImmediateRound = ({ others }: NodeWatchSchedule): ProbeRound => ({
   nodes: others.slice(0, maxProbed),
   isThorough: true,
   inMs: 0,
 })
 
 /** Returns the nodes to probe next, and the delay until those probes are due. */
-export function planNodeLivenessProbeRound(
-  schedule: NodeLivenessProbeSchedule,
-  nowMs: number,
-): NextNodesToProbeForLiveness {
+export function planProbeRound(schedule: NodeWatchSchedule, nowMs: number): ProbeRound {
   const { others, answeredMs, silentSinceMs, probedAllMs, responsive } = schedule
   const all = others.slice(0, maxProbed)
   if (silentSinceMs.size > 0) {
@@ -175,15 +172,15 @@ export function planNodeLivenessProbeRound(
  * Records which nodes answered a round of liveness probes, and plans the next round. The returned `report` lists the
  * unresponsive nodes. If it is set, the caller must report it to the controller.
  */
-export function applyNodeLivenessProbeResults(
-  previous: NodeLivenessProbeSchedule,
-  roundResult: NodeLivenessProbeRoundResult,
-): UpdatedNodeProbeSchedule & { readonly report?: NodeLivenessProbeSummary } {
+export function applyProbeResults(
+  previous: NodeWatchSchedule,
+  roundResult: ProbeRoundResult,
+): UpdatedNodeProbeSchedule & { readonly report?: NodeSilence } {
   const { probeRound, answered, requestedAtMs, nowMs } = roundResult
   const { nodes, isThorough } = probeRound
   const answeredMs = new Map(previous.answeredMs)
   for (const node of nodes) if (answered.has(node)) answeredMs.set(node, nowMs)
-  const isLate = nowMs - requestedAtMs > nodeLivenessProbeTimeoutMs + maxLatenessMs
+  const isLate = nowMs - requestedAtMs > nodeProbeTimeoutMs + maxLatenessMs
   const silent = nodes.filter((node) => !answered.has(node) && answeredMs.has(node))
   const probedAllMs = nodes.length >= Math.min(previous.others.length, maxProbed) ? nowMs : previous.probedAllMs
   const schedule = { ...previous, answeredMs, probedAllMs }
@@ -193,12 +190,12 @@ export function applyNodeLivenessProbeResults(
     const hasNewSilence = silent.some((node) => !previous.silentSinceMs.has(node))
     return {
       schedule,
-      nextRound: hasNewSilence ? planImmediateRound(schedule) : planNodeLivenessProbeRound(schedule, nowMs),
+      nextRound: hasNewSilence ? planImmediateRound(schedule) : planProbeRound(schedule, nowMs),
     }
   }
   const silentSinceMs = new Map(silent.map((node) => [node, previous.silentSinceMs.get(node) ?? requestedAtMs]))
   const after = { ...schedule, silentSinceMs }
-  const nextRound = planNodeLivenessProbeRound(after, nowMs)
+  const nextRound = planProbeRound(after, nowMs)
   if (silent.length === 0 && previous.silentSinceMs.size === 0) return { schedule: after, nextRound }
   const silentForMs = new Map([...silentSinceMs].map(([node, sinceMs]) => [node, nowMs - sinceMs]))
   return { schedule: after, nextRound, report: { silentForMs, answered: nodes.filter((node) => answered.has(node)) } }

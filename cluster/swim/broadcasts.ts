@@ -1,7 +1,7 @@
-import { memberlistMessageLimits } from "../../protocols/memberlist/numbers.ts"
+import { memberlistLimits } from "../../protocols/memberlist/numbers.ts"
 
 /** A message that waits to be gossiped, already encoded. */
-export interface GossipBroadcast {
+export interface Broadcast {
   /** The deduplication key. A new gossip message replaces a queued message that has the same key. */
   readonly key: string
   readonly bytes: Uint8Array
@@ -16,31 +16,31 @@ export interface GossipBroadcast {
 
 const LENGTH_BYTES = 2
 /** The maximum number of broadcasts that can be added to a gossip packet. A packet holds 255 messages, including the main one. */
-const MAX_PARTS = memberlistMessageLimits.compoundParts - 1
+const MAX_PARTS = memberlistLimits.compoundParts - 1
 
-export interface GossipBroadcastBatch {
+export interface BroadcastBatch {
   readonly messages: Uint8Array[]
-  readonly queue: GossipBroadcast[]
+  readonly queue: Broadcast[]
   /** The gossip broadcasts that reached the retransmit limit and were removed from the queue. */
-  readonly finished: GossipBroadcast[]
+  readonly finished: Broadcast[]
 }
 
 /**
  * Takes the queued broadcasts that fit into a packet, each at most once. Those that were sent least often come first, then
  * the longest, then the newest.
  */
-export function takeGossipBroadcastBatch(
-  queue: readonly GossipBroadcast[],
+export function takeBroadcasts(
+  queue: readonly Broadcast[],
   budgetBytes: number,
   retransmitLimit: number,
-): GossipBroadcastBatch {
+): BroadcastBatch {
   const ordered = [...queue].sort(
     (a, b) => a.transmits - b.transmits || b.bytes.length - a.bytes.length || b.order - a.order,
   )
   let budget = budgetBytes
   const messages: Uint8Array[] = []
-  const kept: GossipBroadcast[] = []
-  const finished: GossipBroadcast[] = []
+  const kept: Broadcast[] = []
+  const finished: Broadcast[] = []
   for (const broadcast of ordered) {
     const cost = broadcast.bytes.length + LENGTH_BYTES
     if (cost > budget || messages.length === MAX_PARTS) {

@@ -1,6 +1,6 @@
-import type { GossipMemberSuspectMessage } from "../../protocols/memberlist/message.ts"
-import { getNodeGossipEndpoint, isAliveOrSuspect } from "./state.ts"
-import { sendWithPiggybackedGossip, setGossipProtocolTimer, type GossipStateMachineContext } from "./step-context.ts"
+import type { SuspectMessage } from "../../protocols/memberlist/message.ts"
+import { getNodeEndpoint, isLive } from "./state.ts"
+import { sendWithGossip, setTimer, type StepContext } from "./step-context.ts"
 
 /**
  * A node that loses its network wrongly suspects that all other gossip members have failed.
@@ -11,7 +11,7 @@ import { sendWithPiggybackedGossip, setGossipProtocolTimer, type GossipStateMach
  * Records that a gossip message has arrived. After a long silence, this node was probably cut off from the network, so
  * it gives the members that it suspects more time to respond.
  */
-export function recordInboundGossipTraffic(context: GossipStateMachineContext): void {
+export function recordInboundTraffic(context: StepContext): void {
   const { draft, nowMs } = context
   const silentMs = nowMs - draft.lastReceivedMs
   draft.lastReceivedMs = nowMs
@@ -21,17 +21,17 @@ export function recordInboundGossipTraffic(context: GossipStateMachineContext): 
   draft.queue = draft.queue.filter(({ isAccusation }) => !isAccusation)
   for (const [name, suspicion] of draft.suspicions) {
     const node = draft.nodes.get(name)
-    if (node === undefined || !isAliveOrSuspect(node)) continue
+    if (node === undefined || !isLive(node)) continue
     const afterMs = Math.max(suspicion.minMs, suspicion.dueMs - nowMs)
     draft.suspicions.set(name, { ...suspicion, startedMs: nowMs, dueMs: nowMs + afterMs })
-    setGossipProtocolTimer(context, `suspicion/${name}`, afterMs)
-    const accused: GossipMemberSuspectMessage = {
+    setTimer(context, `suspicion/${name}`, afterMs)
+    const accused: SuspectMessage = {
       kind: "suspect",
       node: name,
       from: draft.name,
       incarnation: node.incarnation,
     }
-    sendWithPiggybackedGossip(context, getNodeGossipEndpoint(node), accused)
+    sendWithGossip(context, getNodeEndpoint(node), accused)
   }
 }
 

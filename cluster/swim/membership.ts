@@ -1,38 +1,23 @@
 import {
-  type GossipMemberAliveMessage,
-  type GossipMemberDeadMessage,
-  encodeGossipUdpMessage,
+  type AliveMessage,
+  type DeadMessage,
+  encodeMessage,
   type GossipUdpMessage,
-  type GossipPushPullMemberEntry,
-  type GossipMemberSuspectMessage,
+  type PushPullNode,
+  type SuspectMessage,
 } from "../../protocols/memberlist/message.ts"
-import { memberlistMessageLimits, memberlistProtocolVersionBytes } from "../../protocols/memberlist/numbers.ts"
+import { memberlistLimits, memberlistVersionBytes } from "../../protocols/memberlist/numbers.ts"
+import { countConfirmations, suspicionLeftMs, suspicionRange } from "./formulas.ts"
+import { adjustHealthScore } from "./health.ts"
+import { computeMaxIncarnation, maxIncarnation, spendIncarnationBudget } from "./incarnations.ts"
+import { formatNodeAddress, type GossipIpAndPort, getNodeEndpoint, isLive, swimLimits, type SwimNode } from "./state.ts"
 import {
-  countExpectedSuspicionConfirmations,
-  computeGossipSuspicionTimeLeftMs,
-  computeGossipSuspicionTimeoutRange,
-} from "./formulas.ts"
-import { adjustOwnGossipHealthScore } from "./health.ts"
-import {
-  computeMaxAcceptedGossipIncarnation,
-  maxGossipIncarnationNumber,
-  updateGossipIncarnationTokenBucket,
-} from "./incarnations.ts"
-import {
-  formatGossipNodeAddress,
-  type GossipIpAndPort,
-  getNodeGossipEndpoint,
-  isAliveOrSuspect,
-  gossipTableSizeLimits,
-  type GossipMemberRecord,
-} from "./state.ts"
-import {
-  finishLeavingGossipCluster,
-  getOwnGossipIpBytes,
-  rejectGossipMessage,
-  setGossipProtocolTimer,
-  type GossipStateMachineContext,
-  gossipMemberStatesByWireCode,
+  completeLeave,
+  getOwnAddress,
+  rejectMessage,
+  setTimer,
+  type StepContext,
+  nodeStateCodes,
 } from "./step-context.ts"
 
 /**
@@ -45,9 +30,9 @@ import {
  * - `isBootstrap` is true if this node generated the message.
  * - `isVerified` is true if the message came from a trusted source, over a TCP connection that this node opened.
  */
-export function onGossipMemberAliveMessage(
-  context: GossipStateMachineContext,
-  message: GossipMemberAliveMessage,
+export function onAlive(
+  context: StepContext,
+  message: AliveMessage,
   { isBootstrap = false, isVerified = false } = {},
 ): void {
   const { draft } = context
@@ -57,18 +42,16 @@ export function onGossipMemberAliveMessage(
   const { addr, vsn = new Uint8Array() } = message
   // Reject a message whose version list has the wrong length.
   // Passing it on could crash MetalLB speakers or break their gossip (memberlist 0.5.1).
-  if (vsn.length !== memberlistProtocolVersionBytes.length)
-    return rejectGossipMessage(context, "bad-versions", message.node)
-  if (addr === undefined || formatGossipNodeAddress(addr) === "")
-    return rejectGossipMessage(context, "bad-address", message.node)
-  if ((message.meta?.length ?? 0) > memberlistMessageLimits.metaBytes)
-    return rejectGossipMessage(context, "meta-too-long", message.node)
+  if (vsn.length !== memberlistVersionBytes.length) return rejectMessage(context, "bad-versions", message.node)
+  if (addr === undefined || formatNodeAddress(addr) === "") return rejectMessage(context, "bad-address", message.node)
+  if ((message.meta?.length ?? 0) > memberlistLimits.metaBytes)
+    return rejectMessage(context, "meta-too-long", message.node)
   const [pmin = 0, pmax = 0] = vsn
-  if (pmin === 0 || pmax === 0 || pmin > pmax) return rejectGossipMessage(context, "bad-versions", message.node)
+  if (pmin === 0 || pmax === 0 || pmin > pmax) return rejectMessage(context, "bad-versions", message.node)
 
   if (!isBootstrap && !isPlausible(context, message, isVerified)) return
   const known = draft.nodes.get(message.node) ?? admit(context, message, addr, port, vsn)
-  if (!known) return rejectGossipMessage(context, "table-full", message.node)
+  if (!known) return rejectMessage(context, "table-full", message.node)
   const hasMoved = !areOptionalBytesEqual(known.addr, addr) || known.port !== port
   // A node may change its address only after leaving gossip. In any other state, a new address means a name conflict.
   if (hasMoved && known.state !== "left") {
@@ -94,11 +77,7 @@ export function onGossipMemberAliveMessage(
   else if (!areOptionalBytesEqual(known.meta, meta)) emitMemberEvent(context, "update", node)
 }
 
-export function onGossipMemberSuspectMessage(
-  context: GossipStateMachineContext,
-  message: GossipMemberSuspectMessage,
-  isVerified = false,
-): void {
+export function onSuspect(context: StepContext, message: SuspectMessage, isVerified = false): void {
   const { draft } = context
   const known = draft.nodes.get(message.node)
   if (!known || message.incarnation < known.incarnation || !isPlausible(context, message, isVerified)) return
@@ -114,39 +93,34 @@ export function onGossipMemberSuspectMessage(
 }
 
 /** Applies a gossip message that declares a node dead. If a node declares itself dead, it has left the cluster gracefully. */
-export function onGossipMemberDeadMessage(
-  context: GossipStateMachineContext,
-  message: GossipMemberDeadMessage,
-  isVerified = false,
-): void {
+export function onDead(context: StepContext, message: DeadMessage, isVerified = false): void {
   const { draft } = context
   const known = draft.nodes.get(message.node)
   if (!known || message.incarnation < known.incarnation || !isPlausible(context, message, isVerified)) return
   dropSuspicion(context, message.node)
-  if (!isAliveOrSuspect(known)) return
+  if (!isLive(known)) return
   const isSelf = message.node === draft.name
   if (isSelf && draft.leaving === "no") return refute(context, known, message.incarnation)
   broadcast(context, message.node, message, isSelf)
   const state = message.from === message.node ? "left" : "dead"
-  const node: GossipMemberRecord = { ...known, incarnation: message.incarnation, state, changedMs: context.nowMs }
+  const node: SwimNode = { ...known, incarnation: message.incarnation, state, changedMs: context.nowMs }
   storeNode(context, node)
   emitMemberEvent(context, "leave", node)
 }
 
 function isPlausible(
-  context: GossipStateMachineContext,
-  message: GossipMemberAliveMessage | GossipMemberSuspectMessage | GossipMemberDeadMessage,
+  context: StepContext,
+  message: AliveMessage | SuspectMessage | DeadMessage,
   isVerified: boolean,
 ): boolean {
   const { draft, nowMs } = context
   const { node, incarnation } = message
   // Limit the length of node names. A compressed packet could otherwise inject a megabyte-long name that all members store.
-  if (Math.max(node.length, "from" in message ? message.from.length : 0) > memberlistMessageLimits.nameLength) {
-    rejectGossipMessage(context, "name-too-long", node)
+  if (Math.max(node.length, "from" in message ? message.from.length : 0) > memberlistLimits.nameLength) {
+    rejectMessage(context, "name-too-long", node)
     return false
   }
-  if (incarnation <= computeMaxAcceptedGossipIncarnation(draft.name, node, draft.nodes.get(node), isVerified, nowMs))
-    return true
+  if (incarnation <= computeMaxIncarnation(draft.name, node, draft.nodes.get(node), isVerified, nowMs)) return true
   const detail = `the gossip ${message.kind} message about ${node} has an implausibly high incarnation number (the version of the node's membership record): ${incarnation}`
   context.effects.push({ kind: "refused", reason: "incarnation-too-high", detail, node })
   return false
@@ -156,11 +130,7 @@ function isPlausible(
  * Merges another node's gossip member list into this node's. A member listed as dead is only marked as suspect, so that it can
  * still prove that it is alive. `remote` is the other node's endpoint, if this node started the exchange of lists (push/pull).
  */
-export function mergeRemoteMemberList(
-  context: GossipStateMachineContext,
-  nodes: readonly GossipPushPullMemberEntry[],
-  remote?: GossipIpAndPort,
-): void {
+export function mergeRemoteState(context: StepContext, nodes: readonly PushPullNode[], remote?: GossipIpAndPort): void {
   const { name: self, peers } = context.draft
   const isRemote = ({ address, port }: GossipIpAndPort): boolean => address === remote?.address && port === remote.port
   // Check whether this node fetched the member list from the address of a known speaker Pod.
@@ -170,24 +140,20 @@ export function mergeRemoteMemberList(
     // Decide whether to trust the entry's incarnation number (the version of the member's state), which could be
     // forged. An entry about another member is trusted only if this node fetched the list directly from that member.
     const isVerified =
-      name === self ? isConfiguredPeer : isRemote(getNodeGossipEndpoint({ addr: addr ?? new Uint8Array(), port }))
-    switch (gossipMemberStatesByWireCode[state]) {
+      name === self ? isConfiguredPeer : isRemote(getNodeEndpoint({ addr: addr ?? new Uint8Array(), port }))
+    switch (nodeStateCodes[state]) {
       case "alive":
-        onGossipMemberAliveMessage(
-          context,
-          { kind: "alive", node: name, addr, port, meta, incarnation, vsn },
-          { isVerified },
-        )
+        onAlive(context, { kind: "alive", node: name, addr, port, meta, incarnation, vsn }, { isVerified })
         break
       case "left":
-        onGossipMemberDeadMessage(context, { kind: "dead", node: name, from: name, incarnation }, isVerified)
+        onDead(context, { kind: "dead", node: name, from: name, incarnation }, isVerified)
         break
       case "suspect":
       case "dead":
-        onGossipMemberSuspectMessage(context, { kind: "suspect", node: name, from: self, incarnation }, isVerified)
+        onSuspect(context, { kind: "suspect", node: name, from: self, incarnation }, isVerified)
         break
       case undefined:
-        rejectGossipMessage(
+        rejectMessage(
           context,
           "unexpected-message",
           `a member list received by gossip gives node ${name} the unknown state ${state}`,
@@ -197,32 +163,32 @@ export function mergeRemoteMemberList(
 }
 
 /** Refutes false gossip about this node, such as a suspicion, by broadcasting an alive message with a higher incarnation. */
-function refute(context: GossipStateMachineContext, self: GossipMemberRecord, accusation: number): void {
+function refute(context: StepContext, self: SwimNode, accusation: number): void {
   const { draft } = context
   const next = Math.max(draft.incarnation, accusation) + 1
-  if (next > maxGossipIncarnationNumber) return leaveTemporarily(context)
+  if (next > maxIncarnation) return leaveTemporarily(context)
   draft.incarnation = next
   const node = { ...self, incarnation: next }
-  adjustOwnGossipHealthScore(context, 1)
+  adjustHealthScore(context, 1)
   storeNode(context, node)
   const { name, addr, port, meta, vsn, incarnation } = node
   // Queue the alive message with this node's IP address as its key, as memberlist does.
   // A new message replaces a queued message that has the same key, and all other messages use a node name as the key.
   // So this message and other messages about this node do not replace each other.
-  broadcast(context, formatGossipNodeAddress(addr), { kind: "alive", node: name, addr, port, meta, vsn, incarnation })
+  broadcast(context, formatNodeAddress(addr), { kind: "alive", node: name, addr, port, meta, vsn, incarnation })
 }
 
 /** Broadcasts that this node is alive. Increments its incarnation number, so that older messages are superseded. */
-export function broadcastOwnAliveGossipMessage(context: GossipStateMachineContext): void {
+export function broadcastAlive(context: StepContext): void {
   const { draft } = context
   const { port } = draft.advertise
-  if (draft.incarnation >= maxGossipIncarnationNumber) return leaveTemporarily(context)
+  if (draft.incarnation >= maxIncarnation) return leaveTemporarily(context)
   const incarnation = ++draft.incarnation
-  const addr = getOwnGossipIpBytes(context)
+  const addr = getOwnAddress(context)
   const { meta } = draft
-  onGossipMemberAliveMessage(
+  onAlive(
     context,
-    { kind: "alive", node: draft.name, addr, port, meta, vsn: memberlistProtocolVersionBytes, incarnation },
+    { kind: "alive", node: draft.name, addr, port, meta, vsn: memberlistVersionBytes, incarnation },
     { isBootstrap: true },
   )
 }
@@ -231,50 +197,49 @@ export function broadcastOwnAliveGossipMessage(context: GossipStateMachineContex
  * Leaves the gossip cluster because this node's incarnation number (the version counter of its member state) has reached its
  * maximum. The node rejoins with the counter at 1 after the other members have forgotten it.
  */
-function leaveTemporarily(context: GossipStateMachineContext): void {
+function leaveTemporarily(context: StepContext): void {
   const { draft } = context
   if (draft.leaving !== "no") return
   const { gossipToTheDeadMs, probeIntervalMs } = draft.settings
   // Rejoin only after the other gossip members have forgotten this node, which takes `gossipToTheDeadMs` plus a round of probes.
   const awayMs = gossipToTheDeadMs + (draft.nodes.size + 5) * probeIntervalMs
-  rejectGossipMessage(
+  rejectMessage(
     context,
     "incarnations-used-up",
     `this node leaves the gossip cluster for ${Math.round(awayMs / 1000)} s to reset a gossip protocol counter (the incarnation number), which has reached its maximum`,
   )
   draft.leaving = "away"
-  onGossipMemberDeadMessage(context, {
+  onDead(context, {
     kind: "dead",
     node: draft.name,
     from: draft.name,
     incarnation: draft.incarnation,
   })
-  setGossipProtocolTimer(context, "return", awayMs)
+  setTimer(context, "return", awayMs)
 }
 
-export function rejoinGossipCluster(context: GossipStateMachineContext): void {
+export function rejoin(context: StepContext): void {
   const { draft } = context
   if (draft.leaving !== "away") return
   draft.leaving = "no"
   draft.incarnation = 0
   draft.nodes.delete(draft.name)
   draft.ring = draft.ring.filter((name) => name !== draft.name)
-  broadcastOwnAliveGossipMessage(context)
+  broadcastAlive(context)
 }
 
 /** Adds a node to the gossip member list, at a random position in the ping order. Returns undefined if the list is full. */
 function admit(
-  context: GossipStateMachineContext,
-  { node: name, meta }: GossipMemberAliveMessage,
+  context: StepContext,
+  { node: name, meta }: AliveMessage,
   addr: Uint8Array,
   port: number,
   vsn: Uint8Array,
-): GossipMemberRecord | undefined {
+): SwimNode | undefined {
   const { draft, random } = context
   const place = draft.ring.length
   // Limit the size of the gossip member list, because any host can add members if gossip is not encrypted.
-  if (place >= Math.min(gossipTableSizeLimits.nodes, gossipTableSizeLimits.unknownMembers + 2 * draft.peers.length))
-    return undefined
+  if (place >= Math.min(swimLimits.nodes, swimLimits.unknownMembers + 2 * draft.peers.length)) return undefined
   // Create the new member as `dead`. The caller marks the member as alive right after this function returns.
   const node = { name, addr, port, meta, vsn, incarnation: 0, state: "dead" as const, changedMs: -Infinity }
   const swap = place === 0 ? 0 : random.u32() % place
@@ -287,14 +252,11 @@ function admit(
   return storeNode(context, node)
 }
 
-function storeNode(
-  context: GossipStateMachineContext,
-  update: Omit<GossipMemberRecord, "incarnationBudget">,
-): GossipMemberRecord {
+function storeNode(context: StepContext, update: Omit<SwimNode, "incarnationBudget">): SwimNode {
   const before = context.draft.nodes.get(update.name)
-  const node: GossipMemberRecord = {
+  const node: SwimNode = {
     ...update,
-    incarnationBudget: updateGossipIncarnationTokenBucket(before, update.incarnation, context.nowMs),
+    incarnationBudget: spendIncarnationBudget(before, update.incarnation, context.nowMs),
   }
   context.draft.nodes.set(node.name, node)
   const isUnchanged =
@@ -307,65 +269,61 @@ function storeNode(
   return node
 }
 
-function emitMemberEvent(
-  context: GossipStateMachineContext,
-  event: "join" | "leave" | "update",
-  node: GossipMemberRecord,
-): void {
+function emitMemberEvent(context: StepContext, event: "join" | "leave" | "update", node: SwimNode): void {
   context.effects.push({ kind: "member-event", event, node })
 }
 
-function broadcast(context: GossipStateMachineContext, key: string, message: GossipUdpMessage, isLeave = false): void {
+function broadcast(context: StepContext, key: string, message: GossipUdpMessage, isLeave = false): void {
   const { draft } = context
   const at = draft.queue.findIndex((waiting) => waiting.key === key)
   const [replaced] = at < 0 ? [] : draft.queue.splice(at, 1)
   const isAccusation = message.kind === "suspect" || (message.kind === "dead" && message.from !== message.node)
   draft.queue.push({
     key,
-    bytes: encodeGossipUdpMessage(message),
+    bytes: encodeMessage(message),
     transmits: 0,
     order: ++draft.queued,
     isLeave,
     isAccusation,
   })
-  if (replaced?.isLeave) finishLeavingGossipCluster(context, true)
+  if (replaced?.isLeave) completeLeave(context, true)
 }
 
-function beginSuspicion(context: GossipStateMachineContext, message: GossipMemberSuspectMessage): void {
+function beginSuspicion(context: StepContext, message: SuspectMessage): void {
   const { settings, nodes, suspicions } = context.draft
-  const span = computeGossipSuspicionTimeoutRange(settings, nodes.size)
-  const k = countExpectedSuspicionConfirmations(settings, nodes.size)
+  const span = suspicionRange(settings, nodes.size)
+  const k = countConfirmations(settings, nodes.size)
   const afterMs = k === 0 ? span.minMs : span.maxMs
   const startedMs = context.nowMs
   const times = { startedMs, dueMs: startedMs + afterMs, changedMs: startedMs }
   suspicions.set(message.node, { ...span, ...times, k, accusers: [message.from] })
-  setGossipProtocolTimer(context, `suspicion/${message.node}`, afterMs)
+  setTimer(context, `suspicion/${message.node}`, afterMs)
 }
 
 /**
  * Records that another gossip member also suspects a node of having failed, which shortens the wait until the node is declared
  * dead. Returns false if the message has no effect, for example because its sender was already counted.
  */
-function confirm(context: GossipStateMachineContext, message: GossipMemberSuspectMessage): boolean {
+function confirm(context: StepContext, message: SuspectMessage): boolean {
   const { suspicions } = context.draft
   const suspicion = suspicions.get(message.node)
   if (!suspicion) return false
   const confirmations = suspicion.accusers.length - 1
   if (confirmations >= suspicion.k || suspicion.accusers.includes(message.from)) return false
   const elapsedMs = context.nowMs - suspicion.startedMs
-  const leftMs = Math.max(0, computeGossipSuspicionTimeLeftMs(confirmations + 1, suspicion.k, suspicion, elapsedMs))
+  const leftMs = Math.max(0, suspicionLeftMs(confirmations + 1, suspicion.k, suspicion, elapsedMs))
   const accusers = [...suspicion.accusers, message.from]
   suspicions.set(message.node, { ...suspicion, accusers, dueMs: context.nowMs + leftMs })
-  setGossipProtocolTimer(context, `suspicion/${message.node}`, leftMs)
+  setTimer(context, `suspicion/${message.node}`, leftMs)
   return true
 }
 
-function dropSuspicion(context: GossipStateMachineContext, name: string): void {
+function dropSuspicion(context: StepContext, name: string): void {
   if (context.draft.suspicions.delete(name)) context.effects.push({ kind: "cancel-timer", timer: `suspicion/${name}` })
 }
 
 /** Declares a node dead if it has not refuted the suspicion in time. */
-export function onGossipSuspicionTimeout(context: GossipStateMachineContext, name: string): void {
+export function onSuspicionTimeout(context: StepContext, name: string): void {
   const { draft, nowMs } = context
   const suspicion = draft.suspicions.get(name)
   const node = draft.nodes.get(name)
@@ -374,13 +332,13 @@ export function onGossipSuspicionTimeout(context: GossipStateMachineContext, nam
     // The timer fired late, so this process was paused. Extend the timeout, because an alive message from the suspected node
     // may be waiting in the socket buffer.
     draft.suspicions.set(name, { ...suspicion, dueMs: nowMs + draft.settings.probeIntervalMs })
-    return setGossipProtocolTimer(context, `suspicion/${name}`, draft.settings.probeIntervalMs)
+    return setTimer(context, `suspicion/${name}`, draft.settings.probeIntervalMs)
   }
-  onGossipMemberDeadMessage(context, { kind: "dead", node: name, from: draft.name, incarnation: node.incarnation })
+  onDead(context, { kind: "dead", node: name, from: draft.name, incarnation: node.incarnation })
 }
 
 /** Removes nodes that have been dead or gone for a long time. */
-export function removeLongDeadGossipMembers(context: GossipStateMachineContext): void {
+export function reapDeadNodes(context: StepContext): void {
   const { draft, nowMs } = context
   const { gossipToTheDeadMs } = draft.settings
   for (const { name, state, changedMs } of draft.nodes.values()) {

@@ -1,54 +1,47 @@
 import {
   type GossipAck,
-  encodeGossipUdpMessage,
-  type GossipIndirectPing,
-  type GossipIndirectPingNack,
+  encodeMessage,
+  type IndirectPing,
+  type Nack,
   type GossipPing,
-  type GossipMemberSuspectMessage,
+  type SuspectMessage,
 } from "../../protocols/memberlist/message.ts"
-import { encodeGossipCompoundMessage } from "../../protocols/memberlist/wrapping.ts"
-import { adjustOwnGossipHealthScore } from "./health.ts"
-import { removeLongDeadGossipMembers, onGossipMemberSuspectMessage } from "./membership.ts"
-import { onMemberPingAck } from "./verify.ts"
+import { encodeCompound } from "../../protocols/memberlist/wrapping.ts"
+import { adjustHealthScore } from "./health.ts"
+import { reapDeadNodes, onSuspect } from "./membership.ts"
+import { onVerifyAck } from "./verify.ts"
+import { formatNodeAddress, type GossipIpAndPort, getNodeEndpoint, isLive, swimLimits, type SwimNode } from "./state.ts"
 import {
-  formatGossipNodeAddress,
-  type GossipIpAndPort,
-  getNodeGossipEndpoint,
-  isAliveOrSuspect,
-  gossipTableSizeLimits,
-  type GossipMemberRecord,
-} from "./state.ts"
-import {
-  takeNextPingSequenceNumber,
-  openGossipStream,
+  takeNextSeqNo,
+  openStream,
   pickRandom,
-  rejectGossipMessage,
-  sendWithPiggybackedGossip,
-  setGossipProtocolTimer,
+  rejectMessage,
+  sendWithGossip,
+  setTimer,
   shuffle,
-  getSourceFieldsForGossipPing,
-  type GossipStateMachineContext,
+  getPingSource,
+  type StepContext,
 } from "./step-context.ts"
 
 /** Runs at a fixed interval and starts the next SWIM probe. If a probe is still running, the next one waits for its end. */
-export function onGossipMemberProbeTick(context: GossipStateMachineContext): void {
+export function onProbeTick(context: StepContext): void {
   const { draft, nowMs } = context
   const { probeIntervalMs } = draft.settings
   const lateMs = Math.max(0, nowMs - draft.nextProbeMs)
   draft.nextProbeMs += (Math.floor(lateMs / probeIntervalMs) + 1) * probeIntervalMs
-  setGossipProtocolTimer(context, "probe", draft.nextProbeMs - nowMs)
+  setTimer(context, "probe", draft.nextProbeMs - nowMs)
   if (draft.probe) draft.isProbeDue = true
   else probeNext(context)
 }
 
 /** Probes the next gossip member. At the end of a round, removes long-dead members and shuffles the probe order. */
-function probeNext(context: GossipStateMachineContext): void {
+function probeNext(context: StepContext): void {
   const { draft } = context
   let considered = 0
   while (considered < draft.ring.length) {
     const name = draft.ring[draft.ringIndex]
     if (name === undefined) {
-      removeLongDeadGossipMembers(context)
+      reapDeadNodes(context)
       shuffle(draft.ring, context.random)
       draft.ringIndex = 0
       considered++
@@ -57,36 +50,36 @@ function probeNext(context: GossipStateMachineContext): void {
     draft.ringIndex++
     considered++
     const node = draft.nodes.get(name)
-    if (node && name !== draft.name && isAliveOrSuspect(node)) return probe(context, node)
+    if (node && name !== draft.name && isLive(node)) return probe(context, node)
   }
 }
 
-function probe(context: GossipStateMachineContext, target: GossipMemberRecord): void {
+function probe(context: StepContext, target: SwimNode): void {
   const { draft, nowMs } = context
   const { probeIntervalMs, probeTimeoutMs } = draft.settings
-  const seqNo = takeNextPingSequenceNumber(context)
+  const seqNo = takeNextSeqNo(context)
   const durationMs = probeIntervalMs * (draft.score + 1)
   const { name, incarnation } = target
   const counts = { nacksExpected: 0, nacksReceived: 0, hasTcpAck: false }
   draft.probe = { target: name, incarnation, seqNo, deadlineMs: nowMs + durationMs, ...counts }
-  const ping: GossipPing = { kind: "ping", node: name, seqNo, ...getSourceFieldsForGossipPing(context) }
+  const ping: GossipPing = { kind: "ping", node: name, seqNo, ...getPingSource(context) }
   if (target.state === "suspect") {
     // Send a gossip `suspect` message with the ping, so that the target learns that it is suspected and can refute that.
-    const accusation: GossipMemberSuspectMessage = { kind: "suspect", node: name, incarnation, from: draft.name }
-    const payload = encodeGossipCompoundMessage([encodeGossipUdpMessage(ping), encodeGossipUdpMessage(accusation)])
+    const accusation: SuspectMessage = { kind: "suspect", node: name, incarnation, from: draft.name }
+    const payload = encodeCompound([encodeMessage(ping), encodeMessage(accusation)])
     context.effects.push({
       kind: "send",
-      to: getNodeGossipEndpoint(target),
+      to: getNodeEndpoint(target),
       payload,
-      hasChecksum: supportsGossipChecksum(target),
+      hasChecksum: supportsChecksum(target),
     })
-  } else sendWithPiggybackedGossip(context, getNodeGossipEndpoint(target), ping)
-  setGossipProtocolTimer(context, "probe-timeout", probeTimeoutMs)
-  setGossipProtocolTimer(context, "probe-deadline", durationMs)
+  } else sendWithGossip(context, getNodeEndpoint(target), ping)
+  setTimer(context, "probe-timeout", probeTimeoutMs)
+  setTimer(context, "probe-deadline", durationMs)
 }
 
 /** Handles a gossip member that has not answered a UDP ping in time: asks other members to ping it, and also pings it by TCP. */
-export function onDirectPingTimeout(context: GossipStateMachineContext): void {
+export function onProbeTimeout(context: StepContext): void {
   const { draft, nowMs } = context
   const { probe } = draft
   const target = probe && draft.nodes.get(probe.target)
@@ -100,24 +93,24 @@ export function onDirectPingTimeout(context: GossipStateMachineContext): void {
     const nack = getMaxProtocolVersion(relay) >= 4
     if (nack) nacksExpected++
     const { addr, port, name } = target
-    sendWithPiggybackedGossip(context, getNodeGossipEndpoint(relay), {
+    sendWithGossip(context, getNodeEndpoint(relay), {
       kind: "indirect-ping",
       seqNo,
       target: addr,
       port,
       node: name,
       nack,
-      ...getSourceFieldsForGossipPing(context),
+      ...getPingSource(context),
     })
   }
   draft.probe = { ...probe, nacksExpected }
   if (!draft.settings.disableTcpPings && getMaxProtocolVersion(target) >= 3) {
-    const ping: GossipPing = { kind: "ping", node: target.name, seqNo, ...getSourceFieldsForGossipPing(context) }
-    openGossipStream(context, { kind: "ping", seqNo }, getNodeGossipEndpoint(target), ping, deadlineMs - nowMs)
+    const ping: GossipPing = { kind: "ping", node: target.name, seqNo, ...getPingSource(context) }
+    openStream(context, { kind: "ping", seqNo }, getNodeEndpoint(target), ping, deadlineMs - nowMs)
   }
 }
 
-export function handleGossipProbeTimeout(context: GossipStateMachineContext): void {
+export function onProbeDeadline(context: StepContext): void {
   const { draft, nowMs } = context
   const { probe } = draft
   if (!probe) return
@@ -128,15 +121,15 @@ export function handleGossipProbeTimeout(context: GossipStateMachineContext): vo
   }
   // If the deadline timer is late by more than one probe interval, this process was paused. Do not suspect the probed node.
   if (nowMs - deadlineMs > draft.settings.probeIntervalMs) return endProbe(context, 1)
-  onGossipMemberSuspectMessage(context, { kind: "suspect", node: target, incarnation, from: draft.name })
+  onSuspect(context, { kind: "suspect", node: target, incarnation, from: draft.name })
   // Members that relay a ping send a nack if it fails.
   // Missing nacks suggest a local network fault, so lengthen this node's probe timeouts.
   endProbe(context, nacksExpected > 0 ? nacksExpected - nacksReceived : 1)
 }
 
-function endProbe(context: GossipStateMachineContext, scoreChange: number): void {
+function endProbe(context: StepContext, scoreChange: number): void {
   const { draft } = context
-  adjustOwnGossipHealthScore(context, scoreChange)
+  adjustHealthScore(context, scoreChange)
   draft.probe = undefined
   for (const timer of ["probe-timeout", "probe-deadline"]) context.effects.push({ kind: "cancel-timer", timer })
   if (!draft.isProbeDue) return
@@ -145,63 +138,58 @@ function endProbe(context: GossipStateMachineContext, scoreChange: number): void
 }
 
 /** Handles the ack of a gossip ping. The ack is matched to its ping by sequence number only. */
-export function onGossipAck(context: GossipStateMachineContext, { seqNo }: GossipAck): void {
+export function onAck(context: StepContext, { seqNo }: GossipAck): void {
   const { draft } = context
   if (draft.probe?.seqNo === seqNo) return endProbe(context, -1)
-  if (onMemberPingAck(context, seqNo)) return
+  if (onVerifyAck(context, seqNo)) return
   const relay = draft.relays.get(seqNo)
   if (!relay) return
   draft.relays.delete(seqNo)
   context.effects.push({ kind: "cancel-timer", timer: `relay/${seqNo}` })
-  sendWithPiggybackedGossip(context, relay.requester, { kind: "ack", seqNo: relay.requesterSeqNo, payload: undefined })
+  sendWithGossip(context, relay.requester, { kind: "ack", seqNo: relay.requesterSeqNo, payload: undefined })
 }
 
-export function onGossipIndirectPingNack(context: GossipStateMachineContext, { seqNo }: GossipIndirectPingNack): void {
+export function onNack(context: StepContext, { seqNo }: Nack): void {
   const { probe } = context.draft
   if (probe?.seqNo === seqNo)
     context.draft.probe = { ...probe, nacksReceived: Math.min(probe.nacksExpected, probe.nacksReceived + 1) }
 }
 
-export function onGossipTcpPingResult(context: GossipStateMachineContext, seqNo: number, hasAck: boolean): void {
+export function onTcpPingResult(context: StepContext, seqNo: number, hasAck: boolean): void {
   const { probe } = context.draft
   if (hasAck && probe?.seqNo === seqNo) context.draft.probe = { ...probe, hasTcpAck: true }
 }
 
-export function onGossipPing(context: GossipStateMachineContext, ping: GossipPing, from: GossipIpAndPort): void {
+export function onPing(context: StepContext, ping: GossipPing, from: GossipIpAndPort): void {
   if (!isAddressedToSelf(context, ping))
-    return rejectGossipMessage(
+    return rejectMessage(
       context,
       "not-for-me",
       `this node ignored a gossip ping from ${from.address}, because the ping is meant for another node, ${ping.node}`,
     )
-  sendWithPiggybackedGossip(context, getReplyEndpoint(ping, from), {
+  sendWithGossip(context, getReplyEndpoint(ping, from), {
     kind: "ack",
     seqNo: ping.seqNo,
     payload: undefined,
   })
 }
 
-export const isAddressedToSelf = (context: GossipStateMachineContext, ping: GossipPing): boolean =>
+export const isAddressedToSelf = (context: StepContext, ping: GossipPing): boolean =>
   ping.node === "" || ping.node === context.draft.name
 
 /** Pings a node on behalf of another member. */
-export function onGossipIndirectPingRequest(
-  context: GossipStateMachineContext,
-  request: GossipIndirectPing,
-  from: GossipIpAndPort,
-): void {
+export function onIndirectPing(context: StepContext, request: IndirectPing, from: GossipIpAndPort): void {
   const { draft, nowMs } = context
-  const address = formatGossipNodeAddress(request.target ?? new Uint8Array())
+  const address = formatNodeAddress(request.target ?? new Uint8Array())
   if (address === "")
-    return rejectGossipMessage(
+    return rejectMessage(
       context,
       "bad-address",
       `${from.address} asked this node to relay a gossip ping to an invalid address`,
     )
-  if (draft.relays.size >= gossipTableSizeLimits.relays)
-    return rejectGossipMessage(context, "relays-full", from.address)
+  if (draft.relays.size >= swimLimits.relays) return rejectMessage(context, "relays-full", from.address)
   const { probeTimeoutMs } = draft.settings
-  const seqNo = takeNextPingSequenceNumber(context)
+  const seqNo = takeNextSeqNo(context)
   const { nack, node } = request
   const requester = getReplyEndpoint(request, from)
   draft.relays.set(seqNo, {
@@ -211,32 +199,32 @@ export function onGossipIndirectPingRequest(
     deadlineMs: nowMs + probeTimeoutMs,
   })
   const to = { address, port: request.port === 0 ? draft.advertise.port : request.port }
-  sendWithPiggybackedGossip(context, to, { kind: "ping", node, seqNo, ...getSourceFieldsForGossipPing(context) })
+  sendWithGossip(context, to, { kind: "ping", node, seqNo, ...getPingSource(context) })
   // The member that requested this ping may want a negative acknowledgment (nack) if the target does not answer. Set the timer
   // to 80% of the timeout in that case, so that the nack arrives while that member is still waiting.
-  setGossipProtocolTimer(context, `relay/${seqNo}`, nack ? 0.8 * probeTimeoutMs : probeTimeoutMs)
+  setTimer(context, `relay/${seqNo}`, nack ? 0.8 * probeTimeoutMs : probeTimeoutMs)
 }
 
-export function onGossipIndirectPingTimer(context: GossipStateMachineContext, seqNo: number): void {
+export function onRelayTimer(context: StepContext, seqNo: number): void {
   const { draft, nowMs } = context
   const relay = draft.relays.get(seqNo)
   if (!relay) return
   if (!relay.needsNack) return void draft.relays.delete(seqNo)
   // Notify the member that requested this indirect ping that the pinged node has not replied yet. A late reply is still forwarded.
-  sendWithPiggybackedGossip(context, relay.requester, { kind: "nack", seqNo: relay.requesterSeqNo })
+  sendWithGossip(context, relay.requester, { kind: "nack", seqNo: relay.requesterSeqNo })
   draft.relays.set(seqNo, { ...relay, needsNack: false })
-  setGossipProtocolTimer(context, `relay/${seqNo}`, relay.deadlineMs - nowMs)
+  setTimer(context, `relay/${seqNo}`, relay.deadlineMs - nowMs)
 }
 
 /** Returns where to send the reply to a gossip ping: the source that the ping names, or else the datagram's source. */
 function getReplyEndpoint(
-  { sourceAddr, sourcePort }: GossipPing | GossipIndirectPing,
+  { sourceAddr, sourcePort }: GossipPing | IndirectPing,
   from: GossipIpAndPort,
 ): GossipIpAndPort {
-  const address = formatGossipNodeAddress(sourceAddr ?? new Uint8Array())
+  const address = formatNodeAddress(sourceAddr ?? new Uint8Array())
   return address === "" || sourcePort === 0 ? from : { address, port: sourcePort }
 }
 
-const getMaxProtocolVersion = (node: GossipMemberRecord): number => node.vsn[1] ?? 0
+const getMaxProtocolVersion = (node: SwimNode): number => node.vsn[1] ?? 0
 /** Returns true if the node supports memberlist protocol version 5, which added checksums to UDP packets. */
-export const supportsGossipChecksum = (node: GossipMemberRecord): boolean => getMaxProtocolVersion(node) >= 5
+export const supportsChecksum = (node: SwimNode): boolean => getMaxProtocolVersion(node) >= 5

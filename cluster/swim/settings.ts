@@ -1,5 +1,5 @@
 /** The settings of the gossip protocol. They correspond to memberlist's configuration, with units added to the names. */
-export interface GossipProtocolSettings {
+export interface SwimSettings {
   /** The interval between probes. Each probe checks one member. */
   readonly probeIntervalMs: number
   /** How long this node waits for a gossip member to answer a ping before it asks other members to ping that member. */
@@ -34,9 +34,9 @@ export interface GossipProtocolSettings {
 }
 
 /** Selects one of memberlist's default timing profiles. */
-export type GossipProfileName = "lan" | "wan" | "local"
+export type SwimProfileName = "lan" | "wan" | "local"
 
-const lan: GossipProtocolSettings = {
+const lan: SwimSettings = {
   probeIntervalMs: 1000,
   probeTimeoutMs: 500,
   indirectChecks: 3,
@@ -57,7 +57,7 @@ const lan: GossipProtocolSettings = {
 }
 
 /** memberlist's profiles. MetalLB uses `lan`, or `wan` with `--ml-wan-config`. `local` is for a single machine. */
-export const gossipSettingsByProfile: Readonly<Record<GossipProfileName, GossipProtocolSettings>> = {
+export const swimProfiles: Readonly<Record<SwimProfileName, SwimSettings>> = {
   lan,
   wan: {
     ...lan,
@@ -84,8 +84,6 @@ export const gossipSettingsByProfile: Readonly<Record<GossipProfileName, GossipP
 }
 
 /** Returns the gossip settings of a named profile. Partial settings override the `lan` profile, as in MetalLB. */
-export function resolveGossipProtocolSettings(
-  profile: GossipProfileName | Partial<GossipProtocolSettings>,
-): GossipProtocolSettings {
-  return typeof profile === "string" ? gossipSettingsByProfile[profile] : { ...lan, ...profile }
+export function resolveSwimSettings(profile: SwimProfileName | Partial<SwimSettings>): SwimSettings {
+  return typeof profile === "string" ? swimProfiles[profile] : { ...lan, ...profile }
 }

@@ -1,11 +1,11 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Ip, ipFromBytes } from "../../protocols/ip.ts"
 import type { GossipUdpMessage, GossipTcpMessage } from "../../protocols/memberlist/message.ts"
-import { maxGossipMembers } from "../../protocols/memberlist/numbers.ts"
-import type { GossipMember } from "../messages.ts"
-import { decodeGossipNodeMeta } from "../node-meta.ts"
-import type { GossipBroadcast } from "./broadcasts.ts"
-import type { GossipProtocolSettings } from "./settings.ts"
+import { maxRingSize } from "../../protocols/memberlist/numbers.ts"
+import type { Member } from "../messages.ts"
+import { decodeNodeMeta } from "../node-meta.ts"
+import type { Broadcast } from "./broadcasts.ts"
+import type { SwimSettings } from "./settings.ts"
 
 /** The IP address and port on which a member listens for gossip. */
 export interface GossipIpAndPort {
@@ -14,7 +14,7 @@ export interface GossipIpAndPort {
 }
 
 /** A gossip endpoint whose address is known to be a valid IP address. */
-interface GossipIpEndpoint extends GossipIpAndPort {
+interface IpEndpoint extends GossipIpAndPort {
   readonly address: Ip
 }
 
@@ -25,19 +25,19 @@ export interface RandomSource {
 }
 
 /** An entry of the gossip member list. The address, metadata and version bytes (`addr`, `meta`, `vsn`) are gossiped unchanged. */
-export interface GossipMemberRecord {
+export interface SwimNode {
   readonly name: string
   readonly addr: Uint8Array
   readonly port: number
   readonly meta: Uint8Array | undefined
   readonly vsn: Uint8Array
   readonly incarnation: number
-  readonly incarnationBudget: GossipIncarnationTokenBucket
-  readonly state: GossipMember["state"]
+  readonly incarnationBudget: IncarnationBudget
+  readonly state: Member["state"]
   readonly changedMs: number
 }
 
-export interface SuspectedGossipMember {
+export interface SwimSuspicion {
   readonly startedMs: number
   readonly minMs: number
   readonly maxMs: number
@@ -53,7 +53,7 @@ export interface SuspectedGossipMember {
   readonly changedMs: number
 }
 
-interface PendingSwimProbe {
+interface PendingProbe {
   readonly target: string
   readonly incarnation: number
   readonly seqNo: number
@@ -64,7 +64,7 @@ interface PendingSwimProbe {
 }
 
 /** A gossip ping that this node sends on behalf of another member (an indirect ping). */
-export interface IndirectGossipPing {
+export interface PingRelay {
   readonly requester: GossipIpAndPort
   readonly requesterSeqNo: number
   readonly needsNack: boolean
@@ -72,12 +72,12 @@ export interface IndirectGossipPing {
 }
 
 /** Why this node opened a gossip TCP connection. */
-export type GossipStreamPurpose =
+export type StreamPurpose =
   | { readonly kind: "ping"; readonly seqNo: number }
   | { readonly kind: "sync"; readonly peer: GossipIpAndPort }
   | { readonly kind: "join"; readonly peer: GossipIpAndPort }
 
-export interface GossipJoinAttemptsInProgress {
+export interface JoinRound {
   readonly waiting: readonly GossipIpAndPort[]
   readonly active: number
   readonly expected: number
@@ -85,10 +85,10 @@ export interface GossipJoinAttemptsInProgress {
   readonly errors: readonly string[]
 }
 
-export interface GossipProtocolConfig {
+export interface SwimConfig {
   readonly name: string
-  readonly advertise: GossipIpEndpoint
-  readonly settings: GossipProtocolSettings
+  readonly advertise: IpEndpoint
+  readonly settings: SwimSettings
   /** The number of bytes that encryption and the memberlist label add to each packet. */
   readonly overheadBytes: number
   /** This node's gossip metadata (memberlist's NodeMeta), in encoded form. MetalLB's speakers publish none. */
@@ -96,8 +96,8 @@ export interface GossipProtocolConfig {
 }
 
 /** The state of this node's gossip membership protocol (SWIM). */
-export interface GossipProtocolState extends GossipProtocolConfig {
-  readonly nodes: ReadonlyMap<string, GossipMemberRecord>
+export interface SwimState extends SwimConfig {
+  readonly nodes: ReadonlyMap<string, SwimNode>
   /** The names of the gossip members, in the order in which this node pings them to detect failures. */
   readonly ring: readonly string[]
   readonly ringIndex: number
@@ -116,36 +116,36 @@ export interface GossipProtocolState extends GossipProtocolConfig {
      * So the node waits until they have forgotten it, and then rejoins with version 1.
      */
     | "away"
-  readonly suspicions: ReadonlyMap<string, SuspectedGossipMember>
+  readonly suspicions: ReadonlyMap<string, SwimSuspicion>
   /** When this node last received a gossip message. */
   readonly lastReceivedMs: number
-  readonly queue: readonly GossipBroadcast[]
+  readonly queue: readonly Broadcast[]
   readonly queued: number
   /** The time of the next gossip round, which sends the queued membership updates to a few random members. */
   readonly nextGossipMs: number
   /** True while the gossip timer runs. It stops while the broadcast queue is empty. */
   readonly isGossiping: boolean
-  readonly probe: PendingSwimProbe | undefined
+  readonly probe: PendingProbe | undefined
   readonly nextProbeMs: number
   /** True if a probe became due while the previous one was running. The next one then starts at once. */
   readonly isProbeDue: boolean
-  readonly relays: ReadonlyMap<number, IndirectGossipPing>
+  readonly relays: ReadonlyMap<number, PingRelay>
   /**
    * The pending pings that were sent on request (a `verify` event) to check whether a gossip member responds. Maps each ping's
    * sequence number to the request's ID.
    */
   readonly verifications: ReadonlyMap<number, string>
-  readonly exchanges: ReadonlyMap<string, GossipStreamPurpose>
+  readonly exchanges: ReadonlyMap<string, StreamPurpose>
   /** The earliest time for the next exchange of member lists with a node that has recovered. These exchanges are rate-limited. */
   readonly nextCatchUpMs: number
   readonly opened: number
   readonly peers: readonly GossipIpAndPort[]
-  readonly round: GossipJoinAttemptsInProgress | undefined
+  readonly round: JoinRound | undefined
   readonly failedRounds: number
 }
 
 /** An input of the gossip state machine (SWIM). */
-export type GossipProtocolEvent =
+export type SwimEvent =
   | { readonly kind: "start" }
   | { readonly kind: "packet"; readonly messages: readonly GossipUdpMessage[]; readonly from: GossipIpAndPort }
   /** Another node has sent a request on a gossip TCP connection. */
@@ -165,13 +165,13 @@ export type GossipProtocolEvent =
       readonly id: string
       readonly node: string
       /** The address to ping if the node is no longer in the gossip member list. */
-      readonly at?: GossipIpEndpoint
+      readonly at?: IpEndpoint
       readonly timeoutMs: number
     }
   | { readonly kind: "leave" }
 
 /** The reason why this node rejected a gossip message. */
-export type GossipRejectionReason =
+export type GossipRejection =
   | "bad-versions"
   | "bad-address"
   | "meta-too-long"
@@ -187,7 +187,7 @@ export type GossipRejectionReason =
   | "incarnations-used-up"
 
 /** An action that the gossip state machine (SWIM) requests, such as sending a packet. */
-export type GossipProtocolEffect =
+export type SwimEffect =
   | { readonly kind: "send"; readonly to: GossipIpAndPort; readonly payload: Uint8Array; readonly hasChecksum: boolean }
   | {
       readonly kind: "open"
@@ -204,7 +204,7 @@ export type GossipProtocolEffect =
   | {
       readonly kind: "member-event"
       readonly event: "join" | "leave" | "update" | "conflict"
-      readonly node: GossipMemberRecord
+      readonly node: SwimNode
     }
   /** The member list has changed. */
   | { readonly kind: "members-changed" }
@@ -217,7 +217,7 @@ export type GossipProtocolEffect =
     }
   | {
       readonly kind: "refused"
-      readonly reason: GossipRejectionReason
+      readonly reason: GossipRejection
       readonly detail: string
       readonly node?: string
     }
@@ -227,8 +227,8 @@ export type GossipProtocolEffect =
   /** The leave message was sent. `isComplete` is false if the timeout expired before its last retransmission. */
   | { readonly kind: "left"; readonly isComplete: boolean }
 
-export const gossipTableSizeLimits = {
-  nodes: maxGossipMembers,
+export const swimLimits = {
+  nodes: maxRingSize,
   /**
    * The maximum size of the gossip member list while no speaker Pods are known.
    * The maximum grows by two members for each known speaker Pod.
@@ -241,7 +241,7 @@ export const gossipTableSizeLimits = {
 } as const
 
 /** Returns the state before the `start` event, with an empty member table. */
-export function createGossipProtocolState(config: GossipProtocolConfig): GossipProtocolState {
+export function initialSwimState(config: SwimConfig): SwimState {
   return {
     ...config,
     nodes: new Map(),
@@ -272,33 +272,32 @@ export function createGossipProtocolState(config: GossipProtocolConfig): GossipP
 }
 
 /** Returns the gossip members, sorted by name. */
-export function listGossipMembers({ nodes }: GossipProtocolState): GossipMember[] {
+export function listMembers({ nodes }: SwimState): Member[] {
   return [...nodes.values()]
     .map(({ name, addr, port, state, meta }) =>
-      omitUndefined<GossipMember>({
+      omitUndefined<Member>({
         name,
-        address: formatGossipNodeAddress(addr),
+        address: formatNodeAddress(addr),
         port,
         state,
-        nodeMeta: decodeGossipNodeMeta(meta),
+        nodeMeta: decodeNodeMeta(meta),
       }),
     )
     .sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
 /** Formats the 4 or 16 bytes of an IP address as text. Returns an empty string for any other length. */
-export const formatGossipNodeAddress = (addr: Uint8Array): string => ipFromBytes(addr) ?? ""
+export const formatNodeAddress = (addr: Uint8Array): string => ipFromBytes(addr) ?? ""
 /** Returns the IP address, as text, and the port on which a member listens for gossip. */
-export const getNodeGossipEndpoint = (node: Pick<GossipMemberRecord, "addr" | "port">): GossipIpAndPort => ({
-  address: formatGossipNodeAddress(node.addr),
+export const getNodeEndpoint = (node: Pick<SwimNode, "addr" | "port">): GossipIpAndPort => ({
+  address: formatNodeAddress(node.addr),
   port: node.port,
 })
 /** Returns true if gossip lists the node as alive, or suspects a failure but has not declared the node dead yet. */
-export const isAliveOrSuspect = (node: GossipMemberRecord): boolean =>
-  node.state === "alive" || node.state === "suspect"
+export const isLive = (node: SwimNode): boolean => node.state === "alive" || node.state === "suspect"
 
 /** A token bucket that limits how fast a node's incarnation number (the version of its membership record) may rise. */
-export interface GossipIncarnationTokenBucket {
+export interface IncarnationBudget {
   readonly tokens: number
   readonly atMs: number
 }

@@ -1,53 +1,49 @@
 import { ipToBytes } from "../../protocols/ip.ts"
 import {
-  encodeGossipUdpMessage,
+  encodeMessage,
   type GossipUdpMessage,
   type GossipPing,
-  type GossipPushPullMemberEntry,
+  type PushPullNode,
   type GossipTcpMessage,
 } from "../../protocols/memberlist/message.ts"
-import { encodeGossipCompoundMessage } from "../../protocols/memberlist/wrapping.ts"
-import { type GossipBroadcast, takeGossipBroadcastBatch } from "./broadcasts.ts"
-import { computeGossipRetransmitLimit } from "./formulas.ts"
+import { encodeCompound } from "../../protocols/memberlist/wrapping.ts"
+import { type Broadcast, takeBroadcasts } from "./broadcasts.ts"
+import { computeRetransmitLimit } from "./formulas.ts"
 import type {
-  GossipProtocolEffect,
+  SwimEffect,
   GossipIpAndPort,
-  GossipMemberRecord,
-  GossipStreamPurpose,
+  SwimNode,
+  StreamPurpose,
   RandomSource,
-  GossipRejectionReason,
-  IndirectGossipPing,
-  GossipProtocolState,
-  SuspectedGossipMember,
+  GossipRejection,
+  PingRelay,
+  SwimState,
+  SwimSuspicion,
 } from "./state.ts"
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] }
 type Draft = Omit<
-  Mutable<GossipProtocolState>,
+  Mutable<SwimState>,
   "nodes" | "ring" | "suspicions" | "queue" | "relays" | "verifications" | "exchanges"
 > & {
-  nodes: Map<string, GossipMemberRecord>
+  nodes: Map<string, SwimNode>
   ring: string[]
-  suspicions: Map<string, SuspectedGossipMember>
-  queue: GossipBroadcast[]
-  relays: Map<number, IndirectGossipPing>
+  suspicions: Map<string, SwimSuspicion>
+  queue: Broadcast[]
+  relays: Map<number, PingRelay>
   verifications: Map<number, string>
-  exchanges: Map<string, GossipStreamPurpose>
+  exchanges: Map<string, StreamPurpose>
 }
 
 /** The context in which the SWIM state machine handles one event: a mutable copy of the state, and the effects so far. */
-export interface GossipStateMachineContext {
+export interface StepContext {
   readonly draft: Draft
-  readonly effects: GossipProtocolEffect[]
+  readonly effects: SwimEffect[]
   readonly nowMs: number
   readonly random: RandomSource
 }
 
-export function createGossipStateMachineContext(
-  state: GossipProtocolState,
-  nowMs: number,
-  random: RandomSource,
-): GossipStateMachineContext {
+export function createStepContext(state: SwimState, nowMs: number, random: RandomSource): StepContext {
   const draft: Draft = {
     ...state,
     nodes: new Map(state.nodes),
@@ -61,39 +57,33 @@ export function createGossipStateMachineContext(
   return { draft, effects: [], nowMs, random }
 }
 
-export function getOwnGossipIpBytes(context: GossipStateMachineContext): Uint8Array {
+export function getOwnAddress(context: StepContext): Uint8Array {
   return ipToBytes(context.draft.advertise.address)
 }
 
 /** Returns this node's address, port and name, as the source fields of a ping. */
-export function getSourceFieldsForGossipPing(
-  context: GossipStateMachineContext,
-): Pick<GossipPing, "sourceAddr" | "sourcePort" | "sourceNode"> {
+export function getPingSource(context: StepContext): Pick<GossipPing, "sourceAddr" | "sourcePort" | "sourceNode"> {
   const { advertise, name } = context.draft
-  return { sourceAddr: getOwnGossipIpBytes(context), sourcePort: advertise.port, sourceNode: name }
+  return { sourceAddr: getOwnAddress(context), sourcePort: advertise.port, sourceNode: name }
 }
 
-export function takeNextPingSequenceNumber(context: GossipStateMachineContext): number {
+export function takeNextSeqNo(context: StepContext): number {
   context.draft.seqNo = (context.draft.seqNo + 1) >>> 0
   return context.draft.seqNo
 }
 
-export function setGossipProtocolTimer(context: GossipStateMachineContext, timer: string, afterMs: number): void {
+export function setTimer(context: StepContext, timer: string, afterMs: number): void {
   context.effects.push({ kind: "set-timer", timer, afterMs: Math.max(0, afterMs) })
 }
 
-export function rejectGossipMessage(
-  context: GossipStateMachineContext,
-  reason: GossipRejectionReason,
-  detail: string,
-): void {
+export function rejectMessage(context: StepContext, reason: GossipRejection, detail: string): void {
   context.effects.push({ kind: "refused", reason, detail })
 }
 
 /** Opens a gossip TCP connection and sends `message`. The result arrives as a `reply` or `no-reply` event. */
-export function openGossipStream(
-  context: GossipStateMachineContext,
-  purpose: GossipStreamPurpose,
+export function openStream(
+  context: StepContext,
+  purpose: StreamPurpose,
   to: GossipIpAndPort,
   message: GossipTcpMessage,
   timeoutMs: number,
@@ -104,31 +94,27 @@ export function openGossipStream(
 }
 
 /** Sends a message with as many piggybacked broadcasts as fit. */
-export function sendWithPiggybackedGossip(
-  context: GossipStateMachineContext,
-  to: GossipIpAndPort,
-  message: GossipUdpMessage,
-): void {
-  const first = encodeGossipUdpMessage(message)
-  const parts = [first, ...takeGossipBroadcastsForPacket(context, first.length)]
-  context.effects.push({ kind: "send", to, payload: encodeGossipCompoundMessage(parts), hasChecksum: false })
+export function sendWithGossip(context: StepContext, to: GossipIpAndPort, message: GossipUdpMessage): void {
+  const first = encodeMessage(message)
+  const parts = [first, ...takePendingBroadcasts(context, first.length)]
+  context.effects.push({ kind: "send", to, payload: encodeCompound(parts), hasChecksum: false })
 }
 
 /** Takes as many queued broadcasts as fit into a UDP packet that already holds `usedBytes`. */
-export function takeGossipBroadcastsForPacket(context: GossipStateMachineContext, usedBytes: number): Uint8Array[] {
+export function takePendingBroadcasts(context: StepContext, usedBytes: number): Uint8Array[] {
   const { draft } = context
   const budget = draft.settings.udpBufferBytes - usedBytes - 2 - draft.overheadBytes
-  const taken = takeGossipBroadcastBatch(
+  const taken = takeBroadcasts(
     draft.queue,
     budget,
-    computeGossipRetransmitLimit(draft.settings.retransmitMult, draft.nodes.size),
+    computeRetransmitLimit(draft.settings.retransmitMult, draft.nodes.size),
   )
   draft.queue = taken.queue
-  if (taken.finished.some(({ isLeave }) => isLeave)) finishLeavingGossipCluster(context, true)
+  if (taken.finished.some(({ isLeave }) => isLeave)) completeLeave(context, true)
   return taken.messages
 }
 
-export function finishLeavingGossipCluster(context: GossipStateMachineContext, isComplete: boolean): void {
+export function completeLeave(context: StepContext, isComplete: boolean): void {
   if (context.draft.leaving !== "in-progress") return
   context.draft.leaving = "done"
   context.effects.push({ kind: "cancel-timer", timer: "leave" }, { kind: "left", isComplete })
@@ -149,17 +135,17 @@ export function shuffle(items: unknown[], random: RandomSource, count = items.le
   }
 }
 
-export const gossipMemberStatesByWireCode = ["alive", "suspect", "dead", "left"] as const
-export const listGossipPushPullMemberEntries = (context: GossipStateMachineContext): GossipPushPullMemberEntry[] =>
+export const nodeStateCodes = ["alive", "suspect", "dead", "left"] as const
+export const listPushPullNodes = (context: StepContext): PushPullNode[] =>
   [...context.draft.nodes.values()].map(toPushPullNode)
 
 /** A cache of gossip members in their wire format. An unchanged member keeps the same object, so `===` detects changes. */
-const entries = new WeakMap<GossipMemberRecord, GossipPushPullMemberEntry>()
-function toPushPullNode(node: GossipMemberRecord): GossipPushPullMemberEntry {
+const entries = new WeakMap<SwimNode, PushPullNode>()
+function toPushPullNode(node: SwimNode): PushPullNode {
   const { name, addr, port, meta, vsn, incarnation, state } = node
   const known = entries.get(node)
   if (known !== undefined) return known
-  const entry = { name, addr, port, meta, incarnation, state: gossipMemberStatesByWireCode.indexOf(state), vsn }
+  const entry = { name, addr, port, meta, incarnation, state: nodeStateCodes.indexOf(state), vsn }
   entries.set(node, entry)
   return entry
 }

@@ -1,102 +1,102 @@
 import type { GossipUdpMessage } from "../../protocols/memberlist/message.ts"
-import { encodeGossipCompoundMessage } from "../../protocols/memberlist/wrapping.ts"
-import { recordInboundGossipTraffic } from "./isolation.ts"
+import { encodeCompound } from "../../protocols/memberlist/wrapping.ts"
+import { recordInboundTraffic } from "./isolation.ts"
 import {
-  onGossipMemberAliveMessage,
-  rejoinGossipCluster,
-  onGossipMemberDeadMessage,
-  broadcastOwnAliveGossipMessage,
+  onAlive,
+  rejoin,
+  onDead,
+  broadcastAlive,
   areOptionalBytesEqual,
-  onGossipMemberSuspectMessage,
-  onGossipSuspicionTimeout,
+  onSuspect,
+  onSuspicionTimeout,
 } from "./membership.ts"
 import {
-  onGossipAck,
-  onGossipIndirectPingRequest,
-  onGossipIndirectPingNack,
-  onGossipPing,
-  handleGossipProbeTimeout,
-  onGossipMemberProbeTick,
-  onDirectPingTimeout,
-  onGossipIndirectPingTimer,
-  supportsGossipChecksum,
+  onAck,
+  onIndirectPing,
+  onNack,
+  onPing,
+  onProbeDeadline,
+  onProbeTick,
+  onProbeTimeout,
+  onRelayTimer,
+  supportsChecksum,
 } from "./probe.ts"
 import {
-  type GossipProtocolEffect,
+  type SwimEffect,
   type GossipIpAndPort,
-  getNodeGossipEndpoint,
-  type GossipProtocolEvent,
-  isAliveOrSuspect,
+  getNodeEndpoint,
+  type SwimEvent,
+  isLive,
   type RandomSource,
-  type GossipProtocolState,
+  type SwimState,
 } from "./state.ts"
 import {
-  requestFullSyncWithRecoveredMember,
-  joinMissingGossipPeers,
-  onGossipTcpReplyOrFailure,
+  requestCatchUpSync,
+  runJoinRound,
+  onStreamReply,
   onGossipTcpRequest,
-  setExpectedGossipPeers,
-  onGossipPushPullTick,
-  startGossipPushPullWith,
+  setPeers,
+  onSyncTick,
+  syncWith,
 } from "./sync.ts"
-import { onMemberPingTimeout, startOnDemandGossipMemberPing, waitForLateGossipAck } from "./verify.ts"
+import { onVerifyTimeout, verifyMember, onVerifyTimer } from "./verify.ts"
 import {
-  createGossipStateMachineContext,
-  takeGossipBroadcastsForPacket,
-  finishLeavingGossipCluster,
+  createStepContext,
+  takePendingBroadcasts,
+  completeLeave,
   pickRandom,
-  setGossipProtocolTimer,
-  type GossipStateMachineContext,
+  setTimer,
+  type StepContext,
 } from "./step-context.ts"
 
 /** Timeout for sending the leave message, as in MetalLB. */
 const LEAVE_MS = 1000
 
 /** Applies an event to the gossip state machine and returns the next state and effects. Deterministic; never modifies `state`. */
-export function stepGossipStateMachine(
-  state: GossipProtocolState,
-  event: GossipProtocolEvent,
+export function stepSwim(
+  state: SwimState,
+  event: SwimEvent,
   nowMs: number,
   random: RandomSource,
-): [GossipProtocolState, readonly GossipProtocolEffect[]] {
-  const context = createGossipStateMachineContext(state, nowMs, random)
+): [SwimState, readonly SwimEffect[]] {
+  const context = createStepContext(state, nowMs, random)
   switch (event.kind) {
     case "start":
       start(context)
       break
     case "packet":
-      recordInboundGossipTraffic(context)
+      recordInboundTraffic(context)
       for (const message of event.messages) onMessage(context, message, event.from)
       syncWithReturnedNodes(state, context)
       break
     case "request":
-      recordInboundGossipTraffic(context)
+      recordInboundTraffic(context)
       onGossipTcpRequest(context, event.exchange, event.message)
       break
     case "reply":
-      recordInboundGossipTraffic(context)
-      onGossipTcpReplyOrFailure(context, event.exchange, event.message)
+      recordInboundTraffic(context)
+      onStreamReply(context, event.exchange, event.message)
       // A peer's TCP reply may list this node as dead, for example after a restart.
       // If so, broadcast "alive" now, before this node starts to announce addresses.
       if (context.draft.incarnation > state.incarnation) sendBroadcasts(context)
       break
     case "no-reply":
-      onGossipTcpReplyOrFailure(context, event.exchange, { kind: "nothing", reason: event.reason })
+      onStreamReply(context, event.exchange, { kind: "nothing", reason: event.reason })
       break
     case "timer":
       onTimer(context, event.timer)
       break
     case "peers":
-      setExpectedGossipPeers(context, event.peers)
+      setPeers(context, event.peers)
       break
     case "meta":
       updateMeta(context, event.meta)
       break
     case "sync":
-      startGossipPushPullWith(context, event.node)
+      syncWith(context, event.node)
       break
     case "verify":
-      startOnDemandGossipMemberPing(context, event)
+      verifyMember(context, event)
       break
     case "leave":
       leave(context)
@@ -109,53 +109,51 @@ export function stepGossipStateMachine(
 }
 
 /** Exchanges member lists (push/pull) with each node that was considered dead and is now alive again. */
-function syncWithReturnedNodes(before: GossipProtocolState, context: GossipStateMachineContext): void {
+function syncWithReturnedNodes(before: SwimState, context: StepContext): void {
   for (const effect of context.effects) {
     // Gossip about a node was rejected as possibly forged. So ask that node directly for its state.
     if (effect.kind === "refused" && effect.reason === "incarnation-too-high")
-      requestFullSyncWithRecoveredMember(context, effect.node ?? "")
+      requestCatchUpSync(context, effect.node ?? "")
     if (effect.kind !== "member-event" || effect.event !== "join") continue
-    if (before.nodes.get(effect.node.name)?.state === "dead")
-      requestFullSyncWithRecoveredMember(context, effect.node.name)
+    if (before.nodes.get(effect.node.name)?.state === "dead") requestCatchUpSync(context, effect.node.name)
   }
 }
 
-function start(context: GossipStateMachineContext): void {
+function start(context: StepContext): void {
   const { draft, nowMs, random } = context
   const { probeIntervalMs, gossipIntervalMs, pushPullIntervalMs } = draft.settings
-  broadcastOwnAliveGossipMessage(context)
+  broadcastAlive(context)
   draft.nextProbeMs = nowMs + probeIntervalMs
-  setGossipProtocolTimer(context, "probe", probeIntervalMs)
+  setTimer(context, "probe", probeIntervalMs)
   draft.nextGossipMs = nowMs + gossipIntervalMs
   // Jitter keeps nodes that started together from running their gossip push/pull at the same time.
-  if (pushPullIntervalMs > 0)
-    setGossipProtocolTimer(context, "push-pull", pushPullIntervalMs * (1 + random.u32() / 2 ** 32))
+  if (pushPullIntervalMs > 0) setTimer(context, "push-pull", pushPullIntervalMs * (1 + random.u32() / 2 ** 32))
 }
 
 /** Broadcasts this node's metadata if it has changed. */
-function updateMeta(context: GossipStateMachineContext, meta: Uint8Array): void {
+function updateMeta(context: StepContext, meta: Uint8Array): void {
   const { draft } = context
   if (areOptionalBytesEqual(draft.meta, meta)) return
   draft.meta = meta
-  if (draft.leaving === "no") broadcastOwnAliveGossipMessage(context)
+  if (draft.leaving === "no") broadcastAlive(context)
 }
 
-function onMessage(context: GossipStateMachineContext, message: GossipUdpMessage, from: GossipIpAndPort): void {
+function onMessage(context: StepContext, message: GossipUdpMessage, from: GossipIpAndPort): void {
   switch (message.kind) {
     case "ping":
-      return onGossipPing(context, message, from)
+      return onPing(context, message, from)
     case "indirect-ping":
-      return onGossipIndirectPingRequest(context, message, from)
+      return onIndirectPing(context, message, from)
     case "ack":
-      return onGossipAck(context, message)
+      return onAck(context, message)
     case "nack":
-      return onGossipIndirectPingNack(context, message)
+      return onNack(context, message)
     case "alive":
-      return onGossipMemberAliveMessage(context, message)
+      return onAlive(context, message)
     case "suspect":
-      return onGossipMemberSuspectMessage(context, message)
+      return onSuspect(context, message)
     case "dead":
-      return onGossipMemberDeadMessage(context, message)
+      return onDead(context, message)
     case "user":
       return // Ignore memberlist's `user` messages, which carry application data. MetalLB sends none.
     default:
@@ -164,39 +162,39 @@ function onMessage(context: GossipStateMachineContext, message: GossipUdpMessage
 }
 
 /** The handlers by timer name. For a name such as `suspicion/node-a`, the part after the slash is passed to the handler. */
-const timers: Readonly<Record<string, (context: GossipStateMachineContext, nodeName: string) => void>> = {
-  probe: onGossipMemberProbeTick,
-  "probe-timeout": onDirectPingTimeout,
-  "probe-deadline": handleGossipProbeTimeout,
+const timers: Readonly<Record<string, (context: StepContext, nodeName: string) => void>> = {
+  probe: onProbeTick,
+  "probe-timeout": onProbeTimeout,
+  "probe-deadline": onProbeDeadline,
   gossip: onGossipTick,
-  "push-pull": onGossipPushPullTick,
-  suspicion: onGossipSuspicionTimeout,
-  relay: (context, seqNo) => onGossipIndirectPingTimer(context, Number(seqNo)),
-  verify: (context, seqNo) => waitForLateGossipAck(context, Number(seqNo)),
-  unverified: (context, seqNo) => onMemberPingTimeout(context, Number(seqNo)),
-  join: joinMissingGossipPeers,
-  return: rejoinGossipCluster,
-  leave: (context) => finishLeavingGossipCluster(context, false),
+  "push-pull": onSyncTick,
+  suspicion: onSuspicionTimeout,
+  relay: (context, seqNo) => onRelayTimer(context, Number(seqNo)),
+  verify: (context, seqNo) => onVerifyTimer(context, Number(seqNo)),
+  unverified: (context, seqNo) => onVerifyTimeout(context, Number(seqNo)),
+  join: runJoinRound,
+  return: rejoin,
+  leave: (context) => completeLeave(context, false),
 }
 
-function onTimer(context: GossipStateMachineContext, timer: string): void {
+function onTimer(context: StepContext, timer: string): void {
   const slash = timer.indexOf("/")
   const name = slash < 0 ? timer : timer.slice(0, slash)
   timers[name]?.(context, timer.slice(name.length + 1))
 }
 
 /** Starts the gossip timer if broadcasts are queued. The timer does not run while the queue is empty, which saves wake-ups. */
-function scheduleGossip(context: GossipStateMachineContext): void {
+function scheduleGossip(context: StepContext): void {
   const { draft, nowMs } = context
   if (draft.isGossiping || draft.queue.length === 0) return
   const { gossipIntervalMs } = draft.settings
   const passed = Math.max(0, Math.ceil((nowMs - draft.nextGossipMs) / gossipIntervalMs))
   draft.nextGossipMs += passed * gossipIntervalMs
   draft.isGossiping = true
-  setGossipProtocolTimer(context, "gossip", draft.nextGossipMs - nowMs)
+  setTimer(context, "gossip", draft.nextGossipMs - nowMs)
 }
 
-function onGossipTick(context: GossipStateMachineContext): void {
+function onGossipTick(context: StepContext): void {
   const { draft } = context
   draft.isGossiping = false
   draft.nextGossipMs += draft.settings.gossipIntervalMs
@@ -204,7 +202,7 @@ function onGossipTick(context: GossipStateMachineContext): void {
 }
 
 /** Sends queued broadcasts to a few random nodes, including recently dead ones, but not those that have left. */
-function sendBroadcasts(context: GossipStateMachineContext): void {
+function sendBroadcasts(context: StepContext): void {
   const { draft, nowMs, random } = context
   const { gossipNodes, gossipToTheDeadMs } = draft.settings
   const reachable = [...draft.nodes.values()].filter(
@@ -213,20 +211,20 @@ function sendBroadcasts(context: GossipStateMachineContext): void {
       (state === "alive" || state === "suspect" || (state === "dead" && nowMs - changedMs <= gossipToTheDeadMs)),
   )
   for (const node of pickRandom(reachable, gossipNodes, random)) {
-    const messages = takeGossipBroadcastsForPacket(context, 0)
+    const messages = takePendingBroadcasts(context, 0)
     if (messages.length === 0) return
-    const payload = encodeGossipCompoundMessage(messages)
+    const payload = encodeCompound(messages)
     context.effects.push({
       kind: "send",
-      to: getNodeGossipEndpoint(node),
+      to: getNodeEndpoint(node),
       payload,
-      hasChecksum: supportsGossipChecksum(node),
+      hasChecksum: supportsChecksum(node),
     })
   }
 }
 
 /** Starts leaving the gossip cluster gracefully. From now on, this node does not contradict messages that declare it dead. */
-function leave(context: GossipStateMachineContext): void {
+function leave(context: StepContext): void {
   const { draft } = context
   context.effects.push({ kind: "cancel-timer", timer: "return" })
   if (draft.leaving === "done") return void context.effects.push({ kind: "left", isComplete: true })
@@ -236,15 +234,15 @@ function leave(context: GossipStateMachineContext): void {
   context.effects.push({ kind: "cancel-timer", timer: "join" })
   const self = draft.nodes.get(draft.name)
   if (self)
-    onGossipMemberDeadMessage(context, {
+    onDead(context, {
       kind: "dead",
       node: draft.name,
       from: draft.name,
       incarnation: self.incarnation,
     })
-  const hasOtherMembers = [...draft.nodes.values()].some((node) => node.name !== draft.name && isAliveOrSuspect(node))
-  if (hasOtherMembers) setGossipProtocolTimer(context, "leave", LEAVE_MS)
-  else finishLeavingGossipCluster(context, true)
+  const hasOtherMembers = [...draft.nodes.values()].some((node) => node.name !== draft.name && isLive(node))
+  if (hasOtherMembers) setTimer(context, "leave", LEAVE_MS)
+  else completeLeave(context, true)
 }
 
 function throwUnhandled(value: never): never {

@@ -1,46 +1,24 @@
-import type {
-  GossipPushPullMessage,
-  GossipPushPullMemberEntry,
-  GossipTcpMessage,
-} from "../../protocols/memberlist/message.ts"
-import { memberlistNodeState } from "../../protocols/memberlist/numbers.ts"
-import { computeGossipPushPullIntervalMs } from "./formulas.ts"
-import { mergeRemoteMemberList } from "./membership.ts"
-import { isAddressedToSelf, onGossipTcpPingResult } from "./probe.ts"
-import {
-  type GossipIpAndPort,
-  getNodeGossipEndpoint,
-  isAliveOrSuspect,
-  type GossipJoinAttemptsInProgress,
-  gossipTableSizeLimits,
-  type GossipMemberRecord,
-} from "./state.ts"
-import {
-  openGossipStream,
-  pickRandom,
-  listGossipPushPullMemberEntries,
-  rejectGossipMessage,
-  setGossipProtocolTimer,
-  type GossipStateMachineContext,
-} from "./step-context.ts"
+import type { PushPull, PushPullNode, GossipTcpMessage } from "../../protocols/memberlist/message.ts"
+import { nodeState } from "../../protocols/memberlist/numbers.ts"
+import { computePushPullDelayMs } from "./formulas.ts"
+import { mergeRemoteState } from "./membership.ts"
+import { isAddressedToSelf, onTcpPingResult } from "./probe.ts"
+import { type GossipIpAndPort, getNodeEndpoint, isLive, type JoinRound, swimLimits, type SwimNode } from "./state.ts"
+import { openStream, pickRandom, listPushPullNodes, rejectMessage, setTimer, type StepContext } from "./step-context.ts"
 
 /** Starts the periodic exchange of member lists (push/pull) with a random member. */
-export function onGossipPushPullTick(context: GossipStateMachineContext): void {
+export function onSyncTick(context: StepContext): void {
   const { draft, random } = context
-  setGossipProtocolTimer(
-    context,
-    "push-pull",
-    computeGossipPushPullIntervalMs(draft.settings.pushPullIntervalMs, draft.nodes.size),
-  )
+  setTimer(context, "push-pull", computePushPullDelayMs(draft.settings.pushPullIntervalMs, draft.nodes.size))
   const others = [...draft.nodes.values()].filter((node) => node.state === "alive" && node.name !== draft.name)
   const [partner] = pickRandom(others, 1, random)
   if (partner) exchangeTables(context, partner)
 }
 
 /** Starts a push/pull (full state exchange) with the node now. */
-export function startGossipPushPullWith(context: GossipStateMachineContext, nodeName: string): void {
+export function syncWith(context: StepContext, nodeName: string): void {
   const node = context.draft.nodes.get(nodeName)
-  if (node && isAliveOrSuspect(node) && nodeName !== context.draft.name) exchangeTables(context, node)
+  if (node && isLive(node) && nodeName !== context.draft.name) exchangeTables(context, node)
 }
 
 /**
@@ -54,40 +32,36 @@ const catchUpEveryMs = 1000
  * Starts a push/pull (full state exchange) with a node that was considered dead, because both nodes have probably missed
  * updates. These exchanges are rate-limited.
  */
-export function requestFullSyncWithRecoveredMember(context: GossipStateMachineContext, nodeName: string): void {
+export function requestCatchUpSync(context: StepContext, nodeName: string): void {
   const { draft, nowMs, random } = context
   if (nowMs < draft.nextCatchUpMs || random.u32() % Math.max(1, draft.nodes.size) >= catchUpMembers) return
   draft.nextCatchUpMs = nowMs + catchUpEveryMs
-  startGossipPushPullWith(context, nodeName)
+  syncWith(context, nodeName)
 }
 
-const exchangeTables = (context: GossipStateMachineContext, partner: GossipMemberRecord): void =>
-  openGossipStream(
+const exchangeTables = (context: StepContext, partner: SwimNode): void =>
+  openStream(
     context,
-    { kind: "sync", peer: getNodeGossipEndpoint(partner) },
-    getNodeGossipEndpoint(partner),
+    { kind: "sync", peer: getNodeEndpoint(partner) },
+    getNodeEndpoint(partner),
     buildPushPull(context, false),
     context.draft.settings.tcpTimeoutMs,
   )
 
-const buildPushPull = (context: GossipStateMachineContext, join: boolean): GossipPushPullMessage => ({
+const buildPushPull = (context: StepContext, join: boolean): PushPull => ({
   kind: "push-pull",
   join,
-  nodes: listGossipPushPullMemberEntries(context),
+  nodes: listPushPullNodes(context),
   userState: new Uint8Array(),
 })
 
 /** Handles a request that another node sent on a gossip TCP connection. */
-export function onGossipTcpRequest(
-  context: GossipStateMachineContext,
-  connectionId: string,
-  message: GossipTcpMessage,
-): void {
+export function onGossipTcpRequest(context: StepContext, connectionId: string, message: GossipTcpMessage): void {
   if (message.kind === "push-pull") {
     // Reply with this node's member list first, before merging the sender's list into it.
     context.effects.push({ kind: "answer", exchange: connectionId, message: buildPushPull(context, message.join) })
     const error = mergeTable(context, message.nodes)
-    if (error) rejectGossipMessage(context, "incompatible-versions", error)
+    if (error) rejectMessage(context, "incompatible-versions", error)
   } else if (message.kind === "ping" && isAddressedToSelf(context, message)) {
     context.effects.push({
       kind: "answer",
@@ -97,7 +71,7 @@ export function onGossipTcpRequest(
   } else {
     context.effects.push({ kind: "close", exchange: connectionId })
     if (message.kind === "ping")
-      rejectGossipMessage(
+      rejectMessage(
         context,
         "not-for-me",
         `this node ignored a TCP gossip ping, because the ping is meant for another node, ${message.node}`,
@@ -106,8 +80,8 @@ export function onGossipTcpRequest(
 }
 
 /** Handles the outcome of a gossip TCP request that this node sent: either the reply, or the reason why none arrived. */
-export function onGossipTcpReplyOrFailure(
-  context: GossipStateMachineContext,
+export function onStreamReply(
+  context: StepContext,
   exchangeId: string,
   result: GossipTcpMessage | { kind: "nothing"; reason: string },
 ): void {
@@ -115,7 +89,7 @@ export function onGossipTcpReplyOrFailure(
   if (!purpose) return
   context.draft.exchanges.delete(exchangeId)
   if (purpose.kind === "ping") {
-    return onGossipTcpPingResult(context, purpose.seqNo, result.kind === "ack" && result.seqNo === purpose.seqNo)
+    return onTcpPingResult(context, purpose.seqNo, result.kind === "ack" && result.seqNo === purpose.seqNo)
   }
   let error: string | undefined
   if (result.kind === "push-pull") error = mergeTable(context, result.nodes, purpose.peer)
@@ -123,7 +97,7 @@ export function onGossipTcpReplyOrFailure(
   else if (result.kind === "error") error = `remote error: ${result.error}`
   else error = `unexpected reply ${result.kind}`
   if (purpose.kind === "join") onJoinResult(context, purpose.peer, error)
-  else if (error && result.kind !== "nothing") rejectGossipMessage(context, "incompatible-versions", error)
+  else if (error && result.kind !== "nothing") rejectMessage(context, "incompatible-versions", error)
 }
 
 /**
@@ -131,22 +105,19 @@ export function onGossipTcpReplyOrFailure(
  * If the protocol versions are incompatible, only returns an error.
  */
 function mergeTable(
-  context: GossipStateMachineContext,
-  nodes: readonly GossipPushPullMemberEntry[],
+  context: StepContext,
+  nodes: readonly PushPullNode[],
   /** The IP address and port of the node that sent the member list. Set only if this node opened the connection. */
   remote?: GossipIpAndPort,
 ): string | undefined {
-  const error = checkGossipVersions(context, nodes)
-  if (!error) mergeRemoteMemberList(context, nodes, remote)
+  const error = checkVersions(context, nodes)
+  if (!error) mergeRemoteState(context, nodes, remote)
   return error
 }
 
 /** Returns an error message if a node's protocol or application version is outside the range that all live nodes support. */
-function checkGossipVersions(
-  context: GossipStateMachineContext,
-  remoteMembers: readonly GossipPushPullMemberEntry[],
-): string | undefined {
-  const all = [...listGossipPushPullMemberEntries(context), ...remoteMembers]
+function checkVersions(context: StepContext, remoteMembers: readonly PushPullNode[]): string | undefined {
+  const all = [...listPushPullNodes(context), ...remoteMembers]
   for (const [label, at] of [
     ["protocol", 0],
     ["application", 3],
@@ -154,7 +125,7 @@ function checkGossipVersions(
     let lowest = 0
     let highest = 255
     for (const { state, vsn } of all) {
-      if (state !== memberlistNodeState.alive || !vsn?.length) continue
+      if (state !== nodeState.alive || !vsn?.length) continue
       lowest = Math.max(lowest, vsn[at] ?? 0)
       highest = Math.min(highest, vsn[at + 1] ?? 0)
     }
@@ -168,12 +139,12 @@ function checkGossipVersions(
 }
 
 /** Sets the peers that should be gossip members. This node keeps trying to join those that are not members yet. */
-export function setExpectedGossipPeers(context: GossipStateMachineContext, peers: readonly GossipIpAndPort[]): void {
+export function setPeers(context: StepContext, peers: readonly GossipIpAndPort[]): void {
   const { draft } = context
   const known = new Set(draft.peers.map(toEndpointKey))
-  draft.peers = peers.slice(0, gossipTableSizeLimits.peers)
+  draft.peers = peers.slice(0, swimLimits.peers)
   draft.failedRounds = 0
-  if (!draft.round) return joinMissingGossipPeers(context)
+  if (!draft.round) return runJoinRound(context)
   // Add the new gossip peers to the current round of join attempts. The next round could be a minute away.
   const added = listMissingPeers(context).filter((peer) => !known.has(toEndpointKey(peer)))
   const { waiting, expected } = draft.round
@@ -184,30 +155,30 @@ const RETRY_MS = 1000
 /** The interval at which MetalLB's speakers try again to join the speakers that are missing from their gossip member list. */
 const ROUND_MS = 60_000
 
-export function joinMissingGossipPeers(context: GossipStateMachineContext): void {
+export function runJoinRound(context: StepContext): void {
   const { draft } = context
   // Postpone joining if this node has left gossip to restart the version number of its gossip state at 1.
   // The other members accept the lower number only after they have forgotten this node.
-  if (draft.leaving === "away") return setGossipProtocolTimer(context, "join", ROUND_MS)
+  if (draft.leaving === "away") return setTimer(context, "join", ROUND_MS)
   if (draft.leaving !== "no" || draft.round) return
   const waiting = listMissingPeers(context)
-  if (waiting.length === 0) return setGossipProtocolTimer(context, "join", ROUND_MS)
+  if (waiting.length === 0) return setTimer(context, "join", ROUND_MS)
   draft.round = { waiting, active: 0, expected: waiting.length, joined: 0, errors: [] }
   advanceRound(context, draft.round)
 }
 
-function onJoinResult(context: GossipStateMachineContext, peer: GossipIpAndPort, error: string | undefined): void {
+function onJoinResult(context: StepContext, peer: GossipIpAndPort, error: string | undefined): void {
   const { round } = context.draft
   if (!round) return
   const errors = error ? [...round.errors, `${peer.address}:${peer.port}: ${error}`] : round.errors
   advanceRound(context, { ...round, active: round.active - 1, joined: round.joined + (error ? 0 : 1), errors })
 }
 
-function advanceRound(context: GossipStateMachineContext, round: GossipJoinAttemptsInProgress): void {
+function advanceRound(context: StepContext, round: JoinRound): void {
   const { draft, random } = context
   const stillMissing = new Set(listMissingPeers(context).map(toEndpointKey))
   let { waiting, active, joined } = round
-  while (active < gossipTableSizeLimits.concurrentJoins) {
+  while (active < swimLimits.concurrentJoins) {
     const [peer, ...rest] = waiting
     if (!peer) break
     waiting = rest
@@ -218,7 +189,7 @@ function advanceRound(context: GossipStateMachineContext, round: GossipJoinAttem
       continue
     }
     active++
-    openGossipStream(context, { kind: "join", peer }, peer, buildPushPull(context, true), draft.settings.tcpTimeoutMs)
+    openStream(context, { kind: "join", peer }, peer, buildPushPull(context, true), draft.settings.tcpTimeoutMs)
   }
   draft.round = { ...round, waiting, active, joined }
   if (active > 0) return
@@ -228,15 +199,13 @@ function advanceRound(context: GossipStateMachineContext, round: GossipJoinAttem
   draft.failedRounds = joined < expected ? draft.failedRounds + 1 : 0
   const retryMs = Math.min(ROUND_MS, RETRY_MS * 2 ** Math.min(10, draft.failedRounds - 1))
   const delayMs = draft.failedRounds > 0 ? retryMs * (0.8 + (0.4 * random.u32()) / 2 ** 32) : ROUND_MS
-  setGossipProtocolTimer(context, "join", delayMs)
+  setTimer(context, "join", delayMs)
 }
 
 /** Returns the addresses of the nodes that should be in the gossip cluster, but have not joined, have left or are dead. */
-function listMissingPeers(context: GossipStateMachineContext): GossipIpAndPort[] {
+function listMissingPeers(context: StepContext): GossipIpAndPort[] {
   const { nodes, peers, advertise } = context.draft
-  const taken = new Set(
-    [...nodes.values()].filter(isAliveOrSuspect).map((node) => toEndpointKey(getNodeGossipEndpoint(node))),
-  )
+  const taken = new Set([...nodes.values()].filter(isLive).map((node) => toEndpointKey(getNodeEndpoint(node))))
   taken.add(toEndpointKey(advertise))
   return peers.filter((peer) => !taken.has(toEndpointKey(peer)))
 }

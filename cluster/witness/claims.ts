@@ -1,4 +1,4 @@
-import type { AnnouncingNodesRecordedInRedis, AnnouncingNodeRecordInRedis } from "./messages.ts"
+import type { WitnessResponse, WitnessClaim } from "./messages.ts"
 
 /**
  * How long two nodes must both claim to announce the same address before this counts as a split brain. A brief overlap is normal
@@ -10,27 +10,24 @@ const splitAfterMs = 3000
  * Returns another node that announces the same address as this node (a split brain).
  * If there are several, returns the one that began announcing last.
  */
-export function findOtherNodeAnnouncingSameIp({
-  own,
-  others,
-}: AnnouncingNodesRecordedInRedis): AnnouncingNodeRecordInRedis | undefined {
+export function findConflictingClaim({ own, others }: WitnessResponse): WitnessClaim | undefined {
   // Select the other nodes that have announced the address together with this node for several seconds.
   // A shorter overlap is normal during a failover.
   // If this node has already withdrawn the address, select every node that still announces it.
   const rivals = own === undefined ? others : others.filter((other) => computeOverlapMs(own, other) >= splitAfterMs)
-  return [...rivals].sort((a, b) => (isNewerAnnouncingNodeRecord(a, b) ? -1 : 1))[0]
+  return [...rivals].sort((a, b) => (outranksClaim(a, b) ? -1 : 1))[0]
 }
 
-const computeOverlapMs = (a: AnnouncingNodeRecordInRedis, b: AnnouncingNodeRecordInRedis): number =>
+const computeOverlapMs = (a: WitnessClaim, b: WitnessClaim): number =>
   Math.min(a.renewedMs, b.renewedMs) - Math.max(a.sinceMs, b.sinceMs)
 
 /**
  * Returns true if node `a` began to announce an address later than node `b`.
  * In a split brain, the later node keeps the address.
  */
-export const isNewerAnnouncingNodeRecord = (
-  a: Pick<AnnouncingNodeRecordInRedis, "epoch" | "node">,
-  b: Pick<AnnouncingNodeRecordInRedis, "epoch" | "node">,
+export const outranksClaim = (
+  a: Pick<WitnessClaim, "epoch" | "node">,
+  b: Pick<WitnessClaim, "epoch" | "node">,
 ): boolean =>
   // The sequence numbers (`epoch`) can be equal if Redis has lost its data. The lower node name then wins.
   a.epoch === b.epoch ? a.node < b.node : a.epoch > b.epoch

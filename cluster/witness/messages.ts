@@ -4,23 +4,20 @@ import type { ActorRef } from "../../supervision/reference.ts"
  * A client for the Redis server that detects split brains. Nodes reach the server over a separate network. Each node stores one
  * record for each address that it announces. Records expire unless renewed. Times use the server's clock.
  */
-export interface RedisClientForSplitBrainDetection {
+export interface WitnessStore {
   /** The URL of the Redis server for display, without the password. */
   readonly displayUrl: string
   /**
    * Reads or updates the Redis records of which nodes announce which addresses. Returns one response per request, in
    * order. Rejects on failure.
    */
-  exchange(
-    by: NodeIdentityForSplitBrainDetection,
-    requests: readonly SplitBrainDetectorRedisRequest[],
-  ): Promise<readonly AnnouncingNodesRecordedInRedis[]>
+  exchange(by: ClaimingNode, requests: readonly WitnessRequest[]): Promise<readonly WitnessResponse[]>
   /** Closes the connection without waiting. */
   close(): void
 }
 
 /** Identifies this node in Redis, where each speaker records the addresses that it announces. */
-export interface NodeIdentityForSplitBrainDetection {
+export interface ClaimingNode {
   readonly node: string
   /** The MAC addresses that the node uses in its ARP and NDP announcements. */
   readonly macs: readonly string[]
@@ -29,7 +26,7 @@ export interface NodeIdentityForSplitBrainDetection {
 }
 
 /** A request to read or update the Redis records that say which nodes announce one address. */
-export interface SplitBrainDetectorRedisRequest {
+export interface WitnessRequest {
   readonly ip: string
   /** The operation to perform in Redis. `claim` records that this node announces the address. */
   readonly operation:
@@ -48,18 +45,18 @@ export interface SplitBrainDetectorRedisRequest {
 }
 
 /** The nodes that currently announce one address, according to the Redis server that detects split brains. */
-export interface AnnouncingNodesRecordedInRedis {
+export interface WitnessResponse {
   /**
    * This node's own record in Redis, which lists it as announcing the address.
    * Present only if the request created or renewed the record.
    */
-  readonly own?: AnnouncingNodeRecordInRedis
+  readonly own?: WitnessClaim
   /** The Redis records of the other nodes that announce the address. At most 8 are returned, and none that have expired. */
-  readonly others: readonly AnnouncingNodeRecordInRedis[]
+  readonly others: readonly WitnessClaim[]
 }
 
 /** A Redis record stating that `node` announces an address. Times are in milliseconds on the Redis server's clock. */
-export interface AnnouncingNodeRecordInRedis {
+export interface WitnessClaim {
   readonly node: string
   readonly macs: readonly string[]
   readonly epoch: number
@@ -68,7 +65,7 @@ export interface AnnouncingNodeRecordInRedis {
 }
 
 /** Messages to the actor that detects split brains by recording this node's announced addresses in an external store. */
-export type SplitBrainDetectorCommand =
+export type WitnessCommand =
   /**
    * Tells the split-brain detector which addresses to track.
    * - `announcedIps`: the addresses that this node announces.
@@ -84,13 +81,13 @@ export type SplitBrainDetectorCommand =
    * Asks the split-brain detector to send its status reports to `subscriber`.
    * The detector has only one subscriber at a time.
    */
-  | { readonly kind: "subscribe"; readonly subscriber: ActorRef<SplitBrainDetectorStatusReport> }
+  | { readonly kind: "subscribe"; readonly subscriber: ActorRef<WitnessReport> }
 
 /**
  * The status of the detector that finds addresses that two nodes announce at once.
  * It is sent on subscription and after each change.
  */
-export interface SplitBrainDetectorStatusReport {
+export interface WitnessReport {
   readonly kind: "witness-report"
   readonly displayUrl: string
   /** Whether the external store that detects split brains is reachable. Undefined until the first request has completed. */
@@ -107,12 +104,12 @@ export interface SplitBrainDetectorStatusReport {
    * Brief overlaps, as in a normal failover, are not listed.
    * An address stays listed after this node withdraws it, as long as the other node announces it.
    */
-  readonly conflicts: readonly SplitBrainAddressConflict[]
-  readonly counts: SplitBrainDetectorCounters
+  readonly conflicts: readonly WitnessConflict[]
+  readonly counts: WitnessCounts
 }
 
 /** Describes a split brain: another node announces `ip` too. This node may have withdrawn `ip` since then. */
-export interface SplitBrainAddressConflict {
+export interface WitnessConflict {
   readonly ip: string
   readonly node: string
   readonly macs: readonly string[]
@@ -124,7 +121,7 @@ export interface SplitBrainAddressConflict {
   readonly ownEpoch?: number
 }
 
-export interface SplitBrainDetectorCounters {
+export interface WitnessCounts {
   /** The number of failed requests to the external store that detects split brains (the witness). */
   readonly failures: number
   /** The number of detected split brains. */

@@ -2,20 +2,20 @@ import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { findOtherNodeAnnouncingSameIp } from "./claims.ts"
+import { findConflictingClaim } from "./claims.ts"
 import type {
-  AnnouncingNodesRecordedInRedis,
-  SplitBrainDetectorCommand,
-  SplitBrainAddressConflict,
-  SplitBrainDetectorCounters,
-  SplitBrainDetectorRedisRequest,
-  SplitBrainDetectorStatusReport,
-  RedisClientForSplitBrainDetection,
+  WitnessResponse,
+  WitnessCommand,
+  WitnessConflict,
+  WitnessCounts,
+  WitnessRequest,
+  WitnessReport,
+  WitnessStore,
 } from "./messages.ts"
 
-export interface SplitBrainDetectorConfig {
+export interface WitnessConfig {
   readonly nodeName: string
-  readonly store: RedisClientForSplitBrainDetection
+  readonly store: WitnessStore
 }
 
 /** How often this node renews the records of its announced addresses in the external store that detects split brain. */
@@ -28,20 +28,20 @@ const exchangeTimeoutMs = 2000
 const maxBackoffMs = 15_000
 const maxClaims = 4096
 
-export type SplitBrainDetectorMessage =
-  | SplitBrainDetectorCommand
-  | { readonly kind: "renew-or-timeout-timer" }
+export type WitnessMessage =
+  | WitnessCommand
+  | { readonly kind: "due" }
   | {
-      readonly kind: "redis-replied"
+      readonly kind: "answered"
       readonly exchange: number
-      readonly answers: readonly AnnouncingNodesRecordedInRedis[]
+      readonly answers: readonly WitnessResponse[]
     }
-  | { readonly kind: "redis-request-failed"; readonly exchange: number; readonly reason: string }
+  | { readonly kind: "failed"; readonly exchange: number; readonly reason: string }
 
-type TrackedAddresses = Omit<Extract<SplitBrainDetectorCommand, { readonly kind: "track-addresses" }>, "kind">
+type TrackedAddresses = Omit<Extract<WitnessCommand, { readonly kind: "track-addresses" }>, "kind">
 
-interface SplitBrainDetectorState {
-  readonly config: SplitBrainDetectorConfig
+interface WitnessState {
+  readonly config: WitnessConfig
   readonly tracked: TrackedAddresses
   /**
    * The sequence number (epoch) that Redis assigned when this node started to announce each address. If two nodes
@@ -50,30 +50,24 @@ interface SplitBrainDetectorState {
   readonly epochs: ReadonlyMap<string, number>
   /** The addresses that this node no longer announces. Their records must still be deleted from Redis. */
   readonly released: ReadonlySet<string>
-  readonly inFlight:
-    | { readonly exchange: number; readonly requests: readonly SplitBrainDetectorRedisRequest[] }
-    | undefined
+  readonly inFlight: { readonly exchange: number; readonly requests: readonly WitnessRequest[] } | undefined
   /** True if the list of addresses that this node announces has changed since it was last sent to Redis. */
   readonly isDirty: boolean
   readonly exchanges: number
   readonly failuresInARow: number
   readonly up: boolean | undefined
-  readonly conflicts: readonly SplitBrainAddressConflict[]
-  readonly counts: SplitBrainDetectorCounters
-  readonly subscriber: ActorRef<SplitBrainDetectorStatusReport> | undefined
-  readonly lastSent: SplitBrainDetectorStatusReport | undefined
+  readonly conflicts: readonly WitnessConflict[]
+  readonly counts: WitnessCounts
+  readonly subscriber: ActorRef<WitnessReport> | undefined
+  readonly lastSent: WitnessReport | undefined
 }
-type Self = ActorContext<SplitBrainDetectorMessage>
+type Self = ActorContext<WitnessMessage>
 
 /**
  * Detects when two nodes announce the same address, by listing each node's addresses in Redis.
  * Announcements never wait for Redis.
  */
-export const splitBrainDetectorActor: Actor<
-  SplitBrainDetectorConfig,
-  SplitBrainDetectorState,
-  SplitBrainDetectorMessage
-> = {
+export const witnessActor: Actor<WitnessConfig, WitnessState, WitnessMessage> = {
   kind: "witness",
   start: (config) => ({
     config,
@@ -96,11 +90,11 @@ export const splitBrainDetectorActor: Actor<
         const { kind: _, ...tracked } = message
         return exchange(release({ ...state, tracked }), context)
       }
-      case "renew-or-timeout-timer":
+      case "due":
         return onTimer(state, context)
-      case "redis-replied":
+      case "answered":
         return message.exchange === state.inFlight?.exchange ? onResponses(state, message.answers, context) : state
-      case "redis-request-failed":
+      case "failed":
         return message.exchange === state.inFlight?.exchange ? onFailure(state, message.reason, context) : state
       case "subscribe":
         return report({ ...state, subscriber: message.subscriber, lastSent: undefined }, context)
@@ -112,7 +106,7 @@ export const splitBrainDetectorActor: Actor<
  * Redis lists the addresses that this node announces.
  * This function queues the removal of those that the node has withdrawn.
  */
-function release(state: SplitBrainDetectorState): SplitBrainDetectorState {
+function release(state: WitnessState): WitnessState {
   const { epochs, tracked } = state
   const claimed = new Set(tracked.announcedIps)
   // Cancel the queued removal of any address that this node announces again.
@@ -124,46 +118,38 @@ function release(state: SplitBrainDetectorState): SplitBrainDetectorState {
   return { ...state, epochs: new Map([...epochs].filter(([ip]) => claimed.has(ip))), released: bounded }
 }
 
-function buildRequests({
-  tracked,
-  epochs,
-  released,
-}: SplitBrainDetectorState): readonly SplitBrainDetectorRedisRequest[] {
-  const claims = tracked.announcedIps.slice(0, maxClaims).map((ip): SplitBrainDetectorRedisRequest => {
+function buildRequests({ tracked, epochs, released }: WitnessState): readonly WitnessRequest[] {
+  const claims = tracked.announcedIps.slice(0, maxClaims).map((ip): WitnessRequest => {
     const epoch = epochs.get(ip)
     return { ip, operation: omitUndefined({ kind: "claim", epoch }) }
   })
   const watched = tracked.withdrawnIps
     .slice(0, maxClaims)
-    .map((ip): SplitBrainDetectorRedisRequest => ({ ip, operation: { kind: "watch" } }))
-  return [
-    ...claims,
-    ...watched,
-    ...[...released].map((ip): SplitBrainDetectorRedisRequest => ({ ip, operation: { kind: "release" } })),
-  ]
+    .map((ip): WitnessRequest => ({ ip, operation: { kind: "watch" } }))
+  return [...claims, ...watched, ...[...released].map((ip): WitnessRequest => ({ ip, operation: { kind: "release" } }))]
 }
 
 /**
  * Records this node's announced addresses in Redis, so that speakers can detect a split brain. If the previous request
  * is pending or has failed, the addresses are sent with the next request instead.
  */
-function exchange(state: SplitBrainDetectorState, context: Self): SplitBrainDetectorState {
+function exchange(state: WitnessState, context: Self): WitnessState {
   if (state.inFlight !== undefined || state.failuresInARow > 0) return { ...state, isDirty: true }
   return startExchange(state, context)
 }
 
-function startExchange(state: SplitBrainDetectorState, context: Self): SplitBrainDetectorState {
+function startExchange(state: WitnessState, context: Self): WitnessState {
   const { config, tracked } = state
   const number = state.exchanges + 1
   const requests = buildRequests(state)
-  context.timers.set("due", exchangeTimeoutMs, { kind: "renew-or-timeout-timer" })
+  context.timers.set("due", exchangeTimeoutMs, { kind: "due" })
   const claimant = { node: config.nodeName, macs: tracked.macs, ttlMs }
-  const sendToSelf = (message: SplitBrainDetectorMessage) => context.send(context.self, message)
+  const sendToSelf = (message: WitnessMessage) => context.send(context.self, message)
   config.store.exchange(claimant, requests).then(
-    (answers) => sendToSelf({ kind: "redis-replied", exchange: number, answers }),
+    (answers) => sendToSelf({ kind: "answered", exchange: number, answers }),
     (error: unknown) =>
       sendToSelf({
-        kind: "redis-request-failed",
+        kind: "failed",
         exchange: number,
         reason: error instanceof Error ? error.message : "",
       }),
@@ -172,21 +158,17 @@ function startExchange(state: SplitBrainDetectorState, context: Self): SplitBrai
 }
 
 /** Starts the next periodic Redis request. If a request is still pending, fails it with a timeout instead. */
-function onTimer(state: SplitBrainDetectorState, context: Self): SplitBrainDetectorState {
+function onTimer(state: WitnessState, context: Self): WitnessState {
   if (state.inFlight === undefined) return startExchange(state, context)
   return onFailure(state, `no answer within ${exchangeTimeoutMs} ms`, context)
 }
 
-function onResponses(
-  state: SplitBrainDetectorState,
-  answers: readonly AnnouncingNodesRecordedInRedis[],
-  context: Self,
-): SplitBrainDetectorState {
+function onResponses(state: WitnessState, answers: readonly WitnessResponse[], context: Self): WitnessState {
   const { inFlight, config } = state
   const epochs = new Map(state.epochs)
   const released = new Set(state.released)
   const claimed = new Set(state.tracked.announcedIps)
-  const conflicts: SplitBrainAddressConflict[] = []
+  const conflicts: WitnessConflict[] = []
   for (const [i, { ip, operation }] of (inFlight?.requests ?? []).entries()) {
     const answer = answers[i]
     if (answer === undefined) continue
@@ -198,7 +180,7 @@ function onResponses(
       if (claimed.has(ip)) epochs.set(ip, own.epoch)
       else released.add(ip)
     }
-    const competitor = operation.kind === "release" ? undefined : findOtherNodeAnnouncingSameIp(answer)
+    const competitor = operation.kind === "release" ? undefined : findConflictingClaim(answer)
     if (competitor === undefined) continue
     const { node, macs, epoch } = competitor
     conflicts.push(omitUndefined({ ip, node, macs, epoch, ownEpoch: own?.epoch }))
@@ -220,23 +202,23 @@ function onResponses(
       ownMACs: state.tracked.macs,
     })
   }
-  context.timers.set("due", renewEveryMs, { kind: "renew-or-timeout-timer" })
+  context.timers.set("due", renewEveryMs, { kind: "due" })
   const counts = { ...state.counts, splits: state.counts.splits + fresh.length }
   const next = { ...state, epochs, released, conflicts, counts, inFlight: undefined, failuresInARow: 0, up: true }
   const published = report(next, context)
   return state.isDirty ? startExchange(published, context) : published
 }
 
-const isKnown = (conflicts: readonly SplitBrainAddressConflict[], ip: string): boolean =>
+const isKnown = (conflicts: readonly WitnessConflict[], ip: string): boolean =>
   conflicts.some((conflict) => conflict.ip === ip && conflict.ownEpoch !== undefined)
 
 /** Handles a failed request to the Redis server that detects split brains. This node keeps announcing its addresses. */
-function onFailure(state: SplitBrainDetectorState, reason: string, context: Self): SplitBrainDetectorState {
+function onFailure(state: WitnessState, reason: string, context: Self): WitnessState {
   const { config } = state
   const failuresInARow = Math.min(30, state.failuresInARow + 1)
   const pauseMs = Math.min(maxBackoffMs, renewEveryMs * 2 ** (failuresInARow - 1))
   const jitter = 0.75 + context.environment.random.u32() / 2 ** 32 / 2
-  context.timers.set("due", pauseMs * jitter, { kind: "renew-or-timeout-timer" })
+  context.timers.set("due", pauseMs * jitter, { kind: "due" })
   if (state.up !== false) {
     const fields = { op: "witness", witness: config.store.displayUrl, error: reason }
     context.log.warn(
@@ -251,9 +233,9 @@ function onFailure(state: SplitBrainDetectorState, reason: string, context: Self
   return report({ ...state, inFlight: undefined, failuresInARow, up: false, conflicts, counts }, context)
 }
 
-function report(state: SplitBrainDetectorState, context: Self): SplitBrainDetectorState {
+function report(state: WitnessState, context: Self): WitnessState {
   const { subscriber, tracked, config, up, conflicts, epochs, counts, lastSent } = state
-  const current: SplitBrainDetectorStatusReport = {
+  const current: WitnessReport = {
     kind: "witness-report",
     displayUrl: config.store.displayUrl,
     up,

@@ -1,4 +1,4 @@
-import { poolSelectorFieldSchemas, celRule, labelSelectorListSchema } from "./fields.ts"
+import { poolSelectorSchemas, celRule, selectorListSchema } from "./fields.ts"
 import { integerSchema, arraySchema, objectSchema, stringSchema } from "./schema.ts"
 
 /** The schema of a BGPAdvertisement's `spec`. */
@@ -29,14 +29,14 @@ export const bgpAdvertisementSchema = objectSchema(
       stringSchema(),
       "Communities to attach: 65000:1, large:65000:1:2, or an alias that a Community object defines.",
     ),
-    ...poolSelectorFieldSchemas,
+    ...poolSelectorSchemas,
     localPref: integerSchema({ format: "int32", description: "The LOCAL_PREF that is sent to iBGP peers." }),
-    nodeSelectors: labelSelectorListSchema("Selects the nodes that announce the routes. If empty, all nodes do."),
+    nodeSelectors: selectorListSchema("Selects the nodes that announce the routes. If empty, all nodes do."),
     peers: arraySchema(
       stringSchema(),
       "The names of the BGPPeers that receive the routes to the Service addresses. If empty, all peers receive the routes.",
     ),
-    serviceSelectors: labelSelectorListSchema(
+    serviceSelectors: selectorListSchema(
       "Only Services that match one of these label selectors are announced. If this field is set, aggregationLength must be 32 and aggregationLengthV6 must be 128, so that each address has its own route.",
     ),
   },

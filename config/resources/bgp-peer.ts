@@ -1,4 +1,4 @@
-import { celRule, labelSelectorListSchema } from "./fields.ts"
+import { celRule, selectorListSchema } from "./fields.ts"
 import { enumSchema, booleanSchema, integerSchema, objectSchema, stringSchema } from "./schema.ts"
 
 const asnField = (description: string, minimum = 0) =>
@@ -47,7 +47,7 @@ export const bgpPeerSchema = objectSchema(
     keepaliveTime: stringSchema("BGP keepalive interval, as a duration such as 30s."),
     localASN: asnField("Local AS number to present to this peer in place of myASN.", 1),
     myASN: asnField("Local AS number."),
-    nodeSelectors: labelSelectorListSchema("Selects the nodes that connect to this peer. If empty, all nodes do."),
+    nodeSelectors: selectorListSchema("Selects the nodes that connect to this peer. If empty, all nodes do."),
     password: stringSchema("TCP MD5 password (RFC 2385)."),
     passwordSecret: objectSchema(
       {

@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import type { TypedOpenApiSchema } from "./schema.ts"
+import type { TypedSchema } from "./schema.ts"
 
 /** A field that violates its schema. */
 export interface SchemaViolation {
@@ -16,15 +16,15 @@ const maxProblems = 10
  * Validates a value against a schema, except for CEL rules. Removes null fields as the API server does, and keeps
  * unknown fields. Never throws.
  */
-export const validateValueAgainstSchema = <Value>(schema: TypedOpenApiSchema<Value>, value: unknown, path: string) =>
+export const validateSchema = <Value>(schema: TypedSchema<Value>, value: unknown, path: string) =>
   read(schema, value, path, true)
 
-/** Works like `validateValueAgainstSchema`, but checks only types and required fields. */
-export const validateTypesAgainstSchema = <Value>(schema: TypedOpenApiSchema<Value>, value: unknown, path: string) =>
+/** Works like `validateSchema`, but checks only types and required fields. */
+export const validateTypes = <Value>(schema: TypedSchema<Value>, value: unknown, path: string) =>
   read(schema, value, path, false)
 
 function read<Value>(
-  schema: TypedOpenApiSchema<Value>,
+  schema: TypedSchema<Value>,
   value: unknown,
   path: string,
   shouldCheckLimits: boolean,
@@ -36,7 +36,7 @@ function read<Value>(
 
 /** Validates a value and its children against a schema, and returns the value without null fields. */
 function visit(
-  schema: TypedOpenApiSchema,
+  schema: TypedSchema,
   found: unknown,
   path: string,
   shouldCheckLimits: boolean,
@@ -68,9 +68,7 @@ function visit(
   return Object.fromEntries(fields)
 }
 
-const types: Readonly<
-  Record<TypedOpenApiSchema["type"], { matches: (value: unknown) => boolean; description: string }>
-> = {
+const types: Readonly<Record<TypedSchema["type"], { matches: (value: unknown) => boolean; description: string }>> = {
   string: { matches: (value) => typeof value === "string", description: "a string" },
   integer: { matches: Number.isInteger, description: "a whole number" },
   boolean: { matches: (value) => typeof value === "boolean", description: "true or false" },
@@ -85,7 +83,7 @@ const types: Readonly<
  * Returns an error message for each schema constraint, such as a maximum length, that a value violates. The value must already
  * have the right type.
  */
-function* findViolatedLimits(schema: TypedOpenApiSchema, value: unknown, fieldPath: string): Iterable<string> {
+function* findViolatedLimits(schema: TypedSchema, value: unknown, fieldPath: string): Iterable<string> {
   const { minLength = 0, maxLength = Infinity, minItems = 0, maxItems = Infinity, pattern, format } = schema
   const {
     minimum = format === "int32" ? -(2 ** 31) : -Infinity,

@@ -27,15 +27,15 @@ export const labelSelectorSchema = (description: string) =>
   )
 
 /** Returns the schema of a list of label selectors, of which at least one must match. */
-export const labelSelectorListSchema = (description: string) =>
+export const selectorListSchema = (description: string) =>
   arraySchema(
     labelSelectorSchema("A label selector. All its requirements must match. An empty selector matches everything."),
     description,
   )
 
 /** The fields by which an advertisement selects pools. */
-export const poolSelectorFieldSchemas = {
-  ipAddressPoolSelectors: labelSelectorListSchema(
+export const poolSelectorSchemas = {
+  ipAddressPoolSelectors: selectorListSchema(
     "Label selectors for the IPAddressPools to announce. If this and ipAddressPools are empty, all pools are announced.",
   ),
   ipAddressPools: arraySchema(

@@ -1,4 +1,4 @@
-import { labelSelectorListSchema } from "./fields.ts"
+import { selectorListSchema } from "./fields.ts"
 import { booleanSchema, integerSchema, arraySchema, objectSchema, stringSchema } from "./schema.ts"
 
 /** The schema of an IPAddressPool's `spec`. */
@@ -18,14 +18,14 @@ export const ipAddressPoolSchema = objectSchema(
     serviceAllocation: objectSchema(
       "Restricts which Services may use the pool, and sets its priority when several pools match a Service.",
       {
-        namespaceSelectors: labelSelectorListSchema(
+        namespaceSelectors: selectorListSchema(
           "Selects, by label, the namespaces whose Services may use the pool. They are added to the namespaces that serviceAllocation.namespaces lists.",
         ),
         namespaces: arraySchema(stringSchema(), "Namespaces whose Services may use the pool."),
         priority: integerSchema(
           "Pools with a lower value are tried first. Pools with 0 or no priority are tried last.",
         ),
-        serviceSelectors: labelSelectorListSchema(
+        serviceSelectors: selectorListSchema(
           "Selects, by label, the Services that may use the pool. A Service must match at least one selector.",
         ),
       },

@@ -1,4 +1,4 @@
-import { poolSelectorFieldSchemas, labelSelectorSchema, labelSelectorListSchema } from "./fields.ts"
+import { poolSelectorSchemas, labelSelectorSchema, selectorListSchema } from "./fields.ts"
 import { integerSchema, arraySchema, objectSchema, stringSchema } from "./schema.ts"
 
 /** The schema of an L2Advertisement's `spec`. */
@@ -9,8 +9,8 @@ export const l2AdvertisementSchema = objectSchema(
       stringSchema(),
       "The interfaces on which to answer ARP and NDP. If empty, all interfaces are used.",
     ),
-    ...poolSelectorFieldSchemas,
-    nodeSelectors: labelSelectorListSchema("Selects the nodes that may announce the pools. If empty, all nodes may."),
+    ...poolSelectorSchemas,
+    nodeSelectors: selectorListSchema("Selects the nodes that may announce the pools. If empty, all nodes may."),
     preferredNodeSelectors: arraySchema(
       objectSchema(
         "A label selector for nodes, and a weight that says how strongly those nodes are preferred for announcing an address.",
@@ -30,7 +30,7 @@ export const l2AdvertisementSchema = objectSchema(
       ),
       "The nodes to prefer for announcing an address. Each entry adds its weight to the nodes that it matches, and the eligible node with the highest total announces the address.",
     ),
-    serviceSelectors: labelSelectorListSchema(
+    serviceSelectors: selectorListSchema(
       "Only Services that match one of these label selectors are announced. If empty, all Services are.",
     ),
   },

@@ -2,14 +2,14 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /**
  * Schemas of custom resources, in the structural OpenAPI v3 form that CustomResourceDefinitions use. Each schema is the
- * source of the CRD, the validation in `check.ts`, and the TypeScript type (`SchemaValueType`).
+ * source of the CRD, the validation in `check.ts`, and the TypeScript type (`TypeOf`).
  */
 
 /**
  * The OpenAPI keywords that describe and constrain a field.
  * The generated CRD lists them in the order in which they are given.
  */
-export interface OpenApiSchemaKeywords {
+export interface SchemaOptions {
   readonly description?: string
   readonly default?: string | number | boolean
   readonly enum?: readonly string[]
@@ -36,38 +36,38 @@ export interface CelRule {
 declare const value: unique symbol
 
 /** An OpenAPI schema. `Value` is the type of valid values, and exists only at compile time. */
-export interface TypedOpenApiSchema<Value = unknown> extends OpenApiSchemaKeywords {
+export interface TypedSchema<Value = unknown> extends SchemaOptions {
   readonly type: "string" | "integer" | "boolean" | "array" | "object"
   readonly required?: readonly string[]
   readonly properties?: SchemaFields
-  readonly items?: TypedOpenApiSchema
+  readonly items?: TypedSchema
   /** The schema of a map's values. */
-  readonly additionalProperties?: TypedOpenApiSchema
+  readonly additionalProperties?: TypedSchema
   readonly [value]?: Value
 }
 
-export type SchemaFields = Readonly<Record<string, TypedOpenApiSchema>>
+export type SchemaFields = Readonly<Record<string, TypedSchema>>
 
 /** The type of the values that a schema accepts. */
-export type SchemaValueType<Of extends TypedOpenApiSchema> = Of extends TypedOpenApiSchema<infer Value> ? Value : never
+export type TypeOf<Of extends TypedSchema> = Of extends TypedSchema<infer Value> ? Value : never
 
 /** Additional OpenAPI keywords for a field's schema. A plain string sets only the `description`. */
-type SchemaDetails = string | OpenApiSchemaKeywords
-const toOptions = (details: SchemaDetails): OpenApiSchemaKeywords =>
+type SchemaDetails = string | SchemaOptions
+const toOptions = (details: SchemaDetails): SchemaOptions =>
   typeof details === "string" ? { description: details } : details
 
 /** Returns the schema of a string. */
-export const stringSchema = (details: SchemaDetails = {}): TypedOpenApiSchema<string> => ({
+export const stringSchema = (details: SchemaDetails = {}): TypedSchema<string> => ({
   type: "string",
   ...toOptions(details),
 })
 /** Returns the schema of a boolean. */
-export const booleanSchema = (details: SchemaDetails = {}): TypedOpenApiSchema<boolean> => ({
+export const booleanSchema = (details: SchemaDetails = {}): TypedSchema<boolean> => ({
   type: "boolean",
   ...toOptions(details),
 })
 /** Returns the schema of an integer. */
-export const integerSchema = (details: SchemaDetails = {}): TypedOpenApiSchema<number> => ({
+export const integerSchema = (details: SchemaDetails = {}): TypedSchema<number> => ({
   type: "integer",
   ...toOptions(details),
 })
@@ -76,33 +76,31 @@ export const integerSchema = (details: SchemaDetails = {}): TypedOpenApiSchema<n
  * Returns the schema of a string enum.
  * Its TypeScript type is plain `string`, because some callers validate only types and accept any string.
  */
-export const enumSchema = (
-  details: OpenApiSchemaKeywords & Required<Pick<OpenApiSchemaKeywords, "enum">>,
-): TypedOpenApiSchema<string> => ({
+export const enumSchema = (details: SchemaOptions & Required<Pick<SchemaOptions, "enum">>): TypedSchema<string> => ({
   ...details,
   type: "string",
 })
 
 /** Returns the schema of an array of `items`. */
 export const arraySchema = <Item>(
-  items: TypedOpenApiSchema<Item>,
+  items: TypedSchema<Item>,
   details: SchemaDetails = {},
-): TypedOpenApiSchema<readonly Item[]> => ({
+): TypedSchema<readonly Item[]> => ({
   type: "array",
   ...toOptions(details),
   items,
 })
 
 /** Returns the schema of a map from strings to strings, such as a set of labels. */
-export const stringMapSchema = (details: SchemaDetails = {}): TypedOpenApiSchema<Readonly<Record<string, string>>> => ({
+export const stringMapSchema = (details: SchemaDetails = {}): TypedSchema<Readonly<Record<string, string>>> => ({
   type: "object",
   ...toOptions(details),
   additionalProperties: stringSchema(),
 })
 
 type ValueOf<Of extends SchemaFields, Needed extends keyof Of> = Flat<
-  { readonly [Name in Needed]: SchemaValueType<Of[Name]> } & {
-    readonly [Name in Exclude<keyof Of, Needed>]?: SchemaValueType<Of[Name]>
+  { readonly [Name in Needed]: TypeOf<Of[Name]> } & {
+    readonly [Name in Exclude<keyof Of, Needed>]?: TypeOf<Of[Name]>
   }
 >
 type Flat<Type> = { [Name in keyof Type]: Type[Name] }
@@ -112,7 +110,7 @@ export const objectSchema = <Of extends SchemaFields, Needed extends keyof Of & 
   details: SchemaDetails,
   properties: Of,
   required: readonly Needed[] = [],
-): TypedOpenApiSchema<ValueOf<Of, Needed>> & { readonly properties: Of } =>
+): TypedSchema<ValueOf<Of, Needed>> & { readonly properties: Of } =>
   omitUndefined({
     type: "object",
     required: required.length > 0 ? required : undefined,

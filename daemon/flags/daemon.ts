@@ -1,4 +1,4 @@
-import { defineCommandLineFlags, type FlagDefinition } from "./parse.ts"
+import { defineFlags, type FlagDefinition } from "./parse.ts"
 
 /** MetalLB's flags, with the same names and defaults, so that its manifests can start Troupe's daemons. */
 const shared: readonly FlagDefinition[] = [
@@ -34,7 +34,7 @@ const shared: readonly FlagDefinition[] = [
   {
     name: "debug-kill",
     default: false,
-    help: "Allow clients of --debug-socket to crash internal components of the daemon, to test that they recover. Do not use in production.",
+    help: "Allow clients of --debug-socket to crash actors of the daemon, to test that they recover. Do not use in production.",
   },
   {
     name: "history-entries",
@@ -66,7 +66,7 @@ const shared: readonly FlagDefinition[] = [
 ]
 
 /** The flags of `troupe controller`. */
-export const controllerFlags = defineCommandLineFlags([
+export const controllerFlags = defineFlags([
   ...shared,
   {
     name: "ml-secret-name",
@@ -142,7 +142,7 @@ export const controllerFlags = defineCommandLineFlags([
 ])
 
 /** The flags of `troupe speaker`. */
-export const speakerFlags = defineCommandLineFlags([
+export const speakerFlags = defineFlags([
   ...shared,
   { name: "node-name", env: "METALLB_NODE_NAME", help: "Name of this node. Required." },
   {

@@ -2,7 +2,7 @@ import { wrapText } from "../../common/plain-text.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 
 /** The definition of a daemon's command-line flag. */
-export interface CommandLineFlag {
+export interface Flag {
   readonly name: string
   /** Another name of the same flag. */
   readonly alias?: string
@@ -14,12 +14,12 @@ export interface CommandLineFlag {
 }
 
 /** A flag whose type is inferred from its default value. A flag without a default is a string flag that defaults to "". */
-export type FlagDefinition = Omit<CommandLineFlag, "kind" | "default"> & {
+export type FlagDefinition = Omit<Flag, "kind" | "default"> & {
   readonly default?: string | number | boolean
 }
 
 /** Completes the flag definitions: infers each flag's type from its default value, and converts the default to a string. */
-export const defineCommandLineFlags = (definitions: readonly FlagDefinition[]): readonly CommandLineFlag[] =>
+export const defineFlags = (definitions: readonly FlagDefinition[]): readonly Flag[] =>
   definitions.map(({ default: value = "", ...flag }) => ({
     ...flag,
     kind: typeof value === "number" ? "number" : typeof value === "boolean" ? "boolean" : "text",
@@ -27,7 +27,7 @@ export const defineCommandLineFlags = (definitions: readonly FlagDefinition[]): 
   }))
 
 /** The parsed command-line flags. Each getter throws if no flag with the given name exists. */
-export interface ParsedCommandLineFlags {
+export interface FlagValues {
   readonly text: (name: string) => string
   readonly number: (name: string) => number
   readonly boolean: (name: string) => boolean
@@ -38,10 +38,10 @@ export interface ParsedCommandLineFlags {
  * `=`. The error names the flag.
  */
 export function parseFlags(
-  flags: readonly CommandLineFlag[],
+  flags: readonly Flag[],
   args: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
-): Result<ParsedCommandLineFlags, string> {
+): Result<FlagValues, string> {
   const byName = new Map(flags.flatMap((flag) => [flag.name, flag.alias ?? flag.name].map((name) => [name, flag])))
   const provided = new Map<string, string>()
   for (let i = 0; i < args.length; i++) {
@@ -89,13 +89,13 @@ function parseBoolean(text: string): boolean | undefined {
   return undefined
 }
 
-function suggestFlag(name: string, flags: readonly CommandLineFlag[]): string {
+function suggestFlag(name: string, flags: readonly Flag[]): string {
   const similar = flags.find((flag) => flag.name.startsWith(name) || name.startsWith(flag.name))
   return similar ? ` (did you mean -${similar.name}?)` : ""
 }
 
 /** Formats the flags for `--help` in 80 columns, with defaults and environment variables. */
-export function formatFlagHelp(flags: readonly CommandLineFlag[]): string {
+export function formatFlagHelp(flags: readonly Flag[]): string {
   const lines = flags.flatMap((flag) => {
     const kind = flag.kind === "boolean" ? "" : ` ${flag.kind}`
     const notes = [

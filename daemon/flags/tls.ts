@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { quoteStringLikeGo } from "../../config/go-text.ts"
+import { quoteGoString } from "../../config/go-text.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 
 /** Server options for Node's `tls` module. */
@@ -67,7 +67,7 @@ export function parseTlsSettings(
   const ecdhCurve = curveIds === "" ? ok("") : parseCurves(curveIds)
   if (!ecdhCurve.ok) return err(`parsing tls-curve-preferences: ${ecdhCurve.error}`)
   const version = Object.hasOwn(versions, minVersion) ? versions[minVersion] : undefined
-  if (version === undefined) return err(`parsing tls-min-version: unknown tls version ${quoteStringLikeGo(minVersion)}`)
+  if (version === undefined) return err(`parsing tls-min-version: unknown tls version ${quoteGoString(minVersion)}`)
   if (ciphers.value !== "" && version === "TLSv1.3") return err("cipher suites cannot be configured with TLS 1.3")
   return ok(
     omitUndefined({
@@ -91,7 +91,7 @@ function parseCurves(text: string): Result<string, string> {
   const ids = text.split(",").map((id) => id.trim())
   const invalid = ids.find((id) => !(/^\d+$/.test(id) && BigInt(id) <= 65_535n))
   if (invalid !== undefined)
-    return err(`invalid curve preference ${quoteStringLikeGo(invalid)}: must be a numeric CurveID (0-65535)`)
+    return err(`invalid curve preference ${quoteGoString(invalid)}: must be a numeric CurveID (0-65535)`)
   const seen = new Set<number>()
   const names: string[] = []
   for (const id of ids.map(Number)) {

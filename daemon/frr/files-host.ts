@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
-import type { FrrBackendApi, FrrStatus, FrrSessionStatus } from "../../config/frr-host.ts"
-import type { ApiClientClock } from "../../kubernetes/client/time.ts"
-import { type FrrConfiguration, formatFrrNeighborId, listFrrRouterPrefixes } from "../../protocols/frr/configuration.ts"
+import type { FrrHost, FrrStatus, FrrSession } from "../../config/frr-host.ts"
+import type { ApiClientClock } from "../../kubernetes/client/connection/time.ts"
+import { type FrrConfiguration, formatNeighborId, listRouterPrefixes } from "../../protocols/frr/configuration.ts"
 import { renderFrrConf } from "../../protocols/frr/text.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Result } from "../../common/result.ts"
@@ -10,9 +10,9 @@ import { showBgpNeighborsCommand, parseFrrNeighbors } from "./neighbors.ts"
 import {
   readOptionalFile,
   type FrrReloaderPaths,
-  type FrrReloadStatus,
-  readFrrReloadStatus,
-  signalFrrReloader,
+  type ReloadStatus,
+  readReloadStatus,
+  signalReloader,
   writeFrrConfiguration,
 } from "./reloader-files.ts"
 
@@ -30,7 +30,7 @@ export interface FrrSidecarOptions {
 }
 
 /** The BGP backend that configures FRR in a sidecar container of the speaker's Pod. */
-export interface FrrSidecarClient extends FrrBackendApi {
+export interface FrrSidecarClient extends FrrHost {
   /** Sets the user's raw FRR configuration (the `bgpextras` ConfigMap). `frr.conf` is not written before the first call. */
   readonly extras: (text: string) => void
   stop(): void
@@ -62,13 +62,13 @@ export function createFrrSidecarClient(options: FrrSidecarOptions): FrrSidecarCl
   let active: FrrConfiguration | undefined
   /** True while a reload of FRR is in progress. */
   let isReloading = false
-  let lastStatus: FrrReloadStatus | undefined = readFrrReloadStatus(files.status)
+  let lastStatus: ReloadStatus | undefined = readReloadStatus(files.status)
   let cancelWrite: (() => void) | undefined
   let cancelRetry: (() => void) | undefined
   let cancelStatusPoll: (() => void) | undefined
   let cancelSessionPoll: (() => void) | undefined
   let problem: string | undefined
-  let sessions: ReadonlyMap<string, FrrSessionStatus> = new Map()
+  let sessions: ReadonlyMap<string, FrrSession> = new Map()
   let queryError: string | undefined
   let lastPublished: FrrStatus | undefined
 
@@ -93,7 +93,7 @@ export function createFrrSidecarClient(options: FrrSidecarOptions): FrrSidecarCl
     const configuration = desired
     const text = render(configuration)
     const stored = writeFrrConfiguration(files.configuration, text)
-    const signalled = stored.ok ? signalFrrReloader(files.pid) : stored
+    const signalled = stored.ok ? signalReloader(files.pid) : stored
     if (!signalled.ok) {
       const cause = stored.ok ? "reload" : "writeConfig"
       if (problem !== signalled.error) log.error("cannot reload FRR", { op: "reload", cause, error: signalled.error })
@@ -109,7 +109,7 @@ export function createFrrSidecarClient(options: FrrSidecarOptions): FrrSidecarCl
   /** Polls the status file in which FRR's reloader sidecar reports the outcome of a reload. */
   function pollStatus(): void {
     cancelStatusPoll?.()
-    const status = readFrrReloadStatus(files.status)
+    const status = readReloadStatus(files.status)
     if (status !== undefined && status.written !== lastStatus?.written) {
       lastStatus = status
       onReloaded(status.outcome)
@@ -117,7 +117,7 @@ export function createFrrSidecarClient(options: FrrSidecarOptions): FrrSidecarCl
     cancelStatusPoll = time.after(isReloading ? statusPollMs.soon : statusPollMs.later, pollStatus)
   }
 
-  function onReloaded(outcome: FrrReloadStatus["outcome"]): void {
+  function onReloaded(outcome: ReloadStatus["outcome"]): void {
     isReloading = false
     if (outcome === "unreadable")
       return log.error("cannot parse the status file of the FRR reloader", { op: "reload-validate", cause: "Fields" })
@@ -140,7 +140,7 @@ export function createFrrSidecarClient(options: FrrSidecarOptions): FrrSidecarCl
     const response = await query(showBgpNeighborsCommand)
     if (response.ok)
       sessions = new Map(
-        parseFrrNeighbors(response.value).map(({ at, vrf, session }) => [formatFrrNeighborId(at, vrf), session]),
+        parseFrrNeighbors(response.value).map(({ at, vrf, session }) => [formatNeighborId(at, vrf), session]),
       )
     else {
       sessions = new Map()
@@ -161,7 +161,7 @@ export function createFrrSidecarClient(options: FrrSidecarOptions): FrrSidecarCl
   function publish(): void {
     const status: FrrStatus = omitUndefined({
       sessions: queryError === undefined ? sessions : listUnknownSessions(desired, queryError),
-      announced: new Set(active?.routers.flatMap((router) => listFrrRouterPrefixes(router))),
+      announced: new Set(active?.routers.flatMap((router) => listRouterPrefixes(router))),
       problem,
     })
     if (isDeepStrictEqual(status, lastPublished)) return
@@ -194,14 +194,11 @@ export function createFrrSidecarClient(options: FrrSidecarOptions): FrrSidecarCl
   }
 }
 
-const listUnknownSessions = (
-  desired: FrrConfiguration | undefined,
-  reason: string,
-): ReadonlyMap<string, FrrSessionStatus> =>
+const listUnknownSessions = (desired: FrrConfiguration | undefined, reason: string): ReadonlyMap<string, FrrSession> =>
   new Map(
     desired?.routers.flatMap(({ vrf, neighbors }) =>
       neighbors.map(({ at }) => [
-        formatFrrNeighborId(at, vrf),
+        formatNeighborId(at, vrf),
         { state: "idle", lastError: `cannot read the session state from FRR: ${reason}` } as const,
       ]),
     ),

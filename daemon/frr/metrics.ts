@@ -1,6 +1,13 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseFrrSessionState } from "../../config/frr-host.ts"
-import { isObject, type JsonObject, asArray, asNumber, parseJson, asString } from "../../kubernetes/client/json.ts"
+import {
+  isObject,
+  type JsonObject,
+  asArray,
+  asNumber,
+  parseJson,
+  asString,
+} from "../../kubernetes/client/connection/json.ts"
 import type { Result } from "../../common/result.ts"
 import type { Log } from "../../supervision/actor.ts"
 import { exportBfdMetrics, type BfdSessionCounters } from "../metrics/bfd.ts"
@@ -11,13 +18,13 @@ import { showBgpNeighborsCommand, parseFrrNeighbors } from "./neighbors.ts"
 import type { FrrDaemon } from "./vty.ts"
 
 /** Runs a VTY command on an FRR daemon, and returns its output. */
-export type FrrCommandRunner = (daemon: FrrDaemon, command: string) => Promise<Result<string, string>>
+export type FrrQuery = (daemon: FrrDaemon, command: string) => Promise<Result<string, string>>
 
 /** The BGP port that the metrics show for a disconnected session, because FRR reports no port for such a session. */
 const defaultPort = 179
 
 /** Exports FRR's counters under MetalLB's metric names. A daemon that does not respond is logged and skipped. */
-export async function exportFrrMetrics(exporter: MetricsExporter, query: FrrCommandRunner, log: Log): Promise<void> {
+export async function exportFrrMetrics(exporter: MetricsExporter, query: FrrQuery, log: Log): Promise<void> {
   const fetchOutput = async (daemon: FrrDaemon, command: string, description: string): Promise<string> => {
     const response = await query(daemon, command)
     if (response.ok) return response.value
@@ -75,7 +82,7 @@ function parseBfdPeers(states: string, counters: string): readonly BfdSessionCou
 const daemons: readonly FrrDaemon[] = ["watchfrr", "zebra", "bgpd", "bfdd", "staticd"]
 
 /** Serves `/livez`, which MetalLB's manifests use to check that all FRR daemons run. */
-export function createFrrLivenessHandler(query: FrrCommandRunner): HttpHandler {
+export function createFrrLivenessHandler(query: FrrQuery): HttpHandler {
   return async ({ path }) => {
     if (path !== "/livez") return undefined
     const responses = await Promise.all(

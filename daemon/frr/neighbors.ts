@@ -1,5 +1,12 @@
-import { type FrrMessageCounts, type FrrSessionStatus, parseFrrSessionState } from "../../config/frr-host.ts"
-import { isObject, type JsonObject, asNumber, getObjectAt, parseJson, asString } from "../../kubernetes/client/json.ts"
+import { type FrrMessageCounts, type FrrSession, parseFrrSessionState } from "../../config/frr-host.ts"
+import {
+  isObject,
+  type JsonObject,
+  asNumber,
+  getObjectAt,
+  parseJson,
+  asString,
+} from "../../kubernetes/client/connection/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /** A BGP neighbor as FRR reports it. */
@@ -9,7 +16,7 @@ export interface FrrNeighbor {
   readonly vrf?: string
   /** The neighbor's TCP port. Absent while there is no connection. */
   readonly port?: number
-  readonly session: FrrSessionStatus
+  readonly session: FrrSession
 }
 
 export const showBgpNeighborsCommand = "show bgp vrf all neighbors json"
@@ -31,7 +38,7 @@ export const parseFrrNeighbors = (text: string): readonly FrrNeighbor[] =>
     }),
   )
 
-function parseSession(neighbor: JsonObject): FrrSessionStatus {
+function parseSession(neighbor: JsonObject): FrrSession {
   const stats = getObjectAt(neighbor, "messageStats")
   const families = Object.values(getObjectAt(neighbor, "addressFamilyInfo"))
   const bfdStatus = asString(getObjectAt(neighbor, "peerBfdInfo")["status"]).toLowerCase()

@@ -22,7 +22,7 @@ export const getFrrReloaderPaths = (directory: string): FrrReloaderPaths => ({
 })
 
 /** Sends SIGHUP to FRR's reloader, so that it reloads `frr.conf`. First checks that the PID still belongs to the reloader. */
-export function signalFrrReloader(pidFile: string): Result<void, string> {
+export function signalReloader(pidFile: string): Result<void, string> {
   const text = readOptionalFile(pidFile)
   if (text === undefined) return err(`the FRR reloader is not running: ${pidFile} does not exist`)
   if (!/^[1-9]\d{0,9}\s*$/.test(text)) return err(`${pidFile} does not contain a PID`)
@@ -39,14 +39,14 @@ export function signalFrrReloader(pidFile: string): Result<void, string> {
   }
 }
 
-export interface FrrReloadStatus {
+export interface ReloadStatus {
   /** An opaque value that changes each time that FRR's reload script writes its status file. */
   readonly written: string
   readonly outcome: "success" | "failure" | "unreadable"
 }
 
 /** Reads the time and result of the last FRR reload from the reloader's status file. Undefined before the first reload. */
-export function readFrrReloadStatus(file: string): FrrReloadStatus | undefined {
+export function readReloadStatus(file: string): ReloadStatus | undefined {
   const text = readOptionalFile(file)
   if (text === undefined) return undefined
   const [, seconds = "", outcome] = /^(\d+) (success|failure)\s*$/.exec(text) ?? []

@@ -6,7 +6,7 @@ interface PendingBody {
   drop: (() => void) | undefined
 }
 
-export interface BufferedHttpRequestBody {
+export interface RequestBody {
   readonly text: string
   /** Stops counting this body against the memory limit for all request bodies. Call it after handling the request. */
   readonly release: () => void
@@ -19,7 +19,7 @@ const timeoutMs = 10_000
  * Reads HTTP request bodies, and limits the memory that they use in total. If the limit is exceeded, the oldest incomplete body
  * is dropped, so that slow clients cannot block fast ones.
  */
-export class RequestBodyReader {
+export class BodyReader {
   readonly #budgetBytes: number
   readonly #onRefused: (reason: "bodies" | "body-late") => void
   /** The request bodies that are being read, oldest first. */
@@ -32,7 +32,7 @@ export class RequestBodyReader {
   }
 
   /** Reads a request body. Closes the connection and returns undefined on a timeout, a disconnect or an exceeded memory limit. */
-  read(request: IncomingMessage): Promise<BufferedHttpRequestBody | undefined> {
+  read(request: IncomingMessage): Promise<RequestBody | undefined> {
     return new Promise((resolve) => {
       const parts: Buffer[] = []
       const body: PendingBody = { bytes: 0, drop: () => abort() }

@@ -1,12 +1,12 @@
 import fs from "node:fs"
 import { createSecureContext } from "node:tls"
 import { SecretText } from "../../config/secret-text.ts"
-import type { CertificateWithKey } from "../../kubernetes/certificates/certificates.ts"
+import type { KeyPair } from "../../kubernetes/certificates/certificates.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { Log } from "../../supervision/actor.ts"
 
 /** Reads `tls.crt` and `tls.key`. The error names the file and never quotes its content. */
-export function readCertificateFiles(directory: string): Result<CertificateWithKey, string> {
+export function readCertificateFiles(directory: string): Result<KeyPair, string> {
   const texts: string[] = []
   for (const file of ["tls.crt", "tls.key"]) {
     try {
@@ -40,8 +40,8 @@ const everyMs = 10_000
  */
 export function watchCertificateFiles(
   directory: string,
-  known: CertificateWithKey | undefined,
-  onChange: (pair: CertificateWithKey) => void,
+  known: KeyPair | undefined,
+  onChange: (pair: KeyPair) => void,
   log: Log,
   intervalMs = everyMs,
 ): CertificateWatcher {

@@ -1,6 +1,6 @@
 import type { Socket } from "node:net"
 
-export interface HttpConnectionLimits {
+export interface ConnectionLimits {
   /** Maximum number of connections on one port. */
   readonly total: number
   /** Maximum number of connections from one address. */
@@ -15,13 +15,13 @@ interface Connection {
 }
 
 /** Limits the HTTP connections to one port, in total and per source address. At a limit, it closes an idle connection. */
-export class HttpConnectionLimiter {
-  readonly #limits: HttpConnectionLimits
+export class ConnectionLimiter {
+  readonly #limits: ConnectionLimits
   readonly #onRefused: (reason: "connections" | "connections-of-source") => void
   /** The open HTTP connections, oldest first. The keys come from `getConnectionKey`. */
   readonly #open = new Map<unknown, Connection>()
 
-  constructor(limits: HttpConnectionLimits, onRefused: (reason: "connections" | "connections-of-source") => void) {
+  constructor(limits: ConnectionLimits, onRefused: (reason: "connections" | "connections-of-source") => void) {
     this.#limits = limits
     this.#onRefused = onRefused
   }

@@ -1,21 +1,21 @@
 import { hash, timingSafeEqual } from "node:crypto"
-import { createTokenAuthorizer } from "../../kubernetes/client/access.ts"
-import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
-import { speakerDebugTokenAudience } from "../../kubernetes/client/debug-token.ts"
-import { readServiceAccountToken } from "../../kubernetes/client/service-account.ts"
+import { createAccessCheck } from "../../kubernetes/client/connection/access.ts"
+import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
+import { debugAudience } from "../../kubernetes/client/connection/debug-token.ts"
+import { readPodToken } from "../../kubernetes/client/connection/service-account.ts"
 import { type HttpHandler, textResponse } from "./serve.ts"
 
 /**
  * Returns a handler that requires a bearer token for POST requests, which start packet captures and network probes. It also
  * accepts the Pod's own token, for commands that are run with `kubectl exec`.
  */
-export function createDebugTokenAuthHandler(cluster: ApiServerClient, namespace: string): HttpHandler {
-  const review = createTokenAuthorizer({
+export function requireDebugToken(cluster: ApiClient, namespace: string): HttpHandler {
+  const review = createAccessCheck({
     cluster,
-    audience: speakerDebugTokenAudience,
+    audience: debugAudience,
     user: `system:serviceaccount:${namespace}:default`,
   })
-  const hint = `Set TROUPE_TOKEN to the output of: kubectl -n ${namespace} create token default --audience=${speakerDebugTokenAudience}`
+  const hint = `Set TROUPE_TOKEN to the output of: kubectl -n ${namespace} create token default --audience=${debugAudience}`
   return async ({ method, header }) => {
     const authorization = header("authorization")
     if (method !== "POST" || isPodToken(authorization)) return undefined
@@ -28,7 +28,7 @@ export function createDebugTokenAuthHandler(cluster: ApiServerClient, namespace:
 }
 
 function isPodToken(authorization: string): boolean {
-  const token = readServiceAccountToken()
+  const token = readPodToken()
   const digest = (value: string) => hash("sha256", value, "buffer")
   return token !== undefined && timingSafeEqual(digest(authorization), digest(`Bearer ${token}`))
 }

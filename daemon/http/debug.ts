@@ -3,7 +3,7 @@ import type { ActorSystem } from "../../supervision/system.ts"
 import { type HttpHandler, jsonResponse, textResponse } from "./serve.ts"
 
 /** Serves the actor tree as JSON, for `troupe actors`. */
-export const createActorTreeHandler =
+export const createActorsHandler =
   (system: ActorSystem): HttpHandler =>
   async ({ path }) =>
     path === "/debug/actors"
@@ -11,14 +11,14 @@ export const createActorTreeHandler =
       : undefined
 
 /** Serves `POST /debug/actors/kill`, which crashes one actor. Allowed only on the debug socket, with `--debug-kill` set. */
-export const createKillActorHandler =
+export const createKillHandler =
   (system: ActorSystem, isAllowed: boolean): HttpHandler =>
   async ({ method, path, query }) => {
     if (path !== "/debug/actors/kill") return undefined
     if (method !== "POST") return textResponse("use POST", 405)
     if (!isAllowed)
       return textResponse(
-        "to crash an internal component for a test, start the daemon with --debug-kill and send the request to its --debug-socket",
+        "to crash an actor for a test, start the daemon with --debug-kill and send the request to its --debug-socket",
         403,
       )
     const target = query.get("path") ?? ""

@@ -1,13 +1,13 @@
 import http from "node:http"
 import type { Http2SecureServer } from "node:http2"
 import type { Server as HttpsServer } from "node:https"
-import type { CertificateWithKey } from "../../kubernetes/certificates/certificates.ts"
+import type { KeyPair } from "../../kubernetes/certificates/certificates.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { TlsSettings } from "../flags/tls.ts"
 
-export interface ServerTlsConfig {
+export interface ServerTls {
   readonly settings: TlsSettings
-  readonly pair: CertificateWithKey
+  readonly pair: KeyPair
   readonly http2?: boolean
 }
 
@@ -26,7 +26,7 @@ type AnyServer = http.Server | HttpsServer | Http2SecureServer
 
 /** Creates an HTTP, HTTPS or HTTP/2 server. TLS is imported on demand, so that the health port opens sooner. */
 export async function createHttpServer(
-  tls: ServerTlsConfig | undefined,
+  tls: ServerTls | undefined,
   listener: http.RequestListener,
 ): Promise<Result<AnyServer, string>> {
   try {
@@ -42,7 +42,7 @@ export async function createHttpServer(
 }
 
 async function createHttp1(
-  tls: ServerTlsConfig | undefined,
+  tls: ServerTls | undefined,
   listener: http.RequestListener,
 ): Promise<http.Server | HttpsServer> {
   const timeouts = {
@@ -52,13 +52,13 @@ async function createHttp1(
   }
   if (!tls) return http.createServer(timeouts, listener)
   const https = await import("node:https")
-  return https.createServer({ ...timeouts, keepAliveTimeout: keepAliveTimeoutMs, ...toTlsServerOptions(tls) }, listener)
+  return https.createServer({ ...timeouts, keepAliveTimeout: keepAliveTimeoutMs, ...toSecureOptions(tls) }, listener)
 }
 
-async function createHttp2(tls: ServerTlsConfig, listener: http.RequestListener): Promise<Http2SecureServer> {
+async function createHttp2(tls: ServerTls, listener: http.RequestListener): Promise<Http2SecureServer> {
   const http2 = await import("node:http2")
   const server = http2.createSecureServer({
-    ...toTlsServerOptions(tls),
+    ...toSecureOptions(tls),
     allowHTTP1: true,
     settings: { maxConcurrentStreams: 100 },
   })
@@ -69,7 +69,7 @@ async function createHttp2(tls: ServerTlsConfig, listener: http.RequestListener)
 }
 
 /** Returns the options for Node's TLS server. They contain the private key. */
-export const toTlsServerOptions = ({ settings, pair }: ServerTlsConfig) => ({
+export const toSecureOptions = ({ settings, pair }: ServerTls) => ({
   ...settings,
   cert: pair.cert,
   key: pair.key.reveal(),

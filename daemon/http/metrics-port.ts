@@ -1,21 +1,21 @@
 import { X509Certificate } from "node:crypto"
-import { sleep, systemClock, type ApiClientClock } from "../../kubernetes/client/time.ts"
-import type { TokenAuthorizer } from "../../kubernetes/client/access.ts"
-import { dayMs, type CertificateWithKey } from "../../kubernetes/certificates/certificates.ts"
-import { issueSelfSignedCertInSubprocess } from "../../kubernetes/certificates/subprocess.ts"
+import { sleep, systemClock, type ApiClientClock } from "../../kubernetes/client/connection/time.ts"
+import type { AccessCheck } from "../../kubernetes/client/connection/access.ts"
+import { dayMs, type KeyPair } from "../../kubernetes/certificates/certificates.ts"
+import { spawnIssueSelfSigned } from "../../kubernetes/certificates/subprocess.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { TlsSettings } from "../flags/tls.ts"
 import { type CertificateWatcher, watchCertificateFiles, readCertificateFiles } from "./certificate-files.ts"
-import { type HttpHandlerResponse, type HttpHandler, type HttpServer, serveHttp, textResponse } from "./serve.ts"
+import { type HandlerResponse, type HttpHandler, type HttpServer, serveHttp, textResponse } from "./serve.ts"
 
-export interface MetricsServerOptions {
+export interface MetricsPort {
   readonly host: string
   readonly port: number
   /** Directory with `tls.crt` and `tls.key`. If empty, a self-signed certificate is kept in memory. */
   readonly certDirectory: string
   readonly settings: TlsSettings
-  readonly access: TokenAuthorizer
+  readonly access: AccessCheck
   readonly metrics: HttpHandler
   /** Handlers that need no authorization. */
   readonly others?: readonly HttpHandler[]
@@ -39,14 +39,14 @@ export async function startMetricsServer({
   settings,
   time = systemClock,
   ...port
-}: MetricsServerOptions): Promise<Result<HttpServer, string>> {
+}: MetricsPort): Promise<Result<HttpServer, string>> {
   const pair = certDirectory === "" ? await issueSelfSigned(time) : readCertificateFiles(certDirectory)
   if (!pair.ok) return pair
-  const handlers = [requireMetricsAuthorization(port.access, port.metrics, port.log), ...(port.others ?? [])]
+  const handlers = [authorizeMetrics(port.access, port.metrics, port.log), ...(port.others ?? [])]
   const served = await serveHttp({ host: port.host, port: port.port, tls: { settings, pair: pair.value } }, handlers)
   if (!served.ok) return served
   const server = served.value
-  const onRenewed = (pair: CertificateWithKey) => {
+  const onRenewed = (pair: KeyPair) => {
     server.use(pair)
     port.log.info("loaded a new certificate for /metrics", { op: "certificates", directory: certDirectory })
   }
@@ -67,8 +67,8 @@ const validityCheckMs = 60_000
 
 /** Replaces the certificate when it is not yet valid or about to expire, for example after the clock was corrected. */
 function renewSelfSigned(
-  first: CertificateWithKey,
-  onRenewed: (pair: CertificateWithKey) => void,
+  first: KeyPair,
+  onRenewed: (pair: KeyPair) => void,
   log: Log,
   time: ApiClientClock,
 ): CertificateWatcher {
@@ -89,16 +89,16 @@ function renewSelfSigned(
   return { stop: async () => stopped.abort() }
 }
 
-async function issueSelfSigned(time: ApiClientClock): Promise<Result<CertificateWithKey, string>> {
+async function issueSelfSigned(time: ApiClientClock): Promise<Result<KeyPair, string>> {
   try {
-    return ok(await issueSelfSignedCertInSubprocess(time.wallMs()))
+    return ok(await spawnIssueSelfSigned(time.wallMs()))
   } catch (error) {
     return err(`no certificate: ${error instanceof Error ? error.message : "unknown error"}`)
   }
 }
 
 /** Requires authorization for `/metrics`. Other paths go to the next handler. */
-function requireMetricsAuthorization(authorizer: TokenAuthorizer, handler: HttpHandler, log: Log): HttpHandler {
+function authorizeMetrics(authorizer: AccessCheck, handler: HttpHandler, log: Log): HttpHandler {
   let lastLoggedReason = ""
   return async (request) => {
     if (request.path !== "/metrics") return undefined
@@ -114,10 +114,10 @@ function requireMetricsAuthorization(authorizer: TokenAuthorizer, handler: HttpH
 }
 
 const refusals = {
-  unauthenticated: (message: string): HttpHandlerResponse => ({
+  unauthenticated: (message: string): HandlerResponse => ({
     ...textResponse(message, 401),
     headers: { "www-authenticate": "Bearer" },
   }),
-  forbidden: (message: string): HttpHandlerResponse => textResponse(message, 403),
-  unavailable: (message: string): HttpHandlerResponse => textResponse(message, 503),
+  forbidden: (message: string): HandlerResponse => textResponse(message, 403),
+  unavailable: (message: string): HandlerResponse => textResponse(message, 503),
 }

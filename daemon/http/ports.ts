@@ -7,9 +7,9 @@ import type { HttpServer } from "./serve.ts"
 const retryMs = 10_000
 
 /** Opens a daemon's HTTP ports in the background. A port that cannot be opened is logged, shown in metrics and retried. */
-export class HttpListenerSet {
+export class HttpPorts {
   readonly #log: Log
-  readonly #ports = new Map<string, RetryingHttpListener>()
+  readonly #ports = new Map<string, HttpPort>()
 
   constructor(log: Log) {
     this.#log = log
@@ -20,8 +20,8 @@ export class HttpListenerSet {
     name: string,
     open: () => Promise<Result<HttpServer, string>>,
     onOpened?: (server: HttpServer) => void,
-  ): RetryingHttpListener {
-    const port = new RetryingHttpListener(name, { open, onOpened }, this.#log)
+  ): HttpPort {
+    const port = new HttpPort(name, { open, onOpened }, this.#log)
     this.#ports.set(name, port)
     return port
   }
@@ -55,7 +55,7 @@ interface Opening {
 }
 
 /** An HTTP port of a daemon. If the port cannot be opened, opening is retried until it succeeds. */
-export class RetryingHttpListener {
+export class HttpPort {
   readonly #name: string
   readonly #opening: Opening
   readonly #log: Log

@@ -1,7 +1,7 @@
 import * as pprof from "pprof-format"
 
 /** One sample of a profile: a call stack and its measured values, such as CPU time. */
-export interface CallStackSample {
+export interface StackSample {
   /** The frames of the call stack, innermost first. */
   readonly frames: readonly StackFrame[]
   /** The measured values, one for each of the profile's value types. */
@@ -17,7 +17,7 @@ export interface StackFrame {
 
 export interface PprofProfile {
   readonly valueTypes: readonly ValueType[]
-  readonly samples: readonly CallStackSample[]
+  readonly samples: readonly StackSample[]
   readonly periodType: ValueType
   readonly period: number
   readonly startNs: bigint
@@ -27,7 +27,7 @@ export interface PprofProfile {
 type ValueType = readonly [type: string, unit: string]
 
 /** Encodes a profile for `go tool pprof` (profile.proto), without compression. */
-export function encodePprofProfile(profile: PprofProfile): Uint8Array {
+export function encodeProfile(profile: PprofProfile): Uint8Array {
   const stringTable = new pprof.StringTable()
   const encodeValueType = ([type, unit]: ValueType) => ({
     type: stringTable.dedup(type),

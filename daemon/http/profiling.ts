@@ -3,8 +3,8 @@ import { Session } from "node:inspector/promises"
 import { setTimeout } from "node:timers/promises"
 import { gzipSync } from "node:zlib"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { StackFrame, PprofProfile, CallStackSample } from "./pprof-format.ts"
-import { type HttpHandlerResponse, type HttpHandler, type HttpListenAddress, textResponse } from "./serve.ts"
+import type { StackFrame, PprofProfile, StackSample } from "./pprof-format.ts"
+import { type HandlerResponse, type HttpHandler, type HttpListenAddress, textResponse } from "./serve.ts"
 
 /** The interval between CPU profile samples. It equals Go's default rate of 100 Hz. */
 const cpuPeriodUs = 10_000
@@ -50,9 +50,9 @@ export async function startProfiling(): Promise<ProfilingServer> {
   return { handler, stop: () => session.disconnect() }
 }
 
-async function toProfileResponse(profile: PprofProfile): Promise<HttpHandlerResponse> {
-  const { encodePprofProfile } = await import("./pprof-format.ts")
-  return { status: 200, type: "application/octet-stream", body: "", bytes: gzipSync(encodePprofProfile(profile)) }
+async function toProfileResponse(profile: PprofProfile): Promise<HandlerResponse> {
+  const { encodeProfile } = await import("./pprof-format.ts")
+  return { status: 200, type: "application/octet-stream", body: "", bytes: gzipSync(encodeProfile(profile)) }
 }
 
 const toStackFrame = ({ functionName, url, lineNumber }: Runtime.CallFrame): StackFrame => ({
@@ -80,7 +80,7 @@ async function recordCpuProfile(session: Session, durationMs: number): Promise<P
     total.us += Math.max(0, timeDeltas[i + 1] ?? 0)
     measured.set(id, total)
   }
-  const stacks: CallStackSample[] = []
+  const stacks: StackSample[] = []
   for (const [id, { count, us }] of measured) {
     const frames: StackFrame[] = []
     for (let at = byId.get(id); at !== undefined; at = byId.get(parents.get(at.id) ?? 0))
@@ -103,7 +103,7 @@ async function recordCpuProfile(session: Session, durationMs: number): Promise<P
 
 async function readHeapProfile(session: Session): Promise<PprofProfile> {
   const { profile } = await session.post("HeapProfiler.getSamplingProfile")
-  const stacks: CallStackSample[] = []
+  const stacks: StackSample[] = []
   const walk = (node: typeof profile.head, above: readonly StackFrame[]): void => {
     const frames = node.callFrame.functionName === "(root)" ? above : [toStackFrame(node.callFrame), ...above]
     if (node.selfSize > 0 && frames.length > 0) stacks.push({ frames, values: [node.selfSize] })

@@ -13,7 +13,7 @@ const maxPerConnection = 2
 const maxOpen = 1_000
 const maxUnsentBytes = 16 * 1024 * 1024
 
-export type ExceededHttpRequestLimit = "pipelining" | "requests"
+export type RequestQueueRejection = "pipelining" | "requests"
 
 interface OpenRequest {
   unsentBytes: number
@@ -21,8 +21,8 @@ interface OpenRequest {
 }
 
 /** Queues the HTTP requests of one port, to limit the memory and CPU time that they use. */
-export class IncomingHttpRequestQueue {
-  readonly #onRefused: (reason: ExceededHttpRequestLimit) => void
+export class RequestQueue {
+  readonly #onRefused: (reason: RequestQueueRejection) => void
   /** The open requests, oldest first. */
   readonly #open = new Map<ServerResponse, OpenRequest>()
   readonly #waiting = new Set<OpenRequest>()
@@ -30,7 +30,7 @@ export class IncomingHttpRequestQueue {
   #unsentBytes = 0
   #isScheduled = false
 
-  constructor(onRefused: (reason: ExceededHttpRequestLimit) => void) {
+  constructor(onRefused: (reason: RequestQueueRejection) => void) {
     this.#onRefused = onRefused
   }
 

@@ -1,16 +1,16 @@
 import fs from "node:fs"
 import type http from "node:http"
 import type { AddressInfo, Socket } from "node:net"
-import type { CertificateWithKey } from "../../kubernetes/certificates/certificates.ts"
+import type { KeyPair } from "../../kubernetes/certificates/certificates.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { RequestBodyReader } from "./bodies.ts"
-import { HttpConnectionLimiter } from "./connections.ts"
-import { createHttpServer, formatListenError, toTlsServerOptions, type ServerTlsConfig } from "./http-server.ts"
+import { BodyReader } from "./bodies.ts"
+import { ConnectionLimiter } from "./connections.ts"
+import { createHttpServer, formatListenError, toSecureOptions, type ServerTls } from "./http-server.ts"
 import { removeStaleSocket } from "./stale-socket.ts"
-import { IncomingHttpRequestQueue, type ExceededHttpRequestLimit } from "./requests.ts"
+import { RequestQueue, type RequestQueueRejection } from "./requests.ts"
 
 /** The response of a handler. `type` is the Content-Type, and defaults to plain text. */
-export interface HttpHandlerResponse {
+export interface HandlerResponse {
   readonly status: number
   readonly type?: string
   readonly headers?: Readonly<Record<string, string>>
@@ -19,7 +19,7 @@ export interface HttpHandlerResponse {
   readonly bytes?: Uint8Array
 }
 /** The method, path and headers of an HTTP request, which are known before the body is read. */
-export interface HttpRequestHead {
+export interface RequestHead {
   readonly method: string
   readonly path: string
   readonly query: URLSearchParams
@@ -29,14 +29,14 @@ export interface HttpRequestHead {
   readonly header: (name: string) => string
 }
 /** An HTTP request whose body has been read completely. */
-export interface HttpHandlerRequest extends HttpRequestHead {
+export interface HandlerRequest extends RequestHead {
   /** The request body. It is empty on ports that accept no bodies. */
   readonly body: string
 }
 /** Handles a request, or returns undefined to pass it to the next handler. */
 export type HttpHandler = (
-  request: HttpHandlerRequest,
-) => HttpHandlerResponse | undefined | Promise<HttpHandlerResponse | undefined>
+  request: HandlerRequest,
+) => HandlerResponse | undefined | Promise<HandlerResponse | undefined>
 
 /** A listening HTTP server. */
 export interface HttpServer {
@@ -46,7 +46,7 @@ export interface HttpServer {
    * Replaces the TLS certificate for new connections.
    * @throws {Error} if the key does not match the certificate.
    */
-  readonly use: (pair: CertificateWithKey) => void
+  readonly use: (pair: KeyPair) => void
   /** Returns the number of connections and requests that the server has rejected, for each reason. */
   readonly refused: () => ReadonlyMap<HttpRejectionReason, number>
   readonly close: () => Promise<void>
@@ -58,12 +58,12 @@ type HttpRejectionReason =
   | "headers"
   | "bodies"
   | "body-late"
-  | ExceededHttpRequestLimit
+  | RequestQueueRejection
 
 /** Builds a plain-text response with a trailing newline. */
-export const textResponse = (body: string, status = 200): HttpHandlerResponse => ({ status, body: `${body}\n` })
+export const textResponse = (body: string, status = 200): HandlerResponse => ({ status, body: `${body}\n` })
 /** Builds a JSON response. */
-export const jsonResponse = (value: unknown, status = 200): HttpHandlerResponse => ({
+export const jsonResponse = (value: unknown, status = 200): HandlerResponse => ({
   status,
   type: "application/json",
   body: `${JSON.stringify(value)}\n`,
@@ -74,19 +74,19 @@ export type HttpListenAddress =
   | {
       readonly host: string
       readonly port: number
-      readonly tls?: ServerTlsConfig
+      readonly tls?: ServerTls
       /** The limits for request bodies. If they are absent, requests with a body are refused. */
-      readonly bodies?: HttpRequestBodyPolicy
+      readonly bodies?: RequestBodyPolicy
     }
   | { readonly socket: string }
 
-interface HttpRequestBodyPolicy {
+interface RequestBodyPolicy {
   /** The maximum size of one HTTP request body. */
   readonly limitBytes: number
   /** Maximum total size of all HTTP request bodies that are being received or handled. */
   readonly budgetBytes: number
   /** Called before a request's body is read. Returns a response to reject the request, or undefined to accept it. */
-  readonly refuse?: (head: HttpRequestHead) => HttpHandlerResponse | undefined
+  readonly refuse?: (head: RequestHead) => HandlerResponse | undefined
 }
 
 const connectionLimits = { total: 500, perSource: 100 }
@@ -103,13 +103,13 @@ export async function serveHttp(
 ): Promise<Result<HttpServer, string>> {
   const refused = new Map<HttpRejectionReason, number>()
   const refuse = (reason: HttpRejectionReason) => void refused.set(reason, (refused.get(reason) ?? 0) + 1)
-  const connections = new HttpConnectionLimiter(connectionLimits, refuse)
+  const connections = new ConnectionLimiter(connectionLimits, refuse)
   const rules = "bodies" in listenAddress ? listenAddress.bodies : undefined
-  const bodies = new RequestBodyReader(rules?.budgetBytes ?? 0, refuse)
-  const requests = new IncomingHttpRequestQueue(refuse)
+  const bodies = new BodyReader(rules?.budgetBytes ?? 0, refuse)
+  const requests = new RequestQueue(refuse)
 
   async function respond(request: http.IncomingMessage, response: http.ServerResponse): Promise<void> {
-    const reject = (rejection: HttpHandlerResponse) => {
+    const reject = (rejection: HandlerResponse) => {
       refuse("headers")
       send(response, rejection, request)
     }
@@ -149,7 +149,7 @@ export async function serveHttp(
         ok({
           port,
           use: (pair) => {
-            if (tls && "setSecureContext" in server) server.setSecureContext(toTlsServerOptions({ ...tls, pair }))
+            if (tls && "setSecureContext" in server) server.setSecureContext(toSecureOptions({ ...tls, pair }))
           },
           refused: () => refused,
           close: () =>
@@ -165,7 +165,7 @@ export async function serveHttp(
   })
 }
 
-function parseHead(request: http.IncomingMessage): HttpRequestHead | undefined {
+function parseHead(request: http.IncomingMessage): RequestHead | undefined {
   const url = URL.parse(request.url ?? "/", "http://localhost")
   if (!url) return undefined
   const { remoteAddress } = request.socket
@@ -184,9 +184,9 @@ const hasBody = ({ headers }: http.IncomingMessage): boolean =>
 /** Checks a request's headers before its body is read. Returns an error response if the request must be rejected. */
 function checkHead(
   request: http.IncomingMessage,
-  head: HttpRequestHead,
-  rules: HttpRequestBodyPolicy | undefined,
-): HttpHandlerResponse | undefined {
+  head: RequestHead,
+  rules: RequestBodyPolicy | undefined,
+): HandlerResponse | undefined {
   const early = rules?.refuse?.(head)
   if (early !== undefined || !hasBody(request)) return early
   if (rules === undefined) return textResponse("this HTTP server does not accept requests with a body", 413)
@@ -199,7 +199,7 @@ function checkHead(
  * Sends an HTTP response. If the request's body was not read, the caller must pass the request in the `unread` parameter.
  * An unread body causes the connection to be closed after the response.
  */
-function send(response: http.ServerResponse, result: HttpHandlerResponse, unread?: http.IncomingMessage): void {
+function send(response: http.ServerResponse, result: HandlerResponse, unread?: http.IncomingMessage): void {
   const { status, type, headers, body, bytes } = result
   const shouldClose = unread !== undefined && hasBody(unread)
   // HTTP/2 has no Connection header.
@@ -212,19 +212,19 @@ function send(response: http.ServerResponse, result: HttpHandlerResponse, unread
   unread.once("close", () => clearTimeout(timer))
 }
 
-async function dispatch(request: HttpHandlerRequest, handlers: readonly HttpHandler[]): Promise<HttpHandlerResponse> {
+async function dispatch(request: HandlerRequest, handlers: readonly HttpHandler[]): Promise<HandlerResponse> {
   try {
-    return (await runHttpHandlers(handlers, request)) ?? textResponse("not found", 404)
+    return (await runHandlers(handlers, request)) ?? textResponse("not found", 404)
   } catch {
     return textResponse("internal error", 500)
   }
 }
 
 /** Calls the HTTP handlers in order until one returns a response, and returns that response. */
-export async function runHttpHandlers(
+export async function runHandlers(
   handlers: readonly HttpHandler[],
-  request: HttpHandlerRequest,
-): Promise<HttpHandlerResponse | undefined> {
+  request: HandlerRequest,
+): Promise<HandlerResponse | undefined> {
   for (const handler of handlers) {
     const response = await handler(request)
     if (response) return response

@@ -1,35 +1,25 @@
-import type { EventHistoryMetrics } from "../../actors/history/messages.ts"
-import {
-  type MetricsExporter,
-  type MetricSamples,
-  toUnlabeledMetricSample,
-  toLabeledMetricSamples,
-} from "./exporter.ts"
+import type { HistoryMetrics } from "../../actors/history/messages.ts"
+import { type MetricsExporter, type MetricSamples, toSingleSample, toSamplesByKey } from "./exporter.ts"
 import type { GossipCounters } from "../../cluster/messages.ts"
 
 /** Exports the metrics of the event history: its size, and the number of recorded and lost entries. */
-export function exportEventHistoryMetrics(
+export function exportHistoryMetrics(
   exporter: MetricsExporter,
-  { entries, characters, written, lost }: EventHistoryMetrics,
+  { entries, characters, written, lost }: HistoryMetrics,
 ): void {
-  exporter.gauge(
-    "troupe_history_entries",
-    "Number of event history entries in memory",
-    [],
-    toUnlabeledMetricSample(entries),
-  )
+  exporter.gauge("troupe_history_entries", "Number of event history entries in memory", [], toSingleSample(entries))
   exporter.gauge(
     "troupe_history_bytes",
     "Size of the event history entries in memory, in bytes",
     [],
-    toUnlabeledMetricSample(characters),
+    toSingleSample(characters),
   )
-  exporter.counter("troupe_history_written_total", "History entries recorded", [], toUnlabeledMetricSample(written))
+  exporter.counter("troupe_history_written_total", "History entries recorded", [], toSingleSample(written))
   exporter.counter(
     "troupe_history_lost_total",
     "Event history entries that could not be written to disk",
     [],
-    toUnlabeledMetricSample(lost),
+    toSingleSample(lost),
   )
 }
 
@@ -37,17 +27,17 @@ export function exportEventHistoryMetrics(
 export function exportGossipMetrics(exporter: MetricsExporter, counters: GossipCounters | undefined): void {
   if (counters === undefined) return
   const help = "Rejected gossip messages and connections, and gossip errors, by reason"
-  exporter.counter("troupe_gossip_refused_total", help, ["reason"], toLabeledMetricSamples(counters.errors))
+  exporter.counter("troupe_gossip_refused_total", help, ["reason"], toSamplesByKey(counters.errors))
 }
 
 /** Exports the number of requests to run diagnostic probes, by outcome. */
-export function exportDiagnosticProbeMetrics(exporter: MetricsExporter, samples: MetricSamples): void {
+export function exportProbeMetrics(exporter: MetricsExporter, samples: MetricSamples): void {
   const help = "Requests from `troupe diagnose` that ask this speaker to test a Service over the network, by outcome"
   exporter.counter("troupe_probe_requests_total", help, ["outcome"], samples)
 }
 
 /** Exports how often each thread has lost its real-time scheduling priority for using too much CPU. */
-export function exportThreadPriorityMetrics(exporter: MetricsExporter, samples: MetricSamples): void {
+export function exportRealtimeMetrics(exporter: MetricsExporter, samples: MetricSamples): void {
   exporter.counter(
     "troupe_realtime_stepdowns_total",
     "Times that a thread temporarily lost its real-time priority because it used too much CPU",
@@ -57,7 +47,7 @@ export function exportThreadPriorityMetrics(exporter: MetricsExporter, samples: 
 }
 
 /** Exports the number of webhook requests, labeled by URL path and outcome. */
-export function exportWebhookOutcomeMetrics(exporter: MetricsExporter, samples: MetricSamples): void {
+export function exportWebhookMetrics(exporter: MetricsExporter, samples: MetricSamples): void {
   exporter.counter(
     "troupe_webhook_requests_total",
     "Webhook requests from the API server, by path and outcome",

@@ -1,38 +1,30 @@
-import type { AllocatorMetrics, ServiceStatusWriterMetrics } from "../../actors/allocator/messages.ts"
-import {
-  type MetricsExporter,
-  type MetricSamples,
-  toUnlabeledMetricSample,
-  toLabeledMetricSamples,
-} from "./exporter.ts"
-import type { ControllerLeaderElection } from "../leadership.ts"
-import { exportK8sClientMetrics } from "./metrics.ts"
+import type { AllocatorMetrics, StatusWriterMetrics } from "../../actors/allocator/messages.ts"
+import { type MetricsExporter, type MetricSamples, toSingleSample, toSamplesByKey } from "./exporter.ts"
+import type { Leadership } from "../leadership.ts"
+import { exportClientMetrics } from "./metrics.ts"
 import type { WorkQueueMetrics } from "./work.ts"
 
 /** Metrics that only the leading controller has. */
-export interface ControllerLeaderMetrics {
+export interface LeaderMetrics {
   readonly allocator: AllocatorMetrics
-  readonly writer: ServiceStatusWriterMetrics
+  readonly writer: StatusWriterMetrics
 }
 
 /**
  * Returns the metrics of the controller's work queues. Each queue is named after the MetalLB controller that does the same work.
  * The queue for status writes exists only in Troupe.
  */
-export const listControllerQueueMetrics = (metrics: ControllerLeaderMetrics): readonly WorkQueueMetrics[] => [
+export const listControllerQueues = (metrics: LeaderMetrics): readonly WorkQueueMetrics[] => [
   { name: "service", counts: metrics.allocator.deciding, workers: 1 },
   { name: "service-status", counts: metrics.writer.writing, workers: metrics.writer.workers },
   { name: "ipaddresspool", counts: metrics.allocator.configuring, workers: 1, isUnqueued: true },
 ]
 
 /** Exports `metallb_k8s_client_*`. All are zero in a standby or webhook-only controller. */
-export function exportControllerK8sClientMetrics(
-  exporter: MetricsExporter,
-  active: ControllerLeaderMetrics | undefined,
-): void {
+export function exportControllerClient(exporter: MetricsExporter, active: LeaderMetrics | undefined): void {
   // As in MetalLB, a failed status write increments both the update counter and the error counter.
   const failedWrites = active?.writer.writing.results.error ?? 0
-  exportK8sClientMetrics(exporter, {
+  exportClientMetrics(exporter, {
     updates: (active?.allocator.updates ?? 0) + failedWrites,
     updateErrors: (active?.allocator.updateErrors ?? 0) + failedWrites,
     isLoaded: active?.allocator.configuration.loaded ?? false,
@@ -83,57 +75,47 @@ export function exportAllocatorMetrics(
     "troupe_retained_addresses",
     "Released addresses that are retained in case their Service is created again",
     [],
-    toUnlabeledMetricSample(retention.addresses),
+    toSingleSample(retention.addresses),
   )
   exporter.counter(
     "troupe_address_retention_evictions_total",
     "Times that the controller stopped reserving released addresses for their former Service, because the ConfigMap that stores the reservations was full",
     [],
-    toUnlabeledMetricSample(retention.evictions),
+    toSingleSample(retention.evictions),
   )
   exporter.counter(
     "troupe_address_retention_errors_total",
     "Times that the ConfigMap that stores the previous addresses of Services was missing, damaged, unreadable or unwritable",
     [],
-    toUnlabeledMetricSample(retention.errors),
+    toSingleSample(retention.errors),
   )
   exporter.counter(
     "troupe_address_probes_total",
     "Address conflict checks made before assigning an address, by result (free, conflict or timeout)",
     ["result"],
-    toLabeledMetricSamples(probes),
+    toSamplesByKey(probes),
   )
-  exporter.gauge(
-    "troupe_services",
-    "Number of Services, by allocation state",
-    ["state"],
-    toLabeledMetricSamples(services),
-  )
+  exporter.gauge("troupe_services", "Number of Services, by allocation state", ["state"], toSamplesByKey(services))
   exporter.gauge(
     "troupe_assigned_address",
     "1 for each address that is assigned to a Service. For the announcing node, see metallb_speaker_announced",
     ["service", "ip"],
     addresses.map(({ service, ip }) => [[service, ip], 1]),
   )
-  exporter.counter(
-    "troupe_allocator_reconciles_total",
-    "Number of Service reconciles",
-    [],
-    toUnlabeledMetricSample(reconciles),
-  )
+  exporter.counter("troupe_allocator_reconciles_total", "Number of Service reconciles", [], toSingleSample(reconciles))
 }
 
 /** Exports the gauge `troupe_leader`. If leader election is on, also exports client-go's `leader_election_master_status`. */
-export function exportLeaderElectionMetrics(
+export function exportLeaderMetrics(
   exporter: MetricsExporter,
-  { role, lease }: Pick<ControllerLeaderElection, "role" | "lease">,
+  { role, lease }: Pick<Leadership, "role" | "lease">,
 ): void {
   const isLeader = role() === "leader"
   exporter.gauge(
     "troupe_leader",
     "1 if this controller assigns addresses, 0 if it stands by",
     [],
-    toUnlabeledMetricSample(isLeader),
+    toSingleSample(isLeader),
   )
   const name = lease()
   if (name === undefined) return

@@ -14,9 +14,8 @@ type HistogramSamples = Iterable<readonly [labels: readonly string[], value: His
 export type MetricSamples = Iterable<readonly [labels: readonly string[], value: number]>
 
 /** Returns the sample of a metric without labels. A boolean becomes 1 or 0. */
-export const toUnlabeledMetricSample = (value: number | boolean): MetricSamples => [[[], Number(value)]]
+export const toSingleSample = (value: number | boolean): MetricSamples => [[[], Number(value)]]
 
 /** Returns one sample per entry of `counts`, for a metric with one label. The entry's key becomes the label value. */
-export const toLabeledMetricSamples = <Key extends string>(
-  counts: Readonly<Partial<Record<Key, number>>>,
-): MetricSamples => Object.entries<number | undefined>(counts).map(([key, count = 0]) => [[key], count])
+export const toSamplesByKey = <Key extends string>(counts: Readonly<Partial<Record<Key, number>>>): MetricSamples =>
+  Object.entries<number | undefined>(counts).map(([key, count = 0]) => [[key], count])

@@ -1,12 +1,12 @@
-import type { BgpBackendStatusReport, BgpSessionReport } from "../../actors/session/messages.ts"
-import { routeRejectionReasons } from "../../protocols/bgp/rib-in.ts"
-import { type MetricsExporter, type MetricSamples, toUnlabeledMetricSample } from "./exporter.ts"
+import type { BgpReport, BgpSessionReport } from "../../actors/session/messages.ts"
+import { importRejections } from "../../protocols/bgp/rib-in.ts"
+import { type MetricsExporter, type MetricSamples, toSingleSample } from "./exporter.ts"
 
 /** Exports the metrics of routes that are learned from BGP peers, and of the sockets that accept incoming BGP connections. */
-export function exportBgpRouteImportMetrics(
+export function exportRouteImportMetrics(
   exporter: MetricsExporter,
   sessions: readonly BgpSessionReport[],
-  { listeners = [], kernel }: Pick<BgpBackendStatusReport, "listeners" | "kernel">,
+  { listeners = [], kernel }: Pick<BgpReport, "listeners" | "kernel">,
 ): void {
   const importing = sessions.flatMap(({ address, port, transport, imported }) =>
     imported === undefined ? [] : [{ labels: [`${address}:${port}`, transport.vrf ?? "default"], imported }],
@@ -22,7 +22,7 @@ export function exportBgpRouteImportMetrics(
     "Routes from the peer that were rejected, by reason",
     ["peer", "vrf", "reason"],
     importing.flatMap(({ labels, imported }) =>
-      routeRejectionReasons.map((reason) => [[...labels, reason], imported.rejected[reason]] as const),
+      importRejections.map((reason) => [[...labels, reason], imported.rejected[reason]] as const),
     ),
   )
   const labels = ["address", "port", "vrf"]
@@ -51,24 +51,24 @@ export function exportBgpRouteImportMetrics(
     "troupe_kernel_routes",
     "Routes imported from BGP peers that are installed in the kernel",
     [],
-    toUnlabeledMetricSample(kernel.routes),
+    toSingleSample(kernel.routes),
   )
   exporter.gauge(
     "troupe_kernel_rules",
     "Number of policy routing rules that the speaker installed in the kernel for imported BGP routes",
     [],
-    toUnlabeledMetricSample(kernel.rules),
+    toSingleSample(kernel.rules),
   )
   exporter.gauge(
     "troupe_kernel_routes_unreachable",
     "Imported routes whose next hop this host cannot reach",
     [],
-    toUnlabeledMetricSample(kernel.unreachable),
+    toSingleSample(kernel.unreachable),
   )
   exporter.gauge(
     "troupe_kernel_changes_failed",
     "Number of route and rule changes that the kernel rejected during the latest import of BGP routes",
     [],
-    toUnlabeledMetricSample(kernel.failed),
+    toSingleSample(kernel.failed),
   )
 }

@@ -1,28 +1,26 @@
-import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
-import type { KubernetesEventCountsByOutcome } from "../../kubernetes/client/events.ts"
+import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
+import type { EventCounts } from "../../kubernetes/client/writers/events.ts"
 import type { ActorSystem } from "../../supervision/system.ts"
-import { type MetricsExporter, toUnlabeledMetricSample, toLabeledMetricSamples } from "./exporter.ts"
-import { exportApiRequestMetrics } from "./request.ts"
+import { type MetricsExporter, toSingleSample, toSamplesByKey } from "./exporter.ts"
+import { exportRequestMetrics } from "./request.ts"
 
 /** Returns the metrics that `collect` exports, in Prometheus' text format. The first call loads prom-client. */
-export async function collectPrometheusMetrics(
-  collect: (exporter: MetricsExporter) => Promise<void> | void,
-): Promise<string> {
+export async function scrape(collect: (exporter: MetricsExporter) => Promise<void> | void): Promise<string> {
   return (await import("./prometheus-text.ts")).renderMetricsText(collect)
 }
 
 /** Exports the metric `troupe_events_total`, which counts Kubernetes Events as written, suppressed, aggregated or lost. */
-export function exportKubernetesEventMetrics(exporter: MetricsExporter, counts: KubernetesEventCountsByOutcome): void {
+export function exportEventMetrics(exporter: MetricsExporter, counts: EventCounts): void {
   exporter.counter(
     "troupe_events_total",
     "Kubernetes Events by outcome: written, suppressed by the rate limit, gathered into a summary Event, or lost",
     ["outcome"],
-    toLabeledMetricSamples(counts),
+    toSamplesByKey(counts),
   )
 }
 
 /** Exports MetalLB's four `metallb_k8s_client_*` metrics. */
-export function exportK8sClientMetrics(
+export function exportClientMetrics(
   exporter: MetricsExporter,
   client: {
     readonly updates: number
@@ -35,58 +33,58 @@ export function exportK8sClientMetrics(
     "metallb_k8s_client_updates_total",
     "Number of k8s object updates that have been processed",
     [],
-    toUnlabeledMetricSample(client.updates),
+    toSingleSample(client.updates),
   )
   exporter.counter(
     "metallb_k8s_client_update_errors_total",
     "Number of k8s object updates that failed for some reason",
     [],
-    toUnlabeledMetricSample(client.updateErrors),
+    toSingleSample(client.updateErrors),
   )
   exporter.gauge(
     "metallb_k8s_client_config_loaded_bool",
     "1 if the MetalLB configuration was successfully loaded at least once",
     [],
-    toUnlabeledMetricSample(client.isLoaded),
+    toSingleSample(client.isLoaded),
   )
   exporter.gauge(
     "metallb_k8s_client_config_stale_bool",
     "1 if running on a stale configuration, because the latest config failed to load",
     [],
-    toUnlabeledMetricSample(client.isStale),
+    toSingleSample(client.isStale),
   )
 }
 
 /** Exports the metrics that the controller and the speaker have in common: actor counters and Kubernetes API requests. */
-export function exportCommonDaemonMetrics(
+export function exportCommonMetrics(
   exporter: MetricsExporter,
   system: ActorSystem,
-  cluster: Pick<ApiServerClient, "server" | "counters">,
+  cluster: Pick<ApiClient, "server" | "counters">,
 ): void {
   const { actors, messages, restarts } = system.counters()
   exporter.gauge(
     "troupe_actors",
-    "Number of internal components that are running in this process, such as one for each BGP session",
+    "Number of actors that are running in this process, such as one for each BGP session",
     [],
-    toUnlabeledMetricSample(actors),
+    toSingleSample(actors),
   )
   exporter.counter(
     "troupe_messages_total",
-    "Number of messages that the internal components of this process have handled",
+    "Number of messages that the actors of this process have handled",
     [],
-    toUnlabeledMetricSample(messages),
+    toSingleSample(messages),
   )
   exporter.counter(
     "troupe_actor_restarts_total",
-    "Times that an internal component of this process was restarted after a crash",
+    "Times that an actor of this process was restarted after a crash",
     [],
-    toUnlabeledMetricSample(restarts),
+    toSingleSample(restarts),
   )
   exporter.counter(
     "troupe_dead_letters_total",
-    "Messages between internal components that could not be delivered, by reason",
+    "Messages between actors that could not be delivered, by reason",
     ["reason"],
-    toLabeledMetricSamples(system.deadLetters()),
+    toSamplesByKey(system.deadLetters()),
   )
-  exportApiRequestMetrics(exporter, new URL(cluster.server).host, cluster.counters())
+  exportRequestMetrics(exporter, new URL(cluster.server).host, cluster.counters())
 }

@@ -1,7 +1,7 @@
 import fs from "node:fs"
 import { monitorEventLoopDelay } from "node:perf_hooks"
 import prom from "prom-client"
-import { type MetricsExporter, toUnlabeledMetricSample } from "./exporter.ts"
+import { type MetricsExporter, toSingleSample } from "./exporter.ts"
 
 let watched: prom.Registry | undefined
 
@@ -52,7 +52,7 @@ export function exportProcessMetrics(): Promise<string> {
 }
 
 /** Exports the `process_*` metrics that Go's client has and prom-client lacks. */
-export function exportGoCompatibleProcessMetrics(exporter: MetricsExporter): void {
+export function exportGoProcessMetrics(exporter: MetricsExporter): void {
   const [names = "", values = ""] = read("net/netstat").match(/^IpExt: .*$/gm) ?? []
   const readOctets = (name: string) => Number(values.split(" ")[names.split(" ").indexOf(name)] ?? 0)
   const received = "process_network_receive_bytes_total"
@@ -60,23 +60,18 @@ export function exportGoCompatibleProcessMetrics(exporter: MetricsExporter): voi
     received,
     "Number of bytes received by the process over the network.",
     [],
-    toUnlabeledMetricSample(readOctets("InOctets")),
+    toSingleSample(readOctets("InOctets")),
   )
   const sent = "process_network_transmit_bytes_total"
   exporter.counter(
     sent,
     "Number of bytes sent by the process over the network.",
     [],
-    toUnlabeledMetricSample(readOctets("OutOctets")),
+    toSingleSample(readOctets("OutOctets")),
   )
   const limit = /^Max address space +(\d+)/m.exec(read("limits"))?.[1] ?? 2 ** 64
   const name = "process_virtual_memory_max_bytes"
-  exporter.gauge(
-    name,
-    "Maximum amount of virtual memory available in bytes.",
-    [],
-    toUnlabeledMetricSample(Number(limit)),
-  )
+  exporter.gauge(name, "Maximum amount of virtual memory available in bytes.", [], toSingleSample(Number(limit)))
 }
 
 function read(file: string): string {

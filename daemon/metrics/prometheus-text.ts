@@ -1,7 +1,7 @@
 import prom from "prom-client"
 import type { Histogram } from "../../common/work-meter.ts"
 import type { MetricsExporter } from "./exporter.ts"
-import { exportGoCompatibleProcessMetrics, exportProcessMetrics } from "./process.ts"
+import { exportGoProcessMetrics, exportProcessMetrics } from "./process.ts"
 
 /** Renders the metrics from `collect` and those of the process in Prometheus' text format. */
 export async function renderMetricsText(collect: (exporter: MetricsExporter) => Promise<void> | void): Promise<string> {
@@ -23,7 +23,7 @@ export async function renderMetricsText(collect: (exporter: MetricsExporter) => 
     },
   }
   await collect(exporter)
-  exportGoCompatibleProcessMetrics(exporter)
+  exportGoProcessMetrics(exporter)
   return `${await registry.metrics()}${await exportProcessMetrics()}`
 }
 

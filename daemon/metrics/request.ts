@@ -1,15 +1,15 @@
 import type { Histogram } from "../../common/work-meter.ts"
-import type { ApiRequestCounter } from "../../kubernetes/client/counters.ts"
-import { httpMethodsByKubernetesVerb } from "../../kubernetes/client/verbs.ts"
+import type { RequestCounter } from "../../kubernetes/client/connection/counters.ts"
+import { httpMethodsByVerb } from "../../kubernetes/client/connection/verbs.ts"
 import type { MetricsExporter } from "./exporter.ts"
 
 /** Exports the counts of Kubernetes API requests, both as client-go's metrics and as Troupe's per-resource metrics. */
-export function exportApiRequestMetrics(
+export function exportRequestMetrics(
   exporter: MetricsExporter,
   host: string,
-  requests: readonly ApiRequestCounter[],
+  requests: readonly RequestCounter[],
 ): void {
-  const byOutcome = Map.groupBy(requests, ({ verb, code }) => `${httpMethodsByKubernetesVerb[verb]} ${code}`)
+  const byOutcome = Map.groupBy(requests, ({ verb, code }) => `${httpMethodsByVerb[verb]} ${code}`)
   exporter.counter(
     "rest_client_requests_total",
     "Number of HTTP requests, partitioned by status code, method, and host.",
@@ -24,7 +24,7 @@ export function exportApiRequestMetrics(
     "rest_client_request_duration_seconds",
     "Request latency in seconds. Broken down by verb, and host.",
     ["verb", "host"],
-    [...Map.groupBy(requests, ({ verb }) => httpMethodsByKubernetesVerb[verb])].flatMap(([method, group]) => {
+    [...Map.groupBy(requests, ({ verb }) => httpMethodsByVerb[verb])].flatMap(([method, group]) => {
       const [first, ...others] = group.map(({ seconds }) => seconds)
       return first === undefined ? [] : [[[method, host], others.reduce(mergeHistograms, first)] as const]
     }),

@@ -1,12 +1,12 @@
-import type { Layer2ElectionPoliciesStatus, SpeakerMetrics } from "../../actors/announcer/messages.ts"
-import type { Layer2FailureDetectionStatus } from "../../actors/layer2/messages.ts"
+import type { ElectionPoliciesStatus, SpeakerMetrics } from "../../actors/announcer/messages.ts"
+import type { LivenessReport } from "../../actors/layer2/messages.ts"
 import { exportBfdMetrics } from "./bfd.ts"
 import { exportBgpMetrics } from "./bgp.ts"
 import { apiGroup } from "../../common/api-group.ts"
-import { type MetricsExporter, toUnlabeledMetricSample, toLabeledMetricSamples } from "./exporter.ts"
-import { exportBgpRouteImportMetrics } from "./import.ts"
-import { exportK8sClientMetrics } from "./metrics.ts"
-import { exportSplitBrainDetectorMetrics } from "./witness.ts"
+import { type MetricsExporter, toSingleSample, toSamplesByKey } from "./exporter.ts"
+import { exportRouteImportMetrics } from "./import.ts"
+import { exportClientMetrics } from "./metrics.ts"
+import { exportWitnessMetrics } from "./witness.ts"
 import type { WorkQueueMetrics } from "./work.ts"
 
 const drainCauses = ["drain-command", "drain-taint", "out-of-service", "leaving"] as const
@@ -24,25 +24,25 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
     "metallb_layer2_requests_received",
     "Number of layer2 requests received for owned IPs",
     ["ip"],
-    toLabeledMetricSamples(layer2.requestsReceived),
+    toSamplesByKey(layer2.requestsReceived),
   )
   exporter.counter(
     "metallb_layer2_responses_sent",
     "Number of layer2 responses sent for owned IPs",
     ["ip"],
-    toLabeledMetricSamples(layer2.responsesSent),
+    toSamplesByKey(layer2.responsesSent),
   )
   exporter.counter(
     "metallb_layer2_gratuitous_sent",
     "Number of gratuitous layer2 packets sent for owned IPs",
     ["ip"],
-    toLabeledMetricSamples(layer2.gratuitousSent),
+    toSamplesByKey(layer2.gratuitousSent),
   )
   exporter.counter(
     "troupe_layer2_frames_dropped_total",
     "Invalid ARP and NDP frames that were dropped, by reason",
     ["reason"],
-    toLabeledMetricSamples(layer2.dropped ?? {}),
+    toSamplesByKey(layer2.dropped ?? {}),
   )
   exporter.gauge(
     "troupe_draining",
@@ -54,22 +54,22 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
     "troupe_layer2_handovers_total",
     "Layer 2 addresses handed over to another node, by outcome. The outcome is confirmed if the other node announced the address before the deadline, and timeout otherwise",
     ["outcome"],
-    toLabeledMetricSamples(metrics.handOvers),
+    toSamplesByKey(metrics.handovers),
   )
   const { liveness } = layer2
   if (liveness !== undefined) exportLivenessMetrics(exporter, liveness)
   if (metrics.policies !== undefined) exportPolicyMetrics(exporter, metrics.policies)
-  exportSplitBrainDetectorMetrics(exporter, metrics.witness)
+  exportWitnessMetrics(exporter, metrics.witness)
   exportBgpMetrics(exporter, sessions)
-  exportBgpRouteImportMetrics(exporter, sessions, metrics)
+  exportRouteImportMetrics(exporter, sessions, metrics)
   exportBfdMetrics(exporter, metrics.bfd)
   exporter.counter(
     "troupe_bfd_packets_dropped_total",
     "Dropped BFD packets, by reason",
     ["reason"],
-    toLabeledMetricSamples(metrics.bfdDropped ?? {}),
+    toSamplesByKey(metrics.bfdDropped ?? {}),
   )
-  exportK8sClientMetrics(exporter, {
+  exportClientMetrics(exporter, {
     updates: metrics.updates,
     updateErrors: metrics.updateErrors,
     isLoaded: metrics.isConfigurationLoaded,
@@ -78,7 +78,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
 }
 
 /** Returns the metrics of the speaker's work queues. Each queue is named after the MetalLB controller that does the same work. */
-export function listSpeakerWorkQueueMetrics(metrics: SpeakerMetrics): readonly WorkQueueMetrics[] {
+export function listSpeakerQueues(metrics: SpeakerMetrics): readonly WorkQueueMetrics[] {
   const { deciding, configuring } = metrics
   return [
     ...(deciding ? [{ name: "service", counts: deciding, workers: 1 }] : []),
@@ -90,31 +90,28 @@ export function listSpeakerWorkQueueMetrics(metrics: SpeakerMetrics): readonly W
  * Exports the metrics of the L2Advertisement annotation `election-policy`, which changes how the announcing node is
  * chosen.
  */
-function exportPolicyMetrics(exporter: MetricsExporter, { state, claims }: Layer2ElectionPoliciesStatus): void {
+function exportPolicyMetrics(exporter: MetricsExporter, { state, claims }: ElectionPoliciesStatus): void {
   exporter.gauge(
     "troupe_layer2_election_policies",
     `1 if the speaker follows the L2Advertisement annotation ${apiGroup}/election-policy to choose the node that announces an address. 0 if it chooses the node as MetalLB does`,
     [],
-    toUnlabeledMetricSample(state === "on"),
+    toSingleSample(state === "on"),
   )
   exporter.gauge(
     "troupe_layer2_sticky_claims",
     `Layer 2 addresses that stay on this node because their L2Advertisements disable failback (${apiGroup}/election-policy: sticky)`,
     [],
-    toUnlabeledMetricSample(claims),
+    toSingleSample(claims),
   )
 }
 
 /** Exports the metrics of layer 2 failure detection. */
-function exportLivenessMetrics(
-  exporter: MetricsExporter,
-  { counts, taken, yielded }: Layer2FailureDetectionStatus,
-): void {
+function exportLivenessMetrics(exporter: MetricsExporter, { counts, taken, yielded }: LivenessReport): void {
   exporter.counter(
     "troupe_layer2_takeovers_total",
     "Fast failovers in which this node took over a layer 2 address from a failed node. The reason label tells how the other node failed",
     ["reason"],
-    toLabeledMetricSamples(counts.takeovers),
+    toSamplesByKey(counts.takeovers),
   )
   const counters = [
     [
@@ -149,17 +146,17 @@ function exportLivenessMetrics(
       "Heartbeat pings that another speaker did not acknowledge in time",
     ],
   ] as const
-  for (const [name, count, help] of counters) exporter.counter(name, help, [], toUnlabeledMetricSample(count))
+  for (const [name, count, help] of counters) exporter.counter(name, help, [], toSingleSample(count))
   exporter.gauge(
     "troupe_layer2_taken_addresses",
     "Addresses that this node announces because the node elected for them has failed",
     [],
-    toUnlabeledMetricSample(taken.length),
+    toSingleSample(taken.length),
   )
   exporter.gauge(
     "troupe_layer2_yielded_addresses",
     "Addresses that this node is elected to announce but does not, because another speaker announces them",
     [],
-    toUnlabeledMetricSample(yielded.length),
+    toSingleSample(yielded.length),
   )
 }

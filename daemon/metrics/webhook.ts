@@ -1,22 +1,22 @@
 import { createHistogram } from "../../common/work-meter.ts"
 import type { MetricsExporter } from "./exporter.ts"
-import type { HttpHandlerResponse, HttpHandler, HttpRequestHead } from "../http/serve.ts"
+import type { HandlerResponse, HttpHandler, RequestHead } from "../http/serve.ts"
 
 /** The histogram buckets for webhook latency, in seconds. They are Prometheus' default buckets, as in controller-runtime. */
 const bounds: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 
 /** The HTTP handlers of the webhooks, and a function that exports their request metrics. */
-export interface WebhookHandlersWithMetrics {
+export interface InstrumentedWebhooks {
   readonly handler: HttpHandler
-  readonly refuse: (head: HttpRequestHead) => HttpHandlerResponse | undefined
+  readonly refuse: (head: RequestHead) => HandlerResponse | undefined
   readonly exportMetrics: (exporter: MetricsExporter) => void
 }
 
 /** Wraps the webhook handlers with controller-runtime's metrics. Unknown paths are not counted. */
-export function wrapWebhooksWithMetrics(
+export function instrumentWebhooks(
   handle: HttpHandler,
-  refuse: (head: HttpRequestHead) => HttpHandlerResponse | undefined,
-): WebhookHandlersWithMetrics {
+  refuse: (head: RequestHead) => HandlerResponse | undefined,
+): InstrumentedWebhooks {
   const inFlight = new Map<string, number>()
   const requests = new Map<string, Map<number, number>>()
   const seconds = new Map<string, ReturnType<typeof createHistogram>>()

@@ -1,17 +1,14 @@
-import type { SplitBrainDetectionStatus } from "../../actors/announcer/messages.ts"
-import { type MetricsExporter, toUnlabeledMetricSample } from "./exporter.ts"
+import type { WitnessStatus } from "../../actors/announcer/messages.ts"
+import { type MetricsExporter, toSingleSample } from "./exporter.ts"
 
 /** Exports the metrics of the witness, the Redis server that detects split brains. Does nothing if none is configured. */
-export function exportSplitBrainDetectorMetrics(
-  exporter: MetricsExporter,
-  status: SplitBrainDetectionStatus | undefined,
-): void {
+export function exportWitnessMetrics(exporter: MetricsExporter, status: WitnessStatus | undefined): void {
   if (status === undefined) return
   const { up, claims, unclaimed, conflicts, yielded, counts } = status
   const exportGauge = (name: string, help: string, value: number) =>
-    exporter.gauge(`troupe_witness_${name}`, help, [], toUnlabeledMetricSample(value))
+    exporter.gauge(`troupe_witness_${name}`, help, [], toSingleSample(value))
   const exportCounter = (name: string, help: string, value: number) =>
-    exporter.counter(`troupe_witness_${name}`, help, [], toUnlabeledMetricSample(value))
+    exporter.counter(`troupe_witness_${name}`, help, [], toSingleSample(value))
   exportGauge("up", "1 if the Redis server that detects split brains is reachable, 0 if it is not", Number(up === true))
   exportGauge(
     "claims",

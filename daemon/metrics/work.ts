@@ -1,5 +1,5 @@
 import type { WorkQueueCounts } from "../../common/work-meter.ts"
-import type { ReconcilerMetrics } from "../../kubernetes/client/reconciler.ts"
+import type { ReconcilerCounts } from "../../kubernetes/client/writers/reconciler.ts"
 import type { MetricsExporter, MetricSamples } from "./exporter.ts"
 
 /** The counters of one work queue. `name` is the name of the equivalent controller in MetalLB. */
@@ -13,7 +13,7 @@ export interface WorkQueueMetrics {
 }
 
 /** Converts a reconciler's counters to the metrics of the work queue `name`. */
-export const toWorkQueueMetrics = (name: string, { work, workers }: ReconcilerMetrics): WorkQueueMetrics => ({
+export const toWorkQueueMetrics = (name: string, { work, workers }: ReconcilerCounts): WorkQueueMetrics => ({
   name,
   counts: work,
   workers,

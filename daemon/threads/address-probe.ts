@@ -1,10 +1,7 @@
-import {
-  type AddressConflictDetectorConfig,
-  addressConflictDetectorActor,
-} from "../../actors/address-probe/conflict-detector.ts"
-import { type PacketSocketThreadConfig, runActorWithRawSocketSupport } from "./packet-thread.ts"
+import { type ConflictDetectorConfig, conflictDetectorActor } from "../../actors/address-probe/conflict-detector.ts"
+import { type PacketThreadConfig, servePacketThread } from "./packet-thread.ts"
 
 /** The start-up settings of the thread that probes whether an address is already in use. */
-export type AddressConflictDetectorThreadConfig = AddressConflictDetectorConfig & PacketSocketThreadConfig
+export type AddressProbeThreadConfig = ConflictDetectorConfig & PacketThreadConfig
 
-runActorWithRawSocketSupport(addressConflictDetectorActor)
+servePacketThread(conflictDetectorActor)

@@ -1,12 +1,12 @@
 import { bfdActor } from "../../actors/bfd/bfd.ts"
 import { createDatagramSocketApi } from "../../io/udp-socket.ts"
-import { createRealTimeSchedulingToggle, type RealTimePriorityThreadConfig } from "./real-time.ts"
-import { type PacketSocketThreadConfig, runActorWithRawSocketSupport } from "./packet-thread.ts"
+import { createRealTimeSwitch, type RealTimeThreadConfig } from "./real-time.ts"
+import { type PacketThreadConfig, servePacketThread } from "./packet-thread.ts"
 
 /** The start-up settings of the BFD thread. */
-export type BfdThreadConfig = PacketSocketThreadConfig & RealTimePriorityThreadConfig
+export type BfdThreadConfig = PacketThreadConfig & RealTimeThreadConfig
 
-runActorWithRawSocketSupport(bfdActor, (loop, config) => ({
+servePacketThread(bfdActor, (loop, config) => ({
   datagrams: createDatagramSocketApi(loop),
-  realTime: createRealTimeSchedulingToggle("BFD", config, loop),
+  realTime: createRealTimeSwitch("BFD", config, loop),
 }))

@@ -1,29 +1,29 @@
 import { kernelRouteProtocolId } from "../../actors/session/kernel-plan.ts"
-import { type BgpPeerSupervisorConfig, bgpPeerSupervisorActor } from "../../actors/session/bgp.ts"
-import { enablePermittedCapabilities } from "../../io/capabilities.ts"
+import { type BgpConfig, bgpActor } from "../../actors/session/bgp.ts"
+import { usePermittedCapabilities } from "../../io/capabilities.ts"
 import { createKernelRoutingApi } from "../../io/routing.ts"
-import { sendIcmpv6ToAllNodes } from "../../io/link-messages.ts"
-import { syscallBasedTcpSocketFactory } from "../../io/tcp-socket.ts"
-import { createTcpConnectFunction, createTcpListenFunction } from "../../supervision/real-tcp.ts"
-import { createRealActorEnvironment } from "../../supervision/real-environment.ts"
-import { runActorInThisThread } from "../../supervision/thread.ts"
-import { type BaseWorkerThreadConfig, createThreadLogger } from "./thread.ts"
+import { sendToAllNodes } from "../../io/link-messages.ts"
+import { tcpWithOptions } from "../../io/tcp-socket.ts"
+import { createTcpConnector, createTcpListenFunction } from "../../supervision/real-tcp.ts"
+import { createRealEnvironment } from "../../supervision/real-environment.ts"
+import { serveThread } from "../../supervision/thread.ts"
+import { type CommonThreadConfig, createThreadLog } from "./thread.ts"
 
 /** The start-up settings of the BGP thread. */
-export type BgpThreadConfig = BgpPeerSupervisorConfig & BaseWorkerThreadConfig
+export type BgpThreadConfig = BgpConfig & CommonThreadConfig
 
-const { prepare, prepareListener, ...capabilities } = syscallBasedTcpSocketFactory
+const { prepare, prepareListener, ...capabilities } = tcpWithOptions
 const network = {
-  connectTcp: createTcpConnectFunction(prepare),
+  connectTcp: createTcpConnector(prepare),
   listenTcp: createTcpListenFunction(prepareListener),
-  sendToAllNodes: sendIcmpv6ToAllNodes,
+  sendToAllNodes: sendToAllNodes,
   ...capabilities,
 }
 
-runActorInThisThread(bgpPeerSupervisorActor, {
+serveThread(bgpActor, {
   environment() {
-    enablePermittedCapabilities()
-    return createRealActorEnvironment({ network, routing: createKernelRoutingApi(kernelRouteProtocolId) })
+    usePermittedCapabilities()
+    return createRealEnvironment({ network, routing: createKernelRoutingApi(kernelRouteProtocolId) })
   },
-  log: (_, config: BgpThreadConfig) => createThreadLogger(config),
+  log: (_, config: BgpThreadConfig) => createThreadLog(config),
 })

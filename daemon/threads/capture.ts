@@ -1,7 +1,7 @@
-import { type CaptureWorkerThreadConfig, frameCaptureActor } from "../../actors/capture/capture.ts"
-import { type PacketSocketThreadConfig, runActorWithRawSocketSupport } from "./packet-thread.ts"
+import { type FrameCaptureConfig, frameCaptureActor } from "../../actors/capture/capture.ts"
+import { type PacketThreadConfig, servePacketThread } from "./packet-thread.ts"
 
 /** The start-up settings of the thread that captures packets for `troupe capture`. */
-export type PacketCaptureThreadConfig = CaptureWorkerThreadConfig & PacketSocketThreadConfig
+export type CaptureThreadConfig = FrameCaptureConfig & PacketThreadConfig
 
-runActorWithRawSocketSupport(frameCaptureActor)
+servePacketThread(frameCaptureActor)

@@ -1,13 +1,13 @@
 import { gossipActor } from "../../cluster/gossip.ts"
 import type { GossipConfig } from "../../cluster/gossip-config.ts"
-import { createRealActorEnvironment } from "../../supervision/real-environment.ts"
-import { runActorInThisThread } from "../../supervision/thread.ts"
-import { type BaseWorkerThreadConfig, createThreadLogger } from "./thread.ts"
+import { createRealEnvironment } from "../../supervision/real-environment.ts"
+import { serveThread } from "../../supervision/thread.ts"
+import { type CommonThreadConfig, createThreadLog } from "./thread.ts"
 
 /** The start-up settings of the gossip thread. */
-export type GossipThreadConfig = GossipConfig & BaseWorkerThreadConfig
+export type GossipThreadConfig = GossipConfig & CommonThreadConfig
 
-runActorInThisThread(gossipActor, {
-  environment: () => createRealActorEnvironment(),
-  log: (_, config: GossipThreadConfig) => createThreadLogger(config),
+serveThread(gossipActor, {
+  environment: () => createRealEnvironment(),
+  log: (_, config: GossipThreadConfig) => createThreadLog(config),
 })

@@ -1,13 +1,13 @@
-import { enablePermittedCapabilities } from "../../io/capabilities.ts"
+import { usePermittedCapabilities } from "../../io/capabilities.ts"
 import { createPacketSocketApi } from "../../io/packet-port.ts"
-import { createSocketPollEventLoop, type SocketPollEventLoop } from "../../io/poll-loop.ts"
+import { createPollLoop, type PollLoop } from "../../io/poll-loop.ts"
 import type { Actor } from "../../supervision/actor.ts"
-import { createRealActorEnvironment, type ActorEnvironmentOverrides } from "../../supervision/real-environment.ts"
-import { runActorInThisThread } from "../../supervision/thread.ts"
-import { type BaseWorkerThreadConfig, createThreadLogger } from "./thread.ts"
+import { createRealEnvironment, type EnvironmentOverrides } from "../../supervision/real-environment.ts"
+import { serveThread } from "../../supervision/thread.ts"
+import { type CommonThreadConfig, createThreadLog } from "./thread.ts"
 
 /** The configuration of a thread with packet sockets. */
-export interface PacketSocketThreadConfig extends BaseWorkerThreadConfig {
+export interface PacketThreadConfig extends CommonThreadConfig {
   /** The table of the thread's open file descriptors. After a crash, the replacement thread uses it to close them. */
   readonly descriptors: SharedArrayBuffer
 }
@@ -16,18 +16,18 @@ export interface PacketSocketThreadConfig extends BaseWorkerThreadConfig {
  * Runs an actor as the top-level actor of this worker thread, with an event loop that supports raw packet sockets. `extend`
  * returns additions to the actor's environment.
  */
-export function runActorWithRawSocketSupport<Config, State, Message>(
+export function servePacketThread<Config, State, Message>(
   actor: Actor<Config, State, Message>,
-  extend?: (loop: SocketPollEventLoop, config: PacketSocketThreadConfig) => ActorEnvironmentOverrides,
+  extend?: (loop: PollLoop, config: PacketThreadConfig) => EnvironmentOverrides,
 ): void {
-  runActorInThisThread<Config & PacketSocketThreadConfig, State, Message>(actor, {
+  serveThread<Config & PacketThreadConfig, State, Message>(actor, {
     environment(config) {
-      enablePermittedCapabilities()
-      const loop = createSocketPollEventLoop(config.descriptors)
+      usePermittedCapabilities()
+      const loop = createPollLoop(config.descriptors)
       const { timers, immediate } = loop
       const packets = createPacketSocketApi(loop)
-      return createRealActorEnvironment({ timers, immediate, packets, ...extend?.(loop, config) })
+      return createRealEnvironment({ timers, immediate, packets, ...extend?.(loop, config) })
     },
-    log: (_, config) => createThreadLogger(config),
+    log: (_, config) => createThreadLog(config),
   })
 }

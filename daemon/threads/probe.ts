@@ -1,8 +1,8 @@
-import { type DiagnosticProbeRunnerConfig, diagnosticProbeRunnerActor } from "../../actors/probe/observer.ts"
-import { hostNetworkConfigReader } from "../../io/host.ts"
-import { type PacketSocketThreadConfig, runActorWithRawSocketSupport } from "./packet-thread.ts"
+import { type ObserverConfig, observerActor } from "../../actors/probe/observer.ts"
+import { hostNetworkReader } from "../../io/host.ts"
+import { type PacketThreadConfig, servePacketThread } from "./packet-thread.ts"
 
 /** The start-up settings of the thread that sends the probes of `troupe diagnose`. */
-export type DiagnosticProbeThreadConfig = DiagnosticProbeRunnerConfig & PacketSocketThreadConfig
+export type ProbeThreadConfig = ObserverConfig & PacketThreadConfig
 
-runActorWithRawSocketSupport(diagnosticProbeRunnerActor, () => ({ host: hostNetworkConfigReader }))
+servePacketThread(observerActor, () => ({ host: hostNetworkReader }))

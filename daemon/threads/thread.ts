@@ -3,15 +3,15 @@ import type { Log } from "../../supervision/actor.ts"
 import { createJsonLogger, type LogLevel } from "../logging.ts"
 
 /** Configuration that every worker thread gets, because workers do not parse flags. */
-export interface BaseWorkerThreadConfig {
+export interface CommonThreadConfig {
   readonly logLevel: LogLevel
 }
 
 type Thread = "layer2" | "bgp" | "bfd" | "address-probe" | "gossip" | "probe" | "capture"
 
 /** Returns the URL of a thread's module: `.ts` in the sources, and `.mjs` in the image. */
-export const getWorkerScriptUrl = (name: Thread): string =>
+export const getThreadModule = (name: Thread): string =>
   new URL(`./${name}${path.extname(import.meta.url)}`, import.meta.url).href
 
 /** Creates a thread's logger, which writes to the standard output of the process. */
-export const createThreadLogger = ({ logLevel }: BaseWorkerThreadConfig): Log => createJsonLogger(logLevel)
+export const createThreadLog = ({ logLevel }: CommonThreadConfig): Log => createJsonLogger(logLevel)

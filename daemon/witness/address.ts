@@ -2,7 +2,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 
 /** The address and credentials of the witness: a Redis server in which speakers record the addresses they announce. */
-export interface RedisConnectionOptions {
+export interface WitnessAddress {
   /** The URL without credentials, for display. */
   readonly displayUrl: string
   /** Prefix of all keys, so that several clusters can share one Redis. */
@@ -26,7 +26,7 @@ const example = "redis://HOST[:PORT][/DB], rediss://HOST[:PORT][/DB] or unix:///
 export function parseRedisUrl(
   text: string,
   { prefix, password, ca }: { readonly prefix: string; readonly password?: string; readonly ca?: string },
-): Result<RedisConnectionOptions, string> {
+): Result<WitnessAddress, string> {
   if (!/^[!-~]{0,64}$/.test(prefix))
     return err("--witness-prefix must be at most 64 printable characters without spaces")
   if (!URL.canParse(text)) return err(`--witness must be ${example}`)

@@ -1,13 +1,13 @@
 import { readFileSync } from "node:fs"
-import type { ReactionToSplitBrain } from "../../actors/announcer/yield-to-witness.ts"
-import type { RedisClientForSplitBrainDetection } from "../../cluster/witness/messages.ts"
+import type { SplitBrainAction } from "../../actors/announcer/yield-to-witness.ts"
+import type { WitnessStore } from "../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
-import type { ParsedCommandLineFlags } from "../flags/parse.ts"
+import type { FlagValues } from "../flags/parse.ts"
 import { parseRedisUrl } from "./address.ts"
 
 /** The values of `--witness-split`, which selects what a speaker does when two nodes announce the same address. */
-const validReactionsToSplitBrain: readonly ReactionToSplitBrain[] = ["report", "settle", "fence"]
+const splitBrainActions: readonly SplitBrainAction[] = ["report", "settle", "fence"]
 
 /** The environment variable with the password of the witness, the Redis server that detects split brains. */
 const redisPasswordEnvVariable = "TROUPE_WITNESS_PASSWORD"
@@ -16,16 +16,16 @@ const redisPasswordEnvVariable = "TROUPE_WITNESS_PASSWORD"
  * Sets up split-brain detection from the `--witness` flags. Returns undefined if they name no Redis server.
  * @throws {UserError} if a flag is invalid.
  */
-export function configureSplitBrainDetection(
-  flags: Pick<ParsedCommandLineFlags, "text">,
+export function openWitness(
+  flags: Pick<FlagValues, "text">,
   env: Readonly<Record<string, string | undefined>>,
-): { readonly store: RedisClientForSplitBrainDetection; readonly onSplit: ReactionToSplitBrain } | undefined {
+): { readonly store: WitnessStore; readonly onSplit: SplitBrainAction } | undefined {
   const text = flags.text("witness")
   const chosen = flags.text("witness-split")
-  const onSplit = validReactionsToSplitBrain.find((choice) => choice === chosen)
+  const onSplit = splitBrainActions.find((choice) => choice === chosen)
   if (onSplit === undefined) {
     throw new UserError(
-      `--witness-split must be one of ${validReactionsToSplitBrain.join(", ")}, got ${JSON.stringify(chosen)}. The flag sets how speakers react when two nodes announce the same address`,
+      `--witness-split must be one of ${splitBrainActions.join(", ")}, got ${JSON.stringify(chosen)}. The flag sets how speakers react when two nodes announce the same address`,
     )
   }
   if (text === "") return undefined
@@ -41,18 +41,15 @@ export function configureSplitBrainDetection(
     const ca = readFlagFile(flags, "witness-ca-file")
     const withCredentials = parseRedisUrl(text, omitUndefined({ prefix, password, ca }))
     if (!withCredentials.ok) throw new Error(withCredentials.error)
-    const { openRedisForSplitBrainDetection } = await import("./redis-store.ts")
-    return openRedisForSplitBrainDetection(withCredentials.value)
+    const { openRedisStore } = await import("./redis-store.ts")
+    return openRedisStore(withCredentials.value)
   }
   return { store: openLazily(address.value.displayUrl, open), onSplit }
 }
 
 /** Returns a Redis client that connects on first use, and connects again after each failure. */
-function openLazily(
-  displayUrl: string,
-  open: () => Promise<RedisClientForSplitBrainDetection>,
-): RedisClientForSplitBrainDetection {
-  let opened: Promise<RedisClientForSplitBrainDetection> | undefined
+function openLazily(displayUrl: string, open: () => Promise<WitnessStore>): WitnessStore {
+  let opened: Promise<WitnessStore> | undefined
   const close = () => {
     opened?.then(
       (store) => store.close(),
@@ -76,7 +73,7 @@ function openLazily(
 }
 
 /** Reads the file that a flag names. Returns undefined if the flag is empty. */
-function readFlagFile(flags: Pick<ParsedCommandLineFlags, "text">, flag: string): string | undefined {
+function readFlagFile(flags: Pick<FlagValues, "text">, flag: string): string | undefined {
   const file = flags.text(flag)
   if (file === "") return undefined
   try {

@@ -1,14 +1,14 @@
 import type { Redis, RedisOptions } from "ioredis"
 import type {
-  NodeIdentityForSplitBrainDetection,
-  AnnouncingNodesRecordedInRedis,
-  AnnouncingNodeRecordInRedis,
-  SplitBrainDetectorRedisRequest,
-  RedisClientForSplitBrainDetection,
+  ClaimingNode,
+  WitnessResponse,
+  WitnessClaim,
+  WitnessRequest,
+  WitnessStore,
 } from "../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { redisAddressClaimLuaScript } from "./script.ts"
-import type { RedisConnectionOptions } from "./address.ts"
+import { claimLuaScript } from "./script.ts"
+import type { WitnessAddress } from "./address.ts"
 
 const addressesPerScript = 64
 /**
@@ -24,11 +24,7 @@ const reconnectMs = { first: 200, max: 10_000 }
  * Creates the Redis client for split-brain detection. The ioredis package is loaded on demand.
  * While the client is disconnected, requests fail at once instead of being queued, because the caller retries.
  */
-export async function openRedisForSplitBrainDetection({
-  displayUrl,
-  prefix,
-  ...connection
-}: RedisConnectionOptions): Promise<RedisClientForSplitBrainDetection> {
+export async function openRedisStore({ displayUrl, prefix, ...connection }: WitnessAddress): Promise<WitnessStore> {
   const { Redis } = await import("ioredis")
   const options = {
     ...connection,
@@ -55,9 +51,9 @@ export async function openRedisForSplitBrainDetection({
     if (redis.status !== "ready") throw new Error(lastError)
   }
   const runScripts = async (
-    claimant: NodeIdentityForSplitBrainDetection,
-    queries: readonly SplitBrainDetectorRedisRequest[],
-  ): Promise<readonly AnnouncingNodesRecordedInRedis[]> => {
+    claimant: ClaimingNode,
+    queries: readonly WitnessRequest[],
+  ): Promise<readonly WitnessResponse[]> => {
     await ensureConnected()
     if (queries.length === 0) await redis.ping()
     // Split the addresses over several short Lua script calls, so that Redis can serve other clients in between. The calls
@@ -65,7 +61,7 @@ export async function openRedisForSplitBrainDetection({
     const batches = Array.from({ length: Math.ceil(queries.length / addressesPerScript) }, async (_, i) => {
       const batch = queries.slice(i * addressesPerScript, (i + 1) * addressesPerScript)
       const { keys, args } = buildScriptArguments(prefix, claimant, batch)
-      return parseResponses(await redis.eval(redisAddressClaimLuaScript, keys.length, ...keys, ...args), batch.length)
+      return parseResponses(await redis.eval(claimLuaScript, keys.length, ...keys, ...args), batch.length)
     })
     return (await Promise.all(batches)).flat()
   }
@@ -80,14 +76,10 @@ export async function openRedisForSplitBrainDetection({
   }
 }
 
-function buildScriptArguments(
-  prefix: string,
-  { node, macs, ttlMs }: NodeIdentityForSplitBrainDetection,
-  queries: readonly SplitBrainDetectorRedisRequest[],
-) {
+function buildScriptArguments(prefix: string, { node, macs, ttlMs }: ClaimingNode, queries: readonly WitnessRequest[]) {
   // Each address has two Redis keys: a hash with one record per node, and a counter that numbers new records.
   const keys = queries.flatMap(({ ip }) => [`${prefix}claims:${ip}`, `${prefix}epoch:${ip}`])
-  // Encode each operation as the number that `redisAddressClaimLuaScript` expects.
+  // Encode each operation as the number that `claimLuaScript` expects.
   const operations = queries.map(({ operation }) => {
     // Redis numbers the nodes in the order in which they begin to announce an address.
     // Send the number that this node was given, so that Redis can restore it after a data loss.
@@ -105,8 +97,8 @@ function redactError(error: unknown, password: string | undefined): string {
   return password ? text.replaceAll(password, "…") : text
 }
 
-/** Parses the reply of `redisAddressClaimLuaScript`. Validates it, because another program may write to the same Redis keys. */
-function parseResponses(reply: unknown, expected: number): readonly AnnouncingNodesRecordedInRedis[] {
+/** Parses the reply of `claimLuaScript`. Validates it, because another program may write to the same Redis keys. */
+function parseResponses(reply: unknown, expected: number): readonly WitnessResponse[] {
   if (!Array.isArray(reply) || reply.length !== expected) throw new Error("unexpected reply from Redis")
   return reply.map((entry: unknown) => {
     const [own, others] = Array.isArray(entry) ? (entry as unknown[]) : []
@@ -115,7 +107,7 @@ function parseResponses(reply: unknown, expected: number): readonly AnnouncingNo
   })
 }
 
-function parseClaim(reply: unknown): AnnouncingNodeRecordInRedis {
+function parseClaim(reply: unknown): WitnessClaim {
   const [node, epoch, sinceMs, renewedMs, macs] = Array.isArray(reply) ? (reply as unknown[]) : []
   if (typeof node !== "string" || typeof macs !== "string" || ![epoch, sinceMs, renewedMs].every(Number.isSafeInteger))
     throw new Error("Redis returned a malformed record of which node announces an address")

@@ -2,7 +2,7 @@
  * The Lua script that atomically records in Redis which nodes announce which addresses.
  * A record has the form `epoch:since:renewed:MACs`.
  */
-export const redisAddressClaimLuaScript = `
+export const claimLuaScript = `
 local node, macs, ttl, counterTtl = ARGV[1], ARGV[2], tonumber(ARGV[3]), ARGV[4]
 local time = redis.call('TIME')
 local now = tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)

@@ -1,10 +1,10 @@
-import type { MetallbConfigResources, ParsedService } from "../../config/objects.ts"
+import type { ConfigResources, ParsedService } from "../../config/objects.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { type Ip, ipFromNumber, parseIp } from "../../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 
 /** Addresses that are already in use or are unusable, each with a sentence such as "10.0.0.1 is also the address of node n1". */
-export type AddressConflictDescriptionsByIp = ReadonlyMap<Ip, string>
+export type AddressesInUse = ReadonlyMap<Ip, string>
 
 function addUse(uses: Map<Ip, string>, addresses: readonly (string | undefined)[], describe: (ip: Ip) => string): void {
   for (const text of addresses) {
@@ -14,7 +14,7 @@ function addUse(uses: Map<Ip, string>, addresses: readonly (string | undefined)[
 }
 
 /** Finds the addresses of nodes and BGP peers, and the network and broadcast addresses of their subnets. */
-export function findIpsTakenByNodesAndBgpPeers(resources: MetallbConfigResources): AddressConflictDescriptionsByIp {
+export function findConfiguredAddresses(resources: ConfigResources): AddressesInUse {
   const { nodes, peers, pools } = resources
   const uses = new Map<Ip, string>()
   for (const { name, spec } of peers) {
@@ -42,10 +42,7 @@ export function findIpsTakenByNodesAndBgpPeers(resources: MetallbConfigResources
  * Finds a Service's addresses that were not assigned by this controller: cluster IPs, external IPs, and addresses from another
  * load balancer. `loadBalancerClass` is this controller's class, or empty if it has none.
  */
-export function findPotentialIpConflictsWithService(
-  service: ParsedService,
-  loadBalancerClass: string,
-): AddressConflictDescriptionsByIp {
+export function findServiceAddresses(service: ParsedService, loadBalancerClass: string): AddressesInUse {
   const { key, clusterIPs, externalIPs = [], ingress } = service
   const uses = new Map<Ip, string>()
   addUse(uses, clusterIPs, (ip) => `${ip} is also the cluster IP of Service ${key}`)

@@ -1,26 +1,26 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ServiceKey } from "../../config/objects.ts"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
+import type { Pool } from "../../config/snapshot.ts"
 import type { IpFamily, Ip } from "../../protocols/ip.ts"
-import type { ReservationsByAddress } from "./address-candidate.ts"
+import type { PoolReservations } from "./address-candidate.ts"
 import {
-  type AddressAssignmentOptions,
-  type AddressAssignment,
+  type AssignOptions,
+  type Assignment,
   PoolAllocator,
-  type PoolAddressCounts,
-  type AddressSharingConstraints,
+  type PoolCounters,
+  type SharingConstraints,
 } from "./pool-allocator.ts"
-import { groupAddressesByPool } from "./pool-index.ts"
-import type { AddressAllocationError } from "./reasons.ts"
-import { MapOptimizedForFrequentDeletes } from "./tombstone-map.ts"
+import { groupByPool } from "./pool-index.ts"
+import type { AllocationRefusal } from "./reasons.ts"
+import { TombstoneMap } from "./tombstone-map.ts"
 
 /** A request to assign addresses to a Service, or to release the Service's addresses. */
-export type IpAssignOrReleaseRequest = PoolAllocationRequest | { readonly kind: "release"; readonly key: ServiceKey }
+export type AllocationRequest = PoolRequest | { readonly kind: "release"; readonly key: ServiceKey }
 
 /** A request to assign addresses from `pool` to a Service. On success, they replace the Service's previous addresses. */
-export type PoolAllocationRequest = AddressAssignmentOptions & {
+export type PoolRequest = AssignOptions & {
   readonly pool: string
-  readonly terms: AddressSharingConstraints
+  readonly terms: SharingConstraints
   /** A dual-stack Service can have addresses from two pools. The Service keeps its address from the pool named here. */
   readonly otherPool?: string
 } & (
@@ -33,60 +33,57 @@ export type PoolAllocationRequest = AddressAssignmentOptions & {
   )
 
 /** A pool's response to an allocation request: the addresses that the Service now holds in the pool, or why the pool refused. */
-export type PoolAllocationResponse = Result<readonly Ip[], AddressAllocationError>
+export type PoolResponse = Result<readonly Ip[], AllocationRefusal>
 
 /** A Service's addresses, grouped by pool. A dual-stack Service can have addresses from two pools. */
-export interface AddressAssignmentGroupedByPool extends AddressAssignment {
+export interface ServiceAssignment extends Assignment {
   readonly byPool: ReadonlyMap<string, readonly Ip[]>
 }
 
 /** Handles a request to assign addresses from one pool, and returns the addresses or the reason for the refusal. */
-export function handlePoolAllocationRequest(
-  allocator: PoolAllocator,
-  request: PoolAllocationRequest,
-): PoolAllocationResponse {
+export function handlePoolRequest(allocator: PoolAllocator, request: PoolRequest): PoolResponse {
   return request.kind === "assign"
     ? allocator.assign(request.terms, request.addresses, request)
     : allocator.take(request.terms, request.families, request.keep, request)
 }
 
 /** Returns all addresses that a Service has after a pool has assigned `newAddresses` to it. */
-export function mergeNewAddressesIntoAssignment(
-  before: AddressAssignmentGroupedByPool | undefined,
-  request: PoolAllocationRequest,
+export function applyGrant(
+  before: ServiceAssignment | undefined,
+  request: PoolRequest,
   newAddresses: readonly Ip[],
-): AddressAssignmentGroupedByPool {
+): ServiceAssignment {
   const { pool, terms, otherPool } = request
   const byPool = new Map([...(before?.byPool ?? [])].filter(([name]) => name === otherPool)).set(pool, newAddresses)
   return { terms, byPool, addresses: [...byPool.values()].flat() }
 }
 
 /** Tracks the address assignments of all pools without actors, to simulate allocations outside the controller. */
-export class IpAllocationTable {
+export class AllocationTable {
   #allocators: ReadonlyMap<string, PoolAllocator> = new Map()
-  #pools: ReadonlyMap<string, ValidatedAddressPool> = new Map()
-  #assignments = new MapOptimizedForFrequentDeletes<ServiceKey, AddressAssignmentGroupedByPool>()
+  #pools: ReadonlyMap<string, Pool> = new Map()
+  #assignments = new TombstoneMap<ServiceKey, ServiceAssignment>()
 
-  constructor(pools: ReadonlyMap<string, ValidatedAddressPool>) {
+  constructor(pools: ReadonlyMap<string, Pool>) {
     this.reconfigure(pools)
   }
 
-  get pools(): ReadonlyMap<string, ValidatedAddressPool> {
+  get pools(): ReadonlyMap<string, Pool> {
     return this.#pools
   }
 
-  handle(request: IpAssignOrReleaseRequest): PoolAllocationResponse {
+  handle(request: AllocationRequest): PoolResponse {
     if (request.kind === "release") {
       this.release(request.key)
       return ok([])
     }
     const allocator = this.#allocators.get(request.pool)
     if (allocator === undefined) return err({ kind: "pool-unknown", pool: request.pool })
-    const response = handlePoolAllocationRequest(allocator, request)
+    const response = handlePoolRequest(allocator, request)
     if (!response.ok || request.dryRun) return response
     const { key } = request.terms
     const before = this.#assignments.get(key)
-    const after = mergeNewAddressesIntoAssignment(before, request, response.value)
+    const after = applyGrant(before, request, response.value)
     for (const pool of before?.byPool.keys() ?? [])
       if (!after.byPool.has(pool)) this.#allocators.get(pool)?.release(key)
     this.#assignments.set(key, after)
@@ -97,9 +94,9 @@ export class IpAllocationTable {
    * Marks a Service's existing addresses as assigned. Does nothing if one is outside all pools. Errors, such as
    * conflicts, are ignored.
    */
-  adopt({ terms, addresses: all }: AddressAssignment): void {
+  adopt({ terms, addresses: all }: Assignment): void {
     let otherPool = ""
-    for (const [{ name: pool }, addresses] of groupAddressesByPool(this.#pools, all) ?? []) {
+    for (const [{ name: pool }, addresses] of groupByPool(this.#pools, all) ?? []) {
       this.handle({ kind: "assign", pool, terms, addresses, otherPool })
       otherPool = pool
     }
@@ -111,7 +108,7 @@ export class IpAllocationTable {
     return this.#assignments.delete(key)
   }
 
-  getAssignment(key: ServiceKey): AddressAssignmentGroupedByPool | undefined {
+  getAssignment(key: ServiceKey): ServiceAssignment | undefined {
     return this.#assignments.get(key)
   }
 
@@ -119,7 +116,7 @@ export class IpAllocationTable {
    * Tells each pool which of its addresses are reserved, for example for a deleted Service that may return.
    * `changes` is keyed by pool name.
    */
-  reserve(changes: ReadonlyMap<string, ReservationsByAddress>): void {
+  reserve(changes: ReadonlyMap<string, PoolReservations>): void {
     for (const [pool, reservations] of changes) this.#allocators.get(pool)?.reserve(reservations)
   }
 
@@ -127,17 +124,16 @@ export class IpAllocationTable {
    * Replaces the pools, and clears their lists of addresses to avoid.
    * Services keep their addresses if the new pools contain them.
    */
-  reconfigure(pools: ReadonlyMap<string, ValidatedAddressPool>): void {
+  reconfigure(pools: ReadonlyMap<string, Pool>): void {
     const before = [...this.#assignments.values()]
     this.#allocators = new Map([...pools].map(([name, pool]) => [name, new PoolAllocator(pool)]))
     this.#pools = new Map(pools)
-    this.#assignments = new MapOptimizedForFrequentDeletes()
+    this.#assignments = new TombstoneMap()
     for (const assignment of before)
-      if ((groupAddressesByPool(this.#pools, assignment.addresses)?.size ?? 0) <= assignment.byPool.size)
-        this.adopt(assignment)
+      if ((groupByPool(this.#pools, assignment.addresses)?.size ?? 0) <= assignment.byPool.size) this.adopt(assignment)
   }
 
-  getCounters(): ReadonlyMap<string, PoolAddressCounts> {
+  getCounters(): ReadonlyMap<string, PoolCounters> {
     return new Map([...this.#allocators].map(([name, allocator]) => [name, allocator.getCounters()]))
   }
 }

@@ -1,50 +1,47 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ParsedService } from "../../config/objects.ts"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
+import type { Pool } from "../../config/snapshot.ts"
 import { type IpFamily, type Ip, getIpFamily } from "../../protocols/ip.ts"
-import { type CandidateAddressForAllocation, compareIpsByAllocationPreference } from "./address-candidate.ts"
-import type { IpAssignOrReleaseRequest, PoolAllocationResponse } from "./allocation-table.ts"
-import { checkServiceMayUsePool } from "./compatibility.ts"
-import type { ServiceIpAllocationInputs } from "./outcome.ts"
-import { groupAddressesByPool } from "./pool-index.ts"
-import type { AddressAllocationError } from "./reasons.ts"
-import { mayTakeDualStackIpsFromTwoPools, parseServiceStatusAddresses } from "./request.ts"
+import { type AddressCandidate, compareCandidates } from "./address-candidate.ts"
+import type { AllocationRequest, PoolResponse } from "./allocation-table.ts"
+import { checkPoolAccess } from "./compatibility.ts"
+import type { DecisionContext } from "./outcome.ts"
+import { groupByPool } from "./pool-index.ts"
+import type { AllocationRefusal } from "./reasons.ts"
+import { canUseTwoPools, parseCurrentAddresses } from "./request.ts"
 
 /** An allocation decision as a generator. It yields each request for an address pool, and is resumed with the pool's response. */
-export type AddressAllocationCoroutine<Outcome> = Generator<IpAssignOrReleaseRequest, Outcome, PoolAllocationResponse>
+export type AllocationSteps<Outcome> = Generator<AllocationRequest, Outcome, PoolResponse>
 
 /** The addresses granted to a Service. `pool` is their pool's name, or `a,b` if they come from two pools. */
-export interface AddressesGrantedToService {
+export interface AddressGrant {
   readonly addresses: readonly Ip[]
   readonly pool: string
 }
 
 /** The granted addresses, or the reason for the refusal. */
-export type GrantedAddressesOrError = Result<AddressesGrantedToService, AddressAllocationError>
+export type GrantResult = Result<AddressGrant, AllocationRefusal>
 
 /** Groups addresses by pool. Fails if an address is in no pool, or if the Service may not use these pools. */
-export function groupAddressesByPermittedPool(
+export function findPools(
   service: ParsedService,
-  pools: ReadonlyMap<string, ValidatedAddressPool>,
+  pools: ReadonlyMap<string, Pool>,
   addresses: readonly Ip[],
-): Result<ReadonlyMap<ValidatedAddressPool, readonly Ip[]>, AddressAllocationError> {
-  const byPool = groupAddressesByPool(pools, addresses)
-  if (byPool === undefined || (byPool.size > 1 && !mayTakeDualStackIpsFromTwoPools(service)))
+): Result<ReadonlyMap<Pool, readonly Ip[]>, AllocationRefusal> {
+  const byPool = groupByPool(pools, addresses)
+  if (byPool === undefined || (byPool.size > 1 && !canUseTwoPools(service)))
     return err({ kind: "not-in-a-pool", addresses })
   for (const pool of byPool.keys()) {
-    const allocationError = checkServiceMayUsePool(pool, service)
+    const allocationError = checkPoolAccess(pool, service)
     if (allocationError !== undefined) return err(allocationError)
   }
   return ok(byPool)
 }
 
 /** Assigns exactly these addresses: all of them, or none. */
-export function* assignSpecificAddresses(
-  context: ServiceIpAllocationInputs,
-  addresses: readonly Ip[],
-): AddressAllocationCoroutine<GrantedAddressesOrError> {
+export function* assignAddresses(context: DecisionContext, addresses: readonly Ip[]): AllocationSteps<GrantResult> {
   const { service, terms, pools } = context
-  const byPool = groupAddressesByPermittedPool(service, pools, addresses)
+  const byPool = findPools(service, pools, addresses)
   if (!byPool.ok) return byPool
   const parts = [...byPool.value].map(
     ([{ name }, own]) => ({ kind: "assign", pool: name, terms, addresses: own }) as const,
@@ -71,28 +68,26 @@ export function* assignSpecificAddresses(
  * Returns the addresses that an exhausted pool could still assign as a last resort, such as an address that is reserved
  * for its former Service. Returns undefined for any other error.
  */
-export const getFallbackAddressesOfExhaustedPool = (
-  allocationError: AddressAllocationError,
-): readonly CandidateAddressForAllocation[] | undefined =>
+export const listFallbackCandidates = (allocationError: AllocationRefusal): readonly AddressCandidate[] | undefined =>
   allocationError.kind === "pool-exhausted" ? allocationError.fallback : undefined
 
 /**
  * Assigns last-resort addresses when no address is free, such as the one that another Service released longest ago.
  * Returns undefined if there are none.
  */
-export function* assignBestFallbackAddresses(
-  context: ServiceIpAllocationInputs,
+export function* assignFallback(
+  context: DecisionContext,
   /** The alternative sets of addresses that the Service could get. Each set has one address per IP family. */
-  candidates: readonly (readonly CandidateAddressForAllocation[])[],
+  candidates: readonly (readonly AddressCandidate[])[],
   /** The addresses that the Service already has and keeps. */
   alreadyAssigned: readonly Ip[] = [],
-): AddressAllocationCoroutine<GrantedAddressesOrError | undefined> {
+): AllocationSteps<GrantResult | undefined> {
   const { key } = context.service
-  const findWorst = (offer: readonly CandidateAddressForAllocation[]) =>
-    offer.toSorted((a, b) => compareIpsByAllocationPreference(key, a, b)).at(-1) ?? {}
-  const [best] = candidates.toSorted((a, b) => compareIpsByAllocationPreference(key, findWorst(a), findWorst(b)))
+  const findWorst = (offer: readonly AddressCandidate[]) =>
+    offer.toSorted((a, b) => compareCandidates(key, a, b)).at(-1) ?? {}
+  const [best] = candidates.toSorted((a, b) => compareCandidates(key, findWorst(a), findWorst(b)))
   if (best === undefined) return undefined
-  const granted = yield* assignSpecificAddresses(context, [...alreadyAssigned, ...best.map(({ address }) => address)])
+  const granted = yield* assignAddresses(context, [...alreadyAssigned, ...best.map(({ address }) => address)])
   for (const { address, retention, knownUse } of granted.ok ? best : []) {
     if (knownUse !== undefined) context.reasons.push({ kind: "address-in-use", address, use: knownUse })
     if (retention !== undefined && retention.service !== key)
@@ -105,12 +100,12 @@ export function* assignBestFallbackAddresses(
  * Assigns a Service one address of each IP family from the named pools.
  * The Service also keeps the addresses in `alreadyAssigned`.
  */
-export function* assignAddressesFromPools(
-  context: ServiceIpAllocationInputs,
+export function* assignFromPool(
+  context: DecisionContext,
   names: readonly string[],
   families: readonly IpFamily[],
   alreadyAssigned: readonly Ip[] = [],
-): AddressAllocationCoroutine<GrantedAddressesOrError> {
+): AllocationSteps<GrantResult> {
   const { terms } = context
   const [only] = names
   if (only !== undefined && names.length === 1) {
@@ -118,28 +113,24 @@ export function* assignAddressesFromPools(
     if (response.ok) return ok({ addresses: response.value, pool: only })
     // If the pool has no free address, use one that is reserved for another Service or, failing that, one with a known
     // conflict.
-    const fallback = getFallbackAddressesOfExhaustedPool(response.error)
+    const fallback = listFallbackCandidates(response.error)
     if (fallback === undefined) return response
-    return (yield* assignBestFallbackAddresses(context, [fallback], alreadyAssigned)) ?? response
+    return (yield* assignFallback(context, [fallback], alreadyAssigned)) ?? response
   }
-  const offer: CandidateAddressForAllocation[] = []
+  const offer: AddressCandidate[] = []
   for (const family of families) {
-    const candidates: CandidateAddressForAllocation[] = []
+    const candidates: AddressCandidate[] = []
     for (const pool of names) {
       const response = yield { kind: "take", pool, terms, families: [family], keep: [], dryRun: true }
       if (response.ok) {
         candidates.push(...response.value.map((address) => ({ address })))
         break
       }
-      candidates.push(...(getFallbackAddressesOfExhaustedPool(response.error) ?? []))
+      candidates.push(...(listFallbackCandidates(response.error) ?? []))
     }
-    offer.push(...candidates.sort((a, b) => compareIpsByAllocationPreference(terms.key, a, b)).slice(0, 1))
+    offer.push(...candidates.sort((a, b) => compareCandidates(terms.key, a, b)).slice(0, 1))
   }
-  const granted = yield* assignBestFallbackAddresses(
-    context,
-    offer.length === families.length ? [offer] : [],
-    alreadyAssigned,
-  )
+  const granted = yield* assignFallback(context, offer.length === families.length ? [offer] : [], alreadyAssigned)
   const free = offer.map(({ address }) => getIpFamily(address))
   return granted ?? err({ kind: "pool-exhausted", pool: names.join(","), wanted: families, free })
 }
@@ -148,10 +139,10 @@ export function* assignAddressesFromPools(
  * Runs an address allocation, and makes the pools refuse new addresses that are excluded or that another host already
  * uses.
  */
-export function* withAddressConflictChecks<T>(
-  context: ServiceIpAllocationInputs,
-  allocation: AddressAllocationCoroutine<Result<T, AddressAllocationError>>,
-): AddressAllocationCoroutine<Result<T, AddressAllocationError>> {
+export function* withConflictChecks<T>(
+  context: DecisionContext,
+  allocation: AllocationSteps<Result<T, AllocationRefusal>>,
+): AllocationSteps<Result<T, AllocationRefusal>> {
   const { service, pools, hints } = context
   let step = allocation.next()
   while (step.done !== true) {
@@ -160,7 +151,7 @@ export function* withAddressConflictChecks<T>(
       const { excluded, probeBeforeAssign = false } = pools.get(request.pool) ?? {}
       if (excluded !== undefined || probeBeforeAssign) {
         const requireProbe = probeBeforeAssign && hints.probing === "required"
-        request = { ...request, checkNew: { except: parseServiceStatusAddresses(service), requireProbe } }
+        request = { ...request, checkNew: { except: parseCurrentAddresses(service), requireProbe } }
       }
     }
     const response = yield request

@@ -1,4 +1,4 @@
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
+import type { Pool } from "../../config/snapshot.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
 
@@ -12,16 +12,16 @@ export interface AddressRange {
 }
 
 /** Returns true for an IPv4 address that ends in .0 or .255, which `avoidBuggyIPs` skips. */
-export const isIpv4EndingIn0Or255 = (number: bigint, family: IpFamily): boolean => {
+export const isBuggyAddress = (number: bigint, family: IpFamily): boolean => {
   const octet = number & 0xffn
   return family === "ipv4" && (octet === 0n || octet === 255n)
 }
 
 /** Returns the ranges that remain of the pool's CIDR blocks after removing the excluded addresses, in declaration order. */
-export function listAssignableIpRangesOfPool({
+export function listAssignableRanges({
   blocks,
   excluded = [],
-}: Pick<ValidatedAddressPool, "blocks" | "excluded">): readonly AddressRange[] {
+}: Pick<Pool, "blocks" | "excluded">): readonly AddressRange[] {
   let ranges: AddressRange[] = blocks.map((block) => ({ family: block.family, ...getPrefixBounds(block) }))
   for (const prefix of excluded) {
     const gap = getPrefixBounds(prefix)
@@ -36,11 +36,9 @@ export function listAssignableIpRangesOfPool({
 }
 
 /** Counts the assignable addresses by family. The count is capped at the int64 maximum, as in IPAddressPool's status. */
-export function countPoolCapacity(
-  pool: Pick<ValidatedAddressPool, "blocks" | "excluded" | "avoidBuggyIPs">,
-): Record<IpFamily, bigint> {
+export function countPoolCapacity(pool: Pick<Pool, "blocks" | "excluded" | "avoidBuggyIPs">): Record<IpFamily, bigint> {
   const sum = { ipv4: 0n, ipv6: 0n }
-  for (const { family, first, last } of listAssignableIpRangesOfPool(pool)) {
+  for (const { family, first, last } of listAssignableRanges(pool)) {
     sum[family] += last - first + 1n
     if (pool.avoidBuggyIPs && family === "ipv4") sum.ipv4 -= countBuggyBelow(last + 1n) - countBuggyBelow(first)
   }

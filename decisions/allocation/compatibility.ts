@@ -1,19 +1,16 @@
 import type { ParsedService } from "../../config/objects.ts"
 import { matchesAnySelector } from "../../config/selector.ts"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
-import type { AllocationReason, AddressAllocationError } from "./reasons.ts"
+import type { Pool } from "../../config/snapshot.ts"
+import type { AllocationReason, AllocationRefusal } from "./reasons.ts"
 
-type Pools = ReadonlyMap<string, ValidatedAddressPool>
+type Pools = ReadonlyMap<string, Pool>
 type ServiceIdentity = Pick<ParsedService, "namespace" | "labels">
 
 /**
  * Returns the reason why the pool's `serviceAllocation` rejects the Service, or undefined if the Service may use the pool. As in
  * MetalLB, namespace selectors that match no namespace do not restrict access.
  */
-export function checkServiceMayUsePool(
-  { name, allocation }: ValidatedAddressPool,
-  service: ServiceIdentity,
-): AddressAllocationError | undefined {
+export function checkPoolAccess({ name, allocation }: Pool, service: ServiceIdentity): AllocationRefusal | undefined {
   if (allocation === undefined) return undefined
   const { namespaces, serviceSelectors } = allocation
   if (namespaces.size > 0 && !namespaces.has(service.namespace))
@@ -24,46 +21,43 @@ export function checkServiceMayUsePool(
 }
 
 /** The pools from which a Service that names no pool can get an address, in the order in which they are tried. */
-export interface AutoAssignPoolsInPriorityOrder {
+export interface CandidatePools {
   /** The pools whose `serviceAllocation` selects the Service, sorted by priority and then by name. */
-  readonly pinned: readonly ValidatedAddressPool[]
+  readonly pinned: readonly Pool[]
   /** The pools without a `serviceAllocation`, which any Service may use, sorted by name. */
-  readonly open: readonly ValidatedAddressPool[]
+  readonly open: readonly Pool[]
   readonly skipped: readonly AllocationReason[]
 }
 
 /** Orders the pools for automatic assignment, and gives a reason for each pool that is skipped. */
-export function rankPoolsForAutoAssignment(service: ServiceIdentity, pools: Pools): AutoAssignPoolsInPriorityOrder {
+export function rankPools(service: ServiceIdentity, pools: Pools): CandidatePools {
   const skipped: AllocationReason[] = []
   const usable = [...pools.values()].filter((pool) => {
-    const cause = pool.autoAssign ? checkServiceMayUsePool(pool, service) : "auto-assign-off"
+    const cause = pool.autoAssign ? checkPoolAccess(pool, service) : "auto-assign-off"
     if (cause !== undefined) skipped.push({ kind: "pool-skipped", pool: pool.name, cause })
     return cause === undefined
   })
   return {
     pinned: usable
-      .filter((pool) => doesPoolSelectService(pool, service))
+      .filter((pool) => isPinnedTo(pool, service))
       .sort((a, b) => getPriorityRank(a) - getPriorityRank(b) || (a.name < b.name ? -1 : 1)),
     open: usable.filter(({ allocation }) => allocation === undefined),
     skipped,
   }
 }
 
-/** Returns true if the pool's `serviceAllocation` explicitly selects the Service. Call `checkServiceMayUsePool` first. */
-export const doesPoolSelectService = (
-  { allocation }: ValidatedAddressPool,
-  { namespace }: Pick<ServiceIdentity, "namespace">,
-): boolean =>
+/** Returns true if the pool's `serviceAllocation` explicitly selects the Service. Call `checkPoolAccess` first. */
+export const isPinnedTo = ({ allocation }: Pool, { namespace }: Pick<ServiceIdentity, "namespace">): boolean =>
   allocation !== undefined && (allocation.namespaces.has(namespace) || allocation.serviceSelectors.length > 0)
 
 /** Returns true if the pool may assign addresses to this Service even if the Service does not request the pool. */
-export const canPoolAutoAssignToService = (pool: ValidatedAddressPool, service: ServiceIdentity): boolean =>
+export const isAutoAssignable = (pool: Pool, service: ServiceIdentity): boolean =>
   pool.autoAssign &&
-  checkServiceMayUsePool(pool, service) === undefined &&
-  (pool.allocation === undefined || doesPoolSelectService(pool, service))
+  checkPoolAccess(pool, service) === undefined &&
+  (pool.allocation === undefined || isPinnedTo(pool, service))
 
 /** Returns the sort key of a pool: lower positive priorities first; zero, unset and negative ones last. */
-function getPriorityRank({ allocation }: ValidatedAddressPool): number {
+function getPriorityRank({ allocation }: Pool): number {
   const priority = allocation?.priority ?? 0
   return priority > 0 ? priority : Number.MAX_SAFE_INTEGER
 }

@@ -1,32 +1,32 @@
 import { apiGroup } from "../../common/api-group.ts"
 import type { ServiceCondition, ParsedService } from "../../config/objects.ts"
 import { escapeControlCharacters } from "../../common/plain-text.ts"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
+import type { Pool } from "../../config/snapshot.ts"
 import { type IpFamily, parseIp } from "../../protocols/ip.ts"
-import { checkServiceMayUsePool, doesPoolSelectService } from "./compatibility.ts"
-import { getOtherIpFamily } from "./families.ts"
+import { checkPoolAccess, isPinnedTo } from "./compatibility.ts"
+import { getOtherFamily } from "./families.ts"
 import {
   type AllocationReason,
   describeAllocationReason,
-  describeAddressAllocationError,
+  describeRefusal,
   ipFamilyNames,
-  type AddressAllocationError,
-  assignmentMethodDescriptions,
+  type AllocationRefusal,
+  assignmentMethodText,
 } from "./reasons.ts"
-import { canAddSecondIpFamily, getRequestedPools, getValidRequestedAddresses } from "./request.ts"
+import { canAddFamily, getRequestedPools, getRequestedIps } from "./request.ts"
 
 /** The type of the Service condition that explains how the Service got its addresses, or why it has none. */
-export const addressAssignedConditionType = `${apiGroup}/AddressAssigned`
+export const addressConditionType = `${apiGroup}/AddressAssigned`
 
 const maxMessageLength = 4096
 
 type PoolSelectionReason = "RequestedAddresses" | "RequestedPool" | "PinnedPool" | "AutomaticPool" | "KeptAddress"
 
 const ruleText: Readonly<Record<PoolSelectionReason, string>> = {
-  RequestedAddresses: assignmentMethodDescriptions["requested-addresses"],
-  RequestedPool: assignmentMethodDescriptions["requested-pool"],
-  PinnedPool: assignmentMethodDescriptions["pool-selects-service"],
-  AutomaticPool: assignmentMethodDescriptions.automatic,
+  RequestedAddresses: assignmentMethodText["requested-addresses"],
+  RequestedPool: assignmentMethodText["requested-pool"],
+  PinnedPool: assignmentMethodText["pool-selects-service"],
+  AutomaticPool: assignmentMethodText.automatic,
   KeptAddress: "the Service keeps its previously assigned address",
 }
 
@@ -34,11 +34,11 @@ const ruleText: Readonly<Record<PoolSelectionReason, string>> = {
  * Returns why the Service uses this pool, as the reason of its `AddressAssigned` condition. The result depends only on the
  * Service and the pool, so it does not change when the controller restarts.
  */
-export function findPoolSelectionReason(service: ParsedService, pool: ValidatedAddressPool): PoolSelectionReason {
-  if (getValidRequestedAddresses(service).length > 0) return "RequestedAddresses"
+export function findAssignmentRule(service: ParsedService, pool: Pool): PoolSelectionReason {
+  if (getRequestedIps(service).length > 0) return "RequestedAddresses"
   if (getRequestedPools(service).includes(pool.name)) return "RequestedPool"
-  if (!pool.autoAssign || checkServiceMayUsePool(pool, service) !== undefined) return "KeptAddress"
-  if (doesPoolSelectService(pool, service)) return "PinnedPool"
+  if (!pool.autoAssign || checkPoolAccess(pool, service) !== undefined) return "KeptAddress"
+  if (isPinnedTo(pool, service)) return "PinnedPool"
   return pool.allocation === undefined ? "AutomaticPool" : "KeptAddress"
 }
 
@@ -49,9 +49,9 @@ interface ConditionInput {
 }
 
 /** Builds the `AddressAssigned` condition. Returns undefined if the Service is not a LoadBalancer. */
-export function buildAddressAssignedCondition(
+export function buildAddressCondition(
   service: ParsedService,
-  pools: ReadonlyMap<string, ValidatedAddressPool>,
+  pools: ReadonlyMap<string, Pool>,
   reasons: readonly AllocationReason[],
   { state, ingress, pool: name }: ConditionInput,
 ): ServiceCondition | undefined {
@@ -65,14 +65,14 @@ export function buildAddressAssignedCondition(
 }
 
 /** Returns true if the Service's `AddressAssigned` status condition is out of date and must be written. */
-export function needsAddressAssignedConditionUpdate(
+export function needsConditionWrite(
   { conditions }: ParsedService,
   wanted: ServiceCondition | undefined,
   isWaitingForFreeAddress: boolean,
 ): boolean {
   // Checking a new address for conflicts takes only seconds, so do not report the check in the Service's status.
   if (wanted?.reason === refusalReason["probe-pending"]) return false
-  const present = conditions?.[addressAssignedConditionType]
+  const present = conditions?.[addressConditionType]
   // A missing `AddressAssigned` condition causes a write only if there is a problem to report.
   // Otherwise a migration from MetalLB would update every Service.
   if (present === undefined) return wanted !== undefined && (wanted.status !== "True" || isWaitingForFreeAddress)
@@ -82,15 +82,15 @@ export function needsAddressAssignedConditionUpdate(
 
 function buildAssigned(
   service: ParsedService,
-  pool: ValidatedAddressPool,
+  pool: Pool,
   names: string,
   ingress: readonly string[],
 ): ServiceCondition {
-  const rule = findPoolSelectionReason(service, pool)
+  const rule = findAssignmentRule(service, pool)
   const [address] = ingress.flatMap((ip) => parseIp(ip) ?? [])
   const missing =
-    canAddSecondIpFamily(service, ingress) && address !== undefined
-      ? `; ${describeShortage(pool, getOtherIpFamily(address))}`
+    canAddFamily(service, ingress) && address !== undefined
+      ? `; ${describeShortage(pool, getOtherFamily(address))}`
       : ""
   return {
     status: "True",
@@ -99,14 +99,14 @@ function buildAssigned(
   }
 }
 
-const describeShortage = (pool: ValidatedAddressPool | undefined, family: IpFamily): string =>
+const describeShortage = (pool: Pool | undefined, family: IpFamily): string =>
   pool?.blocks.some((block) => block.family === family)
     ? `no free ${ipFamilyNames[family]} address`
     : `no ${ipFamilyNames[family]} range`
 
 function buildUnassigned(
   service: ParsedService,
-  pools: ReadonlyMap<string, ValidatedAddressPool>,
+  pools: ReadonlyMap<string, Pool>,
   reasons: readonly AllocationReason[],
   ingress: readonly string[],
 ): ServiceCondition {
@@ -133,7 +133,7 @@ const unservable = {
   "dual-stack-needs-two-cluster-ips": "TooFewClusterIPs",
 } as const
 
-const refusalReason: Readonly<Record<AddressAllocationError["kind"], string>> = {
+const refusalReason: Readonly<Record<AllocationRefusal["kind"], string>> = {
   "not-in-a-pool": "AddressNotInPool",
   "pool-incompatible": "PoolIncompatible",
   "sharing-conflict": "SharingConflict",
@@ -154,15 +154,15 @@ const refusalReason: Readonly<Record<AddressAllocationError["kind"], string>> = 
   "addresses-count": "InvalidAddresses",
 }
 
-function describeWithHolder(refusal: AddressAllocationError): string {
-  const text = describeAddressAllocationError(refusal)
+function describeWithHolder(refusal: AllocationRefusal): string {
+  const text = describeRefusal(refusal)
   return refusal.kind === "port-in-use" ? `${text} by ${refusal.holder}` : text
 }
 
 /** Describes why each pool was skipped. Pools with the same reason are listed together. */
 function describeSkippedPools(
   service: ParsedService,
-  pools: ReadonlyMap<string, ValidatedAddressPool>,
+  pools: ReadonlyMap<string, Pool>,
   reasons: readonly AllocationReason[],
 ): string {
   const skipReasons = new Map<string, string>()
@@ -183,7 +183,7 @@ function describeSkippedPools(
       lacking.set(name, families)
       for (const family of cause.wanted)
         if (!cause.free.includes(family)) families.add(describeShortage(pools.get(name), family))
-    } else skipReasons.set(name, describeAddressAllocationError(cause))
+    } else skipReasons.set(name, describeRefusal(cause))
   }
   for (const [name, families] of lacking) skipReasons.set(name, [...families].sort().join(" and "))
   const poolsByReason = new Map<string, string[]>()

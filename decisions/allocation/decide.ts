@@ -1,42 +1,37 @@
 import type { ParsedService } from "../../config/objects.ts"
-import { quoteStringLikeGo, quoteStringListLikeGo } from "../../config/go-text.ts"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
-import type { IpAllocationTable } from "./allocation-table.ts"
-import { chooseLoadBalancerIpsForService } from "./choose.ts"
-import { getOtherIpFamily } from "./families.ts"
-import { tryKeepCurrentAddresses } from "./keep.ts"
+import { quoteGoString, quoteGoList } from "../../config/go-text.ts"
+import type { Pool } from "../../config/snapshot.ts"
+import type { AllocationTable } from "./allocation-table.ts"
+import { chooseAddresses } from "./choose.ts"
+import { getOtherFamily } from "./families.ts"
+import { keepAddresses } from "./keep.ts"
 import {
-  type AllocationDecisionWithReasons,
-  type DesiredServiceAddresses,
-  buildAllocationDecisionWithReasons,
-  type ServiceIpAllocationInputs,
-  addKubernetesNormalEvent,
-  addKubernetesWarningEvent,
-  warnAboutAddressConflicts,
+  type AllocationVerdict,
+  type AllocationResult,
+  buildVerdict,
+  type DecisionContext,
+  addNormalEvent,
+  addWarningEvent,
+  addConflictWarnings,
 } from "./outcome.ts"
-import type { AddressAssignment } from "./pool-allocator.ts"
-import { type AllocationReason, describeAddressAllocationError, type AddressAllocationError } from "./reasons.ts"
-import { canAddSecondIpFamily, getRequestedPools, getAddressSharingConstraints } from "./request.ts"
-import {
-  type AddressAllocationCoroutine,
-  type AddressesGrantedToService,
-  assignAddressesFromPools,
-  withAddressConflictChecks,
-} from "./assign.ts"
-import type { AddressAllocationHints } from "./reservations.ts"
-import { findPoolContainingAddresses } from "./pool-index.ts"
+import type { Assignment } from "./pool-allocator.ts"
+import { type AllocationReason, describeRefusal, type AllocationRefusal } from "./reasons.ts"
+import { canAddFamily, getRequestedPools, getSharingConstraints } from "./request.ts"
+import { type AllocationSteps, type AddressGrant, assignFromPool, withConflictChecks } from "./assign.ts"
+import type { AllocationHints } from "./reservations.ts"
+import { findPool } from "./pool-index.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /** An in-memory model of the address pools that answers allocation requests synchronously. */
-type InMemoryPoolAllocator = Pick<IpAllocationTable, "pools" | "handle">
+type InMemoryPoolAllocator = Pick<AllocationTable, "pools" | "handle">
 
 /** Chooses a Service's addresses synchronously, and records them in `table`, an in-memory model of the address pools. */
 export function decideAllocation(
   service: ParsedService,
   table: InMemoryPoolAllocator,
-  hints: AddressAllocationHints = {},
-): AllocationDecisionWithReasons {
-  const steps = reconcileServiceAddressAllocation(service, table.pools, hints)
+  hints: AllocationHints = {},
+): AllocationVerdict {
+  const steps = reconcileAllocation(service, table.pools, hints)
   let step = steps.next()
   while (step.done !== true) step = steps.next(table.handle(step.value))
   return step.value
@@ -46,30 +41,29 @@ export function decideAllocation(
  * Determines which addresses a Service should have, in the same steps as MetalLB's `convergeBalancer`. Valid addresses are kept,
  * and missing ones are requested. This generator does no I/O: it yields requests to the pools, and the caller answers them.
  */
-export function* reconcileServiceAddressAllocation(
+export function* reconcileAllocation(
   service: ParsedService,
-  pools: ReadonlyMap<string, ValidatedAddressPool>,
-  hints: AddressAllocationHints,
-): AddressAllocationCoroutine<AllocationDecisionWithReasons> {
-  const terms = getAddressSharingConstraints(service)
-  const context: ServiceIpAllocationInputs = { service, terms, pools, hints, reasons: [], events: [] }
+  pools: ReadonlyMap<string, Pool>,
+  hints: AllocationHints,
+): AllocationSteps<AllocationVerdict> {
+  const terms = getSharingConstraints(service)
+  const context: DecisionContext = { service, terms, pools, hints, reasons: [], events: [] }
   const unservable = checkPreconditions(service, pools)
   if (unservable !== undefined) {
     context.reasons.push(unservable)
     if (unservable.kind === "dual-stack-needs-two-cluster-ips") {
       const text = `Service requires dual stack but not enough clusterips [${unservable.clusterIPs.join(" ")}]`
-      addKubernetesWarningEvent(context, "not enough clusterips", text)
+      addWarningEvent(context, "not enough clusterips", text)
     }
     yield { kind: "release", key: service.key }
     const state = unservable.kind === "not-a-load-balancer" ? "not-wanted" : "waiting"
-    return buildAllocationDecisionWithReasons(context, { state, ingress: [], isWaitingForRelease: false })
+    return buildVerdict(context, { state, ingress: [], isWaitingForRelease: false })
   }
-  const kept = yield* tryKeepCurrentAddresses(context)
-  if (kept.kind === "no-allocation-needed") return buildAllocationDecisionWithReasons(context, kept.finalAddresses)
-  if (kept.kind === "keep-and-add-ip-family")
-    return buildAllocationDecisionWithReasons(context, yield* addFamily(context, kept))
+  const kept = yield* keepAddresses(context)
+  if (kept.kind === "settled") return buildVerdict(context, kept.finalAddresses)
+  if (kept.kind === "add-family") return buildVerdict(context, yield* addFamily(context, kept))
   yield { kind: "release", key: service.key }
-  return buildAllocationDecisionWithReasons(context, yield* allocate(context))
+  return buildVerdict(context, yield* allocate(context))
 }
 
 type Unservable = Extract<
@@ -78,10 +72,7 @@ type Unservable = Extract<
 >
 
 /** Returns the reason why the Service cannot get an address from any pool, such as having no cluster IP, or else undefined. */
-function checkPreconditions(
-  service: ParsedService,
-  pools: ReadonlyMap<string, ValidatedAddressPool>,
-): Unservable | undefined {
+function checkPreconditions(service: ParsedService, pools: ReadonlyMap<string, Pool>): Unservable | undefined {
   const { type, clusterIPs, ipFamilyPolicy } = service
   if (type !== "LoadBalancer") return { kind: "not-a-load-balancer", type }
   if (pools.size === 0) return { kind: "no-pools" }
@@ -91,71 +82,62 @@ function checkPreconditions(
   return undefined
 }
 
-function* allocate(context: ServiceIpAllocationInputs): AddressAllocationCoroutine<DesiredServiceAddresses> {
+function* allocate(context: DecisionContext): AllocationSteps<AllocationResult> {
   const { service, reasons } = context
-  const chosen = yield* withAddressConflictChecks(context, chooseLoadBalancerIpsForService(context))
+  const chosen = yield* withConflictChecks(context, chooseAddresses(context))
   if (!chosen.ok) {
     reasons.push({ kind: "not-assigned", refusal: chosen.error })
-    const text = `Failed to allocate IP for ${quoteStringLikeGo(service.key)}: ${describeAddressAllocationError(chosen.error)}`
-    if (chosen.error.kind !== "probe-pending") addKubernetesWarningEvent(context, "AllocationFailed", text)
+    const text = `Failed to allocate IP for ${quoteGoString(service.key)}: ${describeRefusal(chosen.error)}`
+    if (chosen.error.kind !== "probe-pending") addWarningEvent(context, "AllocationFailed", text)
     return { state: "waiting", ingress: [], isWaitingForRelease: isTransient(chosen.error) }
   }
   const { addresses, pool } = chosen.value
   reasons.push({ kind: "assigned", ...chosen.value })
-  if (chosen.value.method === "requested-addresses") warnAboutAddressConflicts(context, addresses)
+  if (chosen.value.method === "requested-addresses") addConflictWarnings(context, addresses)
   addSkippedProbes(context, addresses)
-  addKubernetesNormalEvent(context, "IPAllocated", `Assigned IP ${quoteStringListLikeGo(addresses)}`)
+  addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteGoList(addresses)}`)
   // Add the second IP family in the same reconcile. MetalLB adds it in the next reconcile.
-  if (canAddSecondIpFamily(service, addresses)) return yield* addFamily(context, { addresses, pool })
+  if (canAddFamily(service, addresses)) return yield* addFamily(context, { addresses, pool })
   return { state: "assigned", ingress: addresses, pool, isWaitingForRelease: false }
 }
 
 /** Gives a PreferDualStack Service a second address of the other IP family, from its current pool or a requested one. */
-function* addFamily(
-  context: ServiceIpAllocationInputs,
-  { addresses, pool }: AddressesGrantedToService,
-): AddressAllocationCoroutine<DesiredServiceAddresses> {
+function* addFamily(context: DecisionContext, { addresses, pool }: AddressGrant): AllocationSteps<AllocationResult> {
   const { service, pools, reasons } = context
   const names = [...new Set([pool, ...getRequestedPools(service)])].filter((name) => pools.has(name))
-  const grown = yield* withAddressConflictChecks(
+  const grown = yield* withConflictChecks(
     context,
-    assignAddressesFromPools(context, names, addresses.map(getOtherIpFamily), addresses),
+    assignFromPool(context, names, addresses.map(getOtherFamily), addresses),
   )
   if (!grown.ok) {
     reasons.push({ kind: "family-not-added", refusal: grown.error })
-    const text = `cannot assign additional IP in PreferDualStack: ${describeAddressAllocationError(grown.error)}`
-    if (grown.error.kind !== "probe-pending") addKubernetesNormalEvent(context, "AdditionalAssignFailed", text)
+    const text = `cannot assign additional IP in PreferDualStack: ${describeRefusal(grown.error)}`
+    if (grown.error.kind !== "probe-pending") addNormalEvent(context, "AdditionalAssignFailed", text)
     return { state: "assigned", ingress: addresses, pool, isWaitingForRelease: true }
   }
   const ingress = grown.value.addresses
   reasons.push({ kind: "assigned", ...grown.value, method: "second-ip-family" })
   addSkippedProbes(context, ingress.slice(1))
-  addKubernetesNormalEvent(context, "IPAllocated", `Assigned additional IP ${quoteStringLikeGo(ingress.at(-1) ?? "")}`)
+  addNormalEvent(context, "IPAllocated", `Assigned additional IP ${quoteGoString(ingress.at(-1) ?? "")}`)
   return { state: "assigned", ingress, pool: grown.value.pool, isWaitingForRelease: false }
 }
 
-function addSkippedProbes(
-  { pools, hints: { probing }, reasons }: ServiceIpAllocationInputs,
-  addresses: readonly Ip[],
-): void {
+function addSkippedProbes({ pools, hints: { probing }, reasons }: DecisionContext, addresses: readonly Ip[]): void {
   if (probing === "required") return
   for (const address of addresses)
-    if (findPoolContainingAddresses(pools, [address])?.probeBeforeAssign)
+    if (findPool(pools, [address])?.probeBeforeAssign)
       reasons.push({ kind: "not-probed", address, cause: probing ?? "simulated" })
 }
 
 /** Returns true if the allocation could succeed once another Service or host releases an address or port. */
-const isTransient = ({ kind }: AddressAllocationError): boolean =>
+const isTransient = ({ kind }: AllocationRefusal): boolean =>
   ["sharing-conflict", "port-in-use", "pool-exhausted", "none-available", "address-conflict"].includes(kind)
 
 /**
  * Returns true if the Service gave up an address or port, or changed its `allow-shared-ip` value or Pod selector. After such a
  * change, Services that are waiting for an address may be able to get one.
  */
-export function hasReleasedAddressOrPort(
-  before: AddressAssignment | undefined,
-  after: AddressAssignment | undefined,
-): boolean {
+export function releasesAddress(before: Assignment | undefined, after: Assignment | undefined): boolean {
   if (before === undefined) return false
   if (after === undefined) return true
   const hasLostAny = (old: readonly string[], now: readonly string[]) => old.some((text) => !now.includes(text))

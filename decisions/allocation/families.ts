@@ -1,10 +1,10 @@
 import type { ParsedService } from "../../config/objects.ts"
 import { type IpFamily, getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { IpFamilyError, IpFamilyOrDualStack } from "./reasons.ts"
+import type { IpFamilyError, StackFamily } from "./reasons.ts"
 
 /** Returns the family of one address, or `dual` for an IPv4 and an IPv6 address. Any other list is an error. */
-export function getIpFamilyOrDualStack(addresses: readonly string[]): Result<IpFamilyOrDualStack, IpFamilyError> {
+export function getStackFamily(addresses: readonly string[]): Result<StackFamily, IpFamilyError> {
   const [a, b] = addresses
   if (a === undefined || addresses.length > 2) return err({ kind: "addresses-count", addresses })
   const families = addresses.map((text) => parseIp(text)).map((ip) => ip && getIpFamily(ip))
@@ -15,7 +15,7 @@ export function getIpFamilyOrDualStack(addresses: readonly string[]): Result<IpF
 }
 
 /** Returns `ipv6` for an IPv4 address, and vice versa. */
-export const getOtherIpFamily = (ip: Ip): IpFamily => (getIpFamily(ip) === "ipv4" ? "ipv6" : "ipv4")
+export const getOtherFamily = (ip: Ip): IpFamily => (getIpFamily(ip) === "ipv4" ? "ipv6" : "ipv4")
 
 /** Compares two lists of distinct addresses, ignoring their order. */
 export const hasSameAddresses = (a: readonly string[], b: readonly string[]): boolean =>
@@ -25,5 +25,5 @@ export const hasSameAddresses = (a: readonly string[], b: readonly string[]): bo
 export const prefersDualStack = (service: ParsedService): boolean => service.ipFamilyPolicy === "PreferDualStack"
 
 /** Returns the first IPv4 and the first IPv6 address, in their original order. */
-export const pickFirstAddressPerIpFamily = (addresses: readonly Ip[]): readonly Ip[] =>
+export const pickFirstPerFamily = (addresses: readonly Ip[]): readonly Ip[] =>
   addresses.filter((ip, index) => addresses.findIndex((other) => getIpFamily(other) === getIpFamily(ip)) === index)

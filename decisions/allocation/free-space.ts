@@ -1,4 +1,4 @@
-import { MapOptimizedForFrequentDeletes } from "./tombstone-map.ts"
+import { TombstoneMap } from "./tombstone-map.ts"
 
 /**
  * The free addresses of one range, as numbers. Finds the lowest free address in amortized logarithmic time. A cursor moves upward
@@ -7,7 +7,7 @@ import { MapOptimizedForFrequentDeletes } from "./tombstone-map.ts"
 export class FreeAddressIndex {
   readonly #last: bigint
   readonly #isUsable: (number: bigint) => boolean
-  readonly #taken = new MapOptimizedForFrequentDeletes<bigint, true>()
+  readonly #taken = new TombstoneMap<bigint, true>()
   readonly #holes = new Heap()
   #next: bigint
 
@@ -39,7 +39,7 @@ export class FreeAddressIndex {
 /** A binary heap without duplicates, smallest first. */
 class Heap {
   readonly #items: bigint[] = []
-  readonly #members = new MapOptimizedForFrequentDeletes<bigint, true>()
+  readonly #members = new TombstoneMap<bigint, true>()
 
   min(): bigint | undefined {
     return this.#items[0]

@@ -1,41 +1,39 @@
-import { quoteStringLikeGo, quoteStringListLikeGo } from "../../config/go-text.ts"
+import { quoteGoString, quoteGoList } from "../../config/go-text.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
-import { type AddressAllocationCoroutine, assignSpecificAddresses } from "./assign.ts"
-import { prefersDualStack, hasSameAddresses, getIpFamilyOrDualStack } from "./families.ts"
+import { type AllocationSteps, assignAddresses } from "./assign.ts"
+import { prefersDualStack, hasSameAddresses, getStackFamily } from "./families.ts"
 import {
-  type DesiredServiceAddresses,
-  type ServiceIpAllocationInputs,
-  addKubernetesNormalEvent,
-  getNormalizedLoadBalancerIps,
-  addKubernetesWarningEvent,
-  warnAboutAddressConflicts,
+  type AllocationResult,
+  type DecisionContext,
+  addNormalEvent,
+  getStatusAddresses,
+  addWarningEvent,
+  addConflictWarnings,
 } from "./outcome.ts"
-import { describeAddressAllocationError, type IpFamilyError, type IpFamilyOrDualStack } from "./reasons.ts"
+import { describeRefusal, type IpFamilyError, type StackFamily } from "./reasons.ts"
 import {
-  isDroppingOneIpOfDualStackPair,
-  canAddSecondIpFamily,
+  dropsOneFamily,
+  canAddFamily,
   parseRequestedAddresses,
   getRequestedPool,
   getRequestedPools,
 } from "./request.ts"
 
 /** The result of checking whether a Service can keep its current addresses. */
-export type KeepCurrentIpsDecision =
+export type KeepAddressesResult =
   /** The Service keeps its address, and may get a second one of the other IP family. */
-  | { readonly kind: "keep-and-add-ip-family"; readonly addresses: readonly Ip[]; readonly pool: string }
+  | { readonly kind: "add-family"; readonly addresses: readonly Ip[]; readonly pool: string }
   /** The Service needs new addresses, because it has none or cannot keep them. */
   | { readonly kind: "allocate-new-ips" }
   /** No address needs to be allocated. `finalAddresses` lists the Service's final addresses, which may be none. */
-  | { readonly kind: "no-allocation-needed"; readonly finalAddresses: DesiredServiceAddresses }
+  | { readonly kind: "settled"; readonly finalAddresses: AllocationResult }
 
 /** Decides whether the Service keeps the addresses in its status. */
-export function* tryKeepCurrentAddresses(
-  context: ServiceIpAllocationInputs,
-): AddressAllocationCoroutine<KeepCurrentIpsDecision> {
+export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepAddressesResult> {
   const { service, reasons } = context
-  const present = getNormalizedLoadBalancerIps(service)
+  const present = getStatusAddresses(service)
   if (present.length === 0) return { kind: "allocate-new-ips" }
-  const wanted = getIpFamilyOrDualStack(service.clusterIPs)
+  const wanted = getStackFamily(service.clusterIPs)
   const current = matchFamilies(context, present, wanted.ok ? wanted.value : undefined)
   if (!wanted.ok) {
     addUnknownFamily(context, wanted.error)
@@ -54,8 +52,8 @@ export function* tryKeepCurrentAddresses(
   const isUnchanged = pool !== undefined && !isMovingPool
   if (!requested.ok) {
     reasons.push({ kind: "request-invalid", error: requested.error })
-    const text = `invalid requested loadbalancer IPs: ${describeAddressAllocationError(requested.error)}`
-    addKubernetesWarningEvent(context, "LoadBalancerFailed", text)
+    const text = `invalid requested loadbalancer IPs: ${describeRefusal(requested.error)}`
+    addWarningEvent(context, "LoadBalancerFailed", text)
     if (isUnchanged) return settle({ state: "waiting", ingress: current, pool, isWaitingForRelease: false })
     yield { kind: "release", key: service.key }
     return settle({ state: "waiting", ingress: [], isWaitingForRelease: false })
@@ -63,50 +61,47 @@ export function* tryKeepCurrentAddresses(
   if (!isUnchanged) return { kind: "allocate-new-ips" }
   if (requested.value.length > 0 && !hasSameAddresses(requested.value, current)) {
     reasons.push({ kind: "other-addresses-requested", addresses: requested.value, current })
-    if (!isDroppingOneIpOfDualStackPair(service, requested.value, current)) return { kind: "allocate-new-ips" }
-    const kept = yield* assignSpecificAddresses(context, requested.value)
+    if (!dropsOneFamily(service, requested.value, current)) return { kind: "allocate-new-ips" }
+    const kept = yield* assignAddresses(context, requested.value)
     if (!kept.ok) return { kind: "allocate-new-ips" }
     reasons.push({ kind: "assigned", ...kept.value, method: "requested-addresses" })
-    addKubernetesNormalEvent(context, "IPAllocated", `Assigned IP ${quoteStringListLikeGo(requested.value)}`)
+    addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteGoList(requested.value)}`)
     return settle({ state: "assigned", ingress: requested.value, pool: kept.value.pool, isWaitingForRelease: false })
   }
   reasons.push({ kind: "kept", addresses: current, pool })
-  warnAboutAddressConflicts(context, current)
-  if (canAddSecondIpFamily(service, current)) return { kind: "keep-and-add-ip-family", addresses: current, pool }
+  addConflictWarnings(context, current)
+  if (canAddFamily(service, current)) return { kind: "add-family", addresses: current, pool }
   return settle({ state: "assigned", ingress: current, pool, isWaitingForRelease: false })
 }
 
 /** Tries to let a Service keep its current addresses. Returns the name of their pool, or undefined on failure. */
-function* readopt(
-  context: ServiceIpAllocationInputs,
-  addresses: readonly Ip[],
-): AddressAllocationCoroutine<string | undefined> {
+function* readopt(context: DecisionContext, addresses: readonly Ip[]): AllocationSteps<string | undefined> {
   const { service, reasons } = context
-  const kept = yield* assignSpecificAddresses(context, addresses)
+  const kept = yield* assignAddresses(context, addresses)
   if (kept.ok) return kept.value.pool
   reasons.push({ kind: "not-kept", addresses, refusal: kept.error })
-  const text = `current IP for ${quoteStringLikeGo(service.key)} not allowed by config, will attempt for new IP assignment`
-  addKubernetesNormalEvent(context, "ClearAssignment", `${text}: ${describeAddressAllocationError(kept.error)}`)
+  const text = `current IP for ${quoteGoString(service.key)} not allowed by config, will attempt for new IP assignment`
+  addNormalEvent(context, "ClearAssignment", `${text}: ${describeRefusal(kept.error)}`)
   return undefined
 }
 
-const settle = (finalAddresses: DesiredServiceAddresses): KeepCurrentIpsDecision => ({
-  kind: "no-allocation-needed",
+const settle = (finalAddresses: AllocationResult): KeepAddressesResult => ({
+  kind: "settled",
   finalAddresses,
 })
 
 /** Returns the addresses that the Service already has, if they match the IP families that it requests. */
 function matchFamilies(
-  context: ServiceIpAllocationInputs,
+  context: DecisionContext,
   present: readonly string[],
-  wanted: IpFamilyOrDualStack | undefined,
+  wanted: StackFamily | undefined,
 ): readonly Ip[] | undefined {
   const { service, reasons } = context
-  const family = getIpFamilyOrDualStack(present)
+  const family = getStackFamily(present)
   if (!family.ok) {
     reasons.push({ kind: "current-family-unknown", error: family.error })
-    const text = `Failed to retrieve LBIPs IPFamily for ${quoteStringListLikeGo(present)}`
-    addKubernetesWarningEvent(context, "nolbIPsIPFamily", `${text}: ${describeAddressAllocationError(family.error)}`)
+    const text = `Failed to retrieve LBIPs IPFamily for ${quoteGoList(present)}`
+    addWarningEvent(context, "nolbIPsIPFamily", `${text}: ${describeRefusal(family.error)}`)
   }
   if (wanted === undefined) return undefined
   if (family.ok && (family.value === wanted || (wanted === "dual" && prefersDualStack(service))))
@@ -115,9 +110,9 @@ function matchFamilies(
   return undefined
 }
 
-function addUnknownFamily(context: ServiceIpAllocationInputs, error: IpFamilyError): void {
+function addUnknownFamily(context: DecisionContext, error: IpFamilyError): void {
   context.reasons.push({ kind: "service-family-unknown", error })
   const { clusterIPs } = context.service
-  const text = `Failed to retrieve ClusterIPs IPFamily for ${quoteStringListLikeGo(clusterIPs)} ${clusterIPs[0] ?? ""}`
-  addKubernetesWarningEvent(context, "noclusterIPsIPFamily", `${text}: ${describeAddressAllocationError(error)}`)
+  const text = `Failed to retrieve ClusterIPs IPFamily for ${quoteGoList(clusterIPs)} ${clusterIPs[0] ?? ""}`
+  addWarningEvent(context, "noclusterIPsIPFamily", `${text}: ${describeRefusal(error)}`)
 }

@@ -1,26 +1,26 @@
 import type { ServiceCondition, ParsedService } from "../../config/objects.ts"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
+import type { Pool } from "../../config/snapshot.ts"
 import { parseIp, type Ip } from "../../protocols/ip.ts"
-import type { DecisionWithReasons } from "../verdict.ts"
-import { needsAddressAssignedConditionUpdate, buildAddressAssignedCondition } from "./condition.ts"
-import type { AddressSharingConstraints } from "./pool-allocator.ts"
+import type { Verdict } from "../verdict.ts"
+import { needsConditionWrite, buildAddressCondition } from "./condition.ts"
+import type { SharingConstraints } from "./pool-allocator.ts"
 import { type AllocationReason, describeAllocationReason } from "./reasons.ts"
-import { deprecatedAnnotationPrefix, allocatedFromPoolAnnotation } from "./request.ts"
-import type { AddressAllocationHints } from "./reservations.ts"
+import { legacyAnnotationPrefix, poolAnnotation } from "./request.ts"
+import type { AllocationHints } from "./reservations.ts"
 
 /** The result of an allocation decision for one Service. */
-export interface AllocationDecision extends DesiredServiceAddresses {
+export interface AllocationOutcome extends AllocationResult {
   /** Annotations to set, or to remove if undefined. */
   readonly annotations: Readonly<Record<string, string | undefined>>
   /** The desired `AddressAssigned` condition. Undefined removes it. */
   readonly condition: ServiceCondition | undefined
-  readonly events: readonly UnsentServiceEvent[]
+  readonly events: readonly PendingEvent[]
   /** True if the Service must be updated. Events are sent only in this case. */
   readonly hasChanged: boolean
 }
 
 /** The addresses that a Service should have. */
-export interface DesiredServiceAddresses {
+export interface AllocationResult {
   /**
    * The allocation state of the Service. `assigned`: the Service has its addresses. `waiting`: its request is not met.
    * `not-wanted`: it is not a LoadBalancer.
@@ -38,30 +38,30 @@ export interface DesiredServiceAddresses {
 }
 
 /** A Kubernetes Event that is yet to be sent for a Service. */
-export interface UnsentServiceEvent {
+export interface PendingEvent {
   readonly type: "Normal" | "Warning"
   readonly reason: string
   readonly message: string
 }
 
 /** The result of allocating addresses to a Service, together with the reasons for it. */
-export type AllocationDecisionWithReasons = DecisionWithReasons<AllocationDecision, AllocationReason>
+export type AllocationVerdict = Verdict<AllocationOutcome, AllocationReason>
 
 /** The inputs for allocating addresses to one Service, with the explanations and Kubernetes Events collected so far. */
-export interface ServiceIpAllocationInputs {
+export interface DecisionContext {
   readonly service: ParsedService
-  readonly terms: AddressSharingConstraints
-  readonly pools: ReadonlyMap<string, ValidatedAddressPool>
-  readonly hints: AddressAllocationHints
+  readonly terms: SharingConstraints
+  readonly pools: ReadonlyMap<string, Pool>
+  readonly hints: AllocationHints
   readonly reasons: AllocationReason[]
-  readonly events: UnsentServiceEvent[]
+  readonly events: PendingEvent[]
 }
 
 /**
  * Queues a Warning Event for the Service.
  * To avoid repeats, Events are sent only if the reconcile updates the Service object.
  */
-export function addKubernetesWarningEvent(context: ServiceIpAllocationInputs, reason: string, message: string): void {
+export function addWarningEvent(context: DecisionContext, reason: string, message: string): void {
   context.events.push({ type: "Warning", reason, message })
 }
 
@@ -69,15 +69,12 @@ export function addKubernetesWarningEvent(context: ServiceIpAllocationInputs, re
  * Queues a Normal Event for the Service.
  * To avoid repeats, Events are sent only if the reconcile updates the Service object.
  */
-export function addKubernetesNormalEvent(context: ServiceIpAllocationInputs, reason: string, message: string): void {
+export function addNormalEvent(context: DecisionContext, reason: string, message: string): void {
   context.events.push({ type: "Normal", reason, message })
 }
 
 /** Adds a warning to the allocation's `reasons` for each address that has another use, for example as a node's IP. */
-export function warnAboutAddressConflicts(
-  { hints, reasons }: ServiceIpAllocationInputs,
-  addresses: readonly Ip[],
-): void {
+export function addConflictWarnings({ hints, reasons }: DecisionContext, addresses: readonly Ip[]): void {
   for (const address of addresses) {
     const use = hints.knownUses?.get(address)
     if (use !== undefined) reasons.push({ kind: "address-in-use", address, use })
@@ -85,27 +82,26 @@ export function warnAboutAddressConflicts(
 }
 
 /** Returns the addresses in the status in canonical form. An invalid one becomes `<nil>`, as in MetalLB's messages. */
-export const getNormalizedLoadBalancerIps = ({ ingress }: ParsedService): readonly string[] =>
+export const getStatusAddresses = ({ ingress }: ParsedService): readonly string[] =>
   ingress.filter(({ ip }) => ip !== "").map(({ ip }) => parseIp(ip) ?? "<nil>")
 
 /** Builds the final allocation decision for a Service: its addresses, annotations, status condition and Events. */
-export function buildAllocationDecisionWithReasons(
-  { service, pools, reasons, events }: ServiceIpAllocationInputs,
-  result: DesiredServiceAddresses,
-): AllocationDecisionWithReasons {
+export function buildVerdict(
+  { service, pools, reasons, events }: DecisionContext,
+  result: AllocationResult,
+): AllocationVerdict {
   const { ingress, pool } = result
   const isUntouched = pool === undefined && ingress.length > 0
-  const present = getNormalizedLoadBalancerIps(service)
+  const present = getStatusAddresses(service)
   // Compare only the IPs in `status.loadBalancer.ingress`, because the API server adds other fields there.
   const hasMoved = !isUntouched && (present.length !== ingress.length || present.some((ip, i) => ip !== ingress[i]))
   const annotations: Record<string, string | undefined> = {}
-  if (!isUntouched && service.annotations[allocatedFromPoolAnnotation] !== pool)
-    annotations[allocatedFromPoolAnnotation] = pool
-  const condition = buildAddressAssignedCondition(service, pools, reasons, result)
+  if (!isUntouched && service.annotations[poolAnnotation] !== pool) annotations[poolAnnotation] = pool
+  const condition = buildAddressCondition(service, pools, reasons, result)
   const hasChanged =
     hasMoved ||
     Object.keys(annotations).length > 0 ||
-    needsAddressAssignedConditionUpdate(service, condition, result.isWaitingForRelease)
+    needsConditionWrite(service, condition, result.isWaitingForRelease)
   // Warn about deprecated annotations only when the Service is updated. Otherwise every reconcile would repeat the warnings.
   const deprecations = hasChanged ? buildDeprecationEvents(service) : []
   return {
@@ -120,16 +116,16 @@ export function buildAllocationDecisionWithReasons(
   }
 }
 
-function toWarningEvents(reason: AllocationReason): readonly UnsentServiceEvent[] {
+function toWarningEvents(reason: AllocationReason): readonly PendingEvent[] {
   if (reason.kind === "address-in-use")
     return [{ type: "Warning", reason: "AddressInUse", message: describeAllocationReason(reason) }]
   if (reason.kind !== "not-probed" || reason.cause !== "timed-out") return []
   return [{ type: "Warning", reason: "AddressNotProbed", message: describeAllocationReason(reason) }]
 }
 
-const buildDeprecationEvents = ({ annotations }: ParsedService): readonly UnsentServiceEvent[] =>
+const buildDeprecationEvents = ({ annotations }: ParsedService): readonly PendingEvent[] =>
   Object.keys(annotations)
-    .filter((key) => key.startsWith(deprecatedAnnotationPrefix))
+    .filter((key) => key.startsWith(legacyAnnotationPrefix))
     .map((key) => ({
       type: "Warning",
       reason: "deprecatedAnnotation",

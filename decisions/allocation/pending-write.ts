@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceCondition, ParsedService } from "../../config/objects.ts"
-import { addressAssignedConditionType, needsAddressAssignedConditionUpdate } from "./condition.ts"
-import type { AllocationDecision } from "./outcome.ts"
-import { allocatedFromPoolAnnotation } from "./request.ts"
+import { addressConditionType, needsConditionWrite } from "./condition.ts"
+import type { AllocationOutcome } from "./outcome.ts"
+import { poolAnnotation } from "./request.ts"
 
 /** A write to a Service's status that the watch has not shown yet. Allocation decisions assume that it has been applied. */
-export interface PendingServiceStatusWrite {
+export interface PendingWrite {
   readonly uid: string
   readonly desired: DesiredServiceStatus
   /** True once the API server has accepted the write. */
@@ -29,7 +29,7 @@ export const getIngressIps = ({ ingress }: ParsedService): readonly string[] =>
   ingress.map(({ ip }) => ip).filter((ip) => ip !== "")
 
 /** Returns true if the cached Service does not show the controller's status write yet. */
-export function isServiceStatusWritePending(pendingWrite: PendingServiceStatusWrite, service: ParsedService): boolean {
+export function isWritePending(pendingWrite: PendingWrite, service: ParsedService): boolean {
   if (pendingWrite.uid !== service.uid) return false
   if (pendingWrite.basedOn.includes(service.resourceVersion)) return true
   // Treat the write as pending if the API server has not acknowledged it and the Service still has its old addresses.
@@ -42,10 +42,7 @@ export function isServiceStatusWritePending(pendingWrite: PendingServiceStatusWr
 }
 
 /** Returns the Service as it will be once the controller's pending status write has been applied. */
-export function applyPendingServiceStatusWrite(
-  service: ParsedService,
-  { desired }: Pick<PendingServiceStatusWrite, "desired">,
-): ParsedService {
+export function applyPendingWrite(service: ParsedService, { desired }: Pick<PendingWrite, "desired">): ParsedService {
   const conditions = omitUndefined<Record<string, ServiceCondition>>({ ...service.conditions, ...desired.conditions })
   return omitUndefined({
     ...service,
@@ -56,38 +53,34 @@ export function applyPendingServiceStatusWrite(
 }
 
 /** Returns true if the cached Service is known to be older than the controller's latest write to its status. */
-export const isCachedServiceVersionStale = (
-  pendingWrite: PendingServiceStatusWrite | undefined,
-  cachedService: ParsedService,
-): boolean => pendingWrite?.basedOn.includes(cachedService.resourceVersion) === true
+export const predatesWrite = (pendingWrite: PendingWrite | undefined, cachedService: ParsedService): boolean =>
+  pendingWrite?.basedOn.includes(cachedService.resourceVersion) === true
 
 /** Returns the status to write to a Service after an address allocation, or undefined if no write is needed. */
-export function buildDesiredServiceStatus(
+export function buildDesiredStatus(
   cachedService: ParsedService,
   /** The cached Service with the controller's last status write applied. */
-  serviceAfterLastWrite: ParsedService,
-  outcome: AllocationDecision,
+  effective: ParsedService,
+  outcome: AllocationOutcome,
   /** True if the cached Service is older than the controller's last status write. */
   isCacheStale: boolean,
 ): DesiredServiceStatus | undefined {
-  const hasDecidedPool = Object.hasOwn(outcome.annotations, allocatedFromPoolAnnotation)
-  const pool = hasDecidedPool
-    ? outcome.annotations[allocatedFromPoolAnnotation]
-    : serviceAfterLastWrite.annotations[allocatedFromPoolAnnotation]
+  const hasDecidedPool = Object.hasOwn(outcome.annotations, poolAnnotation)
+  const pool = hasDecidedPool ? outcome.annotations[poolAnnotation] : effective.annotations[poolAnnotation]
   const { ingress, condition, isWaitingForRelease } = outcome
   const isUnchanged =
-    pool === cachedService.annotations[allocatedFromPoolAnnotation] &&
+    pool === cachedService.annotations[poolAnnotation] &&
     isDeepStrictEqual(getIngressIps(cachedService), ingress) &&
-    !needsAddressAssignedConditionUpdate(cachedService, condition, isWaitingForRelease)
+    !needsConditionWrite(cachedService, condition, isWaitingForRelease)
   if (isUnchanged && !isCacheStale) return undefined
   return {
     ingress,
-    annotations: { [allocatedFromPoolAnnotation]: pool },
-    conditions: { [addressAssignedConditionType]: condition },
+    annotations: { [poolAnnotation]: pool },
+    conditions: { [addressConditionType]: condition },
   }
 }
 
-/** The desired status and annotations of a Service. See `ServiceStatusUpdateRequest` for the fields. */
+/** The desired status and annotations of a Service. See `ServiceStatusWrite` for the fields. */
 export interface DesiredServiceStatus {
   readonly ingress: readonly string[]
   readonly annotations: Readonly<Record<string, string | undefined>>

@@ -1,20 +1,16 @@
 import type { ServiceKey } from "../../config/objects.ts"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
+import type { Pool } from "../../config/snapshot.ts"
 import { type IpFamily, getIpFamily, type Ip, ipFromNumber, ipToNumber } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import {
-  type CandidateAddressForAllocation,
-  compareIpsByAllocationPreference,
-  type ReservationsByAddress,
-} from "./address-candidate.ts"
-import { countPoolCapacity, isIpv4EndingIn0Or255, type AddressRange, listAssignableIpRangesOfPool } from "./capacity.ts"
+import { type AddressCandidate, compareCandidates, type PoolReservations } from "./address-candidate.ts"
+import { countPoolCapacity, isBuggyAddress, type AddressRange, listAssignableRanges } from "./capacity.ts"
 import { FreeAddressIndex } from "./free-space.ts"
-import type { AddressAllocationError } from "./reasons.ts"
-import { MapOptimizedForFrequentDeletes } from "./tombstone-map.ts"
+import type { AllocationRefusal } from "./reasons.ts"
+import { TombstoneMap } from "./tombstone-map.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
 
 /** The properties that determine whether Services can share an address. */
-export interface AddressSharingConstraints {
+export interface SharingConstraints {
   readonly key: ServiceKey
   /** The Service's ports, such as `TCP/80`. */
   readonly ports: readonly string[]
@@ -28,13 +24,13 @@ export interface AddressSharingConstraints {
 }
 
 /** The addresses that are assigned to a Service, and the constraints under which other Services can share them. */
-export interface AddressAssignment {
-  readonly terms: AddressSharingConstraints
+export interface Assignment {
+  readonly terms: SharingConstraints
   readonly addresses: readonly Ip[]
 }
 
 /** Address counts by family. A shared address counts once. */
-export interface PoolAddressCounts {
+export interface PoolCounters {
   readonly assigned: Readonly<Record<IpFamily, bigint>>
   readonly available: Readonly<Record<IpFamily, bigint>>
 }
@@ -42,11 +38,11 @@ export interface PoolAddressCounts {
 interface AddressUsers {
   sharing: string
   backend: string
-  sharers: readonly AddressSharingConstraints[]
+  sharers: readonly SharingConstraints[]
 }
 
 /** Options for assigning addresses from a pool. */
-export interface AddressAssignmentOptions {
+export interface AssignOptions {
   /** If true, the pool returns the result without changing anything. */
   readonly dryRun?: boolean
   /**
@@ -67,35 +63,35 @@ interface Block extends AddressRange {
 
 /** Tracks and assigns the addresses of one pool. */
 export class PoolAllocator {
-  readonly pool: ValidatedAddressPool
+  readonly pool: Pool
   readonly #available: Record<IpFamily, bigint>
-  readonly #reservations = new MapOptimizedForFrequentDeletes<Ip, CandidateAddressForAllocation>()
+  readonly #reservations = new TombstoneMap<Ip, AddressCandidate>()
   readonly #blocks: readonly Block[]
-  readonly #used = new MapOptimizedForFrequentDeletes<Ip, AddressUsers>()
-  readonly #assignments = new MapOptimizedForFrequentDeletes<ServiceKey, AddressAssignment>()
+  readonly #used = new TombstoneMap<Ip, AddressUsers>()
+  readonly #assignments = new TombstoneMap<ServiceKey, Assignment>()
   /** The assigned addresses that more Services can share, indexed by `allow-shared-ip` value and Pod selector. */
-  readonly #shared = new MapOptimizedForFrequentDeletes<string, Set<Ip>>()
+  readonly #shared = new TombstoneMap<string, Set<Ip>>()
   readonly #assigned = { ipv4: 0n, ipv6: 0n }
 
-  constructor(pool: ValidatedAddressPool) {
+  constructor(pool: Pool) {
     this.pool = pool
     this.#available = countPoolCapacity(pool)
-    this.#blocks = listAssignableIpRangesOfPool(pool).map((block) => {
-      const isUsable = (number: bigint) => !(pool.avoidBuggyIPs && isIpv4EndingIn0Or255(number, block.family))
+    this.#blocks = listAssignableRanges(pool).map((block) => {
+      const isUsable = (number: bigint) => !(pool.avoidBuggyIPs && isBuggyAddress(number, block.family))
       return { ...block, space: new FreeAddressIndex(block.first, block.last, isUsable) }
     })
   }
 
-  get assignments(): Pick<MapOptimizedForFrequentDeletes<ServiceKey, AddressAssignment>, "get" | "values"> {
+  get assignments(): Pick<TombstoneMap<ServiceKey, Assignment>, "get" | "values"> {
     return this.#assignments
   }
 
-  getCounters(): PoolAddressCounts {
+  getCounters(): PoolCounters {
     return { assigned: { ...this.#assigned }, available: { ...this.#available } }
   }
 
   /** Records which addresses new assignments should avoid, and why. A Service that already has such an address keeps it. */
-  reserve(changes: ReservationsByAddress): void {
+  reserve(changes: PoolReservations): void {
     for (const [address, reservation] of changes) {
       if (Object.keys(reservation).length === 0) this.#reservations.delete(address)
       else this.#reservations.set(address, { address, ...reservation })
@@ -105,10 +101,10 @@ export class PoolAllocator {
 
   /** Assigns exactly `addresses` to the Service, in place of those that it has in this pool. If refused, nothing changes. */
   assign(
-    terms: AddressSharingConstraints,
+    terms: SharingConstraints,
     addresses: readonly Ip[],
-    { dryRun, checkNew }: AddressAssignmentOptions = {},
-  ): Result<readonly Ip[], AddressAllocationError> {
+    { dryRun, checkNew }: AssignOptions = {},
+  ): Result<readonly Ip[], AllocationRefusal> {
     if (!addresses.every((address) => this.#has(address))) return err({ kind: "not-in-a-pool", addresses })
     for (const address of addresses) {
       const refusal = this.#checkSharing(terms, address) ?? (checkNew && this.#checkNew(address, checkNew))
@@ -125,12 +121,12 @@ export class PoolAllocator {
    * Fails if a family has no free address.
    */
   take(
-    terms: AddressSharingConstraints,
+    terms: SharingConstraints,
     families: readonly IpFamily[],
     /** The addresses that the Service already has and keeps. */
     keep: readonly Ip[] = [],
-    options: AddressAssignmentOptions = {},
-  ): Result<readonly Ip[], AddressAllocationError> {
+    options: AssignOptions = {},
+  ): Result<readonly Ip[], AllocationRefusal> {
     const before = this.#assignments.get(terms.key)
     // Release the Service's own addresses during the search, so that the search treats them as free.
     this.release(terms.key)
@@ -140,7 +136,7 @@ export class PoolAllocator {
     return refusal === undefined ? this.assign(terms, [...keep, ...found], options) : err(refusal)
   }
 
-  #buildExhaustedRefusal(terms: AddressSharingConstraints, wanted: readonly IpFamily[]): AddressAllocationError {
+  #buildExhaustedRefusal(terms: SharingConstraints, wanted: readonly IpFamily[]): AllocationRefusal {
     const best = { ipv4: this.#findBestCandidate(terms, "ipv4"), ipv6: this.#findBestCandidate(terms, "ipv6") }
     const free = (["ipv4", "ipv6"] as const).filter((family) => best[family] !== undefined)
     const fallback = wanted.flatMap((family) => best[family] ?? [])
@@ -148,16 +144,15 @@ export class PoolAllocator {
     return fallback.length === wanted.length ? { ...refusal, fallback } : refusal
   }
 
-  #findBestCandidate(terms: AddressSharingConstraints, family: IpFamily): CandidateAddressForAllocation | undefined {
+  #findBestCandidate(terms: SharingConstraints, family: IpFamily): AddressCandidate | undefined {
     const lowest = this.#findLowest(terms, family)
     if (lowest !== undefined) return { address: lowest }
-    let best: CandidateAddressForAllocation | undefined
+    let best: AddressCandidate | undefined
     for (const candidate of this.#reservations.values()) {
       const { address, probe } = candidate
       if (getIpFamily(address) !== family || probe?.kind === "conflict") continue
       const order =
-        best &&
-        (compareIpsByAllocationPreference(terms.key, candidate, best) || ipToNumber(address) - ipToNumber(best.address))
+        best && (compareCandidates(terms.key, candidate, best) || ipToNumber(address) - ipToNumber(best.address))
       if ((order ?? -1) < 0 && !this.#checkSharing(terms, address) && this.#findBlock(address, ipToNumber(address)))
         best = candidate
     }
@@ -166,8 +161,8 @@ export class PoolAllocator {
 
   #checkNew(
     address: Ip,
-    { except, requireProbe }: NonNullable<AddressAssignmentOptions["checkNew"]>,
-  ): AddressAllocationError | undefined {
+    { except, requireProbe }: NonNullable<AssignOptions["checkNew"]>,
+  ): AllocationRefusal | undefined {
     if (except.includes(address)) return undefined
     if (this.pool.excluded?.some((prefix) => prefixContains(prefix, address)))
       return { kind: "address-excluded", address, pool: this.pool.name }
@@ -200,7 +195,7 @@ export class PoolAllocator {
     return true
   }
 
-  #record(terms: AddressSharingConstraints, addresses: readonly Ip[]): void {
+  #record(terms: SharingConstraints, addresses: readonly Ip[]): void {
     this.#assignments.set(terms.key, { terms, addresses })
     for (const address of addresses) {
       const used = this.#used.get(address) ?? this.#occupy(address)
@@ -235,7 +230,7 @@ export class PoolAllocator {
   #reindex(
     address: Ip,
     used: AddressUsers,
-    { sharing, backend }: Pick<AddressSharingConstraints, "sharing" | "backend">,
+    { sharing, backend }: Pick<SharingConstraints, "sharing" | "backend">,
   ): void {
     if (used.sharing !== "") {
       const terms = getTermsKey(used)
@@ -251,7 +246,7 @@ export class PoolAllocator {
     this.#shared.set(terms, (this.#shared.get(terms) ?? new Set<Ip>()).add(address))
   }
 
-  #checkSharing(terms: AddressSharingConstraints, address: Ip): AddressAllocationError | undefined {
+  #checkSharing(terms: SharingConstraints, address: Ip): AllocationRefusal | undefined {
     const used = this.#used.get(address)
     if (used === undefined) return undefined
     const others = used.sharers.filter(({ key }) => key !== terms.key)
@@ -266,7 +261,7 @@ export class PoolAllocator {
     return undefined
   }
 
-  #findLowest(terms: AddressSharingConstraints, family: IpFamily): Ip | undefined {
+  #findLowest(terms: SharingConstraints, family: IpFamily): Ip | undefined {
     const sharable = terms.sharing === "" ? undefined : this.#shared.get(getTermsKey(terms))
     for (const block of this.#blocks) {
       if (block.family !== family) continue
@@ -284,7 +279,7 @@ export class PoolAllocator {
 
   #has(address: Ip): boolean {
     const number = ipToNumber(address)
-    if (this.pool.avoidBuggyIPs && isIpv4EndingIn0Or255(number, getIpFamily(address))) return false
+    if (this.pool.avoidBuggyIPs && isBuggyAddress(number, getIpFamily(address))) return false
     return (
       this.#findBlock(address, number) !== undefined || this.pool.blocks.some((block) => prefixContains(block, address))
     )
@@ -296,5 +291,5 @@ export class PoolAllocator {
   }
 }
 
-const getTermsKey = ({ sharing, backend }: Pick<AddressSharingConstraints, "sharing" | "backend">): string =>
+const getTermsKey = ({ sharing, backend }: Pick<SharingConstraints, "sharing" | "backend">): string =>
   JSON.stringify([sharing, backend])

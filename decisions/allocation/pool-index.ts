@@ -1,15 +1,15 @@
 import { memoize } from "../../common/collections.ts"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
+import type { Pool } from "../../config/snapshot.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { type IpFamily, getIpFamily, type Ip, ipToNumber } from "../../protocols/ip.ts"
-import { isIpv4EndingIn0Or255 } from "./capacity.ts"
+import { isBuggyAddress } from "./capacity.ts"
 
-type Pools = ReadonlyMap<string, ValidatedAddressPool>
+type Pools = ReadonlyMap<string, Pool>
 
 interface Range {
   readonly first: bigint
   readonly last: bigint
-  readonly pool: ValidatedAddressPool
+  readonly pool: Pool
 }
 
 /** Returns the address ranges of all pools, sorted per IP family. The result is cached, because `pools` is immutable. */
@@ -22,18 +22,15 @@ const getIndex = memoize((pools: Pools) => {
 })
 
 /** Returns the pool that contains all these addresses, if any. Respects `avoidBuggyIPs`. */
-export function findPoolContainingAddresses(pools: Pools, addresses: readonly Ip[]): ValidatedAddressPool | undefined {
+export function findPool(pools: Pools, addresses: readonly Ip[]): Pool | undefined {
   const [first, ...others] = addresses
   const owner = first && findOwner(pools, first)
   return owner && others.every((address) => findOwner(pools, address) === owner) ? owner : undefined
 }
 
 /** Groups addresses by the pool that contains them. Returns undefined if one of them is in no pool. */
-export function groupAddressesByPool(
-  pools: Pools,
-  addresses: readonly Ip[],
-): ReadonlyMap<ValidatedAddressPool, readonly Ip[]> | undefined {
-  const byPool = new Map<ValidatedAddressPool, readonly Ip[]>()
+export function groupByPool(pools: Pools, addresses: readonly Ip[]): ReadonlyMap<Pool, readonly Ip[]> | undefined {
+  const byPool = new Map<Pool, readonly Ip[]>()
   for (const address of addresses) {
     const pool = findOwner(pools, address)
     if (pool === undefined) return undefined
@@ -42,7 +39,7 @@ export function groupAddressesByPool(
   return byPool
 }
 
-function findOwner(pools: Pools, address: Ip): ValidatedAddressPool | undefined {
+function findOwner(pools: Pools, address: Ip): Pool | undefined {
   const family = getIpFamily(address)
   const ranges = getIndex(pools)[family]
   const number = ipToNumber(address)
@@ -54,5 +51,5 @@ function findOwner(pools: Pools, address: Ip): ValidatedAddressPool | undefined 
   }
   const range = ranges[low - 1]
   if (range === undefined || number > range.last) return undefined
-  return range.pool.avoidBuggyIPs && isIpv4EndingIn0Or255(number, family) ? undefined : range.pool
+  return range.pool.avoidBuggyIPs && isBuggyAddress(number, family) ? undefined : range.pool
 }

@@ -1,20 +1,20 @@
 import type { ServiceKey } from "../../config/objects.ts"
-import { quoteStringLikeGo, quoteStringListLikeGo } from "../../config/go-text.ts"
+import { quoteGoString, quoteGoList } from "../../config/go-text.ts"
 import { formatKubectlSelector } from "../../config/selector.ts"
-import type { PoolServiceAllocationPolicy } from "../../config/snapshot.ts"
+import type { PoolServiceAllocation } from "../../config/snapshot.ts"
 import type { IpFamily, Ip } from "../../protocols/ip.ts"
 import { apiGroup } from "../../common/api-group.ts"
-import type { CandidateAddressForAllocation } from "./address-candidate.ts"
+import type { AddressCandidate } from "./address-candidate.ts"
 
 /** The reason why an address was not assigned. */
-export type AddressAllocationError =
+export type AllocationRefusal =
   | { readonly kind: "not-in-a-pool"; readonly addresses: readonly Ip[] }
   /** The pool's `serviceAllocation` restricts the pool to other namespaces or Service labels. */
   | {
       readonly kind: "pool-incompatible"
       readonly pool: string
       readonly cause: "namespace" | "labels"
-      readonly allocation: PoolServiceAllocationPolicy
+      readonly allocation: PoolServiceAllocation
     }
   /** The Service cannot share an address with the other Services that already use it. */
   | {
@@ -38,7 +38,7 @@ export type AddressAllocationError =
        * The addresses that the pool could assign as a last resort, one per requested IP family.
        * For example, one may be reserved for another Service.
        */
-      readonly fallback?: readonly CandidateAddressForAllocation[]
+      readonly fallback?: readonly AddressCandidate[]
     }
   | { readonly kind: "address-excluded"; readonly address: Ip; readonly pool: string }
   | { readonly kind: "address-conflict"; readonly address: Ip; readonly mac: string }
@@ -71,38 +71,38 @@ export type AllocationReason =
   | { readonly kind: "dual-stack-needs-two-cluster-ips"; readonly clusterIPs: readonly string[] }
   | { readonly kind: "current-family-unknown"; readonly error: IpFamilyError }
   | { readonly kind: "service-family-unknown"; readonly error: IpFamilyError }
-  | { readonly kind: "family-changed"; readonly current: readonly string[]; readonly wanted: IpFamilyOrDualStack }
+  | { readonly kind: "family-changed"; readonly current: readonly string[]; readonly wanted: StackFamily }
   | { readonly kind: "kept"; readonly addresses: readonly Ip[]; readonly pool: string }
-  | { readonly kind: "not-kept"; readonly addresses: readonly Ip[]; readonly refusal: AddressAllocationError }
+  | { readonly kind: "not-kept"; readonly addresses: readonly Ip[]; readonly refusal: AllocationRefusal }
   | { readonly kind: "other-pool-requested"; readonly pool: string; readonly current: string }
   | { readonly kind: "other-addresses-requested"; readonly addresses: readonly Ip[]; readonly current: readonly Ip[] }
   | { readonly kind: "request-invalid"; readonly error: AddressRequestError }
   | {
       readonly kind: "pool-skipped"
       readonly pool: string
-      readonly cause: "auto-assign-off" | AddressAllocationError
+      readonly cause: "auto-assign-off" | AllocationRefusal
     }
   | {
       readonly kind: "assigned"
       readonly addresses: readonly Ip[]
       readonly pool: string
-      readonly method: AddressAssignmentMethod
+      readonly method: AssignmentMethod
     }
   /**
    * The Service did not get its previous address back. `cause` is either the pool's refusal or a text that says why the address
    * is unavailable, such as "10.0.0.1 is also the address of node n1".
    */
-  | { readonly kind: "not-restored"; readonly address: Ip; readonly cause: string | AddressAllocationError }
+  | { readonly kind: "not-restored"; readonly address: Ip; readonly cause: string | AllocationRefusal }
   | { readonly kind: "address-in-use"; readonly address: Ip; readonly use: string }
   | { readonly kind: "retention-overridden"; readonly address: Ip; readonly service: ServiceKey }
   | { readonly kind: "not-probed"; readonly address: Ip; readonly cause: "timed-out" | "simulated" }
-  | { readonly kind: "family-not-added"; readonly refusal: AddressAllocationError }
-  | { readonly kind: "not-assigned"; readonly refusal: AddressAllocationError }
+  | { readonly kind: "family-not-added"; readonly refusal: AllocationRefusal }
+  | { readonly kind: "not-assigned"; readonly refusal: AllocationRefusal }
 
 /** The IP family of a single-stack Service, or `dual`. */
-export type IpFamilyOrDualStack = IpFamily | "dual"
-/** How a Service's address was chosen, listed in order of precedence. `assignmentMethodDescriptions` explains each value. */
-export type AddressAssignmentMethod =
+export type StackFamily = IpFamily | "dual"
+/** How a Service's address was chosen, listed in order of precedence. `assignmentMethodText` explains each value. */
+export type AssignmentMethod =
   | "requested-addresses"
   | "previous-addresses"
   | "requested-pool"
@@ -111,7 +111,7 @@ export type AddressAssignmentMethod =
   | "second-ip-family"
 
 /** Describes each way that a Service can get its addresses. Used in Service conditions, `troupe explain` and `troupe plan`. */
-export const assignmentMethodDescriptions: Readonly<Record<AddressAssignmentMethod, string>> = {
+export const assignmentMethodText: Readonly<Record<AssignmentMethod, string>> = {
   "requested-addresses": "requested by address",
   "previous-addresses": "the Service gets its previous address back",
   "requested-pool": "the Service requests this pool",
@@ -121,21 +121,21 @@ export const assignmentMethodDescriptions: Readonly<Record<AddressAssignmentMeth
 }
 
 /** The spelling of each family in messages, as in MetalLB. */
-export const ipFamilyNames: Readonly<Record<IpFamilyOrDualStack, string>> = { ipv4: "IPv4", ipv6: "IPv6", dual: "dual" }
+export const ipFamilyNames: Readonly<Record<StackFamily, string>> = { ipv4: "IPv4", ipv6: "IPv6", dual: "dual" }
 
 /** Describes why an address allocation failed. Uses MetalLB's message if MetalLB has one for that error. */
-export function describeAddressAllocationError(refusal: AddressAllocationError): string {
+export function describeRefusal(refusal: AllocationRefusal): string {
   switch (refusal.kind) {
     case "not-in-a-pool":
-      return `${quoteStringListLikeGo(refusal.addresses)} is not allowed in config`
+      return `${quoteGoList(refusal.addresses)} is not allowed in config`
     case "pool-incompatible":
       return `pool ${refusal.pool} not compatible for ip assignment: the pool is restricted to ${describeAdmitted(refusal)}`
     case "sharing-conflict":
       if (refusal.cause === "pods")
-        return `${quoteStringLikeGo(refusal.service)} can't share the address of ${refusal.others.join(",")}: the sharing keys are equal, but both need the same externalTrafficPolicy and, if it is Local, the same selector`
-      return `can't change sharing key for ${quoteStringLikeGo(refusal.service)}, address also in use by ${refusal.others.join(",")}`
+        return `${quoteGoString(refusal.service)} can't share the address of ${refusal.others.join(",")}: the sharing keys are equal, but both need the same externalTrafficPolicy and, if it is Local, the same selector`
+      return `can't change sharing key for ${quoteGoString(refusal.service)}, address also in use by ${refusal.others.join(",")}`
     case "port-in-use":
-      return `port ${refusal.port} is already in use on ${quoteStringLikeGo(refusal.address)}`
+      return `port ${refusal.port} is already in use on ${quoteGoString(refusal.address)}`
     case "pool-exhausted":
       if (refusal.fallback !== undefined)
         return `pool ${refusal.pool} has no free address: each remaining address is either reserved for the Service that had it before, or already in use on the network`
@@ -147,25 +147,25 @@ export function describeAddressAllocationError(refusal: AddressAllocationError):
     case "probe-pending":
       return `waiting for a speaker to probe ${refusal.address} for an address conflict`
     case "pool-unknown":
-      return `unknown pool ${quoteStringLikeGo(refusal.pool)}`
+      return `unknown pool ${quoteGoString(refusal.pool)}`
     case "none-available":
       return "no available IPs"
     case "request-family":
-      return `requested loadBalancer IP(s) ${quoteStringListLikeGo(refusal.addresses)} does not match the ipFamily of the service`
+      return `requested loadBalancer IP(s) ${quoteGoList(refusal.addresses)} does not match the ipFamily of the service`
     case "request-pool":
-      return `requested loadBalancer IP(s) ${quoteStringListLikeGo(refusal.addresses)} is not compatible with requested address pool ${refusal.pool}`
+      return `requested loadBalancer IP(s) ${quoteGoList(refusal.addresses)} is not compatible with requested address pool ${refusal.pool}`
     case "requested-twice":
       return "service can not have both metallb.io/loadBalancerIPs and svc.Spec.LoadBalancerIP"
     case "annotation-unreadable":
-      return `invalid metallb.io/loadBalancerIPs: ${quoteStringLikeGo(refusal.text)}`
+      return `invalid metallb.io/loadBalancerIPs: ${quoteGoString(refusal.text)}`
     case "spec-ip-unreadable":
-      return `invalid spec.loadBalancerIP ${quoteStringLikeGo(refusal.text)}`
+      return `invalid spec.loadBalancerIP ${quoteGoString(refusal.text)}`
     case "addresses-unreadable":
-      return `IPFamilyForAddresses: Invalid address ${quoteStringListLikeGo(refusal.addresses)}`
+      return `IPFamilyForAddresses: Invalid address ${quoteGoList(refusal.addresses)}`
     case "addresses-same-family":
-      return `IPFamilyForAddresses: same address family ${quoteStringListLikeGo(refusal.addresses)}`
+      return `IPFamilyForAddresses: same address family ${quoteGoList(refusal.addresses)}`
     case "addresses-count":
-      return `IPFamilyForAddresses: invalid ips length ${refusal.addresses.length} ${quoteStringListLikeGo(refusal.addresses)}`
+      return `IPFamilyForAddresses: invalid ips length ${refusal.addresses.length} ${quoteGoList(refusal.addresses)}`
     default:
       return refusal satisfies never
   }
@@ -174,10 +174,7 @@ export function describeAddressAllocationError(refusal: AddressAllocationError):
 const maxListed = 5
 
 /** Describes the Services that a pool admits. Long lists are truncated. */
-function describeAdmitted({
-  cause,
-  allocation,
-}: Extract<AddressAllocationError, { kind: "pool-incompatible" }>): string {
+function describeAdmitted({ cause, allocation }: Extract<AllocationRefusal, { kind: "pool-incompatible" }>): string {
   const { namespaces, serviceSelectors } = allocation
   const all = cause === "namespace" ? [...namespaces].sort() : serviceSelectors.map(formatKubectlSelector)
   const more = all.length > maxListed ? ` and ${all.length - maxListed} more` : ""
@@ -207,13 +204,13 @@ export function describeAllocationReason(reason: AllocationReason): string {
     case "current-family-unknown":
     case "service-family-unknown":
     case "request-invalid":
-      return describeAddressAllocationError(reason.error)
+      return describeRefusal(reason.error)
     case "family-changed":
       return `cannot keep ${reason.current.join(", ")} because the Service's IP family is now ${ipFamilyNames[reason.wanted]}`
     case "kept":
       return `keeps ${reason.addresses.join(", ")} (pool ${reason.pool})`
     case "not-kept":
-      return `cannot keep ${reason.addresses.join(", ")}: ${describeAddressAllocationError(reason.refusal)}`
+      return `cannot keep ${reason.addresses.join(", ")}: ${describeRefusal(reason.refusal)}`
     case "other-pool-requested":
       return `the Service requests pool ${reason.pool}, but has an address from pool ${reason.current}`
     case "other-addresses-requested":
@@ -221,9 +218,9 @@ export function describeAllocationReason(reason: AllocationReason): string {
     case "pool-skipped":
       return reason.cause === "auto-assign-off"
         ? `pool ${reason.pool} has autoAssign false`
-        : describeAddressAllocationError(reason.cause)
+        : describeRefusal(reason.cause)
     case "assigned":
-      return `gets ${reason.addresses.join(", ")} (pool ${reason.pool}, ${assignmentMethodDescriptions[reason.method]})`
+      return `gets ${reason.addresses.join(", ")} (pool ${reason.pool}, ${assignmentMethodText[reason.method]})`
     case "not-restored":
       return typeof reason.cause === "string"
         ? `cannot restore the Service's previous address: ${reason.cause}`
@@ -237,25 +234,25 @@ export function describeAllocationReason(reason: AllocationReason): string {
         ? `${reason.address} was assigned without a conflict probe because no speaker returned a result in time`
         : `before the controller assigns ${reason.address}, it checks by ARP or NDP that no other host uses the address. That check has not run, so the actual address may differ`
     case "family-not-added":
-      return `cannot assign additional IP in PreferDualStack: ${describeAddressAllocationError(reason.refusal)}`
+      return `cannot assign additional IP in PreferDualStack: ${describeRefusal(reason.refusal)}`
     case "not-assigned":
-      return describeAddressAllocationError(reason.refusal)
+      return describeRefusal(reason.refusal)
     default:
       return reason satisfies never
   }
 }
 
-function describeRestoreFailure(cause: AddressAllocationError): string {
+function describeRestoreFailure(cause: AllocationRefusal): string {
   return cause.kind === "sharing-conflict"
     ? `the address is already in use by Service ${cause.others.join(", ")}`
-    : describeAddressAllocationError(cause)
+    : describeRefusal(cause)
 }
 
 /**
  * Returns extra notes for the message of a Service's `AddressAssigned` condition.
  * For example, a note says that a previous address was restored, or that an address is already in use.
  */
-export const describeAddressReuseAndConflicts = (reasons: readonly AllocationReason[]): readonly string[] =>
+export const describeRetention = (reasons: readonly AllocationReason[]): readonly string[] =>
   reasons.flatMap((reason) => {
     if (reason.kind === "assigned" && reason.method === "previous-addresses")
       return "the Service's previous address was restored"
@@ -265,7 +262,7 @@ export const describeAddressReuseAndConflicts = (reasons: readonly AllocationRea
   })
 
 /** Returns the address that must be probed for conflicts by ARP or NDP before it can be assigned, if there is one. */
-export function findAddressAwaitingConflictProbe(reasons: readonly AllocationReason[]): Ip | undefined {
+export function findPendingProbe(reasons: readonly AllocationReason[]): Ip | undefined {
   for (const reason of reasons)
     if ("refusal" in reason && reason.refusal.kind === "probe-pending") return reason.refusal.address
   return undefined

@@ -1,23 +1,23 @@
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
-import { getValidRequestedAddresses } from "./request.ts"
-import type { ServiceIpReservationTable } from "./retention-table.ts"
+import { getRequestedIps } from "./request.ts"
+import type { RetentionTable } from "./retention-table.ts"
 
 /**
  * A priority queue of Services to reconcile. Services that request a specific address come first, then Services whose previous
  * address is retained for them, then all others. Services of equal priority are processed first in, first out.
  */
-export class ServiceReconcileQueue {
+export class ReconcileQueue {
   readonly #classes = [new Set<ServiceKey>(), new Set<ServiceKey>(), new Set<ServiceKey>()] as const
-  readonly #retention: ServiceIpReservationTable
+  readonly #retention: RetentionTable
 
-  constructor(retention: ServiceIpReservationTable) {
+  constructor(retention: RetentionTable) {
     this.#retention = retention
   }
 
   add(service: ParsedService): void {
     const { key } = service
     const isRetained = this.#retention.records.get(key)?.releasedAtMs !== undefined
-    const keys = this.#classes[getValidRequestedAddresses(service).length > 0 ? 0 : isRetained ? 1 : 2]
+    const keys = this.#classes[getRequestedIps(service).length > 0 ? 0 : isRetained ? 1 : 2]
     if (!keys.has(key)) this.delete(key)
     keys.add(key)
   }

@@ -1,18 +1,18 @@
 import type { ParsedService } from "../../config/objects.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { prefersDualStack, getIpFamilyOrDualStack } from "./families.ts"
-import type { AddressSharingConstraints } from "./pool-allocator.ts"
+import { prefersDualStack, getStackFamily } from "./families.ts"
+import type { SharingConstraints } from "./pool-allocator.ts"
 import type { AddressRequestError } from "./reasons.ts"
 
 /** The annotation in which the controller records the pool of a Service. */
-export const allocatedFromPoolAnnotation = "metallb.io/ip-allocated-from-pool"
+export const poolAnnotation = "metallb.io/ip-allocated-from-pool"
 /** MetalLB's former annotation prefix, which is still accepted. */
-export const deprecatedAnnotationPrefix = "metallb.universe.tf"
+export const legacyAnnotationPrefix = "metallb.universe.tf"
 
 /** Reads a MetalLB annotation. The prefix `metallb.io` wins over `metallb.universe.tf`, even if its value is empty. */
 const readAnnotation = ({ annotations }: ParsedService, name: string): string =>
-  annotations[`metallb.io/${name}`] ?? annotations[`${deprecatedAnnotationPrefix}/${name}`] ?? ""
+  annotations[`metallb.io/${name}`] ?? annotations[`${legacyAnnotationPrefix}/${name}`] ?? ""
 
 /** Returns the value of `metallb.io/address-pool`, or an empty string. */
 export const getRequestedPool = (service: ParsedService): string => readAnnotation(service, "address-pool")
@@ -26,17 +26,17 @@ export function getRequestedPools(service: ParsedService): readonly string[] {
 }
 
 /** Returns true if a dual-stack Service is allowed to take its IPv4 and IPv6 addresses from different pools. */
-export const mayTakeDualStackIpsFromTwoPools = (service: ParsedService): boolean =>
-  getValidRequestedAddresses(service).length === 2 ||
+export const canUseTwoPools = (service: ParsedService): boolean =>
+  getRequestedIps(service).length === 2 ||
   getRequestedPools(service).length === 2 ||
-  (service.annotations[allocatedFromPoolAnnotation]?.includes(",") ?? false)
+  (service.annotations[poolAnnotation]?.includes(",") ?? false)
 
 /** Returns the valid addresses in `status.loadBalancer.ingress`. */
-export const parseServiceStatusAddresses = ({ ingress }: ParsedService): readonly Ip[] =>
+export const parseCurrentAddresses = ({ ingress }: ParsedService): readonly Ip[] =>
   ingress.flatMap(({ ip }) => parseIp(ip) ?? [])
 
 /** Like `parseRequestedAddresses`, but returns an empty list for an invalid request. */
-export function getValidRequestedAddresses(service: ParsedService): readonly Ip[] {
+export function getRequestedIps(service: ParsedService): readonly Ip[] {
   const requested = parseRequestedAddresses(service)
   return requested.ok ? requested.value : []
 }
@@ -57,12 +57,12 @@ export function parseRequestedAddresses(service: ParsedService): Result<readonly
     if (ip === undefined) return err({ kind: "annotation-unreadable", text })
     addresses.push(ip)
   }
-  const family = getIpFamilyOrDualStack(addresses)
+  const family = getStackFamily(addresses)
   return family.ok ? ok(addresses) : family
 }
 
 /** Returns true if a PreferDualStack Service that has one address should also get an address of the other IP family. */
-export function canAddSecondIpFamily(service: ParsedService, addresses: readonly string[]): boolean {
+export function canAddFamily(service: ParsedService, addresses: readonly string[]): boolean {
   // Add a second load balancer IP only if the Service has two cluster IPs. MetalLB omits this check.
   // Otherwise, the IP families would not match, and the next reconcile would remove the added IP.
   if (addresses.length !== 1 || service.clusterIPs.length !== 2 || !prefersDualStack(service)) return false
@@ -76,18 +76,14 @@ export function canAddSecondIpFamily(service: ParsedService, addresses: readonly
  * Returns true if a PreferDualStack Service now requests only one of its two addresses.
  * Troupe keeps that one; MetalLB releases both.
  */
-export const isDroppingOneIpOfDualStackPair = (
-  service: ParsedService,
-  requested: readonly Ip[],
-  current: readonly Ip[],
-): boolean =>
+export const dropsOneFamily = (service: ParsedService, requested: readonly Ip[], current: readonly Ip[]): boolean =>
   prefersDualStack(service) &&
   current.length === 2 &&
   requested.length === 1 &&
   requested.every((ip) => current.includes(ip))
 
 /** Returns the Service's `allow-shared-ip` key, ports and selector. As in MetalLB, they control address sharing. */
-export function getAddressSharingConstraints(service: ParsedService): AddressSharingConstraints {
+export function getSharingConstraints(service: ParsedService): SharingConstraints {
   const selector = Object.entries(service.selector).sort(([a], [b]) => (a < b ? -1 : 1))
   return {
     key: service.key,

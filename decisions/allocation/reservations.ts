@@ -2,22 +2,22 @@ import { isDeepStrictEqual } from "node:util"
 import { setOrDelete } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
+import type { Pool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { AddressConflictProbeResult, AddressReservation, ReservationsByAddress } from "./address-candidate.ts"
-import type { AddressConflictDescriptionsByIp } from "./addresses-in-use.ts"
-import { findPoolContainingAddresses } from "./pool-index.ts"
-import { parseServiceStatusAddresses, getValidRequestedAddresses } from "./request.ts"
-import { ServiceIpReservationTable } from "./retention-table.ts"
+import type { ProbeStatus, Reservation, PoolReservations } from "./address-candidate.ts"
+import type { AddressesInUse } from "./addresses-in-use.ts"
+import { findPool } from "./pool-index.ts"
+import { parseCurrentAddresses, getRequestedIps } from "./request.ts"
+import { RetentionTable } from "./retention-table.ts"
 
-type Pools = ReadonlyMap<string, ValidatedAddressPool>
+type Pools = ReadonlyMap<string, Pool>
 
 /** Extra inputs for choosing a Service's addresses, such as its former addresses and known address conflicts. */
-export interface AddressAllocationHints {
+export interface AllocationHints {
   /** The addresses that were last assigned to a Service with this namespace and name, in order of preference. */
   readonly retained?: readonly Ip[]
   /** The Service's previous, current or requested addresses that are also used by something else, such as a node. */
-  readonly knownUses?: AddressConflictDescriptionsByIp
+  readonly knownUses?: AddressesInUse
   /**
    * Says how to treat pools that require an ARP or NDP conflict probe before they assign an address.
    * Absent if the allocation is only a preview, as in `troupe plan`.
@@ -30,17 +30,17 @@ export interface AddressAllocationHints {
 
 /**
  * Tracks reserved addresses, which new allocations should avoid. Reservations survive changes to the pools.
- * `AddressReservation` lists the reasons for reserving an address.
+ * `Reservation` lists the reasons for reserving an address.
  */
-export class AddressReservationTracker {
-  readonly retention: ServiceIpReservationTable
+export class Reservations {
+  readonly retention: RetentionTable
   readonly #changed = new Set<Ip>()
-  readonly #usesBySource = new Map<string, AddressConflictDescriptionsByIp>()
+  readonly #usesBySource = new Map<string, AddressesInUse>()
   readonly #sourcesByAddress = new Map<Ip, Set<string>>()
-  readonly #probes = new Map<Ip, AddressConflictProbeResult>()
+  readonly #probes = new Map<Ip, ProbeStatus>()
 
   constructor(retentionMs: number) {
-    this.retention = new ServiceIpReservationTable(retentionMs, (address) => this.#changed.add(address))
+    this.retention = new RetentionTable(retentionMs, (address) => this.#changed.add(address))
   }
 
   /**
@@ -53,7 +53,7 @@ export class AddressReservationTracker {
      * For the IPs of Nodes and BGPPeers, pass the word `configuration`.
      */
     source: string,
-    uses: AddressConflictDescriptionsByIp | undefined,
+    uses: AddressesInUse | undefined,
   ): void {
     const previous = this.#usesBySource.get(source)
     if (isDeepStrictEqual(previous, uses)) return
@@ -80,15 +80,15 @@ export class AddressReservationTracker {
       if (source !== "configuration" && !services.has(source)) this.setKnownUses(source, undefined)
   }
 
-  setProbeStatus(address: Ip, status: AddressConflictProbeResult | undefined): void {
+  setProbeStatus(address: Ip, status: ProbeStatus | undefined): void {
     setOrDelete(this.#probes, address, status)
     this.#changed.add(address)
   }
 
-  getHints(service: ParsedService): AddressAllocationHints {
+  getHints(service: ParsedService): AllocationHints {
     const retained = this.retention.records.get(service.key)?.addresses
     const knownUses = new Map<Ip, string>()
-    const named = [...getValidRequestedAddresses(service), ...parseServiceStatusAddresses(service)]
+    const named = [...getRequestedIps(service), ...parseCurrentAddresses(service)]
     for (const address of [...(retained ?? []), ...named]) {
       setOrDelete(knownUses, address, this.#findKnownUse(address, service.key))
     }
@@ -102,9 +102,7 @@ export class AddressReservationTracker {
   isRetainedPoolMissing(service: ParsedService, pools: Pools): boolean {
     const [address] = this.retention.records.get(service.key)?.addresses ?? []
     if (address === undefined || service.ingress.length > 0) return false
-    return (
-      findPoolContainingAddresses(pools, [address]) === undefined && getValidRequestedAddresses(service).length === 0
-    )
+    return findPool(pools, [address]) === undefined && getRequestedIps(service).length === 0
   }
 
   /** Marks all address reservations as changed, so that newly created pools receive the complete list. */
@@ -114,17 +112,17 @@ export class AddressReservationTracker {
   }
 
   /** Returns the address reservations that changed since the last call, grouped by pool name, and clears the list of changes. */
-  takeChanges(pools: Pools): ReadonlyMap<string, ReservationsByAddress> {
-    const byPool = new Map<string, Map<Ip, AddressReservation>>()
+  takeChanges(pools: Pools): ReadonlyMap<string, PoolReservations> {
+    const byPool = new Map<string, Map<Ip, Reservation>>()
     for (const address of this.#changed) {
-      const name = findPoolContainingAddresses(pools, [address])?.name
+      const name = findPool(pools, [address])?.name
       if (name === undefined) continue
-      const reservation: AddressReservation = omitUndefined({
+      const reservation: Reservation = omitUndefined({
         retention: this.retention.byAddress.get(address)?.[0],
         knownUse: this.#findKnownUse(address),
         probe: this.#probes.get(address),
       })
-      byPool.set(name, (byPool.get(name) ?? new Map<Ip, AddressReservation>()).set(address, reservation))
+      byPool.set(name, (byPool.get(name) ?? new Map<Ip, Reservation>()).set(address, reservation))
     }
     this.#changed.clear()
     return byPool

@@ -1,18 +1,18 @@
 import { isDeepStrictEqual } from "node:util"
 import { setOrDelete } from "../../common/collections.ts"
 import {
-  type ServiceIpReservation,
-  type IpReservationsByService,
-  formatServiceIpReservation,
-  maxIpReservationsConfigMapBytes,
+  type AddressRecord,
+  type AddressRecords,
+  formatAddressRecord,
+  maxRecordBytes,
 } from "../../config/address-records.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
+import type { Pool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { PreviousIpOwner } from "./address-candidate.ts"
-import { pickFirstAddressPerIpFamily } from "./families.ts"
-import { findPoolContainingAddresses } from "./pool-index.ts"
-import { getAddressSharingConstraints } from "./request.ts"
+import type { AddressRetention } from "./address-candidate.ts"
+import { pickFirstPerFamily } from "./families.ts"
+import { findPool } from "./pool-index.ts"
+import { getSharingConstraints } from "./request.ts"
 
 /**
  * How long to remember a Service's old address after its pool is deleted and the Service moves to another pool.
@@ -21,14 +21,14 @@ import { getAddressSharingConstraints } from "./request.ts"
 const replacementGraceMs = 60_000
 
 /** Remembers the addresses most recently assigned to each Service, by namespace and name. Times are Unix milliseconds. */
-export class ServiceIpReservationTable {
+export class RetentionTable {
   readonly retentionMs: number
   /** Incremented whenever a Service's entry in this table changes. */
   revision = 0
   /** How many entries were dropped from this table to fit the size limit of the ConfigMap that stores the table. */
   evictions = 0
-  readonly #records = new Map<ServiceKey, ServiceIpReservation>()
-  readonly #byAddress = new Map<Ip, readonly PreviousIpOwner[]>()
+  readonly #records = new Map<ServiceKey, AddressRecord>()
+  readonly #byAddress = new Map<Ip, readonly AddressRetention[]>()
   readonly #replacements = new Map<ServiceKey, { readonly addresses: readonly Ip[]; readonly sinceMs: number }>()
   readonly #onChange: (address: Ip) => void
 
@@ -43,30 +43,23 @@ export class ServiceIpReservationTable {
     this.#onChange = onChange
   }
 
-  get records(): IpReservationsByService {
+  get records(): AddressRecords {
     return this.#records
   }
 
   /** Maps each released address to the Services for which it is retained. The Service that released it last comes first. */
-  get byAddress(): ReadonlyMap<Ip, readonly PreviousIpOwner[]> {
+  get byAddress(): ReadonlyMap<Ip, readonly AddressRetention[]> {
     return this.#byAddress
   }
 
   /** Records the addresses that a Service holds now. An empty list releases those that it had. */
-  update(
-    service: ParsedService,
-    addresses: readonly Ip[],
-    pools: ReadonlyMap<string, ValidatedAddressPool>,
-    nowMs: number,
-  ): void {
+  update(service: ParsedService, addresses: readonly Ip[], pools: ReadonlyMap<string, Pool>, nowMs: number): void {
     const { key } = service
     if (addresses.length === 0) return this.release(key, nowMs)
     const previous = this.#records.get(key)?.addresses ?? []
-    if (getAddressSharingConstraints(service).sharing === "")
+    if (getSharingConstraints(service).sharing === "")
       for (const address of addresses) if (!previous.includes(address)) this.#forget(address)
-    const orphaned = pickFirstAddressPerIpFamily(
-      previous.filter((ip) => !addresses.includes(ip) && !findPoolContainingAddresses(pools, [ip])),
-    )
+    const orphaned = pickFirstPerFamily(previous.filter((ip) => !addresses.includes(ip) && !findPool(pools, [ip])))
     // Track when the Service moved to another pool because its original pool was deleted.
     // For a limited time after the move, the Service can get its original address back if it loses the new one.
     // If the Service has no former address from a deleted pool, clear the time.
@@ -91,7 +84,7 @@ export class ServiceIpReservationTable {
    * Imports changes from the ConfigMap that stores each Service's last addresses.
    * `base` is its old content, and `stored` its new content.
    */
-  merge(base: IpReservationsByService, stored: IpReservationsByService, nowMs: number): void {
+  merge(base: AddressRecords, stored: AddressRecords, nowMs: number): void {
     for (const key of new Set([...base.keys(), ...stored.keys()])) {
       const [current, record] = [this.#records.get(key), stored.get(key)]
       const isHeld = current !== undefined && current.releasedAtMs === undefined
@@ -114,13 +107,12 @@ export class ServiceIpReservationTable {
       this.#replacements.delete(key)
       this.#set(key, { addresses })
     }
-    const getAgeMs = ({ releasedAtMs }: ServiceIpReservation) =>
-      releasedAtMs === undefined ? -1 : nowMs - releasedAtMs
+    const getAgeMs = ({ releasedAtMs }: AddressRecord) => (releasedAtMs === undefined ? -1 : nowMs - releasedAtMs)
     let bytes = 0
     for (const [key, record] of [...this.#records].sort(([, a], [, b]) => getAgeMs(a) - getAgeMs(b))) {
-      bytes += formatServiceIpReservation(key, record).length
+      bytes += formatAddressRecord(key, record).length
       const isExpired = getAgeMs(record) >= this.retentionMs
-      if (!isExpired && bytes <= maxIpReservationsConfigMapBytes) continue
+      if (!isExpired && bytes <= maxRecordBytes) continue
       if (!isExpired) this.evictions++
       this.#set(key, undefined)
     }
@@ -134,7 +126,7 @@ export class ServiceIpReservationTable {
     }
   }
 
-  #set(key: ServiceKey, record: ServiceIpReservation | undefined): void {
+  #set(key: ServiceKey, record: AddressRecord | undefined): void {
     const previous = this.#records.get(key)
     if (this.retentionMs === 0 || isDeepStrictEqual(previous, record)) return
     this.revision++

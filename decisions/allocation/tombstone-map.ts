@@ -2,7 +2,7 @@
  * A Map that stays fast when the same keys are deleted and added repeatedly.
  * A large built-in Map slows down in that case.
  */
-export class MapOptimizedForFrequentDeletes<K, V extends object | string | true> {
+export class TombstoneMap<K, V extends object | string | true> {
   readonly #slots = new Map<K, V | undefined>()
   #size = 0
 

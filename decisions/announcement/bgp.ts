@@ -1,28 +1,28 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { EndpointSliceEntry, ServiceEndpoints, ParsedService } from "../../config/objects.ts"
-import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
-import type { BGPAdvertisement, ValidatedAddressPool } from "../../config/snapshot.ts"
+import { selectorsAllow } from "../../config/selector.ts"
+import type { BGPAdvertisement, Pool } from "../../config/snapshot.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { toEnclosingPrefix } from "../../protocols/prefix.ts"
 import type { AdvertisedRoute } from "./route.ts"
-import type { DecisionWithReasons } from "../verdict.ts"
-import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
+import type { Verdict } from "../verdict.ts"
+import type { ClusterView } from "./cluster-view.ts"
 import { hasLocalTrafficPolicy, isEndpointReady, listEndpointNodes, listServingEndpoints } from "./endpoints.ts"
 import {
-  describeNodeIneligibleReason,
-  type ReasonNodeCannotAnnounce,
-  findNodeIneligibleReason,
-  reasonsToLogWhenNodeStopsAnnouncing,
+  describeIneligible,
+  type IneligibleReason,
+  findIneligibleReason,
+  withdrawalReasons,
 } from "./node-eligibility.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
 /** This node's BGP decision for a Service: the routes to advertise, or the reason why it advertises none. */
-export type BgpAnnouncementDecision =
+export type BgpDecision =
   | { readonly kind: "announce"; readonly routes: readonly AdvertisedRoute[] }
   | { readonly kind: "withhold"; readonly reason: WithdrawalReason }
 
 /** One reason why a node does or does not advertise a Service by BGP. */
-export type BgpAnnouncementReason =
+export type BgpReason =
   | { readonly rule: "no-advertisement-covers-node" }
   | { readonly rule: "no-advertisement-selects-service"; readonly advertisements: readonly string[] }
   | { readonly rule: "conflicting-local-pref"; readonly between: readonly [LocalPref, LocalPref] }
@@ -31,7 +31,7 @@ export type BgpAnnouncementReason =
       readonly attribute: Attribute
       readonly between: readonly [AttributeValue, AttributeValue]
     }
-  | { readonly rule: "node-ineligible"; readonly reason: ReasonNodeCannotAnnounce }
+  | { readonly rule: "node-ineligible"; readonly reason: IneligibleReason }
   | { readonly rule: "no-local-endpoints" }
   | { readonly rule: "only-terminating-endpoints"; readonly readyOn: string }
   | { readonly rule: "no-endpoints" }
@@ -54,20 +54,18 @@ interface AttributeValue {
  * Decides whether this node advertises a Service by BGP, and with which routes. There is no election, and the state of the
  * sessions does not matter. If the node does not advertise, the reason is the first requirement that is not met.
  */
-export function decideBgpAnnouncement(
+export function decideBgp(
   service: ParsedService,
   ips: readonly Ip[],
-  pool: ValidatedAddressPool,
+  pool: Pool,
   endpoints: ServiceEndpoints | undefined,
-  view: ClusterStateSeenBySpeaker,
-): DecisionWithReasons<BgpAnnouncementDecision, BgpAnnouncementReason> {
+  view: ClusterView,
+): Verdict<BgpDecision, BgpReason> {
   const me = view.nodeName
   const covering = pool.bgpAdvertisements.filter(({ nodes }) => nodes.has(me))
   if (covering.length === 0) return withhold("notOwner", { rule: "no-advertisement-covers-node" })
 
-  const advertisements = covering.filter(({ serviceSelectors }) =>
-    hasNoSelectorsOrMatchesAny(serviceSelectors, service.labels),
-  )
+  const advertisements = covering.filter(({ serviceSelectors }) => selectorsAllow(serviceSelectors, service.labels))
   if (advertisements.length === 0) {
     return withhold("noMatchingAdvertisement", {
       rule: "no-advertisement-selects-service",
@@ -81,9 +79,8 @@ export function decideBgpAnnouncement(
   if (conflict !== undefined)
     return withhold("conflictingAdvertisements", { rule: "conflicting-attribute", ...conflict })
 
-  const reason = findNodeIneligibleReason(view, me)
-  if (reason !== undefined)
-    return withhold(reasonsToLogWhenNodeStopsAnnouncing[reason], { rule: "node-ineligible", reason })
+  const reason = findIneligibleReason(view, me)
+  if (reason !== undefined) return withhold(withdrawalReasons[reason], { rule: "node-ineligible", reason })
 
   // As in MetalLB, an endpoint without an IP address does not count for BGP, although it counts for layer 2.
   const serving = listServingEndpoints(endpoints).filter(({ addresses }) => addresses.length > 0)
@@ -118,7 +115,7 @@ export function decideBgpAnnouncement(
 function findReplacementNode(
   serving: readonly EndpointSliceEntry[],
   advertisements: readonly BGPAdvertisement[],
-  view: ClusterStateSeenBySpeaker,
+  view: ClusterView,
 ): string | undefined {
   const { nodeName, speakers, nodes, nodesWithoutPeer, mixedRing } = view
   const ready = listEndpointNodes(serving.filter(isEndpointReady))
@@ -129,15 +126,12 @@ function findReplacementNode(
       (node) =>
         (speakers === "off" ? nodes : speakers).has(node) &&
         nodesWithoutPeer?.has(node) !== true &&
-        findNodeIneligibleReason(view, node) === undefined &&
+        findIneligibleReason(view, node) === undefined &&
         advertisements.every((advertisement) => advertisement.nodes.has(node)),
     )
 }
 
-function withhold(
-  reason: WithdrawalReason,
-  cause: BgpAnnouncementReason,
-): DecisionWithReasons<BgpAnnouncementDecision, BgpAnnouncementReason> {
+function withhold(reason: WithdrawalReason, cause: BgpReason): Verdict<BgpDecision, BgpReason> {
   return { decision: { kind: "withhold", reason }, reasons: [cause] }
 }
 
@@ -153,7 +147,7 @@ const listPairs = (advertisements: readonly BGPAdvertisement[]): Pair[] =>
   advertisements.flatMap((a, i) => advertisements.slice(i + 1).map((b): Pair => [a, b]))
 
 /** Returns true if two BGPAdvertisements that select this node can send the same prefix to the same peer. */
-function canOverlap(a: BGPAdvertisement, b: BGPAdvertisement, pool: ValidatedAddressPool): boolean {
+function canOverlap(a: BGPAdvertisement, b: BGPAdvertisement, pool: Pool): boolean {
   if (a.family !== b.family) return false
   const families = new Set(a.family ? [a.family] : pool.blocks.map(({ family }) => family))
   const differs = {
@@ -200,7 +194,7 @@ function findAttributeConflict(
 }
 
 /** Describes one reason why a node does or does not advertise a Service by BGP. */
-export function describeBgpAnnouncementReason(reason: BgpAnnouncementReason): string {
+export function describeBgpReason(reason: BgpReason): string {
   switch (reason.rule) {
     case "no-advertisement-covers-node":
       return "no BGPAdvertisement of the pool selects this node"
@@ -215,7 +209,7 @@ export function describeBgpAnnouncementReason(reason: BgpAnnouncementReason): st
       return `advertisements '${a.advertisement}' and '${b.advertisement}' have conflicting ${reason.attribute} (${a.value} vs ${b.value})`
     }
     case "node-ineligible":
-      return `this node is not eligible to announce the Service: ${describeNodeIneligibleReason(reason.reason)}`
+      return `this node is not eligible to announce the Service: ${describeIneligible(reason.reason)}`
     case "no-local-endpoints":
       return "externalTrafficPolicy is Local and this node has no ready endpoint"
     case "only-terminating-endpoints":

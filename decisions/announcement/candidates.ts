@@ -1,39 +1,34 @@
 import type { ServiceEndpoints, ParsedService, ServiceKey } from "../../config/objects.ts"
-import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
+import { selectorsAllow } from "../../config/selector.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
-import { isLinkDownForAddress } from "./down-links.ts"
-import { mergeAdvertisementInterfaces } from "./interfaces.ts"
-import type { NodePreferencesForLayer2Election } from "./election.ts"
-import { countLocalEndpoints, hasLocalTrafficPolicy, type LocalEndpointCounts } from "./endpoints.ts"
+import type { ClusterView } from "./cluster-view.ts"
+import { isLinkDown } from "./down-links.ts"
+import { mergeInterfaces } from "./interfaces.ts"
+import type { ElectionPrecedence } from "./election.ts"
+import { countLocalEndpoints, hasLocalTrafficPolicy, type LocalEndpoints } from "./endpoints.ts"
+import { describeIneligible, isDrainReason, type IneligibleReason, findIneligibleReason } from "./node-eligibility.ts"
 import {
-  describeNodeIneligibleReason,
-  isCausedByNodeDrain,
-  type ReasonNodeCannotAnnounce,
-  findNodeIneligibleReason,
-} from "./node-eligibility.ts"
-import {
-  describeNodeSubnetMismatch,
-  type ServiceLayer2ElectionPolicies,
-  mergeL2AdvertisementElectionPolicies,
-  type NodeSubnetMismatch,
-  checkServiceIpsAreInNodeSubnets,
+  describeSubnetMismatch,
+  type ActivePolicies,
+  resolvePolicies,
+  type SubnetMismatch,
+  findSubnetMismatch,
 } from "./policies.ts"
 
 /** The reason why a node cannot be elected to announce a Service by layer 2. */
-export type ReasonNodeCannotBeLayer2Leader =
-  | ReasonNodeCannotAnnounce
+export type ExclusionReason =
+  | IneligibleReason
   | "not-a-member"
   | "not-covered"
   | "no-local-endpoint"
   | "address-of-other-node"
   | "link-down"
   | "drain-unsupported"
-  | NodeSubnetMismatch
+  | SubnetMismatch
 
 /** The inputs of the election that chooses the node that answers ARP and NDP for a Service. */
-export interface Layer2LeaderElectionInputs {
+export interface ElectionContext {
   /** The addresses that the elected node announces. The election hashes the first address with each node's name to rank nodes. */
   readonly ips: readonly [Ip, ...Ip[]]
   /**
@@ -42,50 +37,50 @@ export interface Layer2LeaderElectionInputs {
    */
   readonly advertisements: readonly L2Advertisement[]
   /** The endpoints per node. Undefined unless `externalTrafficPolicy` is Local. */
-  readonly local: LocalEndpointCounts | undefined
+  readonly local: LocalEndpoints | undefined
   /**
    * Makes the election prefer nodes with local endpoints (`externalTrafficPolicy: Local`).
    * If Services share the address, a node that serves more of them ranks higher.
    */
-  readonly preferred: Pick<NodePreferencesForLayer2Election, "local">
+  readonly preferred: Pick<ElectionPrecedence, "local">
   /** The node whose own IP address is also an address of the Service. No other node may announce the Service. */
   readonly owner: string | undefined
-  readonly policies: ServiceLayer2ElectionPolicies | undefined
-  readonly view: ClusterStateSeenBySpeaker
+  readonly policies: ActivePolicies | undefined
+  readonly view: ClusterView
 }
 
 /** The inputs of the single layer 2 election that is held for all Services that share an address. */
-export interface ServicesSharingOneIp {
+export interface SharedAddress {
   /** All addresses of the Services that share an IP. The layer 2 election hashes the first one to rank the nodes. */
   readonly ips: readonly [Ip, ...Ip[]]
   /** The `namespace/name` of the first few Services that share the address, sorted. They are used only in messages. */
   readonly services: readonly ServiceKey[]
-  readonly local: LocalEndpointCounts
+  readonly local: LocalEndpoints
 }
 
 /** Options of a layer 2 election: the other Services that share the address, and a restriction to certain nodes. */
-export interface Layer2ElectionOptions {
+export interface ElectionScope {
   /** Set if the Service shares an address with other Services, so that one node is elected for all of them. */
-  readonly shared?: ServicesSharingOneIp | undefined
+  readonly shared?: SharedAddress | undefined
   /** The only nodes to consider in the election. If undefined, all nodes are considered. */
   readonly shortlist?: { readonly nodes: readonly string[] } | undefined
 }
 
 /** Collects the inputs of a Service's election. `advertisements` are those that select the Service. */
-export function buildLayer2LeaderElectionInputs(
+export function buildElectionContext(
   service: ParsedService,
   ips: readonly [Ip, ...Ip[]],
   advertisements: readonly L2Advertisement[],
   endpoints: ServiceEndpoints | undefined,
-  view: ClusterStateSeenBySpeaker,
-  shared?: ServicesSharingOneIp,
-): Layer2LeaderElectionInputs {
+  view: ClusterView,
+  shared?: SharedAddress,
+): ElectionContext {
   const local =
     shared?.local ?? (hasLocalTrafficPolicy(service) ? countLocalEndpoints([{ service, endpoints }]) : undefined)
   // All speakers must elect the same node, and MetalLB does not rank nodes by their local endpoints.
   // So skip that ranking while a MetalLB speaker runs.
   const preferred = local === undefined || view.mixedRing === true ? {} : { local }
-  const { policies } = mergeL2AdvertisementElectionPolicies(advertisements, view.election)
+  const { policies } = resolvePolicies(advertisements, view.election)
   const all = shared?.ips ?? ips
   // If a Service address is also a node's own IP, only that node may announce it. Find such nodes.
   const owners = advertisements.flatMap(({ nodeAddresses }) => all.flatMap((ip) => nodeAddresses?.get(ip) ?? []))
@@ -102,11 +97,11 @@ export function buildLayer2LeaderElectionInputs(
 }
 
 /** Returns the advertisements of a pool that select the Service. */
-export const selectL2AdvertisementsForService = (
+export const selectAdvertisements = (
   service: ParsedService,
   poolAdvertisements: readonly L2Advertisement[],
 ): readonly L2Advertisement[] =>
-  poolAdvertisements.filter(({ serviceSelectors }) => hasNoSelectorsOrMatchesAny(serviceSelectors, service.labels))
+  poolAdvertisements.filter(({ serviceSelectors }) => selectorsAllow(serviceSelectors, service.labels))
 
 const sharingAnnotations = ["metallb.io/allow-shared-ip", "metallb.universe.tf/allow-shared-ip"]
 
@@ -114,7 +109,7 @@ const sharingAnnotations = ["metallb.io/allow-shared-ip", "metallb.universe.tf/a
  * MetalLB does not announce a Service that has the annotation `allow-shared-ip` if one of its L2Advertisements has
  * `serviceSelectors`. Returns the first L2Advertisement that blocks the Service in this way, or undefined.
  */
-export const findAdvertisementIncompatibleWithIpSharing = (
+export const findSharingConflict = (
   advertisements: readonly L2Advertisement[],
   service: ParsedService,
 ): L2Advertisement | undefined =>
@@ -123,10 +118,10 @@ export const findAdvertisementIncompatibleWithIpSharing = (
     : undefined
 
 /** Returns the sorted names of the nodes that take part in a layer 2 election. */
-export function listNodesInLayer2Election(
-  view: ClusterStateSeenBySpeaker,
+export function listConsideredNodes(
+  view: ClusterView,
   gossipMembers: ReadonlySet<string> | "off",
-  { shortlist }: Layer2ElectionOptions = {},
+  { shortlist }: ElectionScope = {},
 ): readonly string[] {
   const names =
     shortlist?.nodes ??
@@ -138,21 +133,18 @@ export function listNodesInLayer2Election(
 }
 
 /** Returns the reason why a node cannot be elected to announce the Service by layer 2, or undefined if it can be elected. */
-export function findReasonNodeCannotBeLayer2Leader(
+export function findExclusion(
   node: string,
-  context: Layer2LeaderElectionInputs,
+  context: ElectionContext,
   speakers: ReadonlySet<string> | "off",
-): ReasonNodeCannotBeLayer2Leader | undefined {
+): ExclusionReason | undefined {
   // This node always counts as a member, even before gossip lists it.
   if (speakers !== "off" && !speakers.has(node) && node !== context.view.nodeName) return "not-a-member"
-  return findReasonLiveNodeCannotBeLayer2Leader(node, context)
+  return findLiveExclusion(node, context)
 }
 
 /** Returns why a node is excluded from a layer 2 election, or undefined. Does not check whether its speaker is alive. */
-export function findReasonLiveNodeCannotBeLayer2Leader(
-  node: string,
-  context: Layer2LeaderElectionInputs,
-): ReasonNodeCannotBeLayer2Leader | undefined {
+export function findLiveExclusion(node: string, context: ElectionContext): ExclusionReason | undefined {
   const reason = findNodeExclusion(node, context)
   const { speakers } = context.view
   if (reason !== undefined || typeof speakers === "string" || !hasLostLink(node, context)) return reason
@@ -166,55 +158,45 @@ export function findReasonLiveNodeCannotBeLayer2Leader(
   return hasAlternative ? "link-down" : undefined
 }
 
-function hasLostLink(node: string, { ips, advertisements, view }: Layer2LeaderElectionInputs): boolean {
+function hasLostLink(node: string, { ips, advertisements, view }: ElectionContext): boolean {
   const down = view.downLinks?.get(node)
   return (
     down !== undefined &&
-    isLinkDownForAddress(
-      ips[0],
-      mergeAdvertisementInterfaces(advertisements.filter(({ nodes }) => nodes.has(node))),
-      down,
-    )
+    isLinkDown(ips[0], mergeInterfaces(advertisements.filter(({ nodes }) => nodes.has(node))), down)
   )
 }
 
-function findNodeExclusion(
-  node: string,
-  context: Layer2LeaderElectionInputs,
-): ReasonNodeCannotBeLayer2Leader | undefined {
+function findNodeExclusion(node: string, context: ElectionContext): ExclusionReason | undefined {
   const { ips, advertisements, policies, view } = context
-  const ineligibleReason = findNodeIneligibleReason(view, node)
-  const metallbReason = findReasonMetallbWouldNotElectNode(node, context)
+  const ineligibleReason = findIneligibleReason(view, node)
+  const metallbReason = findMetallbExclusion(node, context)
   if (metallbReason !== undefined) return metallbReason
   if (context.owner !== undefined && context.owner !== node) return "address-of-other-node"
   if (policies === undefined) return ineligibleReason
   const outside = advertisements
     .filter(({ nodes }) => nodes.has(node))
-    .map((advertisement) => checkServiceIpsAreInNodeSubnets(advertisement, node, ips, policies))
+    .map((advertisement) => findSubnetMismatch(advertisement, node, ips, policies))
   return outside.includes(undefined) ? ineligibleReason : outside[0]
 }
 
 /** Returns the reason why MetalLB's rules exclude a node, or undefined. These rules are checked before Troupe's. */
-export function findReasonMetallbWouldNotElectNode(
-  node: string,
-  electionInputs: Layer2LeaderElectionInputs,
-): ReasonNodeCannotBeLayer2Leader | undefined {
+export function findMetallbExclusion(node: string, electionInputs: ElectionContext): ExclusionReason | undefined {
   const { advertisements, local, view } = electionInputs
-  const ineligibleReason = findNodeIneligibleReason(view, node)
+  const ineligibleReason = findIneligibleReason(view, node)
   // This function reproduces MetalLB's rules, and MetalLB does not exclude drained nodes. So ignore drains here.
-  if (ineligibleReason !== undefined && !isCausedByNodeDrain(ineligibleReason)) return ineligibleReason
+  if (ineligibleReason !== undefined && !isDrainReason(ineligibleReason)) return ineligibleReason
   if (!advertisements.some(({ nodes }) => nodes.has(node))) return "not-covered"
   return local?.isRequired === true && !local.byNode.has(node) ? "no-local-endpoint" : undefined
 }
 
 /** Sums the weights that a node gets from `preferredNodeSelectors`, over all L2Advertisements that select the node. */
-export function computeNodePreferenceScore(node: string, advertisements: readonly L2Advertisement[]): number {
+export function computePreferenceScore(node: string, advertisements: readonly L2Advertisement[]): number {
   return advertisements.reduce((sum, { nodes, scores }) => (nodes.has(node) ? sum + (scores.get(node) ?? 0) : sum), 0)
 }
 
 /** Describes why a node cannot be elected to announce a Service by layer 2. */
-export function describeElectionExclusion(reason: ReasonNodeCannotBeLayer2Leader): string {
-  if (typeof reason === "object") return describeNodeSubnetMismatch(reason)
+export function describeExclusion(reason: ExclusionReason): string {
+  if (typeof reason === "object") return describeSubnetMismatch(reason)
   switch (reason) {
     case "not-a-member":
       return "the node's speaker is not running or not reachable, according to memberlist"
@@ -234,17 +216,17 @@ export function describeElectionExclusion(reason: ReasonNodeCannotBeLayer2Leader
     case "drain-taint":
     case "drain-command":
     case "leaving":
-      return describeNodeIneligibleReason(reason)
+      return describeIneligible(reason)
   }
 }
 
 /** Filters out the `subnet-aware` L2Advertisements if a Service IP is outside this node's subnets. */
-export function dropAdvertisementsIfIpIsOutsideNodeSubnets(
+export function filterBySubnet(
   advertisements: readonly L2Advertisement[],
-  electionInputs: Layer2LeaderElectionInputs,
+  electionInputs: ElectionContext,
 ): readonly L2Advertisement[] {
   const { ips, policies, view } = electionInputs
   return advertisements.filter(
-    (advertisement) => checkServiceIpsAreInNodeSubnets(advertisement, view.nodeName, ips, policies) === undefined,
+    (advertisement) => findSubnetMismatch(advertisement, view.nodeName, ips, policies) === undefined,
   )
 }

@@ -1,13 +1,13 @@
-import type { DownInterfacesAndUnreachableSubnets } from "../../cluster/node-meta.ts"
+import type { DownLinks } from "../../cluster/node-meta.ts"
 import type { ParsedNode } from "../../config/objects.ts"
-import type { ValidatedLoadBalancerConfig } from "../../config/snapshot.ts"
-import type { GossipDataForLayer2Election } from "./policies.ts"
+import type { ConfigSnapshot } from "../../config/snapshot.ts"
+import type { ElectionMeta } from "./policies.ts"
 
 /** An immutable snapshot of the cluster state from which this speaker decides which Services to announce. */
-export interface ClusterStateSeenBySpeaker {
+export interface ClusterView {
   /** The node on which this speaker runs. */
   readonly nodeName: string
-  readonly snapshot: ValidatedLoadBalancerConfig
+  readonly snapshot: ConfigSnapshot
   readonly nodes: ReadonlyMap<string, ParsedNode>
   /**
    * The nodes whose speaker is alive or suspect according to gossip. There are two special values:
@@ -23,7 +23,7 @@ export interface ClusterStateSeenBySpeaker {
    * The network links that are down, by node name.
    * Absent if all links are up, or while a MetalLB speaker runs: MetalLB elects nodes regardless of their links.
    */
-  readonly downLinks?: ReadonlyMap<string, DownInterfacesAndUnreachableSubnets>
+  readonly downLinks?: ReadonlyMap<string, DownLinks>
   /** Nodes that no BGPPeer selects. Absent if there are none, or if there is no BGPPeer. */
   readonly nodesWithoutPeer?: ReadonlySet<string>
   /** The interfaces that exist on this node and appear in an L2Advertisement. Absent until the layer 2 thread first reports. */
@@ -41,5 +41,5 @@ export interface ClusterStateSeenBySpeaker {
   /** True if fast failover is on. The speaker then works out in advance when it must take over each layer 2 address. */
   readonly hasFailoverRanks?: boolean
   /** Inputs for layer 2 election policies. Absent if no L2Advertisement sets a policy, or if no gossip data is available. */
-  readonly election?: GossipDataForLayer2Election
+  readonly election?: ElectionMeta
 }

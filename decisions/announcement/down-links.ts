@@ -1,19 +1,19 @@
-import { type DownInterfacesAndUnreachableSubnets, hashInterfaceName } from "../../cluster/node-meta.ts"
+import { type DownLinks, hashInterfaceName } from "../../cluster/node-meta.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
-import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
+import type { ClusterView } from "./cluster-view.ts"
 
 /**
  * Filters this node's failed links to those that matter for layer 2: interfaces that appear in an L2Advertisement, and subnets
  * that overlap a pool. Returns undefined if nothing remains.
  */
-export function selectLinkFailuresToGossip(
+export function selectDownLinks(
   failedLinks: {
     readonly interfaces: readonly string[]
-    readonly subnets: DownInterfacesAndUnreachableSubnets["subnets"]
+    readonly subnets: DownLinks["subnets"]
   },
-  clusterState: ClusterStateSeenBySpeaker,
-): DownInterfacesAndUnreachableSubnets | undefined {
+  clusterState: ClusterView,
+): DownLinks | undefined {
   const interfaces = failedLinks.interfaces.filter((name) => clusterState.interfaces?.has(name)).map(hashInterfaceName)
   const subnets = failedLinks.subnets.filter((subnet) => {
     const prefix = parsePrefix(subnet.prefix)
@@ -26,11 +26,11 @@ export function selectLinkFailuresToGossip(
 }
 
 /** Returns true if a node has lost its link to the network of `ip`. */
-export function isLinkDownForAddress(
+export function isLinkDown(
   ip: Ip,
   /** The interfaces that the L2Advertisements allow. */
   interfaces: "all" | readonly string[],
-  down: DownInterfacesAndUnreachableSubnets,
+  down: DownLinks,
 ): boolean {
   const tags = interfaces === "all" ? undefined : interfaces.map(hashInterfaceName)
   // The node cannot announce the address if all interfaces that the L2Advertisements name are down.

@@ -1,9 +1,9 @@
 import { hash } from "node:crypto"
 import type { Ip } from "../../protocols/ip.ts"
-import type { LocalEndpointCounts } from "./endpoints.ts"
+import type { LocalEndpoints } from "./endpoints.ts"
 
 /** A node that is a candidate in a layer 2 election, with the values by which it is ranked. */
-export interface RankedElectionCandidate {
+export interface RankedCandidate {
   readonly node: string
   /**
    * The number of Services whose traffic this candidate node would drop if elected. Absent means 0.
@@ -26,8 +26,8 @@ export interface RankedElectionCandidate {
 }
 
 /** The criteria that Troupe adds to MetalLB's layer 2 election. They take precedence over MetalLB's own ranking of nodes. */
-export interface NodePreferencesForLayer2Election {
-  readonly local?: LocalEndpointCounts
+export interface ElectionPrecedence {
+  readonly local?: LocalEndpoints
   /** The nodes that claim to be announcing the address, each with its claim's sequence number. The newest claim wins. */
   readonly claims?: ReadonlyMap<string, number>
   readonly spread?: readonly string[]
@@ -37,30 +37,30 @@ export interface NodePreferencesForLayer2Election {
  * Ranks the nodes that can announce an address, best first. The first node is the leader.
  * Removing any other node does not change the leader.
  */
-export function rankElectionCandidates(
+export function rankCandidates(
   nodes: Iterable<string>,
   ip: Ip,
   getScore: (node: string) => number,
   /** Troupe's own ranking criteria. Without them, the order is the same as in MetalLB, so both elect the same node. */
-  extraCriteria: NodePreferencesForLayer2Election = {},
-): readonly RankedElectionCandidate[] {
+  extraCriteria: ElectionPrecedence = {},
+): readonly RankedCandidate[] {
   return [...new Set(nodes)]
-    .map((node) => toRankedElectionCandidate(node, ip, getScore(node), extraCriteria))
-    .sort(compareElectionCandidates)
+    .map((node) => toRankedCandidate(node, ip, getScore(node), extraCriteria))
+    .sort(compareRanked)
 }
 
 /** Computes the values by which a node is ranked in a layer 2 election. */
-export function toRankedElectionCandidate(
+export function toRankedCandidate(
   node: string,
   ip: Ip,
   score: number,
-  preferences: NodePreferencesForLayer2Election,
-): RankedElectionCandidate {
+  preferences: ElectionPrecedence,
+): RankedCandidate {
   const { local, claims, spread } = preferences
-  const ranked: { -readonly [Field in keyof RankedElectionCandidate]: RankedElectionCandidate[Field] } = {
+  const ranked: { -readonly [Field in keyof RankedCandidate]: RankedCandidate[Field] } = {
     node,
     score,
-    digest: computeLeaderElectionHash(node, ip),
+    digest: computeElectionDigest(node, ip),
   }
   if (local !== undefined) {
     const { serving = 0, ready = 0 } = local.byNode.get(node) ?? {}
@@ -74,7 +74,7 @@ export function toRankedElectionCandidate(
 }
 
 /** Compares two nodes in a layer 2 election, so that the better node sorts first. */
-export const compareElectionCandidates = (a: RankedElectionCandidate, b: RankedElectionCandidate): number =>
+export const compareRanked = (a: RankedCandidate, b: RankedCandidate): number =>
   // Prefer the node that drops traffic for fewer Services.
   // With `externalTrafficPolicy: Local`, a node without an endpoint drops the traffic.
   (a.unserved ?? 0) - (b.unserved ?? 0) ||
@@ -90,4 +90,4 @@ export const compareElectionCandidates = (a: RankedElectionCandidate, b: RankedE
   (a.digest < b.digest ? -1 : 1)
 
 /** Returns MetalLB's election hash: the SHA-256 of `<node>#<ip>` in hexadecimal. */
-export const computeLeaderElectionHash = (node: string, ip: Ip): string => hash("sha256", `${node}#${ip}`, "hex")
+export const computeElectionDigest = (node: string, ip: Ip): string => hash("sha256", `${node}#${ip}`, "hex")

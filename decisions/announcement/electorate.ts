@@ -1,21 +1,21 @@
-import type { ReasonNodeCannotBeLayer2Leader } from "./candidates.ts"
-import type { Layer2AnnouncementReason } from "./layer2-reasons.ts"
-import { canKeepAnsweringArpNdpDuringHandover, type ReasonNodeCannotAnnounce } from "./node-eligibility.ts"
+import type { ExclusionReason } from "./candidates.ts"
+import type { Layer2Reason } from "./layer2-reasons.ts"
+import { allowsHandover, type IneligibleReason } from "./node-eligibility.ts"
 
 /** A node in a layer 2 election. If the node cannot be elected, this includes the reason. */
-export interface NodeLayer2ElectionEligibility {
+export interface NodeEligibility {
   readonly node: string
-  readonly reason: ReasonNodeCannotBeLayer2Leader | undefined
+  readonly reason: ExclusionReason | undefined
 }
 
 /** Selects the nodes that can win a layer 2 election, and lists why the other nodes cannot. */
-export function selectLayer2LeaderCandidates(
-  eligibilities: readonly NodeLayer2ElectionEligibility[],
+export function selectCandidates(
+  eligibilities: readonly NodeEligibility[],
   nodesWithoutDrainSupport: ReadonlySet<string>,
   electLeaderAmong: (nodes: readonly string[]) => string | undefined,
-): { readonly candidates: readonly string[]; readonly reasons: Layer2AnnouncementReason[] } {
+): { readonly candidates: readonly string[]; readonly reasons: Layer2Reason[] } {
   const eligible = eligibilities.flatMap(({ node, reason }) => (reason === undefined ? [node] : []))
-  const listExclusions = (without?: string): Layer2AnnouncementReason[] =>
+  const listExclusions = (without?: string): Layer2Reason[] =>
     eligibilities.flatMap(({ node, reason }) =>
       reason === undefined || node === without ? [] : [{ rule: "candidate-excluded", node, reason } as const],
     )
@@ -33,7 +33,7 @@ export function selectLayer2LeaderCandidates(
   // Keep the address on the drained node if that node can still answer ARP and NDP and no node would take over.
   // No node would take over if all eligible nodes run speakers that ignore drains, such as MetalLB's.
   // Those speakers still consider the drained node the winner of the election.
-  if (incompatibleNodes.length === eligible.length && canKeepAnsweringArpNdpDuringHandover(drainReason)) {
+  if (incompatibleNodes.length === eligible.length && allowsHandover(drainReason)) {
     return {
       candidates: [first],
       reasons: [...listExclusions(first), { rule: "drain-waits", node: first, for: incompatibleNodes }],
@@ -43,7 +43,7 @@ export function selectLayer2LeaderCandidates(
   // Those speakers still consider the drained node the winner of the election.
   // So if one of their nodes were elected, it would not announce the address.
   const unsupported = incompatibleNodes.map(
-    (node): Layer2AnnouncementReason => ({ rule: "candidate-excluded", node, reason: "drain-unsupported" }),
+    (node): Layer2Reason => ({ rule: "candidate-excluded", node, reason: "drain-unsupported" }),
   )
   return {
     candidates: eligible.filter((node) => !nodesWithoutDrainSupport.has(node)),
@@ -52,6 +52,6 @@ export function selectLayer2LeaderCandidates(
 }
 
 /** Returns true if a node is drained or out of service. MetalLB would still elect such a node. */
-const isIgnoredByMetallb = (reason: ReasonNodeCannotBeLayer2Leader | undefined): reason is ReasonNodeCannotAnnounce =>
+const isIgnoredByMetallb = (reason: ExclusionReason | undefined): reason is IneligibleReason =>
   // MetalLB does not know these three reasons to exclude a node. It does notice a speaker's shutdown, through gossip.
   reason === "drain-taint" || reason === "drain-command" || reason === "out-of-service"

@@ -4,12 +4,11 @@ import type { EndpointSliceEntry, ServiceEndpoints, ParsedService } from "../../
  * Returns true if an endpoint is ready or serving. With `publishNotReadyAddresses`, an endpoint can be ready without being
  * serving. A terminating Pod that still passes its readiness probe is serving without being ready.
  */
-export const isEndpointReadyOrServing = (endpoint: EndpointSliceEntry): boolean =>
-  endpoint.ready !== false || endpoint.serving === true
+export const canServe = (endpoint: EndpointSliceEntry): boolean => endpoint.ready !== false || endpoint.serving === true
 
 /** Returns the endpoints that are ready or serving. */
 export const listServingEndpoints = (endpoints: ServiceEndpoints | undefined): readonly EndpointSliceEntry[] =>
-  endpoints?.endpoints.filter(isEndpointReadyOrServing) ?? []
+  endpoints?.endpoints.filter(canServe) ?? []
 
 /** Returns the names of the nodes that have one of the endpoints. */
 export const listEndpointNodes = (endpoints: readonly EndpointSliceEntry[]): ReadonlySet<string> =>
@@ -22,7 +21,7 @@ export const hasLocalTrafficPolicy = (service: ParsedService): boolean => servic
 export const isEndpointReady = (endpoint: EndpointSliceEntry): boolean => endpoint.ready !== false
 
 /** Per-node endpoint counts for the Services that share one address and have `externalTrafficPolicy: Local`. */
-export interface LocalEndpointCounts {
+export interface LocalEndpoints {
   /** How many of the Services that share the IP address have `externalTrafficPolicy: Local`. */
   readonly services: number
   /** For each node with a serving endpoint: how many Services have a serving endpoint there, and how many have a ready one. */
@@ -34,7 +33,7 @@ export interface LocalEndpointCounts {
 /** Counts, per node, the Services with `externalTrafficPolicy: Local` that it can serve. */
 export function countLocalEndpoints(
   group: readonly { readonly service: ParsedService; readonly endpoints: ServiceEndpoints | undefined }[],
-): LocalEndpointCounts {
+): LocalEndpoints {
   const local = group.filter(({ service }) => hasLocalTrafficPolicy(service))
   const byNode = new Map<string, { serving: number; ready: number }>()
   for (const { endpoints } of local) {

@@ -3,25 +3,25 @@ import type { ServiceEndpoints, ParsedService } from "../../config/objects.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import {
-  selectL2AdvertisementsForService,
-  listNodesInLayer2Election,
-  type Layer2ElectionOptions,
-  buildLayer2LeaderElectionInputs,
-  computeNodePreferenceScore,
-  findReasonLiveNodeCannotBeLayer2Leader,
-  dropAdvertisementsIfIpIsOutsideNodeSubnets,
+  selectAdvertisements,
+  listConsideredNodes,
+  type ElectionScope,
+  buildElectionContext,
+  computePreferenceScore,
+  findLiveExclusion,
+  filterBySubnet,
 } from "./candidates.ts"
-import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
-import { type NodePreferencesForLayer2Election, rankElectionCandidates } from "./election.ts"
-import { mergeAdvertisementInterfaces } from "./interfaces.ts"
-import { getNodePreferencesForLayer2Election } from "./policies.ts"
-import type { BgpAndLayer2AnnouncementDecisions } from "./service.ts"
+import type { ClusterView } from "./cluster-view.ts"
+import { type ElectionPrecedence, rankCandidates } from "./election.ts"
+import { mergeInterfaces } from "./interfaces.ts"
+import { getElectionPrecedence } from "./policies.ts"
+import type { ProtocolDecisions } from "./service.ts"
 
 /**
  * This node's rank in the layer 2 election for a Service, as if all nodes were alive.
  * It lets this node take over before gossip detects a failure.
  */
-export interface OwnPositionInLayer2FailoverOrder {
+export interface FailoverRank {
   /** The addresses of the Service. The first address is the input of the election hash. */
   readonly ips: readonly Ip[]
   readonly interfaces: "all" | readonly string[]
@@ -47,25 +47,25 @@ export interface OwnPositionInLayer2FailoverOrder {
 }
 
 /** The number of standby nodes per address. Standbys are the live nodes that rank next after the layer 2 leader. */
-export const maxStandbyNodesPerAddress = 4
+export const maxLiveSpeakersAhead = 4
 /**
  * The maximum number of dead speakers that a node tracks per address.
  * A speaker that gossip reports as dead may only be cut off, and may still announce the address.
  */
-export const maxDeadSpeakersInFailoverOrder = 16
+export const maxDeadSpeakersAhead = 16
 
 /**
  * Computes this node's position in the order in which nodes take over a Service's addresses.
  * Returns undefined if this node is not eligible.
  */
-export function computeOwnPositionInFailoverOrder(
+export function computeFailoverRank(
   service: ParsedService,
-  decisions: BgpAndLayer2AnnouncementDecisions,
+  decisions: ProtocolDecisions,
   poolAdvertisements: readonly L2Advertisement[],
   endpoints: ServiceEndpoints | undefined,
-  view: ClusterStateSeenBySpeaker,
-  electionOptions: Layer2ElectionOptions = {},
-): OwnPositionInLayer2FailoverOrder | undefined {
+  view: ClusterView,
+  electionOptions: ElectionScope = {},
+): FailoverRank | undefined {
   const { ips: all, layer2Ips: ips = all, layer2 } = decisions
   const me = view.nodeName
   const [first, ...others] = ips
@@ -73,8 +73,8 @@ export function computeOwnPositionInFailoverOrder(
   const { speakers } = view
   if (first === undefined || speakers === "unknown" || speakers === "off") return undefined
   if (election?.candidates.some(({ node }) => node === me) !== true) return undefined
-  const advertisements = selectL2AdvertisementsForService(service, poolAdvertisements)
-  const context = buildLayer2LeaderElectionInputs(
+  const advertisements = selectAdvertisements(service, poolAdvertisements)
+  const context = buildElectionContext(
     service,
     [first, ...others],
     advertisements,
@@ -83,20 +83,18 @@ export function computeOwnPositionInFailoverOrder(
     electionOptions.shared,
   )
   const { policies, preferred } = context
-  const nodes = listNodesInLayer2Election(view, speakers, electionOptions).filter(
+  const nodes = listConsideredNodes(view, speakers, electionOptions).filter(
     (node) => node === me || view.speakerNodes?.has(node) !== false,
   )
-  const listEligible = (clusterView: ClusterStateSeenBySpeaker): readonly string[] =>
-    nodes.filter(
-      (node) => findReasonLiveNodeCannotBeLayer2Leader(node, { ...context, view: clusterView }) === undefined,
-    )
+  const listEligible = (clusterView: ClusterView): readonly string[] =>
+    nodes.filter((node) => findLiveExclusion(node, { ...context, view: clusterView }) === undefined)
   const eligible = listEligible(view)
-  const precedence = getNodePreferencesForLayer2Election(election.ip, policies)
+  const precedence = getElectionPrecedence(election.ip, policies)
   const { claims, spread } = precedence
 
-  const getScore = (node: string) => computeNodePreferenceScore(node, advertisements)
-  const rank = (criteria: NodePreferencesForLayer2Election, among = eligible): readonly string[] =>
-    rankElectionCandidates(among, election.ip, getScore, { ...preferred, ...criteria }).map(({ node }) => node)
+  const getScore = (node: string) => computePreferenceScore(node, advertisements)
+  const rank = (criteria: ElectionPrecedence, among = eligible): readonly string[] =>
+    rankCandidates(among, election.ip, getScore, { ...preferred, ...criteria }).map(({ node }) => node)
   // Include the nodes that gossip reports as dead in the failover order.
   // They may still be running and announcing the address.
   const elected = election.candidates.map(({ node }) => node)
@@ -106,7 +104,7 @@ export function computeOwnPositionInFailoverOrder(
   // Build the election preferences as seen by a speaker that is cut off from gossip.
   // The `sticky` election policy prefers the node that already announces the address.
   // A cut-off speaker may not know that this node announces it, and so may elect itself.
-  const withoutOwnClaim: NodePreferencesForLayer2Election = omitUndefined({
+  const withoutOwnClaim: ElectionPrecedence = omitUndefined({
     // The `spread` election policy lists preferred nodes for the address. Keep only its first choice.
     // All speakers agree on that choice, because it assumes that all nodes are up.
     // The later choices depend on which nodes a speaker sees as alive, so a speaker cut off from gossip may disagree.
@@ -123,14 +121,14 @@ export function computeOwnPositionInFailoverOrder(
   const aheadWithStaleGossip = listAhead(orderWithoutDrains, me, speakers).filter((node) => !ahead.includes(node))
   const listCovering = (name: string) => advertisements.filter(({ nodes }) => nodes.has(name))
   const limited = ahead.flatMap((name) => {
-    const interfaces = mergeAdvertisementInterfaces(listCovering(name))
+    const interfaces = mergeInterfaces(listCovering(name))
     return interfaces === "all" ? [] : [[name, interfaces] as const]
   })
   return omitUndefined({
     ips: electionOptions.shared?.ips ?? ips,
-    interfaces: mergeAdvertisementInterfaces(dropAdvertisementsIfIpIsOutsideNodeSubnets(listCovering(me), context)),
+    interfaces: mergeInterfaces(filterBySubnet(listCovering(me), context)),
     ahead,
-    isDistant: elected.indexOf(me) > maxStandbyNodesPerAddress || undefined,
+    isDistant: elected.indexOf(me) > maxLiveSpeakersAhead || undefined,
     interfacesOf: limited.length > 0 ? Object.fromEntries(limited) : undefined,
     aheadWithStaleGossip: aheadWithStaleGossip.length > 0 ? aheadWithStaleGossip : undefined,
     sticky: policies?.isSticky ? { isDefaultLeader: rank(omitUndefined({ spread }))[0] === me } : undefined,
@@ -140,8 +138,8 @@ export function computeOwnPositionInFailoverOrder(
 function listAhead(order: readonly string[], self: string, liveMembers: ReadonlySet<string>): readonly string[] {
   let [alive, dead] = [0, 0]
   return order.slice(0, order.indexOf(self)).filter((node) => {
-    if (alive > maxStandbyNodesPerAddress) return false
-    if (!liveMembers.has(node)) return dead++ < maxDeadSpeakersInFailoverOrder
+    if (alive > maxLiveSpeakersAhead) return false
+    if (!liveMembers.has(node)) return dead++ < maxDeadSpeakersAhead
     alive++
     return true
   })

@@ -1,7 +1,7 @@
 import type { L2Advertisement } from "../../config/snapshot.ts"
 
 /** Returns the sorted union of the advertisements' interfaces, or "all" if one of them names none. */
-export function mergeAdvertisementInterfaces(
+export function mergeInterfaces(
   advertisements: readonly Pick<L2Advertisement, "interfaces">[],
 ): "all" | readonly string[] {
   const names = new Set<string>()
@@ -13,7 +13,5 @@ export function mergeAdvertisementInterfaces(
 }
 
 /** Returns true if none of the `wanted` interfaces exists. Returns false while the interfaces are unknown. */
-export const areAllL2AdvertisementInterfacesMissing = (
-  wanted: readonly string[],
-  existing: ReadonlySet<string> | undefined,
-): boolean => existing !== undefined && !wanted.some((name) => existing.has(name))
+export const areInterfacesMissing = (wanted: readonly string[], existing: ReadonlySet<string> | undefined): boolean =>
+  existing !== undefined && !wanted.some((name) => existing.has(name))

@@ -1,16 +1,16 @@
 import type { Ip } from "../../protocols/ip.ts"
-import { describeElectionExclusion, type ReasonNodeCannotBeLayer2Leader } from "./candidates.ts"
-import type { RankedElectionCandidate } from "./election.ts"
-import { describeLayer2ElectionPolicyEffect, type Layer2ElectionPolicyEffect } from "./policies.ts"
+import { describeExclusion, type ExclusionReason } from "./candidates.ts"
+import type { RankedCandidate } from "./election.ts"
+import { describePolicy, type PolicyReason } from "./policies.ts"
 
 /** One reason why a node does or does not answer ARP and NDP for a Service. */
-export type Layer2AnnouncementReason =
+export type Layer2Reason =
   | { readonly rule: "no-endpoints" }
   | { readonly rule: "no-advertisement-selects-service" }
   | { readonly rule: "shared-ip-with-service-selector"; readonly advertisement: string }
   | { readonly rule: "no-advertisement-covers-node"; readonly advertisements: readonly string[] }
   | { readonly rule: "members-unknown" }
-  | { readonly rule: "candidate-excluded"; readonly node: string; readonly reason: ReasonNodeCannotBeLayer2Leader }
+  | { readonly rule: "candidate-excluded"; readonly node: string; readonly reason: ExclusionReason }
   /**
    * `node` is drained, but keeps announcing the address because no other node would take over.
    * All other eligible nodes run speakers that ignore drains, such as MetalLB's. `for` lists those nodes.
@@ -24,13 +24,13 @@ export type Layer2AnnouncementReason =
    * So the election chose a node (`leader`) that has no endpoint for this Service.
    */
   | { readonly rule: "leader-lacks-endpoint"; readonly leader: string; readonly services: readonly string[] }
-  | { readonly rule: "election"; readonly ip: Ip; readonly candidates: readonly RankedElectionCandidate[] }
+  | { readonly rule: "election"; readonly ip: Ip; readonly candidates: readonly RankedCandidate[] }
   | { readonly rule: "interfaces"; readonly interfaces: "all" | readonly string[] }
   | { readonly rule: "interfaces-missing"; readonly interfaces: readonly string[] }
-  | Layer2ElectionPolicyEffect
+  | PolicyReason
 
 /** Describes one reason why a node does or does not answer ARP and NDP for a Service. */
-export function describeLayer2AnnouncementReason(reason: Layer2AnnouncementReason): string {
+export function describeLayer2Reason(reason: Layer2Reason): string {
   switch (reason.rule) {
     case "no-endpoints":
       return "the Service has no ready endpoint"
@@ -43,7 +43,7 @@ export function describeLayer2AnnouncementReason(reason: Layer2AnnouncementReaso
     case "members-unknown":
       return "gossip has not reported yet which speakers are alive"
     case "candidate-excluded":
-      return `${reason.node} is not eligible to announce the address: ${describeElectionExclusion(reason.reason)}`
+      return `${reason.node} is not eligible to announce the address: ${describeExclusion(reason.reason)}`
     case "drain-waits":
       return `${reason.node} keeps announcing the address despite the request to drain the node. The speakers on ${reason.for.join(", ")} would not take over, because they run MetalLB or a Troupe version without drain support`
     case "no-candidates":
@@ -63,11 +63,11 @@ export function describeLayer2AnnouncementReason(reason: Layer2AnnouncementReaso
     case "policy-not-shared":
     case "kept":
     case "spread":
-      return describeLayer2ElectionPolicyEffect(reason)
+      return describePolicy(reason)
   }
 }
 
-function describeRanked({ node, unserved, terminating, claim, place, score, digest }: RankedElectionCandidate): string {
+function describeRanked({ node, unserved, terminating, claim, place, score, digest }: RankedCandidate): string {
   const criteria = [
     unserved !== undefined &&
       (unserved === 1

@@ -1,40 +1,36 @@
 import type { ServiceEndpoints, ParsedService } from "../../config/objects.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { DecisionWithReasons } from "../verdict.ts"
+import type { Verdict } from "../verdict.ts"
 import {
-  selectL2AdvertisementsForService,
-  listNodesInLayer2Election,
-  type ReasonNodeCannotBeLayer2Leader,
-  type Layer2ElectionOptions,
-  buildLayer2LeaderElectionInputs,
-  computeNodePreferenceScore,
-  findAdvertisementIncompatibleWithIpSharing,
-  findReasonNodeCannotBeLayer2Leader,
-  dropAdvertisementsIfIpIsOutsideNodeSubnets,
+  selectAdvertisements,
+  listConsideredNodes,
+  type ExclusionReason,
+  type ElectionScope,
+  buildElectionContext,
+  computePreferenceScore,
+  findSharingConflict,
+  findExclusion,
+  filterBySubnet,
 } from "./candidates.ts"
-import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
-import { rankElectionCandidates } from "./election.ts"
-import { selectLayer2LeaderCandidates, type NodeLayer2ElectionEligibility } from "./electorate.ts"
+import type { ClusterView } from "./cluster-view.ts"
+import { rankCandidates } from "./election.ts"
+import { selectCandidates, type NodeEligibility } from "./electorate.ts"
 import { hasLocalTrafficPolicy, listEndpointNodes, listServingEndpoints } from "./endpoints.ts"
-import { mergeAdvertisementInterfaces, areAllL2AdvertisementInterfacesMissing } from "./interfaces.ts"
-import type { Layer2AnnouncementReason } from "./layer2-reasons.ts"
+import { mergeInterfaces, areInterfacesMissing } from "./interfaces.ts"
+import type { Layer2Reason } from "./layer2-reasons.ts"
 import {
-  canKeepAnsweringArpNdpDuringHandover,
-  isCausedByNodeDrain,
-  type ReasonNodeCannotAnnounce,
-  findNodeIneligibleReason,
-  reasonsToLogWhenNodeStopsAnnouncing,
+  allowsHandover,
+  isDrainReason,
+  type IneligibleReason,
+  findIneligibleReason,
+  withdrawalReasons,
 } from "./node-eligibility.ts"
-import {
-  mergeL2AdvertisementElectionPolicies,
-  explainPolicyEffectOnLayer2Leader,
-  getNodePreferencesForLayer2Election,
-} from "./policies.ts"
+import { resolvePolicies, listPolicyReasons, getElectionPrecedence } from "./policies.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
 /** This node's layer 2 decision for a Service: the interfaces to answer ARP and NDP on, or the reason why it does not answer. */
-export type Layer2AnnouncementDecision =
+export type Layer2Decision =
   | {
       readonly kind: "announce"
       readonly interfaces: "all" | readonly string[]
@@ -46,24 +42,24 @@ export type Layer2AnnouncementDecision =
   | { readonly kind: "undecided" }
 
 /** Decides whether this node answers ARP and NDP for a Service, and returns the decision with its reasons. */
-export function decideLayer2Announcement(
+export function decideLayer2(
   service: ParsedService,
   ips: readonly [Ip, ...Ip[]],
   poolAdvertisements: readonly L2Advertisement[],
   endpoints: ServiceEndpoints | undefined,
-  view: ClusterStateSeenBySpeaker,
-  scope: Layer2ElectionOptions = {},
-): DecisionWithReasons<Layer2AnnouncementDecision, Layer2AnnouncementReason> {
+  view: ClusterView,
+  scope: ElectionScope = {},
+): Verdict<Layer2Decision, Layer2Reason> {
   const me = view.nodeName
   const serving = listServingEndpoints(endpoints)
   if (serving.length === 0) return withhold("notOwner", { rule: "no-endpoints" })
 
   // Include the L2Advertisements that select only other nodes, so that all speakers compute the same candidates.
-  const advertisements = selectL2AdvertisementsForService(service, poolAdvertisements)
+  const advertisements = selectAdvertisements(service, poolAdvertisements)
   if (advertisements.length === 0) {
     return withhold("noMatchingAdvertisement", { rule: "no-advertisement-selects-service" })
   }
-  const advertisement = findAdvertisementIncompatibleWithIpSharing(advertisements, service)?.name
+  const advertisement = findSharingConflict(advertisements, service)?.name
   if (advertisement !== undefined)
     return withhold("sharedIPWithServiceSelector", { rule: "shared-ip-with-service-selector", advertisement })
   const covering = advertisements.filter(({ nodes }) => nodes.has(me))
@@ -77,21 +73,21 @@ export function decideLayer2Announcement(
     return { decision: { kind: "undecided" }, reasons: [{ rule: "members-unknown" }] }
   }
 
-  const { policies, reasons: policyReasons } = mergeL2AdvertisementElectionPolicies(advertisements, view.election)
+  const { policies, reasons: policyReasons } = resolvePolicies(advertisements, view.election)
   const { shared } = scope
-  const context = buildLayer2LeaderElectionInputs(service, ips, advertisements, endpoints, view, shared)
+  const context = buildElectionContext(service, ips, advertisements, endpoints, view, shared)
   const [ip] = context.ips
-  const precedence = { ...context.preferred, ...getNodePreferencesForLayer2Election(ip, policies) }
+  const precedence = { ...context.preferred, ...getElectionPrecedence(ip, policies) }
   const rank = (nodes: readonly string[]) =>
-    rankElectionCandidates(nodes, ip, (node) => computeNodePreferenceScore(node, advertisements), precedence)
+    rankCandidates(nodes, ip, (node) => computePreferenceScore(node, advertisements), precedence)
   const { speakers } = view
-  const checked = listNodesInLayer2Election(view, speakers, scope).map(
-    (node): NodeLayer2ElectionEligibility => ({
+  const checked = listConsideredNodes(view, speakers, scope).map(
+    (node): NodeEligibility => ({
       node,
-      reason: findReasonNodeCannotBeLayer2Leader(node, context, speakers),
+      reason: findExclusion(node, context, speakers),
     }),
   )
-  const { candidates, reasons } = selectLayer2LeaderCandidates(
+  const { candidates, reasons } = selectCandidates(
     checked,
     view.withoutDrainSupport ?? new Set(),
     (nodes) => rank(nodes)[0]?.node,
@@ -99,13 +95,12 @@ export function decideLayer2Announcement(
   reasons.unshift(...policyReasons)
   const services = shared?.services.filter((key) => key !== service.key)
   if (services !== undefined) reasons.push({ rule: "shared-address", services })
-  const own = findNodeIneligibleReason(view, me)
-  const withdrawal =
-    own !== undefined && isCausedByNodeDrain(own) ? reasonsToLogWhenNodeStopsAnnouncing[own] : "notOwner"
+  const own = findIneligibleReason(view, me)
+  const withdrawal = own !== undefined && isDrainReason(own) ? withdrawalReasons[own] : "notOwner"
   if (candidates.length === 0) return withhold(withdrawal, ...reasons, { rule: "no-candidates" })
 
   const ranked = rank(candidates)
-  reasons.push(...explainPolicyEffectOnLayer2Leader(ip, ranked[0], policies), {
+  reasons.push(...listPolicyReasons(ip, ranked[0], policies), {
     rule: "election",
     ip,
     candidates: ranked,
@@ -122,56 +117,49 @@ export function decideLayer2Announcement(
   }
   if (leader !== me) return withhold(withdrawal, ...reasons)
 
-  const interfaces = mergeAdvertisementInterfaces(dropAdvertisementsIfIpIsOutsideNodeSubnets(covering, context))
+  const interfaces = mergeInterfaces(filterBySubnet(covering, context))
   reasons.push({ rule: "interfaces", interfaces })
-  const interfacesMissing = interfaces !== "all" && areAllL2AdvertisementInterfacesMissing(interfaces, view.interfaces)
+  const interfacesMissing = interfaces !== "all" && areInterfacesMissing(interfaces, view.interfaces)
   if (interfacesMissing) reasons.push({ rule: "interfaces-missing", interfaces })
   return { decision: { kind: "announce", interfaces, interfacesMissing }, reasons }
 }
 
 /** Returns the elected node, or undefined if no election was held. */
-export const findLayer2Leader = (
-  serviceDecision: DecisionWithReasons<Layer2AnnouncementDecision, Layer2AnnouncementReason>,
-): string | undefined => serviceDecision.reasons.find((reason) => reason.rule === "election")?.candidates[0]?.node
+export const findLayer2Leader = (serviceDecision: Verdict<Layer2Decision, Layer2Reason>): string | undefined =>
+  serviceDecision.reasons.find((reason) => reason.rule === "election")?.candidates[0]?.node
 
 /**
  * Returns the elected node that will take the address over from this node. This node must answer ARP and NDP in the meantime.
  * Returns undefined if this node is unable to answer, or if no other node is elected.
  */
-export function findNodeToHandAddressTo(
-  verdict: DecisionWithReasons<Layer2AnnouncementDecision, Layer2AnnouncementReason>,
-  nodeName: string,
-): string | undefined {
+export function findSuccessor(verdict: Verdict<Layer2Decision, Layer2Reason>, nodeName: string): string | undefined {
   const leader = findLayer2Leader(verdict)
   if (leader === undefined || leader === nodeName) return undefined
   const own = verdict.reasons.find((reason) => reason.rule === "candidate-excluded" && reason.node === nodeName)
   if (own?.rule !== "candidate-excluded") return leader
-  return isIneligibleReason(own.reason) && canKeepAnsweringArpNdpDuringHandover(own.reason) ? leader : undefined
+  return isIneligibleReason(own.reason) && allowsHandover(own.reason) ? leader : undefined
 }
 
 /**
  * Returns true if a layer 2 election excluded the node only because the node is drained, out of service, or stopping
  * its speaker.
  */
-export function isNodeIneligibleOnlyBecauseOfDrain(
-  { reasons }: DecisionWithReasons<Layer2AnnouncementDecision, Layer2AnnouncementReason>,
-  nodeName: string,
-): boolean {
+export function isOnlyDrained({ reasons }: Verdict<Layer2Decision, Layer2Reason>, nodeName: string): boolean {
   return reasons.some(
     (reason) =>
       reason.rule === "candidate-excluded" &&
       reason.node === nodeName &&
       isIneligibleReason(reason.reason) &&
-      isCausedByNodeDrain(reason.reason),
+      isDrainReason(reason.reason),
   )
 }
 
-const isIneligibleReason = (reason: ReasonNodeCannotBeLayer2Leader): reason is ReasonNodeCannotAnnounce =>
-  typeof reason === "string" && Object.hasOwn(reasonsToLogWhenNodeStopsAnnouncing, reason)
+const isIneligibleReason = (reason: ExclusionReason): reason is IneligibleReason =>
+  typeof reason === "string" && Object.hasOwn(withdrawalReasons, reason)
 
 function withhold(
   reason: WithdrawalReason,
-  ...reasons: readonly Layer2AnnouncementReason[]
-): DecisionWithReasons<Layer2AnnouncementDecision, Layer2AnnouncementReason> {
+  ...reasons: readonly Layer2Reason[]
+): Verdict<Layer2Decision, Layer2Reason> {
   return { decision: { kind: "withhold", reason }, reasons }
 }

@@ -1,14 +1,14 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { hashIpAddress, hashInterfaceName, type GossipNodeMeta } from "../../cluster/node-meta.ts"
-import type { Layer2ElectionPolicy } from "../../config/election-policy.ts"
+import { hashIpAddress, hashInterfaceName, type NodeMeta } from "../../cluster/node-meta.ts"
+import type { ElectionPolicy } from "../../config/election-policy.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
-import type { NodePreferencesForLayer2Election, RankedElectionCandidate } from "./election.ts"
-import type { IpToNodeAssignment } from "./spread.ts"
+import type { ElectionPrecedence, RankedCandidate } from "./election.ts"
+import type { SpreadAssignment } from "./spread.ts"
 
 /** The data that speakers share by gossip for layer 2 elections, such as each node's subnets and `sticky` claims. */
-export type GossipDataForLayer2Election =
+export type ElectionMeta =
   | {
       readonly kind: "on"
       readonly subnets: ReadonlyMap<string, NodeSubnets>
@@ -17,7 +17,7 @@ export type GossipDataForLayer2Election =
        * A newer claim has a higher number.
        */
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
-      readonly spread: IpToNodeAssignment
+      readonly spread: SpreadAssignment
     }
   /**
    * Optional election rules, such as `sticky` (no failback), are disabled.
@@ -33,24 +33,24 @@ export interface NodeSubnets {
 }
 
 /** How an optional rule, such as "no failback", affected the choice of the announcing node, or why it did not. */
-export type Layer2ElectionPolicyEffect =
-  | { readonly rule: "policies-off"; readonly policies: readonly Layer2ElectionPolicy[]; readonly reason: string }
+export type PolicyReason =
+  | { readonly rule: "policies-off"; readonly policies: readonly ElectionPolicy[]; readonly reason: string }
   /**
    * The CLI predicted the announcing node without optional election rules such as "no failback".
    * Only speakers have the data for them.
    */
-  | { readonly rule: "policies-unknown"; readonly policies: readonly Layer2ElectionPolicy[] }
+  | { readonly rule: "policies-unknown"; readonly policies: readonly ElectionPolicy[] }
   /** An election policy, such as `sticky`, is ignored because only some of the Service's L2Advertisements enable it. */
   | {
       readonly rule: "policy-not-shared"
-      readonly policy: Layer2ElectionPolicy
+      readonly policy: ElectionPolicy
       readonly advertisements: readonly string[]
     }
   | { readonly rule: "kept"; readonly ip: Ip; readonly node: string; readonly epoch: number }
   | { readonly rule: "spread"; readonly ip: Ip; readonly node: string; readonly has: number; readonly of: number }
 
 /** The reason why a node fails the optional rule that the announcing node must be in the address's subnet. */
-export type NodeSubnetMismatch =
+export type SubnetMismatch =
   | { readonly kind: "not-in-subnet"; readonly ip: Ip; readonly interfaces: "all" | readonly string[] }
   | { readonly kind: "subnets-unknown" }
 
@@ -58,20 +58,20 @@ export type NodeSubnetMismatch =
  * A Service's settings for choosing its announcing node, such as `sticky` (no failback), with the gossip data that they
  * need.
  */
-export interface ServiceLayer2ElectionPolicies {
+export interface ActivePolicies {
   readonly isSticky: boolean
   readonly isSpread: boolean
-  readonly inputs: GossipDataForLayer2Election & { readonly kind: "on" }
+  readonly inputs: ElectionMeta & { readonly kind: "on" }
 }
 
 /** Combines the election settings of a Service's L2Advertisements, such as `sticky` (no failback), into one set. */
-export function mergeL2AdvertisementElectionPolicies(
+export function resolvePolicies(
   advertisements: readonly L2Advertisement[],
-  inputs: GossipDataForLayer2Election | undefined,
+  inputs: ElectionMeta | undefined,
 ): {
   /** The Service's optional rules for choosing its announcing node. Undefined with MetalLB's default election. */
-  readonly policies: ServiceLayer2ElectionPolicies | undefined
-  readonly reasons: readonly Layer2ElectionPolicyEffect[]
+  readonly policies: ActivePolicies | undefined
+  readonly reasons: readonly PolicyReason[]
 } {
   const named = [...new Set(advertisements.flatMap(({ election }) => election ?? []))].sort()
   if (named.length === 0) return { policies: undefined, reasons: [] }
@@ -79,8 +79,8 @@ export function mergeL2AdvertisementElectionPolicies(
   if (inputs.kind === "off") {
     return { policies: undefined, reasons: [{ rule: "policies-off", policies: named, reason: inputs.reason }] }
   }
-  const reasons: Layer2ElectionPolicyEffect[] = []
-  const isSetByAll = (policy: Layer2ElectionPolicy): boolean => {
+  const reasons: PolicyReason[] = []
+  const isSetByAll = (policy: ElectionPolicy): boolean => {
     if (!named.includes(policy)) return false
     const without = advertisements.filter(({ election }) => election?.includes(policy) !== true)
     if (without.length === 0) return true
@@ -96,10 +96,7 @@ export function mergeL2AdvertisementElectionPolicies(
  * Returns the nodes that a layer 2 election should prefer for an address, either to avoid failback or to balance the
  * load.
  */
-export function getNodePreferencesForLayer2Election(
-  ip: Ip,
-  policies: ServiceLayer2ElectionPolicies | undefined,
-): NodePreferencesForLayer2Election {
+export function getElectionPrecedence(ip: Ip, policies: ActivePolicies | undefined): ElectionPrecedence {
   if (policies === undefined) return {}
   const { inputs } = policies
   const claims = policies.isSticky ? inputs.claims.get(hashIpAddress(ip)) : undefined
@@ -108,11 +105,11 @@ export function getNodePreferencesForLayer2Election(
 }
 
 /** Explains how the election policy `sticky` or `spread` chose the announcing node. Returns an empty list if neither did. */
-export function explainPolicyEffectOnLayer2Leader(
+export function listPolicyReasons(
   ip: Ip,
-  leader: RankedElectionCandidate | undefined,
-  policies: ServiceLayer2ElectionPolicies | undefined,
-): readonly Layer2ElectionPolicyEffect[] {
+  leader: RankedCandidate | undefined,
+  policies: ActivePolicies | undefined,
+): readonly PolicyReason[] {
   if (leader === undefined || policies === undefined) return []
   const { node, claim, place } = leader
   if (claim !== undefined) return [{ rule: "kept", ip, node, epoch: claim }]
@@ -125,12 +122,12 @@ export function explainPolicyEffectOnLayer2Leader(
  * Checks that a Service's IPs are in a node's subnets, if the L2Advertisement requires that.
  * Returns the mismatch, if any.
  */
-export function checkServiceIpsAreInNodeSubnets(
+export function findSubnetMismatch(
   { election, interfaces }: L2Advertisement,
   node: string,
   ips: readonly Ip[],
-  policies: ServiceLayer2ElectionPolicies | undefined,
-): NodeSubnetMismatch | undefined {
+  policies: ActivePolicies | undefined,
+): SubnetMismatch | undefined {
   if (policies === undefined || election?.includes("subnet-aware") !== true) return undefined
   const subnets = policies.inputs.subnets.get(node)
   if (subnets === undefined) return { kind: "subnets-unknown" }
@@ -144,13 +141,10 @@ export function checkServiceIpsAreInNodeSubnets(
 }
 
 /** Collects the layer 2 election's inputs from gossip: each node's subnets, and the addresses it claims to announce. */
-export function buildGossipDataForLayer2Election(
-  gossipMetadataByNode: ReadonlyMap<string, GossipNodeMeta>,
-  ipPlacement: IpToNodeAssignment,
-): GossipDataForLayer2Election {
+export function buildElectionMeta(metas: ReadonlyMap<string, NodeMeta>, ipPlacement: SpreadAssignment): ElectionMeta {
   const claims = new Map<number, Map<string, number>>()
   const subnets = new Map<string, NodeSubnets>()
-  for (const [node, meta] of gossipMetadataByNode) {
+  for (const [node, meta] of metas) {
     for (const { address, epoch } of meta.claims ?? []) {
       const epochs = claims.get(address) ?? new Map<string, number>()
       claims.set(address, epochs.set(node, Math.max(epoch, epochs.get(node) ?? 0)))
@@ -171,13 +165,12 @@ const rules: readonly string[] = [
   "policy-not-shared",
   "kept",
   "spread",
-] satisfies readonly Layer2ElectionPolicyEffect["rule"][]
+] satisfies readonly PolicyReason["rule"][]
 /** Returns true if `reason` describes how an election policy, such as `sticky` or `spread`, affected a layer 2 election. */
-export const isLayer2ElectionPolicyEffect = (reason: { readonly rule: string }): reason is Layer2ElectionPolicyEffect =>
-  rules.includes(reason.rule)
+export const isPolicyReason = (reason: { readonly rule: string }): reason is PolicyReason => rules.includes(reason.rule)
 
 /** Describes how an election policy, such as `sticky` or `spread`, affected an election. */
-export function describeLayer2ElectionPolicyEffect(reason: Layer2ElectionPolicyEffect): string {
+export function describePolicy(reason: PolicyReason): string {
   switch (reason.rule) {
     case "policies-off":
       return `the speakers ignore the L2Advertisement's election-policy annotation (${reason.policies.join(", ")}), because ${reason.reason}`
@@ -193,7 +186,7 @@ export function describeLayer2ElectionPolicyEffect(reason: Layer2ElectionPolicyE
 }
 
 /** Describes why the election policy `subnet-aware` excludes a node. The text does not name the node. */
-export function describeNodeSubnetMismatch(mismatch: NodeSubnetMismatch): string {
+export function describeSubnetMismatch(mismatch: SubnetMismatch): string {
   if (mismatch.kind === "subnets-unknown")
     return "the subnet-aware election policy needs the node's subnets, but the node's speaker has not reported them yet"
   const { ip, interfaces } = mismatch

@@ -1,21 +1,21 @@
-import { hasNoSelectorsOrMatchesAny } from "../../config/selector.ts"
-import type { ValidatedAddressPool, ValidatedLoadBalancerConfig } from "../../config/snapshot.ts"
+import { selectorsAllow } from "../../config/selector.ts"
+import type { Pool, ConfigSnapshot } from "../../config/snapshot.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
 
 /** The pool of a Service. If the Service has addresses from pools `a` and `b`, this is a merged pool named `a,b`. */
-export interface AddressPoolOfService extends ValidatedAddressPool {
+export interface ServicePool extends Pool {
   /** The only address to announce by layer 2. Set if the Service's other address is in a pool that does not use layer 2. */
   readonly layer2Ips?: readonly [Ip]
 }
 
 /** Returns the pool that contains a Service's addresses, or undefined if an address is in no pool. */
-export function findPoolForServiceAddresses(
+export function findServicePool(
   ips: readonly Ip[],
-  { pools }: ValidatedLoadBalancerConfig,
+  { pools }: ConfigSnapshot,
   /** The Service's labels. */
   labels: Readonly<Record<string, string>>,
-): AddressPoolOfService | undefined {
+): ServicePool | undefined {
   const parts = ips.flatMap((ip) => {
     const pool = pools.values().find(({ blocks }) => blocks.some((block) => prefixContains(block, ip)))
     return pool === undefined ? [] : { ip, pool }
@@ -29,9 +29,7 @@ export function findPoolForServiceAddresses(
   const layer2 = parts
     .map(({ ip, pool }) => ({
       ip,
-      advertisements: pool.l2Advertisements.filter(({ serviceSelectors }) =>
-        hasNoSelectorsOrMatchesAny(serviceSelectors, labels),
-      ),
+      advertisements: pool.l2Advertisements.filter(({ serviceSelectors }) => selectorsAllow(serviceSelectors, labels)),
     }))
     .filter(({ advertisements }) => advertisements.length > 0)
   // The same node announces the Service's IPv4 and IPv6 addresses. That node must therefore be selected by an
@@ -41,7 +39,7 @@ export function findPoolForServiceAddresses(
   const byName = new Map(
     layer2.flatMap(({ advertisements }) => advertisements).map((advertisement) => [advertisement.name, advertisement]),
   )
-  const combined: ValidatedAddressPool = {
+  const combined: Pool = {
     ...first.pool,
     name: parts.map(({ pool }) => pool.name).join(","),
     blocks: parts.flatMap(({ pool }) => pool.blocks),

@@ -1,38 +1,38 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceEndpoints, ParsedService } from "../../config/objects.ts"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
+import type { Pool } from "../../config/snapshot.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
-import type { DecisionWithReasons } from "../verdict.ts"
-import { type BgpAnnouncementDecision, type BgpAnnouncementReason, decideBgpAnnouncement } from "./bgp.ts"
-import type { Layer2ElectionOptions } from "./candidates.ts"
-import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
-import type { Layer2AnnouncementReason } from "./layer2-reasons.ts"
-import { decideLayer2Announcement, type Layer2AnnouncementDecision } from "./layer2.ts"
+import type { Verdict } from "../verdict.ts"
+import { type BgpDecision, type BgpReason, decideBgp } from "./bgp.ts"
+import type { ElectionScope } from "./candidates.ts"
+import type { ClusterView } from "./cluster-view.ts"
+import type { Layer2Reason } from "./layer2-reasons.ts"
+import { decideLayer2, type Layer2Decision } from "./layer2.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
-import { findPoolForServiceAddresses } from "./service-pool.ts"
+import { findServicePool } from "./service-pool.ts"
 
 /** Whether and how one node announces one Service, by BGP and by layer 2. */
-export type AnnouncementDecision =
-  | BgpAndLayer2AnnouncementDecisions
+export type ServiceDecision =
+  | ProtocolDecisions
   /** The Service is not announced by any protocol. */
   | { readonly kind: "stopped"; readonly reason: WithdrawalReason }
   /** The Service belongs to another load balancer. */
   | { readonly kind: "ignored" }
 
 /** A node's separate BGP and layer 2 decisions for a Service whose addresses are in a pool. */
-export interface BgpAndLayer2AnnouncementDecisions {
+export interface ProtocolDecisions {
   readonly kind: "considered"
   readonly pool: string
   /** The addresses of the Service, in the order of its status. */
   readonly ips: readonly Ip[]
   /** The subset of `ips` to announce by layer 2. Set if the addresses are in two pools and just one pool uses layer 2. */
   readonly layer2Ips?: readonly Ip[]
-  readonly bgp: DecisionWithReasons<BgpAnnouncementDecision, BgpAnnouncementReason>
-  readonly layer2: DecisionWithReasons<Layer2AnnouncementDecision, Layer2AnnouncementReason>
+  readonly bgp: Verdict<BgpDecision, BgpReason>
+  readonly layer2: Verdict<Layer2Decision, Layer2Reason>
 }
 
 /** A reason why a Service is or is not announced. These reasons apply to both BGP and layer 2. */
-export type ServiceAnnouncementReason =
+export type ServiceReason =
   | { readonly rule: "deleted" }
   | { readonly rule: "other-class"; readonly serviceClass?: string; readonly ownClass?: string }
   | { readonly rule: "not-load-balancer"; readonly type: string }
@@ -42,21 +42,21 @@ export type ServiceAnnouncementReason =
   | { readonly rule: "pool"; readonly pool: string; readonly ips: readonly Ip[] }
 
 /** Whether and how a node announces a Service, together with the reasons. */
-export type AnnouncementDecisionWithReasons = DecisionWithReasons<AnnouncementDecision, ServiceAnnouncementReason>
+export type ServiceVerdict = Verdict<ServiceDecision, ServiceReason>
 
 /** Decides whether this node announces a Service by BGP and by layer 2. `service` is undefined if it was deleted. */
-export function decideServiceAnnouncement(
+export function decideService(
   service: ParsedService | undefined,
   endpoints: ServiceEndpoints | undefined,
-  view: ClusterStateSeenBySpeaker,
-  electionOptions: Layer2ElectionOptions = {},
-): AnnouncementDecisionWithReasons {
+  view: ClusterView,
+  electionOptions: ElectionScope = {},
+): ServiceVerdict {
   if (service === undefined) return stop("serviceDeleted", { rule: "deleted" })
-  if (!matchesLoadBalancerClass(service, view.loadBalancerClass)) {
+  if (!hasLoadBalancerClass(service, view.loadBalancerClass)) {
     const classes = { serviceClass: service.loadBalancerClass, ownClass: view.loadBalancerClass }
     return {
       decision: { kind: "ignored" },
-      reasons: [omitUndefined<ServiceAnnouncementReason>({ rule: "other-class", ...classes })],
+      reasons: [omitUndefined<ServiceReason>({ rule: "other-class", ...classes })],
     }
   }
   if (service.type !== "LoadBalancer") {
@@ -70,11 +70,11 @@ export function decideServiceAnnouncement(
   }
   const [first, ...others] = ips
   if (first === undefined) return stop("noIPAllocated", { rule: "no-address" })
-  const pool = findPoolForServiceAddresses(ips, view.snapshot, service.labels)
+  const pool = findServicePool(ips, view.snapshot, service.labels)
   if (pool === undefined) return stop("ipNotAllowed", { rule: "address-not-allowed", ips })
   const { name, layer2Ips, l2Advertisements } = pool
-  const bgp = decideBgpAnnouncement(service, ips, pool, endpoints, view)
-  const layer2 = decideLayer2Announcement(
+  const bgp = decideBgp(service, ips, pool, endpoints, view)
+  const layer2 = decideLayer2(
     service,
     layer2Ips ?? [first, ...others],
     l2Advertisements,
@@ -89,27 +89,27 @@ export function decideServiceAnnouncement(
 }
 
 /** Returns a managed Service's pool and the IPs to announce by layer 2. Undefined unless all its IPs are valid and in a pool. */
-export function findLayer2AddressesAndPool(
+export function resolveServiceAddresses(
   service: ParsedService,
-  { snapshot, loadBalancerClass }: ClusterStateSeenBySpeaker,
-): { readonly ips: readonly [Ip, ...Ip[]]; readonly pool: ValidatedAddressPool } | undefined {
-  if (service.type !== "LoadBalancer" || !matchesLoadBalancerClass(service, loadBalancerClass)) return undefined
+  { snapshot, loadBalancerClass }: ClusterView,
+): { readonly ips: readonly [Ip, ...Ip[]]; readonly pool: Pool } | undefined {
+  if (service.type !== "LoadBalancer" || !hasLoadBalancerClass(service, loadBalancerClass)) return undefined
   const [first, ...others] = service.ingress.map(({ ip }) => parseIp(ip))
   if (first === undefined || !others.every((ip) => ip !== undefined)) return undefined
-  const pool = findPoolForServiceAddresses([first, ...others], snapshot, service.labels)
+  const pool = findServicePool([first, ...others], snapshot, service.labels)
   return pool && { ips: pool.layer2Ips ?? [first, ...others], pool }
 }
 
 /** Returns true if the Service has this load-balancer class. Undefined matches a Service without a class. */
-export const matchesLoadBalancerClass = (service: ParsedService, ownClass: string | undefined): boolean =>
+export const hasLoadBalancerClass = (service: ParsedService, ownClass: string | undefined): boolean =>
   service.loadBalancerClass === ownClass
 
-function stop(reason: WithdrawalReason, cause: ServiceAnnouncementReason): AnnouncementDecisionWithReasons {
+function stop(reason: WithdrawalReason, cause: ServiceReason): ServiceVerdict {
   return { decision: { kind: "stopped", reason }, reasons: [cause] }
 }
 
 /** Describes one reason why a Service is or is not announced. Covers the reasons that BGP and layer 2 have in common. */
-export function describeBgpAndLayer2DecisionReason(reason: ServiceAnnouncementReason): string {
+export function describeServiceReason(reason: ServiceReason): string {
   switch (reason.rule) {
     case "deleted":
       return "the Service does not exist"

@@ -1,13 +1,9 @@
 import type { ServiceEndpoints, ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import {
-  selectL2AdvertisementsForService,
-  type ServicesSharingOneIp,
-  findAdvertisementIncompatibleWithIpSharing,
-} from "./candidates.ts"
-import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
+import { selectAdvertisements, type SharedAddress, findSharingConflict } from "./candidates.ts"
+import type { ClusterView } from "./cluster-view.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, listServingEndpoints } from "./endpoints.ts"
-import { findLayer2AddressesAndPool } from "./service.ts"
+import { resolveServiceAddresses } from "./service.ts"
 
 /** A Service with its endpoints, which are undefined if it has no EndpointSlice. */
 export interface ServiceWithEndpoints {
@@ -21,21 +17,17 @@ const maxNamedServices = 5
  * Groups Services that share an IP into one layer 2 election.
  * With separate elections, two nodes could answer for that IP.
  */
-export function groupServicesSharingOneIp(
-  servicesSharingIp: readonly ServiceWithEndpoints[],
-  cluster: ClusterStateSeenBySpeaker,
-): ServicesSharingOneIp | undefined {
+export function buildSharedAddress(
+  sharers: readonly ServiceWithEndpoints[],
+  cluster: ClusterView,
+): SharedAddress | undefined {
   // MetalLB holds one election per Service. Do the same while a MetalLB speaker runs, so that all speakers agree.
-  if (servicesSharingIp.length < 2 || cluster.mixedRing === true) return undefined
-  const electing = servicesSharingIp.flatMap(({ service, endpoints }) => {
-    const found = findLayer2AddressesAndPool(service, cluster)
+  if (sharers.length < 2 || cluster.mixedRing === true) return undefined
+  const electing = sharers.flatMap(({ service, endpoints }) => {
+    const found = resolveServiceAddresses(service, cluster)
     if (found === undefined || listServingEndpoints(endpoints).length === 0) return []
-    const advertisements = selectL2AdvertisementsForService(service, found.pool.l2Advertisements)
-    if (
-      advertisements.length === 0 ||
-      findAdvertisementIncompatibleWithIpSharing(advertisements, service) !== undefined
-    )
-      return []
+    const advertisements = selectAdvertisements(service, found.pool.l2Advertisements)
+    if (advertisements.length === 0 || findSharingConflict(advertisements, service) !== undefined) return []
     return [{ service, endpoints, ips: found.ips }]
   })
   const [first] = electing.map(({ ips }) => ips[0]).sort()
@@ -54,7 +46,7 @@ export function groupServicesSharingOneIp(
 }
 
 /** Returns the Services that have one of `ips`, and all Services that share an address with them, directly or indirectly. */
-export function findServicesSharingAddresses(
+export function findSharingServices(
   ips: readonly Ip[],
   getServices: (ip: Ip) => readonly ServiceKey[],
   getAddresses: (service: ServiceKey) => readonly Ip[],

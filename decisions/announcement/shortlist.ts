@@ -1,24 +1,24 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceEndpoints, ParsedService } from "../../config/objects.ts"
 import {
-  selectL2AdvertisementsForService,
-  type Layer2LeaderElectionInputs,
-  buildLayer2LeaderElectionInputs,
-  computeNodePreferenceScore,
-  type ServicesSharingOneIp,
-  findReasonLiveNodeCannotBeLayer2Leader,
+  selectAdvertisements,
+  type ElectionContext,
+  buildElectionContext,
+  computePreferenceScore,
+  type SharedAddress,
+  findLiveExclusion,
 } from "./candidates.ts"
-import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
-import { compareElectionCandidates, type RankedElectionCandidate, toRankedElectionCandidate } from "./election.ts"
-import { getNodePreferencesForLayer2Election } from "./policies.ts"
-import { findLayer2AddressesAndPool } from "./service.ts"
-import { maxDeadSpeakersInFailoverOrder, maxStandbyNodesPerAddress } from "./failover-rank.ts"
+import type { ClusterView } from "./cluster-view.ts"
+import { compareRanked, type RankedCandidate, toRankedCandidate } from "./election.ts"
+import { getElectionPrecedence } from "./policies.ts"
+import { resolveServiceAddresses } from "./service.ts"
+import { maxDeadSpeakersAhead, maxLiveSpeakersAhead } from "./failover-rank.ts"
 
 /**
  * The few nodes that are first in line to announce a layer 2 address.
  * A speaker in a large cluster can ignore changes to the other nodes.
  */
-export interface Layer2LeaderAndStandbyShortlist {
+export interface ElectionShortlist {
   /** The sorted names of the nodes that the layer 2 election must consider, including this speaker's own node. */
   readonly nodes: readonly string[]
   /**
@@ -26,15 +26,15 @@ export interface Layer2LeaderAndStandbyShortlist {
    * Another node must outrank this node to become a standby.
    * Absent if the address has fewer than the maximum number of standbys.
    */
-  readonly cutoff?: RankedElectionCandidate
+  readonly cutoff?: RankedCandidate
 }
 
 /** The Service, endpoints and cluster state from which a speaker elects the node that announces the Service. */
-export interface AnnouncementDecisionInput {
+export interface ElectionInput {
   readonly service: ParsedService | undefined
   readonly endpoints: ServiceEndpoints | undefined
-  readonly view: ClusterStateSeenBySpeaker
-  readonly shared?: ServicesSharingOneIp | undefined
+  readonly view: ClusterView
+  readonly shared?: SharedAddress | undefined
 }
 
 /**
@@ -47,33 +47,31 @@ const maxUnabridgedNodes = 8
  * Returns the shortlist of a Service's layer 2 election: the few nodes that can be the leader or a standby.
  * Returns undefined if the election must consider all nodes.
  */
-export function buildLayer2LeaderAndStandbyShortlist(
-  input: AnnouncementDecisionInput,
-): Layer2LeaderAndStandbyShortlist | undefined {
+export function buildShortlist(input: ElectionInput): ElectionShortlist | undefined {
   const { nodes, speakers, speakerNodes, nodeName, withoutDrainSupport } = input.view
   // Make the layer 2 election rank all nodes if a node is drained and some speakers do not support `troupe drain`.
   // The election may have to exclude those speakers' nodes, so the winner may not be among the few top-ranked nodes.
   if (nodes.size <= maxUnabridgedNodes || withoutDrainSupport !== undefined || speakers === "unknown") return undefined
   const context = buildContext(input)
   if (context === undefined) return { nodes: [] }
-  const candidates: RankedElectionCandidate[] = []
-  const dead: RankedElectionCandidate[] = []
-  const drained: RankedElectionCandidate[] = []
+  const candidates: RankedCandidate[] = []
+  const dead: RankedCandidate[] = []
+  const drained: RankedCandidate[] = []
   const considered = speakers === "off" ? nodes.keys() : (speakerNodes ?? speakers.union(nodes))
   for (const node of context.local?.isRequired === true ? context.local.byNode.keys() : considered) {
     const ranked = rankNode(context, node)
-    if (!isBefore(ranked, candidates[maxStandbyNodesPerAddress]) || !doesNodeHaveSpeaker(node, input.view)) continue
-    const reason = findReasonLiveNodeCannotBeLayer2Leader(node, context)
-    if (reason === "drain-command") insert(drained, ranked, maxDeadSpeakersInFailoverOrder)
+    if (!isBefore(ranked, candidates[maxLiveSpeakersAhead]) || !hasSpeaker(node, input.view)) continue
+    const reason = findLiveExclusion(node, context)
+    if (reason === "drain-command") insert(drained, ranked, maxDeadSpeakersAhead)
     else if (reason !== undefined) continue
-    else if (speakers === "off" || speakers.has(node)) insert(candidates, ranked, maxStandbyNodesPerAddress + 1)
-    else insert(dead, ranked, maxDeadSpeakersInFailoverOrder)
+    else if (speakers === "off" || speakers.has(node)) insert(candidates, ranked, maxLiveSpeakersAhead + 1)
+    else insert(dead, ranked, maxDeadSpeakersAhead)
   }
-  const cutoff = candidates[maxStandbyNodesPerAddress]
+  const cutoff = candidates[maxLiveSpeakersAhead]
   const listed = [...candidates, ...[...dead, ...drained].filter((ranked) => isBefore(ranked, cutoff))]
   // Find the nodes that the election policies `sticky` (no failback) and `spread` (even distribution) prefer.
   // Such a node can win the address even if it would otherwise rank low, so the election must consider it.
-  const { claims, spread = [] } = getNodePreferencesForLayer2Election(context.ips[0], context.policies)
+  const { claims, spread = [] } = getElectionPrecedence(context.ips[0], context.policies)
   const names = new Set([nodeName, ...listed.map(({ node }) => node), ...(claims?.keys() ?? []), ...spread])
   return omitUndefined({ nodes: [...names].sort(), cutoff })
 }
@@ -82,51 +80,36 @@ export function buildLayer2LeaderAndStandbyShortlist(
  * Returns true if `node` belongs on the shortlist of a Service's layer 2 election.
  * The node must be eligible, and must rank above the last standby (`topRankedNodes.cutoff`).
  */
-export function isOnLayer2ElectionShortlist(
-  node: string,
-  topRankedNodes: Layer2LeaderAndStandbyShortlist,
-  input: AnnouncementDecisionInput,
-): boolean {
+export function entersShortlist(node: string, topRankedNodes: ElectionShortlist, input: ElectionInput): boolean {
   const context = buildContext(input)
   if (context === undefined || !isBefore(rankNode(context, node), topRankedNodes.cutoff)) return false
-  const reason = findReasonLiveNodeCannotBeLayer2Leader(node, context)
+  const reason = findLiveExclusion(node, context)
   // A drained node still matters to the election: speakers that have not yet learned of the drain may elect it.
   return reason === undefined || reason === "drain-command"
 }
 
 /** Returns true if the node has a speaker, alive or not. Without gossip, every Node counts. */
-export function doesNodeHaveSpeaker(
-  node: string,
-  { speakers, speakerNodes, nodes }: ClusterStateSeenBySpeaker,
-): boolean {
+export function hasSpeaker(node: string, { speakers, speakerNodes, nodes }: ClusterView): boolean {
   return (speakerNodes ?? nodes).has(node) || (typeof speakers !== "string" && speakers.has(node))
 }
 
-function buildContext({
-  service,
-  endpoints,
-  view,
-  shared,
-}: AnnouncementDecisionInput): Layer2LeaderElectionInputs | undefined {
-  const found = service && findLayer2AddressesAndPool(service, view)
+function buildContext({ service, endpoints, view, shared }: ElectionInput): ElectionContext | undefined {
+  const found = service && resolveServiceAddresses(service, view)
   if (service === undefined || found === undefined) return undefined
-  const advertisements = selectL2AdvertisementsForService(service, found.pool.l2Advertisements)
+  const advertisements = selectAdvertisements(service, found.pool.l2Advertisements)
   return advertisements.length === 0
     ? undefined
-    : buildLayer2LeaderElectionInputs(service, found.ips, advertisements, endpoints, view, shared)
+    : buildElectionContext(service, found.ips, advertisements, endpoints, view, shared)
 }
 
 /** Computes the values that rank a node in a layer 2 election: its local endpoints, preference score and hash. */
-const rankNode = (
-  { ips, advertisements, preferred }: Layer2LeaderElectionInputs,
-  node: string,
-): RankedElectionCandidate =>
-  toRankedElectionCandidate(node, ips[0], computeNodePreferenceScore(node, advertisements), preferred)
+const rankNode = ({ ips, advertisements, preferred }: ElectionContext, node: string): RankedCandidate =>
+  toRankedCandidate(node, ips[0], computePreferenceScore(node, advertisements), preferred)
 
-const isBefore = (ranked: RankedElectionCandidate, cutoff: RankedElectionCandidate | undefined): boolean =>
-  cutoff === undefined || compareElectionCandidates(ranked, cutoff) < 0
+const isBefore = (ranked: RankedCandidate, cutoff: RankedCandidate | undefined): boolean =>
+  cutoff === undefined || compareRanked(ranked, cutoff) < 0
 
-function insert(best: RankedElectionCandidate[], ranked: RankedElectionCandidate, maxLength: number): void {
+function insert(best: RankedCandidate[], ranked: RankedCandidate, maxLength: number): void {
   const index = best.findIndex((other) => isBefore(ranked, other))
   best.splice(index < 0 ? best.length : index, 0, ranked)
   if (best.length > maxLength) best.pop()

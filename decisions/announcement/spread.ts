@@ -1,8 +1,8 @@
 import type { Ip } from "../../protocols/ip.ts"
-import { computeLeaderElectionHash } from "./election.ts"
+import { computeElectionDigest } from "./election.ts"
 
 /** An address and the nodes that can announce it. This is the input for distributing addresses evenly over the nodes. */
-export interface IpAndNodesThatMayAnnounceIt {
+export interface SpreadPolicyAddress {
   readonly ip: Ip
   /** The nodes that the configuration allows to announce the address, including dead ones, sorted by name. */
   readonly allowed: readonly string[]
@@ -11,7 +11,7 @@ export interface IpAndNodesThatMayAnnounceIt {
 }
 
 /** The assignment of addresses to nodes under the election policy `spread`, which balances the addresses per node. */
-export interface IpToNodeAssignment {
+export interface SpreadAssignment {
   /**
    * The preferred nodes of each address, in order and without duplicates.
    * The first node announces the address if all nodes are available.
@@ -23,7 +23,7 @@ export interface IpToNodeAssignment {
 }
 
 /** An empty mapping of addresses to nodes. It is used if no L2Advertisement asks to balance addresses across nodes. */
-export const emptyIpToNodeAssignment: IpToNodeAssignment = {
+export const emptySpreadAssignment: SpreadAssignment = {
   orders: new Map(),
   shares: new Map(),
 }
@@ -34,7 +34,7 @@ type Loads = Map<string, number>
  * Distributes addresses evenly over the nodes that can announce them.
  * The order of `entries` does not matter, so all speakers agree.
  */
-export function spreadAddressesOverNodes(entries: readonly IpAndNodesThatMayAnnounceIt[]): IpToNodeAssignment {
+export function distributeAddresses(entries: readonly SpreadPolicyAddress[]): SpreadAssignment {
   // First, choose each address's ideal node: the node that announces it if all nodes are available.
   const places = new Map<Ip, string>()
   // Distribute the addresses evenly over the nodes that the configuration allows, including dead nodes.
@@ -45,7 +45,7 @@ export function spreadAddressesOverNodes(entries: readonly IpAndNodesThatMayAnno
   // So a node failure moves only that node's addresses, until it recovers.
   const holders = new Map<Ip, string>()
   const loads: Loads = new Map()
-  const orphans: IpAndNodesThatMayAnnounceIt[] = []
+  const orphans: SpreadPolicyAddress[] = []
   for (const entry of entries) {
     const place = places.get(entry.ip)
     if (place === undefined || !entry.candidates.includes(place)) orphans.push(entry)
@@ -75,8 +75,8 @@ export function spreadAddressesOverNodes(entries: readonly IpAndNodesThatMayAnno
  * Writes the assignments to `nodeByAddress`, and updates the per-node counts in `loads`.
  */
 function layOut(
-  entries: readonly IpAndNodesThatMayAnnounceIt[],
-  getNodes: (entry: IpAndNodesThatMayAnnounceIt) => readonly string[],
+  entries: readonly SpreadPolicyAddress[],
+  getNodes: (entry: SpreadPolicyAddress) => readonly string[],
   loads: Loads,
   nodeByAddress: Map<Ip, string>,
 ): void {
@@ -91,7 +91,7 @@ function layOut(
 
 /** Distributes addresses evenly over `nodes`. Each of these nodes must be able to announce all the addresses. */
 function placeEvenly(
-  entries: readonly IpAndNodesThatMayAnnounceIt[],
+  entries: readonly SpreadPolicyAddress[],
   nodes: readonly string[],
   loads: Loads,
   nodeByAddress: Map<Ip, string>,
@@ -153,7 +153,7 @@ function getDistance(node: string, ip: Ip): number {
   const known = distances.get(pair)
   if (known !== undefined) return known
   if (distances.size >= maxDistances) distances.clear()
-  const distance = Number.parseInt(computeLeaderElectionHash(node, ip).slice(0, 12), 16)
+  const distance = Number.parseInt(computeElectionDigest(node, ip).slice(0, 12), 16)
   distances.set(pair, distance)
   return distance
 }

@@ -1,11 +1,11 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { AdvertisedRoute } from "./route.ts"
-import type { AnnouncementDecision, BgpAndLayer2AnnouncementDecisions } from "./service.ts"
+import type { ServiceDecision, ProtocolDecisions } from "./service.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
 /** How this node announces one Service. At least one protocol is present. */
-export interface ActiveServiceAnnouncement {
+export interface Announcement {
   readonly pool: string
   readonly ips: readonly Ip[]
   readonly bgp?: { readonly routes: readonly AdvertisedRoute[] }
@@ -28,7 +28,7 @@ export type AnnouncementProtocol = "bgp" | "layer2"
  * If a dual-stack Service has addresses from two pools, `protocol` might announce only one of the addresses.
  */
 export function listAnnouncedAddresses(
-  announcement: ActiveServiceAnnouncement | undefined,
+  announcement: Announcement | undefined,
   protocol: AnnouncementProtocol,
 ): readonly Ip[] | undefined {
   const { ips, bgp, layer2 } = announcement ?? {}
@@ -37,35 +37,32 @@ export function listAnnouncedAddresses(
 }
 
 /** A change in this node's announcement of a Service, which the speaker logs or reports as a Kubernetes Event. */
-export type ServiceAnnouncedOrWithdrawnEvent =
+export type AnnouncementStep =
   | {
       readonly kind: "announced"
       readonly protocol: AnnouncementProtocol
-      readonly announcement: ActiveServiceAnnouncement
+      readonly announcement: Announcement
     }
   | { readonly kind: "interfaces-missing"; readonly ips: readonly Ip[]; readonly interfaces: readonly string[] }
   /** The Service is no longer announced by either BGP or layer 2. */
   | {
       readonly kind: "withdrawn"
       readonly protocol: AnnouncementProtocol
-      readonly announcement: ActiveServiceAnnouncement
+      readonly announcement: Announcement
       readonly reason: WithdrawalReason
     }
 
-interface AnnouncementAndChanges {
+interface Transition {
   /** How this node announces the Service after the change. If nothing has changed, this is the same object as `before`. */
-  readonly after: ActiveServiceAnnouncement | undefined
-  readonly steps: readonly ServiceAnnouncedOrWithdrawnEvent[]
+  readonly after: Announcement | undefined
+  readonly steps: readonly AnnouncementStep[]
 }
 
 /**
  * Applies the decision whether to announce a Service, first for BGP and then for layer 2. Returns the Service's new announcement
  * and the changes to report. Unlike in MetalLB, nothing is reported if the announcement is unchanged.
  */
-export function applyAnnouncementDecision(
-  before: ActiveServiceAnnouncement | undefined,
-  decision: AnnouncementDecision,
-): AnnouncementAndChanges {
+export function applyDecision(before: Announcement | undefined, decision: ServiceDecision): Transition {
   switch (decision.kind) {
     case "ignored":
       return { after: undefined, steps: [] }
@@ -76,22 +73,16 @@ export function applyAnnouncementDecision(
   }
 }
 
-const buildWithdrawnStep = (
-  announcement: ActiveServiceAnnouncement,
-  reason: WithdrawalReason,
-): ServiceAnnouncedOrWithdrawnEvent => ({
+const buildWithdrawnStep = (announcement: Announcement, reason: WithdrawalReason): AnnouncementStep => ({
   kind: "withdrawn",
   protocol: announcement.layer2 === undefined ? "bgp" : "layer2",
   announcement,
   reason,
 })
 
-function applyProtocolDecisions(
-  before: ActiveServiceAnnouncement | undefined,
-  decision: BgpAndLayer2AnnouncementDecisions,
-): AnnouncementAndChanges {
+function applyProtocolDecisions(before: Announcement | undefined, decision: ProtocolDecisions): Transition {
   const { pool, ips, bgp, layer2 } = decision
-  const steps: ServiceAnnouncedOrWithdrawnEvent[] = []
+  const steps: AnnouncementStep[] = []
   let held = before
   if (held !== undefined && !hasSameAddresses(held.ips, ips)) {
     steps.push(buildWithdrawnStep(held, "loadBalancerIPChanged"))
@@ -99,7 +90,7 @@ function applyProtocolDecisions(
   }
 
   if (bgp.decision.kind === "announce") {
-    const next: ActiveServiceAnnouncement = omitUndefined({
+    const next: Announcement = omitUndefined({
       pool,
       ips,
       layer2: held?.layer2,
@@ -112,7 +103,7 @@ function applyProtocolDecisions(
   if (layer2.decision.kind === "announce") {
     const { interfaces, interfacesMissing } = layer2.decision
     const announced: Layer2Announcement = omitUndefined({ interfaces, interfacesMissing, ips: decision.layer2Ips })
-    const next: ActiveServiceAnnouncement = omitUndefined({ pool, ips, bgp: held?.bgp, layer2: announced })
+    const next: Announcement = omitUndefined({ pool, ips, bgp: held?.bgp, layer2: announced })
     if (!isSameJson(held?.layer2, next.layer2)) {
       steps.push({ kind: "announced", protocol: "layer2", announcement: next })
       if (interfacesMissing && interfaces !== "all") steps.push({ kind: "interfaces-missing", ips, interfaces })
@@ -125,10 +116,10 @@ function applyProtocolDecisions(
 
 function dropProtocol(
   protocol: AnnouncementProtocol,
-  held: ActiveServiceAnnouncement | undefined,
+  held: Announcement | undefined,
   reason: WithdrawalReason,
-  steps: ServiceAnnouncedOrWithdrawnEvent[],
-): ActiveServiceAnnouncement | undefined {
+  steps: AnnouncementStep[],
+): Announcement | undefined {
   if (held?.[protocol] === undefined) return held
   const { [protocol]: _, ...rest } = held
   if (held.bgp !== undefined && held.layer2 !== undefined) return rest

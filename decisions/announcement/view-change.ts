@@ -1,20 +1,15 @@
 import { isDeepStrictEqual } from "node:util"
 import { hashIpAddress } from "../../cluster/node-meta.ts"
-import type { ValidatedLoadBalancerConfig } from "../../config/snapshot.ts"
+import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { ClusterStateSeenBySpeaker } from "./cluster-view.ts"
+import type { ClusterView } from "./cluster-view.ts"
 import { hasLocalTrafficPolicy } from "./endpoints.ts"
-import { findNodeIneligibleReason } from "./node-eligibility.ts"
+import { findIneligibleReason } from "./node-eligibility.ts"
 import type { NodeSubnets } from "./policies.ts"
-import {
-  type AnnouncementDecisionInput,
-  isOnLayer2ElectionShortlist,
-  doesNodeHaveSpeaker,
-  type Layer2LeaderAndStandbyShortlist,
-} from "./shortlist.ts"
+import { type ElectionInput, entersShortlist, hasSpeaker, type ElectionShortlist } from "./shortlist.ts"
 
-/** The changes in the cluster state (`ClusterStateSeenBySpeaker`) that can affect which node announces a Service. */
-export interface ClusterChangesAffectingAnnouncements {
+/** The changes in the cluster state (`ClusterView`) that can affect which node announces a Service. */
+export interface ViewChange {
   /** The names of the nodes whose state changed, not including this speaker's node. */
   readonly nodes: readonly string[]
   /** The changed nodes that may now win a layer 2 election, for example because their speaker came back. */
@@ -32,7 +27,7 @@ export interface ClusterChangesAffectingAnnouncements {
  */
 interface ServiceIpsAndTopCandidates {
   readonly ips: readonly Ip[]
-  readonly shortlist: Layer2LeaderAndStandbyShortlist | undefined
+  readonly shortlist: ElectionShortlist | undefined
 }
 
 /** If more nodes than this change at once, all announcement decisions are recomputed, because most are affected anyway. */
@@ -42,10 +37,7 @@ const maxChangedNodes = 64
  * Compares two cluster states and returns the changes that can affect announcements.
  * @returns "all" if every Service must be re-evaluated, or undefined if none must be.
  */
-export function findChangesAffectingAnnouncements(
-  before: ClusterStateSeenBySpeaker,
-  after: ClusterStateSeenBySpeaker,
-): ClusterChangesAffectingAnnouncements | "all" | undefined {
+export function compareViews(before: ClusterView, after: ClusterView): ViewChange | "all" | undefined {
   // Re-evaluate all Services if anything other than per-node data changed, such as an address pool.
   if (!isDeepStrictEqual(getClusterWideInputs(before), getClusterWideInputs(after))) return "all"
   const [readBefore, readAfter] = [createNodeReader(before), createNodeReader(after)]
@@ -53,7 +45,7 @@ export function findChangesAffectingAnnouncements(
   const promoted: string[] = []
   for (const node of new Set([after.nodeName, ...listNodes(before), ...listNodes(after)])) {
     const isOwn = node === after.nodeName
-    if (!isOwn && !doesNodeHaveSpeaker(node, before) && !doesNodeHaveSpeaker(node, after)) continue
+    if (!isOwn && !hasSpeaker(node, before) && !hasSpeaker(node, after)) continue
     const [old, now] = [readBefore(node), readAfter(node)]
     const hasSameInputs = old.inputs === now.inputs
     if (hasSameInputs && old.isAlive === now.isAlive && old.ineligibleReason === now.ineligibleReason) continue
@@ -71,10 +63,10 @@ export function findChangesAffectingAnnouncements(
  * Returns true if a change in the cluster requires a new announcement decision for a Service. `input` is the state after the
  * change.
  */
-export function isServiceAffectedByClusterChange(
-  change: ClusterChangesAffectingAnnouncements,
+export function isAffected(
+  change: ViewChange,
   previousDecision: ServiceIpsAndTopCandidates,
-  input: AnnouncementDecisionInput,
+  input: ElectionInput,
 ): boolean {
   const { nodes, promoted, addressTags } = change
   const { ips, shortlist } = previousDecision
@@ -91,17 +83,17 @@ export function isServiceAffectedByClusterChange(
     endpoints?.endpoints.some(({ nodeName = "" }) => nodes.includes(nodeName))
   )
     return true
-  return promoted.some((node) => isOnLayer2ElectionShortlist(node, shortlist, input))
+  return promoted.some((node) => entersShortlist(node, shortlist, input))
 }
 
-const listNodes = ({ nodes, speakers, speakerNodes = new Set() }: ClusterStateSeenBySpeaker): readonly string[] => [
+const listNodes = ({ nodes, speakers, speakerNodes = new Set() }: ClusterView): readonly string[] => [
   ...nodes.keys(),
   ...speakerNodes,
   ...(typeof speakers === "string" ? [] : speakers),
 ]
 
 /** Returns the inputs of announcement decisions that affect all Services, such as the pools. Omits per-node data. */
-const getClusterWideInputs = (view: ClusterStateSeenBySpeaker) => ({
+const getClusterWideInputs = (view: ClusterView) => ({
   ...view,
   nodes: undefined,
   drained: view.drained?.has(view.nodeName) === true,
@@ -118,15 +110,15 @@ const getClusterWideInputs = (view: ClusterStateSeenBySpeaker) => ({
 })
 
 /** Returns a function that collects everything about one node that announcement decisions depend on. */
-function createNodeReader(view: ClusterStateSeenBySpeaker) {
+function createNodeReader(view: ClusterView) {
   const { nodes, speakers, nodesWithoutPeer, election, snapshot } = view
   const { layer2, bgp } = listAdvertisements(snapshot)
   return (node: string) => ({
     isAlive: typeof speakers === "string" || speakers.has(node),
-    ineligibleReason: findNodeIneligibleReason(view, node),
+    ineligibleReason: findIneligibleReason(view, node),
     inputs: [
       nodes.has(node),
-      doesNodeHaveSpeaker(node, view),
+      hasSpeaker(node, view),
       nodesWithoutPeer?.has(node) === true,
       layer2.map((advertisement) => advertisement.nodes.has(node) && (advertisement.scores.get(node) ?? 0)),
       bgp.map((advertisement) => advertisement.nodes.has(node)),
@@ -139,7 +131,7 @@ const formatSubnets = (subnets: NodeSubnets | undefined): string | undefined =>
   subnets && [subnets.isTruncated, ...subnets.list.map((subnet) => `${subnet.interface}=${subnet.prefix.text}`)].join()
 
 /** Lists each advertisement once, even if it selects many pools. */
-function listAdvertisements({ pools }: ValidatedLoadBalancerConfig) {
+function listAdvertisements({ pools }: ConfigSnapshot) {
   const deduplicate = <Named extends { readonly name: string }>(all: Iterable<Named>) => [
     ...new Map(Array.from(all, (advertisement) => [advertisement.name, advertisement])).values(),
   ]
@@ -150,8 +142,8 @@ function listAdvertisements({ pools }: ValidatedLoadBalancerConfig) {
 }
 
 function findChangedAddresses(
-  { election: before }: ClusterStateSeenBySpeaker,
-  { election: after }: ClusterStateSeenBySpeaker,
+  { election: before }: ClusterView,
+  { election: after }: ClusterView,
 ): ReadonlySet<number> {
   if (before?.kind !== "on" || after?.kind !== "on") return new Set()
   return new Set([

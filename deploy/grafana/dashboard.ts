@@ -14,22 +14,19 @@ import { DataqueryBuilder, PromQueryFormat } from "@grafana/grafana-foundation-s
 import { PanelBuilder as StatBuilder } from "@grafana/grafana-foundation-sdk/stat"
 import { PanelBuilder as TableBuilder } from "@grafana/grafana-foundation-sdk/table"
 import { PanelBuilder as GraphBuilder } from "@grafana/grafana-foundation-sdk/timeseries"
-import { type GrafanaPanelSpec, grafanaDashboardRows } from "./panels.ts"
+import { type PanelSpec, dashboardRows } from "./panels.ts"
 
 const source = { type: "prometheus", uid: "${datasource}" }
 const metric = /\b(?:troupe|metallb|process|nodejs|workqueue|controller_runtime|rest_client)_\w+/g
 
 /** Adds the dashboard's cluster and instance variables as label matchers to each metric of a query. */
-export function addGrafanaVariablesToQuery(
-  expr: string,
-  { isClusterWide }: Pick<GrafanaPanelSpec, "isClusterWide">,
-): string {
+export function applyDashboardVariables(expr: string, { isClusterWide }: Pick<PanelSpec, "isClusterWide">): string {
   const labels = isClusterWide ? 'cluster=~"$cluster"' : 'cluster=~"$cluster", instance=~"$instance"'
   return expr.replaceAll(metric, (name) => `${name}{${labels}}`).replaceAll("}{", ", ")
 }
 
 /** Builds the Grafana dashboard model. */
-export function buildGrafanaDashboard(): Dashboard {
+export function buildDashboard(): Dashboard {
   const builder = new DashboardBuilder("Troupe")
     .uid("troupe")
     .description("Announced addresses, pool usage and BGP session states")
@@ -39,7 +36,7 @@ export function buildGrafanaDashboard(): Dashboard {
     .withVariable(new DatasourceVariableBuilder("datasource").label("Data source").type("prometheus"))
     .withVariable(buildVariable("cluster", "Cluster"))
     .withVariable(buildVariable("instance", "Node or Pod"))
-  for (const { title, panels } of grafanaDashboardRows) {
+  for (const { title, panels } of dashboardRows) {
     builder.withRow(new RowBuilder(title))
     for (const panel of panels) builder.withPanel(buildPanel(panel))
   }
@@ -58,7 +55,7 @@ const buildVariable = (label: string, title: string) =>
     .allValue(".*")
     .current({ selected: true, text: "All", value: "$__all" })
 
-function buildPanel(spec: GrafanaPanelSpec) {
+function buildPanel(spec: PanelSpec) {
   const { title, description, unit = "short", emptyText = "Nothing reported" } = spec
   const panel = createPanelBuilder(spec)
     .title(title)
@@ -69,7 +66,7 @@ function buildPanel(spec: GrafanaPanelSpec) {
   for (const [i, { expr, legend }] of spec.queries.entries()) {
     const query = new DataqueryBuilder()
       .refId("AB"[i] ?? "")
-      .expr(addGrafanaVariablesToQuery(expr, spec))
+      .expr(applyDashboardVariables(expr, spec))
       .legendFormat(legend)
     query.datasource(source)
     if (spec.shows === "table") query.format(PromQueryFormat.Table)
@@ -78,7 +75,7 @@ function buildPanel(spec: GrafanaPanelSpec) {
   return panel
 }
 
-function createPanelBuilder({ shows, redFrom, redBelow, valueNames, width = 8 }: GrafanaPanelSpec) {
+function createPanelBuilder({ shows, redFrom, redBelow, valueNames, width = 8 }: PanelSpec) {
   if (shows === "graph") return new GraphBuilder().span(12).height(8).min(0)
   if (shows === "table") {
     const hidden = { excludeByName: { Time: true, Value: true } }

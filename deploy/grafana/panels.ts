@@ -3,18 +3,18 @@ import { apiGroup } from "../../common/api-group.ts"
 // Defines the panels of the Grafana dashboard. `dashboard.ts` converts them to Grafana's JSON.
 
 /** A PromQL query of a Grafana panel. */
-interface GrafanaPanelQuery {
+interface PanelQuery {
   readonly expr: string
   /** The series name. `{{label}}` is replaced by the label's value. */
   readonly legend: string
 }
 
-export interface GrafanaPanelSpec {
+export interface PanelSpec {
   readonly title: string
   readonly description: string
   /** The panel type: one number per series (`now`), one row per series (`table`), or a time series (`graph`). */
   readonly shows: "now" | "table" | "graph"
-  readonly queries: readonly GrafanaPanelQuery[]
+  readonly queries: readonly PanelQuery[]
   /** Grafana's name of the unit. */
   readonly unit?: string
   /** If true, the panel shows the whole cluster and ignores the dashboard's `instance` variable. */
@@ -31,14 +31,14 @@ export interface GrafanaPanelSpec {
   readonly emptyText?: string
 }
 
-export interface GrafanaDashboardRow {
+export interface DashboardRow {
   readonly title: string
-  readonly panels: readonly GrafanaPanelSpec[]
+  readonly panels: readonly PanelSpec[]
 }
 
-const defineQuery = (expr: string, legend: string): readonly GrafanaPanelQuery[] => [{ expr, legend }]
+const defineQuery = (expr: string, legend: string): readonly PanelQuery[] => [{ expr, legend }]
 
-export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
+export const dashboardRows: readonly DashboardRow[] = [
   {
     title: "Now",
     panels: [
@@ -284,9 +284,9 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
         unit: "s",
       },
       {
-        title: "Restarts of crashed internal components, per hour",
+        title: "Restarts of crashed actors, per hour",
         description:
-          "The number of internal components (actors) of a controller or speaker that crashed and were restarted. It should be 0. The log of the Pod has the error.",
+          "The number of actors of a controller or speaker that crashed and were restarted. It should be 0. The log of the Pod has the error.",
         shows: "graph",
         queries: defineQuery("increase(troupe_actor_restarts_total[1h])", "{{instance}}"),
       },

@@ -3,7 +3,7 @@ import { homedir } from "node:os"
 import path from "node:path"
 
 /** Creates and returns a cache directory for downloads and compressed layers. It is safe to delete between builds. */
-export function ensureImageCacheDirectory(...names: readonly string[]): string {
+export function getCacheDirectory(...names: readonly string[]): string {
   const root = process.env["XDG_CACHE_HOME"] || path.join(homedir(), ".cache")
   const directory = path.join(root, "troupe", "image", ...names)
   fs.mkdirSync(directory, { recursive: true })
@@ -11,7 +11,7 @@ export function ensureImageCacheDirectory(...names: readonly string[]): string {
 }
 
 /** Writes a file through a temporary file and a rename, so that readers never see a part of it. */
-export function writeFileAtomically(file: string, bytes: Uint8Array): void {
+export function writeAtomically(file: string, bytes: Uint8Array): void {
   const temporary = `${file}.${process.pid}`
   fs.writeFileSync(temporary, bytes)
   fs.renameSync(temporary, file)

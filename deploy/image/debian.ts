@@ -2,12 +2,12 @@ import { execFileSync } from "node:child_process"
 import { hash } from "node:crypto"
 import fs from "node:fs"
 import path from "node:path"
-import { ensureImageCacheDirectory } from "./cache.ts"
-import type { ImageLayerFile } from "./layer.ts"
+import { getCacheDirectory } from "./cache.ts"
+import type { LayerFile } from "./layer.ts"
 import { extractFromTar } from "./npm-package.ts"
-import type { OciPlatform } from "./oci.ts"
+import type { Platform } from "./oci.ts"
 
-type Architecture = OciPlatform["architecture"]
+type Architecture = Platform["architecture"]
 
 const triplets = { amd64: "x86_64-linux-gnu", arm64: "aarch64-linux-gnu" }
 const loaders = { amd64: "lib64/ld-linux-x86-64.so.2", arm64: "lib/ld-linux-aarch64.so.1" }
@@ -24,9 +24,9 @@ const dayMs = 24 * 60 * 60 * 1000
  * Downloads the C and C++ libraries of this machine's Debian release for an architecture. Includes copyright files, and
  * dpkg records for vulnerability scanners.
  */
-export async function fetchDebianFiles(architecture: Architecture): Promise<ImageLayerFile[]> {
+export async function fetchDebianFiles(architecture: Architecture): Promise<LayerFile[]> {
   const apt = createApt(architecture)
-  const files: ImageLayerFile[] = []
+  const files: LayerFile[] = []
   const triplet = triplets[architecture]
   for (const [name, wanted] of Object.entries(libraries)) {
     const deb = apt.download(name)
@@ -61,7 +61,7 @@ function findDocumentationPackage(deb: string, name: string): string {
 
 /** Runs apt with the machine's sources and keys, but with separate package lists. */
 function createApt(architecture: Architecture): { readonly download: (name: string) => string } {
-  const directory = ensureImageCacheDirectory("debian", architecture)
+  const directory = getCacheDirectory("debian", architecture)
   const lists = path.join(directory, "lists")
   fs.mkdirSync(path.join(lists, "partial"), { recursive: true })
   const status = path.join(directory, "status")

@@ -2,27 +2,21 @@ import fs from "node:fs"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
 import { fetchDebianFiles } from "./debian.ts"
-import { type ImageLayerFile, buildLayerTar } from "./layer.ts"
+import { type LayerFile, buildLayerTar } from "./layer.ts"
 import { fetchNpmFiles } from "./npm-package.ts"
-import { type OciPlatform, type SinglePlatformOciImage, writeOciArchive } from "./oci.ts"
-import {
-  bundleJavaScriptForImage,
-  imageEntrypoint,
-  fetchNativeFfiAddonFiles,
-  nodeJsArchitectureNames,
-  buildContainerEntrypointScripts,
-} from "./program.ts"
-import { placeholderImageRepository } from "./repository.ts"
+import { type Platform, type PlatformImage, writeArchive } from "./oci.ts"
+import { bundleProgram, entrypoint, fetchKoffiFiles, nodeArchitecture, buildLauncherFiles } from "./program.ts"
+import { placeholderRepository } from "./repository.ts"
 
 const project = fileURLToPath(new URL("../..", import.meta.url)).replace(/\/$/, "")
 
 /** The platforms for which the image can be built. */
-export const supportedImagePlatforms: readonly OciPlatform[] = [
+export const platforms: readonly Platform[] = [
   { os: "linux", architecture: "amd64" },
   { os: "linux", architecture: "arm64" },
 ]
 
-export interface BuiltContainerImage {
+export interface BuiltImage {
   /** The archive: an OCI image layout as tar, as `ctr images import` and `skopeo` read it. */
   readonly file: string
   /** The image reference, as `<repository>:<version>`. */
@@ -31,19 +25,19 @@ export interface BuiltContainerImage {
 }
 
 /** Returns the image reference for the version in package.json. */
-export function getImageName(repository = placeholderImageRepository): string {
+export function getImageName(repository = placeholderRepository): string {
   const { version } = JSON.parse(fs.readFileSync(path.join(project, "package.json"), "utf8")) as { version: string }
   return `${repository}:${version}`
 }
 
 /** Builds the image and writes it to `file` as an OCI archive. The build is reproducible. */
-export async function buildContainerImage(
+export async function buildImage(
   file: string,
-  targetPlatforms: readonly OciPlatform[] = supportedImagePlatforms,
+  targetPlatforms: readonly Platform[] = platforms,
   name = getImageName(),
-): Promise<BuiltContainerImage> {
-  const program = [...(await bundleJavaScriptForImage(project)), ...buildContainerEntrypointScripts()]
-  const images: SinglePlatformOciImage[] = []
+): Promise<BuiltImage> {
+  const program = [...(await bundleProgram(project)), ...buildLauncherFiles()]
+  const images: PlatformImage[] = []
   for (const platform of targetPlatforms) {
     images.push({
       platform,
@@ -51,26 +45,23 @@ export async function buildContainerImage(
         { description: "runtime", tar: await buildLayerTar(await buildRuntimeFiles(platform)) },
         {
           description: "troupe",
-          tar: await buildLayerTar([...program, ...(await fetchNativeFfiAddonFiles(project, platform))]),
+          tar: await buildLayerTar([...program, ...(await fetchKoffiFiles(project, platform))]),
         },
       ],
-      entrypoint: imageEntrypoint,
+      entrypoint: entrypoint,
       environment: ["PATH=/bin:/", "NODE_ENV=production"],
     })
   }
-  return { file, name, digest: await writeOciArchive(file, name, images) }
+  return { file, name, digest: await writeArchive(file, name, images) }
 }
 
 /** The Linux capabilities that the speaker can use for passive BGP, route import, packet sockets and real-time priority. */
 const capabilities = { netBindService: 10, netAdmin: 12, netRaw: 13, sysNice: 23 }
 
 /** Returns the files of the image layer that holds Node.js and its shared libraries. This layer seldom changes. */
-async function buildRuntimeFiles({ architecture }: OciPlatform): Promise<ImageLayerFile[]> {
-  const node = await fetchNpmFiles(project, `node-linux-${nodeJsArchitectureNames[architecture]}`, [
-    "bin/node",
-    "LICENSE",
-  ])
-  const text = (path: string, content: string): ImageLayerFile => ({ path, content: Buffer.from(content) })
+async function buildRuntimeFiles({ architecture }: Platform): Promise<LayerFile[]> {
+  const node = await fetchNpmFiles(project, `node-linux-${nodeArchitecture[architecture]}`, ["bin/node", "LICENSE"])
+  const text = (path: string, content: string): LayerFile => ({ path, content: Buffer.from(content) })
   return [
     {
       path: "bin/node",

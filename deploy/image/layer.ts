@@ -4,7 +4,7 @@ import { buffer } from "node:stream/consumers"
 import tar from "tar-stream"
 
 /** A file or directory in an image layer. Parent directories are created automatically. */
-export type ImageLayerFile =
+export type LayerFile =
   | {
       readonly path: string
       readonly content: Uint8Array
@@ -17,8 +17,8 @@ export type ImageLayerFile =
  * Builds a reproducible tar archive: sorted by name, owned by root, dated 1970.
  * @throws {Error} if two files have the same path.
  */
-export async function buildLayerTar(files: readonly ImageLayerFile[]): Promise<Buffer> {
-  const entries = new Map<string, ImageLayerFile>()
+export async function buildLayerTar(files: readonly LayerFile[]): Promise<Buffer> {
+  const entries = new Map<string, LayerFile>()
   for (const file of files) {
     if (entries.has(file.path)) throw new Error(`two files in the image layer have the same path ${file.path}`)
     entries.set(file.path, file)

@@ -1,12 +1,12 @@
 import { SourceMap, type SourceMapPayload } from "node:module"
 import path from "node:path"
-import { isLoggingInfrastructureFile } from "../../daemon/log-caller.ts"
+import { isLogWrapper } from "../../daemon/log-caller.ts"
 
 /** Matches `log.info(…)` and `log[level](…)`. Each match starts at the column that V8 stack traces report for the call. */
 const logCall = /\b(?:debug|info|warn|error)\(|(?<=\])\(/g
 
 const isCaller = (source: string) =>
-  source.endsWith(".ts") && !source.includes("node_modules/") && !isLoggingInfrastructureFile(source)
+  source.endsWith(".ts") && !source.includes("node_modules/") && !isLogWrapper(source)
 
 /**
  * Maps the log calls in one bundled file to their sources, as in `["speaker.mjs:12:40", "announcer.ts:120"]`. A daemon loads

@@ -4,7 +4,7 @@ import fs from "node:fs"
 import path from "node:path"
 import { gunzipSync } from "node:zlib"
 import tar from "tar-stream"
-import { ensureImageCacheDirectory } from "./cache.ts"
+import { getCacheDirectory } from "./cache.ts"
 
 interface Lockfile {
   readonly packages: Readonly<Record<string, { readonly version: string; readonly integrity: string }>>
@@ -23,7 +23,7 @@ export async function fetchNpmFiles(
   const locked = lock.packages[`node_modules/${packageName}`]
   if (locked === undefined) throw new Error(`package-lock.json has no ${packageName}`)
   const { version, integrity } = locked
-  const directory = ensureImageCacheDirectory("npm")
+  const directory = getCacheDirectory("npm")
   const archive = path.join(directory, `${packageName.replace("@", "").replace("/", "-")}-${version}.tgz`)
   const isIntact = () =>
     fs.existsSync(archive) && `sha512-${hash("sha512", fs.readFileSync(archive), "base64")}` === integrity

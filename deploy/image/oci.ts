@@ -4,17 +4,17 @@ import path from "node:path"
 import { pipeline } from "node:stream/promises"
 import { gzipSync } from "node:zlib"
 import tar from "tar-stream"
-import { ensureImageCacheDirectory, writeFileAtomically } from "./cache.ts"
+import { getCacheDirectory, writeAtomically } from "./cache.ts"
 
 /** A target platform, as in the OCI image specification. */
-export interface OciPlatform {
+export interface Platform {
   readonly os: "linux"
   readonly architecture: "amd64" | "arm64"
 }
 
 /** The layers and configuration of the image for one platform. */
-export interface SinglePlatformOciImage {
-  readonly platform: OciPlatform
+export interface PlatformImage {
+  readonly platform: Platform
   /** The image layers, base layer first. Each has a description and an uncompressed tar archive. */
   readonly layers: readonly { readonly description: string; readonly tar: Uint8Array }[]
   readonly entrypoint: readonly string[]
@@ -25,7 +25,7 @@ interface Descriptor {
   readonly mediaType: string
   readonly digest: string
   readonly size: number
-  readonly platform?: OciPlatform
+  readonly platform?: Platform
   readonly annotations?: Readonly<Record<string, string>>
 }
 
@@ -37,11 +37,7 @@ const media = {
 }
 
 /** Writes a multi-platform OCI image layout as a tar file. Returns the digest of its index. */
-export async function writeOciArchive(
-  file: string,
-  name: string,
-  images: readonly SinglePlatformOciImage[],
-): Promise<string> {
+export async function writeArchive(file: string, name: string, images: readonly PlatformImage[]): Promise<string> {
   const blobs = new Map<string, Uint8Array>()
   const addBlob = (mediaType: string, bytes: Uint8Array): Descriptor => {
     const digest = `sha256:${hash("sha256", bytes)}`
@@ -86,12 +82,9 @@ export async function writeOciArchive(
 
 /** Compresses a container image layer. The result is cached, because compressing the Node.js binary takes ten seconds. */
 function compressLayer(tar: Uint8Array): Uint8Array {
-  const cacheFile = path.join(
-    ensureImageCacheDirectory("layers"),
-    `${hash("sha256", tar)}.zlib-${process.versions.zlib}.gz`,
-  )
+  const cacheFile = path.join(getCacheDirectory("layers"), `${hash("sha256", tar)}.zlib-${process.versions.zlib}.gz`)
   if (fs.existsSync(cacheFile)) return fs.readFileSync(cacheFile)
   const bytes = gzipSync(tar, { level: 9 })
-  writeFileAtomically(cacheFile, bytes)
+  writeAtomically(cacheFile, bytes)
   return bytes
 }

@@ -2,26 +2,26 @@ import fs from "node:fs"
 import { builtinModules } from "node:module"
 import path from "node:path"
 import { build, type BuildOptions, type Plugin } from "esbuild"
-import { logCallSitesFileName } from "../../daemon/log-caller.ts"
-import { buildDashboardAssets } from "../../ui/web/page-files.ts"
-import type { ImageLayerFile } from "./layer.ts"
+import { callSitesFile } from "../../daemon/log-caller.ts"
+import { buildPageFiles } from "../../ui/web/page-files.ts"
+import type { LayerFile } from "./layer.ts"
 import { findLogCallSites } from "./log-call-sites.ts"
 import { fetchNpmFiles } from "./npm-package.ts"
-import type { OciPlatform } from "./oci.ts"
+import type { Platform } from "./oci.ts"
 
 /** Maps OCI architecture names to those of Node.js, which appear in the names of npm packages. */
-export const nodeJsArchitectureNames = { amd64: "x64", arm64: "arm64" }
+export const nodeArchitecture = { amd64: "x64", arm64: "arm64" }
 
 /** The directory in the container image that holds Troupe's bundled JavaScript. */
 const bundleDirectory = "app"
 const mainFile = `/${bundleDirectory}/main.mjs`
 /** The path in the image of the file with Troupe's license and the licenses of the bundled libraries. */
-export const imageLicensesFilePath = "usr/share/doc/troupe/copyright"
+export const licensesFile = "usr/share/doc/troupe/copyright"
 
 /** The Node.js command for the launcher scripts. The flag shrinks V8's young heap, which saves 6 MB in a speaker. */
 const node = ["/bin/node", "--max-semi-space-size=1"] as const
 /** The image's entry point, for Pods without a `command`. */
-export const imageEntrypoint: readonly string[] = ["/start"]
+export const entrypoint: readonly string[] = ["/start"]
 
 /** The entry points. Each is bundled separately, because loading shared chunks slowed a speaker's startup by a tenth. */
 const entries = [
@@ -69,7 +69,7 @@ const nodeModules: Plugin = {
 }
 
 /** Bundles Troupe and its libraries, which saves 60 MB over running the sources. Identifiers are kept for stack traces. */
-export async function bundleJavaScriptForImage(project: string): Promise<ImageLayerFile[]> {
+export async function bundleProgram(project: string): Promise<LayerFile[]> {
   const options = {
     absWorkingDir: project,
     outdir: bundleDirectory,
@@ -105,12 +105,12 @@ export async function bundleJavaScriptForImage(project: string): Promise<ImageLa
   return [
     ...scripts.map((file) => ({ path: path.relative(project, file.path), content: file.contents })),
     {
-      path: `${bundleDirectory}/${logCallSitesFileName}`,
+      path: `${bundleDirectory}/${callSitesFile}`,
       content: Buffer.from(JSON.stringify(Object.fromEntries(callSites))),
     },
-    { path: `${bundleDirectory}/page.json`, content: Buffer.from(JSON.stringify(buildDashboardAssets())) },
+    { path: `${bundleDirectory}/page.json`, content: Buffer.from(JSON.stringify(buildPageFiles())) },
     {
-      path: imageLicensesFilePath,
+      path: licensesFile,
       content: collectLicenses(project, [...inputs, "node_modules/preact/", "node_modules/htm/"]),
     },
   ]
@@ -138,19 +138,16 @@ function collectLicenses(project: string, inputs: readonly string[]): Buffer {
 }
 
 /** Downloads the native addon of koffi, the FFI library for system calls. Its JavaScript is bundled separately. */
-export async function fetchNativeFfiAddonFiles(
-  project: string,
-  { architecture }: OciPlatform,
-): Promise<ImageLayerFile[]> {
-  const arch = nodeJsArchitectureNames[architecture]
+export async function fetchKoffiFiles(project: string, { architecture }: Platform): Promise<LayerFile[]> {
+  const arch = nodeArchitecture[architecture]
   const name = `@koromix/koffi-linux-${arch}`
   const files = await fetchNpmFiles(project, name, ["package.json", "index.js", `linux_${arch}/koffi.node`])
   return [...files].map(([file, content]) => ({ path: `${bundleDirectory}/node_modules/${name}/${file}`, content }))
 }
 
 /** Returns the launcher scripts. MetalLB's chart and operator start `/speaker` and `/controller`. `/troupe` is the CLI. */
-export function buildContainerEntrypointScripts(): ImageLayerFile[] {
-  const createLauncher = (name: string, script: string): ImageLayerFile => ({
+export function buildLauncherFiles(): LayerFile[] {
+  const createLauncher = (name: string, script: string): LayerFile => ({
     path: name,
     isExecutable: true,
     // A shebang line allows only one flag.

@@ -1,7 +1,7 @@
 // The Dockerfile runs this script. It writes Troupe's bundled program for this machine's architecture into a new directory.
 import fs from "node:fs"
 import path from "node:path"
-import { bundleJavaScriptForImage, fetchNativeFfiAddonFiles, buildContainerEntrypointScripts } from "./program.ts"
+import { bundleProgram, fetchKoffiFiles, buildLauncherFiles } from "./program.ts"
 
 const [directory] = process.argv.slice(2)
 if (directory === undefined || fs.existsSync(directory)) {
@@ -10,11 +10,11 @@ if (directory === undefined || fs.existsSync(directory)) {
 }
 
 const project = path.resolve(import.meta.dirname, "../..")
-const native = await fetchNativeFfiAddonFiles(project, {
+const native = await fetchKoffiFiles(project, {
   os: "linux",
   architecture: process.arch === "arm64" ? "arm64" : "amd64",
 })
-for (const file of [...(await bundleJavaScriptForImage(project)), ...buildContainerEntrypointScripts(), ...native]) {
+for (const file of [...(await bundleProgram(project)), ...buildLauncherFiles(), ...native]) {
   if (!("content" in file)) throw new Error(`${file.path} is not a regular file`)
   const target = path.join(directory, file.path)
   fs.mkdirSync(path.dirname(target), { recursive: true })

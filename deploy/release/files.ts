@@ -3,9 +3,9 @@ import path from "node:path"
 import { promisify } from "node:util"
 import { gzip } from "node:zlib"
 import { parse } from "yaml"
-import { type ImageLayerFile, buildLayerTar } from "../image/layer.ts"
-import { bundleJavaScriptForImage, imageLicensesFilePath } from "../image/program.ts"
-import { placeholderImageRepository } from "../image/repository.ts"
+import { type LayerFile, buildLayerTar } from "../image/layer.ts"
+import { bundleProgram, licensesFile } from "../image/program.ts"
+import { placeholderRepository } from "../image/repository.ts"
 
 interface Package {
   readonly name: string
@@ -22,11 +22,11 @@ export const readPackageJson = (project: string): Package =>
   JSON.parse(fs.readFileSync(path.join(project, "package.json"), "utf8")) as Package
 
 /** Builds a reproducible .tgz archive. */
-const buildArchive = async (files: readonly ImageLayerFile[]): Promise<Buffer> =>
+const buildArchive = async (files: readonly LayerFile[]): Promise<Buffer> =>
   promisify(gzip)(await buildLayerTar(files), { level: 9 })
 
 /** Packages the chart as `helm package` does, with `repository` as its default image. */
-export function buildChartArchive(project: string, repository = placeholderImageRepository): Promise<Buffer> {
+export function buildChartArchive(project: string, repository = placeholderRepository): Promise<Buffer> {
   const chart = path.join(project, "deploy/chart")
   const files = fs
     .readdirSync(chart, { recursive: true, withFileTypes: true })
@@ -35,13 +35,13 @@ export function buildChartArchive(project: string, repository = placeholderImage
   return buildArchive(
     files.map((file) => ({
       path: `troupe/${path.relative(chart, file)}`,
-      content: Buffer.from(fs.readFileSync(file, "utf8").replaceAll(placeholderImageRepository, repository)),
+      content: Buffer.from(fs.readFileSync(file, "utf8").replaceAll(placeholderRepository, repository)),
     })),
   )
 }
 
 /** Returns the manifests of `kubectl apply -k deploy` as one file, with `repository` as the image. */
-export function renderManifests(project: string, repository = placeholderImageRepository): string {
+export function renderManifests(project: string, repository = placeholderRepository): string {
   const directory = path.join(project, "deploy")
   const kustomization = parse(fs.readFileSync(path.join(directory, "kustomization.yaml"), "utf8")) as {
     readonly images: readonly { readonly name: string; readonly newTag: string }[]
@@ -64,7 +64,7 @@ export function renderManifests(project: string, repository = placeholderImageRe
  * Builds the CLI package for `npm install --global FILE`. The code is bundled, because Node does not run TypeScript under
  * node_modules. Node and the FFI library koffi are platform-specific, so npm installs them as dependencies.
  */
-export async function buildCliNpmPackage(project: string): Promise<Buffer> {
+export async function buildCommandArchive(project: string): Promise<Buffer> {
   const { name, version, description, license, engines, bin, dependencies, optionalDependencies } =
     readPackageJson(project)
   const programs = [...new Set(Object.values(bin)), "bin/with-node.mjs"]
@@ -91,9 +91,9 @@ export async function buildCliNpmPackage(project: string): Promise<Buffer> {
       content: Buffer.from(content),
       isExecutable: programs.includes(file),
     })),
-    ...(await bundleJavaScriptForImage(project)).map((file) => ({
+    ...(await bundleProgram(project)).map((file) => ({
       ...file,
-      path: `package/${file.path === imageLicensesFilePath ? "THIRD-PARTY-LICENSES.txt" : file.path}`,
+      path: `package/${file.path === licensesFile ? "THIRD-PARTY-LICENSES.txt" : file.path}`,
     })),
   ])
 }

@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process"
 import { createHash } from "node:crypto"
-import type { ImageLayerFile } from "../image/layer.ts"
+import type { LayerFile } from "../image/layer.ts"
 
 interface Bom {
   readonly metadata: object
@@ -9,7 +9,7 @@ interface Bom {
 }
 
 /** Builds a reproducible CycloneDX SBOM of the npm and Debian packages, without a timestamp or random serial number. */
-export function buildSbom(project: string, debianFiles: readonly ImageLayerFile[]): string {
+export function buildSbom(project: string, debianFiles: readonly LayerFile[]): string {
   const npm = ["sbom", "--omit=dev", "--package-lock-only", "--sbom-format=cyclonedx"]
   const sbom = JSON.parse(
     execFileSync("npm", npm, { cwd: project, encoding: "utf8", maxBuffer: 64 * 1024 * 1024 }),
@@ -23,7 +23,7 @@ export function buildSbom(project: string, debianFiles: readonly ImageLayerFile[
 }
 
 /** Converts a dpkg status file of the image to an SBOM component. Returns an empty list for any other file. */
-function toDebianComponents(file: ImageLayerFile): readonly object[] {
+function toDebianComponents(file: LayerFile): readonly object[] {
   if (!file.path.startsWith("var/lib/dpkg/status.d/") || !("content" in file)) return []
   const record = Buffer.from(file.content).toString("utf8")
   const readField = (name: string) => new RegExp(`^${name}: (.*)$`, "m").exec(record)?.[1] ?? ""

@@ -14,12 +14,12 @@ import {
 import { createServer } from "node:net"
 import { tmpdir } from "node:os"
 import path from "node:path"
-import { loadApiServerClient } from "../../kubernetes/client/load.ts"
-import { isProgramInstalled } from "../../lab/run.ts"
+import { loadApiClient } from "../../kubernetes/client/connection/load.ts"
+import { isInstalled } from "../../lab/run.ts"
 import { pollUntil } from "../../lab/wait.ts"
-import type { KubernetesApiCall } from "../roles.ts"
-import { prepareApiServerAuditFlags, readAuditedApiCalls } from "./audit.ts"
-import { getDevClusterBinaryPath, findMissingGoBuildPrerequisite } from "./build.ts"
+import type { ApiCall } from "../roles.ts"
+import { buildAuditArguments, readAuditedCalls } from "./audit.ts"
+import { getProgramPath, findMissingPrerequisite } from "./build.ts"
 import { killAndWait } from "../process.ts"
 
 /** Paths of etcd and kube-apiserver. The latter may have to be built first. */
@@ -40,10 +40,10 @@ export async function findApiServerBinaries(): Promise<ApiServerBinaries | strin
       ? { etcd, kubeApiServer: async () => server }
       : `the KUBEBUILDER_ASSETS directory ${assets} must contain etcd and kube-apiserver`
   }
-  if (!(await isProgramInstalled("etcd"))) return "needs etcd (Debian: etcd-server), or KUBEBUILDER_ASSETS"
-  const reason = findMissingGoBuildPrerequisite()
+  if (!(await isInstalled("etcd"))) return "needs etcd (Debian: etcd-server), or KUBEBUILDER_ASSETS"
+  const reason = findMissingPrerequisite()
   return reason === undefined
-    ? { etcd: "etcd", kubeApiServer: () => getDevClusterBinaryPath("kube-apiserver") }
+    ? { etcd: "etcd", kubeApiServer: () => getProgramPath("kube-apiserver") }
     : `${reason}, or KUBEBUILDER_ASSETS`
 }
 
@@ -51,7 +51,7 @@ export interface KubeApiServer {
   /** Path of the administrator's kubeconfig. */
   readonly kubeconfig: string
   /** Returns the distinct API calls of controller and speaker from the audit log. */
-  readonly calls: () => readonly KubernetesApiCall[]
+  readonly calls: () => readonly ApiCall[]
   /** Copies etcd's data. The returned function restarts etcd and kube-apiserver from this copy. */
   readonly snapshot: () => () => Promise<void>
   readonly stop: () => Promise<void>
@@ -86,8 +86,8 @@ export async function startKubeApiServer(binaries: ApiServerBinaries): Promise<K
   }
   try {
     children.push(startEtcd(binaries.etcd, directory))
-    const [token = ""] = writeApiServerCredentials(directory, [apiServerAdminUser]).values()
-    const audit = prepareApiServerAuditFlags(directory)
+    const [token = ""] = writeCredentials(directory, [adminUser]).values()
+    const audit = buildAuditArguments(directory)
     // Retry with a new port, because another process may bind the free port before the API server does.
     for (let attempt = 1; ; attempt++) {
       const port = await findFreePort()
@@ -107,7 +107,7 @@ export async function startKubeApiServer(binaries: ApiServerBinaries): Promise<K
           if (!(await tryStart())) throw createStartError(directory)
         }
       }
-      if (await tryStart()) return { kubeconfig, stop, snapshot, calls: () => readAuditedApiCalls(directory) }
+      if (await tryStart()) return { kubeconfig, stop, snapshot, calls: () => readAuditedCalls(directory) }
       if (attempt === portAttempts) throw createStartError(directory)
     }
   } catch (error) {
@@ -157,19 +157,16 @@ function startEtcd(program: string, directory: string): ChildProcess {
 }
 
 /** A user of the API server, as a line of its token file. */
-export interface ApiServerUser {
+export interface ApiUser {
   readonly name: string
   readonly group?: string
 }
 
 /** A user who has all permissions on the API server. */
-export const apiServerAdminUser: ApiServerUser = { name: "admin", group: "system:masters" }
+export const adminUser: ApiUser = { name: "admin", group: "system:masters" }
 
 /** Writes the ServiceAccount signing key and the token file. Returns the tokens by user name. */
-export function writeApiServerCredentials(
-  directory: string,
-  users: readonly ApiServerUser[],
-): ReadonlyMap<string, string> {
+export function writeCredentials(directory: string, users: readonly ApiUser[]): ReadonlyMap<string, string> {
   const key = generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey
   const pem = key.export({ type: "pkcs1", format: "pem" })
   writeFileSync(path.join(directory, "service-account.key"), pem, { mode: 0o600 })
@@ -179,8 +176,8 @@ export function writeApiServerCredentials(
   return tokens
 }
 
-/** Returns the flags that all test API servers share. `directory` holds the files of `writeApiServerCredentials`. */
-export const buildApiServerArguments = (directory: string): readonly string[] => [
+/** Returns the flags that all test API servers share. `directory` holds the files of `writeCredentials`. */
+export const buildServerArguments = (directory: string): readonly string[] => [
   `--cert-dir=${directory}/certificates`,
   "--service-cluster-ip-range=10.96.0.0/16,fd00:10:96::/112",
   "--service-account-issuer=https://kubernetes.default.svc",
@@ -197,7 +194,7 @@ const buildLoopbackArguments = (port: number): readonly string[] => [
   `--secure-port=${port}`,
   "--endpoint-reconciler-type=none",
   "--authorization-mode=RBAC",
-  ...buildApiServerArguments("."),
+  ...buildServerArguments("."),
 ]
 
 function launch(command: string, args: readonly string[], directory: string, name: string): ChildProcess {
@@ -223,7 +220,7 @@ async function waitUntilReady(child: ChildProcess, directory: string, kubeconfig
     async () => hasExited(child) || isWritten(),
   )
   if (hasExited(child)) return false
-  const cluster = await loadApiServerClient({ kubeconfig })
+  const cluster = await loadApiClient({ kubeconfig })
   if (!cluster.ok) throw new Error(cluster.error)
   try {
     await pollUntil("waiting for the API server to be ready", startWithinMs, async () => {

@@ -1,16 +1,16 @@
 import { readFileSync, writeFileSync } from "node:fs"
 import path from "node:path"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { testLabInstallNamespace } from "../../lab/objects.ts"
-import type { KubernetesApiCall } from "../roles.ts"
+import { getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
+import { systemNamespace } from "../../lab/objects.ts"
+import type { ApiCall } from "../roles.ts"
 
 const policyFile = "audit-policy.json"
 const logFile = "audit.log"
-const accountPrefix = `system:serviceaccount:${testLabInstallNamespace}:`
+const accountPrefix = `system:serviceaccount:${systemNamespace}:`
 
 /** Writes the audit policy into the API server's directory, and returns the flags that enable it. */
-export function prepareApiServerAuditFlags(directory: string): readonly string[] {
+export function buildAuditArguments(directory: string): readonly string[] {
   const users = ["controller", "speaker"].map((account) => `${accountPrefix}${account}`)
   const policy = {
     apiVersion: "audit.k8s.io/v1",
@@ -23,8 +23,8 @@ export function prepareApiServerAuditFlags(directory: string): readonly string[]
 }
 
 /** Returns the distinct API calls of controller and speaker from the audit log. */
-export function readAuditedApiCalls(directory: string): readonly KubernetesApiCall[] {
-  const calls = new Map<string, KubernetesApiCall>()
+export function readAuditedCalls(directory: string): readonly ApiCall[] {
+  const calls = new Map<string, ApiCall>()
   for (const line of readFileSync(path.join(directory, logFile), "utf8").split("\n").filter(Boolean)) {
     const event = getObjectAt(JSON.parse(line))
     const target = getObjectAt(event, "objectRef")
@@ -35,7 +35,7 @@ export function readAuditedApiCalls(directory: string): readonly KubernetesApiCa
     // A server-side apply that creates an object is logged as `patch`, but needs the `create` permission too.
     const isCreated = verb === "patch" && getObjectAt(event, "responseStatus")["code"] === 201
     for (const requiredVerb of isCreated ? [verb, "create"] : [verb]) {
-      const call: KubernetesApiCall = omitUndefined({
+      const call: ApiCall = omitUndefined({
         account: asString(getObjectAt(event, "user")["username"]).slice(accountPrefix.length),
         verb: requiredVerb,
         group: asString(target["apiGroup"]),

@@ -1,11 +1,11 @@
 import { readFileSync, symlinkSync } from "node:fs"
 import path from "node:path"
-import { runGoBuildScript, getGoFlagsForFastBuild, createGoBinaryBuilder } from "./go-build.ts"
+import { buildIfMain, getFastBuildFlags, defineGoPrograms } from "./go-build.ts"
 
 /** The Kubernetes binaries to build from source. To build ahead of time, run this file with `node bin/with-node.mjs`. */
 
 const kubernetes = ["kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy", "kubelet"] as const
-export type DevClusterBinaryName = (typeof kubernetes)[number] | "helm" | "pause"
+export type ProgramName = (typeof kubernetes)[number] | "helm" | "pause"
 
 const modules = readFileSync(path.join(import.meta.dirname, "go.mod"), "utf8")
 const readModuleVersion = (module: string): string => new RegExp(`^\\s*${module} (v\\S+)`, "m").exec(modules)?.[1] ?? ""
@@ -26,11 +26,11 @@ const stamped = {
   "helm.sh/helm/v3/pkg/lint/rules.k8sVersionMinor": minor,
 }
 
-export const devClusterBinaryBuilder = createGoBinaryBuilder({
+export const kubernetesPrograms = defineGoPrograms({
   directory: import.meta.dirname,
   name: `kubernetes-${kubernetesVersion}`,
   sources: ["go.mod", "go.sum", "main.go", "pause/main.go"],
-  flags: getGoFlagsForFastBuild(Object.entries(stamped).map(([name, value]) => `-X ${name}=${value}`)),
+  flags: getFastBuildFlags(Object.entries(stamped).map(([name, value]) => `-X ${name}=${value}`)),
   // These packages build the binaries `cluster`, `pause` and `helm`.
   packages: [".", "./pause", "helm.sh/helm/v3/cmd/helm"],
   finish(directory) {
@@ -39,11 +39,11 @@ export const devClusterBinaryBuilder = createGoBinaryBuilder({
 })
 
 /** Returns what this machine lacks to build the binaries, or undefined if they are cached or can be built. */
-export const findMissingGoBuildPrerequisite = devClusterBinaryBuilder.findMissingPrerequisite
+export const findMissingPrerequisite = kubernetesPrograms.findMissingPrerequisite
 /** Returns true if the Kubernetes binaries are in the build cache. */
-export const areDevClusterBinariesBuilt = devClusterBinaryBuilder.isBuilt
+export const areProgramsBuilt = kubernetesPrograms.isBuilt
 /** Returns the path of a binary, and builds all binaries first if they are not cached. */
-export const getDevClusterBinaryPath = async (name: DevClusterBinaryName): Promise<string> =>
-  path.join(await devClusterBinaryBuilder.directory(), name)
+export const getProgramPath = async (name: ProgramName): Promise<string> =>
+  path.join(await kubernetesPrograms.directory(), name)
 
-await runGoBuildScript(import.meta.url, "Kubernetes", devClusterBinaryBuilder)
+await buildIfMain(import.meta.url, "Kubernetes", kubernetesPrograms)

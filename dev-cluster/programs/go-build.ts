@@ -20,7 +20,7 @@ export interface GoModule {
   readonly finish?: (directory: string) => void
 }
 
-export interface GoBinaryBuilder {
+export interface GoPrograms {
   /** Returns what this machine lacks to build the binaries, or undefined if they are cached or can be built. */
   readonly findMissingPrerequisite: () => string | undefined
   /** Returns true if the Go module's binaries are already in the build cache. */
@@ -30,14 +30,14 @@ export interface GoBinaryBuilder {
 }
 
 /** Returns `go build` flags that speed up the build by omitting symbols, debug information and inlining. */
-export const getGoFlagsForFastBuild = (extraLinkerFlags: readonly string[] = []): readonly string[] => [
+export const getFastBuildFlags = (extraLinkerFlags: readonly string[] = []): readonly string[] => [
   "-trimpath",
   `-ldflags=${["-s -w", ...extraLinkerFlags].join(" ")}`,
   "-gcflags=all=-l -dwarf=false",
 ]
 
 /** Returns functions that build a Go module's binaries on demand and check the build cache. This call builds nothing. */
-export function createGoBinaryBuilder(module: GoModule): GoBinaryBuilder {
+export function defineGoPrograms(module: GoModule): GoPrograms {
   const read = (file: string) => readFileSync(path.join(module.directory, file), "utf8")
 
   function getCachePath(): string {
@@ -51,9 +51,9 @@ export function createGoBinaryBuilder(module: GoModule): GoBinaryBuilder {
   function findMissingPrerequisite(): string | undefined {
     if (existsSync(getCachePath())) return undefined
     const [, major = "1", minor = "0"] = /^go (\d+)\.(\d+)/m.exec(read("go.mod")) ?? []
-    const version = spawnSync(getGoExecutable(), ["env", "GOVERSION"], {
+    const version = spawnSync(findGoBinary(), ["env", "GOVERSION"], {
       encoding: "utf8",
-      env: getEnvVarsForGoBuild(),
+      env: getGoEnvironment(),
     })
     if (version.status !== 0) return `needs Go ${major}.${minor}`
     const [, haveMajor = "0", haveMinor = "0"] = /^go(\d+)\.(\d+)/.exec(version.stdout) ?? []
@@ -85,10 +85,10 @@ export function createGoBinaryBuilder(module: GoModule): GoBinaryBuilder {
 }
 
 /** Builds the Go binaries and prints their directory, but only if `moduleUrl` is the script that Node.js was started with. */
-export async function runGoBuildScript(
+export async function buildIfMain(
   moduleUrl: string,
   description: string,
-  { findMissingPrerequisite, directory }: GoBinaryBuilder,
+  { findMissingPrerequisite, directory }: GoPrograms,
 ): Promise<void> {
   if (moduleUrl !== pathToFileURL(process.argv[1] ?? "").href) return
   const reason = findMissingPrerequisite()
@@ -99,9 +99,9 @@ export async function runGoBuildScript(
 }
 
 /** Returns the Go command: `$GO`, or `go`. */
-export const getGoExecutable = (): string => process.env["GO"] || "go"
+export const findGoBinary = (): string => process.env["GO"] || "go"
 /** Returns the environment for static builds with the installed toolchain. */
-export const getEnvVarsForGoBuild = () => ({
+export const getGoEnvironment = () => ({
   ...process.env,
   CGO_ENABLED: "0",
   GOFLAGS: "-buildvcs=false",
@@ -110,9 +110,9 @@ export const getEnvVarsForGoBuild = () => ({
 
 function runGo(directory: string, args: readonly string[]): Promise<void> {
   return new Promise((resolve, reject) => {
-    const child = spawn(getGoExecutable(), args, {
+    const child = spawn(findGoBinary(), args, {
       cwd: directory,
-      env: getEnvVarsForGoBuild(),
+      env: getGoEnvironment(),
       stdio: ["ignore", "ignore", "pipe"],
     })
     let stderr = ""

@@ -2,21 +2,21 @@ import {
   type AllocationReason,
   describeAllocationReason,
   ipFamilyNames,
-  type AddressAllocationError,
+  type AllocationRefusal,
 } from "../../decisions/allocation/reasons.ts"
 import { getRequestedPool } from "../../decisions/allocation/request.ts"
-import { quoteUntrustedText } from "../../common/plain-text.ts"
-import type { ServiceOutageCauseAndFix, DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
-import { findOtherControllerWritingServiceStatus } from "../flapping.ts"
-import { findResourceInWrongNamespace } from "../misplaced.ts"
+import { quoteText } from "../../common/plain-text.ts"
+import type { CauseExplanation, DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
+import { findStatusConflict } from "../flapping.ts"
+import { findMisplacedResource } from "../misplaced.ts"
 import { buildFailedCheck, buildPassedCheck } from "../checks.ts"
-import type { ServiceDiagnosisInput } from "../input.ts"
-import { listServiceAddresses, formatList, deduplicate, selectSingularOrPlural } from "../text.ts"
+import type { DiagnosisInput } from "../input.ts"
+import { listServiceAddresses, formatList, deduplicate, inflect } from "../text.ts"
 
 /** Checks that the Service has usable addresses, and explains why the controller assigns none. */
-export function checkAddressAssignment(input: ServiceDiagnosisInput): readonly ServiceDiagnosticCheck[] {
+export function checkAddress(input: DiagnosisInput): readonly ServiceCheck[] {
   const { allocation } = input
-  const conflict = findOtherControllerWritingServiceStatus(input)
+  const conflict = findStatusConflict(input)
   if (conflict !== undefined) return [buildFailedCheck({}, conflict)]
   const addresses = listServiceAddresses(input)
   if (addresses.length > 0 || allocation.kind === "other-class")
@@ -32,9 +32,9 @@ export function checkAddressAssignment(input: ServiceDiagnosisInput): readonly S
  * Such an address works only if the same node announces the Service.
  */
 function checkNodeAddress(
-  { service, nodes, pool, announced, installNamespace }: ServiceDiagnosisInput,
+  { service, nodes, pool, announced, installNamespace }: DiagnosisInput,
   address: string,
-): ServiceDiagnosticCheck {
+): ServiceCheck {
   const owner = nodes
     .values()
     .find(({ internalIPs, externalIPs = [] }) => [...internalIPs, ...externalIPs].some((ip) => ip === address))?.name
@@ -62,7 +62,7 @@ function checkNodeAddress(
 const describeMissingAddress = (service: string): string => `${service} has no address`
 
 function explainInvalidPools(
-  { service, installNamespace }: ServiceDiagnosisInput,
+  { service, installNamespace }: DiagnosisInput,
   errors: readonly string[],
 ): DiagnosisFinding {
   return {
@@ -76,7 +76,7 @@ function explainInvalidPools(
 }
 
 function explainUnwrittenStatus(
-  { service, installNamespace, controller }: ServiceDiagnosisInput,
+  { service, installNamespace, controller }: DiagnosisInput,
   wanted: readonly string[],
 ): DiagnosisFinding {
   const effect = describeMissingAddress(service.key)
@@ -107,7 +107,7 @@ function explainUnwrittenStatus(
   }
 }
 
-function explainUnassigned(input: ServiceDiagnosisInput, reasons: readonly AllocationReason[]): DiagnosisFinding {
+function explainUnassigned(input: DiagnosisInput, reasons: readonly AllocationReason[]): DiagnosisFinding {
   const last = reasons.findLast(({ kind }) => kind !== "pool-skipped")
   const explanation = last === undefined ? undefined : explainReason(input, last, reasons)
   const skipped = reasons.filter((reason) => reason.kind === "pool-skipped")
@@ -126,15 +126,15 @@ function explainUnassigned(input: ServiceDiagnosisInput, reasons: readonly Alloc
 }
 
 function explainReason(
-  input: ServiceDiagnosisInput,
+  input: DiagnosisInput,
   last: AllocationReason,
   reasons: readonly AllocationReason[],
-): ServiceOutageCauseAndFix | undefined {
+): CauseExplanation | undefined {
   const { installNamespace, service } = input
   switch (last.kind) {
     case "no-pools":
       return (
-        findResourceInWrongNamespace(input, ["IPAddressPool"]) ?? {
+        findMisplacedResource(input, ["IPAddressPool"]) ?? {
           cause: "no-pools",
           reason: "there is no IPAddressPool",
           fix: [
@@ -186,14 +186,14 @@ function explainReason(
   }
 }
 
-const explainInvalidRequest = ({ service }: ServiceDiagnosisInput): ServiceOutageCauseAndFix => ({
+const explainInvalidRequest = ({ service }: DiagnosisInput): CauseExplanation => ({
   cause: "request-invalid",
   reason: "the IP address or pool that the Service requests is invalid",
   fix: [{ text: "Correct the request", run: `kubectl -n ${service.namespace} edit service ${service.name}` }],
 })
 
 /** Explains why a requested address or pool was refused. */
-function explainRefusal(input: ServiceDiagnosisInput, refusal: AddressAllocationError): ServiceOutageCauseAndFix {
+function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): CauseExplanation {
   const { installNamespace, service } = input
   const edit = `kubectl -n ${service.namespace} edit service ${service.name}`
   switch (refusal.kind) {
@@ -201,9 +201,9 @@ function explainRefusal(input: ServiceDiagnosisInput, refusal: AddressAllocation
       return explainExhaustedPools(input, [refusal])
     case "pool-unknown":
       return (
-        findResourceInWrongNamespace(input, ["IPAddressPool"], refusal.pool) ?? {
+        findMisplacedResource(input, ["IPAddressPool"], refusal.pool) ?? {
           cause: "pool-unknown",
-          reason: `the requested pool ${quoteUntrustedText(refusal.pool)} does not exist in namespace ${installNamespace}`,
+          reason: `the requested pool ${quoteText(refusal.pool)} does not exist in namespace ${installNamespace}`,
           fix: [
             {
               text: "Set the annotation metallb.io/address-pool to an existing pool. To list the pools, run",
@@ -277,7 +277,7 @@ function explainRefusal(input: ServiceDiagnosisInput, refusal: AddressAllocation
     case "request-pool":
       return {
         cause: "request-invalid",
-        reason: `the requested address is not in the requested pool ${quoteUntrustedText(refusal.pool)}`,
+        reason: `the requested address is not in the requested pool ${quoteText(refusal.pool)}`,
         fix: [{ text: "Remove either the requested address or the requested pool from the Service", run: edit }],
       }
     case "none-available":
@@ -294,9 +294,9 @@ function explainRefusal(input: ServiceDiagnosisInput, refusal: AddressAllocation
 
 /** Explains why the pools have no address for the Service: they are full, or they have no range of a required IP family. */
 function explainExhaustedPools(
-  { installNamespace, pools, service }: ServiceDiagnosisInput,
-  refusals: readonly Extract<AddressAllocationError, { kind: "pool-exhausted" }>[],
-): ServiceOutageCauseAndFix {
+  { installNamespace, pools, service }: DiagnosisInput,
+  refusals: readonly Extract<AllocationRefusal, { kind: "pool-exhausted" }>[],
+): CauseExplanation {
   const lacking = refusals.map(({ pool, wanted }) => {
     const blocks = pools.find(({ name }) => name === pool)?.blocks
     const families = wanted.filter((family) => blocks?.every((block) => block.family !== family))
@@ -310,7 +310,7 @@ function explainExhaustedPools(
   if (full.length > 0)
     return {
       cause: "pool-full",
-      reason: selectSingularOrPlural(names, `pool ${list} has no free address`, `pools ${list} have no free address`),
+      reason: inflect(names, `pool ${list} has no free address`, `pools ${list} have no free address`),
       fix: [{ text: "Add addresses to the pool", run }],
     }
   const families = deduplicate(lacking.flatMap((entry) => entry.families.map((family) => ipFamilyNames[family])))
@@ -319,7 +319,7 @@ function explainExhaustedPools(
     reason:
       families.length > 1
         ? "the Service requires IPv4 and IPv6 from one pool, and no available pool has both"
-        : selectSingularOrPlural(
+        : inflect(
             names,
             `the Service requires an ${families.join()} address, and pool ${list} has no ${families.join()} range`,
             `the Service requires an ${families.join()} address, and pools ${list} have no ${families.join()} range`,
@@ -332,7 +332,7 @@ function explainExhaustedPools(
 }
 
 /** Explains why no pool assigned an address automatically. */
-function explainNoPool(input: ServiceDiagnosisInput, reasons: readonly AllocationReason[]): ServiceOutageCauseAndFix {
+function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason[]): CauseExplanation {
   const skipped = reasons.filter((reason) => reason.kind === "pool-skipped")
   const full = skipped.flatMap(({ cause }) =>
     cause !== "auto-assign-off" && cause.kind === "pool-exhausted" ? [cause] : [],

@@ -1,19 +1,19 @@
-import type { ServiceOutageCauseAndFix, DiagnosisFinding } from "../diagnosis.ts"
+import type { CauseExplanation, DiagnosisFinding } from "../diagnosis.ts"
 import { getNeighborProtocol } from "../summary-line.ts"
-import type { ServiceDiagnosisInput } from "../input.ts"
-import type { ObservedArpNdpReply } from "../observations.ts"
-import { getDataCollectedByDiagnosticProbe } from "../checks.ts"
+import type { DiagnosisInput } from "../input.ts"
+import type { ObservedReply } from "../observations.ts"
+import { getObservation } from "../checks.ts"
 import { listNodeInterfaces } from "../subnets.ts"
 import { formatList, formatSysctlName, deduplicate } from "../text.ts"
-import type { NeighborResolutionAttempt } from "./unanswered.ts"
+import type { ResolutionAttempt } from "./unanswered.ts"
 
 /** Finds a host other than the announcing node that answers ARP or NDP for the address. */
 export function findAddressConflict(
-  input: ServiceDiagnosisInput,
+  input: DiagnosisInput,
   leader: string,
-  resolutions: readonly NeighborResolutionAttempt[],
+  resolutions: readonly ResolutionAttempt[],
 ): DiagnosisFinding | undefined {
-  const findNode = ({ mac, node }: ObservedArpNdpReply) =>
+  const findNode = ({ mac, node }: ObservedReply) =>
     [leader, ...input.speakers].find((name) => listNodeInterfaces(input, name).some((link) => link.mac === mac)) ?? node
   const replies = resolutions.flatMap(({ address, byBroadcast }) =>
     byBroadcast.replies.map((reply) => ({ address, mac: reply.mac, node: findNode(reply) })),
@@ -31,10 +31,8 @@ export function findAddressConflict(
   }
 }
 
-function explainOtherHost(input: ServiceDiagnosisInput, address: string, mac: string): ServiceOutageCauseAndFix {
-  const neighbors = input.speakers.flatMap(
-    (node) => getDataCollectedByDiagnosticProbe(input, node, "interfaces")?.neighbors ?? [],
-  )
+function explainOtherHost(input: DiagnosisInput, address: string, mac: string): CauseExplanation {
+  const neighbors = input.speakers.flatMap((node) => getObservation(input, node, "interfaces")?.neighbors ?? [])
   const addresses = deduplicate(
     neighbors.flatMap((entry) => (entry.mac === mac && entry.address !== address ? entry.address : [])),
   )
@@ -56,12 +54,7 @@ function explainOtherHost(input: ServiceDiagnosisInput, address: string, mac: st
   }
 }
 
-function explainOtherNode(
-  input: ServiceDiagnosisInput,
-  address: string,
-  other: string,
-  leader: string,
-): ServiceOutageCauseAndFix {
+function explainOtherNode(input: DiagnosisInput, address: string, other: string, leader: string): CauseExplanation {
   const interfaces = listNodeInterfaces(input, other)
   const isIpv4 = !address.includes(":")
   const answersAll = isIpv4 && interfaces.some(({ arpIgnore, canAnnounce }) => canAnnounce && arpIgnore === 0)

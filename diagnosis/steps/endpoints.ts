@@ -1,40 +1,24 @@
-import type { DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
-import type { ServiceDiagnosisInput } from "../input.ts"
-import type { EndpointConnectionResult } from "../observations.ts"
-import type { DiagnosisProbePlan } from "../plan.ts"
-import {
-  buildFailedCheck,
-  buildInconclusiveCheckForUnfinishedProbe,
-  buildPassedCheck,
-  getDataCollectedByDiagnosticProbe,
-  buildInconclusiveCheck,
-} from "../checks.ts"
-import { isSameIpFamily } from "../subnets.ts"
-import {
-  listServiceAddresses,
-  formatList,
-  pluralize,
-  describeUnreachableAddresses,
-  deduplicate,
-  selectSingularOrPlural,
-} from "../text.ts"
+import type { DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
+import type { DiagnosisInput } from "../input.ts"
+import type { ObservedEndpoint } from "../observations.ts"
+import type { ProbePlan } from "../plan.ts"
+import { buildFailedCheck, buildUnprobedCheck, buildPassedCheck, getObservation, buildUnknownCheck } from "../checks.ts"
+import { isSameFamily } from "../subnets.ts"
+import { listServiceAddresses, formatList, pluralize, describeUnreachable, deduplicate, inflect } from "../text.ts"
 
 /** Checks that each announcing node can connect to each endpoint that it forwards to, on each TCP target port. */
-export function checkEndpointConnectivity(
-  input: ServiceDiagnosisInput,
-  { announcers }: DiagnosisProbePlan,
-): readonly ServiceDiagnosticCheck[] {
+export function checkEndpoints(input: DiagnosisInput, { announcers }: ProbePlan): readonly ServiceCheck[] {
   const { ports, externalTrafficPolicy } = input.service
   if (!ports.some(({ protocol }) => protocol === "TCP"))
     return [{ result: "not-applicable", message: "the Service has no TCP port" }]
   return announcers.flatMap((node) => {
-    const observation = getDataCollectedByDiagnosticProbe(input, node, "endpoints")
-    if (observation === undefined) return buildInconclusiveCheckForUnfinishedProbe(input, node, "endpoints", { node })
+    const observation = getObservation(input, node, "endpoints")
+    if (observation === undefined) return buildUnprobedCheck(input, node, "endpoints", { node })
     const used = observation.endpoints.filter(
       (endpoint) =>
         endpoint.ready &&
         (externalTrafficPolicy !== "Local" || endpoint.node === node) &&
-        listServiceAddresses(input).some((address) => isSameIpFamily(address, endpoint.address)),
+        listServiceAddresses(input).some((address) => isSameFamily(address, endpoint.address)),
     )
     const checks = [...Map.groupBy(used, ({ port }) => port)].map(([port, all]) => {
       const subject = { node, protocol: "TCP", port }
@@ -44,7 +28,7 @@ export function checkEndpointConnectivity(
     })
     if (observation.omitted > 0)
       return [
-        buildInconclusiveCheck(
+        buildUnknownCheck(
           { node },
           `${pluralize(observation.omitted, "endpoint port")} went untested because the Service has too many endpoints`,
         ),
@@ -56,10 +40,10 @@ export function checkEndpointConnectivity(
 }
 
 function explainEndpointFailure(
-  input: ServiceDiagnosisInput,
+  input: DiagnosisInput,
   from: string,
   port: number,
-  all: readonly EndpointConnectionResult[],
+  all: readonly ObservedEndpoint[],
 ): DiagnosisFinding {
   const { namespace } = input.service
   const bad = all.filter(({ outcome }) => outcome !== "accepted")
@@ -71,7 +55,7 @@ function explainEndpointFailure(
   const common = {
     effect: isPartial
       ? `${input.service.key} is unreliable at ${formatList(listServiceAddresses(input))}`
-      : describeUnreachableAddresses(input.service.key, listServiceAddresses(input)),
+      : describeUnreachable(input.service.key, listServiceAddresses(input)),
     measured: `${all.length - bad.length} of ${all.length} endpoints accept connections from ${from} on port ${port}`,
     fix: [],
   }
@@ -95,8 +79,8 @@ function explainEndpointFailure(
       evidence: ["Kubernetes still lists the unreachable endpoints as ready."],
       candidates: [nodeDown, { text: "A firewall blocks all traffic between the nodes" }],
     }
-  const acceptsLocally = ({ node = "", address }: EndpointConnectionResult) =>
-    getDataCollectedByDiagnosticProbe(input, node, "endpoints")?.endpoints.some(
+  const acceptsLocally = ({ node = "", address }: ObservedEndpoint) =>
+    getObservation(input, node, "endpoints")?.endpoints.some(
       (endpoint) => endpoint.address === address && endpoint.port === port && endpoint.outcome === "accepted",
     )
   if (bad.some(acceptsLocally))
@@ -111,7 +95,7 @@ function explainEndpointFailure(
     return {
       ...common,
       cause: isPartial ? "some-endpoints-refuse" : "endpoints-refuse",
-      reason: `${isPartial ? `${formatList(names)} ${selectSingularOrPlural(names, "refuses", "refuse")}` : "the endpoints refuse"} connections on port ${port}`,
+      reason: `${isPartial ? `${formatList(names)} ${inflect(names, "refuses", "refuse")}` : "the endpoints refuse"} connections on port ${port}`,
       candidates: [
         {
           text: "The application listens on a port other than targetPort, or only on localhost",
@@ -125,7 +109,7 @@ function explainEndpointFailure(
     ...common,
     cause: isPartial ? "some-endpoints-silent" : "endpoints-silent",
     certainty: "probable",
-    reason: `${formatList(names)} ${selectSingularOrPlural(names, "does", "do")} not answer on port ${port}`,
+    reason: `${formatList(names)} ${inflect(names, "does", "do")} not answer on port ${port}`,
     candidates: [
       { text: "The Pod is unresponsive or no longer exists", run: `kubectl -n ${namespace} describe pod ${pod}` },
       policy,

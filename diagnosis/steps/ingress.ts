@@ -1,53 +1,48 @@
-import { icmpErrorTexts } from "../../protocols/tcp/answer.ts"
-import type {
-  ServiceOutageCauseAndFix,
-  DiagnosisFinding,
-  ServiceDiagnosticCheck,
-  DiagnosticCheckTarget,
-} from "../diagnosis.ts"
-import type { ServiceDiagnosisInput } from "../input.ts"
+import { icmpReasons } from "../../protocols/tcp/answer.ts"
+import type { CauseExplanation, DiagnosisFinding, ServiceCheck, CheckSubject } from "../diagnosis.ts"
+import type { DiagnosisInput } from "../input.ts"
 import type { PortProbeResult, ServicePort } from "../observations.ts"
-import type { DiagnosisProbePlan } from "../plan.ts"
+import type { ProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
-  isDiagnosticProbeInapplicable,
-  buildInconclusiveCheckForUnfinishedProbe,
+  isProbeInapplicable,
+  buildUnprobedCheck,
   buildPassedCheck,
-  getDataCollectedByDiagnosticProbe,
-  buildInconclusiveCheck,
-  buildResultForUntestableTarget,
+  getObservation,
+  buildUnknownCheck,
+  buildUntestableCheck,
 } from "../checks.ts"
-import { findInterfacesInSubnet, listNodeInterfaces, isSameIpFamily, findSubnet } from "../subnets.ts"
+import { findAttachedInterfaces, listNodeInterfaces, isSameFamily, findSubnet } from "../subnets.ts"
 import {
   listServiceAddresses,
   formatList,
   formatPorts,
-  describeUnreachableAddresses,
+  describeUnreachable,
   deduplicate,
-  mayAddressBeAnnouncedByProtocol,
+  usesProtocol,
 } from "../text.ts"
 import { isDroppedByRpFilter } from "./return-path.ts"
-import { groupProbeResultsByIpAndBgpPeer } from "./routes.ts"
+import { collectRouterProbes } from "./routes.ts"
 
 type Probe = PortProbeResult & { readonly from: string }
 
 /** One path by which client traffic reaches a Service address: directly to an announcing node, or through a router. */
 interface Path {
   readonly kind: "layer2" | "next-hop" | "router"
-  readonly subject: DiagnosticCheckTarget & { readonly address: string }
+  readonly subject: CheckSubject & { readonly address: string }
   /** The name of the node or BGPPeer through which the tested traffic enters the cluster. */
   readonly name: string
   readonly probes: readonly Probe[]
 }
 
 /** Returns true if `loadBalancerSourceRanges` admits the source. As in kube-proxy, only ranges of the same IP family count. */
-function isAllowed({ sourceRanges }: ServiceDiagnosisInput, source: string): boolean {
-  const ranges = sourceRanges.filter((range) => isSameIpFamily(range, source))
+function isAllowed({ sourceRanges }: DiagnosisInput, source: string): boolean {
+  const ranges = sourceRanges.filter((range) => isSameFamily(range, source))
   return ranges.length === 0 || findSubnet(source, ranges) !== undefined
 }
 
 /** Checks that the Service's `loadBalancerSourceRanges` allow the client IP given with `troupe diagnose --from`. */
-export function checkLoadBalancerSourceRanges(input: ServiceDiagnosisInput): readonly ServiceDiagnosticCheck[] {
+export function checkSourceRanges(input: DiagnosisInput): readonly ServiceCheck[] {
   const { client, sourceRanges, service } = input
   if (client === undefined || isAllowed(input, client)) return []
   return [
@@ -70,10 +65,7 @@ export function checkLoadBalancerSourceRanges(input: ServiceDiagnosisInput): rea
 }
 
 /** Checks each port of each address on each announcing node and through each router. */
-export function checkServicePortsReachable(
-  input: ServiceDiagnosisInput,
-  plan: DiagnosisProbePlan,
-): readonly ServiceDiagnosticCheck[] {
+export function checkIngress(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
   const { leader, resolvers, nextHops } = plan
   const checkPath = (path: Path) => input.service.ports.map((port) => checkPort(input, path, port))
   function checkNode(kind: Path["kind"], node: string, address: string, probers: readonly string[]) {
@@ -82,36 +74,30 @@ export function checkServicePortsReachable(
     const untestable = "A node's ports cannot be tested without a second node on the same layer 2 segment."
     if (probers.length === 0)
       return [
-        buildResultForUntestableTarget(
-          subject,
-          untestable,
-          `${node} cannot be probed because no other node is on its segment`,
-        ),
+        buildUntestableCheck(subject, untestable, `${node} cannot be probed because no other node is on its segment`),
       ]
     return probers.flatMap((from) => {
-      const probes = getDataCollectedByDiagnosticProbe(input, from, probeName)?.filter(
-        (probe) => probe.address === address,
-      )
-      if (probes === undefined) return buildInconclusiveCheckForUnfinishedProbe(input, from, probeName, subject)
+      const probes = getObservation(input, from, probeName)?.filter((probe) => probe.address === address)
+      if (probes === undefined) return buildUnprobedCheck(input, from, probeName, subject)
       return checkPath({ kind, subject, name: node, probes: probes.map((probe) => ({ ...probe, from })) })
     })
   }
   const direct = listServiceAddresses(input).flatMap((address) => {
     const hasResolved = (node: string) =>
-      getDataCollectedByDiagnosticProbe(input, node, "answerers")?.some(
+      getObservation(input, node, "answerers")?.some(
         (resolution) => resolution.address === address && resolution.byBroadcast.replies.length > 0,
       )
     return [
-      ...(leader === undefined || !mayAddressBeAnnouncedByProtocol(input, address, "layer2")
+      ...(leader === undefined || !usesProtocol(input, address, "layer2")
         ? []
         : checkNode("layer2", leader, address, resolvers.filter(hasResolved))),
-      ...(mayAddressBeAnnouncedByProtocol(input, address, "bgp") ? nextHops : []).flatMap(({ node, prober }) => {
-        const canProbe = prober !== undefined && !isDiagnosticProbeInapplicable(input, prober, "nextHop")
+      ...(usesProtocol(input, address, "bgp") ? nextHops : []).flatMap(({ node, prober }) => {
+        const canProbe = prober !== undefined && !isProbeInapplicable(input, prober, "nextHop")
         return checkNode("next-hop", node, address, canProbe ? [prober] : [])
       }),
     ]
   })
-  const routed = groupProbeResultsByIpAndBgpPeer(input, plan).flatMap(({ address, peer, probes }) =>
+  const routed = collectRouterProbes(input, plan).flatMap(({ address, peer, probes }) =>
     checkPath({ kind: "router", subject: { address }, name: peer, probes }),
   )
   return [...direct, ...routed]
@@ -119,15 +105,15 @@ export function checkServicePortsReachable(
 
 const describePath = ({ kind, name }: Path): string => `${kind === "router" ? "through" : "on"} ${name}`
 
-function checkPort(input: ServiceDiagnosisInput, path: Path, { protocol, port }: ServicePort): ServiceDiagnosticCheck {
+function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: ServicePort): ServiceCheck {
   const subject = { ...path.subject, protocol, port }
   const [name, place] = [formatPorts([subject]), describePath(path)]
   if (protocol !== "TCP" && protocol !== "UDP")
-    return buildResultForUntestableTarget(subject, `${name} cannot be tested.`, `${protocol} is not probed`)
+    return buildUntestableCheck(subject, `${name} cannot be tested.`, `${protocol} is not probed`)
   const all = path.probes.filter((probe) => probe.protocol === protocol && probe.port === port)
-  if (all.length === 0) return buildInconclusiveCheck(subject, `${name} was not probed ${place}`)
+  if (all.length === 0) return buildUnknownCheck(subject, `${name} was not probed ${place}`)
   const reportUntestable = (reason: string) =>
-    buildResultForUntestableTarget(
+    buildUntestableCheck(
       subject,
       `${name} cannot be tested, because ${reason}.`,
       `${name} cannot be probed because ${reason}`,
@@ -144,20 +130,20 @@ function checkPort(input: ServiceDiagnosisInput, path: Path, { protocol, port }:
   const bad = probes.find(({ outcome }) => outcome !== "accepted" && (protocol === "TCP" || outcome !== "silent"))
   if (bad !== undefined) return buildFailedCheck(subject, explainPortFailure(input, path, bad))
   if (protocol === "UDP")
-    return buildResultForUntestableTarget(
+    return buildUntestableCheck(
       subject,
       `${name} may be open or filtered.`,
       `${name} returned no ICMP error, so the port is open or filtered`,
     )
   if (probes.length > 0) return buildPassedCheck(subject, `${name} accepts connections ${place}`)
-  return buildResultForUntestableTarget(
+  return buildUntestableCheck(
     subject,
     `Connections through router ${path.name} cannot be tested from the nodes.`,
     `${name} cannot be tested through router ${path.name}, because the router sent every test packet back to the probing node. That is normal if the probing node also advertises the address`,
   )
 }
 
-function explainPortFailure(input: ServiceDiagnosisInput, path: Path, probe: Probe): DiagnosisFinding {
+function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): DiagnosisFinding {
   const { address, protocol, port, from, outcome, unreachable } = probe
   const { namespace, name: service } = input.service
   const [name, place] = [formatPorts([probe]), describePath(path)]
@@ -165,7 +151,7 @@ function explainPortFailure(input: ServiceDiagnosisInput, path: Path, probe: Pro
   const symptom = `${name} ${isRejected ? "is rejected" : "times out"} ${place}`
   const icmp = unreachable === undefined ? "" : `, ICMP from ${unreachable.by}: ${unreachable.reason}`
   const common = {
-    effect: describeUnreachableAddresses(input.service.key, [address]),
+    effect: describeUnreachable(input.service.key, [address]),
     measured: `${symptom} (probed from ${from}${icmp})`,
     fix: [],
   }
@@ -198,7 +184,7 @@ function explainPortFailure(input: ServiceDiagnosisInput, path: Path, probe: Pro
     reason: symptom,
     commands: [{ text: `On ${node}`, run: `tcpdump -ni any host ${address}` }],
   } as const
-  if (protocol === "UDP" && unreachable?.reason === icmpErrorTexts.portClosed)
+  if (protocol === "UDP" && unreachable?.reason === icmpReasons.portClosed)
     return {
       ...uncertain,
       cause: "udp-port-closed",
@@ -230,10 +216,10 @@ function explainPortFailure(input: ServiceDiagnosisInput, path: Path, probe: Pro
  * - The Service address is outside the nodes' subnets.
  */
 function findSegmentProblem(
-  input: ServiceDiagnosisInput,
+  input: DiagnosisInput,
   { name: node, probes }: Path,
   probe: Probe,
-): ServiceOutageCauseAndFix | undefined {
+): CauseExplanation | undefined {
   const { address, mac, source = "" } = probe
   const findInterfaceName = (linkMac: string) =>
     listNodeInterfaces(input, node).find((link) => link.mac === linkMac)?.name ?? linkMac
@@ -261,7 +247,7 @@ function findSegmentProblem(
       ],
     }
   }
-  const isAttached = [node, probe.from].some((name) => findInterfacesInSubnet(input, name, address).length > 0)
+  const isAttached = [node, probe.from].some((name) => findAttachedInterfaces(input, name, address).length > 0)
   if (isAttached || probes.some(({ outcome }) => outcome === "accepted")) return undefined
   return {
     cause: "pool-outside-node-subnets",

@@ -1,27 +1,23 @@
 import { ipFromNumber } from "../../protocols/ip.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
-import type { ServiceOutageCauseAndFix, DiagnosisFinding } from "../diagnosis.ts"
-import type { ServiceDiagnosisInput } from "../input.ts"
-import type { NodeInterfaceStateAndSettings } from "../observations.ts"
-import { findInterfacesInSubnet, listNodeInterfaces, findAttachedSubnet } from "../subnets.ts"
-import { formatList, describeUnreachableAddresses } from "../text.ts"
+import type { CauseExplanation, DiagnosisFinding } from "../diagnosis.ts"
+import type { DiagnosisInput } from "../input.ts"
+import type { ObservedInterface } from "../observations.ts"
+import { findAttachedInterfaces, listNodeInterfaces, findAttachedSubnet } from "../subnets.ts"
+import { formatList, describeUnreachable } from "../text.ts"
 
 /** Checks the announcing node's network interfaces for a problem that keeps it from answering ARP or NDP for the address. */
 export function findInterfaceProblem(
-  input: ServiceDiagnosisInput,
+  input: DiagnosisInput,
   node: string,
   address: string,
 ): DiagnosisFinding | undefined {
   const found = explainBroadcastAddress(input, node, address) ?? explainUnusableInterface(input, node, address)
-  const effect = describeUnreachableAddresses(input.service.key, [address])
+  const effect = describeUnreachable(input.service.key, [address])
   return found && { ...found, effect, measured: found.reason }
 }
 
-function explainBroadcastAddress(
-  input: ServiceDiagnosisInput,
-  node: string,
-  address: string,
-): ServiceOutageCauseAndFix | undefined {
+function explainBroadcastAddress(input: DiagnosisInput, node: string, address: string): CauseExplanation | undefined {
   const subnet = findAttachedSubnet(input, node, address)
   if (subnet?.family !== "ipv4" || subnet.length > 30 || ipFromNumber(getPrefixBounds(subnet).last, "ipv4") !== address)
     return undefined
@@ -37,17 +33,13 @@ function explainBroadcastAddress(
   }
 }
 
-function explainUnusableInterface(
-  input: ServiceDiagnosisInput,
-  node: string,
-  address: string,
-): ServiceOutageCauseAndFix | undefined {
+function explainUnusableInterface(input: DiagnosisInput, node: string, address: string): CauseExplanation | undefined {
   const names = input.announced.layer2?.interfaces ?? "all"
-  const canAnswer = ({ canAnnounce, restriction }: NodeInterfaceStateAndSettings) =>
+  const canAnswer = ({ canAnnounce, restriction }: ObservedInterface) =>
     canAnnounce && restriction !== (address.includes(":") ? "no-link-local" : "no-broadcast")
   const selected = listNodeInterfaces(input, node).filter(({ name }) => names === "all" || names.includes(name))
-  if (names !== "all" && selected.length === 0) return buildMissingInterfaceFinding(input, node, names)
-  const attached = selected.filter((link) => findInterfacesInSubnet(input, node, address).includes(link))
+  if (names !== "all" && selected.length === 0) return describeMissingInterface(input, node, names)
+  const attached = selected.filter((link) => findAttachedInterfaces(input, node, address).includes(link))
   const needed = attached.length > 0 ? attached : selected
   const [link] = needed
   if (link === undefined || needed.some(canAnswer)) return undefined
@@ -105,11 +97,11 @@ function explainUnusableInterface(
 }
 
 /** Builds the cause and fix for a node that should announce a Service but has none of the L2Advertisement's interfaces. */
-export const buildMissingInterfaceFinding = (
-  { installNamespace }: ServiceDiagnosisInput,
+export const describeMissingInterface = (
+  { installNamespace }: DiagnosisInput,
   node: string,
   names: readonly string[],
-): ServiceOutageCauseAndFix => ({
+): CauseExplanation => ({
   cause: "interface-missing",
   reason: `the elected node ${node} has no usable interface ${formatList(names)}`,
   evidence: ["The interface does not exist, or the speaker's configuration excludes it."],

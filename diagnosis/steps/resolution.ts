@@ -1,74 +1,64 @@
-import { serviceReachableCondition } from "../../decisions/service-conditions.ts"
-import { listRecentArpNdpRequestSenders } from "../client.ts"
-import type { ServiceDiagnosticCheck } from "../diagnosis.ts"
+import { reachableCondition } from "../../decisions/service-conditions.ts"
+import { listRecentClients } from "../client.ts"
+import type { ServiceCheck } from "../diagnosis.ts"
 import { getNeighborProtocol } from "../summary-line.ts"
-import type { ServiceDiagnosisInput } from "../input.ts"
-import type { DiagnosisProbePlan } from "../plan.ts"
+import type { DiagnosisInput } from "../input.ts"
+import type { ProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
-  buildInconclusiveCheckForUnfinishedProbe,
+  buildUnprobedCheck,
   buildPassedCheck,
-  getDataCollectedByDiagnosticProbe,
-  buildInconclusiveCheck,
-  buildResultForUntestableTarget,
+  getObservation,
+  buildUnknownCheck,
+  buildUntestableCheck,
 } from "../checks.ts"
-import { findInterfacesInSubnet, listNodeInterfaces, findSubnet, findAttachedSubnet } from "../subnets.ts"
-import { listServiceAddresses, formatList, deduplicate, mayAddressBeAnnouncedByProtocol } from "../text.ts"
+import { findAttachedInterfaces, listNodeInterfaces, findSubnet, findAttachedSubnet } from "../subnets.ts"
+import { listServiceAddresses, formatList, deduplicate, usesProtocol } from "../text.ts"
 import { findAddressConflict } from "./conflicts.ts"
 import { findInterfaceProblem } from "./interfaces.ts"
-import { explainNoLayer2Announcement } from "./unannounced/layer2.ts"
-import {
-  explainWhyServiceIsUnreachable,
-  type NeighborResolutionAttempt,
-  explainUnansweredArpNdpRequests,
-} from "./unanswered.ts"
+import { explainNoLayer2 } from "./unannounced/layer2.ts"
+import { explainReportedLoss, type ResolutionAttempt, explainUnanswered } from "./unanswered.ts"
 
 /** Checks for each address that clients on its segment can resolve it by ARP or NDP. */
-export function checkArpNdpResolution(
-  input: ServiceDiagnosisInput,
-  { leader, resolvers }: DiagnosisProbePlan,
-): readonly ServiceDiagnosticCheck[] {
+export function checkResolution(input: DiagnosisInput, { leader, resolvers }: ProbePlan): readonly ServiceCheck[] {
   return listServiceAddresses(input).flatMap((address) => {
     const missing = resolvers
-      .filter((node) => getDataCollectedByDiagnosticProbe(input, node, "answerers") === undefined)
-      .map((node) => buildInconclusiveCheckForUnfinishedProbe(input, node, "answerers", { address }))
+      .filter((node) => getObservation(input, node, "answerers") === undefined)
+      .map((node) => buildUnprobedCheck(input, node, "answerers", { address }))
     const resolutions = resolvers.flatMap((node) =>
-      (getDataCollectedByDiagnosticProbe(input, node, "answerers") ?? [])
+      (getObservation(input, node, "answerers") ?? [])
         .filter((attempt) => attempt.address === address)
         .map((attempt) => ({ ...attempt, node })),
     )
-    if (leader === undefined || !mayAddressBeAnnouncedByProtocol(input, address, "layer2"))
+    if (leader === undefined || !usesProtocol(input, address, "layer2"))
       return [...missing, ...resolutions.flatMap((attempt) => checkBgpOnly(input, attempt))]
     return [...missing, ...checkLayer2(input, leader, address, resolutions)]
   })
 }
 
-const isAnswered = ({ byBroadcast }: NeighborResolutionAttempt): boolean => byBroadcast.replies.length > 0
+const isAnswered = ({ byBroadcast }: ResolutionAttempt): boolean => byBroadcast.replies.length > 0
 
 function checkLayer2(
-  input: ServiceDiagnosisInput,
+  input: DiagnosisInput,
   node: string,
   address: string,
-  all: readonly NeighborResolutionAttempt[],
-): readonly ServiceDiagnosticCheck[] {
+  all: readonly ResolutionAttempt[],
+): readonly ServiceCheck[] {
   const subject = { address, node }
   const protocol = getNeighborProtocol(address)
-  if (getDataCollectedByDiagnosticProbe(input, node, "interfaces") === undefined)
-    return [buildInconclusiveCheckForUnfinishedProbe(input, node, "interfaces", subject)]
+  if (getObservation(input, node, "interfaces") === undefined)
+    return [buildUnprobedCheck(input, node, "interfaces", subject)]
   const finding = findInterfaceProblem(input, node, address) ?? findAddressConflict(input, node, all)
   if (finding !== undefined) return [buildFailedCheck(subject, finding)]
 
-  const hasSubnet = findInterfacesInSubnet(input, node, address).length > 0 || all.some(({ isInSubnet }) => isInSubnet)
+  const hasSubnet = findAttachedInterfaces(input, node, address).length > 0 || all.some(({ isInSubnet }) => isInSubnet)
   const resolutions = all.filter(({ isInSubnet }) => isInSubnet === hasSubnet)
   const subnetChecks = hasSubnet ? [] : checkForeignSubnet(input, node, address)
   if (resolutions.length === 0) {
     const check =
       input.silentSpeakers.size > 0
-        ? buildInconclusiveCheck(
-            subject,
-            `${protocol} was not tested because no other speaker on the segment responded`,
-          )
-        : buildResultForUntestableTarget(
+        ? buildUnknownCheck(subject, `${protocol} was not tested because no other speaker on the segment responded`)
+        : buildUntestableCheck(
             subject,
             `${protocol} cannot be tested without a second node on the same layer 2 segment.`,
             `${protocol} cannot be tested because no other node is on the segment of ${node}`,
@@ -93,8 +83,8 @@ function checkLayer2(
         `${node} answers ${protocol} requests from ${formatList(deduplicate(answered.map((attempt) => attempt.node)))}`,
       )
     const isNeeded = hasSubnet || input.announced.layer2?.interfaces !== "all" || !resolutions.some(isAnswered)
-    if (isNeeded) return buildFailedCheck(subject, explainUnansweredArpNdpRequests(input, node, address, lost))
-    return buildInconclusiveCheck(
+    if (isNeeded) return buildFailedCheck(subject, explainUnanswered(input, node, address, lost))
+    return buildUnknownCheck(
       subject,
       `${node} does not answer the ${protocol} requests that other nodes send on interface ${name}, so clients on that network may get no answer either. In the L2Advertisement, set spec.interfaces to the interfaces that face the clients`,
     )
@@ -103,15 +93,11 @@ function checkLayer2(
 }
 
 /** Checks whether clients can reach a layer 2 Service address that is outside the nodes' subnets. */
-function checkForeignSubnet(
-  input: ServiceDiagnosisInput,
-  node: string,
-  address: string,
-): readonly ServiceDiagnosticCheck[] {
+function checkForeignSubnet(input: DiagnosisInput, node: string, address: string): readonly ServiceCheck[] {
   const { layer2, bgp } = input.announced
   // An address outside the nodes' subnets is fine if BGP advertises it, or if a host recently sent an ARP or NDP
   // request for it.
-  if (bgp.length > 0 || listRecentArpNdpRequestSenders(input).some((client) => client.address === address)) return []
+  if (bgp.length > 0 || listRecentClients(input).some((client) => client.address === address)) return []
   const message = `pool ${input.pool?.name ?? ""} is outside all subnets of the nodes and may be unreachable. No client or router has sent an ${getNeighborProtocol(address)} request for the address recently`
   const isIntended = listNodeInterfaces(input, node).some(
     ({ name, addresses }) =>
@@ -121,12 +107,12 @@ function checkForeignSubnet(
   )
   return [
     isIntended
-      ? buildResultForUntestableTarget(
+      ? buildUntestableCheck(
           { address },
           "The address pool is outside the nodes' subnets, so the nodes cannot test whether clients reach it.",
           message,
         )
-      : buildInconclusiveCheck({ address }, message),
+      : buildUnknownCheck({ address }, message),
   ]
 }
 
@@ -134,19 +120,16 @@ function checkForeignSubnet(
  * Checks that a BGP-only address is outside the nodes' subnet. Otherwise, clients in that subnet would use ARP or NDP instead of
  * the BGP route, and get no answer.
  */
-function checkBgpOnly(
-  input: ServiceDiagnosisInput,
-  resolution: NeighborResolutionAttempt,
-): readonly ServiceDiagnosticCheck[] {
+function checkBgpOnly(input: DiagnosisInput, resolution: ResolutionAttempt): readonly ServiceCheck[] {
   const { address, node } = resolution
   const subnet = findAttachedSubnet(input, node, address)?.text
-  if (subnet === undefined) return [buildInconclusiveCheckForUnfinishedProbe(input, node, "interfaces", { address })]
+  if (subnet === undefined) return [buildUnprobedCheck(input, node, "interfaces", { address })]
   if (input.client !== undefined && findSubnet(input.client, [subnet]) === undefined) return []
   const protocol = getNeighborProtocol(address)
   const [reply] = resolution.byBroadcast.replies
   if (reply !== undefined)
     return [
-      buildInconclusiveCheck(
+      buildUnknownCheck(
         { address },
         `${reply.node ?? reply.mac} answers ${protocol} for ${address}, which is announced by BGP only. The cause may be proxy ${protocol} or an address conflict`,
       ),
@@ -171,9 +154,7 @@ function checkBgpOnly(
         ],
         // If the pool already has an L2Advertisement, do not suggest adding one.
         // Explain instead why no node answers ARP or NDP.
-        ...(input.pool?.l2Advertisements.length
-          ? explainNoLayer2Announcement(input, [...input.announced.verdicts.values()])
-          : {}),
+        ...(input.pool?.l2Advertisements.length ? explainNoLayer2(input, [...input.announced.verdicts.values()]) : {}),
       },
     ),
   ]
@@ -183,12 +164,12 @@ function checkBgpOnly(
  * Reports a failure if the Service's `Reachable` condition shows unanswered ARP or NDP requests. The diagnosis falls back to this
  * check when it runs no network probes.
  */
-export function checkServiceReachableCondition(input: ServiceDiagnosisInput): readonly ServiceDiagnosticCheck[] {
-  const condition = input.service.conditions?.[serviceReachableCondition.type]
+export function checkSpeakerReports(input: DiagnosisInput): readonly ServiceCheck[] {
+  const condition = input.service.conditions?.[reachableCondition.type]
   const node = input.announced.layer2?.node
-  if (node === undefined || condition?.status !== serviceReachableCondition.status || condition.reason === "NoSession")
+  if (node === undefined || condition?.status !== reachableCondition.status || condition.reason === "NoSession")
     return []
   const addresses = listServiceAddresses(input)
   const address = addresses.find((candidate) => condition.message.includes(` ${candidate}:`)) ?? addresses[0] ?? ""
-  return [buildFailedCheck({ address, node }, explainWhyServiceIsUnreachable(input, node, address, condition.reason))]
+  return [buildFailedCheck({ address, node }, explainReportedLoss(input, node, address, condition.reason))]
 }

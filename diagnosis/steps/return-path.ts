@@ -1,45 +1,38 @@
 import { apiGroup } from "../../common/api-group.ts"
-import { type ServiceClientToDiagnose, selectClientForReturnPathCheck } from "../client.ts"
-import type { DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
-import type { ServiceDiagnosisInput } from "../input.ts"
-import type {
-  InterfaceReversePathFilterState,
-  ReversePathFilterProbeResult,
-  RouteToClientSubnet,
-} from "../observations.ts"
-import type { DiagnosisProbePlan } from "../plan.ts"
+import { type DiagnosedClient, selectClient } from "../client.ts"
+import type { DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
+import type { DiagnosisInput } from "../input.ts"
+import type { IngressInterface, ReturnPathObservation, SourceRoute } from "../observations.ts"
+import type { ProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
-  isDiagnosticProbeInapplicable,
-  buildInconclusiveCheckForUnfinishedProbe,
+  isProbeInapplicable,
+  buildUnprobedCheck,
   buildPassedCheck,
-  getDataCollectedByDiagnosticProbe,
-  buildInconclusiveCheck,
-  buildResultForUntestableTarget,
+  getObservation,
+  buildUnknownCheck,
+  buildUntestableCheck,
 } from "../checks.ts"
-import { findInterfacesInSubnet, isSameIpFamily, findSubnet } from "../subnets.ts"
+import { findAttachedInterfaces, isSameFamily, findSubnet } from "../subnets.ts"
 import { listServiceAddresses, formatList, formatSysctlName } from "../text.ts"
 
 const outsidePath = "The network path from external clients cannot be tested from inside the cluster."
 
 /** Checks that each announcing node accepts the client's packets and has a route back to the client. Covers IPv4 only. */
-export function checkRouteBackToClient(
-  input: ServiceDiagnosisInput,
-  { announcers, leader }: DiagnosisProbePlan,
-): readonly ServiceDiagnosticCheck[] {
-  const client = selectClientForReturnPathCheck(input)
+export function checkReturnPath(input: DiagnosisInput, { announcers, leader }: ProbePlan): readonly ServiceCheck[] {
+  const client = selectClient(input)
   if (
     input.client !== undefined &&
-    !listServiceAddresses(input).some((address) => isSameIpFamily(address, input.client ?? ""))
+    !listServiceAddresses(input).some((address) => isSameFamily(address, input.client ?? ""))
   )
-    return [buildInconclusiveCheck({}, `the Service has no address in the IP family of ${input.client}`)]
+    return [buildUnknownCheck({}, `the Service has no address in the IP family of ${input.client}`)]
   const checks = announcers.flatMap((node) => {
-    if (isDiagnosticProbeInapplicable(input, node, "returnPath") || client?.address.includes(":")) return []
-    const observation = getDataCollectedByDiagnosticProbe(input, node, "returnPath")
-    if (observation === undefined) return buildInconclusiveCheckForUnfinishedProbe(input, node, "returnPath", { node })
+    if (isProbeInapplicable(input, node, "returnPath") || client?.address.includes(":")) return []
+    const observation = getObservation(input, node, "returnPath")
+    if (observation === undefined) return buildUnprobedCheck(input, node, "returnPath", { node })
     const needed = ["interfaces", ...(node === leader ? (["clients"] as const) : ["routers" as const])] as const
-    const missing = needed.find((probeName) => getDataCollectedByDiagnosticProbe(input, node, probeName) === undefined)
-    if (missing !== undefined) return buildInconclusiveCheckForUnfinishedProbe(input, node, missing, { node })
+    const missing = needed.find((probeName) => getObservation(input, node, probeName) === undefined)
+    if (missing !== undefined) return buildUnprobedCheck(input, node, missing, { node })
     const links = selectIngressLinks(input, node, observation)
     if (links.length === 0) return []
     return [
@@ -51,22 +44,22 @@ export function checkRouteBackToClient(
     client === undefined
       ? "cannot check the route back to the client without its address. Pass it with --from"
       : "the network path outside the cluster cannot be probed"
-  return [...checks, buildResultForUntestableTarget({}, outsidePath, message)]
+  return [...checks, buildUntestableCheck({}, outsidePath, message)]
 }
 
 /** Selects the interfaces on which `node` receives the Service's traffic, either from BGP peers or from layer 2 clients. */
 function selectIngressLinks(
-  input: ServiceDiagnosisInput,
+  input: DiagnosisInput,
   node: string,
-  { arriving }: ReversePathFilterProbeResult,
-): readonly InterfaceReversePathFilterState[] {
+  { arriving }: ReturnPathObservation,
+): readonly IngressInterface[] {
   const { layer2, bgp } = input.announced
   const peers = bgp.flatMap((route) => (route.node === node ? route.peers : []))
-  const routed = (getDataCollectedByDiagnosticProbe(input, node, "routers") ?? []).flatMap((probe) =>
+  const routed = (getObservation(input, node, "routers") ?? []).flatMap((probe) =>
     peers.includes(probe.peer) ? probe.interface : [],
   )
   const attached = listServiceAddresses(input).flatMap((address) =>
-    findInterfacesInSubnet(input, node, address).map(({ name }) => name),
+    findAttachedInterfaces(input, node, address).map(({ name }) => name),
   )
   const isAnnouncedOn = (name: string) =>
     layer2?.node === node &&
@@ -75,28 +68,28 @@ function selectIngressLinks(
   return arriving.filter((link) => routed.includes(link.interface) || isAnnouncedOn(link.interface))
 }
 
-const findRoute = ({ sources }: InterfaceReversePathFilterState, client: string): RouteToClientSubnet | undefined =>
+const findRoute = ({ sources }: IngressInterface, client: string): SourceRoute | undefined =>
   sources.find(({ prefix }) => findSubnet(client, [prefix]) !== undefined)
 
 /** Returns true if strict reverse path filtering (`rp_filter`) on the node's interface drops packets from `source`. */
 export const isDroppedByRpFilter = (
-  input: ServiceDiagnosisInput,
+  input: DiagnosisInput,
   node: string,
   interfaceName: string,
   source: string,
 ): boolean =>
-  (getDataCollectedByDiagnosticProbe(input, node, "returnPath")?.arriving ?? []).some(
+  (getObservation(input, node, "returnPath")?.arriving ?? []).some(
     (link) => link.interface === interfaceName && link.rpFilter === 1 && findRoute(link, source)?.accepted === false,
   )
 
 function checkClient(
-  input: ServiceDiagnosisInput,
+  input: DiagnosisInput,
   node: string,
-  links: readonly InterfaceReversePathFilterState[],
-  { address, description }: ServiceClientToDiagnose,
-): ServiceDiagnosticCheck {
+  links: readonly IngressInterface[],
+  { address, description }: DiagnosedClient,
+): ServiceCheck {
   if (links.some(({ omittedSources }) => omittedSources > 0))
-    return buildResultForUntestableTarget(
+    return buildUntestableCheck(
       { node },
       "A node's routing table is too large to check the route back to the client.",
       `the routing table of ${node} is too large to check the route back to the client`,
@@ -132,11 +125,11 @@ function checkClient(
  * Used if `troupe diagnose` runs without `--from`.
  */
 function checkRoutedClients(
-  input: ServiceDiagnosisInput,
+  input: DiagnosisInput,
   node: string,
-  links: readonly InterfaceReversePathFilterState[],
-  observation: ReversePathFilterProbeResult,
-): readonly ServiceDiagnosticCheck[] {
+  links: readonly IngressInterface[],
+  observation: ReturnPathObservation,
+): readonly ServiceCheck[] {
   const link = links.find(({ rpFilter }) => rpFilter === 1)
   const route = link?.sources.find(
     ({ prefix, gateway }) =>
@@ -148,7 +141,7 @@ function checkRoutedClients(
   const finding = explainReversePathFilter(node, link, route, route.prefix)
   if (observation.reversePathDropsNow === 0)
     return [
-      buildInconclusiveCheck(
+      buildUnknownCheck(
         { node },
         `the reverse path filter on interface ${link.interface} of ${node} drops client traffic from ${route.prefix}. To test a specific client, pass its address with --from`,
       ),
@@ -159,8 +152,8 @@ function checkRoutedClients(
 
 function explainReversePathFilter(
   node: string,
-  { interface: name }: InterfaceReversePathFilterState,
-  route: RouteToClientSubnet,
+  { interface: name }: IngressInterface,
+  route: SourceRoute,
   source: string,
 ): Omit<DiagnosisFinding, "effect"> {
   // The suggested `ip route replace` command must not change the default route, so `0.0.0.0/0` becomes a placeholder.

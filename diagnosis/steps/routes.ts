@@ -1,44 +1,36 @@
-import { icmpErrorTexts } from "../../protocols/tcp/answer.ts"
-import type { DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
-import type { ServiceDiagnosisInput } from "../input.ts"
-import type { PortProbeResultThroughRouter } from "../observations.ts"
-import type { DiagnosisProbePlan } from "../plan.ts"
+import { icmpReasons } from "../../protocols/tcp/answer.ts"
+import type { DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
+import type { DiagnosisInput } from "../input.ts"
+import type { RouterObservation } from "../observations.ts"
+import type { ProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
-  isDiagnosticProbeInapplicable,
-  buildInconclusiveCheckForUnfinishedProbe,
+  isProbeInapplicable,
+  buildUnprobedCheck,
   buildPassedCheck,
-  getDataCollectedByDiagnosticProbe,
-  buildResultForUntestableTarget,
+  getObservation,
+  buildUntestableCheck,
 } from "../checks.ts"
-import {
-  listServiceAddresses,
-  describeUnreachableAddresses,
-  deduplicate,
-  mayAddressBeAnnouncedByProtocol,
-} from "../text.ts"
+import { listServiceAddresses, describeUnreachable, deduplicate, usesProtocol } from "../text.ts"
 
 /** The results of probing the ports of one Service address through one BGP router. */
-interface ServiceIpProbeResultsViaBgpPeer {
+interface RouterProbes {
   readonly address: string
   readonly peer: string
-  readonly probes: readonly (PortProbeResultThroughRouter & { readonly from: string })[]
+  readonly probes: readonly (RouterObservation & { readonly from: string })[]
 }
 
-const listRouterProbers = ({ probeNames }: DiagnosisProbePlan): readonly string[] =>
+const listRouterProbers = ({ probeNames }: ProbePlan): readonly string[] =>
   [...probeNames].flatMap(([node, names]) => (names.includes("routers") ? node : []))
 
 /** Collects the results of the probes that were sent through BGP routers, grouped by Service address and router. */
-export function groupProbeResultsByIpAndBgpPeer(
-  input: ServiceDiagnosisInput,
-  plan: DiagnosisProbePlan,
-): readonly ServiceIpProbeResultsViaBgpPeer[] {
+export function collectRouterProbes(input: DiagnosisInput, plan: ProbePlan): readonly RouterProbes[] {
   const { sessions = [], announced } = input
   const isDown = (node: string, peer: string) =>
     sessions.some((session) => session.node === node && session.peer === peer && session.state !== "established")
   const peers = deduplicate(announced.bgp.flatMap((route) => route.peers.filter((peer) => !isDown(route.node, peer))))
   const all = listRouterProbers(plan).flatMap((from) =>
-    (getDataCollectedByDiagnosticProbe(input, from, "routers") ?? []).map((probe) => ({ ...probe, from })),
+    (getObservation(input, from, "routers") ?? []).map((probe) => ({ ...probe, from })),
   )
   // Returns the BGP peers that should have a route to the address, because their sessions carry its IP family.
   function selectPeers(address: string): readonly string[] {
@@ -51,7 +43,7 @@ export function groupProbeResultsByIpAndBgpPeer(
     return eligible.length > 0 ? eligible : peers
   }
   return listServiceAddresses(input).flatMap((address) =>
-    (mayAddressBeAnnouncedByProtocol(input, address, "bgp") ? selectPeers(address) : []).map((peer) => ({
+    (usesProtocol(input, address, "bgp") ? selectPeers(address) : []).map((peer) => ({
       address,
       peer,
       probes: all.filter((probe) => probe.address === address && probe.peer === peer),
@@ -60,28 +52,23 @@ export function groupProbeResultsByIpAndBgpPeer(
 }
 
 /** Checks that each router has a route to each address. An established session does not prove that. */
-export function checkRoutesOnRouters(
-  input: ServiceDiagnosisInput,
-  plan: DiagnosisProbePlan,
-): readonly ServiceDiagnosticCheck[] {
+export function checkRoutes(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
   const missing = listRouterProbers(plan)
     .filter(
-      (node) =>
-        getDataCollectedByDiagnosticProbe(input, node, "routers") === undefined &&
-        !isDiagnosticProbeInapplicable(input, node, "routers"),
+      (node) => getObservation(input, node, "routers") === undefined && !isProbeInapplicable(input, node, "routers"),
     )
-    .map((node) => buildInconclusiveCheckForUnfinishedProbe(input, node, "routers", {}))
-  const checks = groupProbeResultsByIpAndBgpPeer(input, plan).map(({ address, peer, probes }) => {
+    .map((node) => buildUnprobedCheck(input, node, "routers", {}))
+  const checks = collectRouterProbes(input, plan).map(({ address, peer, probes }) => {
     if (probes.some(({ outcome }) => outcome === "accepted" || outcome === "looped-back"))
       return buildPassedCheck({ address }, `${peer} forwards packets for ${address}`)
-    const filtered: readonly string[] = [icmpErrorTexts.portClosed, icmpErrorTexts.prohibited]
+    const filtered: readonly string[] = [icmpReasons.portClosed, icmpReasons.prohibited]
     const rejected = probes.find(
       ({ unreachable }) => unreachable !== undefined && !filtered.includes(unreachable.reason),
     )
     if (rejected !== undefined) return buildFailedCheck({ address }, explainMissingRoute(input.service.key, rejected))
     // No probe succeeded, but no ICMP error reported a missing route either.
-    // Whether the router has a route is therefore unknown. `checkServicePortsReachable` reports the timeouts.
-    return buildResultForUntestableTarget(
+    // Whether the router has a route is therefore unknown. `checkIngress` reports the timeouts.
+    return buildUntestableCheck(
       { address },
       `The nodes cannot confirm that router ${peer} has a route to the Service.`,
       `probing from the nodes could not confirm that router ${peer} has a route to ${address}`,
@@ -92,13 +79,13 @@ export function checkRoutesOnRouters(
 
 function explainMissingRoute(
   service: string,
-  { address, peer, router, unreachable }: PortProbeResultThroughRouter,
+  { address, peer, router, unreachable }: RouterObservation,
 ): DiagnosisFinding {
-  const isCertain = unreachable?.by === router && unreachable.reason === icmpErrorTexts.noRoute
+  const isCertain = unreachable?.by === router && unreachable.reason === icmpReasons.noRoute
   return {
     cause: "router-has-no-route",
     certainty: isCertain ? "certain" : "probable",
-    effect: describeUnreachableAddresses(service, [address]),
+    effect: describeUnreachable(service, [address]),
     reason: isCertain
       ? `${peer} has no route to the address, although the BGP session is up`
       : `${peer} probably has no working route to the address, although the BGP session is up`,

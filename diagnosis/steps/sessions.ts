@@ -1,47 +1,46 @@
-import { formatElapsedTime } from "../../common/elapsed.ts"
-import { icmpErrorTexts } from "../../protocols/tcp/answer.ts"
-import type { TroubleshootingAdvice, DiagnosisFinding } from "../diagnosis.ts"
-import type { ServiceDiagnosisInput, NodeBgpSession } from "../input.ts"
-import { getDataCollectedByDiagnosticProbe } from "../checks.ts"
+import { formatElapsed } from "../../common/elapsed.ts"
+import { icmpReasons } from "../../protocols/tcp/answer.ts"
+import type { Advice, DiagnosisFinding } from "../diagnosis.ts"
+import type { DiagnosisInput, NodeSession } from "../input.ts"
+import { getObservation } from "../checks.ts"
 import {
-  classifyBgpConnectionError,
-  classifyBgpNotification,
-  type BgpSessionErrorCause,
-  type BgpSessionDownCause,
-  describeBgpSessionDown,
+  classifyLastAttempt,
+  classifyNotification,
+  type SessionErrorCause,
+  type SessionCause,
+  describeSessionDown,
 } from "../session-error.ts"
-import { listServiceAddresses, pluralize, describeUnreachableAddresses } from "../text.ts"
+import { listServiceAddresses, pluralize, describeUnreachable } from "../text.ts"
 
-type SessionFinding = BgpSessionDownCause &
-  Partial<Pick<DiagnosisFinding, "evidence" | "candidates" | "fix" | "commands">>
+type SessionFinding = SessionCause & Partial<Pick<DiagnosisFinding, "evidence" | "candidates" | "fix" | "commands">>
 
 /** Builds the finding for a Service whose BGP sessions are all down. The cause is derived from `firstSession` alone. */
-export function explainBgpSessionsDown(input: ServiceDiagnosisInput, firstSession: NodeBgpSession): DiagnosisFinding {
+export function explainSessionsDown(input: DiagnosisInput, firstSession: NodeSession): DiagnosisFinding {
   const { sessions = [], nowMs, installNamespace, announced } = input
-  const probed = getDataCollectedByDiagnosticProbe(input, firstSession.node, "sessions")?.sessions.find(
+  const probed = getObservation(input, firstSession.node, "sessions")?.sessions.find(
     ({ peer }) => peer === firstSession.peer,
   )
   const session = { ...firstSession, ...probed }
   const { node, peer, lostMs, lastError } = session
   const edit = `kubectl -n ${installNamespace} edit bgppeer ${peer}`
-  const reported = classifyBgpNotification(firstSession) ?? classifyBgpConnectionError(firstSession)
+  const reported = classifyNotification(firstSession) ?? classifyLastAttempt(firstSession)
   const finding: SessionFinding = (reported.cause === "bgp-session-down"
     ? explainAttempts(session, edit)
     : undefined) ?? {
     ...reported,
     ...buildAdvice(edit)[reported.cause],
   }
-  const since = lostMs === undefined ? "" : ` (lost ${formatElapsedTime(nowMs - lostMs)} ago)`
+  const since = lostMs === undefined ? "" : ` (lost ${formatElapsed(nowMs - lostMs)} ago)`
   return {
     fix: [],
     commands: [{ run: `troupe status bgp ${peer}` }],
     ...finding,
     effect:
       announced.layer2 === undefined
-        ? describeUnreachableAddresses(input.service.key, listServiceAddresses(input))
+        ? describeUnreachable(input.service.key, listServiceAddresses(input))
         : `${input.service.key} is announced by layer 2, but not by BGP`,
     measured: `0 of ${pluralize(sessions.length, "BGP session")} established${since}`,
-    reason: describeBgpSessionDown(session, finding),
+    reason: describeSessionDown(session, finding),
     evidence: [
       ...(finding.evidence ?? []),
       ...describePasswordChange(session, nowMs),
@@ -51,14 +50,14 @@ export function explainBgpSessionsDown(input: ServiceDiagnosisInput, firstSessio
 }
 
 /** Builds the diagnosis "no BGP session is up" when the session states are unavailable, for example because of RBAC. */
-export const explainBgpSessionDownCondition = (
-  input: ServiceDiagnosisInput,
+export const explainDownCondition = (
+  input: DiagnosisInput,
   /** The message of the Service's `Reachable` condition, which says why the BGP sessions are down. */
   conditionMessage: string,
 ): DiagnosisFinding => ({
   cause: "bgp-session-down",
   certainty: "probable",
-  effect: describeUnreachableAddresses(input.service.key, listServiceAddresses(input)),
+  effect: describeUnreachable(input.service.key, listServiceAddresses(input)),
   reason: conditionMessage.slice(conditionMessage.indexOf(": ") + 2),
   measured: "the speakers report that no BGP session is established",
   fix: [{ text: "Show the sessions", run: "troupe status bgp" }],
@@ -67,17 +66,17 @@ export const explainBgpSessionDownCondition = (
 const soonMs = 180_000
 
 function describePasswordChange(
-  { node, peer, passwordChangedMs, lostMs }: NodeBgpSession,
+  { node, peer, passwordChangedMs, lostMs }: NodeSession,
   nowMs: number,
 ): readonly string[] {
   if (passwordChangedMs === undefined) return []
   const beforeMs = lostMs === undefined ? Number.NaN : lostMs - passwordChangedMs
-  const change = `The password for ${peer} changed on ${node} ${formatElapsedTime(nowMs - passwordChangedMs)} ago.`
+  const change = `The password for ${peer} changed on ${node} ${formatElapsed(nowMs - passwordChangedMs)} ago.`
   const suspicion = "The BGP session was lost soon after the password changed, so the new password may be the cause."
   return [beforeMs >= 0 && beforeMs < soonMs ? `${change} ${suspicion}` : change]
 }
 
-const buildAdvice = (run: string): Record<BgpSessionErrorCause, Pick<SessionFinding, "candidates" | "fix">> => ({
+const buildAdvice = (run: string): Record<SessionErrorCause, Pick<SessionFinding, "candidates" | "fix">> => ({
   "bgp-wrong-as": {
     fix: [
       { text: "Set myASN to the AS number that the router expects, and peerASN to the router's own AS number", run },
@@ -118,7 +117,7 @@ const buildAdvice = (run: string): Record<BgpSessionErrorCause, Pick<SessionFind
 })
 
 /** Uses the results of test connections to explain why a BGP session is down. The tests use neither TCP MD5 nor TCP-AO. */
-function explainAttempts(session: NodeBgpSession, edit: string): SessionFinding | undefined {
+function explainAttempts(session: NodeSession, edit: string): SessionFinding | undefined {
   const { node, attempts, port = 179, address, vrf, authentication = "none" } = session
   if (attempts === undefined) return undefined
   const [plain, other, closed] = [attempts.unsigned, attempts.fromOtherAddress, attempts.toClosedPort].map((attempt) =>
@@ -130,7 +129,7 @@ function explainAttempts(session: NodeBgpSession, edit: string): SessionFinding 
     cause: SessionFinding["cause"],
     reason: string,
     evidence: string,
-    ...candidates: readonly TroubleshootingAdvice[]
+    ...candidates: readonly Advice[]
   ): SessionFinding => ({ cause, certainty: "probable", reason, evidence: [evidence], candidates })
   const firewall = {
     text: `A firewall blocks TCP port ${port}. To confirm, check on the router that no packets arrive`,
@@ -152,7 +151,7 @@ function explainAttempts(session: NodeBgpSession, edit: string): SessionFinding 
     }
   if (icmp !== undefined) {
     const evidence = `${icmp.by} replies with an ICMP error (${icmp.reason}).`
-    return icmp.reason === icmpErrorTexts.prohibited || icmp.reason === icmpErrorTexts.portClosed
+    return icmp.reason === icmpReasons.prohibited || icmp.reason === icmpReasons.portClosed
       ? buildProbableFinding("bgp-filtered", `a firewall blocks TCP port ${port}`, evidence, firewall)
       : buildProbableFinding(
           "bgp-no-route-to-router",
@@ -162,7 +161,7 @@ function explainAttempts(session: NodeBgpSession, edit: string): SessionFinding 
         )
   }
   if (plain === "refused")
-    return { ...classifyBgpConnectionError({ port, lastError: "refused" }), ...buildAdvice(edit)["bgp-port-closed"] }
+    return { ...classifyLastAttempt({ port, lastError: "refused" }), ...buildAdvice(edit)["bgp-port-closed"] }
   if (plain === "accepted" && hasPassword)
     return buildProbableFinding(
       "bgp-password-unexpected",

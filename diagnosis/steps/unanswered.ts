@@ -1,29 +1,29 @@
-import type { TroubleshootingAdvice, DiagnosisFinding } from "../diagnosis.ts"
+import type { Advice, DiagnosisFinding } from "../diagnosis.ts"
 import {
-  summarizeMissingArpNdpReply,
+  summarizeSilentLeader,
   getNeighborProtocol,
-  describeLostArpNdpReplies,
-  describeLostArpNdpRequests,
+  summarizeLostReplies,
+  summarizeLostRequests,
 } from "../summary-line.ts"
-import type { ServiceDiagnosisInput } from "../input.ts"
-import type { ArpNdpResolutionTestResult } from "../observations.ts"
-import { getDataCollectedByDiagnosticProbe } from "../checks.ts"
-import { findInterfacesInSubnet } from "../subnets.ts"
-import { formatList, pluralize, describeUnreachableAddresses, deduplicate } from "../text.ts"
+import type { DiagnosisInput } from "../input.ts"
+import type { ResolutionObservation } from "../observations.ts"
+import { getObservation } from "../checks.ts"
+import { findAttachedInterfaces } from "../subnets.ts"
+import { formatList, pluralize, describeUnreachable, deduplicate } from "../text.ts"
 
 /** One node's attempt to resolve one address on one interface. */
-export type NeighborResolutionAttempt = ArpNdpResolutionTestResult & { readonly node: string }
+export type ResolutionAttempt = ResolutionObservation & { readonly node: string }
 
 type Loss = Omit<DiagnosisFinding, "measured">
 
 /** Explains why the announcing node did not answer the ARP or NDP requests in `attempts`. */
-export function explainUnansweredArpNdpRequests(
-  input: ServiceDiagnosisInput,
+export function explainUnanswered(
+  input: DiagnosisInput,
   leader: string,
   address: string,
-  attempts: readonly NeighborResolutionAttempt[],
+  attempts: readonly ResolutionAttempt[],
 ): DiagnosisFinding {
-  const [protocol, effect] = [getNeighborProtocol(address), describeUnreachableAddresses(input.service.key, [address])]
+  const [protocol, effect] = [getNeighborProtocol(address), describeUnreachable(input.service.key, [address])]
   const nodes = formatList(deduplicate(attempts.map(({ node }) => node)))
   const links = formatList(deduplicate(attempts.map((attempt) => attempt.interface)))
   const measured = `${nodes} got no reply to ${protocol} requests for ${address} on ${links}`
@@ -52,9 +52,7 @@ export function explainUnansweredArpNdpRequests(
       commands: [suggestCapture(leader, address)],
     }
   }
-  const counts = getDataCollectedByDiagnosticProbe(input, leader, "receivedRequests")?.find(
-    (counters) => counters.address === address,
-  )
+  const counts = getObservation(input, leader, "receivedRequests")?.find((counters) => counters.address === address)
   const probes = counts?.probes.filter(({ mac }) => attempts.some(({ ownMac }) => ownMac === mac)) ?? []
   const received = probes.reduce((sum, probe) => sum + probe.byBroadcast + probe.unicastToThisNode, 0)
   const replied = probes.reduce((sum, probe) => sum + probe.repliesSent, 0)
@@ -88,13 +86,13 @@ export function explainUnansweredArpNdpRequests(
 }
 
 function explainWrongSegment(
-  input: ServiceDiagnosisInput,
+  input: DiagnosisInput,
   leader: string,
   address: string,
-  attempts: readonly NeighborResolutionAttempt[],
+  attempts: readonly ResolutionAttempt[],
 ): Omit<Loss, "effect"> | undefined {
   const names = input.announced.layer2?.interfaces ?? "all"
-  const attached = findInterfacesInSubnet(input, leader, address).map(({ name }) => name)
+  const attached = findAttachedInterfaces(input, leader, address).map(({ name }) => name)
   const run = `kubectl -n ${input.installNamespace} edit l2advertisements`
   if (attached.length > 0 && names !== "all" && !attached.some((name) => names.includes(name)))
     return {
@@ -112,8 +110,8 @@ function explainWrongSegment(
 }
 
 /** Uses the Service's Reachable condition to explain why ARP or NDP requests get no reply. Sends no probes. */
-export function explainWhyServiceIsUnreachable(
-  input: ServiceDiagnosisInput,
+export function explainReportedLoss(
+  input: DiagnosisInput,
   leader: string,
   address: string,
   reason: string,
@@ -127,13 +125,13 @@ export function explainWhyServiceIsUnreachable(
   }
 }
 
-const suggestCapture = (node: string, address: string): TroubleshootingAdvice => ({
+const suggestCapture = (node: string, address: string): Advice => ({
   text: `To find where packets are lost, compare captures on ${node} and on another node`,
   run: `tcpdump -eni any ${address.includes(":") ? "icmp6" : `arp host ${address}`}`,
 })
 
 /** Returns possible causes of unanswered ARP or NDP requests, keyed by the `reason` of the Service's `Reachable` condition. */
-function describeLosses({ service, installNamespace }: ServiceDiagnosisInput, leader: string, address: string) {
+function describeLosses({ service, installNamespace }: DiagnosisInput, leader: string, address: string) {
   const protocol = getNeighborProtocol(address)
   const firewall = { text: `A firewall on ${leader} filters ${protocol}`, run: "nft list ruleset; ebtables -L" }
   const antiSpoofing = {
@@ -148,20 +146,20 @@ function describeLosses({ service, installNamespace }: ServiceDiagnosisInput, le
     RequestsLost: {
       ...common,
       cause: "arp-requests-lost",
-      ...describeLostArpNdpRequests(service.key, address, leader),
+      ...summarizeLostRequests(service.key, address, leader),
       certainty: "probable",
       candidates: [antiSpoofing, firewall, speaker],
     },
     RepliesLost: {
       ...common,
       cause: "arp-replies-lost",
-      ...describeLostArpNdpReplies(service.key, address, leader, true),
+      ...summarizeLostReplies(service.key, address, leader, true),
       candidates: [antiSpoofing, firewall],
     },
     NotAnswering: {
       ...common,
       cause: "leader-does-not-reply",
-      ...summarizeMissingArpNdpReply(service.key, address, leader),
+      ...summarizeSilentLeader(service.key, address, leader),
       fix: [
         {
           text: "Look for send errors in the speaker's log",
@@ -173,7 +171,7 @@ function describeLosses({ service, installNamespace }: ServiceDiagnosisInput, le
       ...common,
       cause: "arp-unanswered",
       certainty: "probable",
-      effect: describeUnreachableAddresses(service.key, [address]),
+      effect: describeUnreachable(service.key, [address]),
       reason: `${protocol} requests get no reply from ${leader}`,
       candidates: [antiSpoofing, firewall, speaker],
     },

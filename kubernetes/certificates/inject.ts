@@ -1,25 +1,25 @@
 import { isDeepStrictEqual } from "node:util"
 import { ok, type Result } from "../../common/result.ts"
-import type { ApiServerClient } from "../client/cluster.ts"
-import { type ApiResourceCollection, crdCollection, defineApiCollection } from "../client/collections.ts"
-import { type ApiFailure, isNotFound } from "../client/failure.ts"
-import { isObject, type JsonObject, getObjectAt, asObjectArray } from "../client/json.ts"
-import { metallbFieldManagerQueryParams } from "./secret.ts"
+import type { ApiClient } from "../client/connection/api-client.ts"
+import { type Collection, crdCollection, defineCollection } from "../client/connection/collections.ts"
+import { type ApiFailure, isNotFound } from "../client/connection/failure.ts"
+import { isObject, type JsonObject, getObjectAt, asObjectArray } from "../client/connection/json.ts"
+import { fieldManagerQuery } from "./secret.ts"
 
 /** An object whose `caBundle` field must contain the CA certificate of Troupe's webhook server. */
-export interface WebhookCaInjectionTarget {
-  readonly collection: ApiResourceCollection
+export interface CaBundleTarget {
+  readonly collection: Collection
   readonly name: string
   /** Returns a copy of `object` with the CA bundle set. Returns undefined if `object` has no webhook. */
   readonly withBundle: (object: JsonObject, caBundle: string) => JsonObject | undefined
 }
 
-export type CaBundleInjectionResult = "written" | "unchanged" | "missing" | "no-webhook"
+export type InjectionResult = "written" | "unchanged" | "missing" | "no-webhook"
 
 /** The objects that tell the API server which CA to trust for the webhooks. */
-export const webhookCaInjectionTargets: readonly WebhookCaInjectionTarget[] = [
+export const caBundleTargets: readonly CaBundleTarget[] = [
   {
-    collection: defineApiCollection(
+    collection: defineCollection(
       "admissionregistration.k8s.io/v1",
       "validatingwebhookconfigurations",
       "ValidatingWebhookConfiguration",
@@ -51,11 +51,11 @@ export const webhookCaInjectionTargets: readonly WebhookCaInjectionTarget[] = [
 
 /** Writes the CA into the target's `caBundle` fields, unless it is already there. */
 export async function injectCaBundle(
-  cluster: ApiServerClient,
-  { collection, name, withBundle }: WebhookCaInjectionTarget,
+  cluster: ApiClient,
+  { collection, name, withBundle }: CaBundleTarget,
   caCert: string,
   signal: AbortSignal,
-): Promise<Result<CaBundleInjectionResult, ApiFailure>> {
+): Promise<Result<InjectionResult, ApiFailure>> {
   const { resource } = collection
   const path = `${collection.path}/${name}`
   // Parse integers exactly. A CRD's schema may contain int64 values, which must not be rounded when the CRD is written back.
@@ -69,7 +69,7 @@ export async function injectCaBundle(
     verb: "update",
     path,
     resource,
-    query: metallbFieldManagerQueryParams,
+    query: fieldManagerQuery,
     body: wanted,
     signal,
   })

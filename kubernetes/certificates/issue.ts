@@ -3,7 +3,7 @@ import "reflect-metadata"
 import { createPrivateKey, KeyObject, randomBytes, webcrypto } from "node:crypto"
 import * as x509 from "@peculiar/x509"
 import { SecretText } from "../../config/secret-text.ts"
-import { type WebhookCertificates, dayMs, type CertificateWithKey } from "./certificates.ts"
+import { type Certificates, dayMs, type KeyPair } from "./certificates.ts"
 
 type Keys = webcrypto.CryptoKeyPair
 
@@ -20,7 +20,7 @@ const validMs = 3650 * dayMs
 const backdateMs = 60 * 60 * 1000
 
 /** Issues a CA and a server certificate for `dnsName`, both valid for ten years. */
-export async function issueWebhookCertificates(dnsName: string, nowMs: number): Promise<WebhookCertificates> {
+export async function issueCertificates(dnsName: string, nowMs: number): Promise<Certificates> {
   const keys = await generateKeys()
   const subject = [{ O: ["metallb"] }, { CN: ["cert"] }]
   const cert = await x509.X509CertificateGenerator.createSelfSigned({
@@ -38,11 +38,7 @@ export async function issueWebhookCertificates(dnsName: string, nowMs: number): 
 }
 
 /** Issues a server certificate from an existing CA. */
-export async function issueServerCertificate(
-  ca: CertificateWithKey,
-  dnsName: string,
-  nowMs: number,
-): Promise<CertificateWithKey> {
+export async function issueServerCertificate(ca: KeyPair, dnsName: string, nowMs: number): Promise<KeyPair> {
   const keys = await generateKeys()
   const issuer = new x509.X509Certificate(ca.cert)
   const cert = await x509.X509CertificateGenerator.create({
@@ -60,7 +56,7 @@ export async function issueServerCertificate(
 }
 
 /** Issues a self-signed certificate for the metrics port. */
-export async function issueSelfSignedCertificate(nowMs: number): Promise<CertificateWithKey> {
+export async function issueSelfSigned(nowMs: number): Promise<KeyPair> {
   const keys = await generateKeys()
   const cert = await x509.X509CertificateGenerator.createSelfSigned({
     ...buildCommonFields(nowMs),
@@ -94,7 +90,7 @@ const generateKeys = (): Promise<Keys> => webcrypto.subtle.generateKey(algorithm
 const importKey = (key: SecretText): webcrypto.CryptoKey =>
   createPrivateKey(key.reveal()).toCryptoKey(algorithm, false, ["sign"])
 
-function toKeyPair(certificate: x509.X509Certificate, keys: Keys): CertificateWithKey {
+function toKeyPair(certificate: x509.X509Certificate, keys: Keys): KeyPair {
   const key = KeyObject.from(keys.privateKey).export({ type: "pkcs1", format: "pem" })
   return { cert: `${certificate.toString("pem")}\n`, key: new SecretText(String(key)) }
 }

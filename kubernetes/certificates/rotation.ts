@@ -1,34 +1,34 @@
-import type { ApiServerClient } from "../client/cluster.ts"
-import { secretCollection, withNameFieldSelector } from "../client/collections.ts"
-import { startInformer } from "../client/informer.ts"
-import type { ApiClientLogger } from "../client/log.ts"
-import { getResourceVersion } from "../client/metadata.ts"
+import type { ApiClient } from "../client/connection/api-client.ts"
+import { secretCollection, selectByName } from "../client/connection/collections.ts"
+import { startInformer } from "../client/watch/informer.ts"
+import type { ClientLog } from "../client/connection/log.ts"
+import { getResourceVersion } from "../client/connection/metadata.ts"
 import {
   toReconcileResult,
   type ReconcileResult,
-  type ReconcilerMetrics,
+  type ReconcilerCounts,
   startReconciler,
-} from "../client/reconciler.ts"
-import { systemClock, type ApiClientClock } from "../client/time.ts"
-import type { CertificateWithKey } from "./certificates.ts"
-import { injectCaBundle, type WebhookCaInjectionTarget, webhookCaInjectionTargets } from "./inject.ts"
-import { ensureWebhookCertificates } from "./secret.ts"
+} from "../client/writers/reconciler.ts"
+import { systemClock, type ApiClientClock } from "../client/connection/time.ts"
+import type { KeyPair } from "./certificates.ts"
+import { injectCaBundle, type CaBundleTarget, caBundleTargets } from "./inject.ts"
+import { ensureCertificates } from "./secret.ts"
 
-export interface CertificateRotationOptions {
-  readonly cluster: ApiServerClient
+export interface RotationOptions {
+  readonly cluster: ApiClient
   readonly namespace: string
   /** The name of the Secret with the certificates. It is created if it is missing. */
   readonly secretName: string
   /** The name that the API server connects to: `<service>.<namespace>.svc`. */
   readonly dnsName: string
   /** Called with the first server certificate and with each replacement. */
-  readonly serve: (pair: CertificateWithKey) => void
-  readonly log: ApiClientLogger
+  readonly serve: (pair: KeyPair) => void
+  readonly log: ClientLog
   readonly time?: ApiClientClock
 }
 
 export interface CertificateRotator {
-  counts(): ReconcilerMetrics
+  counts(): ReconcilerCounts
   stop(): Promise<void>
 }
 
@@ -39,16 +39,16 @@ const queueKey = "certificates"
  * Keeps the webhook certificates in the Secret valid, and injects the CA into the `caBundle` fields. It runs at startup, every
  * twelve hours, and when the Secret or an object with such a field changes.
  */
-export function startCertificateRotation(options: CertificateRotationOptions): CertificateRotator {
+export function rotateCertificates(options: RotationOptions): CertificateRotator {
   const { cluster, namespace, secretName, dnsName, serve, log, time = systemClock } = options
   const secret = { cluster, namespace, name: secretName, dnsName, log }
-  let served: CertificateWithKey | undefined
-  const lastOutcomes = new Map<WebhookCaInjectionTarget, string>()
+  let served: KeyPair | undefined
+  const lastOutcomes = new Map<CaBundleTarget, string>()
 
   const reconciler = startReconciler({ description: "webhook certificates", workers: 1, reconcile, log, time })
-  const watched = [{ collection: secretCollection(namespace), name: secretName }, ...webhookCaInjectionTargets]
+  const watched = [{ collection: secretCollection(namespace), name: secretName }, ...caBundleTargets]
   const informers = watched.map((object) => {
-    const collection = withNameFieldSelector(object.collection, object.name)
+    const collection = selectByName(object.collection, object.name)
     // Cache only the resourceVersion, because the object may be secret or large.
     const informer = startInformer({ cluster, collection, keep: getResourceVersion, log, time })
     informer.listen({ changed: () => reconciler.add(queueKey) })
@@ -57,12 +57,12 @@ export function startCertificateRotation(options: CertificateRotationOptions): C
   reconciler.add(queueKey)
 
   async function reconcile(_: string, signal: AbortSignal): Promise<ReconcileResult> {
-    const kept = await ensureWebhookCertificates(secret, time.wallMs(), signal)
+    const kept = await ensureCertificates(secret, time.wallMs(), signal)
     if (!kept.ok) return toReconcileResult(kept.error)
     const { certificates } = kept.value
     let hasWritten = kept.value.hasWritten
     let failed: ReconcileResult | undefined
-    for (const target of webhookCaInjectionTargets) {
+    for (const target of caBundleTargets) {
       const injected = await injectCaBundle(cluster, target, certificates.ca.cert, signal)
       if (!injected.ok) failed = toReconcileResult(injected.error)
       else {
@@ -80,7 +80,7 @@ export function startCertificateRotation(options: CertificateRotationOptions): C
     return failed ?? { kind: "done", hasWritten, requeueAfterMs: checkEveryMs }
   }
 
-  function logOutcome(target: WebhookCaInjectionTarget, outcome: string): void {
+  function logOutcome(target: CaBundleTarget, outcome: string): void {
     if (lastOutcomes.get(target) === outcome) return
     lastOutcomes.set(target, outcome)
     const { name, collection } = target

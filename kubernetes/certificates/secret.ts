@@ -1,54 +1,54 @@
 import { SecretText } from "../../config/secret-text.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { ApiServerClient } from "../client/cluster.ts"
-import { type ApiFailure, isNotFound } from "../client/failure.ts"
-import { isObject, type JsonObject, getObjectAt, asString } from "../client/json.ts"
-import type { ApiClientLogger } from "../client/log.ts"
-import { type WebhookCertificates, type CertificateFileName, certificateFileNames } from "./certificates.ts"
-import { issueCertificatesInSubprocess, issueServerCertificateInSubprocess } from "./subprocess.ts"
-import { describeCertificateRenewalReason, decideCertificateRenewal, type CertificatePemFiles } from "./verdict.ts"
+import type { ApiClient } from "../client/connection/api-client.ts"
+import { type ApiFailure, isNotFound } from "../client/connection/failure.ts"
+import { isObject, type JsonObject, getObjectAt, asString } from "../client/connection/json.ts"
+import type { ClientLog } from "../client/connection/log.ts"
+import { type Certificates, type CertificateFileName, secretFiles } from "./certificates.ts"
+import { spawnIssueCertificates, spawnIssueServer } from "./subprocess.ts"
+import { describeRenewalReason, checkCertificates, type CertificatePems } from "./verdict.ts"
 
-export interface CertificateSecretOptions {
-  readonly cluster: ApiServerClient
+export interface CertificateSecret {
+  readonly cluster: ApiClient
   readonly namespace: string
   /** The name of the Secret, which is created if it is missing. */
   readonly name: string
   /** The DNS name of the server certificate. */
   readonly dnsName: string
-  readonly log: ApiClientLogger
+  readonly log: ClientLog
 }
 
-export interface EnsureCertificatesResult {
-  readonly certificates: WebhookCertificates
+export interface StoredCertificates {
+  readonly certificates: Certificates
   readonly hasWritten: boolean
 }
 
 /** The query parameters for writing certificates. Troupe uses the same field manager name as MetalLB. */
-export const metallbFieldManagerQueryParams = { fieldManager: "MetalLB" }
+export const fieldManagerQuery = { fieldManager: "MetalLB" }
 
 /** Reads the certificates from the Secret, and renews them if necessary. Returns an error on a write conflict. */
-export async function ensureWebhookCertificates(
-  { cluster, namespace, name, dnsName, log }: CertificateSecretOptions,
+export async function ensureCertificates(
+  { cluster, namespace, name, dnsName, log }: CertificateSecret,
   nowMs: number,
   signal: AbortSignal,
-): Promise<Result<EnsureCertificatesResult, ApiFailure>> {
+): Promise<Result<StoredCertificates, ApiFailure>> {
   const collection = `/api/v1/namespaces/${namespace}/secrets`
   const fetched = await cluster.request({ verb: "get", path: `${collection}/${name}`, resource: "secrets", signal })
   if (!fetched.ok && !isNotFound(fetched.error)) return fetched
   const secret = fetched.ok ? getObjectAt(fetched.value) : undefined
   const pems = decodePems(secret)
-  const verdict = decideCertificateRenewal(pems, dnsName, nowMs)
+  const verdict = checkCertificates(pems, dnsName, nowMs)
   const present = toCertificates(pems)
   if (verdict.decision === "keep") return ok({ certificates: present, hasWritten: false })
 
-  const reasons = verdict.reasons.map(describeCertificateRenewalReason)
+  const reasons = verdict.reasons.map(describeRenewalReason)
   log.info("new webhook certificates", { op: "certRotation", secret: `${namespace}/${name}`, reasons })
   const certificates =
     verdict.decision === "renew-all"
-      ? await issueCertificatesInSubprocess(dnsName, nowMs)
-      : { ca: present.ca, server: await issueServerCertificateInSubprocess(present.ca, dnsName, nowMs) }
+      ? await spawnIssueCertificates(dnsName, nowMs)
+      : { ca: present.ca, server: await spawnIssueServer(present.ca, dnsName, nowMs) }
   const body = withCertificates(secret, namespace, name, certificates)
-  const common = { resource: "secrets", query: metallbFieldManagerQueryParams, body, signal }
+  const common = { resource: "secrets", query: fieldManagerQuery, body, signal }
   const written = await cluster.request(
     secret === undefined
       ? { verb: "create", path: collection, ...common }
@@ -57,14 +57,12 @@ export async function ensureWebhookCertificates(
   return written.ok ? ok({ certificates, hasWritten: true }) : err(written.error)
 }
 
-function decodePems(secret: JsonObject | undefined): CertificatePemFiles {
+function decodePems(secret: JsonObject | undefined): CertificatePems {
   const data = getObjectAt(secret, "data")
-  return Object.fromEntries(
-    certificateFileNames.map((file) => [file, Buffer.from(asString(data[file]), "base64").toString()]),
-  )
+  return Object.fromEntries(secretFiles.map((file) => [file, Buffer.from(asString(data[file]), "base64").toString()]))
 }
 
-function toCertificates(pems: CertificatePemFiles): WebhookCertificates {
+function toCertificates(pems: CertificatePems): Certificates {
   const toKeyPair = (cert: CertificateFileName, key: CertificateFileName) => ({
     cert: pems[cert] ?? "",
     key: new SecretText(pems[key] ?? ""),
@@ -80,7 +78,7 @@ function withCertificates(
   secret: JsonObject | undefined,
   namespace: string,
   name: string,
-  { ca, server }: WebhookCertificates,
+  { ca, server }: Certificates,
 ): JsonObject {
   const files: Readonly<Record<CertificateFileName, string>> = {
     "ca.crt": ca.cert,

@@ -3,29 +3,29 @@ import path from "node:path"
 import { text } from "node:stream/consumers"
 import { fileURLToPath } from "node:url"
 import { SecretText } from "../../config/secret-text.ts"
-import type { WebhookCertificates, CertificateWithKey } from "./certificates.ts"
+import type { Certificates, KeyPair } from "./certificates.ts"
 
 /** A certificate and its private key as PEM text, for exchange with the child process that issues certificates. */
-export interface PemCertificateWithKey {
+export interface PemKeyPair {
   readonly cert: string
   readonly key: string
 }
 
-export type CertificateIssueRequest =
+export type CertificateRequest =
   | { readonly kind: "ca-and-server"; readonly dnsName: string; readonly nowMs: number }
-  | { readonly kind: "server"; readonly ca: PemCertificateWithKey; readonly dnsName: string; readonly nowMs: number }
+  | { readonly kind: "server"; readonly ca: PemKeyPair; readonly dnsName: string; readonly nowMs: number }
   | { readonly kind: "self-signed"; readonly nowMs: number }
 
-export interface CertificateGenerationResult {
-  readonly ca?: PemCertificateWithKey
-  readonly server: PemCertificateWithKey
+export interface IssuedCertificates {
+  readonly ca?: PemKeyPair
+  readonly server: PemKeyPair
 }
 
 /**
  * Issues a CA and a server certificate for `dnsName` in a child process.
  * @throws {Error} if that process fails.
  */
-export async function issueCertificatesInSubprocess(dnsName: string, nowMs: number): Promise<WebhookCertificates> {
+export async function spawnIssueCertificates(dnsName: string, nowMs: number): Promise<Certificates> {
   const { ca, server } = await runIssuer({ kind: "ca-and-server", dnsName, nowMs })
   if (ca === undefined)
     throw new Error("the subprocess that generates the webhook certificates returned no CA certificate")
@@ -36,11 +36,7 @@ export async function issueCertificatesInSubprocess(dnsName: string, nowMs: numb
  * Issues a server certificate from an existing CA in a child process.
  * @throws {Error} if that process fails.
  */
-export async function issueServerCertificateInSubprocess(
-  ca: CertificateWithKey,
-  dnsName: string,
-  nowMs: number,
-): Promise<CertificateWithKey> {
+export async function spawnIssueServer(ca: KeyPair, dnsName: string, nowMs: number): Promise<KeyPair> {
   const plain = { cert: ca.cert, key: ca.key.reveal() }
   return toKeyPair((await runIssuer({ kind: "server", ca: plain, dnsName, nowMs })).server)
 }
@@ -49,11 +45,11 @@ export async function issueServerCertificateInSubprocess(
  * Issues a self-signed certificate in a child process.
  * @throws {Error} if that process fails.
  */
-export async function issueSelfSignedCertInSubprocess(nowMs: number): Promise<CertificateWithKey> {
+export async function spawnIssueSelfSigned(nowMs: number): Promise<KeyPair> {
   return toKeyPair((await runIssuer({ kind: "self-signed", nowMs })).server)
 }
 
-const toKeyPair = ({ cert, key }: PemCertificateWithKey): CertificateWithKey => ({ cert, key: new SecretText(key) })
+const toKeyPair = ({ cert, key }: PemKeyPair): KeyPair => ({ cert, key: new SecretText(key) })
 
 const timeoutMs = 60_000
 /**
@@ -66,7 +62,7 @@ const program = fileURLToPath(new URL(`./issue-process${path.extname(import.meta
  * Issues certificates in a child process. The X.509 library is rarely needed, and loading it into this process would block for
  * 0.25 s and use 45 MB permanently.
  */
-async function runIssuer(request: CertificateIssueRequest): Promise<CertificateGenerationResult> {
+async function runIssuer(request: CertificateRequest): Promise<IssuedCertificates> {
   const child = spawn(process.execPath, [program], { stdio: ["pipe", "pipe", "ignore"], timeout: timeoutMs })
   const ended = new Promise<number | null>((resolve, reject) => {
     child.once("error", reject)
@@ -77,5 +73,5 @@ async function runIssuer(request: CertificateIssueRequest): Promise<CertificateG
   child.stdin.end(JSON.stringify(request))
   const [output, code] = await Promise.all([text(child.stdout), ended])
   if (code !== 0) throw new Error(`the child process that issues certificates failed with exit code ${code}`)
-  return JSON.parse(output) as CertificateGenerationResult
+  return JSON.parse(output) as IssuedCertificates
 }

@@ -2,17 +2,17 @@ import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto"
 import { dayMs, type CertificateFileName } from "./certificates.ts"
 
 /** PEM files by name. An empty file counts as missing. */
-export type CertificatePemFiles = Readonly<Partial<Record<CertificateFileName, string>>>
+export type CertificatePems = Readonly<Partial<Record<CertificateFileName, string>>>
 
 /** The decision about which webhook certificates must be renewed. */
-export interface CertificateRenewalDecision {
+export interface CertificateVerdict {
   readonly decision: "keep" | "renew-server" | "renew-all"
   /** The reasons for the renewal. Problems with the CA come first. The list is empty only if `decision` is `keep`. */
-  readonly reasons: readonly CertificateRenewalReason[]
+  readonly reasons: readonly RenewalReason[]
 }
 
 type CertificateFile = "ca.crt" | "tls.crt"
-export type CertificateRenewalReason =
+export type RenewalReason =
   | { readonly kind: "missing" | "unreadable"; readonly file: CertificateFileName }
   | {
       readonly kind: "not-yet-valid" | "expires-soon" | "expired"
@@ -34,11 +34,7 @@ const renewBeforeMs = 90 * dayMs
 const serverUse = "1.3.6.1.5.5.7.3.1"
 
 /** Decides which certificates must be renewed, for example because they expire soon or do not match `dnsName`. Never throws. */
-export function decideCertificateRenewal(
-  pems: CertificatePemFiles,
-  dnsName: string,
-  nowMs: number,
-): CertificateRenewalDecision {
+export function checkCertificates(pems: CertificatePems, dnsName: string, nowMs: number): CertificateVerdict {
   const ca = readKeyPair(pems, "ca.crt", "ca.key", nowMs)
   const caReasons = [...ca.reasons]
   // An issuer must have the CA flag (RFC 5280 §4.2.1.9).
@@ -60,13 +56,8 @@ export function decideCertificateRenewal(
   return { decision: "renew-all", reasons: [{ kind: "unusable-ca-key" }, ...reasons] }
 }
 
-function readKeyPair(
-  pems: CertificatePemFiles,
-  certFile: CertificateFile,
-  keyFile: "ca.key" | "tls.key",
-  nowMs: number,
-) {
-  const reasons: CertificateRenewalReason[] = []
+function readKeyPair(pems: CertificatePems, certFile: CertificateFile, keyFile: "ca.key" | "tls.key", nowMs: number) {
+  const reasons: RenewalReason[] = []
   const parse = <T>(file: CertificateFileName, parser: (pem: string) => T): T | undefined => {
     const pem = pems[file] ?? ""
     if (pem === "") return void reasons.push({ kind: "missing", file })
@@ -93,7 +84,7 @@ const isSignedBy = (certificate: X509Certificate, ca: X509Certificate): boolean 
   certificate.checkIssued(ca) && certificate.verify(ca.publicKey)
 
 /** Formats the reason for a certificate renewal as a log message. */
-export function describeCertificateRenewalReason(reason: CertificateRenewalReason): string {
+export function describeRenewalReason(reason: RenewalReason): string {
   switch (reason.kind) {
     case "missing":
       return `${reason.file} is missing`

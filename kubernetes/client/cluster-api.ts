@@ -1,26 +1,26 @@
-import type { KubernetesWatchAndWriteApi } from "../../config/cluster-api.ts"
-import type { FrrBackendApi } from "../../config/frr-host.ts"
-import type { ApiServerClient } from "./cluster.ts"
-import { SharedClusterWatches } from "./shared-watches.ts"
-import { createServiceProblemsReportWriter } from "./service-reports.ts"
-import { createConfigurationStateWriter } from "./configuration-state.ts"
-import { type KubernetesEventCountsByOutcome, createEventRecorder } from "./events.ts"
-import { createFrrK8sBackend } from "./frr-k8s.ts"
-import { getObjectAt, asString } from "./json.ts"
-import type { ApiClientLogger } from "./log.ts"
-import { createPodOwnerReferenceGetter } from "./own-pod.ts"
-import { createDeadNodePodReadinessUpdater } from "./pod-readiness.ts"
-import { createPoolStatusWriter } from "./pool-status.ts"
-import type { KubernetesObjectReconciler, ReconcilerMetrics } from "./reconciler.ts"
-import { createServiceConditionWriter } from "./service-conditions.ts"
-import { ServiceAnnouncementStatusWriter } from "./service-statuses.ts"
-import { createBgpSessionStateWriter } from "./session-states.ts"
-import { createUnresponsiveNodesReportWriter } from "./silent-node-reports.ts"
-import { createLoadBalancerStatusWriter } from "./status-write.ts"
-import { systemClock, type ApiClientClock } from "./time.ts"
-import type { KubernetesObjectWriterDependencies } from "./writer.ts"
+import type { ClusterApi } from "../../config/cluster-api.ts"
+import type { FrrHost } from "../../config/frr-host.ts"
+import type { ApiClient } from "./connection/api-client.ts"
+import { SharedClusterWatches } from "./watch/shared-watches.ts"
+import { createReportWriter } from "./writers/service-reports.ts"
+import { createConfigStateWriter } from "./writers/configuration-state.ts"
+import { type EventCounts, createEventRecorder } from "./writers/events.ts"
+import { createFrrK8sBackend } from "./writers/frr-k8s.ts"
+import { getObjectAt, asString } from "./connection/json.ts"
+import type { ClientLog } from "./connection/log.ts"
+import { createPodOwnerLookup } from "./writers/own-pod.ts"
+import { createReadinessWriter } from "./writers/pod-readiness.ts"
+import { createPoolStatusWriter } from "./writers/pool-status.ts"
+import type { Reconciler, ReconcilerCounts } from "./writers/reconciler.ts"
+import { createConditionWriter } from "./writers/service-conditions.ts"
+import { ServiceStatusWriter } from "./writers/service-statuses.ts"
+import { createSessionStateWriter } from "./writers/session-states.ts"
+import { createSilentNodeWriter } from "./writers/silent-node-reports.ts"
+import { createStatusWriter } from "./writers/status-write.ts"
+import { systemClock, type ApiClientClock } from "./connection/time.ts"
+import type { WriterContext } from "./writers/writer.ts"
 
-export interface InstrumentedKubernetesClientOptions {
+export interface ClusterApiOptions {
   /** The namespace in which Troupe is installed. */
   readonly namespace: string
   /** The name of the Pod in which this process runs. It is used in the owner references of objects that this process writes. */
@@ -29,20 +29,20 @@ export interface InstrumentedKubernetesClientOptions {
   readonly readExtras?: (text: string) => void
   /** True for a speaker, which never updates Services and caches only LoadBalancer Services and their endpoints. */
   readonly isSpeaker?: boolean
-  readonly log: ApiClientLogger
+  readonly log: ClientLog
   readonly time?: ApiClientClock
 }
 
-export interface InstrumentedKubernetesClient extends KubernetesWatchAndWriteApi {
-  eventCounts(): KubernetesEventCountsByOutcome
+export interface KubernetesClusterApi extends ClusterApi {
+  eventCounts(): EventCounts
   /** Relists all Services. The cache can be stale if a watch connection has died unnoticed. */
   relistServices(): Promise<void>
   /** Ensures that the controller's ConfigurationState object exists, without setting a condition in it. */
   keepConfigurationState(): void
   /** Returns the counters of each reconciler, keyed by the Kubernetes resource that the reconciler writes. */
-  writeCounts(): Readonly<Record<WrittenResource, ReconcilerMetrics>>
+  writeCounts(): Readonly<Record<WrittenResource, ReconcilerCounts>>
   /** Creates the BGP backend that configures frr-k8s for one node. Call it at most once. */
-  frrK8s(target: { readonly namespace: string; readonly nodeName: string }): FrrBackendApi
+  frrK8s(target: { readonly namespace: string; readonly nodeName: string }): FrrHost
   /** Stops all watches, and resolves when they are closed. */
   stop(): Promise<void>
 }
@@ -59,10 +59,7 @@ type WrittenResource =
   | "services/status"
 
 /** Creates the client through which Troupe watches and writes Kubernetes objects. */
-export function createInstrumentedKubernetesClient(
-  cluster: ApiServerClient,
-  options: InstrumentedKubernetesClientOptions,
-): InstrumentedKubernetesClient {
+export function createClusterApi(cluster: ApiClient, options: ClusterApiOptions): KubernetesClusterApi {
   const { namespace, podName, readExtras, isSpeaker = false, log, time = systemClock } = options
   // Each collection has a single watch, which runs from its first use until the client stops.
   // A component that restarts and subscribes again gets the cached objects.
@@ -77,9 +74,9 @@ export function createInstrumentedKubernetesClient(
     time,
   })
   const events = createEventRecorder(cluster, time)
-  const writer = createLoadBalancerStatusWriter(cluster, time, (key) => watches.services.get(key)?.object)
-  const getOwnPod = createPodOwnerReferenceGetter(cluster, namespace, podName, log)
-  const context: KubernetesObjectWriterDependencies = {
+  const writer = createStatusWriter(cluster, time, (key) => watches.services.get(key)?.object)
+  const getOwnPod = createPodOwnerLookup(cluster, namespace, podName, log)
+  const context: WriterContext = {
     cluster,
     namespace,
     getOwnPod,
@@ -88,19 +85,19 @@ export function createInstrumentedKubernetesClient(
     time,
   }
   const poolStatuses = createPoolStatusWriter(cluster, namespace, log, time)
-  const states = createConfigurationStateWriter(context)
+  const states = createConfigStateWriter(context)
   const statuses = {
-    layer2: new ServiceAnnouncementStatusWriter("layer2", context),
-    bgp: new ServiceAnnouncementStatusWriter("bgp", context),
+    layer2: new ServiceStatusWriter("layer2", context),
+    bgp: new ServiceStatusWriter("bgp", context),
   }
-  const sessions = createBgpSessionStateWriter(context)
-  const findings = createServiceProblemsReportWriter(context)
-  const silentNodes = createUnresponsiveNodesReportWriter(context)
-  const conditions = createServiceConditionWriter(writer, log, time)
-  const readiness = createDeadNodePodReadinessUpdater(cluster, () => watches.services, log, time)
+  const sessions = createSessionStateWriter(context)
+  const findings = createReportWriter(context)
+  const silentNodes = createSilentNodeWriter(context)
+  const conditions = createConditionWriter(writer, log, time)
+  const readiness = createReadinessWriter(cluster, () => watches.services, log, time)
   const reports = [findings, silentNodes]
   const writers = [poolStatuses, states, statuses.layer2, statuses.bgp, sessions, ...reports, conditions, readiness]
-  const frrK8sReconcilers: KubernetesObjectReconciler[] = []
+  const frrK8sReconcilers: Reconciler[] = []
 
   async function readKubeletRenewTime(node: string): Promise<string | undefined> {
     const path = `/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/${node}`
@@ -115,9 +112,9 @@ export function createInstrumentedKubernetesClient(
     recordNodeEvent: (event) => events.recordOnNode(event),
     writePoolStatus: (status) => poolStatuses.write(status),
     reportConfiguration: (report) => states.report(report),
-    setDesiredServiceStatuses: (desired) => statuses[desired.kind].desire(desired),
+    setServiceStatuses: (desired) => statuses[desired.kind].desire(desired),
     setDesiredSessionStates: (desired) => sessions.desire(desired),
-    setDesiredServiceConditions: (desired) => conditions.desire(desired),
+    setServiceConditions: (desired) => conditions.desire(desired),
     reportServices: (report) => findings.report(report),
     reportSilentNodes: (report) => silentNodes.report(report),
     setDesiredPodReadiness: (node, desired) => readiness.desire(node, desired),

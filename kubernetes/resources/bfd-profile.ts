@@ -1,8 +1,8 @@
 import { bfdProfileSchema as spec } from "../../config/resources/bfd-profile.ts"
 import { emptyStatusSchema } from "./fields.ts"
-import type { CrdGeneratorInput } from "./kind.ts"
+import type { CrdSpec } from "./kind.ts"
 
-export const bfdProfileCrd: CrdGeneratorInput = {
+export const bfdProfileCrd: CrdSpec = {
   kind: "BFDProfile",
   plural: "bfdprofiles",
   versions: [

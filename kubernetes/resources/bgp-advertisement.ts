@@ -1,8 +1,8 @@
 import { bgpAdvertisementSchema as spec } from "../../config/resources/bgp-advertisement.ts"
 import { emptyStatusSchema } from "./fields.ts"
-import type { CrdGeneratorInput } from "./kind.ts"
+import type { CrdSpec } from "./kind.ts"
 
-export const bgpAdvertisementCrd: CrdGeneratorInput = {
+export const bgpAdvertisementCrd: CrdSpec = {
   kind: "BGPAdvertisement",
   plural: "bgpadvertisements",
   versions: [

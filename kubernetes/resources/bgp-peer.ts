@@ -7,7 +7,7 @@ import {
   stringSchema,
 } from "../../config/resources/schema.ts"
 import { emptyStatusSchema } from "./fields.ts"
-import type { PrinterColumn, CrdGeneratorInput } from "./kind.ts"
+import type { PrinterColumn, CrdSpec } from "./kind.ts"
 
 const legacySelector = objectSchema(
   {},
@@ -52,7 +52,7 @@ const columns: readonly PrinterColumn[] = [
   { name: "Multi Hops", path: ".spec.ebgpMultiHop", type: "string" },
 ]
 
-export const bgpPeerCrd: CrdGeneratorInput = {
+export const bgpPeerCrd: CrdSpec = {
   kind: "BGPPeer",
   plural: "bgppeers",
   hasConversionWebhook: true,

@@ -1,7 +1,7 @@
 import { apiGroup } from "../../common/api-group.ts"
 import { objectSchema, stringSchema } from "../../config/resources/schema.ts"
 import { emptyObjectSchema } from "./fields.ts"
-import type { CrdGeneratorInput } from "./kind.ts"
+import type { CrdSpec } from "./kind.ts"
 
 /** The schema of a BGPSessionState's status. frr-k8s also defines a BGPSessionState, and shares the first five fields. */
 const status = objectSchema("The state of the BGP session.", {
@@ -20,7 +20,7 @@ const status = objectSchema("The state of the BGP session.", {
   lastError: stringSchema("Why the BGP session is not established, or why it last went down."),
 })
 
-export const bgpSessionStateCrd: CrdGeneratorInput = {
+export const bgpSessionStateCrd: CrdSpec = {
   group: apiGroup,
   kind: "BGPSessionState",
   plural: "bgpsessionstates",

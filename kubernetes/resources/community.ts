@@ -1,8 +1,8 @@
 import { communitySchema as spec } from "../../config/resources/community.ts"
 import { emptyStatusSchema } from "./fields.ts"
-import type { CrdGeneratorInput } from "./kind.ts"
+import type { CrdSpec } from "./kind.ts"
 
-export const communityCrd: CrdGeneratorInput = {
+export const communityCrd: CrdSpec = {
   kind: "Community",
   plural: "communities",
   versions: [

@@ -1,5 +1,5 @@
 import { enumSchema, integerSchema, arraySchema, objectSchema, stringSchema } from "../../config/resources/schema.ts"
-import type { CrdGeneratorInput } from "./kind.ts"
+import type { CrdSpec } from "./kind.ts"
 
 /** The schema of a `metav1.Condition`. */
 const condition = objectSchema(
@@ -46,7 +46,7 @@ const status = objectSchema("Whether the controller or speaker accepted the conf
   result: enumSchema({ enum: ["Valid", "Invalid", "Unknown"], description: "The verdict." }),
 })
 
-export const configurationStateCrd: CrdGeneratorInput = {
+export const configurationStateCrd: CrdSpec = {
   kind: "ConfigurationState",
   plural: "configurationstates",
   versions: [

@@ -16,12 +16,12 @@ const shared = [
 ] as const
 
 /** Converts a BGPPeer as MetalLB does: fields that v1beta1 lacks are dropped, and unset timers become `0s`. Never throws. */
-export function convertBGPPeerToApiVersion<Peer extends object>(peer: Peer, version: string): Peer {
+export function convertBGPPeer<Peer extends object>(peer: Peer, version: string): Peer {
   return convertFields(peer as Fields, version) as Peer
 }
 
 /** Conversion functions by CRD name. */
-export const convertersByCrdName = { [`bgppeers.${metallbApiGroup}`]: convertBGPPeerToApiVersion }
+export const convertersByCrdName = { [`bgppeers.${metallbApiGroup}`]: convertBGPPeer }
 
 function convertFields(peer: Fields, version: string): Fields {
   const apiVersion = `${metallbApiGroup}/${version}`

@@ -7,12 +7,12 @@ import { configurationStateCrd } from "./configuration-state.ts"
 import { ipAddressPoolCrd } from "./ip-address-pool.ts"
 import { type CustomResourceDefinition, buildCrd } from "./kind.ts"
 import { l2AdvertisementCrd } from "./l2-advertisement.ts"
-import { serviceProblemsReportCrd } from "./service-report.ts"
+import { serviceReportCrd } from "./service-report.ts"
 import { serviceBGPStatusCrd, serviceL2StatusCrd } from "./service-status.ts"
-import { unresponsiveNodesReportCrd } from "./silent-node-report.ts"
+import { silentNodeReportCrd } from "./silent-node-report.ts"
 
 /** All CustomResourceDefinitions, MetalLB's and Troupe's, sorted by plural name. */
-export const customResourceDefinitions: readonly CustomResourceDefinition[] = [
+export const crds: readonly CustomResourceDefinition[] = [
   bfdProfileCrd,
   bgpAdvertisementCrd,
   bgpPeerCrd,
@@ -23,6 +23,6 @@ export const customResourceDefinitions: readonly CustomResourceDefinition[] = [
   l2AdvertisementCrd,
   serviceBGPStatusCrd,
   serviceL2StatusCrd,
-  serviceProblemsReportCrd,
-  unresponsiveNodesReportCrd,
+  serviceReportCrd,
+  silentNodeReportCrd,
 ].map(buildCrd)

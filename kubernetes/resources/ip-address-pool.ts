@@ -1,6 +1,6 @@
 import { ipAddressPoolSchema as spec } from "../../config/resources/ip-address-pool.ts"
 import { integerSchema, objectSchema } from "../../config/resources/schema.ts"
-import type { CrdGeneratorInput } from "./kind.ts"
+import type { CrdSpec } from "./kind.ts"
 
 // Returns the schema of an address counter. It is an int64, because the count of an IPv6 pool can reach 2⁶³−1.
 const counterField = (description: string) => integerSchema({ format: "int64", description })
@@ -16,7 +16,7 @@ const status = objectSchema(
   ["assignedIPv4", "assignedIPv6", "availableIPv4", "availableIPv6"],
 )
 
-export const ipAddressPoolCrd: CrdGeneratorInput = {
+export const ipAddressPoolCrd: CrdSpec = {
   kind: "IPAddressPool",
   plural: "ipaddresspools",
   versions: [

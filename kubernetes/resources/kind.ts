@@ -1,24 +1,24 @@
-import { objectSchema, type TypedOpenApiSchema, stringSchema } from "../../config/resources/schema.ts"
+import { objectSchema, type TypedSchema, stringSchema } from "../../config/resources/schema.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /** The input from which the CRD of a custom resource is generated. */
-export interface CrdGeneratorInput {
+export interface CrdSpec {
   /** The API group. It defaults to `metallb.io`. */
   readonly group?: string
   readonly kind: string
   readonly plural: string
   /** The API versions of the kind. Exactly one is the storage version. */
-  readonly versions: readonly CrdVersionDescription[]
+  readonly versions: readonly CrdVersionSpec[]
   /** True if a webhook converts between the versions. */
   readonly hasConversionWebhook?: boolean
 }
 
-interface CrdVersionDescription {
+interface CrdVersionSpec {
   readonly name: string
   readonly description: string
   readonly isStorage: boolean
   readonly deprecationWarning?: string
-  readonly properties: { readonly spec?: TypedOpenApiSchema; readonly status?: TypedOpenApiSchema }
+  readonly properties: { readonly spec?: TypedSchema; readonly status?: TypedSchema }
   /** The top-level fields that an object of this kind must have. By default, there are none. */
   readonly required?: readonly "spec"[]
   readonly columns: readonly PrinterColumn[]
@@ -68,7 +68,7 @@ interface CrdManifestVersion {
   readonly deprecated?: boolean
   readonly deprecationWarning?: string
   readonly name: string
-  readonly schema: { readonly openAPIV3Schema: TypedOpenApiSchema }
+  readonly schema: { readonly openAPIV3Schema: TypedSchema }
   readonly served: boolean
   readonly storage: boolean
   readonly subresources: { readonly status: Readonly<Record<string, never>> }
@@ -78,7 +78,7 @@ interface CrdManifestVersion {
 export const metallbApiGroup = "metallb.io"
 
 /** Builds the schema of the whole object, including `apiVersion`, `kind` and `metadata`. */
-const buildObjectSchema = ({ description, properties, required = [] }: CrdVersionDescription): TypedOpenApiSchema =>
+const buildObjectSchema = ({ description, properties, required = [] }: CrdVersionSpec): TypedSchema =>
   objectSchema(
     description,
     {
@@ -104,7 +104,7 @@ const conversion = {
 }
 
 /** Builds the CustomResourceDefinition of a kind. */
-export function buildCrd(resource: CrdGeneratorInput): CustomResourceDefinition {
+export function buildCrd(resource: CrdSpec): CustomResourceDefinition {
   const { kind, plural, group = metallbApiGroup } = resource
   return {
     apiVersion: "apiextensions.k8s.io/v1",
@@ -120,7 +120,7 @@ export function buildCrd(resource: CrdGeneratorInput): CustomResourceDefinition 
   }
 }
 
-function buildDefinitionVersion(version: CrdVersionDescription): CrdManifestVersion {
+function buildDefinitionVersion(version: CrdVersionSpec): CrdManifestVersion {
   const { deprecationWarning } = version
   const columns = version.columns.map(
     ({ name, path, type, isWide }): Column =>

@@ -1,8 +1,8 @@
 import { l2AdvertisementSchema as spec } from "../../config/resources/l2-advertisement.ts"
 import { emptyStatusSchema } from "./fields.ts"
-import type { CrdGeneratorInput } from "./kind.ts"
+import type { CrdSpec } from "./kind.ts"
 
-export const l2AdvertisementCrd: CrdGeneratorInput = {
+export const l2AdvertisementCrd: CrdSpec = {
   kind: "L2Advertisement",
   plural: "l2advertisements",
   versions: [

@@ -1,7 +1,7 @@
 import { apiGroup } from "../../common/api-group.ts"
-import { serviceProblemReasons, maxServiceProblemsPerReport } from "../../config/cluster-api.ts"
+import { findingReasons, maxServiceFindings } from "../../config/cluster-api.ts"
 import { enumSchema, integerSchema, arraySchema, objectSchema, stringSchema } from "../../config/resources/schema.ts"
-import type { CrdGeneratorInput } from "./kind.ts"
+import type { CrdSpec } from "./kind.ts"
 
 const finding = objectSchema(
   {},
@@ -12,7 +12,7 @@ const finding = objectSchema(
     reason: enumSchema({
       description:
         "The problem that the speaker found. GossipSplit: ARP or NDP traffic shows that two nodes announce the address. BothAnnounce: the records in Redis show that two nodes announce the address. NoReply: this node gets no ARP or NDP reply from the announcing node. RequestsLost: ARP or NDP requests do not reach this node. RepliesLost: this node replies to them, but the replies are lost. NotAnswering: this node receives them, but does not reply. NoSession: the Service relies on BGP, but no BGP session of this node advertises it.",
-      enum: [...serviceProblemReasons],
+      enum: [...findingReasons],
     }),
     message: stringSchema({
       maxLength: 1024,
@@ -28,7 +28,7 @@ const finding = objectSchema(
 )
 
 /** The schema of a ServiceReport's `spec`. The resource has no `status`, because writing one would take an extra request. */
-export const serviceProblemsReportSpecSchema = objectSchema(
+export const serviceReportSpec = objectSchema(
   {},
   {
     node: stringSchema("The node whose speaker wrote this report."),
@@ -38,14 +38,14 @@ export const serviceProblemsReportSpecSchema = objectSchema(
         "When the speaker last wrote this ServiceReport. It does so every 15 seconds while a Service has a problem.",
     }),
     findings: arraySchema(finding, {
-      maxItems: maxServiceProblemsPerReport,
+      maxItems: maxServiceFindings,
       description: "The problems that the speaker has found with Services. Empty if there are none.",
     }),
   },
   ["node", "renewTime", "findings"],
 )
 
-export const serviceProblemsReportCrd: CrdGeneratorInput = {
+export const serviceReportCrd: CrdSpec = {
   group: apiGroup,
   kind: "ServiceReport",
   plural: "servicereports",
@@ -54,7 +54,7 @@ export const serviceProblemsReportCrd: CrdGeneratorInput = {
       name: "v1beta1",
       description: `A ServiceReport lists the Service problems that a speaker has found. The controller turns them into the Service conditions ${apiGroup}/SplitBrain and ${apiGroup}/Reachable.`,
       isStorage: true,
-      properties: { spec: serviceProblemsReportSpecSchema },
+      properties: { spec: serviceReportSpec },
       required: ["spec"],
       columns: [{ name: "Renewed", path: ".spec.renewTime", type: "date" }],
     },

@@ -1,7 +1,7 @@
 import { celRule } from "../../config/resources/fields.ts"
 import { arraySchema, objectSchema, stringSchema } from "../../config/resources/schema.ts"
 import { emptyObjectSchema } from "./fields.ts"
-import type { PrinterColumn, CrdGeneratorInput } from "./kind.ts"
+import type { PrinterColumn, CrdSpec } from "./kind.ts"
 
 /** Returns the schema of a string field that cannot be changed. */
 const immutableField = (description: string) =>
@@ -32,7 +32,7 @@ const defineColumns = (node: string): readonly PrinterColumn[] => [
   { name: "Service Namespace", path: ".status.serviceNamespace", type: "string" },
 ]
 
-export const serviceL2StatusCrd: CrdGeneratorInput = {
+export const serviceL2StatusCrd: CrdSpec = {
   kind: "ServiceL2Status",
   plural: "servicel2statuses",
   versions: [
@@ -46,7 +46,7 @@ export const serviceL2StatusCrd: CrdGeneratorInput = {
   ],
 }
 
-export const serviceBGPStatusCrd: CrdGeneratorInput = {
+export const serviceBGPStatusCrd: CrdSpec = {
   kind: "ServiceBGPStatus",
   plural: "servicebgpstatuses",
   versions: [

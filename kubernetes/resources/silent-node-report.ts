@@ -1,7 +1,7 @@
 import { apiGroup } from "../../common/api-group.ts"
-import { maxUnresponsiveNodesPerReport } from "../../config/cluster-api.ts"
+import { maxSilentNodes } from "../../config/cluster-api.ts"
 import { integerSchema, arraySchema, objectSchema, stringSchema } from "../../config/resources/schema.ts"
-import type { CrdGeneratorInput } from "./kind.ts"
+import type { CrdSpec } from "./kind.ts"
 
 const silent = objectSchema(
   {},
@@ -16,7 +16,7 @@ const silent = objectSchema(
 )
 
 /** The schema of a SilentNodeReport's `spec`, in which a speaker lists unresponsive nodes. */
-export const unresponsiveNodesReportSpecSchema = objectSchema(
+export const silentNodeReportSpec = objectSchema(
   {},
   {
     node: stringSchema("The node whose speaker wrote this report."),
@@ -26,18 +26,18 @@ export const unresponsiveNodesReportSpecSchema = objectSchema(
         "Time at which the speaker last wrote this report of unreachable nodes. The speaker updates this time regularly while it cannot reach another node.",
     }),
     silent: arraySchema(silent, {
-      maxItems: maxUnresponsiveNodesPerReport,
+      maxItems: maxSilentNodes,
       description: "The nodes that do not answer the speaker's reachability probes. Empty if all nodes answer.",
     }),
     answered: arraySchema(stringSchema(), {
-      maxItems: maxUnresponsiveNodesPerReport,
+      maxItems: maxSilentNodes,
       description: "The nodes that are known to be alive because they answer the speaker's reachability probes.",
     }),
   },
   ["node", "renewTime", "silent", "answered"],
 )
 
-export const unresponsiveNodesReportCrd: CrdGeneratorInput = {
+export const silentNodeReportCrd: CrdSpec = {
   group: apiGroup,
   kind: "SilentNodeReport",
   plural: "silentnodereports",
@@ -47,7 +47,7 @@ export const unresponsiveNodesReportCrd: CrdGeneratorInput = {
       description:
         "A SilentNodeReport lists the nodes that a speaker cannot reach. The controller uses these reports to detect dead nodes.",
       isStorage: true,
-      properties: { spec: unresponsiveNodesReportSpecSchema },
+      properties: { spec: silentNodeReportSpec },
       required: ["spec"],
       columns: [{ name: "Renewed", path: ".spec.renewTime", type: "date" }],
     },

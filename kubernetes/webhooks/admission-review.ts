@@ -1,9 +1,9 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { parseConfigurationResource } from "../client/parse/resource.ts"
-import { isObject, type JsonObject, getObjectAt, asString } from "../client/json.ts"
-import type { AdmissionDecision, WebhookValidationRequest } from "./review.ts"
-import type { AdmissionOperation, ValidatingWebhookRule } from "./rules.ts"
+import { parseResource } from "../client/watch/parse/resource.ts"
+import { isObject, type JsonObject, getObjectAt, asString } from "../client/connection/json.ts"
+import type { ReviewResult, ReviewRequest } from "./review.ts"
+import type { Operation, WebhookRule } from "./rules.ts"
 
 /** The request of an AdmissionReview. */
 export interface AdmissionRequest {
@@ -13,7 +13,7 @@ export interface AdmissionRequest {
 }
 
 const versions = ["admission.k8s.io/v1", "admission.k8s.io/v1beta1"]
-const operations: readonly string[] = ["CREATE", "UPDATE", "DELETE"] satisfies AdmissionOperation[]
+const operations: readonly string[] = ["CREATE", "UPDATE", "DELETE"] satisfies Operation[]
 
 /** Parses an AdmissionReview. The error is a message for the client. */
 export function readAdmissionReview(body: unknown): Result<AdmissionRequest, string> {
@@ -26,10 +26,10 @@ export function readAdmissionReview(body: unknown): Result<AdmissionRequest, str
 }
 
 /** Extracts the object to validate from an admission request. If it violates the schema, the error names the invalid fields. */
-export function readWebhookValidationRequest(
+export function readReviewRequest(
   { request }: AdmissionRequest,
-  { kind, version }: ValidatingWebhookRule,
-): Result<WebhookValidationRequest, string> {
+  { kind, version }: WebhookRule,
+): Result<ReviewRequest, string> {
   const operation = asString(request["operation"])
   if (!operations.includes(operation))
     return err(`request.operation ${JSON.stringify(operation)} is not CREATE, UPDATE or DELETE`)
@@ -39,7 +39,7 @@ export function readWebhookValidationRequest(
   const apiVersion = `metallb.io/${version}`
   if (object["kind"] !== kind || object["apiVersion"] !== apiVersion)
     return err(`request.${field} is not a valid ${kind} of ${apiVersion}`)
-  const read = parseConfigurationResource(object, kind)
+  const read = parseResource(object, kind)
   // Allow deleting an object that violates the schema. Only the object's name is needed to validate a deletion.
   const parsed = read.ok ? read.value : { name: read.name, labels: {}, spec: {} }
   if (!read.ok && operation !== "DELETE") {
@@ -48,11 +48,11 @@ export function readWebhookValidationRequest(
   }
   const namespace = asString(getObjectAt(object, "metadata")["namespace"]) || asString(request["namespace"])
   const name = parsed.name || asString(request["name"])
-  return ok({ kind, operation: operation as AdmissionOperation, namespace, object: { ...parsed, name } })
+  return ok({ kind, operation: operation as Operation, namespace, object: { ...parsed, name } })
 }
 
 /** Builds the AdmissionReview that allows or denies a request. */
-export function buildAdmissionResponse({ apiVersion, uid }: AdmissionRequest, review: AdmissionDecision): JsonObject {
+export function buildAdmissionResponse({ apiVersion, uid }: AdmissionRequest, review: ReviewResult): JsonObject {
   const response =
     review.decision === "allowed"
       ? { allowed: true, status: { code: 200 }, warnings: review.warnings.length > 0 ? review.warnings : undefined }

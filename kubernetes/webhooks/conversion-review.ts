@@ -1,19 +1,19 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import { isObject, type JsonObject, getObjectAt, asString } from "../client/json.ts"
-import { convertBGPPeerToApiVersion } from "../resources/convert.ts"
+import { isObject, type JsonObject, getObjectAt, asString } from "../client/connection/json.ts"
+import { convertBGPPeer } from "../resources/convert.ts"
 
 /** The supported API versions of ConversionReview. */
 const versions = ["apiextensions.k8s.io/v1", "apiextensions.k8s.io/v1beta1"]
 const convertible = ["metallb.io/v1beta1", "metallb.io/v1beta2"]
 
-export interface ConversionReviewResult {
+export interface ConversionResult {
   readonly response: JsonObject
   /** The reason why the objects could not be converted to the requested API version. `response` contains the same text. */
   readonly failure?: string
 }
 
 /** Converts the objects of a ConversionReview, or responds with `Failure`. Returns an error only for a malformed request. */
-export function handleConversionReview(body: unknown): Result<ConversionReviewResult, string> {
+export function convertReview(body: unknown): Result<ConversionResult, string> {
   const { apiVersion, kind } = getObjectAt(body)
   if (kind !== "ConversionReview" || typeof apiVersion !== "string" || !versions.includes(apiVersion))
     return err(`the request body is not a ConversionReview with apiVersion ${versions.join(" or ")}`)
@@ -36,7 +36,7 @@ function convertAll(objects: unknown, desired: string): Result<readonly JsonObje
     const { apiVersion, kind } = getObjectAt(object)
     if (!isObject(object) || kind !== "BGPPeer" || !convertible.includes(asString(apiVersion)))
       return err(`request.objects[${index}] is not a BGPPeer of ${convertible.join(" or ")}`)
-    converted.push(convertBGPPeerToApiVersion(object, desired.replace("metallb.io/", "")))
+    converted.push(convertBGPPeer(object, desired.replace("metallb.io/", "")))
   }
   return ok(converted)
 }

@@ -1,13 +1,13 @@
-import type { MetallbConfigResources, ParsedCustomResource } from "../../config/objects.ts"
+import type { ConfigResources, ParsedResource } from "../../config/objects.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { ApiServerClient } from "../client/cluster.ts"
-import { type ApiResourceCollection, nodeCollection } from "../client/collections.ts"
-import { parseKubernetesNode } from "../client/parse/cluster.ts"
-import { getMetallbConfigApiCollections } from "../client/parse/configuration.ts"
-import { parseConfigurationResource } from "../client/parse/resource.ts"
-import { type JsonObject, getObjectAt, asString, getListItems } from "../client/json.ts"
-import type { ResourceKindNeededForAdmission } from "./review.ts"
+import type { ApiClient } from "../client/connection/api-client.ts"
+import { type Collection, nodeCollection } from "../client/connection/collections.ts"
+import { parseNode } from "../client/watch/parse/cluster.ts"
+import { configurationCollections } from "../client/watch/parse/configuration.ts"
+import { parseResource } from "../client/watch/parse/resource.ts"
+import { type JsonObject, getObjectAt, asString, getListItems } from "../client/connection/json.ts"
+import type { NeededKind } from "./review.ts"
 
 // The timeout for listing the configuration. The API server waits only ten seconds for a webhook.
 const listTimeoutMs = 8_000
@@ -18,48 +18,42 @@ const maxPages = 200
  * Lists the existing configuration from the API server, because a cache may miss recent writes. Skips objects that
  * violate the schema. If a list request fails, returns the same error message as MetalLB.
  */
-export async function listExistingConfiguration(
-  cluster: ApiServerClient,
+export async function listExisting(
+  cluster: ApiClient,
   namespace: string,
-  needed: readonly ResourceKindNeededForAdmission[],
-): Promise<Result<Partial<MetallbConfigResources>, string>> {
-  const collections = { ...getMetallbConfigApiCollections(namespace), nodes: nodeCollection }
+  needed: readonly NeededKind[],
+): Promise<Result<Partial<ConfigResources>, string>> {
+  const collections = { ...configurationCollections(namespace), nodes: nodeCollection }
   const lists = await Promise.all(needed.map((name) => list(cluster, collections[name])))
-  const found: Partial<Record<ResourceKindNeededForAdmission, unknown>> = {}
+  const found: Partial<Record<NeededKind, unknown>> = {}
   for (const [index, name] of needed.entries()) {
     const listed = lists[index]
     if (listed === undefined) continue
     if (!listed.ok) return err(formatListError(name, needed, collections[name].kind, listed.error))
-    found[name] =
-      name === "nodes" ? listed.value.map(parseKubernetesNode) : parseValidResources(listed.value, collections[name])
+    found[name] = name === "nodes" ? listed.value.map(parseNode) : parseValidResources(listed.value, collections[name])
   }
   // The cast is safe, because each spec was validated against the schema of its kind.
-  return ok(found as Partial<MetallbConfigResources>)
+  return ok(found as Partial<ConfigResources>)
 }
 
-function formatListError(
-  name: ResourceKindNeededForAdmission,
-  needed: readonly ResourceKindNeededForAdmission[],
-  kind: string,
-  inner: string,
-): string {
+function formatListError(name: NeededKind, needed: readonly NeededKind[], kind: string, inner: string): string {
   if (needed.includes("peers")) return `failed to get existing ${kind} objects: ${inner}`
   return `${inner}\nfailed to get existing ${name === "l2Advertisements" ? "v1beta1.L2Advertisement" : kind} objects`
 }
 
 function parseValidResources(
   objects: readonly JsonObject[],
-  { kind }: ApiResourceCollection<ConfigurationKind>,
-): readonly ParsedCustomResource[] {
+  { kind }: Collection<ConfigurationKind>,
+): readonly ParsedResource[] {
   return objects.flatMap((object) => {
-    const parsed = parseConfigurationResource(object, kind)
+    const parsed = parseResource(object, kind)
     return parsed.ok ? [parsed.value] : []
   })
 }
 
 async function list(
-  cluster: ApiServerClient,
-  { path, resource }: ApiResourceCollection,
+  cluster: ApiClient,
+  { path, resource }: Collection,
 ): Promise<Result<readonly JsonObject[], string>> {
   const found: JsonObject[] = []
   let next: string | undefined

@@ -1,30 +1,25 @@
 import type { BgpMode } from "../../config/modes.ts"
-import type { ApiServerClient } from "../client/cluster.ts"
-import { stringifyLosslessJson, tryParseLosslessJson } from "../../common/exact-json.ts"
-import type { ApiClientLogger } from "../client/log.ts"
+import type { ApiClient } from "../client/connection/api-client.ts"
+import { stringifyExactJson, parseExactJson } from "../../common/exact-json.ts"
+import type { ClientLog } from "../client/connection/log.ts"
 import {
   type AdmissionRequest,
   readAdmissionReview,
-  readWebhookValidationRequest,
+  readReviewRequest,
   buildAdmissionResponse,
   buildAdmissionError,
 } from "./admission-review.ts"
-import { handleConversionReview } from "./conversion-review.ts"
-import { listExistingConfiguration } from "./existing.ts"
-import {
-  precheckAdmissionRequest,
-  type AdmissionDecision,
-  type WebhookValidationRequest,
-  validateAdmissionRequest,
-} from "./review.ts"
-import { conversionWebhookPath, type ValidatingWebhookRule, validatingWebhookRules } from "./rules.ts"
+import { convertReview } from "./conversion-review.ts"
+import { listExisting } from "./existing.ts"
+import { prepareReview, type ReviewResult, type ReviewRequest, reviewAdmission } from "./review.ts"
+import { conversionPath, type WebhookRule, webhookRules } from "./rules.ts"
 
-interface WebhookRequestMetadata {
+interface WebhookRequestHead {
   readonly method: string
   readonly path: string
   readonly contentType: string
 }
-interface WebhookRequest extends WebhookRequestMetadata {
+interface WebhookRequest extends WebhookRequestHead {
   readonly body: string
 }
 
@@ -35,23 +30,23 @@ export interface WebhookResponse {
 }
 
 export interface WebhookOptions {
-  readonly cluster: ApiServerClient
+  readonly cluster: ApiClient
   /** The namespace in which Troupe is installed. */
   readonly namespace: string
   /** The BGP backend whose validation rules apply. Default `native`. */
   readonly mode?: BgpMode
-  readonly log: ApiClientLogger
+  readonly log: ClientLog
 }
 
 export interface WebhookHandler {
   /** Checks the method, path and content type before the body is read. Returns an error response if one is wrong. */
-  refuseByHead(head: WebhookRequestMetadata): WebhookResponse | undefined
+  refuseByHead(head: WebhookRequestHead): WebhookResponse | undefined
   /** Handles a request. Returns undefined for an unknown path. Never throws. */
   handle(request: WebhookRequest): Promise<WebhookResponse | undefined>
-  counts(): readonly WebhookRequestCount[]
+  counts(): readonly WebhookCount[]
 }
 
-interface WebhookRequestCount {
+interface WebhookCount {
   readonly path: string
   readonly outcome: Outcome
   readonly count: number
@@ -65,7 +60,7 @@ const maxInFlight = 32
 
 /** Creates the validating webhooks for `metallb.io` objects, and the conversion webhook for BGPPeers. */
 export function createWebhookHandler({ cluster, namespace, mode, log }: WebhookOptions): WebhookHandler {
-  const rules = new Map(validatingWebhookRules.map((rule) => [rule.path, rule]))
+  const rules = new Map(webhookRules.map((rule) => [rule.path, rule]))
   const counted = new Map<string, { readonly path: string; readonly outcome: Outcome; count: number }>()
   let inFlight = 0
 
@@ -100,8 +95,8 @@ export function createWebhookHandler({ cluster, namespace, mode, log }: WebhookO
       : toTextResponse(status, message)
   }
 
-  function refuseByHead({ method, path, contentType }: WebhookRequestMetadata): WebhookResponse | undefined {
-    if (!rules.has(path) && path !== conversionWebhookPath) return toTextResponse(404, "not found")
+  function refuseByHead({ method, path, contentType }: WebhookRequestHead): WebhookResponse | undefined {
+    if (!rules.has(path) && path !== conversionPath) return toTextResponse(404, "not found")
     if (method !== "POST") return refuseRequest(path, 405, "use POST")
     if (contentType.split(";")[0]?.trim().toLowerCase() === "application/json") return undefined
     return refuseRequest(
@@ -114,11 +109,11 @@ export function createWebhookHandler({ cluster, namespace, mode, log }: WebhookO
   async function route(request: WebhookRequest): Promise<WebhookResponse | undefined> {
     const { path, body } = request
     const rule = rules.get(path)
-    if (rule === undefined && path !== conversionWebhookPath) return undefined
+    if (rule === undefined && path !== conversionPath) return undefined
     const early = refuseByHead(request)
     if (early !== undefined) return early
     const refuse = (status: number, message: string) => refuseRequest(path, status, message)
-    const parsed = tryParseLosslessJson(body)
+    const parsed = parseExactJson(body)
     if (parsed === undefined) return refuse(400, "the body is not JSON")
     if (rule === undefined) return convert(parsed, refuse)
     const admission = readAdmissionReview(parsed)
@@ -132,8 +127,8 @@ export function createWebhookHandler({ cluster, namespace, mode, log }: WebhookO
     }
   }
 
-  async function admit(admission: AdmissionRequest, rule: ValidatingWebhookRule) {
-    const read = readWebhookValidationRequest(admission, rule)
+  async function admit(admission: AdmissionRequest, rule: WebhookRule) {
+    const read = readReviewRequest(admission, rule)
     if (!read.ok) {
       count(rule.path, "bad-request")
       log.error("cannot parse the object in an admission request", {
@@ -160,22 +155,22 @@ export function createWebhookHandler({ cluster, namespace, mode, log }: WebhookO
     return buildAdmissionResponse(admission, verdict)
   }
 
-  async function decide(request: WebhookValidationRequest): Promise<AdmissionDecision> {
-    const prepared = precheckAdmissionRequest(request, namespace)
+  async function decide(request: ReviewRequest): Promise<ReviewResult> {
+    const prepared = prepareReview(request, namespace)
     if ("review" in prepared) return prepared.review
-    const existing = await listExistingConfiguration(cluster, namespace, prepared.needed)
+    const existing = await listExisting(cluster, namespace, prepared.needed)
     if (!existing.ok) return { decision: "denied", text: existing.error }
-    return validateAdmissionRequest(request, existing.value, namespace, mode)
+    return reviewAdmission(request, existing.value, namespace, mode)
   }
 
   function convert(parsed: unknown, refuse: (status: number, message: string) => WebhookResponse): WebhookResponse {
-    const converted = handleConversionReview(parsed)
+    const converted = convertReview(parsed)
     if (!converted.ok) return refuse(400, converted.error)
     const { response, failure } = converted.value
-    count(conversionWebhookPath, failure === undefined ? "converted" : "failed")
+    count(conversionPath, failure === undefined ? "converted" : "failed")
     if (failure !== undefined)
       log.error("cannot convert a BGPPeer to the requested API version", {
-        webhook: conversionWebhookPath,
+        webhook: conversionPath,
         error: failure,
       })
     return toJsonResponse(200, response)
@@ -187,7 +182,7 @@ export function createWebhookHandler({ cluster, namespace, mode, log }: WebhookO
 const toJsonResponse = (status: number, value: unknown): WebhookResponse => ({
   status,
   type: "application/json",
-  body: stringifyLosslessJson(value),
+  body: stringifyExactJson(value),
 })
 const toTextResponse = (status: number, message: string): WebhookResponse => ({
   status,

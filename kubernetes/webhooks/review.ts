@@ -1,41 +1,33 @@
 import { compileConfiguration } from "../../config/compile.ts"
-import type {
-  BGPAdvertisementSpec,
-  BGPPeerSpec,
-  MetallbConfigResources,
-  ParsedCustomResource,
-} from "../../config/objects.ts"
+import type { BGPAdvertisementSpec, BGPPeerSpec, ConfigResources, ParsedResource } from "../../config/objects.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
-import { type BgpMode, findBgpModeWarnings } from "../../config/modes.ts"
+import { type BgpMode, findModeWarnings } from "../../config/modes.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { AdmissionOperation } from "./rules.ts"
+import type { Operation } from "./rules.ts"
 
 /** A create, update or delete that the admission webhook must validate. The object has already passed schema validation. */
-export interface WebhookValidationRequest {
+export interface ReviewRequest {
   readonly kind: ConfigurationKind
-  readonly operation: AdmissionOperation
+  readonly operation: Operation
   readonly namespace: string
   /** The object to write or, for DELETE, the existing object. */
-  readonly object: ParsedCustomResource
+  readonly object: ParsedResource
 }
 
-export type AdmissionDecision =
+export type ReviewResult =
   | { readonly decision: "allowed"; readonly warnings: readonly string[] }
   /** The request is denied. `text` has one error message per line. The first line is the error that MetalLB would report. */
   | { readonly decision: "denied"; readonly text: string }
 
 /** A kind of resource, such as `pools`, whose existing objects the admission webhook may have to list to validate a request. */
-export type ResourceKindNeededForAdmission = Exclude<
-  keyof MetallbConfigResources,
-  "bfdProfiles" | "passwordSecrets" | "namespaces"
->
+export type NeededKind = Exclude<keyof ConfigResources, "bfdProfiles" | "passwordSecrets" | "namespaces">
 
-const allowed: AdmissionDecision = { decision: "allowed", warnings: [] }
-const deny = (text: string): AdmissionDecision => ({ decision: "denied", text })
+const allowed: ReviewResult = { decision: "allowed", warnings: [] }
+const deny = (text: string): ReviewResult => ({ decision: "denied", text })
 const maxErrorsShown = 10
 const deprecated = "disable mp is deprecated and has no effect since it's the default behavior now"
 
-type ListNames = readonly [ResourceKindNeededForAdmission, ...ResourceKindNeededForAdmission[]]
+type ListNames = readonly [NeededKind, ...NeededKind[]]
 
 /** The resources that the webhook must fetch to validate an object of each kind. The object's own resource comes first. */
 const listsByKind: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, ListNames>> = {
@@ -48,12 +40,12 @@ const listsByKind: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, Lis
 
 /**
  * Allows or denies an admission request at once if the answer does not depend on other objects. Otherwise returns which resources
- * the caller must list and pass to `validateAdmissionRequest`.
+ * the caller must list and pass to `reviewAdmission`.
  */
-export function precheckAdmissionRequest(
-  { kind, operation, namespace }: WebhookValidationRequest,
+export function prepareReview(
+  { kind, operation, namespace }: ReviewRequest,
   installNamespace: string,
-): { readonly review: AdmissionDecision } | { readonly needed: readonly ResourceKindNeededForAdmission[] } {
+): { readonly review: ReviewResult } | { readonly needed: readonly NeededKind[] } {
   // Troupe ignores objects in other namespaces. Deny their creation, but still allow updating and deleting them.
   if (operation === "CREATE" && namespace !== installNamespace)
     return { review: deny(`resource must be created in ${installNamespace} namespace`) }
@@ -62,12 +54,12 @@ export function precheckAdmissionRequest(
 }
 
 /** Allows or denies an admission request by validating the whole configuration as it would be after the change. */
-export function validateAdmissionRequest(
-  request: WebhookValidationRequest,
-  existing: Partial<MetallbConfigResources>,
+export function reviewAdmission(
+  request: ReviewRequest,
+  existing: Partial<ConfigResources>,
   installNamespace: string,
   mode: BgpMode = "native",
-): AdmissionDecision {
+): ReviewResult {
   const { kind, operation, object } = request
   if (kind === "BFDProfile") {
     const user = existing.peers?.find(({ spec }) => operation === "DELETE" && spec.bfdProfile === object.name)
@@ -75,7 +67,7 @@ export function validateAdmissionRequest(
   }
   const [own] = listsByKind[kind]
   const others = (existing[own] ?? []).filter(({ name }) => name !== object.name)
-  const resources: MetallbConfigResources = { ...emptyResources, ...existing, [own]: [...others, object] }
+  const resources: ConfigResources = { ...emptyResources, ...existing, [own]: [...others, object] }
   const compiled = compileConfiguration(withoutForwardReferences(resources), { namespace: installNamespace, mode })
   if (!compiled.ok) {
     const texts = compiled.error.slice(0, maxErrorsShown).map(({ text }) => text)
@@ -83,13 +75,13 @@ export function validateAdmissionRequest(
     return deny([...texts, ...(more > 0 ? [`… and ${more} more`] : [])].join("\n"))
   }
   const isDeprecated = kind === "BGPPeer" && operation === "CREATE" && object.spec["disableMP"] === true
-  const notes = findBgpModeWarnings(mode, resources).filter(
+  const notes = findModeWarnings(mode, resources).filter(
     (note) => note.object.kind === kind && [note.object.name, note.other].includes(object.name),
   )
   return { decision: "allowed", warnings: [...(isDeprecated ? [deprecated] : []), ...notes.map(({ text }) => text)] }
 }
 
-const emptyResources: MetallbConfigResources = {
+const emptyResources: ConfigResources = {
   pools: [],
   l2Advertisements: [],
   bgpAdvertisements: [],
@@ -103,14 +95,14 @@ const emptyResources: MetallbConfigResources = {
  * Returns the configuration without its references to BFD profiles, Secrets and community aliases. The webhook does not check
  * these references, because the user may create the referenced objects later.
  */
-function withoutForwardReferences(resources: MetallbConfigResources): MetallbConfigResources {
+function withoutForwardReferences(resources: ConfigResources): ConfigResources {
   return {
     ...resources,
-    peers: resources.peers.map((peer): ParsedCustomResource<BGPPeerSpec> => {
+    peers: resources.peers.map((peer): ParsedResource<BGPPeerSpec> => {
       const { bfdProfile: _, passwordSecret: __, ...spec } = peer.spec
       return { ...peer, spec }
     }),
-    bgpAdvertisements: resources.bgpAdvertisements.map((advertisement): ParsedCustomResource<BGPAdvertisementSpec> => {
+    bgpAdvertisements: resources.bgpAdvertisements.map((advertisement): ParsedResource<BGPAdvertisementSpec> => {
       const communities = advertisement.spec.communities?.filter((text) => text.includes(":"))
       return { ...advertisement, spec: omitUndefined({ ...advertisement.spec, communities }) }
     }),

@@ -2,9 +2,9 @@ import type { ConfigurationKind } from "../../config/validation-error.ts"
 
 /** This file defines the validating webhooks. Their paths and operations are the same as MetalLB's. */
 
-export type AdmissionOperation = "CREATE" | "UPDATE" | "DELETE"
+export type Operation = "CREATE" | "UPDATE" | "DELETE"
 
-export interface ValidatingWebhookRule {
+export interface WebhookRule {
   /** The webhook's name in the ValidatingWebhookConfiguration. */
   readonly name: string
   readonly path: string
@@ -12,18 +12,18 @@ export interface ValidatingWebhookRule {
   readonly version: "v1beta1" | "v1beta2"
   readonly resource: string
   /** The operations for which the API server is configured to call this webhook. The handler also accepts other operations. */
-  readonly operations: readonly AdmissionOperation[]
+  readonly operations: readonly Operation[]
 }
 
-export const conversionWebhookPath = "/convert"
+export const conversionPath = "/convert"
 
 const defineRule = (
   kind: ConfigurationKind,
   resource: string,
   name: string,
-  operations: readonly AdmissionOperation[] = ["CREATE", "UPDATE"],
-  version: ValidatingWebhookRule["version"] = "v1beta1",
-): ValidatingWebhookRule => ({
+  operations: readonly Operation[] = ["CREATE", "UPDATE"],
+  version: WebhookRule["version"] = "v1beta1",
+): WebhookRule => ({
   name: `${name}.metallb.io`,
   path: `/validate-metallb-io-${version}-${kind.toLowerCase()}`,
   kind,
@@ -32,7 +32,7 @@ const defineRule = (
   operations,
 })
 
-export const validatingWebhookRules: readonly ValidatingWebhookRule[] = [
+export const webhookRules: readonly WebhookRule[] = [
   defineRule("BGPPeer", "bgppeers", "bgppeersvalidationwebhook", undefined, "v1beta2"),
   defineRule("IPAddressPool", "ipaddresspools", "ipaddresspoolvalidationwebhook"),
   defineRule("BGPAdvertisement", "bgpadvertisements", "bgpadvertisementvalidationwebhook"),

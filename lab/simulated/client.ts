@@ -1,12 +1,12 @@
 import { setTimeout } from "node:timers/promises"
 import type { NetworkInterface } from "../../common/host-network.ts"
-import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../protocols/arp/claim.ts"
+import { buildArpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, parseIp } from "../../protocols/ip.ts"
-import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../protocols/ndp/claim.ts"
-import type { ActorEnvironment } from "../../supervision/environment.ts"
-import type { TestLabHttpClient } from "../client.ts"
-import type { TestLabHost } from "../layout.ts"
+import { decodeNdpClaim, buildSolicitationFrame } from "../../protocols/ndp/claim.ts"
+import type { Environment } from "../../supervision/environment.ts"
+import type { LabClient } from "../client.ts"
+import type { Host } from "../layout.ts"
 
 const retransmitMs = 25
 
@@ -14,7 +14,7 @@ const retransmitMs = 25
  * Returns the only interface of a simulated host.
  * @throws {Error} if it has none.
  */
-export function getSimulatedHostInterface(simulatedHost: Pick<ActorEnvironment, "packets">): NetworkInterface {
+export function getClientInterface(simulatedHost: Pick<Environment, "packets">): NetworkInterface {
   const interfaces = simulatedHost.packets.interfaces()
   if (!interfaces.ok || interfaces.value[0] === undefined)
     throw new Error("the simulated host has no network interface")
@@ -26,11 +26,11 @@ export function getSimulatedHostInterface(simulatedHost: Pick<ActorEnvironment, 
  * @throws {Error} if the host cannot open a packet socket.
  */
 export function createSimulatedClient(
-  environment: ActorEnvironment,
-  host: TestLabHost,
+  environment: Environment,
+  host: Host,
   macs: ReadonlyMap<string, string>,
-): TestLabHttpClient {
-  const { index: interfaceIndex, mac } = getSimulatedHostInterface(environment)
+): LabClient {
+  const { index: interfaceIndex, mac } = getClientInterface(environment)
   const neighbors = new Map<string, string>()
   const protocols = {
     ipv4: {
@@ -38,14 +38,14 @@ export function createSimulatedClient(
       frames: "arp-claim",
       source: host.address,
       encode: buildArpRequestFrame,
-      decode: decodeArpIpMacBinding,
+      decode: decodeArpClaim,
     },
     ipv6: {
       name: "NDP",
       frames: "neighbor-advertisement",
       source: host.address6,
-      encode: buildNeighborSolicitationFrame,
-      decode: decodeNdpIpMacBinding,
+      encode: buildSolicitationFrame,
+      decode: decodeNdpClaim,
     },
   } as const
   return {

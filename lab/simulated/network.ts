@@ -2,12 +2,12 @@ import { randomInt } from "node:crypto"
 import { setTimeout } from "node:timers/promises"
 import type { IpAndPort } from "../../common/host-network.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
-import type { ActorEnvironment, SocketApi } from "../../supervision/environment.ts"
-import { createSimulator } from "../../supervision/simulator/environment.ts"
-import type { TestLabHttpClient } from "../client.ts"
-import { gossipPort, type TestLabHost, type TestLabTopology } from "../layout.ts"
-import type { TestLabNetwork } from "../network.ts"
-import { getSimulatedHostInterface, createSimulatedClient } from "./client.ts"
+import type { Environment, SocketApi } from "../../supervision/environment.ts"
+import { simulate } from "../../supervision/simulator/environment.ts"
+import type { LabClient } from "../client.ts"
+import { gossipPort, type Host, type LabLayout } from "../layout.ts"
+import type { LabNetwork } from "../network.ts"
+import { getClientInterface, createSimulatedClient } from "./client.ts"
 
 const tickMs = 5
 /**
@@ -17,27 +17,27 @@ const tickMs = 5
 const maxCatchUpMs = 1_000
 
 /** A lab network that runs in the network simulator instead of network namespaces. The simulated clock follows real time. */
-export class SimulatedNetwork implements TestLabNetwork {
+export class SimulatedNetwork implements LabNetwork {
   readonly kind = "simulated"
   readonly macs = new Map<string, string>()
-  readonly client: TestLabHttpClient
-  readonly #simulator = createSimulator(randomInt(2 ** 31), { maxSteps: Number.POSITIVE_INFINITY })
-  readonly #layout: TestLabTopology
+  readonly client: LabClient
+  readonly #simulator = simulate(randomInt(2 ** 31), { maxSteps: Number.POSITIVE_INFINITY })
+  readonly #layout: LabLayout
   /** The IPv4 addresses of the nodes whose link was taken down by fault injection. */
   readonly #cutLinks = new Set<string>()
   readonly #cutGossip = new Set<string>()
   readonly #clock: Promise<void>
   #isStopped = false
 
-  constructor(layout: TestLabTopology) {
+  constructor(layout: LabLayout) {
     this.#layout = layout
-    for (const node of layout.nodes) this.macs.set(formatMac(getSimulatedHostInterface(this.boot(node)).mac), node.name)
+    for (const node of layout.nodes) this.macs.set(formatMac(getClientInterface(this.boot(node)).mac), node.name)
     this.client = createSimulatedClient(this.boot(layout.client), layout.client, this.macs)
     this.#clock = this.#followRealTime()
   }
 
   /** Boots a simulated host, and returns the clock, timers and sockets for a new process on that host. */
-  boot(host: TestLabHost): ActorEnvironment {
+  boot(host: Host): Environment {
     const linkLocal = host.address6.replace(/^.*::/, "fe80::")
     const environment = this.#simulator.environment(host.name, { addresses: [host.address, host.address6, linkLocal] })
     if (this.#cutLinks.has(host.address)) this.#simulator.network.setLink(host.name, "eth0", false)
@@ -49,11 +49,11 @@ export class SimulatedNetwork implements TestLabNetwork {
   }
 
   /** Ends the host's process as SIGKILL would. Its kernel keeps running. */
-  killProcess({ name }: TestLabHost): void {
+  killProcess({ name }: Host): void {
     this.#simulator.network.killProcess(name)
   }
 
-  async cutLink({ name, address }: TestLabHost, isCut: boolean): Promise<void> {
+  async cutLink({ name, address }: Host, isCut: boolean): Promise<void> {
     const { network } = this.#simulator
     this.#cutLinks[isCut ? "add" : "delete"](address)
     network.setLink(name, "eth0", !isCut)
@@ -61,7 +61,7 @@ export class SimulatedNetwork implements TestLabNetwork {
     else network.heal(name)
   }
 
-  async cutGossip({ address }: TestLabHost, isCut: boolean): Promise<void> {
+  async cutGossip({ address }: Host, isCut: boolean): Promise<void> {
     this.#cutGossip[isCut ? "add" : "delete"](address)
   }
 
@@ -81,7 +81,7 @@ export class SimulatedNetwork implements TestLabNetwork {
   }
 
   /** Wraps a host's sockets so that blocked gossip traffic is sent to an unused address, where it is lost. */
-  #filterGossip(host: TestLabHost, network: SocketApi): SocketApi {
+  #filterGossip(host: Host, network: SocketApi): SocketApi {
     const route = <T extends IpAndPort>(to: T): T =>
       to.port === gossipPort && (this.#cutGossip.has(host.address) || this.#cutGossip.has(to.address))
         ? { ...to, address: this.#layout.switch.address }

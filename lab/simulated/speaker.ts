@@ -1,19 +1,19 @@
 import fs from "node:fs"
 import { bfdActor } from "../../actors/bfd/bfd.ts"
-import { layer2SupervisorActor } from "../../actors/layer2/layer2.ts"
-import { bgpPeerSupervisorActor } from "../../actors/session/bgp.ts"
+import { layer2Actor } from "../../actors/layer2/layer2.ts"
+import { bgpActor } from "../../actors/session/bgp.ts"
 import type { SpeakerConfig } from "../../actors/speaker.ts"
 import { gossipActor } from "../../cluster/gossip.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { speakerFlags } from "../../daemon/flags/daemon.ts"
 import { parseFlags } from "../../daemon/flags/parse.ts"
 import { parseTlsSettings } from "../../daemon/flags/tls.ts"
-import { HttpListenerSet } from "../../daemon/http/ports.ts"
+import { HttpPorts } from "../../daemon/http/ports.ts"
 import { createJsonLogger } from "../../daemon/logging.ts"
 import type { ShutdownCause } from "../../daemon/signals.ts"
 import { runSpeaker } from "../../daemon/speaker.ts"
-import type { Actor, ThreadEntryPoint } from "../../supervision/actor.ts"
-import type { TestLabHost } from "../layout.ts"
+import type { Actor, ThreadEntry } from "../../supervision/actor.ts"
+import type { Host } from "../layout.ts"
 import type { ChildProcessHandle } from "../processes.ts"
 import type { SimulatedNetwork } from "./network.ts"
 
@@ -23,7 +23,7 @@ import type { SimulatedNetwork } from "./network.ts"
  */
 export function startSimulatedSpeaker(
   network: SimulatedNetwork,
-  host: TestLabHost,
+  host: Host,
   args: readonly string[],
   logFile: string,
 ): ChildProcessHandle {
@@ -33,7 +33,7 @@ export function startSimulatedSpeaker(
   if (!tls.ok) throw new Error(tls.error)
   const descriptor = fs.openSync(logFile, "a")
   const log = createJsonLogger("info", descriptor)
-  const ports = new HttpListenerSet(log)
+  const ports = new HttpPorts(log)
   const killed = Promise.withResolvers<ShutdownCause>()
   const ended = runSpeaker({
     flags: flags.value,
@@ -68,13 +68,13 @@ export function startSimulatedSpeaker(
  */
 const inlineThreads = ({ layer2, bgp, bfd, gossip }: SpeakerConfig["threads"]): SpeakerConfig["threads"] =>
   omitUndefined({
-    layer2: toInlineEntry(layer2, layer2SupervisorActor),
-    bgp: toInlineEntry(bgp, bgpPeerSupervisorActor),
+    layer2: toInlineEntry(layer2, layer2Actor),
+    bgp: toInlineEntry(bgp, bgpActor),
     bfd: bfd && toInlineEntry(bfd, bfdActor),
     gossip: gossip && toInlineEntry(gossip, gossipActor),
   })
 
-const toInlineEntry = <Message>({ config }: ThreadEntryPoint<Message>, actor: object): ThreadEntryPoint<Message> => ({
+const toInlineEntry = <Message>({ config }: ThreadEntry<Message>, actor: object): ThreadEntry<Message> => ({
   kind: "inline",
   actor: actor as Actor<unknown, unknown, Message>,
   config,

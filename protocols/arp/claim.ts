@@ -1,13 +1,13 @@
-import { decodeEthernetFrame, etherTypes, type TruncatedInputError } from "../ethernet/frame.ts"
+import { decodeFrame, etherTypes, type TruncatedError } from "../ethernet/frame.ts"
 import { broadcastMac, isGroupMac } from "../ethernet/mac.ts"
-import type { IpMacBinding } from "../ethernet/claim.ts"
+import type { NeighborClaim } from "../ethernet/claim.ts"
 import type { Ip } from "../ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { type ArpDecodeError, buildArpFrame, decodeArp, arpOperations } from "./packet.ts"
+import { type ArpError, buildArpFrame, decodeArp, arpOperations } from "./packet.ts"
 
-export type ArpIpMacBindingDecodeError =
-  | ArpDecodeError
-  | TruncatedInputError
+export type ArpClaimError =
+  | ArpError
+  | TruncatedError
   | { readonly kind: "ether-type"; readonly actual: number }
   | { readonly kind: "operation"; readonly actual: number }
   /** The packet is an ordinary ARP request, not a gratuitous one. */
@@ -16,8 +16,8 @@ export type ArpIpMacBindingDecodeError =
   | { readonly kind: "probe" }
 
 /** Decodes an ARP reply or ARP Announcement (RFC 5227 §2.3) into the sender's address and MAC. Never throws. */
-export function decodeArpIpMacBinding(bytes: Uint8Array): Result<IpMacBinding, ArpIpMacBindingDecodeError> {
-  const frame = decodeEthernetFrame(bytes)
+export function decodeArpClaim(bytes: Uint8Array): Result<NeighborClaim, ArpClaimError> {
+  const frame = decodeFrame(bytes)
   if (!frame.ok) return frame
   const { destination, etherType, payload } = frame.value
   if (etherType !== etherTypes.arp) return err({ kind: "ether-type", actual: etherType })

@@ -1,4 +1,4 @@
-import { encodeEthernetFrame, etherTypes, type TruncatedInputError } from "../ethernet/frame.ts"
+import { encodeFrame, etherTypes, type TruncatedError } from "../ethernet/frame.ts"
 import type { Ip } from "../ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 
@@ -16,14 +16,14 @@ export interface ArpPacket {
   readonly targetIp: Ip
 }
 
-export type ArpDecodeError =
-  | TruncatedInputError
+export type ArpError =
+  | TruncatedError
   | { readonly kind: "hardware-type"; readonly actual: number }
   | { readonly kind: "protocol-type"; readonly actual: number }
   | { readonly kind: "address-lengths"; readonly hardware: number; readonly protocol: number }
 
 /** Decodes an ARP packet (RFC 826) and ignores padding. The MAC addresses are views into `payload`. Never throws. */
-export function decodeArp(payload: Uint8Array): Result<ArpPacket, ArpDecodeError> {
+export function decodeArp(payload: Uint8Array): Result<ArpPacket, ArpError> {
   if (payload.length < packetLength) return err({ kind: "truncated", need: packetLength, actual: payload.length })
   const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength)
   const hardwareType = view.getUint16(0)
@@ -58,7 +58,7 @@ export function encodeArp(packet: ArpPacket): Uint8Array {
 
 /** Encodes an ARP packet in a padded Ethernet frame. */
 export const buildArpFrame = (destination: Uint8Array, source: Uint8Array, packet: ArpPacket): Uint8Array =>
-  encodeEthernetFrame({ destination, source, etherType: etherTypes.arp, payload: encodeArp(packet) })
+  encodeFrame({ destination, source, etherType: etherTypes.arp, payload: encodeArp(packet) })
 
 /** Reads the IPv4 address at offset `at`. Unlike `ipFromBytes`, it allocates no view. */
 const readIpv4 = (bytes: Uint8Array, at: number): Ip =>

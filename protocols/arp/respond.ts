@@ -1,12 +1,12 @@
-import { type AnnouncedServiceIpLookup, findReasonToIgnoreArpOrNdp } from "../ethernet/answers.ts"
-import { decodeEthernetFrame, etherTypes, type TruncatedInputError } from "../ethernet/frame.ts"
+import { type ResponderTable, findDropReason } from "../ethernet/answers.ts"
+import { decodeFrame, etherTypes, type TruncatedError } from "../ethernet/frame.ts"
 import { broadcastMac, isGroupMac, areBytesEqual } from "../ethernet/mac.ts"
 import type { Ip } from "../ip.ts"
-import { type ArpDecodeError, buildArpFrame, decodeArp, arpOperations } from "./packet.ts"
+import { type ArpError, buildArpFrame, decodeArp, arpOperations } from "./packet.ts"
 
 /** The reasons for not replying to an ARP frame. */
 type ArpDropReason =
-  | { readonly reason: "malformed"; readonly error: ArpDecodeError | TruncatedInputError }
+  | { readonly reason: "malformed"; readonly error: ArpError | TruncatedError }
   | { readonly reason: "ether-type"; readonly actual: number }
   /** The ARP packet is not a request. It is a reply, or has an unknown operation code. */
   | { readonly reason: "arp-reply"; readonly operation: number }
@@ -21,7 +21,7 @@ type ArpDropReason =
   /** This node announces the ARP request's target address, but not on the interface that received the request. */
   | { readonly reason: "announced-on-other-interface"; readonly target: Ip }
 
-export type ArpReplyDecision =
+export type ArpVerdict =
   | {
       readonly decision: "reply"
       readonly target: Ip
@@ -39,12 +39,8 @@ const zeroMac = new Uint8Array(6)
  * Decides whether the interface with this MAC replies to an ARP frame, and builds the reply (RFC 826, "Packet
  * Reception"). ARP Probes and Announcements (RFC 5227) are treated like other requests. Never throws.
  */
-export function respondToArp(
-  request: Uint8Array,
-  mac: Uint8Array,
-  announcedAddresses: AnnouncedServiceIpLookup,
-): ArpReplyDecision {
-  const frame = decodeEthernetFrame(request)
+export function respondToArp(request: Uint8Array, mac: Uint8Array, announcedAddresses: ResponderTable): ArpVerdict {
+  const frame = decodeFrame(request)
   if (!frame.ok) return { decision: "drop", reason: "malformed", error: frame.error }
   const { destination, source, etherType, payload } = frame.value
   if (etherType !== etherTypes.arp) return { decision: "drop", reason: "ether-type", actual: etherType }
@@ -59,7 +55,7 @@ export function respondToArp(
   if (isGroupMac(senderMac) || areBytesEqual(senderMac, zeroMac)) {
     return { decision: "drop", reason: "group-sender", senderMac }
   }
-  const dropReason = findReasonToIgnoreArpOrNdp(announcedAddresses, target)
+  const dropReason = findDropReason(announcedAddresses, target)
   if (dropReason !== undefined) return { decision: "drop", reason: dropReason, target }
   const reply = {
     operation: arpOperations.reply,

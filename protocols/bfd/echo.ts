@@ -3,7 +3,7 @@ import { type Ip, ipToBytes } from "../ip.ts"
 import { bfdPorts } from "./iana.ts"
 
 /** The addresses for sending BFD Echo packets, which the neighbor forwards back to this node (RFC 5881 §4). */
-export interface BfdEchoAddresses {
+export interface EchoPath {
   /** The 6-byte MAC address of this node. */
   readonly ownMac: Uint8Array
   readonly neighborMac: Uint8Array
@@ -13,7 +13,7 @@ export interface BfdEchoAddresses {
 }
 
 /** The payload of an Echo packet. `discriminator` is that of the sending session. */
-export interface BfdEchoPayload {
+export interface EchoPayload {
   readonly discriminator: number
   readonly sequence: number
 }
@@ -31,7 +31,7 @@ const udp = 17
  * Builds the Ethernet frame of an IPv4 Echo packet (RFC 5881 §4).
  * A UDP socket cannot send the packet, because the kernel would deliver it locally.
  */
-export function encodeBfdEchoFrame(path: BfdEchoAddresses, echo: BfdEchoPayload): Uint8Array {
+export function encodeEcho(path: EchoPath, echo: EchoPayload): Uint8Array {
   const bytes = new Uint8Array(frameLength)
   const view = new DataView(bytes.buffer)
   const own = ipToBytes(path.own)
@@ -65,7 +65,7 @@ export function encodeBfdEchoFrame(path: BfdEchoAddresses, echo: BfdEchoPayload)
 /** A received BFD frame: either a neighbor's Control packet, with the neighbor's MAC, or a returned Echo packet. */
 export type BfdFrame =
   | { readonly kind: "control"; readonly from: Ip; readonly mac: Uint8Array }
-  | ({ readonly kind: "echo"; readonly address: Ip } & BfdEchoPayload)
+  | ({ readonly kind: "echo"; readonly address: Ip } & EchoPayload)
 
 /** Decodes a BFD frame. Returns undefined for any other frame. Never throws. */
 export function decodeBfdFrame(bytes: Uint8Array): BfdFrame | undefined {

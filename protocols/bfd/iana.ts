@@ -29,4 +29,4 @@ const diagnosticNames: Readonly<Record<number, string>> = {
 }
 
 /** Returns the name of a diagnostic code (RFC 5880 §4.1), or its number if it is unassigned. */
-export const describeBfdDiagnostic = (code: number): string => diagnosticNames[code] ?? `diagnostic ${code}`
+export const describeDiagnostic = (code: number): string => diagnosticNames[code] ?? `diagnostic ${code}`

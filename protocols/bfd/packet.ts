@@ -17,13 +17,13 @@ import { bfdStates } from "./iana.ts"
  */
 
 /** The state of a BFD session (RFC 5880 §6.2). */
-export type BfdSessionState = (typeof bfdStates)[number]
+export type BfdState = (typeof bfdStates)[number]
 
 /** A BFD Control packet (RFC 5880 §4.1). Intervals are in microseconds. */
 export interface BfdPacket {
-  /** The diagnostic code, from 0 to 31. See `describeBfdDiagnostic`. */
+  /** The diagnostic code, from 0 to 31. See `describeDiagnostic`. */
   readonly diagnostic: number
-  readonly state: BfdSessionState
+  readonly state: BfdState
   readonly poll: boolean
   readonly final: boolean
   readonly controlPlaneIndependent: boolean
@@ -49,10 +49,10 @@ export type BfdDecodeError =
   | { readonly kind: "zero-multiplier" }
   | { readonly kind: "multipoint" }
   | { readonly kind: "zero-discriminator" }
-  | { readonly kind: "unknown-session"; readonly state: BfdSessionState }
+  | { readonly kind: "unknown-session"; readonly state: BfdState }
   | { readonly kind: "authenticated" }
 
-export const bfdControlPacketLength = 24
+export const packetLength = 24
 const version = 1
 const flag = {
   poll: 0x20,
@@ -68,15 +68,14 @@ const flag = {
  * throws.
  */
 export function decodeBfdPacket(bytes: Uint8Array): Result<BfdPacket, BfdDecodeError> {
-  if (bytes.length < bfdControlPacketLength)
-    return err({ kind: "truncated", need: bfdControlPacketLength, actual: bytes.length })
+  if (bytes.length < packetLength) return err({ kind: "truncated", need: packetLength, actual: bytes.length })
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const first = view.getUint8(0)
   if (first >> 5 !== version) return err({ kind: "bad-version", actual: first >> 5 })
   const second = view.getUint8(1)
   const has = (bit: number): boolean => (second & bit) !== 0
   const length = view.getUint8(3)
-  const minLength = has(flag.authentication) ? bfdControlPacketLength + 2 : bfdControlPacketLength
+  const minLength = has(flag.authentication) ? packetLength + 2 : packetLength
   if (length < minLength || length > bytes.length) return err({ kind: "bad-length", length, payload: bytes.length })
   const detectMultiplier = view.getUint8(2)
   if (detectMultiplier === 0) return err({ kind: "zero-multiplier" })
@@ -109,7 +108,7 @@ export function decodeBfdPacket(bytes: Uint8Array): Result<BfdPacket, BfdDecodeE
 
 /** Encodes a Control packet without authentication (RFC 5880 §4.1). */
 export function encodeBfdPacket(packet: BfdPacket): Uint8Array {
-  const bytes = new Uint8Array(bfdControlPacketLength)
+  const bytes = new Uint8Array(packetLength)
   const view = new DataView(bytes.buffer)
   view.setUint8(0, (version << 5) | packet.diagnostic)
   view.setUint8(
@@ -121,7 +120,7 @@ export function encodeBfdPacket(packet: BfdPacket): Uint8Array {
       (packet.demand ? flag.demand : 0),
   )
   view.setUint8(2, packet.detectMultiplier)
-  view.setUint8(3, bfdControlPacketLength)
+  view.setUint8(3, packetLength)
   view.setUint32(4, packet.myDiscriminator)
   view.setUint32(8, packet.yourDiscriminator)
   view.setUint32(12, packet.desiredMinTxUs)

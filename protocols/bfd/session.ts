@@ -1,13 +1,13 @@
 import { bfdDiagnostics } from "./iana.ts"
-import type { BfdPacket, BfdSessionState } from "./packet.ts"
-import type { BfdRemoteState, BfdSession, BfdSettings } from "./state.ts"
+import type { BfdPacket, BfdState } from "./packet.ts"
+import type { RemoteState, BfdSession, BfdSettings } from "./state.ts"
 import {
-  getBfdSlowTxIntervalUs,
+  getSlowTxIntervalUs,
   computeDetectionTimeUs,
   computeEchoIntervalUs,
-  computeJitteredBfdIntervalMs,
-  computeRemoteDetectionTimeUs,
-  computeTransmitIntervalUs,
+  applyJitterMs,
+  remoteDetectionUs,
+  computeTxIntervalUs,
 } from "./timing.ts"
 
 /*
@@ -22,7 +22,7 @@ import {
  */
 
 /** An input of the BFD state machine. */
-export type BfdFsmEvent =
+export type BfdEvent =
   /** Starts the session, initially or after `disable`. */
   | { readonly kind: "enable" }
   /** Takes the session to AdminDown and signals that to the peer (RFC 5880 §6.8.16). */
@@ -30,24 +30,24 @@ export type BfdFsmEvent =
   | { readonly kind: "settings"; readonly settings: BfdSettings }
   | { readonly kind: "received"; readonly packet: BfdPacket }
   | { readonly kind: "echo-received"; readonly sequence: number }
-  | { readonly kind: "timer"; readonly timer: BfdTimerName }
+  | { readonly kind: "timer"; readonly timer: BfdTimer }
 
 /** The timers of a session: transmission and detection, for Control and for Echo packets. */
-export type BfdTimerName = "transmit" | "detect" | "echo" | "echo-detect"
+export type BfdTimer = "transmit" | "detect" | "echo" | "echo-detect"
 
-/** An action that the caller of `stepBfdStateMachine` must perform. */
-export type BfdFsmEffect =
+/** An action that the caller of `stepBfd` must perform. */
+export type BfdEffect =
   | { readonly kind: "send"; readonly packet: BfdPacket }
   | { readonly kind: "send-echo"; readonly sequence: number }
   /** Starts the named timer, and replaces it if it is already running. */
-  | { readonly kind: "set-timer"; readonly timer: BfdTimerName; readonly afterMs: number }
-  | { readonly kind: "cancel-timer"; readonly timer: BfdTimerName }
-  | { readonly kind: "state-changed"; readonly from: BfdSessionState; readonly to: BfdSessionState }
+  | { readonly kind: "set-timer"; readonly timer: BfdTimer; readonly afterMs: number }
+  | { readonly kind: "cancel-timer"; readonly timer: BfdTimer }
+  | { readonly kind: "state-changed"; readonly from: BfdState; readonly to: BfdState }
 
-type BfdFsmStepResult = readonly [BfdSession, readonly BfdFsmEffect[]]
+type StepResult = readonly [BfdSession, readonly BfdEffect[]]
 
 /** State transitions by local state (row) and remote state (column), from RFC 5880 §6.8.6. An empty cell keeps the state. */
-const table: { readonly [S in BfdSessionState]: { readonly [P in BfdSessionState]?: BfdSessionState } } = {
+const table: { readonly [S in BfdState]: { readonly [P in BfdState]?: BfdState } } = {
   "admin-down": {},
   down: { down: "init", init: "up" },
   init: { "admin-down": "down", init: "up", up: "up" },
@@ -63,9 +63,9 @@ export const createBfdSession = (settings: BfdSettings, localDiscriminator: numb
   localDiscriminator,
   state: "admin-down",
   diagnostic: bfdDiagnostics.none,
-  desiredMinTxUs: getBfdSlowTxIntervalUs(settings),
+  desiredMinTxUs: getSlowTxIntervalUs(settings),
   requiredMinRxUs: settings.requiredMinRxUs,
-  transmitUs: getBfdSlowTxIntervalUs(settings),
+  transmitUs: getSlowTxIntervalUs(settings),
   receiveUs: settings.requiredMinRxUs,
   poll: "none",
   pacedUs: 0,
@@ -76,7 +76,7 @@ export const createBfdSession = (settings: BfdSettings, localDiscriminator: numb
  * Applies an event to the BFD state machine. Returns the updated session and the actions that the caller must perform. `random`
  * is a random unsigned 32-bit integer, used for timer jitter.
  */
-export function stepBfdStateMachine(session: BfdSession, event: BfdFsmEvent, random: number): BfdFsmStepResult {
+export function stepBfd(session: BfdSession, event: BfdEvent, random: number): StepResult {
   switch (event.kind) {
     case "enable":
       return session.state === "admin-down"
@@ -101,7 +101,7 @@ export function stepBfdStateMachine(session: BfdSession, event: BfdFsmEvent, ran
   }
 }
 
-function onTimer(session: BfdSession, timer: BfdTimerName, random: number): BfdFsmStepResult {
+function onTimer(session: BfdSession, timer: BfdTimer, random: number): StepResult {
   switch (timer) {
     case "transmit":
       return transmit({ ...session, pacedUs: 0 }, random)
@@ -121,7 +121,7 @@ function onTimer(session: BfdSession, timer: BfdTimerName, random: number): BfdF
 }
 
 /** Processes a Control packet that has been matched to this session (RFC 5880 §6.8.6). */
-function onPacket(before: BfdSession, packet: BfdPacket, random: number): BfdFsmStepResult {
+function onPacket(before: BfdSession, packet: BfdPacket, random: number): StepResult {
   const session = endPollSequence({ ...before, remote: toRemoteState(packet) }, packet.final)
   // RFC 5880 §6.8.6: "If bfd.SessionState is AdminDown, discard the packet."
   if (session.state === "admin-down") return pace(session, random)
@@ -139,7 +139,7 @@ function onPacket(before: BfdSession, packet: BfdPacket, random: number): BfdFsm
   )
 }
 
-const toRemoteState = (packet: BfdPacket): BfdRemoteState => ({
+const toRemoteState = (packet: BfdPacket): RemoteState => ({
   discriminator: packet.myDiscriminator,
   state: packet.state,
   diagnostic: packet.diagnostic,
@@ -158,23 +158,18 @@ function endPollSequence(session: BfdSession, final: boolean): BfdSession {
 }
 
 /** Changes the state and sends a Control packet at once (RFC 5880 §6.8.7). */
-function changeState(
-  session: BfdSession,
-  to: BfdSessionState,
-  diagnosticCode: number,
-  random: number,
-): BfdFsmStepResult {
+function changeState(session: BfdSession, to: BfdState, diagnosticCode: number, random: number): StepResult {
   const { state: from, settings } = session
   const changed = { ...session, state: to, diagnostic: diagnosticCode }
   const next =
     to === "up"
       ? advertise(changed, settings.desiredMinTxUs, settings.requiredMinRxUs)
-      : advertise(changed, getBfdSlowTxIntervalUs(settings), settings.requiredMinRxUs)
+      : advertise(changed, getSlowTxIntervalUs(settings), settings.requiredMinRxUs)
   return chain([next, [{ kind: "state-changed", from, to }]], (now) => transmit(now, random), adjustEcho)
 }
 
-function changeSettings(before: BfdSession, settings: BfdSettings, random: number): BfdFsmStepResult {
-  const desired = before.state === "up" ? settings.desiredMinTxUs : getBfdSlowTxIntervalUs(settings)
+function changeSettings(before: BfdSession, settings: BfdSettings, random: number): StepResult {
+  const desired = before.state === "up" ? settings.desiredMinTxUs : getSlowTxIntervalUs(settings)
   // Reset `hasReturned` while echo mode is off, so that loss detection resumes only after a new Echo packet has returned.
   const echo = settings.echoIntervalUs === undefined ? { ...before.echo, hasReturned: false } : before.echo
   const session = advertise({ ...before, settings, echo }, desired, settings.requiredMinRxUs)
@@ -206,7 +201,7 @@ function advertise(session: BfdSession, desiredMinTxUs: number, requiredMinRxUs:
 }
 
 /** Sends a packet and schedules the next, unless periodic transmission is forbidden. */
-function transmit(session: BfdSession, random: number): BfdFsmStepResult {
+function transmit(session: BfdSession, random: number): StepResult {
   if (!canTransmit(session)) return pace(session, random)
   const paced = startPacing(session, random)
   return [paced[0], [send(session, session.poll === "none" ? undefined : "poll"), ...paced[1]]]
@@ -223,19 +218,19 @@ function canTransmit({ settings, state, remote, poll }: BfdSession): boolean {
  * Starts, restarts or cancels the timer for periodic Control packets. A shorter transmit interval takes effect immediately. A
  * longer one takes effect after the next packet.
  */
-function pace(session: BfdSession, random: number): BfdFsmStepResult {
+function pace(session: BfdSession, random: number): StepResult {
   if (!canTransmit(session)) return [{ ...session, pacedUs: 0 }, session.pacedUs === 0 ? [] : [cancel("transmit")]]
-  const isDue = session.pacedUs === 0 || computeTransmitIntervalUs(session) < session.pacedUs
+  const isDue = session.pacedUs === 0 || computeTxIntervalUs(session) < session.pacedUs
   return isDue ? startPacing(session, random) : [session, []]
 }
 
-function startPacing(session: BfdSession, random: number): BfdFsmStepResult {
-  const pacedUs = computeTransmitIntervalUs(session)
-  const afterMs = computeJitteredBfdIntervalMs(pacedUs, session.settings.detectMultiplier, random)
+function startPacing(session: BfdSession, random: number): StepResult {
+  const pacedUs = computeTxIntervalUs(session)
+  const afterMs = applyJitterMs(pacedUs, session.settings.detectMultiplier, random)
   return [{ ...session, pacedUs }, [{ kind: "set-timer", timer: "transmit", afterMs }]]
 }
 
-function restartDetectionTimer(session: BfdSession): BfdFsmStepResult {
+function restartDetectionTimer(session: BfdSession): StepResult {
   const timeUs = computeDetectionTimeUs(session)
   return [session, timeUs === undefined ? [] : [{ kind: "set-timer", timer: "detect", afterMs: timeUs / 1000 }]]
 }
@@ -245,7 +240,7 @@ function forgetRemote(session: BfdSession): BfdSession {
   return withoutRemote
 }
 
-function send(session: BfdSession, bit: "poll" | "final" | undefined): BfdFsmEffect {
+function send(session: BfdSession, bit: "poll" | "final" | undefined): BfdEffect {
   const { settings, state, remote } = session
   const packet: BfdPacket = {
     diagnostic: session.diagnostic,
@@ -265,7 +260,7 @@ function send(session: BfdSession, bit: "poll" | "final" | undefined): BfdFsmEff
 }
 
 /** Starts or stops the Echo function (RFC 5880 §6.8.9). */
-function adjustEcho(session: BfdSession): BfdFsmStepResult {
+function adjustEcho(session: BfdSession): StepResult {
   const isActive = computeEchoIntervalUs(session) !== undefined
   if (isActive === session.echo.isActive) return [session, []]
   const next = { ...session, echo: { ...session.echo, isActive } }
@@ -273,7 +268,7 @@ function adjustEcho(session: BfdSession): BfdFsmStepResult {
   return chain(sendEcho(next), (now) => [now, now.echo.hasReturned ? watchEchoes(now) : []])
 }
 
-function sendEcho(session: BfdSession): BfdFsmStepResult {
+function sendEcho(session: BfdSession): StepResult {
   const intervalUs = computeEchoIntervalUs(session)
   if (intervalUs === undefined) return [session, []]
   const sequence = (session.echo.sequence + 1) >>> 0
@@ -286,29 +281,25 @@ function sendEcho(session: BfdSession): BfdFsmStepResult {
   ]
 }
 
-function onEchoReturned(session: BfdSession, sequence: number): BfdFsmStepResult {
+function onEchoReturned(session: BfdSession, sequence: number): StepResult {
   const age = (session.echo.sequence - sequence) >>> 0
   if (!session.echo.isActive || age >= echoWindow) return [session, []]
   const next = { ...session, echo: { ...session.echo, hasReturned: true } }
   return [next, watchEchoes(next)]
 }
 
-function watchEchoes(session: BfdSession): readonly BfdFsmEffect[] {
+function watchEchoes(session: BfdSession): readonly BfdEffect[] {
   const intervalUs = computeEchoIntervalUs(session)
   if (intervalUs === undefined) return []
   return [{ kind: "set-timer", timer: "echo-detect", afterMs: (session.settings.detectMultiplier * intervalUs) / 1000 }]
 }
 
 /** Returns how long a closing session keeps sending AdminDown (RFC 5880 §6.8.16), or 0 if the peer is silent. */
-export const computeBfdAdminDownDurationMs = (session: BfdSession): number =>
-  (computeRemoteDetectionTimeUs(session) ?? 0) / 1000
+export const adminDownLingerMs = (session: BfdSession): number => (remoteDetectionUs(session) ?? 0) / 1000
 
-const cancel = (timer: BfdTimerName): BfdFsmEffect => ({ kind: "cancel-timer", timer })
+const cancel = (timer: BfdTimer): BfdEffect => ({ kind: "cancel-timer", timer })
 
-function chain(
-  first: BfdFsmStepResult,
-  ...rest: readonly ((session: BfdSession) => BfdFsmStepResult)[]
-): BfdFsmStepResult {
+function chain(first: StepResult, ...rest: readonly ((session: BfdSession) => StepResult)[]): StepResult {
   let [session, effects] = first
   for (const next of rest) {
     const [after, more] = next(session)

@@ -1,4 +1,4 @@
-import type { BfdSessionState } from "./packet.ts"
+import type { BfdState } from "./packet.ts"
 
 /** The local parameters of a BFD session. Intervals are in microseconds. */
 export interface BfdSettings {
@@ -17,11 +17,11 @@ export interface BfdSettings {
 export interface BfdSession {
   readonly settings: BfdSettings
   readonly localDiscriminator: number
-  readonly state: BfdSessionState
+  readonly state: BfdState
   /** The diagnostic code of the last state change. */
   readonly diagnostic: number
   /** The fields of the peer's last Control packet. Absent if none was received within the Detection Time. */
-  readonly remote?: BfdRemoteState
+  readonly remote?: RemoteState
   /** The Desired Min TX Interval that this node advertises. `requiredMinRxUs` is its Required Min RX Interval. */
   readonly desiredMinTxUs: number
   readonly requiredMinRxUs: number
@@ -50,9 +50,9 @@ interface EchoState {
 }
 
 /** The fields of the peer's last Control packet. */
-export interface BfdRemoteState {
+export interface RemoteState {
   readonly discriminator: number
-  readonly state: BfdSessionState
+  readonly state: BfdState
   readonly diagnostic: number
   readonly demand: boolean
   readonly detectMultiplier: number

@@ -6,10 +6,10 @@ const slowUs = 1_000_000
 const initialRemoteMinRxUs = 1
 const u32 = 2 ** 32
 
-export const getBfdSlowTxIntervalUs = (settings: BfdSettings): number => Math.max(settings.desiredMinTxUs, slowUs)
+export const getSlowTxIntervalUs = (settings: BfdSettings): number => Math.max(settings.desiredMinTxUs, slowUs)
 
 /** Returns the negotiated transmit interval before jitter (RFC 5880 §6.8.7). */
-export const computeTransmitIntervalUs = ({ transmitUs, remote }: BfdSession): number =>
+export const computeTxIntervalUs = ({ transmitUs, remote }: BfdSession): number =>
   Math.max(transmitUs, remote?.requiredMinRxUs ?? initialRemoteMinRxUs)
 
 /** Returns the Detection Time (RFC 5880 §6.8.4). Returns undefined if the session has no current Control packet from the peer. */
@@ -17,14 +17,14 @@ export const computeDetectionTimeUs = ({ receiveUs, remote }: BfdSession): numbe
   remote === undefined ? undefined : remote.detectMultiplier * Math.max(receiveUs, remote.desiredMinTxUs)
 
 /** Returns how long the peer waits for our packets before it declares the session down. Undefined if the peer is silent. */
-export const computeRemoteDetectionTimeUs = (session: BfdSession): number | undefined =>
-  session.remote === undefined ? undefined : session.settings.detectMultiplier * computeTransmitIntervalUs(session)
+export const remoteDetectionUs = (session: BfdSession): number | undefined =>
+  session.remote === undefined ? undefined : session.settings.detectMultiplier * computeTxIntervalUs(session)
 
 /**
  * Applies jitter to a transmit interval (RFC 5880 §6.8.7). The result is 75 to 100% of the interval, or 75 to 90% if Detect Mult
  * is 1. `random` is a random unsigned 32-bit integer.
  */
-export function computeJitteredBfdIntervalMs(intervalUs: number, detectMultiplier: number, random: number): number {
+export function applyJitterMs(intervalUs: number, detectMultiplier: number, random: number): number {
   const span = detectMultiplier === 1 ? 0.15 : 0.25
   return (intervalUs * (0.75 + (random / u32) * span)) / 1000
 }

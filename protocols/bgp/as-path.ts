@@ -1,23 +1,23 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import { bgpAsTransNumber } from "./iana.ts"
+import { asTrans } from "./iana.ts"
 import { toDataView } from "./writer.ts"
 
 /** The type of an AS_PATH segment (RFC 4271 §4.3, RFC 5065 §3). */
-type AsPathSegmentType = "set" | "sequence" | "confed-sequence" | "confed-set"
+type SegmentType = "set" | "sequence" | "confed-sequence" | "confed-set"
 interface AsPathSegment {
-  readonly type: AsPathSegmentType
+  readonly type: SegmentType
   /** The AS numbers in this AS_PATH segment. A segment holds between 1 and 255 AS numbers. */
   readonly asns: readonly number[]
 }
 export type AsPath = readonly AsPathSegment[]
 
-const types: Readonly<Record<number, AsPathSegmentType>> = {
+const types: Readonly<Record<number, SegmentType>> = {
   1: "set",
   2: "sequence",
   3: "confed-sequence",
   4: "confed-set",
 }
-const codes: Readonly<Record<AsPathSegmentType, number>> = {
+const codes: Readonly<Record<SegmentType, number>> = {
   set: 1,
   sequence: 2,
   "confed-sequence": 3,
@@ -35,7 +35,7 @@ export function encodeAsPath(path: AsPath, fourOctet: boolean): Uint8Array {
     view.setUint8(at++, segment.asns.length)
     for (const asn of segment.asns) {
       if (fourOctet) view.setUint32(at, asn)
-      else view.setUint16(at, asn > 0xffff ? bgpAsTransNumber : asn)
+      else view.setUint16(at, asn > 0xffff ? asTrans : asn)
       at += width
     }
   }

@@ -4,9 +4,9 @@ import { type AsPath, decodeAsPath, encodeAsPath } from "./as-path.ts"
 import {
   sortCommunities,
   type BgpCommunities,
-  decodeExtendedCommunities,
+  decodeExtCommunities,
   decodeLargeCommunities,
-  encodeExtendedCommunities,
+  encodeExtCommunities,
   encodeLargeCommunities,
 } from "./communities.ts"
 import {
@@ -14,11 +14,11 @@ import {
   decodeMpUnreach,
   encodeMpReach,
   encodeMpUnreach,
-  decodeMultiprotocolFamily,
-  type MpReachNlriAttribute,
-  type MpUnreachNlriAttribute,
+  decodeMpFamily,
+  type MpReach,
+  type MpUnreach,
 } from "./mp-nlri.ts"
-import { bgpAsTransNumber } from "./iana.ts"
+import { asTrans } from "./iana.ts"
 import { concatBytes, encodeUint16, encodeUint32, toDataView } from "./writer.ts"
 
 /** The value of the ORIGIN attribute (RFC 4271 §5.1.1). */
@@ -33,12 +33,12 @@ export interface PathAttributes extends BgpCommunities {
   readonly localPref?: number
   readonly atomicAggregate?: true
   readonly aggregator?: AggregatorAttribute
-  readonly mpReach?: MpReachNlriAttribute
-  readonly mpUnreach?: MpUnreachNlriAttribute
+  readonly mpReach?: MpReach
+  readonly mpUnreach?: MpUnreach
   /** The AS4_PATH attribute. It is used only with a peer that does not support 4-octet AS numbers (RFC 6793). */
   readonly as4Path?: AsPath
   /** The attributes that this codec does not recognize, with their raw values. */
-  readonly unknown?: readonly UnknownPathAttribute[]
+  readonly unknown?: readonly UnknownAttribute[]
 }
 
 interface AggregatorAttribute {
@@ -46,42 +46,42 @@ interface AggregatorAttribute {
   readonly identifier: Ip
 }
 
-export interface UnknownPathAttribute {
+export interface UnknownAttribute {
   readonly flags: number
   readonly code: number
   readonly value: Uint8Array
 }
 
 /** The negotiated capabilities that affect attribute encoding. */
-export interface PathAttributeEncodingOptions {
+export interface AttributeContext {
   /** True if both sides advertised support for 4-octet AS numbers (RFC 6793). */
   readonly fourOctet: boolean
 }
 
-export const OPTIONAL_ATTRIBUTE_FLAG = 0x80
-export const TRANSITIVE_ATTRIBUTE_FLAG = 0x40
-export const PARTIAL_ATTRIBUTE_FLAG = 0x20
-export const EXTENDED_LENGTH_ATTRIBUTE_FLAG = 0x10
+export const OPTIONAL = 0x80
+export const TRANSITIVE = 0x40
+export const PARTIAL = 0x20
+export const EXTENDED_LENGTH = 0x10
 
 /** The codec of one attribute, and the handling of a malformed value (RFC 7606 §7). */
-export interface PathAttributeCodec<T> {
+export interface AttributeCodec<T> {
   readonly code: number
   readonly flags: number
   /** How a malformed value is handled. `reset` ends the session, because the NLRI cannot be located (RFC 7606 §7.11). */
   readonly malformed: "withdraw" | "discard" | "reset"
   /** Returns false to treat the attribute as unknown, for example because its address family is unsupported. Default: true. */
   readonly isSupported?: (bytes: Uint8Array) => boolean
-  encode(value: T, context: PathAttributeEncodingOptions): Uint8Array
-  decode(bytes: Uint8Array, context: PathAttributeEncodingOptions): Result<T, string>
+  encode(value: T, context: AttributeContext): Uint8Array
+  decode(bytes: Uint8Array, context: AttributeContext): Result<T, string>
 }
 
 type Known = Required<Omit<PathAttributes, "unknown">>
 
-/** The codecs of the supported path attributes. `decodePathAttributes` checks for wrong flags and duplicates. */
-export const pathAttributeCodecs: { readonly [K in keyof Known]: PathAttributeCodec<Known[K]> } = {
+/** The codecs of the supported path attributes. `decodeAttributes` checks for wrong flags and duplicates. */
+export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Known[K]> } = {
   origin: {
     code: 1,
-    flags: TRANSITIVE_ATTRIBUTE_FLAG,
+    flags: TRANSITIVE,
     malformed: "withdraw",
     encode: (origin) => Uint8Array.of(origins.indexOf(origin)),
     decode(bytes) {
@@ -92,48 +92,45 @@ export const pathAttributeCodecs: { readonly [K in keyof Known]: PathAttributeCo
   },
   asPath: {
     code: 2,
-    flags: TRANSITIVE_ATTRIBUTE_FLAG,
+    flags: TRANSITIVE,
     malformed: "withdraw",
     encode: (path, { fourOctet }) => encodeAsPath(path, fourOctet),
     decode: (bytes, { fourOctet }) => decodeAsPath(bytes, fourOctet),
   },
   nextHop: {
     code: 3,
-    flags: TRANSITIVE_ATTRIBUTE_FLAG,
+    flags: TRANSITIVE,
     malformed: "withdraw",
     encode: ipToBytes,
     decode: decodeIpv4,
   },
   multiExitDisc: {
     code: 4,
-    flags: OPTIONAL_ATTRIBUTE_FLAG,
+    flags: OPTIONAL,
     malformed: "withdraw",
     encode: encodeUint32,
     decode: decodeUint32,
   },
   localPref: {
     code: 5,
-    flags: TRANSITIVE_ATTRIBUTE_FLAG,
+    flags: TRANSITIVE,
     malformed: "withdraw",
     encode: encodeUint32,
     decode: decodeUint32,
   },
   atomicAggregate: {
     code: 6,
-    flags: TRANSITIVE_ATTRIBUTE_FLAG,
+    flags: TRANSITIVE,
     malformed: "discard",
     encode: () => new Uint8Array(0),
     decode: (bytes) => (bytes.length === 0 ? ok(true) : rejectLength(0, bytes)),
   },
   aggregator: {
     code: 7,
-    flags: OPTIONAL_ATTRIBUTE_FLAG | TRANSITIVE_ATTRIBUTE_FLAG,
+    flags: OPTIONAL | TRANSITIVE,
     malformed: "discard",
     encode: ({ asn, identifier }, { fourOctet }) =>
-      concatBytes([
-        fourOctet ? encodeUint32(asn) : encodeUint16(asn > 0xffff ? bgpAsTransNumber : asn),
-        ipToBytes(identifier),
-      ]),
+      concatBytes([fourOctet ? encodeUint32(asn) : encodeUint16(asn > 0xffff ? asTrans : asn), ipToBytes(identifier)]),
     decode(bytes, { fourOctet }) {
       const width = fourOctet ? 4 : 2
       if (bytes.length !== width + 4) return rejectLength(width + 4, bytes)
@@ -145,7 +142,7 @@ export const pathAttributeCodecs: { readonly [K in keyof Known]: PathAttributeCo
   },
   communities: {
     code: 8,
-    flags: OPTIONAL_ATTRIBUTE_FLAG | TRANSITIVE_ATTRIBUTE_FLAG,
+    flags: OPTIONAL | TRANSITIVE,
     malformed: "withdraw",
     encode: (communities) => concatBytes(sortCommunities(communities).map(encodeUint32)),
     decode(bytes) {
@@ -157,37 +154,37 @@ export const pathAttributeCodecs: { readonly [K in keyof Known]: PathAttributeCo
   },
   mpReach: {
     code: 14,
-    flags: OPTIONAL_ATTRIBUTE_FLAG,
+    flags: OPTIONAL,
     malformed: "reset",
-    isSupported: (bytes) => decodeMultiprotocolFamily(bytes) !== undefined || bytes.length < 3,
+    isSupported: (bytes) => decodeMpFamily(bytes) !== undefined || bytes.length < 3,
     encode: encodeMpReach,
     decode: decodeMpReach,
   },
   mpUnreach: {
     code: 15,
-    flags: OPTIONAL_ATTRIBUTE_FLAG,
+    flags: OPTIONAL,
     malformed: "reset",
-    isSupported: (bytes) => decodeMultiprotocolFamily(bytes) !== undefined || bytes.length < 3,
+    isSupported: (bytes) => decodeMpFamily(bytes) !== undefined || bytes.length < 3,
     encode: encodeMpUnreach,
     decode: decodeMpUnreach,
   },
   extendedCommunities: {
     code: 16,
-    flags: OPTIONAL_ATTRIBUTE_FLAG | TRANSITIVE_ATTRIBUTE_FLAG,
+    flags: OPTIONAL | TRANSITIVE,
     malformed: "withdraw",
-    encode: encodeExtendedCommunities,
-    decode: decodeExtendedCommunities,
+    encode: encodeExtCommunities,
+    decode: decodeExtCommunities,
   },
   largeCommunities: {
     code: 32,
-    flags: OPTIONAL_ATTRIBUTE_FLAG | TRANSITIVE_ATTRIBUTE_FLAG,
+    flags: OPTIONAL | TRANSITIVE,
     malformed: "withdraw",
     encode: encodeLargeCommunities,
     decode: decodeLargeCommunities,
   },
   as4Path: {
     code: 17,
-    flags: OPTIONAL_ATTRIBUTE_FLAG | TRANSITIVE_ATTRIBUTE_FLAG,
+    flags: OPTIONAL | TRANSITIVE,
     malformed: "discard",
     encode: (path) => encodeAsPath(path, true),
     decode: (bytes) => decodeAsPath(bytes, true),
@@ -212,9 +209,9 @@ function decodeIpv4(bytes: Uint8Array): Result<Ip, string> {
  * Encodes attributes in ascending order of type code (RFC 4271 §4.3), with MP_REACH_NLRI and MP_UNREACH_NLRI first (RFC 7606
  * §5.1). A value of more than 255 octets uses the Extended Length flag.
  */
-export function encodePathAttributes(attributes: PathAttributes, context: PathAttributeEncodingOptions): Uint8Array {
+export function encodeAttributes(attributes: PathAttributes, context: AttributeContext): Uint8Array {
   const parts: { readonly code: number; readonly bytes: Uint8Array }[] = []
-  const add = <T>(codec: PathAttributeCodec<T>, value: T | undefined): void => {
+  const add = <T>(codec: AttributeCodec<T>, value: T | undefined): void => {
     if (value !== undefined) {
       parts.push({
         code: codec.code,
@@ -222,8 +219,8 @@ export function encodePathAttributes(attributes: PathAttributes, context: PathAt
       })
     }
   }
-  for (const name of Object.keys(pathAttributeCodecs) as (keyof Known)[]) {
-    add(pathAttributeCodecs[name] as PathAttributeCodec<unknown>, attributes[name])
+  for (const name of Object.keys(attributeCodecs) as (keyof Known)[]) {
+    add(attributeCodecs[name] as AttributeCodec<unknown>, attributes[name])
   }
   for (const { flags, code, value } of attributes.unknown ?? []) {
     parts.push({ code, bytes: prependAttributeHeader(flags, code, value) })
@@ -235,6 +232,6 @@ const getSortRank = (code: number): number => (code === 14 || code === 15 ? code
 
 export function prependAttributeHeader(flags: number, code: number, value: Uint8Array): Uint8Array {
   return value.length > 255
-    ? concatBytes([Uint8Array.of(flags | EXTENDED_LENGTH_ATTRIBUTE_FLAG, code), encodeUint16(value.length), value])
-    : concatBytes([Uint8Array.of(flags & ~EXTENDED_LENGTH_ATTRIBUTE_FLAG, code, value.length), value])
+    ? concatBytes([Uint8Array.of(flags | EXTENDED_LENGTH, code), encodeUint16(value.length), value])
+    : concatBytes([Uint8Array.of(flags & ~EXTENDED_LENGTH, code, value.length), value])
 }

@@ -1,11 +1,11 @@
 import { ipToNumber, type Ip } from "../ip.ts"
 import { countAsPathLength } from "./as-path.ts"
 import type { BgpOrigin } from "./attributes.ts"
-import type { ImportedBgpRoute } from "./rib-in.ts"
+import type { ReceivedRoute } from "./rib-in.ts"
 
 /** A route and the session on which it was received. */
-export interface BestPathCandidate {
-  readonly route: ImportedBgpRoute
+export interface PathCandidate {
+  readonly route: ReceivedRoute
   readonly peer: string
   readonly isExternal: boolean
   readonly peerRouterId: Ip
@@ -16,7 +16,7 @@ export interface BestPathCandidate {
  * path, lowest origin, lowest MED per neighboring AS, eBGP before iBGP. IGP cost is ignored, and router IDs only order
  * the result.
  */
-export function selectBestPaths(candidates: readonly BestPathCandidate[]): readonly BestPathCandidate[] {
+export function selectBestPaths(candidates: readonly PathCandidate[]): readonly PathCandidate[] {
   let remaining = filterLowest(candidates, ({ route }) => -route.localPref)
   remaining = filterLowest(remaining, ({ route }) => countAsPathLength(route.asPath))
   remaining = filterLowest(remaining, ({ route }) => originRank[route.origin])
@@ -34,15 +34,15 @@ export function selectBestPaths(candidates: readonly BestPathCandidate[]): reado
 const originRank: Readonly<Record<BgpOrigin, number>> = { igp: 0, egp: 1, incomplete: 2 }
 
 /** Returns the leftmost AS, or undefined if the path does not start with an AS_SEQUENCE. */
-function getNeighborAs({ route: { asPath } }: BestPathCandidate): number | undefined {
+function getNeighborAs({ route: { asPath } }: PathCandidate): number | undefined {
   const [first] = asPath.filter(({ type }) => type === "sequence" || type === "set")
   return first?.type === "sequence" ? first.asns[0] : undefined
 }
 
 function filterLowest(
-  candidates: readonly BestPathCandidate[],
-  cost: (candidate: BestPathCandidate) => number,
-): readonly BestPathCandidate[] {
+  candidates: readonly PathCandidate[],
+  cost: (candidate: PathCandidate) => number,
+): readonly PathCandidate[] {
   const minCost = Math.min(...candidates.map(cost))
   return candidates.filter((candidate) => cost(candidate) === minCost)
 }

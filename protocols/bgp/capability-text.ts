@@ -1,11 +1,11 @@
 import { type BgpCapability, getCapabilityCode } from "./capability.ts"
 import { type AfiSafi, afiSafiToFamily } from "./family.ts"
-import { afi, bgpCapabilityNames } from "./iana.ts"
+import { afi, capabilityNames } from "./iana.ts"
 
 /** Describes a capability, such as `multiprotocol: IPv6 unicast`. An unsupported one shows its registered name or number. */
 export function describeCapability(capability: BgpCapability): string {
   const code = getCapabilityCode(capability)
-  const name = bgpCapabilityNames[code] ?? `capability ${code}`
+  const name = capabilityNames[code] ?? `capability ${code}`
   const details = describeValue(capability)
   return details === "" ? name : `${name}: ${details}`
 }

@@ -1,5 +1,5 @@
 import type { AfiSafi } from "./family.ts"
-import { bgpCapabilityCodes } from "./iana.ts"
+import { capabilityCode } from "./iana.ts"
 import { concatBytes, encodeUint16, encodeUint32, toDataView } from "./writer.ts"
 
 /** A BGP capability (RFC 5492 §4). An unknown one keeps its raw value. */
@@ -12,7 +12,7 @@ export type BgpCapability =
   | { readonly kind: "extended-next-hop"; readonly encodings: readonly (AfiSafi & { readonly nextHopAfi: number })[] }
   /** Extended Message, which allows messages of up to 65535 octets (RFC 8654). */
   | { readonly kind: "extended-message" }
-  | GracefulRestartCapability
+  | GracefulRestart
   /** Support for 4-octet AS numbers, with the sender's AS number (RFC 6793). */
   | { readonly kind: "four-octet-as"; readonly asn: number }
   /** Enhanced Route Refresh (RFC 7313). */
@@ -20,7 +20,7 @@ export type BgpCapability =
   | { readonly kind: "unknown"; readonly code: number; readonly value: Uint8Array }
 
 /** The Graceful Restart capability (RFC 4724 §3). */
-interface GracefulRestartCapability {
+interface GracefulRestart {
   readonly kind: "graceful-restart"
   readonly restarting: boolean
   /** The Notification bit: routes are also kept after a NOTIFICATION other than Cease/Hard Reset (RFC 8538 §2). */
@@ -35,13 +35,13 @@ const notificationFlag = 0x4000
 const forwardingFlag = 0x80
 
 const codes: Readonly<Record<Exclude<BgpCapability["kind"], "unknown">, number>> = {
-  multiprotocol: bgpCapabilityCodes.multiprotocol,
-  "route-refresh": bgpCapabilityCodes.routeRefresh,
-  "extended-next-hop": bgpCapabilityCodes.extendedNextHop,
-  "extended-message": bgpCapabilityCodes.extendedMessage,
-  "graceful-restart": bgpCapabilityCodes.gracefulRestart,
-  "four-octet-as": bgpCapabilityCodes.fourOctetAs,
-  "enhanced-route-refresh": bgpCapabilityCodes.enhancedRouteRefresh,
+  multiprotocol: capabilityCode.multiprotocol,
+  "route-refresh": capabilityCode.routeRefresh,
+  "extended-next-hop": capabilityCode.extendedNextHop,
+  "extended-message": capabilityCode.extendedMessage,
+  "graceful-restart": capabilityCode.gracefulRestart,
+  "four-octet-as": capabilityCode.fourOctetAs,
+  "enhanced-route-refresh": capabilityCode.enhancedRouteRefresh,
 }
 
 /** Returns the code that IANA has assigned to a capability. */
@@ -75,12 +75,7 @@ function encodeValue(capability: BgpCapability): Uint8Array {
   }
 }
 
-function encodeGracefulRestart({
-  restarting,
-  notifications,
-  seconds,
-  families,
-}: GracefulRestartCapability): Uint8Array {
+function encodeGracefulRestart({ restarting, notifications, seconds, families }: GracefulRestart): Uint8Array {
   const flags = (restarting ? restartFlag : 0) | (notifications ? notificationFlag : 0)
   return concatBytes([
     encodeUint16(flags | Math.min(seconds, 0xfff)),
@@ -96,23 +91,23 @@ export function decodeCapability(code: number, value: Uint8Array): BgpCapability
   const view = toDataView(value)
   const lengthError = `capability ${code} in the OPEN message has an invalid length of ${value.length} octets`
   switch (code) {
-    case bgpCapabilityCodes.multiprotocol:
+    case capabilityCode.multiprotocol:
       return value.length === 4
         ? { kind: "multiprotocol", afi: view.getUint16(0), safi: view.getUint8(3) }
         : lengthError
-    case bgpCapabilityCodes.routeRefresh:
+    case capabilityCode.routeRefresh:
       return value.length === 0 ? { kind: "route-refresh" } : lengthError
-    case bgpCapabilityCodes.extendedNextHop:
+    case capabilityCode.extendedNextHop:
       return value.length % 6 === 0
         ? { kind: "extended-next-hop", encodings: decodeNextHopEncodings(view) }
         : lengthError
-    case bgpCapabilityCodes.extendedMessage:
+    case capabilityCode.extendedMessage:
       return value.length === 0 ? { kind: "extended-message" } : lengthError
-    case bgpCapabilityCodes.gracefulRestart:
+    case capabilityCode.gracefulRestart:
       return value.length % 4 === 2 ? decodeGracefulRestart(view) : lengthError
-    case bgpCapabilityCodes.fourOctetAs:
+    case capabilityCode.fourOctetAs:
       return value.length === 4 ? { kind: "four-octet-as", asn: view.getUint32(0) } : lengthError
-    case bgpCapabilityCodes.enhancedRouteRefresh:
+    case capabilityCode.enhancedRouteRefresh:
       return value.length === 0 ? { kind: "enhanced-route-refresh" } : lengthError
     default:
       return { kind: "unknown", code, value: value.slice() }
@@ -126,7 +121,7 @@ const decodeNextHopEncodings = (view: DataView): (AfiSafi & { nextHopAfi: number
     nextHopAfi: view.getUint16(i * 6 + 4),
   }))
 
-function decodeGracefulRestart(view: DataView): GracefulRestartCapability {
+function decodeGracefulRestart(view: DataView): GracefulRestart {
   const flags = view.getUint16(0)
   return {
     kind: "graceful-restart",

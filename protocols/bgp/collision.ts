@@ -1,18 +1,18 @@
 import { ipToNumber } from "../ip.ts"
-import type { BgpSession, BgpFsmState } from "./session.ts"
+import type { BgpSession, FsmState } from "./session.ts"
 
 /** The outcome of a connection collision: which connection to keep, or `both` if it is too early to decide. */
-export type BgpConnectionToKeepOnCollision = "both" | "first" | "second"
+export type CollisionResolution = "both" | "first" | "second"
 
-const unconnected: ReadonlySet<BgpFsmState> = new Set(["idle", "active"])
+const unconnected: ReadonlySet<FsmState> = new Set(["idle", "active"])
 
 /** Decides which of two BGP connections to the same peer to keep (RFC 4271 §6.8). */
-export function resolveBgpConnectionCollision(
+export function resolveCollision(
   first: BgpSession,
   /** The newer connection, which is always inbound. */
   second: BgpSession,
   isFirstInbound: boolean,
-): BgpConnectionToKeepOnCollision {
+): CollisionResolution {
   if (first.state === "established") return "first"
   // Keep the second BGP connection if it is established, or if the first is down or abandoned.
   // A peer that connects again has abandoned its first connection.

@@ -66,11 +66,11 @@ const sortLargeCommunities = (communities: readonly LargeCommunity[]): readonly 
 
 const toHex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex")
 
-export const encodeExtendedCommunities = (communities: readonly string[]): Uint8Array =>
+export const encodeExtCommunities = (communities: readonly string[]): Uint8Array =>
   concatBytes(communities.map((text) => Buffer.from(text, "hex")))
 
 /** Decodes extended communities. The length must be a multiple of 8 (RFC 7606 §7.14). */
-export function decodeExtendedCommunities(bytes: Uint8Array): Result<readonly string[], string> {
+export function decodeExtCommunities(bytes: Uint8Array): Result<readonly string[], string> {
   if (bytes.length === 0 || bytes.length % 8 !== 0)
     return err(`the extended communities attribute has ${bytes.length} octets, which is not a positive multiple of 8`)
   const texts = Array.from({ length: bytes.length / 8 }, (_, i) => toHex(bytes.subarray(i * 8, i * 8 + 8)))

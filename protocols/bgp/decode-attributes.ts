@@ -1,22 +1,22 @@
 import { ok, type Result } from "../../common/result.ts"
 import { mergeAs4Path } from "./as-path.ts"
 import {
-  type PathAttributeEncodingOptions,
-  pathAttributeCodecs,
-  EXTENDED_LENGTH_ATTRIBUTE_FLAG,
-  OPTIONAL_ATTRIBUTE_FLAG,
-  PARTIAL_ATTRIBUTE_FLAG,
+  type AttributeContext,
+  attributeCodecs,
+  EXTENDED_LENGTH,
+  OPTIONAL,
+  PARTIAL,
   type PathAttributes,
-  type PathAttributeCodec,
-  TRANSITIVE_ATTRIBUTE_FLAG,
-  type UnknownPathAttribute,
+  type AttributeCodec,
+  TRANSITIVE,
+  type UnknownAttribute,
 } from "./attributes.ts"
-import { bgpErrorCode, bgpUpdateErrorSubcode } from "./iana.ts"
-import { type BgpProtocolError, type BgpErrorResult, toBgpErrorResult } from "./notification.ts"
+import { errorCode, updateSubcode } from "./iana.ts"
+import { type ProtocolError, type ProtocolFailure, toProtocolFailure } from "./notification.ts"
 import { toDataView } from "./writer.ts"
 
 /** An error that does not reset the session (RFC 7606 §2): attribute discard or treat-as-withdraw. */
-export interface PathAttributeError {
+export interface AttributeError {
   readonly code: number
   readonly treatment: "discard" | "withdraw"
   readonly reason: string
@@ -24,7 +24,7 @@ export interface PathAttributeError {
 
 interface Decoded {
   readonly attributes: PathAttributes
-  readonly errors: readonly PathAttributeError[]
+  readonly errors: readonly AttributeError[]
 }
 
 interface Raw {
@@ -35,9 +35,9 @@ interface Raw {
   readonly whole: Uint8Array
 }
 
-type Name = keyof typeof pathAttributeCodecs
+type Name = keyof typeof attributeCodecs
 const byCode: ReadonlyMap<number, Name> = new Map(
-  (Object.keys(pathAttributeCodecs) as Name[]).map((name) => [pathAttributeCodecs[name].code, name]),
+  (Object.keys(attributeCodecs) as Name[]).map((name) => [attributeCodecs[name].code, name]),
 )
 
 /**
@@ -49,13 +49,10 @@ const onceOnly: ReadonlySet<number> = new Set([14, 15])
  * Decodes the path attributes of an UPDATE. Fails only for errors that must reset the session. Other errors are returned
  * together with the decoded attributes.
  */
-export function decodePathAttributes(
-  bytes: Uint8Array,
-  context: PathAttributeEncodingOptions,
-): Result<Decoded, BgpProtocolError> {
+export function decodeAttributes(bytes: Uint8Array, context: AttributeContext): Result<Decoded, ProtocolError> {
   const found: Record<string, unknown> = {}
-  const unknown: UnknownPathAttribute[] = []
-  const errors: PathAttributeError[] = []
+  const unknown: UnknownAttribute[] = []
+  const errors: AttributeError[] = []
   const seen = new Set<number>()
   for (const raw of splitAttributes(bytes, errors)) {
     if (seen.has(raw.code)) {
@@ -65,14 +62,14 @@ export function decodePathAttributes(
     }
     seen.add(raw.code)
     const name = byCode.get(raw.code)
-    if (name === undefined || pathAttributeCodecs[name].isSupported?.(raw.value) === false) {
+    if (name === undefined || attributeCodecs[name].isSupported?.(raw.value) === false) {
       // An unrecognized well-known attribute resets the session (RFC 4271 §6.3). RFC 7606 does not change that.
-      if ((raw.flags & OPTIONAL_ATTRIBUTE_FLAG) === 0) return rejectUnrecognized(raw)
+      if ((raw.flags & OPTIONAL) === 0) return rejectUnrecognized(raw)
       unknown.push({ flags: raw.flags, code: raw.code, value: raw.value.slice() })
       continue
     }
-    const codec = pathAttributeCodecs[name] as PathAttributeCodec<unknown>
-    const hasWrongFlags = ((raw.flags ^ codec.flags) & (OPTIONAL_ATTRIBUTE_FLAG | TRANSITIVE_ATTRIBUTE_FLAG)) !== 0
+    const codec = attributeCodecs[name] as AttributeCodec<unknown>
+    const hasWrongFlags = ((raw.flags ^ codec.flags) & (OPTIONAL | TRANSITIVE)) !== 0
     const value = codec.decode(raw.value, context)
     if (!value.ok && codec.malformed === "reset") return rejectMalformed(raw, value.error)
     if (value.ok && (!hasWrongFlags || codec.malformed === "reset")) found[name] = value.value
@@ -92,12 +89,12 @@ export function decodePathAttributes(
 }
 
 /** Splits the path attributes without decoding them. A length error causes treat-as-withdraw (RFC 7606 §4). */
-function* splitAttributes(bytes: Uint8Array, errors: PathAttributeError[]): Generator<Raw> {
+function* splitAttributes(bytes: Uint8Array, errors: AttributeError[]): Generator<Raw> {
   const view = toDataView(bytes)
   let at = 0
   while (at < bytes.length) {
     const flags = view.getUint8(at)
-    const header = (flags & EXTENDED_LENGTH_ATTRIBUTE_FLAG) === 0 ? 3 : 4
+    const header = (flags & EXTENDED_LENGTH) === 0 ? 3 : 4
     if (bytes.length - at < header) {
       errors.push({ code: 0, treatment: "withdraw", reason: "the last path attribute has a truncated header" })
       return
@@ -114,7 +111,7 @@ function* splitAttributes(bytes: Uint8Array, errors: PathAttributeError[]): Gene
     }
     const end = at + header + length
     yield {
-      flags: flags & (OPTIONAL_ATTRIBUTE_FLAG | TRANSITIVE_ATTRIBUTE_FLAG | PARTIAL_ATTRIBUTE_FLAG),
+      flags: flags & (OPTIONAL | TRANSITIVE | PARTIAL),
       code,
       value: bytes.subarray(at + header, end),
       whole: bytes.subarray(at, end),
@@ -124,30 +121,27 @@ function* splitAttributes(bytes: Uint8Array, errors: PathAttributeError[]): Gene
 }
 
 /** Merges AS4_PATH into AS_PATH, but only for a peer without 4-octet AS support (RFC 6793 §4.2.3, §6). */
-function joinAsPaths(
-  { as4Path, ...attributes }: PathAttributes,
-  { fourOctet }: PathAttributeEncodingOptions,
-): PathAttributes {
+function joinAsPaths({ as4Path, ...attributes }: PathAttributes, { fourOctet }: AttributeContext): PathAttributes {
   if (as4Path === undefined || fourOctet || attributes.asPath === undefined) return attributes
   return { ...attributes, asPath: mergeAs4Path(attributes.asPath, as4Path) }
 }
 
-const rejectAttributeList = (reason: string): BgpErrorResult =>
-  toBgpErrorResult(bgpErrorCode.update, bgpUpdateErrorSubcode.malformedAttributeList, reason)
+const rejectAttributeList = (reason: string): ProtocolFailure =>
+  toProtocolFailure(errorCode.update, updateSubcode.malformedAttributeList, reason)
 
 /** Builds the error for a malformed attribute. This error resets the session (RFC 4271 §6.3, RFC 7606 §7.11). */
-const rejectMalformed = (raw: Raw, reason: string): BgpErrorResult =>
-  toBgpErrorResult(
-    bgpErrorCode.update,
-    bgpUpdateErrorSubcode.optionalAttribute,
+const rejectMalformed = (raw: Raw, reason: string): ProtocolFailure =>
+  toProtocolFailure(
+    errorCode.update,
+    updateSubcode.optionalAttribute,
     `attribute ${raw.code}: ${reason}`,
     raw.whole.slice(),
   )
 
-const rejectUnrecognized = (raw: Raw): BgpErrorResult =>
-  toBgpErrorResult(
-    bgpErrorCode.update,
-    bgpUpdateErrorSubcode.unrecognizedWellKnown,
+const rejectUnrecognized = (raw: Raw): ProtocolFailure =>
+  toProtocolFailure(
+    errorCode.update,
+    updateSubcode.unrecognizedWellKnown,
     `the UPDATE has an unrecognized well-known attribute of type ${raw.code}`,
     raw.whole.slice(),
   )

@@ -1,7 +1,7 @@
 import { describeNotification, type BgpNotification } from "./notification.ts"
 
 /** The reason why a session went down or failed to come up. */
-export type BgpSessionDownReason =
+export type SessionDownReason =
   | { readonly kind: "connect-failed"; readonly error: string }
   /** The TCP connection ended without a NOTIFICATION. `error` is absent if the peer closed the connection cleanly. */
   | { readonly kind: "connection-lost"; readonly error?: string }
@@ -12,7 +12,7 @@ export type BgpSessionDownReason =
   | { readonly kind: "stopped"; readonly notification: BgpNotification }
 
 /** Describes why a BGP session went down, for logs and status output. */
-export function describeBgpSessionDownReason(cause: BgpSessionDownReason): string {
+export function describeDownReason(cause: SessionDownReason): string {
   switch (cause.kind) {
     case "connect-failed":
       return cause.error

@@ -1,12 +1,12 @@
 /** Numbers assigned by IANA: https://www.iana.org/assignments/bgp-parameters and .../capability-codes. */
 
 /** The type codes in the message header (RFC 4271 §4.1, RFC 2918 §3). */
-export const bgpMessageType = { open: 1, update: 2, notification: 3, keepalive: 4, routeRefresh: 5 } as const
+export const messageType = { open: 1, update: 2, notification: 3, keepalive: 4, routeRefresh: 5 } as const
 
 export const afi = { ipv4: 1, ipv6: 2 } as const
 export const safi = { unicast: 1 } as const
 
-export const bgpCapabilityCodes = {
+export const capabilityCode = {
   multiprotocol: 1,
   routeRefresh: 2,
   extendedNextHop: 5,
@@ -17,7 +17,7 @@ export const bgpCapabilityCodes = {
 } as const
 
 /** Short forms of the capability names that IANA registers. */
-export const bgpCapabilityNames: Readonly<Record<number, string>> = {
+export const capabilityNames: Readonly<Record<number, string>> = {
   1: "multiprotocol",
   2: "route refresh",
   3: "outbound route filtering",
@@ -38,17 +38,17 @@ export const bgpCapabilityNames: Readonly<Record<number, string>> = {
 }
 
 /** ROUTE-REFRESH message subtypes (RFC 7313 §3.2). */
-export const routeRefreshSubtype = { request: 0, begin: 1, end: 2 } as const
+export const refreshSubtype = { request: 0, begin: 1, end: 2 } as const
 
 /** AS_TRANS, which replaces a 4-octet AS number in a 2-octet field (RFC 6793 §9). */
-export const bgpAsTransNumber = 23456
+export const asTrans = 23456
 
 /** The error codes of a NOTIFICATION (RFC 4271 §4.5, RFC 7313 §5). */
-export const bgpErrorCode = { header: 1, open: 2, update: 3, holdTimer: 4, fsm: 5, cease: 6, routeRefresh: 7 } as const
+export const errorCode = { header: 1, open: 2, update: 3, holdTimer: 4, fsm: 5, cease: 6, routeRefresh: 7 } as const
 
-export const bgpHeaderErrorSubcode = { notSynchronized: 1, badLength: 2, badType: 3 } as const
+export const headerSubcode = { notSynchronized: 1, badLength: 2, badType: 3 } as const
 /** The subcodes of an OPEN Message Error (RFC 4271 §6.2, RFC 5492 §5). */
-export const bgpOpenErrorSubcode = {
+export const openSubcode = {
   unsupportedVersion: 1,
   badPeerAs: 2,
   badIdentifier: 3,
@@ -56,14 +56,14 @@ export const bgpOpenErrorSubcode = {
   unacceptableHoldTime: 6,
   unsupportedCapability: 7,
 } as const
-export const bgpUpdateErrorSubcode = {
+export const updateSubcode = {
   malformedAttributeList: 1,
   unrecognizedWellKnown: 2,
   optionalAttribute: 9,
   invalidNetworkField: 10,
 } as const
 /** FSM error subcodes: the state in which an unexpected message arrived (RFC 6608). */
-export const fsmErrorSubcode = { openSent: 1, openConfirm: 2, established: 3 } as const
+export const fsmSubcode = { openSent: 1, openConfirm: 2, established: 3 } as const
 /** The subcodes of a Cease NOTIFICATION (RFC 4486, RFC 8538, RFC 9384). */
 export const ceaseSubcode = {
   maximumPrefixes: 1,
@@ -78,7 +78,7 @@ export const ceaseSubcode = {
 } as const
 
 /** The names of NOTIFICATION codes and subcodes. Subcode 0 means unspecific. */
-export const bgpNotificationCodeNames: Readonly<
+export const notificationNames: Readonly<
   Record<number, { readonly name: string; readonly subcodes: Readonly<Record<number, string>> }>
 > = {
   1: {

@@ -1,4 +1,4 @@
-import { getAddressLengthInBits, type Prefix, parsePrefix, prefixContains } from "../prefix.ts"
+import { getAddressBits, type Prefix, parsePrefix, prefixContains } from "../prefix.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 
 /** A route filter that matches the prefixes inside `within` whose length is between `from` and `to`. */
@@ -18,7 +18,7 @@ export function parsePrefixFilter(text: string): Result<PrefixFilter, string> {
   const within = parsePrefix(cidr)
   if (within === undefined) return err(`"${text}" is not a prefix`)
   if (!cidr.startsWith(`${within.address}/`)) return err(`"${text}" has host bits set; use ${within.text}`)
-  const bits = getAddressLengthInBits(within.family)
+  const bits = getAddressBits(within.family)
   if (suffix === undefined) return ok({ within, from: within.length, to: within.length })
   if (suffix === "+") return ok({ within, from: within.length, to: bits })
   const [from, to] = [Number(low), Number(high)]

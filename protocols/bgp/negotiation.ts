@@ -2,15 +2,15 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { IpFamily, Ip } from "../ip.ts"
 import { ok, type Result } from "../../common/result.ts"
 import { afiSafiToFamily } from "./family.ts"
-import { afi, bgpErrorCode, bgpOpenErrorSubcode } from "./iana.ts"
-import { type BgpProtocolError, type BgpErrorResult, toBgpErrorResult } from "./notification.ts"
+import { afi, errorCode, openSubcode } from "./iana.ts"
+import { type ProtocolError, type ProtocolFailure, toProtocolFailure } from "./notification.ts"
 import {
-  getAsnFromOpenMessage,
+  getOpenAsn,
   findCapability,
   expectsEndOfRib,
-  type OfferedBgpCapabilities,
-  type BgpOpenMessage,
-  defaultOfferedBgpCapabilities,
+  type CapabilityOffer,
+  type OpenMessage,
+  defaultCapabilityOffer,
   supportsFourOctetAs,
 } from "./open.ts"
 import { encodeUint16 } from "./writer.ts"
@@ -48,39 +48,35 @@ interface NegotiatedGracefulRestart {
 /** The AS number that a peer must have: a specific one, ours (`internal`), or any other (`external`). */
 export type ExpectedPeerAsn = number | "internal" | "external"
 
-export interface LocalBgpOpenParameters {
+export interface LocalParameters {
   readonly myASN: number
   readonly peerASN: ExpectedPeerAsn
   readonly holdSeconds: number
   readonly identifier: Ip | undefined
   /** The capabilities in our OPEN. Default: those of MetalLB's native speaker. */
-  readonly offer?: OfferedBgpCapabilities
+  readonly offer?: CapabilityOffer
 }
 
 /** Validates the peer's OPEN and negotiates the session parameters (RFC 4271 §6.2, RFC 6793 §4.1, RFC 6286 §2.2). */
-export function validateOpenAndNegotiate(
-  open: BgpOpenMessage,
-  local: LocalBgpOpenParameters,
-): Result<NegotiatedBgpParameters, BgpProtocolError> {
-  const asn = getAsnFromOpenMessage(open)
-  if (!isExpectedAsn(asn, local)) return rejectOpen(bgpOpenErrorSubcode.badPeerAs, describeUnexpectedAsn(asn, local))
+export function acceptOpen(open: OpenMessage, local: LocalParameters): Result<NegotiatedBgpParameters, ProtocolError> {
+  const asn = getOpenAsn(open)
+  if (!isExpectedAsn(asn, local)) return rejectOpen(openSubcode.badPeerAs, describeUnexpectedAsn(asn, local))
   if (open.holdSeconds === 1 || open.holdSeconds === 2) {
     return rejectOpen(
-      bgpOpenErrorSubcode.unacceptableHoldTime,
+      openSubcode.unacceptableHoldTime,
       `the peer's hold time is ${open.holdSeconds} s, but must be 0 or at least 3 s`,
       encodeUint16(open.holdSeconds),
     )
   }
-  if (open.identifier === "0.0.0.0")
-    return rejectOpen(bgpOpenErrorSubcode.badIdentifier, "peer's BGP identifier is 0.0.0.0")
+  if (open.identifier === "0.0.0.0") return rejectOpen(openSubcode.badIdentifier, "peer's BGP identifier is 0.0.0.0")
   if (local.myASN === asn && open.identifier === local.identifier) {
-    return rejectOpen(bgpOpenErrorSubcode.badIdentifier, `peer has our BGP identifier ${open.identifier}`)
+    return rejectOpen(openSubcode.badIdentifier, `peer has our BGP identifier ${open.identifier}`)
   }
   return ok({
     peerASN: asn,
     holdSeconds: Math.min(local.holdSeconds, open.holdSeconds),
     fourOctet: supportsFourOctetAs(open),
-    ...negotiateCapabilities(open, local.offer ?? defaultOfferedBgpCapabilities),
+    ...negotiateCapabilities(open, local.offer ?? defaultCapabilityOffer),
     endOfRib: expectsEndOfRib(open),
     peerIdentifier: open.identifier,
   })
@@ -88,8 +84,8 @@ export function validateOpenAndNegotiate(
 
 /** Returns the capabilities that both sides advertised (RFC 5492 §3). */
 function negotiateCapabilities(
-  open: BgpOpenMessage,
-  offer: OfferedBgpCapabilities,
+  open: OpenMessage,
+  offer: CapabilityOffer,
 ): Pick<NegotiatedBgpParameters, NegotiatedField> {
   const remote = listFamilies(open)
   const restart = findCapability(open, "graceful-restart")
@@ -110,23 +106,23 @@ function negotiateCapabilities(
 
 type NegotiatedField = "families" | "extendedNextHop" | "extendedMessage" | "routeRefresh" | "gracefulRestart"
 
-function listFamilies({ capabilities }: BgpOpenMessage): ReadonlySet<IpFamily> {
+function listFamilies({ capabilities }: OpenMessage): ReadonlySet<IpFamily> {
   const named = capabilities.filter((entry) => entry.kind === "multiprotocol")
   if (named.length === 0) return new Set(["ipv4"])
   return new Set(named.map(afiSafiToFamily).filter((family) => family !== undefined))
 }
 
-function isExpectedAsn(asn: number, { myASN, peerASN }: LocalBgpOpenParameters): boolean {
+function isExpectedAsn(asn: number, { myASN, peerASN }: LocalParameters): boolean {
   if (peerASN === "internal") return asn === myASN
   if (peerASN === "external") return asn !== myASN
   return asn === peerASN
 }
 
-function describeUnexpectedAsn(asn: number, { myASN, peerASN }: LocalBgpOpenParameters): string {
+function describeUnexpectedAsn(asn: number, { myASN, peerASN }: LocalParameters): string {
   if (peerASN === "internal") return `unexpected peer ASN ${asn}, want ${myASN} (the local ASN)`
   if (peerASN === "external") return `unexpected peer ASN ${asn}, want any ASN except the local one`
   return `unexpected peer ASN ${asn}, want ${peerASN}`
 }
 
-const rejectOpen = (subcode: number, reason: string, data?: Uint8Array): BgpErrorResult =>
-  toBgpErrorResult(bgpErrorCode.open, subcode, reason, data)
+const rejectOpen = (subcode: number, reason: string, data?: Uint8Array): ProtocolFailure =>
+  toProtocolFailure(errorCode.open, subcode, reason, data)

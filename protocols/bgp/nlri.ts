@@ -1,8 +1,8 @@
 import { type IpFamily, type Ip, ipFromBytes } from "../ip.ts"
-import { getAddressLengthInBits, type Prefix } from "../prefix.ts"
+import { getAddressBits, type Prefix } from "../prefix.ts"
 import { ok, type Result } from "../../common/result.ts"
-import { bgpErrorCode, bgpUpdateErrorSubcode } from "./iana.ts"
-import { type BgpProtocolError, type BgpErrorResult, toBgpErrorResult } from "./notification.ts"
+import { errorCode, updateSubcode } from "./iana.ts"
+import { type ProtocolError, type ProtocolFailure, toProtocolFailure } from "./notification.ts"
 
 /** Returns the encoded size of a prefix: a length octet and the significant address octets (RFC 4271 §4.3). */
 export const getNlriLength = (prefix: Prefix): number => 1 + ((prefix.length + 7) >> 3)
@@ -97,9 +97,9 @@ export function parseCanonicalIpv4Prefix(text: string): Prefix | undefined {
 const none = -1
 
 /** Decodes a sequence of prefixes, and clears their host bits (RFC 4271 §4.3). */
-export function decodeNlri(bytes: Uint8Array, family: IpFamily): Result<readonly Prefix[], BgpProtocolError> {
+export function decodeNlri(bytes: Uint8Array, family: IpFamily): Result<readonly Prefix[], ProtocolError> {
   const prefixes: Prefix[] = []
-  const bits = getAddressLengthInBits(family)
+  const bits = getAddressBits(family)
   let at = 0
   while (at < bytes.length) {
     const length = bytes[at] ?? 0
@@ -114,7 +114,7 @@ export function decodeNlri(bytes: Uint8Array, family: IpFamily): Result<readonly
 }
 
 function readPrefix(bytes: Uint8Array, at: number, length: number, family: IpFamily): Prefix {
-  const octets = Uint8Array.from({ length: getAddressLengthInBits(family) / 8 }, (_, index) => {
+  const octets = Uint8Array.from({ length: getAddressBits(family) / 8 }, (_, index) => {
     const bits = Math.min(8, Math.max(0, length - index * 8))
     return (bytes[at + index] ?? 0) & (0xff00 >> bits)
   })
@@ -124,5 +124,5 @@ function readPrefix(bytes: Uint8Array, at: number, length: number, family: IpFam
   return { address, length, family, text: `${address}/${length}` }
 }
 
-const rejectNlri = (reason: string): BgpErrorResult =>
-  toBgpErrorResult(bgpErrorCode.update, bgpUpdateErrorSubcode.invalidNetworkField, reason)
+const rejectNlri = (reason: string): ProtocolFailure =>
+  toProtocolFailure(errorCode.update, updateSubcode.invalidNetworkField, reason)

@@ -2,12 +2,12 @@ import { type IpFamily, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import { ok, type Result } from "../../common/result.ts"
 import { type BgpCapability, encodeCapability, decodeCapability } from "./capability.ts"
 import { afiSafiByFamily, bgpFamilies } from "./family.ts"
-import { afi, bgpAsTransNumber, bgpErrorCode, bgpHeaderErrorSubcode, bgpOpenErrorSubcode } from "./iana.ts"
-import { type BgpProtocolError, type BgpErrorResult, toBgpErrorResult } from "./notification.ts"
+import { afi, asTrans, errorCode, headerSubcode, openSubcode } from "./iana.ts"
+import { type ProtocolError, type ProtocolFailure, toProtocolFailure } from "./notification.ts"
 import { concatBytes, encodeUint16, toDataView } from "./writer.ts"
 
 /** An OPEN message (RFC 4271 §4.2). */
-export interface BgpOpenMessage {
+export interface OpenMessage {
   readonly kind: "open"
   readonly version: number
   /** The 2-octet My Autonomous System field. It holds AS_TRANS if the AS number needs 4 octets. */
@@ -18,7 +18,7 @@ export interface BgpOpenMessage {
 }
 
 /** The capabilities to advertise, in addition to 4-octet AS numbers. */
-export interface OfferedBgpCapabilities {
+export interface CapabilityOffer {
   readonly families: readonly IpFamily[]
   /** Offers IPv4 routes with an IPv6 next hop (RFC 8950). */
   readonly extendedNextHop?: boolean
@@ -41,14 +41,14 @@ interface OfferedGracefulRestart {
 }
 
 /** The default capabilities. They produce the same OPEN as MetalLB's native speaker sends. */
-export const defaultOfferedBgpCapabilities: OfferedBgpCapabilities = { families: bgpFamilies }
+export const defaultCapabilityOffer: CapabilityOffer = { families: bgpFamilies }
 
 export function buildOpenMessage(
   asn: number,
   holdSeconds: number,
   identifier: Ip,
-  offer = defaultOfferedBgpCapabilities,
-): BgpOpenMessage {
+  offer = defaultCapabilityOffer,
+): OpenMessage {
   const { families, extendedNextHop, routeRefresh, extendedMessage, gracefulRestart } = offer
   const capabilities: BgpCapability[] = families.map((family) => ({
     kind: "multiprotocol",
@@ -68,7 +68,7 @@ export function buildOpenMessage(
   return {
     kind: "open",
     version: 4,
-    myAs: asn > 0xffff ? bgpAsTransNumber : asn,
+    myAs: asn > 0xffff ? asTrans : asn,
     holdSeconds,
     identifier,
     capabilities,
@@ -76,26 +76,26 @@ export function buildOpenMessage(
 }
 
 /** Returns the sender's AS number, preferring the 4-octet capability (RFC 6793 §4.1). */
-export const getAsnFromOpenMessage = (open: BgpOpenMessage): number => findFourOctetAs(open) ?? open.myAs
+export const getOpenAsn = (open: OpenMessage): number => findFourOctetAs(open) ?? open.myAs
 
 /** Returns true if the OPEN has the capability for 4-octet AS numbers (RFC 6793). */
-export const supportsFourOctetAs = (open: BgpOpenMessage): boolean => findFourOctetAs(open) !== undefined
+export const supportsFourOctetAs = (open: OpenMessage): boolean => findFourOctetAs(open) !== undefined
 
-const findFourOctetAs = (open: BgpOpenMessage): number | undefined => findCapability(open, "four-octet-as")?.asn
+const findFourOctetAs = (open: OpenMessage): number | undefined => findCapability(open, "four-octet-as")?.asn
 
 export function findCapability<K extends BgpCapability["kind"]>(
-  { capabilities }: BgpOpenMessage,
+  { capabilities }: OpenMessage,
   kind: K,
 ): Extract<BgpCapability, { kind: K }> | undefined {
   return capabilities.find((capability): capability is Extract<BgpCapability, { kind: K }> => capability.kind === kind)
 }
 
 /** Returns true if the peer advertises multiprotocol or graceful restart, and so understands End-of-RIB (RFC 4724 §2). */
-export const expectsEndOfRib = ({ capabilities }: BgpOpenMessage): boolean =>
+export const expectsEndOfRib = ({ capabilities }: OpenMessage): boolean =>
   capabilities.some(({ kind }) => kind === "multiprotocol" || kind === "graceful-restart")
 
 /** Encodes an OPEN without the message header. All capabilities go into one optional parameter. */
-export function encodeOpenBody(open: BgpOpenMessage): Uint8Array {
+export function encodeOpenBody(open: OpenMessage): Uint8Array {
   const capabilities = concatBytes(open.capabilities.map(encodeCapability))
   const parameters =
     capabilities.length === 0
@@ -113,15 +113,15 @@ export function encodeOpenBody(open: BgpOpenMessage): Uint8Array {
 
 const capabilitiesParameter = 2
 
-/** Decodes an OPEN and checks its syntax and version. `validateOpenAndNegotiate` checks the values. */
-export function decodeOpenBody(body: Uint8Array): Result<BgpOpenMessage, BgpProtocolError> {
+/** Decodes an OPEN and checks its syntax and version. `acceptOpen` checks the values. */
+export function decodeOpenBody(body: Uint8Array): Result<OpenMessage, ProtocolError> {
   if (body.length < 10) return rejectLength(body.length + 19)
   const view = toDataView(body)
   const version = view.getUint8(0)
   if (version !== 4) {
-    return toBgpErrorResult(
-      bgpErrorCode.open,
-      bgpOpenErrorSubcode.unsupportedVersion,
+    return toProtocolFailure(
+      errorCode.open,
+      openSubcode.unsupportedVersion,
       `BGP version ${version}, want 4`,
       encodeUint16(4),
     )
@@ -140,16 +140,16 @@ export function decodeOpenBody(body: Uint8Array): Result<BgpOpenMessage, BgpProt
   })
 }
 
-const rejectLength = (length: number): BgpErrorResult =>
-  toBgpErrorResult(
-    bgpErrorCode.header,
-    bgpHeaderErrorSubcode.badLength,
+const rejectLength = (length: number): ProtocolFailure =>
+  toProtocolFailure(
+    errorCode.header,
+    headerSubcode.badLength,
     `the OPEN message has an invalid length of ${length} octets`,
     encodeUint16(length),
   )
 
 /** Decodes optional parameters in the standard (RFC 4271 §4.2) or extended format (RFC 9072). */
-function decodeParameters(body: Uint8Array): Result<readonly BgpCapability[], BgpProtocolError> {
+function decodeParameters(body: Uint8Array): Result<readonly BgpCapability[], ProtocolError> {
   const isExtended = body[9] === 255 && body[10] === 255 && body.length >= 13
   const start = isExtended ? 13 : 10
   const declared = isExtended ? toDataView(body).getUint16(11) : (body[9] ?? 0)
@@ -168,7 +168,7 @@ function decodeParameters(body: Uint8Array): Result<readonly BgpCapability[], Bg
     if (value.length < length) return rejectParameter(`optional parameter ${type} of the OPEN message is truncated`)
     if (type !== capabilitiesParameter) {
       const reason = `the OPEN message has an optional parameter of unknown type ${type}`
-      return toBgpErrorResult(bgpErrorCode.open, bgpOpenErrorSubcode.unsupportedParameter, reason)
+      return toProtocolFailure(errorCode.open, openSubcode.unsupportedParameter, reason)
     }
     const problem = decodeCapabilities(value, capabilities)
     if (problem !== undefined) return rejectParameter(problem)
@@ -178,7 +178,7 @@ function decodeParameters(body: Uint8Array): Result<readonly BgpCapability[], Bg
 }
 
 /** Builds the error for a malformed optional parameter in an OPEN message. Its subcode is 0 (RFC 4271 §6.2). */
-const rejectParameter = (reason: string): BgpErrorResult => toBgpErrorResult(bgpErrorCode.open, 0, reason)
+const rejectParameter = (reason: string): ProtocolFailure => toProtocolFailure(errorCode.open, 0, reason)
 
 function decodeCapabilities(bytes: Uint8Array, capabilities: BgpCapability[]): string | undefined {
   let at = 0

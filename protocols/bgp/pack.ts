@@ -1,49 +1,49 @@
 import type { IpFamily } from "../ip.ts"
 import type { Prefix } from "../prefix.ts"
 import {
-  type PathAttributeEncodingOptions,
-  encodePathAttributes,
-  OPTIONAL_ATTRIBUTE_FLAG,
+  type AttributeContext,
+  encodeAttributes,
+  OPTIONAL,
   type PathAttributes,
   prependAttributeHeader,
 } from "./attributes.ts"
-import { bgpMessageType } from "./iana.ts"
-import { type MultiprotocolNextHop, encodeMpReachHeader, encodeMpUnreachHeader } from "./mp-nlri.ts"
+import { messageType } from "./iana.ts"
+import { type MpNextHop, encodeMpReachHeader, encodeMpUnreachHeader } from "./mp-nlri.ts"
 import { encodeNlri, getNlriLength, writeNlri } from "./nlri.ts"
 import { bgpHeaderLength, maxBgpMessageLength, writeBgpHeader } from "./packet.ts"
 import { concatBytes, toDataView } from "./writer.ts"
 
 /** Prefixes of one family that share their attributes. */
-export interface PrefixesWithAttributes {
+export interface AttributeGroup {
   /** The prefixes' path attributes. NEXT_HOP is omitted if the prefixes are sent in MP_REACH_NLRI. */
   readonly attributes: PathAttributes
   /**
    * The next hop and address family for the MP_REACH_NLRI attribute (RFC 4760). If absent, the prefixes are sent in the UPDATE's
    * NLRI field.
    */
-  readonly mp?: MultiprotocolNextHop & { readonly family: IpFamily }
+  readonly mp?: MpNextHop & { readonly family: IpFamily }
   readonly prefixes: readonly Prefix[]
 }
 
 /** An encoded UPDATE and the prefixes in it. */
-export interface EncodedBgpUpdate {
+export interface PackedUpdate {
   readonly bytes: Uint8Array
   readonly prefixes: readonly Prefix[]
 }
 
 /** Lazily packs prefixes into as few UPDATEs as possible. `limit` is the maximum message size in octets. */
-export function* packPrefixesIntoBgpUpdates(
-  groups: Iterable<PrefixesWithAttributes>,
-  context: PathAttributeEncodingOptions,
+export function* packUpdates(
+  groups: Iterable<AttributeGroup>,
+  context: AttributeContext,
   limit = maxBgpMessageLength,
-): Generator<EncodedBgpUpdate> {
+): Generator<PackedUpdate> {
   for (const { attributes, mp, prefixes: all } of groups) {
-    const common = encodePathAttributes(attributes, context)
+    const common = encodeAttributes(attributes, context)
     if (mp === undefined) {
       const start = bgpHeaderLength + 2 + 2 + common.length
       for (const { prefixes, size } of splitIntoChunks(all, limit - start)) {
         const bytes = new Uint8Array(start + size)
-        writeBgpHeader(bytes, bgpMessageType.update)
+        writeBgpHeader(bytes, messageType.update)
         toDataView(bytes).setUint16(bgpHeaderLength + 2, common.length)
         bytes.set(common, bgpHeaderLength + 4)
         let at = start
@@ -55,25 +55,18 @@ export function* packPrefixesIntoBgpUpdates(
     const head = encodeMpReachHeader(mp.family, mp)
     const availableOctets = limit - bgpHeaderLength - 4 - common.length - attributeHeader - head.length
     for (const { prefixes } of splitIntoChunks(all, availableOctets)) {
-      const reach = prependAttributeHeader(
-        OPTIONAL_ATTRIBUTE_FLAG,
-        mpReachCode,
-        concatBytes([head, encodeNlri(prefixes)]),
-      )
+      const reach = prependAttributeHeader(OPTIONAL, mpReachCode, concatBytes([head, encodeNlri(prefixes)]))
       yield { bytes: buildAttributesOnlyUpdate([reach, common]), prefixes }
     }
   }
 }
 
 /** Packs withdrawals: IPv4 prefixes into the Withdrawn Routes field, IPv6 ones into MP_UNREACH_NLRI. */
-export function* packWithdrawalsIntoBgpUpdates(
-  withdrawn: readonly Prefix[],
-  limit = maxBgpMessageLength,
-): Generator<EncodedBgpUpdate> {
+export function* packWithdrawals(withdrawn: readonly Prefix[], limit = maxBgpMessageLength): Generator<PackedUpdate> {
   const ipv4 = withdrawn.filter(({ family }) => family === "ipv4")
   for (const { prefixes, size } of splitIntoChunks(ipv4, limit - bgpHeaderLength - 4)) {
     const bytes = new Uint8Array(bgpHeaderLength + 4 + size)
-    writeBgpHeader(bytes, bgpMessageType.update)
+    writeBgpHeader(bytes, messageType.update)
     toDataView(bytes).setUint16(bgpHeaderLength, size)
     let at = bgpHeaderLength + 2
     for (const prefix of prefixes) at = writeNlri(prefix, bytes, at)
@@ -82,11 +75,7 @@ export function* packWithdrawalsIntoBgpUpdates(
   const ipv6 = withdrawn.filter(({ family }) => family === "ipv6")
   const head = encodeMpUnreachHeader("ipv6")
   for (const { prefixes } of splitIntoChunks(ipv6, limit - bgpHeaderLength - 4 - attributeHeader - head.length)) {
-    const unreach = prependAttributeHeader(
-      OPTIONAL_ATTRIBUTE_FLAG,
-      mpUnreachCode,
-      concatBytes([head, encodeNlri(prefixes)]),
-    )
+    const unreach = prependAttributeHeader(OPTIONAL, mpUnreachCode, concatBytes([head, encodeNlri(prefixes)]))
     yield { bytes: buildAttributesOnlyUpdate([unreach]), prefixes }
   }
 }
@@ -103,7 +92,7 @@ const attributeHeader = 4
 function buildAttributesOnlyUpdate(attributes: readonly Uint8Array[]): Uint8Array {
   const all = concatBytes(attributes)
   const bytes = new Uint8Array(bgpHeaderLength + 4 + all.length)
-  writeBgpHeader(bytes, bgpMessageType.update)
+  writeBgpHeader(bytes, messageType.update)
   toDataView(bytes).setUint16(bgpHeaderLength + 2, all.length)
   bytes.set(all, bgpHeaderLength + 4)
   return bytes
@@ -113,7 +102,7 @@ function buildAttributesOnlyUpdate(attributes: readonly Uint8Array[]): Uint8Arra
  * Returns the maximum size of the path attributes in an UPDATE of `limit` octets. It leaves room for one IPv6 prefix with a
  * global and a link-local next hop.
  */
-export const getMaxPathAttributesLength = (limit = maxBgpMessageLength): number =>
+export const getMaxAttributesLength = (limit = maxBgpMessageLength): number =>
   limit - bgpHeaderLength - 4 - attributeHeader - 37 - 17
 
 function* splitIntoChunks(

@@ -1,9 +1,9 @@
 import { ok, type Result } from "../../common/result.ts"
-import { type PathAttributeEncodingOptions } from "./attributes.ts"
-import { bgpErrorCode, bgpHeaderErrorSubcode, bgpMessageType } from "./iana.ts"
-import { type BgpProtocolError, type BgpErrorResult, toBgpErrorResult, type BgpNotification } from "./notification.ts"
-import { decodeOpenBody, encodeOpenBody, type BgpOpenMessage } from "./open.ts"
-import { decodeUpdateBody, encodeUpdateBody, type ReceivedBgpUpdate, type BgpUpdateMessage } from "./update.ts"
+import { type AttributeContext } from "./attributes.ts"
+import { errorCode, headerSubcode, messageType } from "./iana.ts"
+import { type ProtocolError, type ProtocolFailure, toProtocolFailure, type BgpNotification } from "./notification.ts"
+import { decodeOpenBody, encodeOpenBody, type OpenMessage } from "./open.ts"
+import { decodeUpdateBody, encodeUpdateBody, type ReceivedUpdate, type UpdateMessage } from "./update.ts"
 import { concatBytes, encodeUint16, toDataView } from "./writer.ts"
 
 /*
@@ -15,12 +15,12 @@ import { concatBytes, encodeUint16, toDataView } from "./writer.ts"
  * +------------------------------------------------------------+-------+------+-- - -
  */
 
-interface BgpKeepaliveMessage {
+interface Keepalive {
   readonly kind: "keepalive"
 }
 
 /** A ROUTE-REFRESH message (RFC 2918, RFC 7313). */
-export interface BgpRouteRefreshMessage {
+export interface RouteRefresh {
   readonly kind: "route-refresh"
   readonly afi: number
   readonly subtype: number
@@ -28,47 +28,37 @@ export interface BgpRouteRefreshMessage {
 }
 
 /** An outgoing BGP message. */
-export type OutgoingBgpMessage =
-  | BgpOpenMessage
-  | BgpUpdateMessage
-  | BgpNotification
-  | BgpKeepaliveMessage
-  | BgpRouteRefreshMessage
+export type OutgoingMessage = OpenMessage | UpdateMessage | BgpNotification | Keepalive | RouteRefresh
 /** An incoming BGP message. An UPDATE can carry recoverable errors. */
-export type ReceivedBgpMessage =
-  | BgpOpenMessage
-  | ReceivedBgpUpdate
-  | BgpNotification
-  | BgpKeepaliveMessage
-  | BgpRouteRefreshMessage
+export type ReceivedBgpMessage = OpenMessage | ReceivedUpdate | BgpNotification | Keepalive | RouteRefresh
 
 /** The length of the message header in octets (RFC 4271 §4.1). */
 export const bgpHeaderLength = 19
 /** The maximum message length in octets (RFC 4271 §4.1). */
 export const maxBgpMessageLength = 4096
 /** The maximum length with extended messages (RFC 8654 §3). It does not apply to OPEN and KEEPALIVE. */
-export const maxExtendedBgpMessageBytes = 65_535
+export const maxExtendedMessageLength = 65_535
 
 /** Encodes a message with its header (RFC 4271 §4). */
-export function encodeBgpMessage(message: OutgoingBgpMessage, context: PathAttributeEncodingOptions): Uint8Array {
+export function encodeBgpMessage(message: OutgoingMessage, context: AttributeContext): Uint8Array {
   switch (message.kind) {
     case "open":
-      return withHeader(bgpMessageType.open, encodeOpenBody(message))
+      return withHeader(messageType.open, encodeOpenBody(message))
     case "update":
-      return withHeader(bgpMessageType.update, encodeUpdateBody(message, context))
+      return withHeader(messageType.update, encodeUpdateBody(message, context))
     case "notification":
       return withHeader(
-        bgpMessageType.notification,
+        messageType.notification,
         concatBytes([
           Uint8Array.of(message.code, message.subcode),
           message.data.subarray(0, maxBgpMessageLength - bgpHeaderLength - 2),
         ]),
       )
     case "keepalive":
-      return withHeader(bgpMessageType.keepalive, new Uint8Array(0))
+      return withHeader(messageType.keepalive, new Uint8Array(0))
     case "route-refresh":
       return withHeader(
-        bgpMessageType.routeRefresh,
+        messageType.routeRefresh,
         concatBytes([encodeUint16(message.afi), Uint8Array.of(message.subtype, message.safi)]),
       )
   }
@@ -92,29 +82,29 @@ export function writeBgpHeader(message: Uint8Array, type: number): void {
 /** Decodes one complete message (RFC 4271 §4). The error is the NOTIFICATION to send. Never throws. */
 export function decodeBgpMessage(
   bytes: Uint8Array,
-  context: PathAttributeEncodingOptions,
-): Result<ReceivedBgpMessage, BgpProtocolError> {
-  const header = validateBgpHeader(bytes)
+  context: AttributeContext,
+): Result<ReceivedBgpMessage, ProtocolError> {
+  const header = checkHeader(bytes)
   if (!header.ok) return header
   if (header.value !== bytes.length) return rejectLength(bytes.length)
   const body = bytes.subarray(bgpHeaderLength)
   const type = toDataView(bytes).getUint8(18)
   switch (type) {
-    case bgpMessageType.open:
+    case messageType.open:
       return decodeOpenBody(body)
-    case bgpMessageType.update:
+    case messageType.update:
       return body.length < 4 ? rejectLength(bytes.length) : decodeUpdateBody(body, context)
-    case bgpMessageType.notification:
+    case messageType.notification:
       if (body.length < 2) return rejectLength(bytes.length)
       return ok({ kind: "notification", code: body[0] ?? 0, subcode: body[1] ?? 0, data: body.slice(2) })
-    case bgpMessageType.keepalive:
+    case messageType.keepalive:
       return body.length === 0 ? ok({ kind: "keepalive" }) : rejectLength(bytes.length)
-    case bgpMessageType.routeRefresh:
+    case messageType.routeRefresh:
       // A ROUTE-REFRESH with an invalid length has its own error code. The NOTIFICATION must quote the whole message (RFC 7313
       // §5).
       if (body.length !== 4)
-        return toBgpErrorResult(
-          bgpErrorCode.routeRefresh,
+        return toProtocolFailure(
+          errorCode.routeRefresh,
           1,
           `the ROUTE-REFRESH message has an invalid length of ${bytes.length} octets`,
           bytes.slice(),
@@ -126,9 +116,9 @@ export function decodeBgpMessage(
         safi: body[3] ?? 0,
       })
     default:
-      return toBgpErrorResult(
-        bgpErrorCode.header,
-        bgpHeaderErrorSubcode.badType,
+      return toProtocolFailure(
+        errorCode.header,
+        headerSubcode.badType,
         `unknown message type ${type}`,
         Uint8Array.of(type),
       )
@@ -136,27 +126,18 @@ export function decodeBgpMessage(
 }
 
 /** Validates a header and returns the message length (RFC 4271 §6.1). Extended lengths are accepted (RFC 8654 §4). */
-export function validateBgpHeader(bytes: Uint8Array): Result<number, BgpProtocolError> {
+export function checkHeader(bytes: Uint8Array): Result<number, ProtocolError> {
   if (bytes.length < bgpHeaderLength) return rejectLength(bytes.length)
   for (let i = 0; i < 16; i++) {
     if (bytes[i] !== 0xff)
-      return toBgpErrorResult(
-        bgpErrorCode.header,
-        bgpHeaderErrorSubcode.notSynchronized,
-        "the BGP header has an invalid marker",
-      )
+      return toProtocolFailure(errorCode.header, headerSubcode.notSynchronized, "the BGP header has an invalid marker")
   }
   const length = toDataView(bytes).getUint16(16)
   const type = bytes[18]
   const limit =
-    type === bgpMessageType.open || type === bgpMessageType.keepalive ? maxBgpMessageLength : maxExtendedBgpMessageBytes
+    type === messageType.open || type === messageType.keepalive ? maxBgpMessageLength : maxExtendedMessageLength
   return length < bgpHeaderLength || length > limit ? rejectLength(length) : ok(length)
 }
 
-const rejectLength = (length: number): BgpErrorResult =>
-  toBgpErrorResult(
-    bgpErrorCode.header,
-    bgpHeaderErrorSubcode.badLength,
-    `invalid message length ${length}`,
-    encodeUint16(length),
-  )
+const rejectLength = (length: number): ProtocolFailure =>
+  toProtocolFailure(errorCode.header, headerSubcode.badLength, `invalid message length ${length}`, encodeUint16(length))

@@ -1,8 +1,8 @@
-interface PrefixesWithSameAttributes {
+interface PrefixGroup {
   readonly prefixes: readonly string[]
 }
 
-interface AddedAndRemovedPrefixes<Group extends PrefixesWithSameAttributes> {
+interface PrefixChange<Group extends PrefixGroup> {
   /** The new prefixes, grouped by their BGP path attributes. */
   readonly added: readonly Group[]
   /** The prefixes that were removed or whose path attributes changed. A changed prefix is also in `added`. */
@@ -13,20 +13,20 @@ interface AddedAndRemovedPrefixes<Group extends PrefixesWithSameAttributes> {
  * Compares two lists of BGP prefix groups in linear time, and returns the added and removed prefixes.
  * Returns undefined if two groups in one list have the same path attributes, or if a group in `after` is not sorted.
  */
-export function diffPrefixesGroupedByPathAttributes<Group extends PrefixesWithSameAttributes>(
+export function diffRouteGroups<Group extends PrefixGroup>(
   before: readonly Group[],
   after: readonly Group[],
-  getPathAttributesKey: (group: Group) => string,
-): AddedAndRemovedPrefixes<Group> | undefined {
-  const old = new Map(before.map((group) => [getPathAttributesKey(group), group]))
-  const keys = new Set(after.map(getPathAttributesKey))
+  getKey: (group: Group) => string,
+): PrefixChange<Group> | undefined {
+  const old = new Map(before.map((group) => [getKey(group), group]))
+  const keys = new Set(after.map(getKey))
   // Return no diff if two groups of prefixes in the same list have the same BGP path attributes.
   // The diff pairs each old group with a new group by these attributes, so they must be unique.
   if (old.size < before.length || keys.size < after.length) return undefined
   const added: Group[] = []
   const removed = new Set<string>()
   for (const group of after) {
-    const prefixes = diffSortedPrefixes(old.get(getPathAttributesKey(group))?.prefixes ?? [], group.prefixes, removed)
+    const prefixes = diffSortedPrefixes(old.get(getKey(group))?.prefixes ?? [], group.prefixes, removed)
     // `prefixes` is undefined if this group's BGP prefixes are not sorted. A linear-time diff is then impossible.
     if (prefixes === undefined) return undefined
     if (prefixes.length > 0) added.push({ ...group, prefixes })

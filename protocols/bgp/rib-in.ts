@@ -4,10 +4,10 @@ import type { AsPath } from "./as-path.ts"
 import type { BgpOrigin, PathAttributes } from "./attributes.ts"
 import { matchesPrefixFilter, type PrefixFilter } from "./import-filter.ts"
 import { isMartianNextHop, isMartianPrefix } from "./martians.ts"
-import type { ReceivedBgpUpdate } from "./update.ts"
+import type { ReceivedUpdate } from "./update.ts"
 
 /** The filter and limit for routes received from a peer. */
-export interface RouteImportPolicy {
+export interface ImportPolicy {
   /** The import filter. A received prefix must match one of these ranges. */
   readonly accept: readonly PrefixFilter[]
   /** Maximum number of routes across all families. */
@@ -15,7 +15,7 @@ export interface RouteImportPolicy {
 }
 
 /** A route that was received from a BGP peer and accepted by the import policy. */
-export interface ImportedBgpRoute {
+export interface ReceivedRoute {
   readonly prefix: Prefix
   readonly nextHop: Ip
   /** The link-local next hop, if the peer sent one (RFC 2545 §3). */
@@ -29,32 +29,24 @@ export interface ImportedBgpRoute {
 }
 
 /** The reasons for rejecting a route, in the order of the checks. */
-export const routeRejectionReasons = [
-  "malformed",
-  "filtered",
-  "martian",
-  "family",
-  "loop",
-  "next-hop",
-  "maximum",
-] as const
+export const importRejections = ["malformed", "filtered", "martian", "family", "loop", "next-hop", "maximum"] as const
 /** The reason why a received route was not imported. */
-export type RouteRejectionReason = (typeof routeRejectionReasons)[number]
+export type ImportRejection = (typeof importRejections)[number]
 
 /** The number of rejected routes, by reason. */
-export type RejectedRouteCounts = Record<RouteRejectionReason, number>
+export type RejectionCounts = Record<ImportRejection, number>
 
 /** The Adj-RIB-In of a session after import policy (RFC 4271 §3.2). Mutated in place. */
 export interface AdjRibIn {
-  readonly routes: Map<string, ImportedBgpRoute>
+  readonly routes: Map<string, ReceivedRoute>
   /** The number of rejected routes by reason. The counts may include earlier sessions with the same peer. */
-  readonly rejected: RejectedRouteCounts
+  readonly rejected: RejectionCounts
   /** True if the peer exceeded its maximum number of prefixes. Routes were then rejected, so the Adj-RIB-In may be incomplete. */
   isOverLimit: boolean
 }
 
 /** The session parameters against which received routes are checked. */
-export interface BgpSessionParametersForRouteImport {
+export interface ImportContext {
   readonly myASN: number
   readonly peerASN: number
   /** Our address on the connection. */
@@ -63,7 +55,7 @@ export interface BgpSessionParametersForRouteImport {
   readonly extendedNextHop: boolean
 }
 
-export interface AdjRibInUpdateResult {
+export interface ImportResult {
   /** True if routes were added, replaced or removed. */
   readonly hasChanged: boolean
   /** The IP family of a route that exceeded the prefix limit. Absent if no route did. */
@@ -71,7 +63,7 @@ export interface AdjRibInUpdateResult {
 }
 
 /** Creates the counters of rejected routes, with zero for each reason. */
-export const createRejectedRouteCounts = (): RejectedRouteCounts => ({
+export const emptyRejectionCounts = (): RejectionCounts => ({
   malformed: 0,
   filtered: 0,
   martian: 0,
@@ -82,7 +74,7 @@ export const createRejectedRouteCounts = (): RejectedRouteCounts => ({
 })
 
 /** Creates an empty Adj-RIB-In. Pass `rejected` to continue the counts of an earlier session. */
-export const createAdjRibIn = (rejected: RejectedRouteCounts = createRejectedRouteCounts()): AdjRibIn => ({
+export const createAdjRibIn = (rejected: RejectionCounts = emptyRejectionCounts()): AdjRibIn => ({
   routes: new Map(),
   rejected,
   isOverLimit: false,
@@ -94,12 +86,12 @@ const defaultLocalPref = 100
  * Applies an UPDATE to the Adj-RIB-In. If a route is rejected, the earlier route to the same prefix is removed. This matches
  * treat-as-withdraw (RFC 7606 §2).
  */
-export function applyUpdateToAdjRibIn(
+export function importUpdate(
   rib: AdjRibIn,
-  update: ReceivedBgpUpdate,
-  policy: RouteImportPolicy,
-  context: BgpSessionParametersForRouteImport,
-): AdjRibInUpdateResult {
+  update: ReceivedUpdate,
+  policy: ImportPolicy,
+  context: ImportContext,
+): ImportResult {
   const { attributes, errors } = update
   const { mpReach, mpUnreach } = attributes
   let hasChanged = false
@@ -140,9 +132,9 @@ function checkRoute(
   prefix: Prefix,
   { nextHop: globalNextHop, linkLocal }: Hop,
   { asPath = [], origin = "incomplete", multiExitDisc = 0, localPref }: PathAttributes,
-  { accept }: RouteImportPolicy,
-  { myASN, peerASN, local, families, extendedNextHop }: BgpSessionParametersForRouteImport,
-): ImportedBgpRoute | RouteRejectionReason {
+  { accept }: ImportPolicy,
+  { myASN, peerASN, local, families, extendedNextHop }: ImportContext,
+): ReceivedRoute | ImportRejection {
   // A peer without a global IPv6 address sends `::` as the global next hop. Use its link-local next hop instead.
   const nextHop = globalNextHop === "::" ? linkLocal : globalNextHop
   if (!accept.some((range) => matchesPrefixFilter(range, prefix))) return "filtered"

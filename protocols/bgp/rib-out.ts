@@ -1,24 +1,19 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type IpFamily, getIpFamily } from "../ip.ts"
 import { type Prefix, parsePrefix } from "../prefix.ts"
-import { type PathAttributeEncodingOptions, encodePathAttributes, type PathAttributes } from "./attributes.ts"
+import { type AttributeContext, encodeAttributes, type PathAttributes } from "./attributes.ts"
 import { type BgpCommunities, parseCommunities } from "./communities.ts"
-import type { MultiprotocolNextHop } from "./mp-nlri.ts"
+import type { MpNextHop } from "./mp-nlri.ts"
 import { parseCanonicalIpv4Prefix } from "./nlri.ts"
-import { diffPrefixesGroupedByPathAttributes } from "./rib-change.ts"
-import {
-  getMaxPathAttributesLength,
-  packPrefixesIntoBgpUpdates,
-  packWithdrawalsIntoBgpUpdates,
-  type PrefixesWithAttributes,
-} from "./pack.ts"
+import { diffRouteGroups } from "./rib-change.ts"
+import { getMaxAttributesLength, packUpdates, packWithdrawals, type AttributeGroup } from "./pack.ts"
 
 /** Routes to advertise with the same attributes. Prefixes are canonical CIDRs; communities are as in `parseCommunities`. */
-export interface OutgoingRoutesWithSameAttributes extends OutgoingPathAttributes {
+export interface RibOutGroup extends OutAttributes {
   readonly prefixes: readonly string[]
 }
 
-interface OutgoingPathAttributes {
+interface OutAttributes {
   readonly localPref: number
   readonly communities: readonly string[]
   readonly med?: number
@@ -27,20 +22,20 @@ interface OutgoingPathAttributes {
 }
 
 /** The routes sent to a peer. It maps each prefix to a string that identifies the path attributes that it was sent with. */
-export type SentPathAttributesByPrefix = ReadonlyMap<string, string>
+export type SentRoutes = ReadonlyMap<string, string>
 
 /** The parameters of a BGP session that are needed to build UPDATE messages for its peer. */
-export interface BgpUpdateEncodingParameters extends PathAttributeEncodingOptions {
+export interface RibOutContext extends AttributeContext {
   readonly myASN: number
   readonly peerASN: number
-  readonly nextHops: Readonly<Record<IpFamily, BgpNextHopSelection>>
+  readonly nextHops: Readonly<Record<IpFamily, NextHop>>
   /** Maximum message size in octets. */
   readonly limit: number
 }
 
 /** The BGP next hop for the routes of one IP family, or the reason why there is none. */
-export type BgpNextHopSelection =
-  | ({ readonly kind: "reachable" } & MultiprotocolNextHop)
+export type NextHop =
+  | ({ readonly kind: "reachable" } & MpNextHop)
   | { readonly kind: "unreachable"; readonly reason: string }
   /** The IP family is not enabled for this BGP peer, so its routes are omitted without a warning. */
   | { readonly kind: "family-disabled" }
@@ -52,7 +47,7 @@ export interface AdjRibOutDiff {
   /**
    * The routes that cannot be advertised to this peer. If such a route was advertised earlier, it is also listed in `withdraw`.
    */
-  readonly refused: readonly UnadvertisableRoute[]
+  readonly refused: readonly RefusedRoute[]
   /** The number of desired prefixes for the peer. It includes the prefixes in `refused`. */
   readonly wanted: number
   /** A snapshot of the desired BGP routes, which lets the next comparison skip the unchanged ones. */
@@ -64,11 +59,11 @@ export interface AdjRibOutDiff {
  * Every prefix in it can be advertised and is in exactly one group.
  */
 export interface AdjRibOutSnapshot {
-  readonly groups: readonly OutgoingRoutesWithSameAttributes[]
+  readonly groups: readonly RibOutGroup[]
   readonly wanted: number
 }
 
-interface KeyedGroup extends PrefixesWithAttributes {
+interface KeyedGroup extends AttributeGroup {
   readonly key: string
 }
 
@@ -77,13 +72,13 @@ interface Group extends KeyedGroup {
 }
 
 /** A prefix that cannot be advertised to a peer, with the reason. */
-export interface UnadvertisableRoute {
+export interface RefusedRoute {
   readonly prefix: string
   readonly reason: string
 }
 
 /** An encoded UPDATE message, with the prefixes that it announces or withdraws. */
-export interface OutgoingBgpUpdate {
+export interface RibOutUpdate {
   readonly bytes: Uint8Array
   /** A string that identifies the path attributes with which the prefixes are announced. Absent if the UPDATE withdraws them. */
   readonly key?: string
@@ -92,9 +87,9 @@ export interface OutgoingBgpUpdate {
 
 /** Computes the BGP announcements and withdrawals that turn the routes already sent into the desired routes. */
 export function diffAdjRibOut(
-  groups: readonly OutgoingRoutesWithSameAttributes[],
-  sent: SentPathAttributesByPrefix,
-  context: BgpUpdateEncodingParameters,
+  groups: readonly RibOutGroup[],
+  sent: SentRoutes,
+  context: RibOutContext,
   /** The routes that were desired at the last comparison. If given, only the routes that changed since need comparing. */
   baseline?: AdjRibOutSnapshot,
 ): AdjRibOutDiff {
@@ -104,13 +99,13 @@ export function diffAdjRibOut(
 
 function diffFromBaseline(
   { groups: before, wanted }: AdjRibOutSnapshot,
-  groups: readonly OutgoingRoutesWithSameAttributes[],
-  sent: SentPathAttributesByPrefix,
-  context: BgpUpdateEncodingParameters,
+  groups: readonly RibOutGroup[],
+  sent: SentRoutes,
+  context: RibOutContext,
 ): AdjRibOutDiff | undefined {
   // If the number of routes has dropped by more than half, comparing all routes is cheaper than handling each removal.
   if (2 * countPrefixes(groups) < wanted) return undefined
-  const change = diffPrefixesGroupedByPathAttributes(before, groups, toAttributeKey)
+  const change = diffRouteGroups(before, groups, toAttributeKey)
   if (change === undefined) return undefined
   const touched = new Map<string, string>()
   for (const prefix of change.removed) touch(prefix)
@@ -131,13 +126,9 @@ function diffFromBaseline(
   return omitUndefined({ ...part, wanted: total, baseline: part.baseline && { groups, wanted: total } })
 }
 
-function diffAllRoutes(
-  groups: readonly OutgoingRoutesWithSameAttributes[],
-  sent: SentPathAttributesByPrefix,
-  context: BgpUpdateEncodingParameters,
-): AdjRibOutDiff {
+function diffAllRoutes(groups: readonly RibOutGroup[], sent: SentRoutes, context: RibOutContext): AdjRibOutDiff {
   const wanted = indexWantedRoutes(groups)
-  const byKeyed = new Map<KeyedPathAttributes, Map<IpFamily, Group | Omission>>()
+  const byKeyed = new Map<KeyedAttributes, Map<IpFamily, Group | Omission>>()
   /** Prefixes that are not advertised. */
   const omitted = new Map<string, Omission>()
   let kept = 0
@@ -178,10 +169,10 @@ interface Omission {
 }
 
 function getOrCreateGroup(
-  groups: Map<KeyedPathAttributes, Map<IpFamily, Group | Omission>>,
-  keyed: KeyedPathAttributes,
+  groups: Map<KeyedAttributes, Map<IpFamily, Group | Omission>>,
+  keyed: KeyedAttributes,
   { family }: Prefix,
-  context: BgpUpdateEncodingParameters,
+  context: RibOutContext,
 ): Group | Omission {
   let families = groups.get(keyed)
   if (families === undefined) groups.set(keyed, (families = new Map()))
@@ -190,11 +181,7 @@ function getOrCreateGroup(
   return group
 }
 
-function findWithdrawals(
-  sent: SentPathAttributesByPrefix,
-  wanted: Wanted,
-  omitted: ReadonlyMap<string, Omission>,
-): Prefix[] {
+function findWithdrawals(sent: SentRoutes, wanted: Wanted, omitted: ReadonlyMap<string, Omission>): Prefix[] {
   const withdraw: Prefix[] = []
   for (const text of sent.keys()) {
     if (wanted.has(text) && !omitted.has(text)) continue
@@ -208,19 +195,15 @@ function findWithdrawals(
  * Lazily builds the UPDATEs for a set of route changes. Announcements come before withdrawals, so that an address stays reachable
  * when an aggregate route replaces a more specific route. A changed route needs no withdrawal (RFC 4271 §3.1).
  */
-export function* buildBgpUpdates(
-  diff: AdjRibOutDiff,
-  context: BgpUpdateEncodingParameters,
-): Generator<OutgoingBgpUpdate> {
+export function* buildUpdates(diff: AdjRibOutDiff, context: RibOutContext): Generator<RibOutUpdate> {
   for (const group of diff.announce) {
-    for (const packed of packPrefixesIntoBgpUpdates([group], context, context.limit))
-      yield { ...packed, key: group.key }
+    for (const packed of packUpdates([group], context, context.limit)) yield { ...packed, key: group.key }
   }
-  yield* packWithdrawalsIntoBgpUpdates(diff.withdraw, context.limit)
+  yield* packWithdrawals(diff.withdraw, context.limit)
 }
 
 /** Route attributes with a string key that identifies them. Equal attributes have equal keys. */
-interface KeyedPathAttributes extends OutgoingPathAttributes {
+interface KeyedAttributes extends OutAttributes {
   readonly key: string
 }
 
@@ -228,13 +211,13 @@ interface KeyedPathAttributes extends OutgoingPathAttributes {
 interface Wanted {
   readonly size: number
   has(prefix: string): boolean
-  forEach(use: (prefix: string, keyed: KeyedPathAttributes) => void): void
+  forEach(use: (prefix: string, keyed: KeyedAttributes) => void): void
 }
 
-function indexWantedRoutes(groups: readonly OutgoingRoutesWithSameAttributes[]): Wanted {
+function indexWantedRoutes(groups: readonly RibOutGroup[]): Wanted {
   const [group, ...others] = groups
   if (group !== undefined && others.length === 0 && isAscending(group.prefixes)) return indexSingleGroup(group)
-  const byPrefix = indexAttributesByPrefix(groups)
+  const byPrefix = keyByPrefix(groups)
   return {
     size: byPrefix.size,
     has: (prefix) => byPrefix.has(prefix),
@@ -243,7 +226,7 @@ function indexWantedRoutes(groups: readonly OutgoingRoutesWithSameAttributes[]):
 }
 
 /** The fast path of `indexWantedRoutes`, for sorted prefixes that all have the same path attributes. */
-function indexSingleGroup({ prefixes, ...attributes }: OutgoingRoutesWithSameAttributes): Wanted {
+function indexSingleGroup({ prefixes, ...attributes }: RibOutGroup): Wanted {
   const group = internAttributes(attributes, new Map())
   let all: ReadonlySet<string> | undefined
   return {
@@ -256,18 +239,16 @@ function indexSingleGroup({ prefixes, ...attributes }: OutgoingRoutesWithSameAtt
 const isAscending = (prefixes: readonly string[]): boolean =>
   prefixes.every((prefix, i) => i === 0 || (prefixes[i - 1] ?? "") < prefix)
 
-const countPrefixes = (groups: readonly OutgoingRoutesWithSameAttributes[]): number =>
+const countPrefixes = (groups: readonly RibOutGroup[]): number =>
   groups.reduce((sum, { prefixes }) => sum + prefixes.length, 0)
 
 /**
  * Maps each prefix to its path attributes. If a prefix is listed with several sets of attributes, their communities are merged.
  * The other attributes come from the first set.
  */
-export function indexAttributesByPrefix(
-  groups: readonly OutgoingRoutesWithSameAttributes[],
-): ReadonlyMap<string, KeyedPathAttributes> {
-  const byPrefix = new Map<string, KeyedPathAttributes>()
-  const byKey = new Map<string, KeyedPathAttributes>()
+export function keyByPrefix(groups: readonly RibOutGroup[]): ReadonlyMap<string, KeyedAttributes> {
+  const byPrefix = new Map<string, KeyedAttributes>()
+  const byKey = new Map<string, KeyedAttributes>()
   for (const { prefixes, ...attributes } of groups) {
     const group = internAttributes(attributes, byKey)
     for (const prefix of prefixes) {
@@ -279,10 +260,7 @@ export function indexAttributesByPrefix(
 }
 
 /** Returns one shared object for all path attributes that are equal. `byKey` caches these objects. */
-function internAttributes(
-  attributes: OutgoingPathAttributes,
-  byKey: Map<string, KeyedPathAttributes>,
-): KeyedPathAttributes {
+function internAttributes(attributes: OutAttributes, byKey: Map<string, KeyedAttributes>): KeyedAttributes {
   const key = toAttributeKey(attributes)
   let known = byKey.get(key)
   if (known === undefined) byKey.set(key, (known = { ...attributes, key }))
@@ -290,13 +268,13 @@ function internAttributes(
 }
 
 const mergeCommunities = (
-  first: KeyedPathAttributes,
-  { communities }: KeyedPathAttributes,
-  byKey: Map<string, KeyedPathAttributes>,
-): KeyedPathAttributes =>
+  first: KeyedAttributes,
+  { communities }: KeyedAttributes,
+  byKey: Map<string, KeyedAttributes>,
+): KeyedAttributes =>
   internAttributes({ ...first, communities: [...new Set([...first.communities, ...communities])] }, byKey)
 
-function toAttributeKey({ localPref, communities, med, prepend }: OutgoingPathAttributes): string {
+function toAttributeKey({ localPref, communities, med, prepend }: OutAttributes): string {
   const sorted = communities.length < 2 ? (communities[0] ?? "") : [...new Set(communities)].sort().join(" ")
   return `${localPref} ${sorted}${med === undefined ? "" : ` med ${med}`}${prepend ? ` prepend ${prepend}` : ""}`
 }
@@ -305,11 +283,7 @@ function toAttributeKey({ localPref, communities, med, prepend }: OutgoingPathAt
  * Starts an empty list of prefixes that share BGP path attributes.
  * Returns an "omitted" marker if they cannot be advertised to the peer.
  */
-function createGroup(
-  route: KeyedPathAttributes,
-  family: IpFamily,
-  context: BgpUpdateEncodingParameters,
-): Group | Omission {
+function createGroup(route: KeyedAttributes, family: IpFamily, context: RibOutContext): Group | Omission {
   const hop = context.nextHops[family]
   if (hop.kind === "family-disabled") return {}
   if (hop.kind === "unreachable") return { reason: hop.reason }
@@ -318,7 +292,7 @@ function createGroup(
   const usesNlriField = family === "ipv4" && getIpFamily(hop.nextHop) === "ipv4"
   const common = buildPathAttributes(route, communities.value, context)
   const attributes: PathAttributes = usesNlriField ? { ...common, nextHop: hop.nextHop } : common
-  if (encodePathAttributes(attributes, context).length > getMaxPathAttributesLength(context.limit)) {
+  if (encodeAttributes(attributes, context).length > getMaxAttributesLength(context.limit)) {
     return { reason: `${route.communities.length} communities do not fit into one UPDATE` }
   }
   const { nextHop, linkLocal } = hop
@@ -331,9 +305,9 @@ function createGroup(
  * number in AS_PATH. If that number needs 4 octets and the peer supports only 2, AS4_PATH is added (RFC 6793 §4.2.2).
  */
 function buildPathAttributes(
-  { localPref, med, prepend = 0 }: OutgoingPathAttributes,
+  { localPref, med, prepend = 0 }: OutAttributes,
   communities: BgpCommunities,
-  { myASN, peerASN, fourOctet }: BgpUpdateEncodingParameters,
+  { myASN, peerASN, fourOctet }: RibOutContext,
 ): PathAttributes {
   const isInternal = myASN === peerASN
   const asns = Array.from({ length: 1 + Math.min(prepend, prependLimit) }, () => myASN)

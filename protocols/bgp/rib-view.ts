@@ -1,12 +1,8 @@
 import type { IpFamily } from "../ip.ts"
-import {
-  indexAttributesByPrefix,
-  type OutgoingRoutesWithSameAttributes,
-  type SentPathAttributesByPrefix,
-} from "./rib-out.ts"
+import { keyByPrefix, type RibOutGroup, type SentRoutes } from "./rib-out.ts"
 
 /** Routes with the same attributes, split into those sent to a peer and those pending. */
-export interface AdjRibOutRouteGroup extends Omit<OutgoingRoutesWithSameAttributes, "prefixes"> {
+export interface RibGroup extends Omit<RibOutGroup, "prefixes"> {
   readonly sent: readonly string[]
   readonly waiting: readonly string[]
 }
@@ -15,16 +11,13 @@ export interface AdjRibOutRouteGroup extends Omit<OutgoingRoutesWithSameAttribut
  * Groups the routes for a peer by path attributes, and splits each group into sent and pending prefixes. Prefixes for which
  * `shouldOmitPrefix` returns true are left out.
  */
-export function splitRoutesIntoSentAndPending(
-  desiredRouteGroups: readonly OutgoingRoutesWithSameAttributes[],
-  alreadySent: SentPathAttributesByPrefix,
+export function buildRibView(
+  groups: readonly RibOutGroup[],
+  alreadySent: SentRoutes,
   shouldOmitPrefix: (prefix: string) => boolean,
-): readonly AdjRibOutRouteGroup[] {
-  const byKey = new Map<
-    string,
-    { sent: string[]; waiting: string[] } & Omit<OutgoingRoutesWithSameAttributes, "prefixes">
-  >()
-  for (const [prefix, { key, ...attributes }] of indexAttributesByPrefix(desiredRouteGroups)) {
+): readonly RibGroup[] {
+  const byKey = new Map<string, { sent: string[]; waiting: string[] } & Omit<RibOutGroup, "prefixes">>()
+  for (const [prefix, { key, ...attributes }] of keyByPrefix(groups)) {
     if (shouldOmitPrefix(prefix)) continue
     let group = byKey.get(key)
     if (group === undefined) {
@@ -41,7 +34,7 @@ export function splitRoutesIntoSentAndPending(
 const needsResendMarker = "?"
 
 /** Marks the sent routes of one IP family, so that the next comparison with the desired routes sends them again. */
-export function markSentRoutesForResend(sentAttributesByPrefix: Map<string, string>, family: IpFamily): void {
+export function markResend(sentAttributesByPrefix: Map<string, string>, family: IpFamily): void {
   for (const prefix of sentAttributesByPrefix.keys())
     if (prefix.includes(":") === (family === "ipv6")) sentAttributesByPrefix.set(prefix, needsResendMarker)
 }

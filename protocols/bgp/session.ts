@@ -1,23 +1,13 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type IpFamily, getIpFamily, type Ip } from "../ip.ts"
 import { afiSafiToFamily } from "./family.ts"
-import { ceaseSubcode, bgpErrorCode, fsmErrorSubcode, routeRefreshSubtype } from "./iana.ts"
-import { validateOpenAndNegotiate, type NegotiatedBgpParameters, type ExpectedPeerAsn } from "./negotiation.ts"
-import {
-  type BgpProtocolError,
-  wrapInHardResetNotification,
-  type BgpNotification,
-  createNotification,
-} from "./notification.ts"
-import {
-  type OfferedBgpCapabilities,
-  type BgpOpenMessage,
-  buildOpenMessage,
-  defaultOfferedBgpCapabilities,
-} from "./open.ts"
-import type { OutgoingBgpMessage, BgpRouteRefreshMessage } from "./packet.ts"
-import type { ReceivedBgpUpdate } from "./update.ts"
-import type { BgpSessionDownReason } from "./down-reason.ts"
+import { ceaseSubcode, errorCode, fsmSubcode, refreshSubtype } from "./iana.ts"
+import { acceptOpen, type NegotiatedBgpParameters, type ExpectedPeerAsn } from "./negotiation.ts"
+import { type ProtocolError, toHardReset, type BgpNotification, createNotification } from "./notification.ts"
+import { type CapabilityOffer, type OpenMessage, buildOpenMessage, defaultCapabilityOffer } from "./open.ts"
+import type { OutgoingMessage, RouteRefresh } from "./packet.ts"
+import type { ReceivedUpdate } from "./update.ts"
+import type { SessionDownReason } from "./down-reason.ts"
 
 /*
  * The BGP finite state machine (RFC 4271 §8). It does no I/O: it takes events and returns effects.
@@ -33,10 +23,10 @@ import type { BgpSessionDownReason } from "./down-reason.ts"
  */
 
 /** The states of the BGP finite state machine (RFC 4271 §8.2.2). */
-export type BgpFsmState = "idle" | "connect" | "active" | "open-sent" | "open-confirm" | "established"
+export type FsmState = "idle" | "connect" | "active" | "open-sent" | "open-confirm" | "established"
 
 /** The settings of one BGP session. */
-export interface BgpSessionConfig {
+export interface SessionConfig {
   readonly myASN: number
   readonly peerASN: ExpectedPeerAsn
   /** The proposed hold time. 0 disables the hold timer and KEEPALIVEs. */
@@ -48,7 +38,7 @@ export interface BgpSessionConfig {
   /** The BGP Identifier to use on an IPv6 connection if neither `routerId` nor an IPv4 address of the interface is available. */
   readonly fallbackId?: Ip
   /** The capabilities in our OPEN. Default: those of MetalLB's native speaker. */
-  readonly offer?: ConfiguredBgpCapabilities
+  readonly offer?: LocalCapabilities
   /** If set, the session waits in `active` for the peer to connect (RFC 4271 §8.1.1, PassiveTcpEstablishment). */
   readonly passive?: true
   /** The reconnect back-off. The first retry is immediate. The delay then doubles from `firstMs` to `maxMs`, minus jitter. */
@@ -59,14 +49,14 @@ export interface BgpSessionConfig {
  * The capabilities that a BGP session advertises in its OPEN. The Restart State bit is left out, because the state machine sets
  * it.
  */
-export type ConfiguredBgpCapabilities = Omit<OfferedBgpCapabilities, "gracefulRestart"> & {
+export type LocalCapabilities = Omit<CapabilityOffer, "gracefulRestart"> & {
   readonly gracefulRestart?: { readonly seconds: number }
 }
 
-/** The state of the BGP finite state machine (RFC 4271 §8). `stepBgpStateMachine` returns a new value for each event. */
+/** The state of the BGP finite state machine (RFC 4271 §8). `stepBgp` returns a new value for each event. */
 export interface BgpSession {
-  readonly config: BgpSessionConfig
-  readonly state: BgpFsmState
+  readonly config: SessionConfig
+  readonly state: FsmState
   /** False while the session is administratively stopped. */
   readonly isStarted: boolean
   /** The ConnectRetryCounter: the number of failed or lost connections since the session was last stable. */
@@ -80,7 +70,7 @@ export interface BgpSession {
 }
 
 /** An input of the BGP state machine. */
-export type BgpFsmEvent =
+export type BgpEvent =
   | { readonly kind: "start" }
   /**
    * Stops the session until the next `start`. If `notification` is absent, none is sent, and a peer with graceful restart keeps
@@ -94,63 +84,63 @@ export type BgpFsmEvent =
   /** An inbound or outbound TCP connection is open. On IPv6, `identifier` is an IPv4 address for the BGP Identifier. */
   | { readonly kind: "tcp-opened"; readonly local: Ip; readonly identifier?: Ip }
   | { readonly kind: "tcp-closed"; readonly error?: string }
-  | { readonly kind: "open"; readonly open: BgpOpenMessage }
+  | { readonly kind: "open"; readonly open: OpenMessage }
   | { readonly kind: "keepalive" }
   /** An UPDATE was received. `update` has its content only if routes are imported from this peer. */
-  | { readonly kind: "update"; readonly update?: ReceivedBgpUpdate }
-  | { readonly kind: "route-refresh"; readonly refresh: BgpRouteRefreshMessage }
+  | { readonly kind: "update"; readonly update?: ReceivedUpdate }
+  | { readonly kind: "route-refresh"; readonly refresh: RouteRefresh }
   | { readonly kind: "notification"; readonly notification: BgpNotification }
   /** The received bytes could not be decoded. */
-  | { readonly kind: "protocol-error"; readonly error: BgpProtocolError }
+  | { readonly kind: "protocol-error"; readonly error: ProtocolError }
 
 /** Returns the capabilities for our OPEN on this connection. */
-function buildOffer({ config, wasEstablished }: BgpSession): OfferedBgpCapabilities {
-  const { gracefulRestart, ...offer } = config.offer ?? defaultOfferedBgpCapabilities
+function buildOffer({ config, wasEstablished }: BgpSession): CapabilityOffer {
+  const { gracefulRestart, ...offer } = config.offer ?? defaultCapabilityOffer
   if (gracefulRestart === undefined) return offer
   return { ...offer, gracefulRestart: { seconds: gracefulRestart.seconds, restarting: !wasEstablished } }
 }
 
 /** The timers of a BGP session. `backoff-reset` fires when the session has been up long enough to count as stable. */
-export type BgpSessionTimerName = "retry" | "hold" | "keepalive" | "backoff-reset"
+export type BgpTimer = "retry" | "hold" | "keepalive" | "backoff-reset"
 
-/** An action that the caller of `stepBgpStateMachine` must perform. */
-export type BgpFsmEffect =
+/** An action that the caller of `stepBgp` must perform. */
+export type BgpEffect =
   | { readonly kind: "connect" }
-  | { readonly kind: "send"; readonly message: OutgoingBgpMessage }
+  | { readonly kind: "send"; readonly message: OutgoingMessage }
   /** Flushes and closes the connection. Later input is ignored. */
   | { readonly kind: "close" }
   /** Starts the named timer, and replaces it if it is already running. */
-  | { readonly kind: "set-timer"; readonly timer: BgpSessionTimerName; readonly afterMs: number }
+  | { readonly kind: "set-timer"; readonly timer: BgpTimer; readonly afterMs: number }
   /** Cancels all timers of the session. */
   | { readonly kind: "cancel-timers" }
   /** The peer has requested a route refresh for the family. */
   | { readonly kind: "refresh"; readonly family: IpFamily }
   | {
       readonly kind: "state-changed"
-      readonly from: BgpFsmState
-      readonly to: BgpFsmState
-      readonly reason?: BgpSessionDownReason
+      readonly from: FsmState
+      readonly to: FsmState
+      readonly reason?: SessionDownReason
     }
 
-type Step = readonly [BgpSession, readonly BgpFsmEffect[]]
+type Step = readonly [BgpSession, readonly BgpEffect[]]
 /**
  * One cell of the BGP state table: the function that handles one kind of event in one state.
  * `random` is a random unsigned 32-bit integer, used for timer jitter.
  */
-type Cell<K extends BgpFsmEvent["kind"]> = (
+type Cell<K extends BgpEvent["kind"]> = (
   session: BgpSession,
-  event: Extract<BgpFsmEvent, { kind: K }>,
+  event: Extract<BgpEvent, { kind: K }>,
   random: number,
 ) => Step
-type Table = { readonly [S in BgpFsmState]: { readonly [K in BgpFsmEvent["kind"]]: Cell<K> } }
+type Table = { readonly [S in FsmState]: { readonly [K in BgpEvent["kind"]]: Cell<K> } }
 
 /** The timeout for the peer's OPEN. It is much shorter than the four minutes that RFC 4271 suggests. */
-export const openMessageTimeoutMs = 10_000
+export const openWaitMs = 10_000
 /** The reconnect backoff is reset after a session has been established this long. */
-export const bgpUptimeToResetBackoffMs = 10_000
+export const stableSessionMs = 10_000
 
 /** Creates a session in the Idle state. It stays there until a `start` event. */
-export const createBgpSession = (config: BgpSessionConfig): BgpSession => ({
+export const createBgpSession = (config: SessionConfig): BgpSession => ({
   config,
   state: "idle",
   isStarted: false,
@@ -162,24 +152,24 @@ export const createBgpSession = (config: BgpSessionConfig): BgpSession => ({
  * Applies an event to the BGP state machine. Returns the updated session and the actions that the caller must perform. `random`
  * is a random unsigned 32-bit integer, used for timer jitter.
  */
-export function stepBgpStateMachine(session: BgpSession, event: BgpFsmEvent, random: number): Step {
-  const cell = table[session.state][event.kind] as (session: BgpSession, event: BgpFsmEvent, random: number) => Step
+export function stepBgp(session: BgpSession, event: BgpEvent, random: number): Step {
+  const cell = table[session.state][event.kind] as (session: BgpSession, event: BgpEvent, random: number) => Step
   return cell(session, event, random)
 }
 
 /** Ignores an event that does not apply, such as one from a closed connection. */
 const ignore = (session: BgpSession): Step => [session, []]
 
-const unexpectedSubcodes: { readonly [S in BgpFsmState]?: number } = {
-  "open-sent": fsmErrorSubcode.openSent,
-  "open-confirm": fsmErrorSubcode.openConfirm,
-  established: fsmErrorSubcode.established,
+const unexpectedSubcodes: { readonly [S in FsmState]?: number } = {
+  "open-sent": fsmSubcode.openSent,
+  "open-confirm": fsmSubcode.openConfirm,
+  established: fsmSubcode.established,
 }
 /** Rejects a message that is invalid in this state (RFC 6608). */
-const rejectUnexpected = (session: BgpSession, event: BgpFsmEvent, random: number): Step =>
+const rejectUnexpected = (session: BgpSession, event: BgpEvent, random: number): Step =>
   notifyAndClose(
     session,
-    createNotification(bgpErrorCode.fsm, unexpectedSubcodes[session.state] ?? 0),
+    createNotification(errorCode.fsm, unexpectedSubcodes[session.state] ?? 0),
     `unexpected ${event.kind.toUpperCase()} from the peer in state ${session.state}`,
     random,
   )
@@ -188,7 +178,7 @@ const rejectUnexpected = (session: BgpSession, event: BgpFsmEvent, random: numbe
 const onOpenTimeout =
   (reason: string): Cell<"hold-timer"> =>
   (session, _event, random) =>
-    notifyAndClose(session, createNotification(bgpErrorCode.holdTimer, 0), reason, random)
+    notifyAndClose(session, createNotification(errorCode.holdTimer, 0), reason, random)
 
 const connected = {
   start: ignore,
@@ -197,7 +187,7 @@ const connected = {
   "hold-timer": (session, _event, random) =>
     notifyAndClose(
       session,
-      createNotification(bgpErrorCode.holdTimer, 0),
+      createNotification(errorCode.holdTimer, 0),
       "no message from the peer within the hold time",
       random,
     ),
@@ -210,7 +200,7 @@ const connected = {
     notifyAndClose(session, createNotification(error.code, error.subcode, error.data), error.reason, random),
   stop: (session, { notification }) => {
     if (notification === undefined) return stopWith(session, undefined, [])
-    const message = needsHardReset(session, notification) ? wrapInHardResetNotification(notification) : notification
+    const message = needsHardReset(session, notification) ? toHardReset(notification) : notification
     return stopWith(session, notification, [{ kind: "send", message }])
   },
 } satisfies Partial<Table["established"]>
@@ -264,7 +254,7 @@ const table: Table = {
     "tcp-closed": (session, { error }, random) =>
       closeAndRetry(session, "active", omitUndefined({ kind: "connection-lost", error }), random),
     open: (session, { open }, random) => {
-      const verdict = validateOpenAndNegotiate(open, {
+      const verdict = acceptOpen(open, {
         ...session.config,
         identifier: session.identifier,
         offer: buildOffer(session),
@@ -306,20 +296,20 @@ const table: Table = {
     "route-refresh": (session, { refresh }) => {
       const family = afiSafiToFamily(refresh)
       const { routeRefresh = "no", families = [] } = session.negotiated ?? {}
-      if (refresh.subtype !== routeRefreshSubtype.request || routeRefresh === "no") return [session, []]
+      if (refresh.subtype !== refreshSubtype.request || routeRefresh === "no") return [session, []]
       return [session, family !== undefined && families.includes(family) ? [{ kind: "refresh", family }] : []]
     },
   },
 }
 
-const backoffResetTimer: BgpFsmEffect = {
+const backoffResetTimer: BgpEffect = {
   kind: "set-timer",
   timer: "backoff-reset",
-  afterMs: bgpUptimeToResetBackoffMs,
+  afterMs: stableSessionMs,
 }
-const sendKeepalive: BgpFsmEffect = { kind: "send", message: { kind: "keepalive" } }
+const sendKeepalive: BgpEffect = { kind: "send", message: { kind: "keepalive" } }
 
-const buildStateChange = (from: BgpSession, to: BgpSession, reason?: BgpSessionDownReason): BgpFsmEffect =>
+const buildStateChange = (from: BgpSession, to: BgpSession, reason?: SessionDownReason): BgpEffect =>
   omitUndefined({ kind: "state-changed", from: from.state, to: to.state, reason })
 
 function connect(session: BgpSession): Step {
@@ -335,15 +325,15 @@ function wait(session: BgpSession): Step {
 }
 
 /** Returns the actions that restart the hold and keepalive timers of a session that has won a connection collision. */
-export const buildBgpTimerRestartEffects = (session: BgpSession, random: number): readonly BgpFsmEffect[] => {
-  if (session.state === "open-sent") return [{ kind: "set-timer", timer: "hold", afterMs: openMessageTimeoutMs }]
+export const restartSessionTimers = (session: BgpSession, random: number): readonly BgpEffect[] => {
+  if (session.state === "open-sent") return [{ kind: "set-timer", timer: "hold", afterMs: openWaitMs }]
   const timers = [...restartHold(session), ...restartKeepalive(session, random)]
   return session.state === "established" ? [...timers, backoffResetTimer] : timers
 }
 
 function onTcpOpened(
   session: BgpSession,
-  { local, identifier: interfaceIdentifier }: Extract<BgpFsmEvent, { kind: "tcp-opened" }>,
+  { local, identifier: interfaceIdentifier }: Extract<BgpEvent, { kind: "tcp-opened" }>,
   random: number,
 ): Step {
   const { myASN, holdSeconds, routerId, fallbackId } = session.config
@@ -357,14 +347,14 @@ function onTcpOpened(
     next,
     [
       { kind: "send", message: buildOpenMessage(myASN, holdSeconds, identifier, buildOffer(session)) },
-      { kind: "set-timer", timer: "hold", afterMs: openMessageTimeoutMs },
+      { kind: "set-timer", timer: "hold", afterMs: openWaitMs },
       buildStateChange(session, next),
     ],
   ]
 }
 
 /** Sends a KEEPALIVE and schedules the next, with jitter (RFC 4271 §4.4, §10). */
-function onKeepaliveTimer(session: BgpSession, _event: BgpFsmEvent, random: number): Step {
+function onKeepaliveTimer(session: BgpSession, _event: BgpEvent, random: number): Step {
   return [session, [sendKeepalive, ...restartKeepalive(session, random)]]
 }
 
@@ -372,19 +362,19 @@ function onKeepaliveTimer(session: BgpSession, _event: BgpFsmEvent, random: numb
 export const getKeepaliveSeconds = ({ config, negotiated }: BgpSession): number =>
   Math.min(config.keepaliveSeconds ?? Number.POSITIVE_INFINITY, (negotiated?.holdSeconds ?? 0) / 3)
 
-function restartKeepalive(session: BgpSession, random: number): readonly BgpFsmEffect[] {
+function restartKeepalive(session: BgpSession, random: number): readonly BgpEffect[] {
   const seconds = getKeepaliveSeconds(session)
   if (seconds === 0) return []
   return [{ kind: "set-timer", timer: "keepalive", afterMs: applyJitter(seconds * 1000, random) }]
 }
 
-function restartHold({ negotiated }: BgpSession): readonly BgpFsmEffect[] {
+function restartHold({ negotiated }: BgpSession): readonly BgpEffect[] {
   const holdSeconds = negotiated?.holdSeconds ?? 0
   return holdSeconds === 0 ? [] : [{ kind: "set-timer", timer: "hold", afterMs: holdSeconds * 1000 }]
 }
 
 /** Cancels the timeout for the peer's OPEN, and starts the negotiated hold and keepalive timers. */
-const restartTimers = (session: BgpSession, random: number): readonly BgpFsmEffect[] => [
+const restartTimers = (session: BgpSession, random: number): readonly BgpEffect[] => [
   { kind: "cancel-timers" },
   ...restartHold(session),
   ...restartKeepalive(session, random),
@@ -398,18 +388,18 @@ const wasEverEstablished = ({ wasEstablished, state }: BgpSession): boolean => w
  */
 const needsHardReset = ({ negotiated }: BgpSession, { code, subcode }: BgpNotification): boolean =>
   negotiated?.gracefulRestart?.notifications === true &&
-  code === bgpErrorCode.cease &&
+  code === errorCode.cease &&
   subcode !== ceaseSubcode.otherConfigurationChange
 
 /** Sends a NOTIFICATION and closes the connection. */
 function notifyAndClose(session: BgpSession, message: BgpNotification, detail: string, random: number): Step {
-  const reason: BgpSessionDownReason = { kind: "notification-sent", notification: message, reason: detail }
+  const reason: SessionDownReason = { kind: "notification-sent", notification: message, reason: detail }
   const [next, effects] = closeAndRetry(session, "idle", reason, random)
   return [next, [{ kind: "send", message }, ...effects]]
 }
 
 /** Closes the connection and starts the ConnectRetryTimer (RFC 4271 §8.2.2). */
-function closeAndRetry(session: BgpSession, state: BgpFsmState, reason: BgpSessionDownReason, random: number): Step {
+function closeAndRetry(session: BgpSession, state: FsmState, reason: SessionDownReason, random: number): Step {
   const { config, isStarted, failures } = session
   const next: BgpSession = {
     config,
@@ -429,7 +419,7 @@ function closeAndRetry(session: BgpSession, state: BgpFsmState, reason: BgpSessi
   ]
 }
 
-function stopWith(session: BgpSession, message: BgpNotification | undefined, first: readonly BgpFsmEffect[]): Step {
+function stopWith(session: BgpSession, message: BgpNotification | undefined, first: readonly BgpEffect[]): Step {
   const next: BgpSession = {
     config: session.config,
     state: "idle",
@@ -437,7 +427,7 @@ function stopWith(session: BgpSession, message: BgpNotification | undefined, fir
     failures: 0,
     wasEstablished: wasEverEstablished(session),
   }
-  const reason: BgpSessionDownReason =
+  const reason: SessionDownReason =
     message === undefined ? { kind: "restarting" } : { kind: "stopped", notification: message }
   return [next, [...first, { kind: "close" }, { kind: "cancel-timers" }, buildStateChange(session, next, reason)]]
 }

@@ -1,18 +1,18 @@
 import type { IpFamily } from "../ip.ts"
 import type { Prefix } from "../prefix.ts"
 import { ok, type Result } from "../../common/result.ts"
-import { type PathAttributeEncodingOptions, encodePathAttributes, type PathAttributes } from "./attributes.ts"
-import { type PathAttributeError, decodePathAttributes } from "./decode-attributes.ts"
-import { bgpErrorCode, bgpUpdateErrorSubcode } from "./iana.ts"
+import { type AttributeContext, encodeAttributes, type PathAttributes } from "./attributes.ts"
+import { type AttributeError, decodeAttributes } from "./decode-attributes.ts"
+import { errorCode, updateSubcode } from "./iana.ts"
 import { decodeNlri, encodeNlri } from "./nlri.ts"
-import { type BgpProtocolError, toBgpErrorResult } from "./notification.ts"
+import { type ProtocolError, toProtocolFailure } from "./notification.ts"
 import { concatBytes, encodeUint16, toDataView } from "./writer.ts"
 
 /**
  * An UPDATE message (RFC 4271 §4.3). `withdrawn` and `nlri` are IPv4 unicast. Routes of other families are in the attributes
  * `mpReach` and `mpUnreach` (RFC 4760). All routes share the attributes.
  */
-export interface BgpUpdateMessage {
+export interface UpdateMessage {
   readonly kind: "update"
   readonly withdrawn: readonly Prefix[]
   readonly attributes: PathAttributes
@@ -20,12 +20,12 @@ export interface BgpUpdateMessage {
 }
 
 /** A received UPDATE. After treat-as-withdraw, its routes of all families are in `withdrawn` (RFC 7606). */
-export interface ReceivedBgpUpdate extends BgpUpdateMessage {
-  readonly errors: readonly PathAttributeError[]
+export interface ReceivedUpdate extends UpdateMessage {
+  readonly errors: readonly AttributeError[]
 }
 
 /** Builds the End-of-RIB marker: an empty UPDATE for IPv4 unicast, otherwise an empty MP_UNREACH_NLRI (RFC 4724 §2). */
-export const buildEndOfRib = (family: IpFamily): BgpUpdateMessage => ({
+export const buildEndOfRib = (family: IpFamily): UpdateMessage => ({
   kind: "update",
   withdrawn: [],
   attributes: family === "ipv4" ? {} : { mpUnreach: { family, withdrawn: [] } },
@@ -33,11 +33,7 @@ export const buildEndOfRib = (family: IpFamily): BgpUpdateMessage => ({
 })
 
 /** Returns the announced and withdrawn prefixes of all families. */
-export function extractPrefixesFromBgpUpdate({
-  withdrawn,
-  attributes: { mpReach, mpUnreach },
-  nlri,
-}: BgpUpdateMessage): {
+export function extractRoutes({ withdrawn, attributes: { mpReach, mpUnreach }, nlri }: UpdateMessage): {
   readonly announced: readonly Prefix[]
   readonly withdrawn: readonly Prefix[]
 } {
@@ -47,10 +43,10 @@ export function extractPrefixesFromBgpUpdate({
   }
 }
 
-/** Encodes an UPDATE without the header. The caller must respect the message size limit, as `packPrefixesIntoBgpUpdates` does. */
-export function encodeUpdateBody(update: BgpUpdateMessage, context: PathAttributeEncodingOptions): Uint8Array {
+/** Encodes an UPDATE without the header. The caller must respect the message size limit, as `packUpdates` does. */
+export function encodeUpdateBody(update: UpdateMessage, context: AttributeContext): Uint8Array {
   const withdrawn = encodeNlri(update.withdrawn)
-  const attributes = encodePathAttributes(update.attributes, context)
+  const attributes = encodeAttributes(update.attributes, context)
   return concatBytes([
     encodeUint16(withdrawn.length),
     withdrawn,
@@ -61,16 +57,13 @@ export function encodeUpdateBody(update: BgpUpdateMessage, context: PathAttribut
 }
 
 /** Decodes an UPDATE (RFC 4271 §4.3, §6.3) with the revised error handling of RFC 7606. */
-export function decodeUpdateBody(
-  body: Uint8Array,
-  context: PathAttributeEncodingOptions,
-): Result<ReceivedBgpUpdate, BgpProtocolError> {
+export function decodeUpdateBody(body: Uint8Array, context: AttributeContext): Result<ReceivedUpdate, ProtocolError> {
   const fields = splitBody(body)
   if (fields === undefined) {
     // The length fields are invalid, so the NLRI cannot be located and the session must be reset (RFC 7606 §3 (b), §5.3).
-    return toBgpErrorResult(
-      bgpErrorCode.update,
-      bgpUpdateErrorSubcode.malformedAttributeList,
+    return toProtocolFailure(
+      errorCode.update,
+      updateSubcode.malformedAttributeList,
       "the length fields of the UPDATE exceed the message size",
     )
   }
@@ -78,13 +71,13 @@ export function decodeUpdateBody(
   if (!withdrawn.ok) return withdrawn
   const nlri = decodeNlri(fields.nlri, "ipv4")
   if (!nlri.ok) return nlri
-  const decoded = decodePathAttributes(fields.attributes, context)
+  const decoded = decodeAttributes(fields.attributes, context)
   if (!decoded.ok) return decoded
   const { attributes } = decoded.value
-  const update: BgpUpdateMessage = { kind: "update", withdrawn: withdrawn.value, attributes, nlri: nlri.value }
+  const update: UpdateMessage = { kind: "update", withdrawn: withdrawn.value, attributes, nlri: nlri.value }
   const errors = [...decoded.value.errors, ...findMissingAttributes(update, decoded.value.errors)]
   if (errors.some(({ treatment }) => treatment === "withdraw")) {
-    const routes = extractPrefixesFromBgpUpdate(update)
+    const routes = extractRoutes(update)
     const all = [...routes.withdrawn, ...routes.announced]
     return ok({ kind: "update", withdrawn: all, attributes: {}, nlri: [], errors })
   }
@@ -107,9 +100,9 @@ function splitBody(body: Uint8Array): { withdrawn: Uint8Array; attributes: Uint8
 
 /** Finds missing mandatory attributes, which cause treat-as-withdraw (RFC 7606 §3 (d)). */
 function findMissingAttributes(
-  { attributes, nlri }: BgpUpdateMessage,
-  errors: readonly PathAttributeError[],
-): PathAttributeError[] {
+  { attributes, nlri }: UpdateMessage,
+  errors: readonly AttributeError[],
+): AttributeError[] {
   if (nlri.length === 0 && attributes.mpReach === undefined) return []
   const mandatory = [
     { code: 1, isPresent: attributes.origin !== undefined },

@@ -1,7 +1,7 @@
 import type { Ip } from "../ip.ts"
 
 /** An IP-to-MAC binding from an ARP packet or a Neighbor Advertisement. */
-export interface IpMacBinding {
+export interface NeighborClaim {
   readonly ip: Ip
   /** The MAC that claims the address. It shares memory with the received frame. */
   readonly mac: Uint8Array

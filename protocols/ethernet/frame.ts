@@ -21,10 +21,10 @@ export interface EthernetFrame {
 }
 
 /** A decoding error for input that is too short. Lengths are in bytes. */
-export type TruncatedInputError = { readonly kind: "truncated"; readonly need: number; readonly actual: number }
+export type TruncatedError = { readonly kind: "truncated"; readonly need: number; readonly actual: number }
 
 /** Decodes an Ethernet II header. Never throws. VLAN tags are not parsed, because the kernel strips them on VLAN interfaces. */
-export function decodeEthernetFrame(bytes: Uint8Array): Result<EthernetFrame, TruncatedInputError> {
+export function decodeFrame(bytes: Uint8Array): Result<EthernetFrame, TruncatedError> {
   if (bytes.length < ethernetHeaderLength)
     return err({ kind: "truncated", need: ethernetHeaderLength, actual: bytes.length })
   return ok({
@@ -36,7 +36,7 @@ export function decodeEthernetFrame(bytes: Uint8Array): Result<EthernetFrame, Tr
 }
 
 /** Encodes an Ethernet II frame, padded to the minimum length. Both addresses are six bytes. */
-export function encodeEthernetFrame({ destination, source, etherType, payload }: EthernetFrame): Uint8Array {
+export function encodeFrame({ destination, source, etherType, payload }: EthernetFrame): Uint8Array {
   const bytes = new Uint8Array(Math.max(minimumFrameLength, ethernetHeaderLength + payload.length))
   bytes.set(destination, 0)
   bytes.set(source, 6)

@@ -41,11 +41,11 @@ export interface FrrNeighborConfig {
   /** The BGPPeer's `disableMP`. It has no effect in FRR, but frr-k8s still has the field. */
   readonly disableMP: boolean
   /** The routes to advertise in the neighbor's address families, grouped by path attributes. Each prefix appears only once. */
-  readonly routes: readonly FrrRoutesWithSameAttributes[]
+  readonly routes: readonly NeighborRoutes[]
 }
 
 /** A group of prefixes that FRR advertises with the same BGP path attributes. */
-export interface FrrRoutesWithSameAttributes {
+export interface NeighborRoutes {
   /** The LOCAL_PREF of the routes. 0 selects FRR's default. */
   readonly localPref: number
   /** Standard communities such as `65000:1`, and large ones such as `65000:1:2`. */
@@ -74,11 +74,11 @@ export interface FrrBfdProfile {
  * Returns the ID of a BGP neighbor. The names of its route maps and prefix lists start with this ID. Users refer to those names
  * in the `bgpextras` ConfigMap.
  */
-export const formatFrrNeighborId = (addressOrInterface: string, vrf: string | undefined): string =>
+export const formatNeighborId = (addressOrInterface: string, vrf: string | undefined): string =>
   vrf === undefined ? addressOrInterface : `${addressOrInterface}-${vrf}`
 
 /** Returns the address families that are activated for a neighbor. */
-export const listFrrNeighborIpFamilies = ({
+export const listNeighborFamilies = ({
   at,
   unnumbered,
   hasBothFamilies,
@@ -99,17 +99,17 @@ export const sortByKey = <T>(items: Iterable<T>, getKey: (item: T) => string): r
 
 export const sortUnique = (texts: Iterable<string>): readonly string[] => [...new Set(texts)].sort()
 
-export const sortFrrRouters = ({ routers }: FrrConfiguration): readonly FrrRouter[] =>
+export const sortRouters = ({ routers }: FrrConfiguration): readonly FrrRouter[] =>
   sortByKey(routers, ({ asn, id, vrf }) => `${asn}@${id ?? "<nil>"}@${vrf ?? ""}`)
 
 /** Returns the sorted prefixes advertised to any neighbor of the router. */
-export const listFrrRouterPrefixes = ({ neighbors }: FrrRouter): readonly string[] =>
+export const listRouterPrefixes = ({ neighbors }: FrrRouter): readonly string[] =>
   sortUnique(neighbors.flatMap(({ routes }) => routes.flatMap(({ prefixes }) => prefixes)))
 
 /** Groups prefixes by an attribute value, such as a community. */
-export function groupPrefixesByAttribute<K>(
-  routes: readonly FrrRoutesWithSameAttributes[],
-  getAttributeValues: (group: FrrRoutesWithSameAttributes) => readonly K[],
+export function groupPrefixesBy<K>(
+  routes: readonly NeighborRoutes[],
+  getAttributeValues: (group: NeighborRoutes) => readonly K[],
 ) {
   const byValue = new Map<K, string[]>()
   for (const group of routes)
@@ -123,5 +123,5 @@ export function groupPrefixesByAttribute<K>(
 
 export const isLargeCommunity = (community: string): boolean => community.split(":").length === 3
 /** Adds the prefix `large:` to a large BGP community. FRRConfigurations and the names of FRR prefix lists use this form. */
-export const formatCommunityForFrr = (community: string): string =>
+export const formatCommunityName = (community: string): string =>
   isLargeCommunity(community) ? `large:${community}` : community

@@ -1,14 +1,14 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import {
   type FrrBfdProfile,
-  formatCommunityForFrr,
+  formatCommunityName,
   type FrrConfiguration,
   sortByKey,
   type FrrNeighborConfig,
-  type FrrRoutesWithSameAttributes,
-  groupPrefixesByAttribute,
-  listFrrRouterPrefixes,
-  sortFrrRouters,
+  type NeighborRoutes,
+  groupPrefixesBy,
+  listRouterPrefixes,
+  sortRouters,
   sortUnique,
 } from "./configuration.ts"
 
@@ -55,8 +55,8 @@ interface NeighborSpec {
  * FRRConfigurations disagree about the same neighbor.
  */
 export function toFrrConfigurationSpec(configuration: FrrConfiguration, nodeName: string): FrrConfigurationSpec {
-  const routers = sortFrrRouters(configuration).map((router): RouterSpec => {
-    const prefixes = listFrrRouterPrefixes(router)
+  const routers = sortRouters(configuration).map((router): RouterSpec => {
+    const prefixes = listRouterPrefixes(router)
     return omitUndefined({
       asn: router.asn,
       id: router.id,
@@ -104,9 +104,9 @@ function buildNeighborSpec(neighbor: FrrNeighborConfig): NeighborSpec {
   })
 }
 
-function toAdvertise(routes: readonly FrrRoutesWithSameAttributes[]): NonNullable<NeighborSpec["toAdvertise"]> {
-  const preferences = groupPrefixesByAttribute(routes, ({ localPref }) => (localPref === 0 ? [] : [localPref]))
-  const communities = groupPrefixesByAttribute(routes, (group) => group.communities.map(formatCommunityForFrr))
+function toAdvertise(routes: readonly NeighborRoutes[]): NonNullable<NeighborSpec["toAdvertise"]> {
+  const preferences = groupPrefixesBy(routes, ({ localPref }) => (localPref === 0 ? [] : [localPref]))
+  const communities = groupPrefixesBy(routes, (group) => group.communities.map(formatCommunityName))
   const withLocalPref = [...preferences].sort(([a], [b]) => a - b)
   const withCommunity = sortByKey(communities, ([community]) => community)
   return omitUndefined({

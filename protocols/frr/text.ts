@@ -1,23 +1,23 @@
 import type { IpFamily } from "../ip.ts"
 import {
   type FrrBfdProfile,
-  formatCommunityForFrr,
-  listFrrNeighborIpFamilies,
+  formatCommunityName,
+  listNeighborFamilies,
   getPrefixFamily,
   type FrrConfiguration,
   type FrrRouter,
   sortByKey,
   isLargeCommunity,
   type FrrNeighborConfig,
-  formatFrrNeighborId,
-  type FrrRoutesWithSameAttributes,
-  groupPrefixesByAttribute,
-  listFrrRouterPrefixes,
-  sortFrrRouters,
+  formatNeighborId,
+  type NeighborRoutes,
+  groupPrefixesBy,
+  listRouterPrefixes,
+  sortRouters,
   sortUnique,
 } from "./configuration.ts"
 
-export interface FrrConfRenderOptions {
+export interface FrrTextOptions {
   readonly hostname: string
   /** Log level in FRR's syntax. */
   readonly logLevel: string
@@ -28,9 +28,9 @@ export interface FrrConfRenderOptions {
 /** Renders `frr.conf` as MetalLB's speaker does. Every neighbor must have passed `validateFrrNeighbor`. */
 export function renderFrrConf(
   configuration: FrrConfiguration,
-  { hostname, logLevel, extras = "" }: FrrConfRenderOptions,
+  { hostname, logLevel, extras = "" }: FrrTextOptions,
 ): string {
-  const routers = sortFrrRouters(configuration).map((router) => ({
+  const routers = sortRouters(configuration).map((router) => ({
     ...router,
     neighbors: sortByKey(router.neighbors, ({ asn, at }) => `${asn}@${at}@${router.vrf ?? ""}`),
   }))
@@ -87,7 +87,7 @@ const wellKnownNames: ReadonlyMap<string, string> = new Map([
   ["65535:65284", "no-peer"],
 ])
 
-const getNeighborId = ({ at }: FrrNeighborConfig, { vrf }: FrrRouter): string => formatFrrNeighborId(at, vrf)
+const getNeighborId = ({ at }: FrrNeighborConfig, { vrf }: FrrRouter): string => formatNeighborId(at, vrf)
 
 const families: readonly IpFamily[] = ["ipv4", "ipv6"]
 const getIpKeyword = (family: IpFamily): string => (family === "ipv4" ? "ip" : "ipv6")
@@ -113,7 +113,7 @@ function renderFilters(neighbor: FrrNeighborConfig, name: string, routerAsn: num
       routes,
       ({ communities }) => communities,
       (community, word) => ({
-        list: `${name}-${formatCommunityForFrr(community)}-${word}-community-prefixes`,
+        list: `${name}-${formatCommunityName(community)}-${word}-community-prefixes`,
         set: `${isLargeCommunity(community) ? "large-community" : "community"} ${wellKnownNames.get(community) ?? community} additive`,
       }),
     ),
@@ -166,11 +166,11 @@ function renderFilters(neighbor: FrrNeighborConfig, name: string, routerAsn: num
  * sorted by the name of their prefix list.
  */
 function buildRouteMapEntries<K>(
-  routes: readonly FrrRoutesWithSameAttributes[],
-  values: (group: FrrRoutesWithSameAttributes) => readonly K[],
+  routes: readonly NeighborRoutes[],
+  values: (group: NeighborRoutes) => readonly K[],
   format: (value: K, word: string) => Pick<RouteMapEntry, "list" | "set">,
 ): readonly RouteMapEntry[] {
-  const entries = [...groupPrefixesByAttribute(routes, values)].flatMap(([value, prefixes]) =>
+  const entries = [...groupPrefixesBy(routes, values)].flatMap(([value, prefixes]) =>
     families.flatMap((family): RouteMapEntry[] => {
       const familyPrefixes = sortUnique(prefixes.filter((prefix) => getPrefixFamily(prefix) === family))
       return familyPrefixes.length === 0
@@ -185,7 +185,7 @@ const renderPrefixList = (family: IpFamily, name: string, prefixes: readonly str
   prefixes.map((prefix, i) => `${getIpKeyword(family)} prefix-list ${name} seq ${i + 1} permit ${prefix}`)
 
 function renderRouter(router: FrrRouter): string[] {
-  const prefixes = listFrrRouterPrefixes(router)
+  const prefixes = listRouterPrefixes(router)
   return [
     `router bgp ${router.asn}${router.vrf === undefined ? "" : ` vrf ${router.vrf}`}`,
     "  no bgp ebgp-requires-policy",
@@ -195,7 +195,7 @@ function renderRouter(router: FrrRouter): string[] {
     ...(router.id === undefined ? [] : [`  bgp router-id ${router.id}`]),
     ...router.neighbors.flatMap((neighbor) => renderSession(neighbor, router.asn)),
     ...router.neighbors.flatMap((neighbor) =>
-      listFrrNeighborIpFamilies(neighbor).flatMap((family) =>
+      listNeighborFamilies(neighbor).flatMap((family) =>
         renderNeighborFamily(neighbor, getNeighborId(neighbor, router), family),
       ),
     ),
@@ -217,7 +217,7 @@ function renderSession(neighbor: FrrNeighborConfig, routerAsn: number): string[]
   const { at, unnumbered, asn, localAsn, timers, connectSeconds, password, sourceAddress, bfdProfile } = neighbor
   const { ttlSecurityHops } = neighbor
   const toSeconds = (ms: number): number => Math.trunc(ms / 1000)
-  const isIpv6Only = !unnumbered && listFrrNeighborIpFamilies(neighbor).every((family) => family === "ipv6")
+  const isIpv6Only = !unnumbered && listNeighborFamilies(neighbor).every((family) => family === "ipv6")
   return [
     `${unnumbered ? "interface " : ""}remote-as ${asn}`,
     ...(ttlSecurityHops !== undefined

@@ -5,12 +5,12 @@ import { etherTypes, ethernetHeaderLength } from "../ethernet/frame.ts"
 import { formatMac } from "../ethernet/mac.ts"
 import { getIpFamily, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import {
-  type ServiceIpAnnouncementStatus,
-  reasonsToConsiderNodeDown,
-  type SpeakerHeartbeatMessage,
-  heartbeatMessageKinds,
-  ipConflictPrecedencesLowToHigh,
-  type UnresponsiveNodeAlert,
+  type HeartbeatAddressState,
+  failureCauses,
+  type Heartbeat,
+  heartbeatKinds,
+  claimPrecedences,
+  type HeartbeatSuspect,
 } from "./message.ts"
 
 /*
@@ -47,16 +47,16 @@ const scratchBody = scratch.subarray(ethernetHeaderLength)
 const scratchMessage = Buffer.alloc(messageBytes)
 
 /** Why a frame is not a valid heartbeat. `other-protocol` occurs because other protocols can use the same EtherType. */
-export type HeartbeatDecodeError = "other-protocol" | "malformed" | "unauthenticated"
+export type HeartbeatError = "other-protocol" | "malformed" | "unauthenticated"
 
 /** The HMAC keys that authenticate heartbeats. They are key objects, because raw bytes make `createHmac` slower. */
-export type HeartbeatHmacKeys = readonly KeyObject[]
+export type HeartbeatKeys = readonly KeyObject[]
 
 /**
  * Derives the HMAC keys for heartbeats from the gossip keys. If there are no gossip keys, a fixed key that is not secret is
  * used.
  */
-export const deriveHeartbeatHmacKeys = (gossipKeys: readonly Uint8Array[]): HeartbeatHmacKeys =>
+export const deriveKeys = (gossipKeys: readonly Uint8Array[]): HeartbeatKeys =>
   (gossipKeys.length === 0 ? [new Uint8Array(32)] : gossipKeys.slice(0, maxTags)).map((key) =>
     createSecretKey(createHmac("sha256", key).update("troupe heartbeat").digest()),
   )
@@ -68,7 +68,7 @@ const countNameBytes = (name: string): number => fieldHeaderBytes + Buffer.byteL
 const countAddressBytes = (ip: Ip): number => fieldHeaderBytes + (getIpFamily(ip) === "ipv4" ? 4 : 16)
 
 /** Returns how many heartbeats from the start of `messages` fit into one Ethernet frame. The first heartbeat always fits. */
-export function countHeartbeatsThatFitInFrame(messages: readonly SpeakerHeartbeatMessage[]): number {
+export function countHeartbeatsPerFrame(messages: readonly Heartbeat[]): number {
   let length = fixedBytes + countNameBytes(messages[0]?.from ?? "")
   for (const [i, { to, sample, addresses, suspects }] of messages.entries()) {
     length += fieldHeaderBytes + messageBytes + countNameBytes(to)
@@ -80,12 +80,12 @@ export function countHeartbeatsThatFitInFrame(messages: readonly SpeakerHeartbea
   return messages.length
 }
 
-/** Encodes one speaker's heartbeats as an Ethernet frame. Use `countHeartbeatsThatFitInFrame` to limit their number. */
+/** Encodes one speaker's heartbeats as an Ethernet frame. Use `countHeartbeatsPerFrame` to limit their number. */
 export function encodeHeartbeats(
-  messages: readonly SpeakerHeartbeatMessage[],
+  messages: readonly Heartbeat[],
   /** The recipient's MAC address, or undefined for a broadcast. */
   destinationMac: string | undefined,
-  keys: HeartbeatHmacKeys,
+  keys: HeartbeatKeys,
 ): Uint8Array {
   const { from = "", mac = "" } = messages[0] ?? {}
   scratch.write(`${destinationMac ?? "ff:ff:ff:ff:ff:ff"}${mac}`.replaceAll(":", ""), "hex")
@@ -107,14 +107,14 @@ export function encodeHeartbeats(
     scratchMessage.writeUInt32BE(message.session, 1)
     scratchMessage.writeDoubleBE(message.sentMs, 5)
     // This field marks the start of a heartbeat, because one Ethernet frame can carry several heartbeats.
-    add(fields.message, heartbeatMessageKinds.indexOf(message.kind), scratchMessage)
+    add(fields.message, heartbeatKinds.indexOf(message.kind), scratchMessage)
     add(fields.to, 0, message.to)
     if (message.sample !== undefined) add(fields.sample, 0, ipToBytes(message.sample))
     for (const { ip, precedence } of message.addresses)
-      add(fields.address, ipConflictPrecedencesLowToHigh.indexOf(precedence), ipToBytes(ip))
+      add(fields.address, claimPrecedences.indexOf(precedence), ipToBytes(ip))
     for (const { name, cause, isConfirmed } of message.suspects) {
       const type = isConfirmed === true ? fields.confirmedSuspect : fields.suspect
-      add(type, cause === undefined ? noCause : reasonsToConsiderNodeDown.indexOf(cause), name)
+      add(type, cause === undefined ? noCause : failureCauses.indexOf(cause), name)
     }
   }
   body.writeUInt32BE(magic, 0)
@@ -127,10 +127,7 @@ export function encodeHeartbeats(
 }
 
 /** Authenticates an Ethernet frame and decodes its heartbeats. They are parsed only if an HMAC tag matches. Never throws. */
-export function decodeHeartbeats(
-  frame: Uint8Array,
-  keys: HeartbeatHmacKeys,
-): Result<readonly SpeakerHeartbeatMessage[], HeartbeatDecodeError> {
+export function decodeHeartbeats(frame: Uint8Array, keys: HeartbeatKeys): Result<readonly Heartbeat[], HeartbeatError> {
   if (frame.length < ethernetHeaderLength + fixedBytes) return err("other-protocol")
   const payload = Buffer.from(
     frame.buffer,
@@ -151,12 +148,12 @@ export function decodeHeartbeats(
   return err("unauthenticated")
 }
 
-type Decoded = { -readonly [Key in keyof SpeakerHeartbeatMessage]: SpeakerHeartbeatMessage[Key] } & {
-  suspects: UnresponsiveNodeAlert[]
-  addresses: ServiceIpAnnouncementStatus[]
+type Decoded = { -readonly [Key in keyof Heartbeat]: Heartbeat[Key] } & {
+  suspects: HeartbeatSuspect[]
+  addresses: HeartbeatAddressState[]
 }
 
-function decodeBody(body: Buffer): Result<readonly SpeakerHeartbeatMessage[], HeartbeatDecodeError> {
+function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> {
   const mac = formatMac(body.subarray(7, fixedBytes))
   const messages: Decoded[] = []
   let from = ""
@@ -167,10 +164,7 @@ function decodeBody(body: Buffer): Result<readonly SpeakerHeartbeatMessage[], He
     const message = messages.at(-1)
     if (type === fields.from) from = body.toString("utf8", start, at)
     else if (type === fields.message) {
-      const [kind, sentMs] = [
-        heartbeatMessageKinds[code],
-        at - start < messageBytes ? NaN : body.readDoubleBE(start + 5),
-      ]
+      const [kind, sentMs] = [heartbeatKinds[code], at - start < messageBytes ? NaN : body.readDoubleBE(start + 5)]
       if (kind === undefined || !Number.isFinite(sentMs)) return err("malformed")
       const [downCount, session] = [body.readUInt8(start), body.readUInt32BE(start + 1)]
       messages.push({
@@ -191,10 +185,10 @@ function decodeBody(body: Buffer): Result<readonly SpeakerHeartbeatMessage[], He
     else if (type === fields.suspect || type === fields.confirmedSuspect) {
       const isConfirmed = type === fields.confirmedSuspect || undefined
       message.suspects.push(
-        omitUndefined({ name: body.toString("utf8", start, at), cause: reasonsToConsiderNodeDown[code], isConfirmed }),
+        omitUndefined({ name: body.toString("utf8", start, at), cause: failureCauses[code], isConfirmed }),
       )
     } else if (type === fields.address) {
-      const [ip, precedence] = [ipFromBytes(body.subarray(start, at)), ipConflictPrecedencesLowToHigh[code]]
+      const [ip, precedence] = [ipFromBytes(body.subarray(start, at)), claimPrecedences[code]]
       if (ip === undefined || precedence === undefined) return err("malformed")
       message.addresses.push({ ip, precedence })
     }

@@ -1,20 +1,14 @@
 import type { Ip } from "../ip.ts"
 
 /** The kinds of heartbeat messages. Heartbeats encode a kind by its position in this list. */
-export const heartbeatMessageKinds = ["hello", "ping", "ack", "suspect-node-alert"] as const
+export const heartbeatKinds = ["hello", "ping", "ack", "suspect-node-alert"] as const
 /** The causes for which a speaker considers another node down. Heartbeats encode a cause by its position in this list. */
-export const reasonsToConsiderNodeDown = [
-  "process-dead",
-  "node-gone",
-  "heartbeat-timeout",
-  "not-on-segment",
-  "released",
-] as const
+export const failureCauses = ["process-dead", "node-gone", "heartbeat-timeout", "not-on-segment", "released"] as const
 /**
  * The states that a speaker can report for a Service IP, weakest first.
  * If two speakers announce the IP, the stronger state wins. The list index is the wire code.
  */
-export const ipConflictPrecedencesLowToHigh = [
+export const claimPrecedences = [
   // The sender does not announce the address.
   "not-announcing",
   // The sender has just stopped announcing the address.
@@ -30,14 +24,14 @@ export const ipConflictPrecedencesLowToHigh = [
 ] as const
 
 /** The reason why a node is considered down. */
-export type NodeFailureCause = (typeof reasonsToConsiderNodeDown)[number]
+export type FailureCause = (typeof failureCauses)[number]
 
 /** The maximum number of Service addresses in one heartbeat message. */
-export const maxServiceIpsPerHeartbeat = 32
+export const maxHeartbeatAddresses = 32
 
 /** A liveness message between speakers on the same layer 2 segment. `cluster/liveness/README.md` describes the protocol. */
-export interface SpeakerHeartbeatMessage {
-  readonly kind: (typeof heartbeatMessageKinds)[number]
+export interface Heartbeat {
+  readonly kind: (typeof heartbeatKinds)[number]
   /** The sender's node name. */
   readonly from: string
   /** The sender's MAC. The Ethernet source is not used, because some bonds rewrite it. */
@@ -54,25 +48,25 @@ export interface SpeakerHeartbeatMessage {
    */
   readonly downCount: number
   /** The nodes that this heartbeat's sender suspects are down. An ack lists only nodes that its ping also listed. */
-  readonly suspects: readonly UnresponsiveNodeAlert[]
+  readonly suspects: readonly HeartbeatSuspect[]
   /** Service addresses, and whether the sender announces each one. A heartbeat ack lists the same addresses as its ping. */
-  readonly addresses: readonly ServiceIpAnnouncementStatus[]
+  readonly addresses: readonly HeartbeatAddressState[]
   /** A Service IP that the sender of a heartbeat ack announces. The recipient tests whether the IP answers ARP or NDP. */
   readonly sample: Ip | undefined
 }
 
 /** A node that does not answer the sender's heartbeats. */
-export interface UnresponsiveNodeAlert {
+export interface HeartbeatSuspect {
   readonly name: string
   /** The reason why the suspected node seems down. Set only when a speaker confirms another speaker's suspicion. */
-  readonly cause?: NodeFailureCause
+  readonly cause?: FailureCause
   /** True if the suspected node is already declared down. Set only when a speaker confirms another speaker's suspicion. */
   readonly isConfirmed?: true
 }
 
 /** An entry in a heartbeat. It says whether the sender announces a Service IP, and how it ranks in that IP's election. */
-export interface ServiceIpAnnouncementStatus {
+export interface HeartbeatAddressState {
   readonly ip: Ip
   /** How strong the speaker's right to the Service IP is. If two speakers announce the IP, the stronger one keeps it. */
-  readonly precedence: (typeof ipConflictPrecedencesLowToHigh)[number]
+  readonly precedence: (typeof claimPrecedences)[number]
 }

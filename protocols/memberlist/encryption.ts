@@ -10,12 +10,12 @@ const BLOCK_BYTES = 16
  * The version of memberlist's encryption format. Format 0 pads to whole blocks (PKCS #7), and format 1 has no padding.
  * memberlist uses format 0 only with version 1 of its gossip protocol.
  */
-export type GossipEncryptionVersion = 0 | 1
+export type EncryptionVersion = 0 | 1
 
 /** The bytes that encryption adds to a packet: version, nonce and tag. */
-export const gossipEncryptionOverheadBytes: number = 1 + NONCE_BYTES + TAG_BYTES
+export const encryptionOverheadBytes: number = 1 + NONCE_BYTES + TAG_BYTES
 
-export type GossipDecryptionError =
+export type EncryptionError =
   | { readonly kind: "ciphertext-too-short"; readonly actual: number }
   | { readonly kind: "unknown-encryption-version"; readonly version: number }
   /** No key decrypts the message, or its content or label was modified. */
@@ -23,17 +23,17 @@ export type GossipDecryptionError =
   | { readonly kind: "bad-padding" }
 
 /** The key and nonce with which one message is encrypted. */
-export interface GossipEncryptionParameters {
+export interface EncryptionParameters {
   readonly key: Uint8Array
   /** The AES-GCM nonce of 12 bytes. It must never be used twice with the same key. */
   readonly nonce: Uint8Array
-  readonly version?: GossipEncryptionVersion
+  readonly version?: EncryptionVersion
 }
 
 /** Encrypts a message into `version | nonce | ciphertext | tag`. */
-export function encryptGossip(
+export function encrypt(
   plain: Uint8Array,
-  encryption: GossipEncryptionParameters,
+  encryption: EncryptionParameters,
   authenticatedData: Uint8Array,
 ): Uint8Array {
   const { key, nonce, version = 1 } = encryption
@@ -44,19 +44,17 @@ export function encryptGossip(
   return Buffer.concat([Uint8Array.of(version), nonce, sealed, cipher.getAuthTag()])
 }
 
-export function getEncryptedLength(plainBytes: number, version: GossipEncryptionVersion = 1): number {
-  return (
-    gossipEncryptionOverheadBytes + (version === 1 ? plainBytes : plainBytes + BLOCK_BYTES - (plainBytes % BLOCK_BYTES))
-  )
+export function getEncryptedLength(plainBytes: number, version: EncryptionVersion = 1): number {
+  return encryptionOverheadBytes + (version === 1 ? plainBytes : plainBytes + BLOCK_BYTES - (plainBytes % BLOCK_BYTES))
 }
 
 /** Decrypts with the first matching key, and passes that key to `onKeyMatched`. Accepts both encryption versions. */
-export function decryptGossip(
+export function decrypt(
   payload: Uint8Array,
   keys: readonly Uint8Array[],
   authenticatedData: Uint8Array,
   onKeyMatched?: (key: Uint8Array) => void,
-): Result<Uint8Array, GossipDecryptionError> {
+): Result<Uint8Array, EncryptionError> {
   const version = payload[0]
   if (version === undefined) return err({ kind: "ciphertext-too-short", actual: 0 })
   if (version > 1) return err({ kind: "unknown-encryption-version", version })
@@ -89,7 +87,7 @@ function pad(plain: Uint8Array): Uint8Array {
   return Buffer.concat([plain, new Uint8Array(missing).fill(missing)])
 }
 
-function unpad(plain: Uint8Array): Result<Uint8Array, GossipDecryptionError> {
+function unpad(plain: Uint8Array): Result<Uint8Array, EncryptionError> {
   const added = plain.at(-1) ?? 0
   if (added < 1 || added > BLOCK_BYTES || added > plain.length) return err({ kind: "bad-padding" })
   return ok(plain.subarray(0, plain.length - added))
@@ -99,8 +97,8 @@ function unpad(plain: Uint8Array): Result<Uint8Array, GossipDecryptionError> {
  * Derives both gossip encryption keys from the memberlist secret: the key of MetalLB v0.14.0 to v0.15, and the key of v0.16 and
  * later. Each MetalLB version accepts only one of them.
  */
-export const deriveMetallbGossipKeys = (secret: Uint8Array): readonly Uint8Array[] => [
-  deriveLegacyGossipKey(secret),
+export const deriveMetallbKeys = (secret: Uint8Array): readonly Uint8Array[] => [
+  deriveMetallbKey(secret),
   deriveDigestKey(secret),
 ]
 
@@ -112,7 +110,7 @@ const deriveDigestKey = (secret: Uint8Array): Uint8Array =>
  * Derives the gossip key as MetalLB did before v0.16. It appends the SHA-256 hash of empty input to the secret, and keeps the
  * first 32 bytes (16 before v0.14.0). A trailing newline counts as part of the secret.
  */
-export function deriveLegacyGossipKey(secret: Uint8Array, keyBytes: 16 | 32 = 32): Uint8Array {
+export function deriveMetallbKey(secret: Uint8Array, keyBytes: 16 | 32 = 32): Uint8Array {
   const hashOfNothing = createHash("sha256").digest()
   return Uint8Array.from(Buffer.concat([secret, hashOfNothing]).subarray(0, keyBytes))
 }

@@ -1,159 +1,148 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import { type MsgpackError, MsgpackReader } from "./msgpack.ts"
 import { MsgpackWriter } from "./msgpack-writer.ts"
+import { maxRingSize, memberlistMessageType, type StreamLimits, computeStreamLimits } from "./numbers.ts"
 import {
-  maxGossipMembers,
-  memberlistMessageType,
-  type GossipStreamLimits,
-  computeGossipStreamLimits,
-} from "./numbers.ts"
-import {
-  type DecodedMsgpackStruct,
-  msgpackBoolFieldCodec,
-  msgpackNonNegativeInt32FieldCodec,
-  createOptionalMsgpackFieldCodec,
-  msgpackBytesFieldCodec,
-  type MsgpackStructCodec,
-  defineMsgpackStruct,
-  msgpackStringFieldCodec,
-  msgpackUint16FieldCodec,
-  msgpackUint32FieldCodec,
+  type DecodedStruct,
+  boolField,
+  countField,
+  optionalField,
+  bytesField,
+  type Struct,
+  defineStruct,
+  textField,
+  uint16Field,
+  uint32Field,
 } from "./struct.ts"
 
-const optionalBytes = createOptionalMsgpackFieldCodec(
-  msgpackBytesFieldCodec,
-  (value) => value === undefined || value.length === 0,
-)
-const optionalText = createOptionalMsgpackFieldCodec(msgpackStringFieldCodec, (value) => value === "")
-const optionalUint16 = createOptionalMsgpackFieldCodec(msgpackUint16FieldCodec, (value) => value === 0)
+const optionalBytes = optionalField(bytesField, (value) => value === undefined || value.length === 0)
+const optionalText = optionalField(textField, (value) => value === "")
+const optionalUint16 = optionalField(uint16Field, (value) => value === 0)
 
 const pingFields = {
-  SeqNo: msgpackUint32FieldCodec,
-  Node: msgpackStringFieldCodec,
+  SeqNo: uint32Field,
+  Node: textField,
   SourceAddr: optionalBytes,
   SourcePort: optionalUint16,
   SourceNode: optionalText,
 }
 const indirectPingFields = {
-  SeqNo: msgpackUint32FieldCodec,
-  Target: msgpackBytesFieldCodec,
-  Port: msgpackUint16FieldCodec,
-  Node: msgpackStringFieldCodec,
-  Nack: msgpackBoolFieldCodec,
+  SeqNo: uint32Field,
+  Target: bytesField,
+  Port: uint16Field,
+  Node: textField,
+  Nack: boolField,
   SourceAddr: optionalBytes,
   SourcePort: optionalUint16,
   SourceNode: optionalText,
 }
-const ackFields = { SeqNo: msgpackUint32FieldCodec, Payload: msgpackBytesFieldCodec }
-const nackFields = { SeqNo: msgpackUint32FieldCodec }
+const ackFields = { SeqNo: uint32Field, Payload: bytesField }
+const nackFields = { SeqNo: uint32Field }
 const accusationFields = {
-  Incarnation: msgpackUint32FieldCodec,
-  Node: msgpackStringFieldCodec,
-  From: msgpackStringFieldCodec,
+  Incarnation: uint32Field,
+  Node: textField,
+  From: textField,
 }
 const aliveFields = {
-  Incarnation: msgpackUint32FieldCodec,
-  Node: msgpackStringFieldCodec,
-  Addr: msgpackBytesFieldCodec,
-  Port: msgpackUint16FieldCodec,
-  Meta: msgpackBytesFieldCodec,
-  Vsn: msgpackBytesFieldCodec,
+  Incarnation: uint32Field,
+  Node: textField,
+  Addr: bytesField,
+  Port: uint16Field,
+  Meta: bytesField,
+  Vsn: bytesField,
 }
-const errorFields = { Error: msgpackStringFieldCodec }
+const errorFields = { Error: textField }
 const pushPullHeaderFields = {
-  Nodes: msgpackNonNegativeInt32FieldCodec,
-  UserStateLen: msgpackNonNegativeInt32FieldCodec,
-  Join: msgpackBoolFieldCodec,
+  Nodes: countField,
+  UserStateLen: countField,
+  Join: boolField,
 }
 const pushPullNodeFields = {
-  Name: msgpackStringFieldCodec,
-  Addr: msgpackBytesFieldCodec,
-  Port: msgpackUint16FieldCodec,
-  Meta: msgpackBytesFieldCodec,
-  Incarnation: msgpackUint32FieldCodec,
-  State: msgpackNonNegativeInt32FieldCodec,
-  Vsn: msgpackBytesFieldCodec,
+  Name: textField,
+  Addr: bytesField,
+  Port: uint16Field,
+  Meta: bytesField,
+  Incarnation: uint32Field,
+  State: countField,
+  Vsn: bytesField,
 }
-const userHeaderFields = { UserMsgLen: msgpackNonNegativeInt32FieldCodec }
+const userHeaderFields = { UserMsgLen: countField }
 
 /**
  * A gossip ping, which tests whether the member named `node` is alive. If `node` is empty, any receiver answers. The ack is
  * sent to the source address and port in the message, if they are set.
  */
-export type GossipPing = { readonly kind: "ping" } & DecodedMsgpackStruct<typeof pingFields>
+export type GossipPing = { readonly kind: "ping" } & DecodedStruct<typeof pingFields>
 /** A gossip message that asks the receiver to ping another member for the sender. `target` is that member's IP address. */
-export type GossipIndirectPing = { readonly kind: "indirect-ping" } & DecodedMsgpackStruct<typeof indirectPingFields>
+export type IndirectPing = { readonly kind: "indirect-ping" } & DecodedStruct<typeof indirectPingFields>
 /** The reply to a ping, with the same sequence number. */
-export type GossipAck = { readonly kind: "ack" } & DecodedMsgpackStruct<typeof ackFields>
+export type GossipAck = { readonly kind: "ack" } & DecodedStruct<typeof ackFields>
 /** The reply of a member that was asked to ping another member (an indirect ping) and got no answer. */
-export type GossipIndirectPingNack = { readonly kind: "nack" } & DecodedMsgpackStruct<typeof nackFields>
+export type Nack = { readonly kind: "nack" } & DecodedStruct<typeof nackFields>
 /**
  * A gossip message that says that a member may have failed. The member can refute it by announcing a higher incarnation number.
  */
-export type GossipMemberSuspectMessage = { readonly kind: "suspect" } & DecodedMsgpackStruct<typeof accusationFields>
+export type SuspectMessage = { readonly kind: "suspect" } & DecodedStruct<typeof accusationFields>
 /** A gossip message that declares a member dead. If `from` names that same member, the member has left gracefully. */
-export type GossipMemberDeadMessage = { readonly kind: "dead" } & DecodedMsgpackStruct<typeof accusationFields>
+export type DeadMessage = { readonly kind: "dead" } & DecodedStruct<typeof accusationFields>
 /**
  * A gossip message that declares a member alive. `addr` is the member's IP address in 4 or 16 bytes. Forward those bytes
  * unchanged, because memberlist compares addresses byte by byte.
  */
-export type GossipMemberAliveMessage = { readonly kind: "alive" } & DecodedMsgpackStruct<typeof aliveFields>
-type GossipUserMessage = { readonly kind: "user"; readonly payload: Uint8Array }
-type GossipErrorMessage = { readonly kind: "error" } & DecodedMsgpackStruct<typeof errorFields>
-/** One member's entry in a push/pull, the exchange of full member tables. `memberlistNodeState` lists the values of `state`. */
-export type GossipPushPullMemberEntry = DecodedMsgpackStruct<typeof pushPullNodeFields>
+export type AliveMessage = { readonly kind: "alive" } & DecodedStruct<typeof aliveFields>
+type UserMessage = { readonly kind: "user"; readonly payload: Uint8Array }
+type StreamError = { readonly kind: "error" } & DecodedStruct<typeof errorFields>
+/** One member's entry in a push/pull, the exchange of full member tables. `nodeState` lists the values of `state`. */
+export type PushPullNode = DecodedStruct<typeof pushPullNodeFields>
 /** The full member table, which two nodes exchange over TCP. */
-export interface GossipPushPullMessage {
+export interface PushPull {
   readonly kind: "push-pull"
   readonly join: boolean
-  readonly nodes: readonly GossipPushPullMemberEntry[]
+  readonly nodes: readonly PushPullNode[]
   readonly userState: Uint8Array
 }
 
 /** The gossip messages that are sent over UDP. */
 export type GossipUdpMessage =
   | GossipPing
-  | GossipIndirectPing
+  | IndirectPing
   | GossipAck
-  | GossipIndirectPingNack
-  | GossipMemberSuspectMessage
-  | GossipMemberAliveMessage
-  | GossipMemberDeadMessage
-  | GossipUserMessage
+  | Nack
+  | SuspectMessage
+  | AliveMessage
+  | DeadMessage
+  | UserMessage
 /** The gossip messages that are sent over TCP. */
-export type GossipTcpMessage = GossipPing | GossipAck | GossipErrorMessage | GossipPushPullMessage | GossipUserMessage
+export type GossipTcpMessage = GossipPing | GossipAck | StreamError | PushPull | UserMessage
 
-export type GossipMessageDecodeError =
+export type MessageError =
   | MsgpackError
   | { readonly kind: "empty" }
   | { readonly kind: "unexpected-type"; readonly type: number }
   | { readonly kind: "too-many-nodes"; readonly actual: number }
   | { readonly kind: "too-long"; readonly actual: number; readonly limit: number }
 
-type StructMessage = Exclude<GossipUdpMessage | GossipTcpMessage, GossipUserMessage | GossipPushPullMessage>
+type StructMessage = Exclude<GossipUdpMessage | GossipTcpMessage, UserMessage | PushPull>
 /** The type byte and the msgpack codec of each kind of gossip message. */
 const rows: { readonly [K in StructMessage["kind"]]: Row<Extract<StructMessage, { kind: K }>> } = {
-  ping: defineRow(memberlistMessageType.ping, defineMsgpackStruct("ping", pingFields)),
-  "indirect-ping": defineRow(
-    memberlistMessageType.indirectPing,
-    defineMsgpackStruct("indirect ping", indirectPingFields),
-  ),
-  ack: defineRow(memberlistMessageType.ack, defineMsgpackStruct("ack", ackFields)),
-  nack: defineRow(memberlistMessageType.nack, defineMsgpackStruct("nack", nackFields)),
-  suspect: defineRow(memberlistMessageType.suspect, defineMsgpackStruct("suspect", accusationFields)),
-  dead: defineRow(memberlistMessageType.dead, defineMsgpackStruct("dead", accusationFields)),
-  alive: defineRow(memberlistMessageType.alive, defineMsgpackStruct("alive", aliveFields)),
-  error: defineRow(memberlistMessageType.error, defineMsgpackStruct("error", errorFields)),
+  ping: defineRow(memberlistMessageType.ping, defineStruct("ping", pingFields)),
+  "indirect-ping": defineRow(memberlistMessageType.indirectPing, defineStruct("indirect ping", indirectPingFields)),
+  ack: defineRow(memberlistMessageType.ack, defineStruct("ack", ackFields)),
+  nack: defineRow(memberlistMessageType.nack, defineStruct("nack", nackFields)),
+  suspect: defineRow(memberlistMessageType.suspect, defineStruct("suspect", accusationFields)),
+  dead: defineRow(memberlistMessageType.dead, defineStruct("dead", accusationFields)),
+  alive: defineRow(memberlistMessageType.alive, defineStruct("alive", aliveFields)),
+  error: defineRow(memberlistMessageType.error, defineStruct("error", errorFields)),
 }
-const pushPullHeader = defineMsgpackStruct("push/pull header", pushPullHeaderFields)
-const pushPullNode = defineMsgpackStruct("push/pull node", pushPullNodeFields)
-const userHeader = defineMsgpackStruct("user header", userHeaderFields)
+const pushPullHeader = defineStruct("push/pull header", pushPullHeaderFields)
+const pushPullNode = defineStruct("push/pull node", pushPullNodeFields)
+const userHeader = defineStruct("user header", userHeaderFields)
 
 interface Row<M> {
   readonly type: number
-  readonly body: MsgpackStructCodec<Omit<M, "kind">>
+  readonly body: Struct<Omit<M, "kind">>
 }
-function defineRow<M>(type: number, body: MsgpackStructCodec<Omit<M, "kind">>): Row<M> {
+function defineRow<M>(type: number, body: Struct<Omit<M, "kind">>): Row<M> {
   return { type, body }
 }
 
@@ -168,7 +157,7 @@ const packetKinds = new Map<number, Exclude<StructMessage["kind"], "error">>([
 ])
 
 /** Encodes the type byte and the body, without compression or encryption. */
-export function encodeGossipUdpMessage(message: GossipUdpMessage): Uint8Array {
+export function encodeMessage(message: GossipUdpMessage): Uint8Array {
   const writer = new MsgpackWriter()
   if (message.kind === "user") {
     writer.byte(memberlistMessageType.user)
@@ -178,7 +167,7 @@ export function encodeGossipUdpMessage(message: GossipUdpMessage): Uint8Array {
 }
 
 /** Decodes a UDP message, ignoring trailing bytes as memberlist does. Never throws. */
-export function decodeGossipUdpMessage(bytes: Uint8Array): Result<GossipUdpMessage, GossipMessageDecodeError> {
+export function decodeMessage(bytes: Uint8Array): Result<GossipUdpMessage, MessageError> {
   const type = bytes[0]
   if (type === undefined) return err({ kind: "empty" })
   if (type === memberlistMessageType.user) return ok({ kind: "user", payload: new MsgpackReader(bytes, 1).rest() })
@@ -207,12 +196,12 @@ export function encodeGossipTcpMessage(message: GossipTcpMessage): Uint8Array {
 }
 
 /** How much of a push/pull message (a full member list) has been decoded. Decoding resumes there when more bytes arrive. */
-export interface MemberListDecoderState {
-  header?: DecodedMsgpackStruct<typeof pushPullHeaderFields> | undefined
-  readonly nodes: GossipPushPullMemberEntry[]
+export interface PushPullProgress {
+  header?: DecodedStruct<typeof pushPullHeaderFields> | undefined
+  readonly nodes: PushPullNode[]
   offset: number
 }
-export const createMemberListDecoderState = (): MemberListDecoderState => ({ nodes: [], offset: 1 })
+export const initialPushPullProgress = (): PushPullProgress => ({ nodes: [], offset: 1 })
 
 /**
  * Decodes a gossip message received over TCP. After a `truncated` error, call it again with more bytes and the same `progress`.
@@ -220,9 +209,9 @@ export const createMemberListDecoderState = (): MemberListDecoderState => ({ nod
  */
 export function decodeGossipTcpMessage(
   bytes: Uint8Array,
-  limits: GossipStreamLimits = computeGossipStreamLimits(maxGossipMembers),
-  progress: MemberListDecoderState = createMemberListDecoderState(),
-): Result<GossipTcpMessage, GossipMessageDecodeError> {
+  limits: StreamLimits = computeStreamLimits(maxRingSize),
+  progress: PushPullProgress = initialPushPullProgress(),
+): Result<GossipTcpMessage, MessageError> {
   const type = bytes[0]
   const reader = new MsgpackReader(bytes, 1)
   switch (type) {
@@ -248,9 +237,9 @@ export function decodeGossipTcpMessage(
 
 function readPushPull(
   bytes: Uint8Array,
-  limits: GossipStreamLimits,
-  progress: MemberListDecoderState,
-): Result<GossipTcpMessage, GossipMessageDecodeError> {
+  limits: StreamLimits,
+  progress: PushPullProgress,
+): Result<GossipTcpMessage, MessageError> {
   const reader = new MsgpackReader(bytes, progress.offset)
   const header = (progress.header ??= advanceProgress(reader, progress, pushPullHeader.read(reader)))
   if (!header) return err(reader.error ?? { kind: "empty" })
@@ -266,22 +255,19 @@ function readPushPull(
 }
 
 /** Saves the reader's position, so that decoding can resume there, and returns `value`. Returns undefined if reading failed. */
-function advanceProgress<T>(reader: MsgpackReader, progress: MemberListDecoderState, value: T): T | undefined {
+function advanceProgress<T>(reader: MsgpackReader, progress: PushPullProgress, value: T): T | undefined {
   if (reader.error) return undefined
   progress.offset = reader.offset
   return value
 }
 
-const toTooLongError = (actual: number, { bytes }: GossipStreamLimits): GossipMessageDecodeError => ({
+const toTooLongError = (actual: number, { bytes }: StreamLimits): MessageError => ({
   kind: "too-long",
   actual,
   limit: bytes,
 })
 
-function toResult(
-  reader: MsgpackReader,
-  message: GossipTcpMessage,
-): Result<GossipTcpMessage, GossipMessageDecodeError> {
+function toResult(reader: MsgpackReader, message: GossipTcpMessage): Result<GossipTcpMessage, MessageError> {
   return reader.error ? err(reader.error) : ok(message)
 }
 

@@ -18,10 +18,10 @@ export const memberlistMessageType = {
 } as const
 
 /** The codes for a member's state in a push/pull message, which carries a node's full member list. */
-export const memberlistNodeState = { alive: 0, suspect: 1, dead: 2, left: 3 } as const
+export const nodeState = { alive: 0, suspect: 1, dead: 2, left: 3 } as const
 
 /** The six version bytes that a MetalLB speaker sends in gossip. memberlist 0.5.1 crashes if it receives fewer. */
-export const memberlistProtocolVersionBytes: Uint8Array = Uint8Array.of(
+export const memberlistVersionBytes: Uint8Array = Uint8Array.of(
   1, // The oldest supported version of the memberlist protocol.
   5, // The newest supported version of the memberlist protocol.
   2, // The version of the memberlist protocol in use.
@@ -31,7 +31,7 @@ export const memberlistProtocolVersionBytes: Uint8Array = Uint8Array.of(
 )
 
 /** The size limits of gossip messages. */
-export const memberlistMessageLimits = {
+export const memberlistLimits = {
   /** The maximum number of gossip messages that one compound message can bundle. The number is stored in one byte. */
   compoundParts: 255,
   metaBytes: 512,
@@ -50,10 +50,10 @@ export const memberlistMessageLimits = {
 } as const
 
 /** The maximum number of members in the gossip cluster. Kubernetes supports 5000 nodes. */
-export const maxGossipMembers = 8192
+export const maxRingSize = 8192
 
 /** The size limits of a gossip message that is received over TCP. */
-export interface GossipStreamLimits {
+export interface StreamLimits {
   /** The maximum size of the message in bytes. It applies both before and after decompression. */
   readonly bytes: number
   /** The maximum number of members in a push/pull message, which carries a node's full member list. */
@@ -61,8 +61,8 @@ export interface GossipStreamLimits {
 }
 
 /** Returns the size limits of a gossip message over TCP. They grow with the number of known nodes. */
-export const computeGossipStreamLimits = (knownNodes: number): GossipStreamLimits => ({
+export const computeStreamLimits = (knownNodes: number): StreamLimits => ({
   // Allow 2 KiB per node: its member list entry takes up to 850 bytes, and LZW compression can add 50% to that.
-  bytes: Math.min(memberlistMessageLimits.streamBytes, (128 << 10) + (knownNodes << 11)),
+  bytes: Math.min(memberlistLimits.streamBytes, (128 << 10) + (knownNodes << 11)),
   nodes: 1024 + 2 * knownNodes,
 })

@@ -1,47 +1,36 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import {
-  decryptGossip,
-  type GossipDecryptionError,
-  encryptGossip,
-  getEncryptedLength,
-  type GossipEncryptionParameters,
-} from "./encryption.ts"
+import { decrypt, type EncryptionError, encrypt, getEncryptedLength, type EncryptionParameters } from "./encryption.ts"
 import {
   decodeGossipTcpMessage,
   encodeGossipTcpMessage,
-  type GossipMessageDecodeError,
-  createMemberListDecoderState,
+  type MessageError,
+  initialPushPullProgress,
   type GossipTcpMessage,
 } from "./message.ts"
 import { MsgpackWriter } from "./msgpack-writer.ts"
+import { maxRingSize, memberlistMessageType, type StreamLimits, computeStreamLimits } from "./numbers.ts"
+import type { PacketSecurity } from "./packet.ts"
 import {
-  maxGossipMembers,
-  memberlistMessageType,
-  type GossipStreamLimits,
-  computeGossipStreamLimits,
-} from "./numbers.ts"
-import type { GossipDecryptionOptions } from "./packet.ts"
-import {
-  decompressGossipMessage,
-  compressGossipMessage,
-  encodeGossipHeaderWithClusterName,
-  readGossipClusterLabelHeaderLength,
-  type GossipEnvelopeDecodeError,
+  decodeCompressed,
+  encodeCompressed,
+  encodeLabel,
+  readLabelHeaderLength,
+  type EnvelopeError,
 } from "./wrapping.ts"
 
 /** The direction of a message on a gossip TCP connection, which carries at most one request and one reply. */
-export type GossipStreamDirection = "request" | "reply"
+export type StreamDirection = "request" | "reply"
 
-export interface GossipStreamEncodingOptions {
-  readonly direction: GossipStreamDirection
+export interface StreamEncodingOptions {
+  readonly direction: StreamDirection
   readonly label: Uint8Array
-  readonly encryption?: GossipEncryptionParameters | undefined
+  readonly encryption?: EncryptionParameters | undefined
 }
 
-export type GossipStreamDecodeError =
-  | GossipMessageDecodeError
-  | GossipEnvelopeDecodeError
-  | GossipDecryptionError
+export type StreamDecodeError =
+  | MessageError
+  | EnvelopeError
+  | EncryptionError
   | { readonly kind: "wrong-label" }
   | { readonly kind: "encrypted-unexpectedly" }
   | { readonly kind: "not-encrypted" }
@@ -52,19 +41,19 @@ export type GossipStreamDecodeError =
  * Encodes a gossip message for TCP, and optionally compresses it. This is separate from encryption, so that callers can cache the
  * result.
  */
-export function encodeAndCompressGossipTcpMessage(message: GossipTcpMessage, shouldCompress: boolean): Uint8Array {
+export function compressStream(message: GossipTcpMessage, shouldCompress: boolean): Uint8Array {
   const plain = encodeGossipTcpMessage(message)
-  return shouldCompress ? compressGossipMessage(plain) : plain
+  return shouldCompress ? encodeCompressed(plain) : plain
 }
 
 /** Encrypts an encoded gossip message if `options` has a key. Prefixes a request with the label (memberlist's cluster name). */
-export function encryptAndFrameGossipTcpMessage(packed: Uint8Array, options: GossipStreamEncodingOptions): Uint8Array {
+export function sealStream(packed: Uint8Array, options: StreamEncodingOptions): Uint8Array {
   const { direction, label, encryption } = options
-  const header = direction === "request" ? encodeGossipHeaderWithClusterName(label) : new Uint8Array()
+  const header = direction === "request" ? encodeLabel(label) : new Uint8Array()
   if (!encryption) return Buffer.concat([header, packed])
   const frame = encodeFrameHeader(getEncryptedLength(packed.length, encryption.version))
   // As in memberlist, the frame header and the cluster name (`label`) are AES-GCM's additional authenticated data.
-  return Buffer.concat([header, frame, encryptGossip(packed, encryption, Buffer.concat([frame, label]))])
+  return Buffer.concat([header, frame, encrypt(packed, encryption, Buffer.concat([frame, label]))])
 }
 
 function encodeFrameHeader(length: number): Uint8Array {
@@ -75,11 +64,11 @@ function encodeFrameHeader(length: number): Uint8Array {
 }
 
 /** Returns the error text to send to the other node before closing a gossip connection, or undefined if none is to be sent. */
-export const formatGossipErrorReply = (error: GossipStreamDecodeError): string | undefined => errorReplies[error.kind]
+export const formatErrorReply = (error: StreamDecodeError): string | undefined => errorReplies[error.kind]
 
 const decompressionFailed = "the gossip message cannot be decompressed"
 const decryptionFailed = "the gossip message cannot be decrypted"
-const errorReplies: Partial<Record<GossipStreamDecodeError["kind"], string>> = {
+const errorReplies: Partial<Record<StreamDecodeError["kind"], string>> = {
   "encrypted-unexpectedly": "the gossip message is encrypted, but this node has no encryption key",
   "not-encrypted": "the gossip message is not encrypted, but this node requires encryption",
   "no-key-fits": "none of this node's keys can decrypt the gossip message",
@@ -109,11 +98,11 @@ const reparseAllowanceBytes = 64 << 10
 const headerBytes = 1024
 
 /** Decodes one gossip message from a TCP stream that arrives in chunks of any size. Never throws. */
-export class GossipStreamDecoder {
-  readonly #security: GossipDecryptionOptions
-  readonly #direction: GossipStreamDirection
-  readonly #limits: GossipStreamLimits
-  readonly #progress = createMemberListDecoderState()
+export class StreamDecoder {
+  readonly #security: PacketSecurity
+  readonly #direction: StreamDirection
+  readonly #limits: StreamLimits
+  readonly #progress = initialPushPullProgress()
   #buffer = new Uint8Array()
   #length = 0
   /** The number of bytes that must be buffered before decoding is tried again. */
@@ -121,9 +110,9 @@ export class GossipStreamDecoder {
   #parsedBytes = 0
 
   constructor(
-    security: GossipDecryptionOptions,
-    direction: GossipStreamDirection,
-    limits: GossipStreamLimits = computeGossipStreamLimits(maxGossipMembers),
+    security: PacketSecurity,
+    direction: StreamDirection,
+    limits: StreamLimits = computeStreamLimits(maxRingSize),
   ) {
     this.#security = security
     this.#direction = direction
@@ -143,13 +132,13 @@ export class GossipStreamDecoder {
   /**
    * Adds received bytes. Returns the message or an error, or undefined if more bytes are needed. Do not call it after a result.
    */
-  push(chunk: Uint8Array): Result<GossipTcpMessage, GossipStreamDecodeError> | undefined {
+  push(chunk: Uint8Array): Result<GossipTcpMessage, StreamDecodeError> | undefined {
     const result = this.#add(chunk) ?? this.#read()
     if (result !== undefined) this.#buffer = new Uint8Array()
     return result
   }
 
-  #add(chunk: Uint8Array): { ok: false; error: GossipStreamDecodeError } | undefined {
+  #add(chunk: Uint8Array): { ok: false; error: StreamDecodeError } | undefined {
     const length = this.#length + chunk.length
     if (length > this.#limits.bytes + headerBytes) return this.#rejectLength(length)
     if (length > this.#buffer.length) {
@@ -162,7 +151,7 @@ export class GossipStreamDecoder {
     return undefined
   }
 
-  #read(): Result<GossipTcpMessage, GossipStreamDecodeError> | undefined {
+  #read(): Result<GossipTcpMessage, StreamDecodeError> | undefined {
     if (this.#length < this.#need) return undefined
     this.#parsedBytes += this.#length - this.#progress.offset
     // An incomplete message is parsed again when more data arrives.
@@ -173,13 +162,13 @@ export class GossipStreamDecoder {
     return result ?? (this.#need > this.#limits.bytes + headerBytes ? this.#rejectLength(this.#need) : undefined)
   }
 
-  #rejectLength(actual: number): { ok: false; error: GossipStreamDecodeError } {
+  #rejectLength(actual: number): { ok: false; error: StreamDecodeError } {
     return err({ kind: "too-long", actual, limit: this.#limits.bytes })
   }
 
-  #decode(bytes: Uint8Array): Result<GossipTcpMessage, GossipStreamDecodeError> | undefined {
+  #decode(bytes: Uint8Array): Result<GossipTcpMessage, StreamDecodeError> | undefined {
     const { label, keys, acceptsPlaintext } = this.#security
-    const header = this.#direction === "request" ? readGossipClusterLabelHeaderLength(bytes) : ok(0)
+    const header = this.#direction === "request" ? readLabelHeaderLength(bytes) : ok(0)
     if (!header.ok) return header
     if (header.value === undefined) return undefined
     if (this.#direction === "request") {
@@ -197,7 +186,7 @@ export class GossipStreamDecoder {
     return undefined
   }
 
-  #decrypt(body: Uint8Array, headerLength: number): Result<GossipTcpMessage, GossipStreamDecodeError> | undefined {
+  #decrypt(body: Uint8Array, headerLength: number): Result<GossipTcpMessage, StreamDecodeError> | undefined {
     const { label, keys, onKeyMatched } = this.#security
     if (keys.length === 0) return err({ kind: "encrypted-unexpectedly" })
     if (body.length < 5) return undefined
@@ -206,14 +195,14 @@ export class GossipStreamDecoder {
     this.#need = headerLength + 5 + length
     if (body.length < 5 + length) return undefined
     const additional = Buffer.concat([body.subarray(0, 5), label])
-    const plain = decryptGossip(body.subarray(5, 5 + length), keys, additional, onKeyMatched)
+    const plain = decrypt(body.subarray(5, 5 + length), keys, additional, onKeyMatched)
     return plain.ok ? this.#inflate(plain.value) : plain
   }
 
   /** Decompresses a gossip message if needed, and decodes it. A `truncated` error tells the caller to wait for more bytes. */
-  #inflate(body: Uint8Array): Result<GossipTcpMessage, GossipStreamDecodeError> {
+  #inflate(body: Uint8Array): Result<GossipTcpMessage, StreamDecodeError> {
     if (body[0] !== memberlistMessageType.compress) return decodeGossipTcpMessage(body, this.#limits, this.#progress)
-    const plain = decompressGossipMessage(body, this.#limits.bytes)
+    const plain = decodeCompressed(body, this.#limits.bytes)
     if (!plain.ok) return plain
     const message = decodeGossipTcpMessage(plain.value, this.#limits)
     return message.ok || message.error.kind !== "truncated" ? message : err({ kind: "lzw-truncated" })

@@ -10,34 +10,34 @@ interface Field<T> {
   readonly isOmitted?: (value: T) => boolean
 }
 
-export const msgpackUint8FieldCodec: Field<number> = createUnsignedField(0xff)
-export const msgpackUint16FieldCodec: Field<number> = createUnsignedField(0xffff)
-export const msgpackUint32FieldCodec: Field<number> = createUnsignedField(0xffff_ffff)
+export const uint8Field: Field<number> = createUnsignedField(0xff)
+export const uint16Field: Field<number> = createUnsignedField(0xffff)
+export const uint32Field: Field<number> = createUnsignedField(0xffff_ffff)
 /**
  * The codec of a msgpack field that holds a count. The field is signed in Go, but this codec rejects negative values, because
  * they crash memberlist 0.5.1.
  */
-export const msgpackNonNegativeInt32FieldCodec: Field<number> = {
+export const countField: Field<number> = {
   zero: 0,
   read: (reader, name) => reader.readBounded(name, 0x7fff_ffff),
   write: (writer, value) => writer.signed(value),
 }
-export const msgpackBoolFieldCodec: Field<boolean> = {
+export const boolField: Field<boolean> = {
   zero: false,
   read: (reader, name) => reader.boolean(name),
   write: (writer, value) => writer.boolean(value),
 }
-export const msgpackStringFieldCodec: Field<string> = {
+export const textField: Field<string> = {
   zero: "",
   read: (reader, name) => reader.text(name),
   write: (writer, value) => writer.text(value),
 }
-export const msgpackBytesFieldCodec: Field<Uint8Array | undefined> = {
+export const bytesField: Field<Uint8Array | undefined> = {
   zero: undefined,
   read: (reader, name) => reader.raw(name),
   write: (writer, value) => writer.raw(value),
 }
-export const createOptionalMsgpackFieldCodec = <T>(field: Field<T>, isOmitted: (value: T) => boolean): Field<T> => ({
+export const optionalField = <T>(field: Field<T>, isOmitted: (value: T) => boolean): Field<T> => ({
   ...field,
   isOmitted,
 })
@@ -55,14 +55,14 @@ function createUnsignedField(max: number): Field<number> {
  * can also arrive as an array of values in that order.
  */
 type Fields = Readonly<
-  Record<string, Field<never> | Field<number> | Field<boolean> | Field<string> | typeof msgpackBytesFieldCodec>
+  Record<string, Field<never> | Field<number> | Field<boolean> | Field<string> | typeof bytesField>
 >
 type Value<F> = F extends Field<infer T> ? T : never
 
 /** The type of a decoded msgpack struct. Field names start in lower case, so `SeqNo` on the wire becomes `seqNo`. */
-export type DecodedMsgpackStruct<F> = { readonly [K in keyof F & string as Uncapitalize<K>]: Value<F[K]> }
+export type DecodedStruct<F> = { readonly [K in keyof F & string as Uncapitalize<K>]: Value<F[K]> }
 
-export interface MsgpackStructCodec<T> {
+export interface Struct<T> {
   /** Reads the struct. The result is valid only if the reader has no error afterwards. */
   read(reader: MsgpackReader): T
   write(writer: MsgpackWriter, value: T): void
@@ -74,10 +74,7 @@ interface Row {
   readonly field: Field<unknown>
 }
 
-export function defineMsgpackStruct<F extends Fields>(
-  structName: string,
-  fields: F,
-): MsgpackStructCodec<DecodedMsgpackStruct<F>> {
+export function defineStruct<F extends Fields>(structName: string, fields: F): Struct<DecodedStruct<F>> {
   const declared: Row[] = Object.entries(fields).map(([name, field]) => ({
     name,
     key: name.charAt(0).toLowerCase() + name.slice(1),
@@ -97,7 +94,7 @@ export function defineMsgpackStruct<F extends Fields>(
         if (row) body[row.key] = row.field.read(reader, `${structName} ${row.name}`)
         else reader.skip()
       }
-      return body as DecodedMsgpackStruct<F>
+      return body as DecodedStruct<F>
     },
     write(writer, value) {
       const body = value as Readonly<Record<string, unknown>>

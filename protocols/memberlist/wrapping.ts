@@ -4,9 +4,9 @@ import { type LzwError, lzwCompress, lzwDecompress } from "./lzw.ts"
 import { type MsgpackError, MsgpackReader } from "./msgpack.ts"
 import { MsgpackWriter } from "./msgpack-writer.ts"
 import { memberlistMessageType } from "./numbers.ts"
-import { msgpackBytesFieldCodec, defineMsgpackStruct, msgpackUint8FieldCodec } from "./struct.ts"
+import { bytesField, defineStruct, uint8Field } from "./struct.ts"
 
-export type GossipEnvelopeDecodeError =
+export type EnvelopeError =
   | MsgpackError
   | LzwError
   | { readonly kind: "compound-truncated"; readonly actual: number }
@@ -19,7 +19,7 @@ export type GossipEnvelopeDecodeError =
  * Bundles gossip messages into one compound message: the number of messages, their lengths, then the messages. A single message
  * is returned unchanged.
  */
-export function encodeGossipCompoundMessage(messages: readonly Uint8Array[]): Uint8Array {
+export function encodeCompound(messages: readonly Uint8Array[]): Uint8Array {
   const [only] = messages
   if (only && messages.length === 1) return only
   const writer = new MsgpackWriter()
@@ -31,13 +31,11 @@ export function encodeGossipCompoundMessage(messages: readonly Uint8Array[]): Ui
 }
 
 /** A decoded bundle of gossip messages: the complete messages, and the number of messages that were cut off. */
-export interface GossipCompoundMessage {
+export interface CompoundMessage {
   readonly parts: readonly Uint8Array[]
   readonly truncated: number
 }
-export function decodeGossipCompoundMessage(
-  bytes: Uint8Array,
-): Result<GossipCompoundMessage, GossipEnvelopeDecodeError> {
+export function decodeCompound(bytes: Uint8Array): Result<CompoundMessage, EnvelopeError> {
   const count = bytes[1]
   if (count === undefined || bytes.length < 2 + 2 * count)
     return err({ kind: "compound-truncated", actual: bytes.length })
@@ -53,20 +51,17 @@ export function decodeGossipCompoundMessage(
   return ok({ parts, truncated: count - parts.length })
 }
 
-const compressed = defineMsgpackStruct("compress", { Algo: msgpackUint8FieldCodec, Buf: msgpackBytesFieldCodec })
+const compressed = defineStruct("compress", { Algo: uint8Field, Buf: bytesField })
 const LZW = 0
 
-export function compressGossipMessage(message: Uint8Array): Uint8Array {
+export function encodeCompressed(message: Uint8Array): Uint8Array {
   const writer = new MsgpackWriter()
   writer.byte(memberlistMessageType.compress)
   compressed.write(writer, { algo: LZW, buf: lzwCompress(message) })
   return writer.finish()
 }
 
-export function decompressGossipMessage(
-  bytes: Uint8Array,
-  limit: number,
-): Result<Uint8Array, GossipEnvelopeDecodeError> {
+export function decodeCompressed(bytes: Uint8Array, limit: number): Result<Uint8Array, EnvelopeError> {
   const reader = new MsgpackReader(bytes, 1)
   const { algo, buf } = compressed.read(reader)
   if (reader.error) return err(reader.error)
@@ -77,7 +72,7 @@ export function decompressGossipMessage(
 }
 
 /** Prepends a CRC-32 (IEEE 802.3) to the message. */
-export function prependGossipChecksum(message: Uint8Array): Uint8Array {
+export function encodeWithChecksum(message: Uint8Array): Uint8Array {
   const writer = new MsgpackWriter()
   writer.byte(memberlistMessageType.hasCrc)
   writer.u32(crc32(message))
@@ -86,7 +81,7 @@ export function prependGossipChecksum(message: Uint8Array): Uint8Array {
 }
 
 /** Verifies the CRC-32 of a gossip message and removes it. A message without a checksum is returned unchanged. */
-export function verifyAndStripGossipChecksum(bytes: Uint8Array): Result<Uint8Array, GossipEnvelopeDecodeError> {
+export function decodeWithChecksum(bytes: Uint8Array): Result<Uint8Array, EnvelopeError> {
   if (bytes[0] !== memberlistMessageType.hasCrc || bytes.length < 5) return ok(bytes)
   const actual = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getUint32(1)
   const message = bytes.subarray(5)
@@ -98,7 +93,7 @@ export function verifyAndStripGossipChecksum(bytes: Uint8Array): Result<Uint8Arr
  * Encodes the header that carries the gossip label (memberlist's cluster name) of at most 255 bytes. An empty label has no
  * header.
  */
-export function encodeGossipHeaderWithClusterName(label: Uint8Array): Uint8Array {
+export function encodeLabel(label: Uint8Array): Uint8Array {
   if (label.length === 0) return label
   return Buffer.concat([Uint8Array.of(memberlistMessageType.label, label.length), label])
 }
@@ -107,9 +102,7 @@ export function encodeGossipHeaderWithClusterName(label: Uint8Array): Uint8Array
  * Returns the length of the header that carries the gossip label (memberlist's cluster name). Returns 0 if there is no such
  * header, and undefined if more bytes are needed.
  */
-export function readGossipClusterLabelHeaderLength(
-  bytes: Uint8Array,
-): Result<number | undefined, GossipEnvelopeDecodeError> {
+export function readLabelHeaderLength(bytes: Uint8Array): Result<number | undefined, EnvelopeError> {
   if (bytes[0] !== memberlistMessageType.label) return ok(bytes.length === 0 ? undefined : 0)
   const length = bytes[1]
   if (length === 0) return err({ kind: "bad-label-header" })

@@ -1,8 +1,8 @@
-import { encodeEthernetFrame, etherTypes } from "../ethernet/frame.ts"
+import { encodeFrame, etherTypes } from "../ethernet/frame.ts"
 import { type Ip, ipToBytes } from "../ip.ts"
 import { computeIcmpv6Checksum } from "./checksum.ts"
 import { allNodesMulticast, toMulticastMac } from "./groups.ts"
-import { ipv6HeaderLength, ndpMessageTypes, icmpv6NextHeaderValue, ndpOptionTypes } from "./iana.ts"
+import { ipv6HeaderLength, ndpMessageTypes, icmpv6NextHeader, ndpOptionTypes } from "./iana.ts"
 
 /** A Neighbor Advertisement with the Target Link-Layer Address option (RFC 4861 §4.4). The Router flag is never set. */
 export interface NeighborAdvertisement {
@@ -19,13 +19,13 @@ export interface NeighborAdvertisement {
 const messageLength = 32
 
 /** Encodes a Neighbor Advertisement as a 72-byte IPv6 packet. */
-function encodeNeighborAdvertisement(advertisement: NeighborAdvertisement): Uint8Array {
+function encodeAdvertisement(advertisement: NeighborAdvertisement): Uint8Array {
   const { source, destination, target, targetMac, solicited, override } = advertisement
   const packet = new Uint8Array(ipv6HeaderLength + messageLength)
   const view = new DataView(packet.buffer)
   view.setUint8(0, 6 << 4)
   view.setUint16(4, messageLength)
-  view.setUint8(6, icmpv6NextHeaderValue)
+  view.setUint8(6, icmpv6NextHeader)
   view.setUint8(7, 255)
   const [from, to] = [ipToBytes(source), ipToBytes(destination)]
   packet.set(from, 8)
@@ -42,20 +42,17 @@ function encodeNeighborAdvertisement(advertisement: NeighborAdvertisement): Uint
 }
 
 /** Encodes a Neighbor Advertisement in an Ethernet frame. */
-export const buildNeighborAdvertisementFrame = (
-  destination: Uint8Array,
-  advertisement: NeighborAdvertisement,
-): Uint8Array =>
-  encodeEthernetFrame({
+export const buildAdvertisementFrame = (destination: Uint8Array, advertisement: NeighborAdvertisement): Uint8Array =>
+  encodeFrame({
     destination,
     source: advertisement.targetMac,
     etherType: etherTypes.ipv6,
-    payload: encodeNeighborAdvertisement(advertisement),
+    payload: encodeAdvertisement(advertisement),
   })
 
 /** Encodes an unsolicited Neighbor Advertisement to all nodes, which updates their caches (RFC 4861 §7.2.6). */
-export const buildUnsolicitedAdvertisementFrame = (mac: Uint8Array, ip: Ip): Uint8Array =>
-  buildNeighborAdvertisementFrame(toMulticastMac(allNodesMulticast), {
+export const buildUnsolicitedFrame = (mac: Uint8Array, ip: Ip): Uint8Array =>
+  buildAdvertisementFrame(toMulticastMac(allNodesMulticast), {
     source: ip,
     destination: allNodesMulticast,
     target: ip,

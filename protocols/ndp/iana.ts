@@ -7,6 +7,6 @@ export const ndpMessageTypes = {
 export const ndpOptionTypes = { sourceLinkLayerAddress: 1, targetLinkLayerAddress: 2, nonce: 14 } as const
 
 /** The IPv6 Next Header value of ICMPv6 (https://www.iana.org/assignments/protocol-numbers). */
-export const icmpv6NextHeaderValue = 58
+export const icmpv6NextHeader = 58
 /** The length of the fixed IPv6 header (RFC 8200 §3). */
 export const ipv6HeaderLength = 40

@@ -1,13 +1,13 @@
-import { type AnnouncedServiceIpLookup, findReasonToIgnoreArpOrNdp } from "../ethernet/answers.ts"
-import { decodeEthernetFrame, etherTypes, type TruncatedInputError } from "../ethernet/frame.ts"
+import { type ResponderTable, findDropReason } from "../ethernet/answers.ts"
+import { decodeFrame, etherTypes, type TruncatedError } from "../ethernet/frame.ts"
 import { isGroupMac, areBytesEqual } from "../ethernet/mac.ts"
 import type { Ip } from "../ip.ts"
-import { buildNeighborAdvertisementFrame, buildUnsolicitedAdvertisementFrame } from "./advertisement.ts"
-import { decodeNeighborSolicitation, type NeighborSolicitation, type NdpDecodeError } from "./solicitation.ts"
+import { buildAdvertisementFrame, buildUnsolicitedFrame } from "./advertisement.ts"
+import { decodeSolicitation, type Solicitation, type SolicitationError } from "./solicitation.ts"
 
 /** The reasons for not replying to a Neighbor Solicitation. */
 type NdpDropReason =
-  | { readonly reason: "malformed"; readonly error: NdpDecodeError | TruncatedInputError }
+  | { readonly reason: "malformed"; readonly error: SolicitationError | TruncatedError }
   | { readonly reason: "ether-type"; readonly actual: number }
   /** The frame's source is this interface's own MAC, so the frame was looped back or spoofed. */
   | { readonly reason: "own-frame" }
@@ -19,7 +19,7 @@ type NdpDropReason =
   | { readonly reason: "ip-not-announced"; readonly target: Ip }
   | { readonly reason: "announced-on-other-interface"; readonly target: Ip }
 
-export type NdpReplyDecision =
+export type NdpVerdict =
   | {
       readonly decision: "reply"
       readonly target: Ip
@@ -32,12 +32,8 @@ export type NdpReplyDecision =
   | ({ readonly decision: "drop" } & NdpDropReason)
 
 /** Decides whether to answer a Neighbor Solicitation, and builds the reply (RFC 4861 §7.2.3, §7.2.4). Never throws. */
-export function respondToNdp(
-  request: Uint8Array,
-  mac: Uint8Array,
-  announcedAddresses: AnnouncedServiceIpLookup,
-): NdpReplyDecision {
-  const frame = decodeEthernetFrame(request)
+export function respondToNdp(request: Uint8Array, mac: Uint8Array, announcedAddresses: ResponderTable): NdpVerdict {
+  const frame = decodeFrame(request)
   if (!frame.ok) return { decision: "drop", reason: "malformed", error: frame.error }
   const { destination, source, etherType, payload } = frame.value
   if (etherType !== etherTypes.ipv6) return { decision: "drop", reason: "ether-type", actual: etherType }
@@ -45,7 +41,7 @@ export function respondToNdp(
   if (!isGroupMac(destination) && !areBytesEqual(destination, mac)) {
     return { decision: "drop", reason: "ethernet-destination", destination }
   }
-  const decoded = decodeNeighborSolicitation(payload)
+  const decoded = decodeSolicitation(payload)
   if (!decoded.ok) return { decision: "drop", reason: "malformed", error: decoded.error }
   const solicitation = decoded.value
   const { source: senderIp, target, sourceLinkLayer } = solicitation
@@ -55,15 +51,15 @@ export function respondToNdp(
   const senderMac = sourceLinkLayer ?? source
   if (isGroupMac(senderMac)) return { decision: "drop", reason: "group-sender", senderMac }
   if (areBytesEqual(senderMac, mac)) return { decision: "drop", reason: "own-frame" }
-  const dropReason = findReasonToIgnoreArpOrNdp(announcedAddresses, target)
+  const dropReason = findDropReason(announcedAddresses, target)
   if (dropReason !== undefined) return { decision: "drop", reason: dropReason, target }
   return { decision: "reply", target, senderIp, senderMac, frame: buildReplyFrame(solicitation, senderMac, mac) }
 }
 
-function buildReplyFrame({ source, target }: NeighborSolicitation, senderMac: Uint8Array, mac: Uint8Array): Uint8Array {
+function buildReplyFrame({ source, target }: Solicitation, senderMac: Uint8Array, mac: Uint8Array): Uint8Array {
   // A solicitation from `::` is duplicate address detection. Answer it by multicast.
-  if (source === "::") return buildUnsolicitedAdvertisementFrame(mac, target)
-  return buildNeighborAdvertisementFrame(senderMac, {
+  if (source === "::") return buildUnsolicitedFrame(mac, target)
+  return buildAdvertisementFrame(senderMac, {
     // Reply from the Service address, so that Neighbor Unreachability Detection always sees the same sender.
     source: target,
     destination: source,

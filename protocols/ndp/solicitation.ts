@@ -1,12 +1,12 @@
-import { ethernetHeaderLength, type TruncatedInputError } from "../ethernet/frame.ts"
+import { ethernetHeaderLength, type TruncatedError } from "../ethernet/frame.ts"
 import { getIpFamily, type Ip, ipFromBytes } from "../ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { computeIcmpv6Checksum } from "./checksum.ts"
 import { getSolicitedNodeGroup } from "./groups.ts"
-import { ipv6HeaderLength, ndpMessageTypes, icmpv6NextHeaderValue, ndpOptionTypes } from "./iana.ts"
+import { ipv6HeaderLength, ndpMessageTypes, icmpv6NextHeader, ndpOptionTypes } from "./iana.ts"
 
 /** A Neighbor Solicitation (RFC 4861 §4.3). `source` is `::` for duplicate address detection (RFC 4862 §5.4.2). */
-export interface NeighborSolicitation {
+export interface Solicitation {
   readonly source: Ip
   readonly destination: Ip
   readonly target: Ip
@@ -14,8 +14,8 @@ export interface NeighborSolicitation {
   readonly sourceLinkLayer: Uint8Array | undefined
 }
 
-export type NdpDecodeError =
-  | TruncatedInputError
+export type SolicitationError =
+  | TruncatedError
   | { readonly kind: "ip-version"; readonly actual: number }
   | { readonly kind: "next-header"; readonly actual: number }
   | { readonly kind: "hop-limit"; readonly actual: number }
@@ -30,24 +30,21 @@ export type NdpDecodeError =
   | { readonly kind: "unspecified-source"; readonly rule: "destination" | "source-link-layer" }
 
 /** The length in bytes of a solicitation or advertisement without options. */
-export const neighborSolicitationBaseLength = 24
+export const solicitationBaseLength = 24
 const unspecified = "::" as Ip
 
 /** Decodes and validates an IPv6 packet with a Neighbor Solicitation (RFC 4861 §7.1.1). Never throws. */
-export function decodeNeighborSolicitation(packet: Uint8Array): Result<NeighborSolicitation, NdpDecodeError> {
+export function decodeSolicitation(packet: Uint8Array): Result<Solicitation, SolicitationError> {
   const body = extractNdpMessage(packet, ndpMessageTypes.neighborSolicitation)
   if (!body.ok) return body
   const [source, destination] = [packet.subarray(8, 24), packet.subarray(24, 40)]
   const message = body.value
-  const option = findLinkLayerOption(
-    message.subarray(neighborSolicitationBaseLength),
-    ndpOptionTypes.sourceLinkLayerAddress,
-  )
+  const option = findLinkLayerOption(message.subarray(solicitationBaseLength), ndpOptionTypes.sourceLinkLayerAddress)
   if (!option.ok) return option
   return validate({
     source: readIpv6Address(source),
     destination: readIpv6Address(destination),
-    target: readIpv6Address(message.subarray(8, neighborSolicitationBaseLength)),
+    target: readIpv6Address(message.subarray(8, solicitationBaseLength)),
     sourceLinkLayer: option.value,
   })
 }
@@ -56,7 +53,7 @@ export function decodeNeighborSolicitation(packet: Uint8Array): Result<NeighborS
  * Returns the solicitation or advertisement in an IPv6 packet, after the checks that both have in common: hop limit,
  * type, code, length and checksum (RFC 4861 §7.1.1, §7.1.2).
  */
-export function extractNdpMessage(packet: Uint8Array, expectedType: number): Result<Uint8Array, NdpDecodeError> {
+export function extractNdpMessage(packet: Uint8Array, expectedType: number): Result<Uint8Array, SolicitationError> {
   if (packet.length < ipv6HeaderLength) return err({ kind: "truncated", need: ipv6HeaderLength, actual: packet.length })
   const view = new DataView(packet.buffer, packet.byteOffset, packet.byteLength)
   const version = view.getUint8(0) >> 4
@@ -64,28 +61,31 @@ export function extractNdpMessage(packet: Uint8Array, expectedType: number): Res
   const end = ipv6HeaderLength + view.getUint16(4)
   if (packet.length < end) return err({ kind: "truncated", need: end, actual: packet.length })
   const nextHeader = view.getUint8(6)
-  if (nextHeader !== icmpv6NextHeaderValue) return err({ kind: "next-header", actual: nextHeader })
+  if (nextHeader !== icmpv6NextHeader) return err({ kind: "next-header", actual: nextHeader })
   const hopLimit = view.getUint8(7)
   if (hopLimit !== 255) return err({ kind: "hop-limit", actual: hopLimit })
   const message = packet.subarray(ipv6HeaderLength, end)
   const [type = 0, code = 0] = message
   if (type !== expectedType) return err({ kind: "type", actual: type })
   if (code !== 0) return err({ kind: "code", actual: code })
-  if (message.length < neighborSolicitationBaseLength)
-    return err({ kind: "truncated", need: neighborSolicitationBaseLength, actual: message.length })
+  if (message.length < solicitationBaseLength)
+    return err({ kind: "truncated", need: solicitationBaseLength, actual: message.length })
   const checksum = computeIcmpv6Checksum(packet.subarray(8, 24), packet.subarray(24, 40), message)
   return checksum === 0 ? ok(message) : err({ kind: "checksum" })
 }
 
 /**
  * Returns true if the second option of a Neighbor Solicitation is a Nonce option (RFC 3971 §5.3.2), as in the frames from
- * `buildNeighborSolicitationFrame`. The frame must contain a valid solicitation.
+ * `buildSolicitationFrame`. The frame must contain a valid solicitation.
  */
-export const hasNdpNonceOption = (frame: Uint8Array): boolean =>
-  frame[ethernetHeaderLength + ipv6HeaderLength + neighborSolicitationBaseLength + 8] === ndpOptionTypes.nonce
+export const hasNonce = (frame: Uint8Array): boolean =>
+  frame[ethernetHeaderLength + ipv6HeaderLength + solicitationBaseLength + 8] === ndpOptionTypes.nonce
 
 /** Returns the MAC in the first option of this type, if any. Fails for an invalid option length (RFC 4861 §4.6). */
-export function findLinkLayerOption(bytes: Uint8Array, type: number): Result<Uint8Array | undefined, NdpDecodeError> {
+export function findLinkLayerOption(
+  bytes: Uint8Array,
+  type: number,
+): Result<Uint8Array | undefined, SolicitationError> {
   let found: Uint8Array | undefined
   for (let at = 0; at < bytes.length; ) {
     const length = (bytes[at + 1] ?? 0) * 8
@@ -96,7 +96,7 @@ export function findLinkLayerOption(bytes: Uint8Array, type: number): Result<Uin
   return ok(found)
 }
 
-function validate(solicitation: NeighborSolicitation): Result<NeighborSolicitation, NdpDecodeError> {
+function validate(solicitation: Solicitation): Result<Solicitation, SolicitationError> {
   const { source, destination, target, sourceLinkLayer } = solicitation
   for (const address of [source, destination, target]) {
     if (getIpFamily(address) === "ipv4") return err({ kind: "ipv4-mapped", address })

@@ -21,7 +21,7 @@ function encodeBlock(type: number, bodyLength: number, fill: (view: DataView, by
 }
 
 /** Encodes the Section Header Block that starts a file. */
-export const encodePcapngSectionHeader = (): Uint8Array =>
+export const encodeSectionHeader = (): Uint8Array =>
   encodeBlock(block.section, 16, (view) => {
     view.setUint32(0, 0x1a2b3c4d, true)
     view.setUint16(4, 1, true)
@@ -30,7 +30,7 @@ export const encodePcapngSectionHeader = (): Uint8Array =>
   })
 
 /** Encodes an Interface Description Block. Interfaces are numbered from 0 in the order of their blocks. */
-export function encodePcapngInterfaceBlock(name: string, snapLength: number): Uint8Array {
+export function encodeInterfaceBlock(name: string, snapLength: number): Uint8Array {
   const text = new TextEncoder().encode(name)
   return encodeBlock(block.interface, 8 + 4 + padLength(text.length) + 4, (view, bytes) => {
     view.setUint16(0, ethernet, true)
@@ -43,7 +43,7 @@ export function encodePcapngInterfaceBlock(name: string, snapLength: number): Ui
 }
 
 /** Encodes an Enhanced Packet Block. `atMs` is in Unix milliseconds, with fractions. */
-export const encodePcapngPacketBlock = (interfaceNumber: number, atMs: number, frame: Uint8Array): Uint8Array =>
+export const encodePacketBlock = (interfaceNumber: number, atMs: number, frame: Uint8Array): Uint8Array =>
   encodeBlock(block.packet, 20 + frame.length, (view, bytes) => {
     const microseconds = BigInt(Math.round(atMs * 1000))
     view.setUint32(0, interfaceNumber, true)

@@ -1,13 +1,13 @@
-import { decodeEthernetFrame, etherTypes, type TruncatedInputError } from "../ethernet/frame.ts"
+import { decodeFrame, etherTypes, type TruncatedError } from "../ethernet/frame.ts"
 import { type Ip, ipFromBytes } from "../ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { tcpFlagBits, ipProtocolNumbers, type TcpSegment, tcpHeaderLength } from "./packet.ts"
+import { tcpFlagBits, protocolNumbers, type TcpSegment, tcpHeaderLength } from "./packet.ts"
 
 /** The addresses and ports of a packet. */
 export type TcpFlow = Pick<TcpSegment, "source" | "destination" | "sourcePort" | "destinationPort">
 
 /** The response to a packet that tests a TCP or UDP port: a TCP segment or an ICMP error. */
-export type PortProbeResponse =
+export type ProbeResponse =
   | {
       readonly kind: "segment"
       readonly segment: TcpSegment
@@ -23,8 +23,8 @@ export type PortProbeResponse =
       readonly isUdp?: true
     }
 
-export type TcpOrIcmpResponseDecodeError =
-  | TruncatedInputError
+export type ProbeResponseError =
+  | TruncatedError
   | { readonly kind: "ether-type"; readonly actual: number }
   | { readonly kind: "ip-version"; readonly actual: number }
   | { readonly kind: "header-length"; readonly actual: number }
@@ -41,10 +41,8 @@ interface Packet {
 }
 
 /** Decodes a frame with a TCP segment, or with an ICMP error about a TCP or UDP packet. Never throws. */
-export function decodeTcpOrIcmpProbeResponse(
-  bytes: Uint8Array,
-): Result<PortProbeResponse, TcpOrIcmpResponseDecodeError> {
-  const frame = decodeEthernetFrame(bytes)
+export function decodeProbeResponse(bytes: Uint8Array): Result<ProbeResponse, ProbeResponseError> {
+  const frame = decodeFrame(bytes)
   if (!frame.ok) return frame
   const { etherType, source: mac, payload } = frame.value
   if (etherType !== etherTypes.ipv4 && etherType !== etherTypes.ipv6)
@@ -52,9 +50,9 @@ export function decodeTcpOrIcmpProbeResponse(
   const packet = decodePacket(payload)
   if (!packet.ok) return packet
   const { protocol, payload: content, source, destination } = packet.value
-  if (protocol === ipProtocolNumbers.icmp) return decodeIcmp(packet.value, reasonsIpv4)
-  if (protocol === ipProtocolNumbers.icmpv6) return decodeIcmp(packet.value, reasonsIpv6)
-  if (protocol !== ipProtocolNumbers.tcp) return err({ kind: "protocol", actual: protocol })
+  if (protocol === protocolNumbers.icmp) return decodeIcmp(packet.value, reasonsIpv4)
+  if (protocol === protocolNumbers.icmpv6) return decodeIcmp(packet.value, reasonsIpv6)
+  if (protocol !== protocolNumbers.tcp) return err({ kind: "protocol", actual: protocol })
   if (content.length < tcpHeaderLength) {
     return err({ kind: "truncated", need: tcpHeaderLength, actual: content.length })
   }
@@ -74,7 +72,7 @@ export function decodeTcpOrIcmpProbeResponse(
   return ok({ kind: "segment", segment, mac })
 }
 
-function decodePacket(bytes: Uint8Array): Result<Packet, TcpOrIcmpResponseDecodeError> {
+function decodePacket(bytes: Uint8Array): Result<Packet, ProbeResponseError> {
   const version = (bytes[0] ?? 0) >> 4
   if (version === 6) {
     if (bytes.length < 40) return err({ kind: "truncated", need: 40, actual: bytes.length })
@@ -93,7 +91,7 @@ function decodePacket(bytes: Uint8Array): Result<Packet, TcpOrIcmpResponseDecode
 const readIp = (bytes: Uint8Array, at: number, length: 4 | 16): Ip => ipFromBytes(bytes.subarray(at, at + length)) as Ip
 
 /** The messages for common ICMP errors. `troupe diagnose` compares a probe's error with them to find the cause. */
-export const icmpErrorTexts = {
+export const icmpReasons = {
   noRoute: "no route to the network",
   portClosed: "the destination port is closed",
   prohibited: "a firewall rejected the packet",
@@ -103,33 +101,30 @@ export const icmpErrorTexts = {
 type Reasons = Readonly<Record<number, { readonly other: string; readonly [code: number]: string }>>
 const reasonsIpv4: Reasons = {
   3: {
-    0: icmpErrorTexts.noRoute,
+    0: icmpReasons.noRoute,
     1: "the host does not answer",
     2: "protocol unreachable",
-    3: icmpErrorTexts.portClosed,
-    9: icmpErrorTexts.prohibited,
-    10: icmpErrorTexts.prohibited,
-    13: icmpErrorTexts.prohibited,
+    3: icmpReasons.portClosed,
+    9: icmpReasons.prohibited,
+    10: icmpReasons.prohibited,
+    13: icmpReasons.prohibited,
     other: "destination unreachable",
   },
   11: { other: "the TTL expired in transit" },
 }
 const reasonsIpv6: Reasons = {
   1: {
-    0: icmpErrorTexts.noRoute,
-    1: icmpErrorTexts.prohibited,
+    0: icmpReasons.noRoute,
+    1: icmpReasons.prohibited,
     3: "the host does not answer",
-    4: icmpErrorTexts.portClosed,
+    4: icmpReasons.portClosed,
     other: "destination unreachable",
   },
   3: { other: "the TTL expired in transit" },
 }
 
 /** Decodes an ICMP error: an 8-byte header, then the start of the original packet (RFC 792, RFC 4443 §3). */
-function decodeIcmp(
-  { source: by, payload }: Packet,
-  reasons: Reasons,
-): Result<PortProbeResponse, TcpOrIcmpResponseDecodeError> {
+function decodeIcmp({ source: by, payload }: Packet, reasons: Reasons): Result<ProbeResponse, ProbeResponseError> {
   if (payload.length < 8) return err({ kind: "truncated", need: 8, actual: payload.length })
   const [type = 0, code = 0] = payload
   const known = reasons[type]
@@ -137,8 +132,8 @@ function decodeIcmp(
   const original = decodePacket(payload.subarray(8))
   if (!original.ok) return original
   const { source, destination, protocol, payload: transportHeader } = original.value
-  const isUdp = protocol === ipProtocolNumbers.udp
-  if (protocol !== ipProtocolNumbers.tcp && !isUdp) return err({ kind: "protocol", actual: protocol })
+  const isUdp = protocol === protocolNumbers.udp
+  if (protocol !== protocolNumbers.tcp && !isUdp) return err({ kind: "protocol", actual: protocol })
   if (transportHeader.length < 4) return err({ kind: "truncated", need: 4, actual: transportHeader.length })
   const view = new DataView(transportHeader.buffer, transportHeader.byteOffset, transportHeader.byteLength)
   const flow = { source, destination, sourcePort: view.getUint16(0), destinationPort: view.getUint16(2) }

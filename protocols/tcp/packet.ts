@@ -1,5 +1,5 @@
 import { computeInternetChecksum } from "../checksum.ts"
-import { encodeEthernetFrame, etherTypes } from "../ethernet/frame.ts"
+import { encodeFrame, etherTypes } from "../ethernet/frame.ts"
 import { getIpFamily, type Ip, ipToBytes } from "../ip.ts"
 
 /** A TCP segment without options and data (RFC 9293 §3.1). */
@@ -19,7 +19,7 @@ export interface TcpSegment {
 type AddressesAndPorts = Pick<TcpSegment, "source" | "destination" | "sourcePort" | "destinationPort">
 
 export const tcpFlagBits = { syn: 2, rst: 4, ack: 16 } as const
-export const ipProtocolNumbers = { icmp: 1, tcp: 6, udp: 17, icmpv6: 58 } as const
+export const protocolNumbers = { icmp: 1, tcp: 6, udp: 17, icmpv6: 58 } as const
 export const tcpHeaderLength = 20
 /** The TTL or hop limit of sent packets. Routers with TTL security accept only this value (RFC 5082 §3). */
 const hopLimit = 255
@@ -31,7 +31,7 @@ export function buildTcpFrame(destinationMac: Uint8Array, sourceMac: Uint8Array,
 }
 
 /** Encodes a frame with a UDP datagram without data (RFC 768), between the addresses and ports of `flow`. */
-export function buildUdpFrameWithoutPayload(
+export function buildEmptyUdpFrame(
   destinationMac: Uint8Array,
   sourceMac: Uint8Array,
   flow: AddressesAndPorts,
@@ -53,12 +53,12 @@ function buildIpFrame<Packet extends AddressesAndPorts>(
     source,
     destination,
     content.length,
-    ipProtocolNumbers[protocol],
+    protocolNumbers[protocol],
   )
   const payload = new Uint8Array(header.length + content.length)
   payload.set(header)
   payload.set(content, header.length)
-  return encodeEthernetFrame({
+  return encodeFrame({
     destination: to,
     source: from,
     etherType: isIpv6 ? etherTypes.ipv6 : etherTypes.ipv4,
@@ -77,7 +77,7 @@ function encodeTcp(segment: TcpSegment, source: Uint8Array, destination: Uint8Ar
   const { syn, ack, rst } = segment
   view.setUint8(13, (syn ? tcpFlagBits.syn : 0) | (rst ? tcpFlagBits.rst : 0) | (ack ? tcpFlagBits.ack : 0))
   view.setUint16(14, window)
-  const pseudoHeader = ipProtocolNumbers.tcp + bytes.length
+  const pseudoHeader = protocolNumbers.tcp + bytes.length
   view.setUint16(16, computeInternetChecksum(pseudoHeader, source, destination, bytes))
   return bytes
 }
@@ -93,7 +93,7 @@ function encodeUdp(
   view.setUint16(2, destinationPort)
   view.setUint16(4, bytes.length)
   // A checksum of zero is sent as 0xffff, because zero means that the datagram has no checksum (RFC 768).
-  view.setUint16(6, computeInternetChecksum(ipProtocolNumbers.udp + bytes.length, source, destination, bytes) || 0xffff)
+  view.setUint16(6, computeInternetChecksum(protocolNumbers.udp + bytes.length, source, destination, bytes) || 0xffff)
   return bytes
 }
 

@@ -6,14 +6,9 @@ import type {
   IpAndPort,
   NetworkInterface,
 } from "../../common/host-network.ts"
-import {
-  type SimulatedNetworkTopology,
-  type SimulatedHost,
-  createNetworkErrorResult,
-  getWildcardAddress,
-} from "./network.ts"
+import { type SimulatedFabric, type SimulatedHost, toNetworkFailure, getWildcardAddress } from "./network.ts"
 import type { SimulatedProcess } from "./schedule.ts"
-import type { SimulatedEthernetSegments } from "./segment.ts"
+import type { SimulatedSegments } from "./segment.ts"
 
 interface Socket {
   readonly host: SimulatedHost
@@ -23,12 +18,12 @@ interface Socket {
 }
 
 /** Simulates `DatagramSocketApi`. Hosts are one hop apart, so the TTL does not change. */
-export class SimulatedDatagramSockets {
-  readonly #fabric: SimulatedNetworkTopology
-  readonly #segments: SimulatedEthernetSegments
+export class SimulatedDatagrams {
+  readonly #fabric: SimulatedFabric
+  readonly #segments: SimulatedSegments
   readonly #sockets = new Map<string, Socket>()
 
-  constructor(fabric: SimulatedNetworkTopology, segments: SimulatedEthernetSegments) {
+  constructor(fabric: SimulatedFabric, segments: SimulatedSegments) {
     this.#fabric = fabric
     this.#segments = segments
   }
@@ -38,17 +33,16 @@ export class SimulatedDatagramSockets {
       open: (at, on) => {
         const key = `${host.name} ${at.address} ${at.port} ${at.interface ?? ""}`
         if (this.#fabric.selectSource(host, at.address) === undefined && !isWildcard(at.address))
-          return createNetworkErrorResult("EADDRNOTAVAIL", `${at.address} is not an address of ${host.name}`)
+          return toNetworkFailure("EADDRNOTAVAIL", `${at.address} is not an address of ${host.name}`)
         if (this.#sockets.get(key)?.process.isDead === false)
-          return createNetworkErrorResult("EADDRINUSE", `UDP ${at.address} port ${at.port} is in use`)
+          return toNetworkFailure("EADDRINUSE", `UDP ${at.address} port ${at.port} is in use`)
         const socket: Socket = { host, process: host.process, at, on }
         this.#sockets.set(key, socket)
         const isOpen = () => this.#sockets.get(key) === socket && !socket.process.isDead
         const value: DatagramSocket = {
           send: (bytes, to) => {
             const source = this.#fabric.selectSource(host, at.address, to.address)
-            if (!isOpen() || source === undefined)
-              return createNetworkErrorResult("ENETUNREACH", `no route to ${to.address}`)
+            if (!isOpen() || source === undefined) return toNetworkFailure("ENETUNREACH", `no route to ${to.address}`)
             this.#send(socket, bytes.slice(), { address: source, port: at.port }, to)
             return { ok: true, value: undefined }
           },

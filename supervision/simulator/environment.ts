@@ -1,24 +1,24 @@
-import { type SimulatedDelayAndLoss, SimulatedNetworkTopology, type NetworkFaultInjector } from "./network.ts"
-import { SimulatedDatagramSockets } from "./datagrams.ts"
+import { type NetworkConditions, SimulatedFabric, type NetworkControl } from "./network.ts"
+import { SimulatedDatagrams } from "./datagrams.ts"
 import { SimulationScheduler } from "./schedule.ts"
-import { type SimulatedInterface, SimulatedEthernetSegments } from "./segment.ts"
+import { type SimulatedInterface, SimulatedSegments } from "./segment.ts"
 import { SimulatedTcp } from "./tcp.ts"
 import { SimulatedUdp } from "./udp.ts"
-import type { ActorEnvironment } from "../environment.ts"
+import type { Environment } from "../environment.ts"
 
-export type { SimulatedTrafficKind } from "./network.ts"
+export type { TrafficKind } from "./network.ts"
 export type { SimulatedInterface } from "./segment.ts"
 
 /** The network configuration of a simulated host. */
-interface SimulatedHostOptions {
+interface HostOptions {
   /** The host's IP addresses. Default: `10.0.0.n` for the nth host. */
   readonly addresses?: readonly string[]
   /** The host's network interfaces. Default: one `eth0` with all addresses, on the segment `lan`. */
   readonly interfaces?: readonly SimulatedInterface[]
 }
 
-export interface NetworkSimulatorOptions {
-  readonly network?: Partial<SimulatedDelayAndLoss>
+export interface SimulatorOptions {
+  readonly network?: Partial<NetworkConditions>
   /** The wall clock at the start of the simulation, in Unix milliseconds. */
   readonly startMs?: number
   /** The number of steps after which the simulation throws. Default: 20 million. */
@@ -26,11 +26,11 @@ export interface NetworkSimulatorOptions {
 }
 
 /** Simulated hosts and their network, in virtual time. */
-export interface NetworkSimulator {
+export interface Simulator {
   readonly seed: number
   /** Boots a host and returns its environment. An existing host of that name is power-cycled. */
-  environment(host: string, options?: SimulatedHostOptions): ActorEnvironment
-  readonly network: NetworkFaultInjector
+  environment(host: string, options?: HostOptions): Environment
+  readonly network: NetworkControl
   /** Advances virtual time until the condition holds. On timeout, rejects with an error that includes the random seed. */
   runUntil(condition: () => boolean | Promise<boolean>, within: { readonly withinMs: number }): Promise<void>
   /** Runs the simulation until the promise settles, and returns its value. */
@@ -42,13 +42,13 @@ export interface NetworkSimulator {
 }
 
 /** Creates a deterministic simulator. Simulators are independent of each other. */
-export function createSimulator(seed: number, options: NetworkSimulatorOptions = {}): NetworkSimulator {
+export function simulate(seed: number, options: SimulatorOptions = {}): Simulator {
   const schedule = new SimulationScheduler(seed, options.maxSteps)
-  const fabric = new SimulatedNetworkTopology(schedule, { delayMs: [0.2, 2], loss: 0, ...options.network })
+  const fabric = new SimulatedFabric(schedule, { delayMs: [0.2, 2], loss: 0, ...options.network })
   const udp = new SimulatedUdp(fabric)
   const tcp = new SimulatedTcp(fabric)
-  const segments = new SimulatedEthernetSegments(fabric)
-  const datagrams = new SimulatedDatagramSockets(fabric, segments)
+  const segments = new SimulatedSegments(fabric)
+  const datagrams = new SimulatedDatagrams(fabric, segments)
   const { startMs = Date.UTC(2026, 0, 1) } = options
 
   async function runUntil(condition: () => boolean | Promise<boolean>, { withinMs }: { readonly withinMs: number }) {

@@ -3,7 +3,7 @@ import type { IpAndPort, NetworkError } from "../../common/host-network.ts"
 import type { SimulatedProcess, SimulationScheduler } from "./schedule.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 
-export interface SimulatedDelayAndLoss {
+export interface NetworkConditions {
   /** The range of the one-way delay, which is drawn for each packet. */
   readonly delayMs: readonly [number, number]
   /** Share of packets that are lost between hosts, 0 … 1. */
@@ -22,15 +22,15 @@ export interface SimulatedHost {
 }
 
 /** A class of traffic that can be partitioned separately: UDP and TCP, or raw Ethernet frames. */
-export type SimulatedTrafficKind = "tcp-udp" | "raw-ethernet"
+export type TrafficKind = "tcp-udp" | "raw-ethernet"
 
 /** Injects host and network failures. */
-export interface NetworkFaultInjector {
+export interface NetworkControl {
   /** Blocks traffic between `a` and `b`, or between `a` and all hosts. `plane` limits it to one class of traffic. */
-  partition(a: string, b?: string, plane?: SimulatedTrafficKind): void
+  partition(a: string, b?: string, plane?: TrafficKind): void
   /** Ends the partition between `a` and `b`, or all partitions of `a`. Without arguments, ends all partitions. */
   heal(a?: string, b?: string): void
-  shape(conditions: Partial<SimulatedDelayAndLoss>): void
+  shape(conditions: Partial<NetworkConditions>): void
   /** Sets the probability (0 to 1) of packet loss from `from` to `to`. It applies on top of the network-wide loss. */
   setLoss(from: string, to: string, share: number): void
   /** Powers a simulated host off without notifying its peers. Creating a new environment for the host boots it again. */
@@ -48,18 +48,18 @@ export interface NetworkFaultInjector {
 }
 
 /** The simulated hosts and the reachability between them. */
-export class SimulatedNetworkTopology {
+export class SimulatedFabric {
   readonly schedule: SimulationScheduler
   readonly hosts = new Map<string, SimulatedHost>()
-  conditions: SimulatedDelayAndLoss
+  conditions: NetworkConditions
   readonly #byAddress = new Map<string, SimulatedHost>()
-  readonly #cuts: Readonly<Record<SimulatedTrafficKind, Set<string>>> = {
+  readonly #cuts: Readonly<Record<TrafficKind, Set<string>>> = {
     "tcp-udp": new Set(),
     "raw-ethernet": new Set(),
   }
   readonly #losses = new Map<string, number>()
 
-  constructor(schedule: SimulationScheduler, conditions: SimulatedDelayAndLoss) {
+  constructor(schedule: SimulationScheduler, conditions: NetworkConditions) {
     this.schedule = schedule
     this.conditions = conditions
   }
@@ -108,7 +108,7 @@ export class SimulatedNetworkTopology {
     return host.addresses.find((address) => isIPv6(address) === isIpv6)
   }
 
-  cut(a: string, b: string | undefined, plane: SimulatedTrafficKind | undefined): void {
+  cut(a: string, b: string | undefined, plane: TrafficKind | undefined): void {
     for (const candidate of planes)
       if (plane === undefined || plane === candidate) this.#cuts[candidate].add(toPairKey(a, b ?? "*"))
   }
@@ -126,7 +126,7 @@ export class SimulatedNetworkTopology {
     else this.#losses.delete(`${from}>${to}`)
   }
 
-  reaches(a: SimulatedHost, b: SimulatedHost, plane: SimulatedTrafficKind): boolean {
+  reaches(a: SimulatedHost, b: SimulatedHost, plane: TrafficKind): boolean {
     if (a === b) return true
     if (this.#losses.get(`${a.name}>${b.name}`) === 1) return false
     const cuts = this.#cuts[plane]
@@ -151,24 +151,24 @@ export class SimulatedNetworkTopology {
   }
 }
 
-const planes: readonly SimulatedTrafficKind[] = ["tcp-udp", "raw-ethernet"]
+const planes: readonly TrafficKind[] = ["tcp-udp", "raw-ethernet"]
 
 function toPairKey(a: string, b: string): string {
   return a < b ? `${a}|${b}` : `${b}|${a}`
 }
 
-export const createNetworkErrorResult = (code: string, message: string) => err<NetworkError>({ code, message })
+export const toNetworkFailure = (code: string, message: string) => err<NetworkError>({ code, message })
 
 /** Returns the wildcard address of the same family as `address`. */
 export const getWildcardAddress = (address: string): string => (address.includes(":") ? "::" : "0.0.0.0")
 
 /** Tracks the bound TCP or UDP ports of all simulated hosts. A port becomes free when the process that bound it dies. */
-export class SimulatedPortBindings<Handlers> {
-  readonly #fabric: SimulatedNetworkTopology
+export class PortTable<Handlers> {
+  readonly #fabric: SimulatedFabric
   readonly #protocol: "TCP" | "UDP"
   readonly #sockets = new Map<string, BoundPort<Handlers>>()
 
-  constructor(fabric: SimulatedNetworkTopology, protocol: "TCP" | "UDP") {
+  constructor(fabric: SimulatedFabric, protocol: "TCP" | "UDP") {
     this.#fabric = fabric
     this.#protocol = protocol
   }
@@ -176,11 +176,11 @@ export class SimulatedPortBindings<Handlers> {
   /** Binds a port. Port 0 selects a free one. */
   bind(host: SimulatedHost, { address, port }: IpAndPort, on: Handlers): Result<BoundPort<Handlers>, NetworkError> {
     if (this.#fabric.selectSource(host, address) === undefined)
-      return createNetworkErrorResult("EADDRNOTAVAIL", `${address} is not an address of ${host.name}`)
+      return toNetworkFailure("EADDRNOTAVAIL", `${address} is not an address of ${host.name}`)
     const local = { address, port: port === 0 ? host.nextPort++ : port }
     const key = `${host.name} ${address} ${local.port}`
     if (this.#sockets.get(key)?.isOpen())
-      return createNetworkErrorResult("EADDRINUSE", `${this.#protocol} ${address} port ${local.port} is in use`)
+      return toNetworkFailure("EADDRINUSE", `${this.#protocol} ${address} port ${local.port} is in use`)
     const isOpen = () => this.#sockets.get(key) === socket && !host.process.isDead
     const close = () => void (isOpen() && this.#sockets.delete(key))
     const socket: BoundPort<Handlers> = { host, local, on, isOpen, close }

@@ -1,6 +1,6 @@
 import { xoroshiro128plus } from "pure-rand/generator/xoroshiro128plus"
 import type { CancelFunction } from "../../common/host-network.ts"
-import type { RandomNumberSource } from "../environment.ts"
+import type { Random } from "../environment.ts"
 
 /** A process on a simulated host. Its callbacks are delayed while it is paused, and discarded when it dies. */
 export interface SimulatedProcess {
@@ -31,7 +31,7 @@ const stepsPerRound = 32
  * the clock jumps to the next timer. Promise callbacks run between steps.
  */
 export class SimulationScheduler {
-  readonly random: RandomNumberSource
+  readonly random: Random
   readonly trace: string[] = []
   nowMs = 0
   steps = 0
@@ -164,7 +164,7 @@ export class SimulationScheduler {
   }
 }
 
-function createSeededRandom(seed: number): RandomNumberSource {
+function createSeededRandom(seed: number): Random {
   const generator = xoroshiro128plus(seed)
   // Discard the first values, which are similar for similar seeds.
   for (let skip = 0; skip < 32; skip++) generator.next()

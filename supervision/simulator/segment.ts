@@ -6,7 +6,7 @@ import type {
   PacketSocketApi,
   PacketSocketHandlers,
 } from "../../common/host-network.ts"
-import { type SimulatedNetworkTopology, type SimulatedHost, createNetworkErrorResult } from "./network.ts"
+import { type SimulatedFabric, type SimulatedHost, toNetworkFailure } from "./network.ts"
 import type { SimulatedProcess } from "./schedule.ts"
 
 export interface SimulatedInterface {
@@ -37,14 +37,14 @@ interface Socket {
 }
 
 /** Simulates Ethernet segments. A frame reaches every interface that it is addressed to, except the sender. */
-export class SimulatedEthernetSegments {
-  readonly #fabric: SimulatedNetworkTopology
+export class SimulatedSegments {
+  readonly #fabric: SimulatedFabric
   readonly #nics = new Map<string, Nic[]>()
   readonly #sockets = new Set<Socket>()
   readonly #watchers = new Map<string, Set<() => void>>()
   #macs = 0
 
-  constructor(fabric: SimulatedNetworkTopology) {
+  constructor(fabric: SimulatedFabric) {
     this.#fabric = fabric
   }
 
@@ -78,14 +78,14 @@ export class SimulatedEthernetSegments {
       open: (at, on) => {
         const nic = listNics().find(({ index }) => index === at.interfaceIndex)
         if (nic === undefined)
-          return createNetworkErrorResult("ENODEV", `${host.name} has no interface with index ${at.interfaceIndex}`)
+          return toNetworkFailure("ENODEV", `${host.name} has no interface with index ${at.interfaceIndex}`)
         const socket: Socket = { nic, process: host.process, filter: at.frames, on, groups: new Set() }
         this.#sockets.add(socket)
         return {
           ok: true,
           value: {
             send: (frame) => {
-              if (!nic.up) return createNetworkErrorResult("ENETDOWN", `${nic.name} is down`)
+              if (!nic.up) return toNetworkFailure("ENETDOWN", `${nic.name} is down`)
               if (this.#sockets.has(socket)) this.#send(nic, frame.slice())
               return { ok: true, value: undefined }
             },

@@ -1,13 +1,13 @@
-import { SlidingWindowRateLimiter } from "../../common/rate-window.ts"
+import { RateWindow } from "../../common/rate-window.ts"
 
 /** An ARP or NDP packet. `mac` is the sender's; `ip` is the address that is requested or claimed. */
-export interface ArpOrNdpPacket {
+export interface NeighborPacket {
   readonly type: "request" | "reply" | "announcement"
   readonly ip: string
   readonly mac: string
 }
 
-export interface SimulatedSwitchOptions {
+export interface SwitchOptions {
   /**
    * Makes the switch answer ARP and NDP requests for addresses that it has learned. With `suppression`, it replies with the
    * learned MAC, as in EVPN (RFC 9161). With `proxy`, it replies with its own MAC and forwards the traffic (RFC 1027).
@@ -21,17 +21,17 @@ const proxyMac = "02:00:00:ff:ff:fe"
 
 /** Simulates how a managed switch handles ARP and NDP. The IP-to-MAC entries that it learns never expire. */
 export class SimulatedSwitch {
-  options: SimulatedSwitchOptions
+  options: SwitchOptions
   readonly #table = new Map<string, string>()
-  readonly #ports = new Map<string, SlidingWindowRateLimiter>()
+  readonly #ports = new Map<string, RateWindow>()
 
-  constructor(options: SimulatedSwitchOptions = {}) {
+  constructor(options: SwitchOptions = {}) {
     this.options = options
   }
 
   /** Decides whether the switch forwards, drops or itself answers an ARP or NDP packet that arrives on the switch port `port`. */
-  inspect(port: string, packet: ArpOrNdpPacket, nowMs: number): "forward" | "drop" | { readonly replyMac: string } {
-    const window = this.#ports.get(port) ?? new SlidingWindowRateLimiter()
+  inspect(port: string, packet: NeighborPacket, nowMs: number): "forward" | "drop" | { readonly replyMac: string } {
+    const window = this.#ports.get(port) ?? new RateWindow()
     this.#ports.set(port, window)
     if (!window.tryAdd(nowMs, this.options.maxPacketsPerSecond ?? Infinity)) return "drop"
     if (packet.type !== "request") this.#table.set(packet.ip, packet.mac)

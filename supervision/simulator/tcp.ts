@@ -1,12 +1,7 @@
 import type { IpAndPort, NetworkError } from "../../common/host-network.ts"
-import {
-  type SimulatedNetworkTopology,
-  type SimulatedHost,
-  SimulatedPortBindings,
-  getWildcardAddress,
-} from "./network.ts"
+import { type SimulatedFabric, type SimulatedHost, PortTable, getWildcardAddress } from "./network.ts"
 import type { SimulatedProcess } from "./schedule.ts"
-import type { TcpListenerHandlers, SocketApi, TcpConnection, TcpHandlers } from "../environment.ts"
+import type { ListenHandlers, SocketApi, TcpConnection, TcpHandlers } from "../environment.ts"
 import { ok } from "../../common/result.ts"
 
 const retryMs = 200
@@ -15,12 +10,12 @@ const giveUpMs = 60_000
 
 /** Simulates TCP between hosts. Loss and partitions delay the data, and end the connection after a minute. */
 export class SimulatedTcp {
-  readonly #fabric: SimulatedNetworkTopology
-  readonly #listeners: SimulatedPortBindings<TcpListenerHandlers>
+  readonly #fabric: SimulatedFabric
+  readonly #listeners: PortTable<ListenHandlers>
 
-  constructor(fabric: SimulatedNetworkTopology) {
+  constructor(fabric: SimulatedFabric) {
     this.#fabric = fabric
-    this.#listeners = new SimulatedPortBindings(fabric, "TCP")
+    this.#listeners = new PortTable(fabric, "TCP")
   }
 
   listen(host: SimulatedHost): SocketApi["listenTcp"] {
@@ -104,14 +99,14 @@ class Side implements TcpConnection {
   peer: Side | undefined
   cancelConnectTimeout: (() => void) | undefined
   isClosed = false
-  readonly #fabric: SimulatedNetworkTopology
+  readonly #fabric: SimulatedFabric
   #isOpen = false
   #hasEnded = false
   #hasPeerEnded = false
   readonly #out: Segment[] = []
   #isSending = false
 
-  constructor(fabric: SimulatedNetworkTopology, host: SimulatedHost, local: IpAndPort, remote: IpAndPort) {
+  constructor(fabric: SimulatedFabric, host: SimulatedHost, local: IpAndPort, remote: IpAndPort) {
     this.#fabric = fabric
     this.host = host
     this.process = host.process
@@ -215,6 +210,6 @@ class Side implements TcpConnection {
   }
 }
 
-function isDelivered(fabric: SimulatedNetworkTopology, from: SimulatedHost, to: SimulatedHost): boolean {
+function isDelivered(fabric: SimulatedFabric, from: SimulatedHost, to: SimulatedHost): boolean {
   return fabric.reaches(from, to, "tcp-udp") && !fabric.shouldDrop(from, to)
 }

@@ -1,16 +1,16 @@
 import type { IpAndPort } from "../../common/host-network.ts"
-import { type SimulatedNetworkTopology, type SimulatedHost, SimulatedPortBindings } from "./network.ts"
+import { type SimulatedFabric, type SimulatedHost, PortTable } from "./network.ts"
 import type { SocketApi, UdpHandlers } from "../environment.ts"
 import { ok } from "../../common/result.ts"
 
 /** Simulates UDP between hosts. Datagrams can be delayed, reordered or lost, but not corrupted or duplicated. */
 export class SimulatedUdp {
-  readonly #fabric: SimulatedNetworkTopology
-  readonly #ports: SimulatedPortBindings<UdpHandlers>
+  readonly #fabric: SimulatedFabric
+  readonly #ports: PortTable<UdpHandlers>
 
-  constructor(fabric: SimulatedNetworkTopology) {
+  constructor(fabric: SimulatedFabric) {
     this.#fabric = fabric
-    this.#ports = new SimulatedPortBindings(fabric, "UDP")
+    this.#ports = new PortTable(fabric, "UDP")
   }
 
   open(host: SimulatedHost): SocketApi["openUdp"] {

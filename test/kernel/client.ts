@@ -1,14 +1,12 @@
 import { spawn } from "node:child_process"
 import { createInterface } from "node:readline"
-import { curlFromTestLabClient } from "../../lab/client.ts"
-import type { TestLabTopology } from "../../lab/layout.ts"
+import { curlFromClient } from "../../lab/client.ts"
+import type { LabLayout } from "../../lab/layout.ts"
 import { pollUntil } from "../../lab/wait.ts"
 
 /** Returns the node that serves each address with the client's current neighbor cache, or "none". */
-export function servingNodes(layout: TestLabTopology, ips: readonly string[]): Promise<string[]> {
-  return Promise.all(
-    ips.map(async (ip) => /^node-\d+/.exec((await curlFromTestLabClient(layout, ip, 3)).text)?.[0] ?? "none"),
-  )
+export function servingNodes(layout: LabLayout, ips: readonly string[]): Promise<string[]> {
+  return Promise.all(ips.map(async (ip) => /^node-\d+/.exec((await curlFromClient(layout, ip, 3)).text)?.[0] ?? "none"))
 }
 
 const pingIntervalMs = 20
@@ -21,7 +19,7 @@ const recoveryReplies = 100
  * @throws if an address does not answer within 30 seconds.
  */
 export async function measureOutageMs(
-  layout: TestLabTopology,
+  layout: LabLayout,
   ips: readonly string[],
   disturb: () => Promise<unknown>,
 ): Promise<number> {

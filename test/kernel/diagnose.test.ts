@@ -1,9 +1,9 @@
 // `troupe diagnose` with a VLAN on which the nodes have no address, and with a BGP session in a VRF.
 import fs from "node:fs"
 import test from "ava"
-import { createTestLabService, waitForGossipConvergence } from "../../lab/actions.ts"
+import { addService, waitForConvergence } from "../../lab/actions.ts"
 import { type TestLab, startTestLab } from "../../lab/lab.ts"
-import { createTestLabTopology as layoutOf, testLabNodeAsn, testLabRouterAsn } from "../../lab/layout.ts"
+import { createLabLayout as layoutOf, nodeAsn, routerAsn } from "../../lab/layout.ts"
 import { pollUntil } from "../../lab/wait.ts"
 import { bgp, layer2, peer, pool } from "../e2e/diagnose/broken-services.ts"
 import { diagnoseLab } from "../e2e/diagnose/diagnose-lab.ts"
@@ -17,7 +17,7 @@ let lab: TestLab
 test.before(async () => {
   lab = await startTestLab(layout, { report: () => {} })
   await shell(layout.switch, "modprobe -a 8021q vrf")
-  await waitForGossipConvergence(lab)
+  await waitForConvergence(lab)
 })
 test.after.always(() => lab?.stop())
 
@@ -28,7 +28,7 @@ test.serial("a VLAN without node addresses raises no alarm, until the announcing
   const nodeSelectors = [{ matchLabels: { "kubernetes.io/hostname": "node-1" } }]
   await lab.kube.apply(pool("vlan", "203.0.113.200/32"))
   await lab.kube.apply(layer2("vlan", { interfaces: ["eth0.100"], nodeSelectors }))
-  const address = await createTestLabService(lab, "vlan", "vlan")
+  const address = await addService(lab, "vlan", "vlan")
   await pollUntil("waiting for an answer", 30_000, async () =>
     (await servingNodes(layout, [address])).includes("node-1"),
   )
@@ -54,12 +54,12 @@ test.serial(
       )
     const neighbors = nodes.map(
       (_, i) =>
-        `protocol bgp red${i} { local as ${testLabRouterAsn}; neighbor 10.200.0.1${i} as ${testLabNodeAsn}; passive on; password "right"; ipv4 { import all; export none; }; }\n`,
+        `protocol bgp red${i} { local as ${routerAsn}; neighbor 10.200.0.1${i} as ${nodeAsn}; passive on; password "right"; ipv4 { import all; export none; }; }\n`,
     )
     fs.appendFileSync(`${directory}/bird.conf`, neighbors.join(""))
     await shell(router, `birdc -s ${directory}/bird.ctl configure`)
     const withPassword = (password: string) =>
-      peer("red", { peerASN: testLabRouterAsn, peerAddress: "10.200.0.1", vrf: "red", password })
+      peer("red", { peerASN: routerAsn, peerAddress: "10.200.0.1", vrf: "red", password })
     const untilNextHops = (count: number) =>
       pollUntil(
         `waiting for ${count} next hops`,
@@ -69,7 +69,7 @@ test.serial(
       )
     for (const object of [pool("red", "198.51.100.1/32"), bgp("red"), withPassword("right")])
       await lab.kube.apply(object)
-    await createTestLabService(lab, "red", "red")
+    await addService(lab, "red", "red")
     await untilNextHops(2)
     await shell(router, "curl -fsS -m 5 http://198.51.100.1/")
     const healthy = await diagnose("red")

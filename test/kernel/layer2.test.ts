@@ -2,11 +2,11 @@
 import fs from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 import test, { type ExecutionContext } from "ava"
-import { createDualStackTestLabService, waitForGossipConvergence } from "../../lab/actions.ts"
+import { addDualStackService, waitForConvergence } from "../../lab/actions.ts"
 import { getTestLabNode, type TestLab, startTestLab } from "../../lab/lab.ts"
-import { type TestLabHost, createTestLabTopology as layoutOf } from "../../lab/layout.ts"
+import { type Host, createLabLayout as layoutOf } from "../../lab/layout.ts"
 import { setSysctls } from "../../lab/network.ts"
-import { buildPoolWithL2Advertisement } from "../../lab/objects.ts"
+import { buildLayer2Pool } from "../../lab/objects.ts"
 import { pollUntil } from "../../lab/wait.ts"
 import { measureOutageMs, servingNodes } from "./client.ts"
 import { addVlan, bondNodes, cards, raiseVlan, setCables, shell, vlanPool } from "./wiring.ts"
@@ -20,7 +20,7 @@ const announcementsMs = 6_000
 interface Service {
   readonly ips: readonly string[]
   /** The elected node while all nodes are healthy. */
-  readonly leader: TestLabHost
+  readonly leader: Host
 }
 let lab: TestLab
 let web: Service
@@ -34,7 +34,7 @@ test.before(async () => {
       [`net.${family}.neigh.eth0.delay_first_probe_time`]: 5,
       [`net.${family}.neigh.eth0.retrans_time_ms`]: 1_000,
     })
-  await waitForGossipConvergence(lab)
+  await waitForConvergence(lab)
   web = await addService("web", ["192.0.2.200/32", "2001:db8:1::200/128"], "eth0")
 })
 test.after.always(() => lab?.stop())
@@ -46,9 +46,9 @@ test.afterEach.always((t) => {
 
 async function addService(name: string, pool: readonly string[], device: string): Promise<Service> {
   const spec = { ipAddressPools: [name], interfaces: [device] }
-  for (const object of buildPoolWithL2Advertisement(name, pool))
+  for (const object of buildLayer2Pool(name, pool))
     await lab.kube.apply(object.kind === "L2Advertisement" ? { ...object, spec } : object)
-  const { ipv4, ipv6 } = await createDualStackTestLabService(lab, name, name)
+  const { ipv4, ipv6 } = await addDualStackService(lab, name, name)
   await sleep(announcementsMs)
   const leader = await pollUntil(`waiting for an answer from ${ipv4}`, 30_000, async () =>
     (await servingNodes(layout, [ipv4])).find((node) => node !== "none"),
@@ -63,7 +63,7 @@ function awaitLeader({ ips, leader }: Service, timeoutMs: number): Promise<boole
 }
 
 async function awaitSteadyState(service: Service): Promise<void> {
-  await waitForGossipConvergence(lab)
+  await waitForConvergence(lab)
   await awaitLeader(service, 60_000)
   await sleep(announcementsMs)
 }

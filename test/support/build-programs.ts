@@ -1,8 +1,8 @@
 // A stage of `npm run test:all`: builds the Go programs that are not in the cache yet.
-import { devClusterBinaryBuilder } from "../../dev-cluster/programs/build.ts"
+import { kubernetesPrograms } from "../../dev-cluster/programs/build.ts"
 import { frrK8sPrograms } from "./frr/frr-k8s/build.ts"
 
-const builds = { "Kubernetes and Helm": devClusterBinaryBuilder, "frr-k8s": frrK8sPrograms }
+const builds = { "Kubernetes and Helm": kubernetesPrograms, "frr-k8s": frrK8sPrograms }
 
 for (const [name, programs] of Object.entries(builds)) {
   const reason = programs.findMissingPrerequisite()

@@ -2,14 +2,14 @@ import type {
   BGPAdvertisementSpec,
   BGPPeerSpec,
   CommunitySpec,
-  MetallbConfigResources,
+  ConfigResources,
   IPAddressPoolSpec,
   L2AdvertisementSpec,
   ParsedNode,
-  ParsedCustomResource,
+  ParsedResource,
 } from "../../config/objects.ts"
 
-export const nothing: MetallbConfigResources = {
+export const nothing: ConfigResources = {
   pools: [],
   l2Advertisements: [],
   bgpAdvertisements: [],
@@ -21,7 +21,7 @@ export const nothing: MetallbConfigResources = {
 
 const resource =
   <S>() =>
-  (name: string, spec: S, labels: Readonly<Record<string, string>> = {}): ParsedCustomResource<S> => ({
+  (name: string, spec: S, labels: Readonly<Record<string, string>> = {}): ParsedResource<S> => ({
     name,
     labels,
     spec,

@@ -1,70 +1,69 @@
 import type {
-  ServiceProblemsReport,
-  KubernetesWatchAndWriteApi,
-  ClusterWatchHandlers,
-  ConfigurationStateReport,
+  ServiceReport,
+  ClusterApi,
+  ClusterHandlers,
+  ConfigurationReport,
   DesiredServiceConditions,
-  DesiredServiceStatusObjects,
-  DesiredBgpSessionStates,
-  ReceivedServiceProblemsReport,
-  ParsedUnresponsiveNodesReport,
-  KubernetesNodeEvent,
-  IpAddressPoolStatusCounters,
-  KubernetesServiceEvent,
-  ServiceStatusUpdateRequest,
-  UnresponsiveNodesReport,
-  KubernetesResourcesToWatch,
-  ServiceStatusWriteResult,
+  DesiredServiceStatuses,
+  DesiredSessionStates,
+  ReceivedServiceReport,
+  ParsedSilentNodeReport,
+  NodeEvent,
+  PoolStatus,
+  ServiceEvent,
+  ServiceStatusWrite,
+  SilentNodeReport,
+  WatchSelection,
+  WriteOutcome,
 } from "../../config/cluster-api.ts"
 import type {
-  MetallbConfigResources,
+  ConfigResources,
   ServiceEndpoints,
   ParsedNode,
   ParsedService,
   ServiceKey,
-  SpeakerPodNameAndIp,
+  ParsedSpeakerPod,
 } from "../../config/objects.ts"
 import { nothing } from "./configuration.ts"
 
 /**
- * An in-memory `KubernetesWatchAndWriteApi`. It notifies watchers asynchronously, rejects stale resource versions, and can be
+ * An in-memory `ClusterApi`. It notifies watchers asynchronously, rejects stale resource versions, and can be
  * disconnected. A new watch starts with all existing objects.
  */
-export class MemoryClusterApi implements KubernetesWatchAndWriteApi {
+export class MemoryClusterApi implements ClusterApi {
   readonly services = new Map<ServiceKey, ParsedService>()
   readonly endpoints = new Map<ServiceKey, ServiceEndpoints>()
   readonly nodes = new Map<string, ParsedNode>()
-  configuration: MetallbConfigResources = nothing
-  speakerPods: readonly SpeakerPodNameAndIp[] = []
+  configuration: ConfigResources = nothing
+  speakerPods: readonly ParsedSpeakerPod[] = []
 
   /** All attempted status writes, in order. */
-  readonly writes: (ServiceStatusUpdateRequest & { readonly outcome: ServiceStatusWriteResult["kind"] })[] = []
-  readonly events: KubernetesServiceEvent[] = []
-  readonly nodeEvents: KubernetesNodeEvent[] = []
+  readonly writes: (ServiceStatusWrite & { readonly outcome: WriteOutcome["kind"] })[] = []
+  readonly events: ServiceEvent[] = []
+  readonly nodeEvents: NodeEvent[] = []
   /** The latest desired state of each object. */
-  readonly poolStatuses = new Map<string, IpAddressPoolStatusCounters>()
-  readonly configurationReports = new Map<string, ConfigurationStateReport>()
-  readonly serviceStatuses = new Map<string, DesiredServiceStatusObjects>()
+  readonly poolStatuses = new Map<string, PoolStatus>()
+  readonly configurationReports = new Map<string, ConfigurationReport>()
+  readonly serviceStatuses = new Map<string, DesiredServiceStatuses>()
   /** Every desired set of Service statuses, oldest first. */
-  readonly serviceStatusSets: DesiredServiceStatusObjects[] = []
+  readonly serviceStatusSets: DesiredServiceStatuses[] = []
   /** Every desired set of session states, oldest first. */
-  readonly sessionStateSets: DesiredBgpSessionStates[] = []
+  readonly sessionStateSets: DesiredSessionStates[] = []
   /** Every desired set of conditions, oldest first. Each is applied immediately. */
   readonly conditionSets: DesiredServiceConditions[] = []
   /** Every report of split brains, oldest first. */
-  readonly serviceReports: ServiceProblemsReport[] = []
-  readonly #latestServiceReports = new Map<string, ReceivedServiceProblemsReport>()
+  readonly serviceReports: ServiceReport[] = []
+  readonly #latestServiceReports = new Map<string, ReceivedServiceReport>()
   /** Every report of silent nodes, oldest first. */
-  readonly silentNodeReports: UnresponsiveNodesReport[] = []
-  readonly #latestSilentNodes = new Map<string, ParsedUnresponsiveNodesReport>()
+  readonly silentNodeReports: SilentNodeReport[] = []
+  readonly #latestSilentNodes = new Map<string, ParsedSilentNodeReport>()
   /** The desired Pod readiness, by node. */
   readonly podReadiness = new Map<string, "not-ready" | "restored">()
   /** The time at which each node's kubelet renewed its Lease. */
   readonly kubeletLeases = new Map<string, string>()
   /** Can override the outcome of a write, or delay it. Returning undefined lets it proceed. */
-  beforeWrite: (
-    write: ServiceStatusUpdateRequest,
-  ) => ServiceStatusWriteResult | undefined | Promise<ServiceStatusWriteResult | undefined> = () => undefined
+  beforeWrite: (write: ServiceStatusWrite) => WriteOutcome | undefined | Promise<WriteOutcome | undefined> = () =>
+    undefined
   /** Can delay the response to a write, so that the watch event arrives first. */
   beforeAnswer: () => void | Promise<void> = () => {}
   /** Sees every change of a Service, as soon as it is made. */
@@ -105,12 +104,12 @@ export class MemoryClusterApi implements KubernetesWatchAndWriteApi {
     this.#changed(`node ${name}`)
   }
 
-  configure(change: Partial<MetallbConfigResources>): void {
+  configure(change: Partial<ConfigResources>): void {
     this.configuration = { ...this.configuration, ...change }
     this.#changed("configuration")
   }
 
-  putSpeakerPods(pods: readonly SpeakerPodNameAndIp[]): void {
+  putSpeakerPods(pods: readonly ParsedSpeakerPod[]): void {
     this.speakerPods = pods
     this.#changed("speaker-pods")
   }
@@ -129,7 +128,7 @@ export class MemoryClusterApi implements KubernetesWatchAndWriteApi {
     }
   }
 
-  watch(wanted: KubernetesResourcesToWatch, handlers: ClusterWatchHandlers): { stop(): void } {
+  watch(wanted: WatchSelection, handlers: ClusterHandlers): { stop(): void } {
     const all = [
       ...[...this.nodes.keys()].map((name) => `node ${name}`),
       "configuration",
@@ -145,7 +144,7 @@ export class MemoryClusterApi implements KubernetesWatchAndWriteApi {
     return { stop: () => void this.#watchers.delete(watcher) }
   }
 
-  async writeServiceStatus(write: ServiceStatusUpdateRequest): Promise<ServiceStatusWriteResult> {
+  async writeServiceStatus(write: ServiceStatusWrite): Promise<WriteOutcome> {
     const early = await this.beforeWrite(write)
     const outcome = early ?? this.#write(write)
     this.writes.push({ ...write, outcome: outcome.kind })
@@ -153,26 +152,26 @@ export class MemoryClusterApi implements KubernetesWatchAndWriteApi {
     return outcome
   }
 
-  recordNodeEvent(event: KubernetesNodeEvent): void {
+  recordNodeEvent(event: NodeEvent): void {
     this.nodeEvents.push(event)
   }
 
-  recordEvent(event: KubernetesServiceEvent): void {
+  recordEvent(event: ServiceEvent): void {
     this.events.push(event)
   }
 
-  writePoolStatus(status: IpAddressPoolStatusCounters): void {
+  writePoolStatus(status: PoolStatus): void {
     this.poolStatuses.set(status.name, status)
   }
 
   /** By `controller`, `speaker-<node>`, or `frr-<node>`. */
-  reportConfiguration(report: ConfigurationStateReport): void {
+  reportConfiguration(report: ConfigurationReport): void {
     const { component, nodeName, source = component } = report
     this.configurationReports.set(component === "speaker" ? `${source}-${nodeName}` : component, report)
   }
 
   /** By `<kind> <node>`. */
-  setDesiredServiceStatuses({ removed, ...update }: DesiredServiceStatusObjects): void {
+  setServiceStatuses({ removed, ...update }: DesiredServiceStatuses): void {
     const before = removed && this.serviceStatuses.get(`${update.kind} ${update.nodeName}`)?.services
     const desired = { ...update, services: new Map([...(before ?? []), ...update.services]) }
     for (const key of removed ?? []) desired.services.delete(key)
@@ -180,11 +179,11 @@ export class MemoryClusterApi implements KubernetesWatchAndWriteApi {
     this.serviceStatusSets.push(desired)
   }
 
-  setDesiredSessionStates(desired: DesiredBgpSessionStates): void {
+  setDesiredSessionStates(desired: DesiredSessionStates): void {
     this.sessionStateSets.push(desired)
   }
 
-  setDesiredServiceConditions({ type, services }: DesiredServiceConditions): void {
+  setServiceConditions({ type, services }: DesiredServiceConditions): void {
     this.conditionSets.push({ type, services })
     for (const [key, { uid, condition }] of services) {
       const service = this.services.get(key)
@@ -192,13 +191,13 @@ export class MemoryClusterApi implements KubernetesWatchAndWriteApi {
     }
   }
 
-  reportServices(report: ServiceProblemsReport): void {
+  reportServices(report: ServiceReport): void {
     const renewed = String(this.serviceReports.push(report))
     this.#latestServiceReports.set(report.nodeName, { ...report, renewed })
     this.#changed("service-reports")
   }
 
-  reportSilentNodes(report: UnresponsiveNodesReport): void {
+  reportSilentNodes(report: SilentNodeReport): void {
     const renewed = String(this.silentNodeReports.push(report))
     this.#latestSilentNodes.set(report.nodeName, { ...report, renewed })
     this.#changed("silent-nodes")
@@ -216,14 +215,7 @@ export class MemoryClusterApi implements KubernetesWatchAndWriteApi {
     for (const desired of [this.poolStatuses, this.configurationReports, this.serviceStatuses]) desired.clear()
   }
 
-  #write({
-    key,
-    uid,
-    resourceVersion,
-    ingress,
-    annotations,
-    conditions,
-  }: ServiceStatusUpdateRequest): ServiceStatusWriteResult {
+  #write({ key, uid, resourceVersion, ingress, annotations, conditions }: ServiceStatusWrite): WriteOutcome {
     if (!this.#connected) return { kind: "failed", message: "connect ECONNREFUSED" }
     const service = this.services.get(key)
     if (service === undefined || service.uid !== uid) return { kind: "gone" }
@@ -273,7 +265,7 @@ export class MemoryClusterApi implements KubernetesWatchAndWriteApi {
     watcher.handlers.synced()
   }
 
-  #configurationFor({ passwordSecrets }: KubernetesResourcesToWatch): MetallbConfigResources {
+  #configurationFor({ passwordSecrets }: WatchSelection): ConfigResources {
     const { passwordSecrets: secrets, ...others } = this.configuration
     const nodes = this.nodes.size > 0 ? [...this.nodes.values()] : others.nodes
     return { ...others, nodes, ...(passwordSecrets && { passwordSecrets: secrets ?? [] }) }
@@ -301,8 +293,8 @@ function merged<T>(present: Readonly<Record<string, T>>, wanted: Readonly<Record
 }
 
 interface Watcher {
-  readonly wanted: KubernetesResourcesToWatch
-  readonly handlers: ClusterWatchHandlers
+  readonly wanted: WatchSelection
+  readonly handlers: ClusterHandlers
   readonly dirty: Set<string>
   synced: boolean
   scheduled: boolean

@@ -1,13 +1,13 @@
 import { err, ok } from "../../common/result.ts"
-import type { ConfigMapData, ConfigMapStore, ConfigMapDataWithResourceVersion } from "../../config/config-map-store.ts"
+import type { ConfigMapData, ConfigMapStore, StoredConfigMap } from "../../config/config-map-store.ts"
 
 /** One ConfigMap in memory, with resource versions and watches. */
 export class MemoryConfigMap implements ConfigMapStore {
-  stored: ConfigMapDataWithResourceVersion | undefined
+  stored: StoredConfigMap | undefined
   requests = 0
   /** If set, every request fails with this message. */
   failure: string | undefined
-  readonly #watchers = new Set<(stored: ConfigMapDataWithResourceVersion | undefined) => void>()
+  readonly #watchers = new Set<(stored: StoredConfigMap | undefined) => void>()
   #version = 0
 
   /** Replaces or deletes the ConfigMap, as a user would. */
@@ -31,7 +31,7 @@ export class MemoryConfigMap implements ConfigMapStore {
 
   patch = (data: ConfigMapData) => this.apply(data)
 
-  watch(onChange: (stored: ConfigMapDataWithResourceVersion | undefined) => void) {
+  watch(onChange: (stored: StoredConfigMap | undefined) => void) {
     this.#watchers.add(onChange)
     if (this.stored !== undefined) onChange(this.stored)
     return { stop: async () => void this.#watchers.delete(onChange) }

@@ -1,6 +1,6 @@
 import { compileConfiguration } from "../../config/compile.ts"
 import type { IPAddressPoolSpec } from "../../config/objects.ts"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
+import type { Pool } from "../../config/snapshot.ts"
 import { nothing, poolNamed } from "./configuration.ts"
 
 /** Addresses only, or a whole spec. */
@@ -12,7 +12,7 @@ export const poolResourcesOf = (specs: PoolSpecs) =>
   Object.entries(specs).map(([name, spec]) => poolNamed(name, isList(spec) ? { addresses: spec } : spec))
 
 /** Compiles the specs, and returns the pools by name. */
-export function poolsOf(specs: PoolSpecs): ReadonlyMap<string, ValidatedAddressPool> {
+export function poolsOf(specs: PoolSpecs): ReadonlyMap<string, Pool> {
   const result = compileConfiguration({ ...nothing, pools: poolResourcesOf(specs) })
   if (!result.ok) throw new Error(result.error.map(({ text }) => text).join("; "))
   return result.value.pools

@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process"
 import { networkInterfaces } from "node:os"
-import { areDevClusterBinariesBuilt } from "../../dev-cluster/programs/build.ts"
+import { areProgramsBuilt } from "../../dev-cluster/programs/build.ts"
 import { frrK8sPrograms } from "./frr/frr-k8s/build.ts"
 
 /**
@@ -64,9 +64,9 @@ export const frrSidecar: Prerequisite = [birdRouter, frrRouter, "python3", "/usr
 const built = (name: string, isBuilt: () => boolean): Prerequisite => {
   return () => (isBuilt() ? undefined : `needs ${name}, which npm run test:all builds with Go`)
 }
-export const kubernetesBuild = built("Kubernetes", areDevClusterBinariesBuilt)
+export const kubernetesBuild = built("Kubernetes", areProgramsBuilt)
 export const frrK8sBuild = built("frr-k8s", frrK8sPrograms.isBuilt)
-export const helmProgram: Prerequisite = process.env["HELM"] || built("Helm", areDevClusterBinariesBuilt)
+export const helmProgram: Prerequisite = process.env["HELM"] || built("Helm", areProgramsBuilt)
 export const kubeApiServerProgram: Prerequisite = process.env["KUBEBUILDER_ASSETS"] ? [] : ["etcd", kubernetesBuild]
 export const kubectlProgram = process.env["KUBECTL"] || "kubectl"
 export const goProgram = process.env["GO"] || "go"

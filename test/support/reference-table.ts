@@ -1,34 +1,30 @@
-import type {
-  IpAllocationTable,
-  IpAssignOrReleaseRequest,
-  PoolAllocationResponse,
-} from "../../decisions/allocation/allocation-table.ts"
-import type { AddressSharingConstraints } from "../../decisions/allocation/pool-allocator.ts"
-import type { ValidatedAddressPool } from "../../config/snapshot.ts"
+import type { AllocationTable, AllocationRequest, PoolResponse } from "../../decisions/allocation/allocation-table.ts"
+import type { SharingConstraints } from "../../decisions/allocation/pool-allocator.ts"
+import type { Pool } from "../../config/snapshot.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { type IpFamily, getIpFamily, type Ip, ipFromNumber } from "../../protocols/ip.ts"
 
 interface Entry {
   readonly pool: string
-  readonly terms: AddressSharingConstraints
+  readonly terms: SharingConstraints
   readonly addresses: readonly Ip[]
 }
 
-/** A reference implementation of `IpAllocationTable`: a list of assignments and a linear search. */
-export class ReferenceTable implements Pick<IpAllocationTable, "pools" | "handle"> {
-  pools: ReadonlyMap<string, ValidatedAddressPool>
+/** A reference implementation of `AllocationTable`: a list of assignments and a linear search. */
+export class ReferenceTable implements Pick<AllocationTable, "pools" | "handle"> {
+  pools: ReadonlyMap<string, Pool>
   entries: readonly Entry[] = []
-  constructor(pools: ReadonlyMap<string, ValidatedAddressPool>) {
+  constructor(pools: ReadonlyMap<string, Pool>) {
     this.pools = pools
   }
 
-  handle(request: IpAssignOrReleaseRequest): PoolAllocationResponse {
+  handle(request: AllocationRequest): PoolResponse {
     if (request.kind === "release") {
       this.#forget(request.key)
       return { ok: true, value: [] }
     }
     const { pool: name, terms } = request
-    const refused: PoolAllocationResponse = { ok: false, error: { kind: "none-available" } }
+    const refused: PoolResponse = { ok: false, error: { kind: "none-available" } }
     const pool = this.pools.get(name)
     if (pool === undefined) return refused
     const addresses =
@@ -43,7 +39,7 @@ export class ReferenceTable implements Pick<IpAllocationTable, "pools" | "handle
     return { ok: true, value: addresses }
   }
 
-  reconfigure(pools: ReadonlyMap<string, ValidatedAddressPool>): void {
+  reconfigure(pools: ReadonlyMap<string, Pool>): void {
     this.pools = pools
     this.entries = [...Map.groupBy(this.entries, ({ terms }) => terms.key).values()].flatMap((entries) => {
       const moved = entries.flatMap((entry) => {
@@ -54,11 +50,11 @@ export class ReferenceTable implements Pick<IpAllocationTable, "pools" | "handle
     })
   }
 
-  usable(pool: ValidatedAddressPool, ip: Ip): boolean {
+  usable(pool: Pool, ip: Ip): boolean {
     return this.#walk(pool, getIpFamily(ip)).includes(ip)
   }
 
-  may(terms: AddressSharingConstraints, ip: Ip): boolean {
+  may(terms: SharingConstraints, ip: Ip): boolean {
     const others = this.entries.filter((e) => e.terms.key !== terms.key && e.addresses.includes(ip))
     return others.every(
       ({ terms: other }) =>
@@ -69,13 +65,13 @@ export class ReferenceTable implements Pick<IpAllocationTable, "pools" | "handle
     )
   }
 
-  #first(pool: ValidatedAddressPool, terms: AddressSharingConstraints, family: IpFamily): Ip[] {
+  #first(pool: Pool, terms: SharingConstraints, family: IpFamily): Ip[] {
     return this.#walk(pool, family)
       .filter((ip) => this.may(terms, ip))
       .slice(0, 1)
   }
 
-  #walk(pool: ValidatedAddressPool, family: IpFamily): Ip[] {
+  #walk(pool: Pool, family: IpFamily): Ip[] {
     const all: Ip[] = []
     for (const block of pool.blocks) {
       if (block.family !== family) continue

@@ -1,5 +1,5 @@
-import { buildDesiredServiceStatus, applyPendingServiceStatusWrite } from "../../decisions/allocation/pending-write.ts"
-import type { AllocationDecision } from "../../decisions/allocation/outcome.ts"
+import { buildDesiredStatus, applyPendingWrite } from "../../decisions/allocation/pending-write.ts"
+import type { AllocationOutcome } from "../../decisions/allocation/outcome.ts"
 import type { ParsedService } from "../../config/objects.ts"
 
 /** Returns a LoadBalancer Service, by default single-stack IPv4. */
@@ -36,7 +36,7 @@ export const holding = (...addresses: string[]): Pick<ParsedService, "ingress"> 
 })
 
 /** Returns the Service after the decision has been written. */
-export function asWritten(facts: ParsedService, decision: AllocationDecision): ParsedService {
-  const desired = buildDesiredServiceStatus(facts, facts, decision, false)
-  return desired === undefined ? facts : applyPendingServiceStatusWrite(facts, { desired })
+export function asWritten(facts: ParsedService, decision: AllocationOutcome): ParsedService {
+  const desired = buildDesiredStatus(facts, facts, decision, false)
+  return desired === undefined ? facts : applyPendingWrite(facts, { desired })
 }

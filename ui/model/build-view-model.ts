@@ -1,39 +1,26 @@
-import { addressAssignedConditionType } from "../../decisions/allocation/condition.ts"
-import { allocatedFromPoolAnnotation } from "../../decisions/allocation/request.ts"
-import {
-  describeNodeIneligibleReason,
-  findNodeIneligibleReason,
-} from "../../decisions/announcement/node-eligibility.ts"
-import { selectControllerAndSpeakerPods } from "../../admin/connect/pods.ts"
-import { type ParsedClusterObjects, parseClusterObjects } from "../../admin/manifests/parse-objects.ts"
-import { createKubernetesObjectMap, type KubernetesObjectMap } from "../../admin/manifests/objects.ts"
-import {
-  type NodesReportingServiceAnnouncement,
-  readBgpSessionsAndAnnouncingNodes,
-} from "../../admin/manifests/reported-status.ts"
-import { isBgpSessionEstablished, parseBgpSessionState } from "../../admin/status/session-states.ts"
+import { addressConditionType } from "../../decisions/allocation/condition.ts"
+import { poolAnnotation } from "../../decisions/allocation/request.ts"
+import { describeIneligible, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import { selectDaemonPods } from "../../admin/connect/pods.ts"
+import { type ParsedCluster, parseClusterObjects } from "../../admin/manifests/parse-objects.ts"
+import { createObjectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
+import { type ReportedAnnouncements, readReportedStatus } from "../../admin/manifests/reported-status.ts"
+import { isSessionUp, parseSessionState } from "../../admin/status/session-states.ts"
 import type { ServiceKey } from "../../config/objects.ts"
-import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { getMetallbConfigApiCollections } from "../../kubernetes/client/parse/configuration.ts"
-import { parseUnresponsiveNodesReport } from "../../kubernetes/client/silent-node-reports.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
+import { configurationCollections } from "../../kubernetes/client/watch/parse/configuration.ts"
+import { parseSilentNodeReport } from "../../kubernetes/client/watch/parse/reports.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import { getAddressLengthInBits, parsePrefix, prefixContains } from "../../protocols/prefix.ts"
-import type { Layer2AnnouncingNode } from "./takeovers.ts"
-import type {
-  ClusterDashboardViewModel,
-  NodeDashboardViewModel,
-  PoolDashboardViewModel,
-  BgpRouterDashboardViewModel,
-  ServiceDashboardViewModel,
-  BgpSessionDashboardViewModel,
-} from "./view-model.ts"
-import { buildPoolViewModels } from "./pools.ts"
-import { assessClusterHealth } from "./health.ts"
-import { getLoadBalancerIngressIps } from "../../admin/connect/select-services.ts"
+import { getAddressBits, parsePrefix, prefixContains } from "../../protocols/prefix.ts"
+import type { Layer2Announcer } from "./takeovers.ts"
+import type { ViewModel, NodeModel, PoolModel, RouterModel, ServiceModel, SessionModel } from "./view-model.ts"
+import { buildPoolModels } from "./pools.ts"
+import { assessHealth } from "./health.ts"
+import { getIngressAddresses } from "../../admin/connect/select-services.ts"
 import { memoize } from "../../common/collections.ts"
 
-export interface ClusterDashboardViewModelOptions {
+export interface ViewModelOptions {
   readonly cluster: string
   /** Troupe's namespace. */
   readonly installNamespace: string
@@ -46,16 +33,13 @@ export interface ClusterDashboardViewModelOptions {
   /** True if the cluster is a lab, whose controller runs without a Pod. */
   readonly isLab?: boolean
   /** The node that now announces each address, for failovers that the ServiceL2Status objects do not show yet. */
-  readonly answering: ReadonlyMap<string, Layer2AnnouncingNode>
+  readonly answering: ReadonlyMap<string, Layer2Announcer>
   /** The subnets of each node's interfaces by node name, as far as they are known. */
   readonly subnets: ReadonlyMap<string, readonly string[]>
 }
 
 /** Builds the view model from the cluster's objects. It reuses the previous view models of unchanged Services and pools. */
-export function buildClusterViewModel(
-  objects: KubernetesObjectMap,
-  options: ClusterDashboardViewModelOptions,
-): ClusterDashboardViewModel {
+export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): ViewModel {
   const { cluster, installNamespace, atMs, readErrors = new Map<string, string>(), isInScope } = options
   const kinds = Map.groupBy(objects.values(), ({ kind }) => asString(kind))
   const listKind = (kind: string) => kinds.get(kind) ?? []
@@ -63,17 +47,14 @@ export function buildClusterViewModel(
   const configurationKinds = [
     "Node",
     "Namespace",
-    ...Object.values(getMetallbConfigApiCollections(installNamespace)).map(({ kind }) => kind),
+    ...Object.values(configurationCollections(installNamespace)).map(({ kind }) => kind),
   ]
   const configuration = configurationKinds.flatMap(listKind)
-  const parsedObjects = parseClusterObjects(
-    createKubernetesObjectMap(configuration, installNamespace),
-    installNamespace,
-  )
+  const parsedObjects = parseClusterObjects(createObjectSet(configuration, installNamespace), installNamespace)
   const silent = findSilentNodes(listKind("SilentNodeReport"), atMs)
   const isMissing = (kind: string) => readErrors.has(kind) && listKind(kind).length === 0
   const speakers = getReadinessByNode(listKind("Pod"), "speaker")
-  const getSpeakerState = (node: string): NodeDashboardViewModel["speaker"] => {
+  const getSpeakerState = (node: string): NodeModel["speaker"] => {
     if (!speakers.has(node)) return isMissing("Pod") ? "not-known" : "none"
     return silent.has(node) ? "silent" : speakers.get(node) === true ? "ready" : "not-ready"
   }
@@ -84,10 +65,7 @@ export function buildClusterViewModel(
   const sessions = listKind("BGPSessionState")
     .map((object) => buildSessionModel(object, mayRun))
     .sort(compareBy(getSessionKey))
-  const { announced } = readBgpSessionsAndAnnouncingNodes([
-    ...listKind("ServiceL2Status"),
-    ...listKind("ServiceBGPStatus"),
-  ])
+  const { announced } = readReportedStatus([...listKind("ServiceL2Status"), ...listKind("ServiceBGPStatus")])
   const down = new Set(sessions.flatMap((session) => (session.up ? [] : [getSessionKey(session)])))
   const hasStatuses = !isMissing("ServiceL2Status") && !isMissing("ServiceBGPStatus")
   const cacheKey = JSON.stringify([[...speakers], [...silent], [...down], [...readErrors.keys()]])
@@ -106,9 +84,9 @@ export function buildClusterViewModel(
     atMs,
     ...parts,
     pools: getPoolModels(objects, [...configuration, ...all.map(({ addresses }) => addresses)], () =>
-      buildPoolViewModels(parsedObjects.configuration, all),
+      buildPoolModels(parsedObjects.configuration, all),
     ),
-    health: assessClusterHealth({
+    health: assessHealth({
       ...parts,
       hasReadyController:
         options.isLab === true || isMissing("Pod")
@@ -124,15 +102,15 @@ export function buildClusterViewModel(
 
 interface CachedPools {
   readonly from: readonly unknown[]
-  readonly pools: readonly PoolDashboardViewModel[]
+  readonly pools: readonly PoolModel[]
 }
 
 /** Caches the most recently built view models of each cluster's IPAddressPools. */
-const pools = new WeakMap<KubernetesObjectMap, CachedPools>()
+const pools = new WeakMap<ObjectSet, CachedPools>()
 
 /** Returns the dashboard's data for the IPAddressPools. The result is cached until one of its inputs changes. */
 function getPoolModels(
-  objects: KubernetesObjectMap,
+  objects: ObjectSet,
   /** The cache key: the configuration objects and each Service's addresses. Elements are compared with `===`. */
   from: CachedPools["from"],
   fill: () => CachedPools["pools"],
@@ -149,8 +127,7 @@ const compareBy =
   (a: T, b: T): number =>
     getName(a) < getName(b) ? -1 : 1
 
-const getSessionKey = ({ node, router }: Pick<BgpSessionDashboardViewModel, "node" | "router">): string =>
-  `${node} ${router}`
+const getSessionKey = ({ node, router }: Pick<SessionModel, "node" | "router">): string => `${node} ${router}`
 
 /** Returns, by node name, whether the node's speaker or controller Pod is ready. Nodes without that Pod are omitted. */
 function getReadinessByNode(
@@ -159,26 +136,26 @@ function getReadinessByNode(
 ): ReadonlyMap<string, boolean> {
   const nodes = new Map<string, boolean>()
   for (const pod of pods) {
-    const [daemon] = selectControllerAndSpeakerPods([pod])
+    const [daemon] = selectDaemonPods([pod])
     if (daemon?.component === component) nodes.set(daemon.node, nodes.get(daemon.node) === true || isReady(pod))
   }
   return nodes
 }
 
 function buildNodeModels(
-  { nodes }: ParsedClusterObjects,
-  getSpeakerState: (node: string) => NodeDashboardViewModel["speaker"],
-  subnets: ClusterDashboardViewModelOptions["subnets"],
-): readonly NodeDashboardViewModel[] {
+  { nodes }: ParsedCluster,
+  getSpeakerState: (node: string) => NodeModel["speaker"],
+  subnets: ViewModelOptions["subnets"],
+): readonly NodeModel[] {
   const view = { nodes, nodeName: "", ignoreExcludeLoadBalancer: false }
   return [...nodes.values()]
-    .map(({ name, internalIPs }): NodeDashboardViewModel => {
-      const ineligibleReason = findNodeIneligibleReason(view, name)
+    .map(({ name, internalIPs }): NodeModel => {
+      const ineligibleReason = findIneligibleReason(view, name)
       return omitUndefined({
         name,
         addresses: internalIPs,
         speaker: getSpeakerState(name),
-        problem: ineligibleReason && describeNodeIneligibleReason(ineligibleReason),
+        problem: ineligibleReason && describeIneligible(ineligibleReason),
         segment: findSegment(internalIPs, subnets.get(name) ?? []),
       })
     })
@@ -197,7 +174,7 @@ const freshMs = 60_000
  */
 function findSilentNodes(reports: readonly JsonObject[], atMs: number): ReadonlySet<string> {
   const freshReports = reports
-    .flatMap((report) => parseUnresponsiveNodesReport(report) ?? [])
+    .flatMap((report) => parseSilentNodeReport(report) ?? [])
     .filter(({ renewed }) => Math.abs(atMs - Date.parse(renewed)) < freshMs)
   const silent = new Set(
     freshReports.flatMap(({ silentForMs, answered }) => (answered.length > 0 ? [...silentForMs.keys()] : [])),
@@ -211,7 +188,7 @@ function findSilentNodes(reports: readonly JsonObject[], atMs: number): Readonly
 const findSegment = (addresses: readonly Ip[], subnets: readonly string[]): string | undefined =>
   subnets.find((text) => {
     const subnet = parsePrefix(text)
-    if (subnet === undefined || subnet.length === getAddressLengthInBits(subnet.family)) return false
+    if (subnet === undefined || subnet.length === getAddressBits(subnet.family)) return false
     return addresses.some((ip) => prefixContains(subnet, ip))
   })
 
@@ -242,19 +219,18 @@ const readServiceFields = memoize((object: JsonObject): ServiceFields => {
     isLoadBalancer: type === "LoadBalancer",
     loadBalancerClass: asString(loadBalancerClass),
     key: `${asString(namespace)}/${asString(name)}`,
-    addresses: getLoadBalancerIngressIps(object),
+    addresses: getIngressAddresses(object),
     ports: asArray(ports)
       .filter(isObject)
       .map(({ port, protocol }) => `${Number(port)}/${asString(protocol) || "TCP"}`),
     createdMs: Date.parse(asString(creationTimestamp)) || undefined,
-    pool: asString(getObjectAt(annotations)[allocatedFromPoolAnnotation]) || undefined,
-    pendingReason:
-      asString(findCondition(object, addressAssignedConditionType)?.["message"]) || "no address assigned yet",
+    pool: asString(getObjectAt(annotations)[poolAnnotation]) || undefined,
+    pendingReason: asString(findCondition(object, addressConditionType)?.["message"]) || "no address assigned yet",
   })
 })
 
 interface ServiceContext {
-  readonly answering: ReadonlyMap<string, Layer2AnnouncingNode>
+  readonly answering: ReadonlyMap<string, Layer2Announcer>
   /** Returns false if the node's speaker is known to be down. */
   readonly mayRun: (node: string) => boolean
   /** False if the ServiceL2Status or ServiceBGPStatus objects cannot be read. */
@@ -265,12 +241,12 @@ interface ServiceContext {
   readonly cacheKey: string
 }
 
-const noAnnouncements: NodesReportingServiceAnnouncement = { layer2: [], bgp: [] }
+const noAnnouncements: ReportedAnnouncements = { layer2: [], bgp: [] }
 
 interface CachedService {
-  readonly reported: NodesReportingServiceAnnouncement
+  readonly reported: ReportedAnnouncements
   readonly contextKey: string
-  readonly model: ServiceDashboardViewModel
+  readonly model: ServiceModel
 }
 
 const serviceCache = new WeakMap<ServiceFields, CachedService>()
@@ -278,9 +254,9 @@ const serviceCache = new WeakMap<ServiceFields, CachedService>()
 /** Returns the view model of a Service. The cached view model is reused if its inputs have not changed. */
 function getServiceModel(
   fields: ServiceFields,
-  reported: NodesReportingServiceAnnouncement,
+  reported: ReportedAnnouncements,
   context: ServiceContext,
-): ServiceDashboardViewModel {
+): ServiceModel {
   if (fields.addresses.some((ip) => context.answering.has(ip))) return buildServiceModel(fields, reported, context)
   const before = serviceCache.get(fields)
   if (before !== undefined && before.reported === reported && before.contextKey === context.cacheKey)
@@ -292,9 +268,9 @@ function getServiceModel(
 
 function buildServiceModel(
   fields: ServiceFields,
-  { layer2: written, bgp }: NodesReportingServiceAnnouncement,
+  { layer2: written, bgp }: ReportedAnnouncements,
   context: ServiceContext,
-): ServiceDashboardViewModel {
+): ServiceModel {
   const { key, addresses, pool, ports, createdMs, pendingReason } = fields
   const { answering, down } = context
   // Find recent failovers of the Service's addresses, which the ServiceL2Status objects may not show yet.
@@ -331,9 +307,7 @@ function findAnnouncementProblem(
   return bgp > 0 ? "all BGP sessions of the announcing nodes are down" : "not announced by any node"
 }
 
-const buildRouterModels = ({
-  configuration: { peers },
-}: ParsedClusterObjects): readonly BgpRouterDashboardViewModel[] =>
+const buildRouterModels = ({ configuration: { peers } }: ParsedCluster): readonly RouterModel[] =>
   peers
     .map(({ name, spec }) => ({
       name,
@@ -342,10 +316,10 @@ const buildRouterModels = ({
     }))
     .sort(compareBy(({ name }) => name))
 
-function buildSessionModel(object: JsonObject, mayRun: ServiceContext["mayRun"]): BgpSessionDashboardViewModel {
-  const { node, peerName: router, bgpStatus, bfdStatus, establishedSince, lastError } = parseBgpSessionState(object)
+function buildSessionModel(object: JsonObject, mayRun: ServiceContext["mayRun"]): SessionModel {
+  const { node, peerName: router, bgpStatus, bfdStatus, establishedSince, lastError } = parseSessionState(object)
   const isRunning = mayRun(node)
-  const up = isRunning && isBgpSessionEstablished(bgpStatus)
+  const up = isRunning && isSessionUp(bgpStatus)
   const sinceMs = Date.parse(establishedSince)
   return omitUndefined({
     node,

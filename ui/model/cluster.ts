@@ -1,25 +1,21 @@
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
-import { toKubernetesObjectKey, type KubernetesObjectMap } from "../../admin/manifests/objects.ts"
-import type { SelectedKubernetesCluster } from "../../admin/connect/cluster.ts"
-import { findDaemons, type DaemonsTargetedByCliCommand } from "../../admin/connect/daemons.ts"
-import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
-import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { Layer2FailoverTracker } from "./takeovers.ts"
-import { watchClusterObjects } from "./follow.ts"
-import { watchEventHistory, type MergedDaemonEventHistory } from "./history.ts"
-import type { ClusterDashboardViewModel } from "./view-model.ts"
-import { buildClusterViewModel, type ClusterDashboardViewModelOptions } from "./build-view-model.ts"
-import { formatTestLabDisplayName } from "../../admin/connect/local-labs.ts"
-import {
-  getLoadBalancerIngressIps,
-  type ServiceFilterOptions,
-  createServiceFilter,
-} from "../../admin/connect/select-services.ts"
+import { toObjectKey, type ObjectSet } from "../../admin/manifests/objects.ts"
+import type { ClusterSelection } from "../../admin/connect/cluster.ts"
+import { findDaemons, type FoundDaemons } from "../../admin/connect/daemons.ts"
+import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
+import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
+import { TakeoverTracker } from "./takeovers.ts"
+import { watchObjects } from "./follow.ts"
+import { watchHistory, type MergedHistory } from "./history.ts"
+import type { ViewModel } from "./view-model.ts"
+import { buildViewModel, type ViewModelOptions } from "./build-view-model.ts"
+import { formatLabTitle } from "../../admin/connect/local-labs.ts"
+import { getIngressAddresses, type ServiceScope, createScopeFilter } from "../../admin/connect/select-services.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 export interface WatchClusterOptions {
-  readonly place: SelectedKubernetesCluster
-  readonly scope: ServiceFilterOptions
+  readonly place: ClusterSelection
+  readonly scope: ServiceScope
   /** Troupe's namespace. */
   readonly installNamespace: string
   /** The controller's `--lb-class`. Default: read from its Pod. */
@@ -27,32 +23,32 @@ export interface WatchClusterOptions {
 }
 
 /** The live state and the history of a cluster. */
-export interface WatchedClusterState {
+export interface WatchedCluster {
   /** The name to display for the cluster: the kubeconfig context or the lab's name, followed by any Service filters. */
   readonly title: string
-  readonly objects: KubernetesObjectMap
+  readonly objects: ObjectSet
   /** Returns true once the initial list request for every watched resource has succeeded or failed. */
   readonly isComplete: () => boolean
-  readonly model: () => ClusterDashboardViewModel
-  readonly past: MergedDaemonEventHistory
+  readonly model: () => ViewModel
+  readonly past: MergedHistory
   /** Finds the running controllers and speakers of the cluster. */
-  readonly daemons: () => Promise<DaemonsTargetedByCliCommand>
+  readonly daemons: () => Promise<FoundDaemons>
   readonly stop: () => Promise<void>
 }
 
 /** Watches a cluster's objects with the user's credentials, and calls `onChange` after each change. */
-export function watchClusterState(
-  cluster: ApiServerClient,
+export function watchCluster(
+  cluster: ApiClient,
   watchOptions: WatchClusterOptions,
   onChange: () => void,
-): WatchedClusterState {
+): WatchedCluster {
   const { place, scope, installNamespace, lbClass } = watchOptions
-  const name = place.lab === undefined ? cluster.context || cluster.server : formatTestLabDisplayName(place.lab)
+  const name = place.lab === undefined ? cluster.context || cluster.server : formatLabTitle(place.lab)
   const filters = [scope.namespace && `-n ${scope.namespace}`, scope.selector && `-l ${scope.selector}`].filter(Boolean)
   const title = [name, ...filters].join(" ")
-  const isInScope = filters.length > 0 ? createServiceFilter(scope) : undefined
-  const takeovers = new Layer2FailoverTracker(onChange)
-  const followed = watchClusterObjects(cluster, installNamespace, (object, before) => {
+  const isInScope = filters.length > 0 ? createScopeFilter(scope) : undefined
+  const takeovers = new TakeoverTracker(onChange)
+  const followed = watchObjects(cluster, installNamespace, (object, before) => {
     if (object?.["kind"] === "ServiceL2Status") takeovers.onStatusWritten(findServiceAddresses(objects, object))
     else if (object === undefined && before?.["kind"] === "ServiceL2Status")
       takeovers.onStatusDeleted(findServiceAddresses(objects, before), asString(getObjectAt(before, "status")["node"]))
@@ -60,7 +56,7 @@ export function watchClusterState(
   })
   const { objects, isComplete } = followed
   const daemons = () => findDaemons(cluster, place, { troupeNamespace: installNamespace })
-  const past = watchEventHistory(daemons, (entries) => {
+  const past = watchHistory(daemons, (entries) => {
     takeovers.record(entries)
     onChange()
   })
@@ -69,7 +65,7 @@ export function watchClusterState(
     objects,
     isComplete,
     model() {
-      const options = omitUndefined<ClusterDashboardViewModelOptions>({
+      const options = omitUndefined<ViewModelOptions>({
         cluster: title,
         installNamespace,
         isLab: place.lab !== undefined,
@@ -80,7 +76,7 @@ export function watchClusterState(
         answering: takeovers.answering,
         subnets: past.subnets,
       })
-      return buildClusterViewModel(objects, options)
+      return buildViewModel(objects, options)
     },
     past,
     daemons,
@@ -92,8 +88,8 @@ export function watchClusterState(
 }
 
 /** Returns the addresses of the Service that a status object, such as a ServiceL2Status, refers to. */
-function findServiceAddresses(objects: KubernetesObjectMap, status: JsonObject): readonly string[] {
+function findServiceAddresses(objects: ObjectSet, status: JsonObject): readonly string[] {
   const { serviceNamespace, serviceName } = getObjectAt(status, "status")
   const id = { kind: "Service", namespace: asString(serviceNamespace), name: asString(serviceName) }
-  return getLoadBalancerIngressIps(objects.get(toKubernetesObjectKey(id)))
+  return getIngressAddresses(objects.get(toObjectKey(id)))
 }

@@ -1,22 +1,22 @@
-import type { HistoryEntryWithReportingDaemon } from "../../actors/history/merge.ts"
-import { describeEventHistoryEntry, formatDaemonNameOfHistoryEntry } from "../../actors/history/describe.ts"
+import type { SourcedHistoryEntry } from "../../actors/history/merge.ts"
+import { describeEntry, formatEntrySource } from "../../actors/history/describe.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatList, pluralize } from "../../diagnosis/text.ts"
-import type { DashboardTimelineEvent } from "./view-model.ts"
+import type { TimelineEvent } from "./view-model.ts"
 
 /** History entries of the same type that occur within this time are shown as one event in the timeline. */
 const groupWithinMs = 2_000
 const maxDetails = 50
 
 /** The types of history entries that are shown with the severity `good`. */
-const good = new Set<HistoryEntryWithReportingDaemon["type"]>([
+const good = new Set<SourcedHistoryEntry["type"]>([
   "address-assigned",
   "announcement-started",
   "session-up",
   "path-up",
   "configuration-adopted",
 ])
-const bad = new Set<HistoryEntryWithReportingDaemon["type"]>([
+const bad = new Set<SourcedHistoryEntry["type"]>([
   "address-refused",
   "conflict",
   "split-brain",
@@ -26,12 +26,10 @@ const bad = new Set<HistoryEntryWithReportingDaemon["type"]>([
   "actor-crashed",
 ])
 
-type Group = [HistoryEntryWithReportingDaemon, ...HistoryEntryWithReportingDaemon[]]
+type Group = [SourcedHistoryEntry, ...SourcedHistoryEntry[]]
 
 /** Converts history entries to timeline events, oldest first. All entries of one failover become a single event. */
-export function toTimelineEvents(
-  entries: readonly HistoryEntryWithReportingDaemon[],
-): readonly DashboardTimelineEvent[] {
+export function toTimelineEvents(entries: readonly SourcedHistoryEntry[]): readonly TimelineEvent[] {
   const groups: Group[] = []
   const open = new Map<string, Group>()
   for (const entry of entries) {
@@ -52,7 +50,7 @@ export function toTimelineEvents(
   return groups.map(toEvent).sort((a, b) => a.atMs - b.atMs)
 }
 
-function toEvent(group: Group): DashboardTimelineEvent {
+function toEvent(group: Group): TimelineEvent {
   const [first] = group
   const isSingle = group.length === 1
   return omitUndefined({
@@ -67,12 +65,11 @@ function toEvent(group: Group): DashboardTimelineEvent {
   })
 }
 
-const describe = (entry: HistoryEntryWithReportingDaemon): string =>
-  describeEventHistoryEntry(entry, formatDaemonNameOfHistoryEntry(entry))
+const describe = (entry: SourcedHistoryEntry): string => describeEntry(entry, formatEntrySource(entry))
 
 function describeGroup(group: Group): string {
   const [first] = group
-  const names = [...new Set(group.map(formatDaemonNameOfHistoryEntry))].sort()
+  const names = [...new Set(group.map(formatEntrySource))].sort()
   const sources =
     names.length < 3 ? formatList(names) : pluralize(names.length, names.includes("controller") ? "daemon" : "node")
   const ips = [...new Set(group.flatMap((entry) => ("ips" in entry ? entry.ips : [])))]
@@ -81,7 +78,7 @@ function describeGroup(group: Group): string {
   const services = keys.length === 1 ? keys.join() : pluralize(keys.length, "Service")
   const protocol = "protocol" in first && first.protocol === "bgp" ? "BGP" : "layer 2"
   const peer = "peer" in first ? first.peer : ""
-  const texts: Partial<Record<HistoryEntryWithReportingDaemon["type"], string>> = {
+  const texts: Partial<Record<SourcedHistoryEntry["type"], string>> = {
     "taken-over": `${addresses} failed over from ${"from" in first ? first.from : ""} to ${sources}`,
     "handed-back": `${sources} returned ${addresses}`,
     "handed-over": `${sources} handed over ${addresses}`,

@@ -1,17 +1,17 @@
-import { listApiResourcesToReadForDryRun } from "../../admin/manifests/cluster.ts"
-import { toKubernetesObjectKey, type KubernetesObjectMap } from "../../admin/manifests/objects.ts"
-import { listApiResourcesWrittenBySpeakers } from "../../admin/manifests/reported-status.ts"
-import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
-import { metallbCollection, unresponsiveNodesReportCollection } from "../../kubernetes/client/collections.ts"
-import { type Informer, startInformer } from "../../kubernetes/client/informer.ts"
-import type { JsonObject } from "../../kubernetes/client/json.ts"
-import { noOpApiClientLogger } from "../../kubernetes/client/log.ts"
-import { systemClock } from "../../kubernetes/client/time.ts"
+import { listCollectionsToRead } from "../../admin/manifests/cluster.ts"
+import { toObjectKey, type ObjectSet } from "../../admin/manifests/objects.ts"
+import { listStatusCollections } from "../../admin/manifests/reported-status.ts"
+import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
+import { metallbCollection, silentNodeCollection } from "../../kubernetes/client/connection/collections.ts"
+import { type Informer, startInformer } from "../../kubernetes/client/watch/informer.ts"
+import type { JsonObject } from "../../kubernetes/client/connection/json.ts"
+import { noLog } from "../../kubernetes/client/connection/log.ts"
+import { systemClock } from "../../kubernetes/client/connection/time.ts"
 import { setOrDelete } from "../../common/collections.ts"
 
 /** The objects of a cluster, kept up to date by watches. */
-export interface WatchedClusterObjects {
-  readonly objects: KubernetesObjectMap
+export interface WatchedObjects {
+  readonly objects: ObjectSet
   /** Returns the error for each resource kind that cannot be read at the moment. */
   readonly readErrors: () => ReadonlyMap<string, string>
   /** Returns true once the initial list request for every watched resource has succeeded or failed. */
@@ -20,23 +20,23 @@ export interface WatchedClusterObjects {
 }
 
 /** Watches Services, nodes, the configuration and the status objects. `onChange` receives the new and the old object. */
-export function watchClusterObjects(
-  cluster: ApiServerClient,
+export function watchObjects(
+  cluster: ApiClient,
   installNamespace: string,
   onChange: (object?: JsonObject, before?: JsonObject) => void,
-): WatchedClusterObjects {
+): WatchedObjects {
   const objects = new Map<string, JsonObject>()
 
-  const { essential, useful } = listApiResourcesToReadForDryRun(installNamespace, "everything")
+  const { essential, useful } = listCollectionsToRead(installNamespace, "everything")
   const reports = [
-    ...listApiResourcesWrittenBySpeakers(installNamespace),
-    unresponsiveNodesReportCollection(installNamespace),
+    ...listStatusCollections(installNamespace),
+    silentNodeCollection(installNamespace),
     metallbCollection(installNamespace, "configurationstates", "ConfigurationState"),
   ]
   const feeds = [...essential, ...useful, ...reports].map((collection) => {
     const { apiVersion, kind } = collection
     const keep = (object: JsonObject): JsonObject => ({ ...object, apiVersion, kind })
-    const feed = startInformer({ cluster, collection, keep, log: noOpApiClientLogger, time: systemClock })
+    const feed = startInformer({ cluster, collection, keep, log: noLog, time: systemClock })
     feed.listen({
       changed(key, object) {
         const id = toObjectSetKey(kind, key)
@@ -70,7 +70,7 @@ export function watchClusterObjects(
 /** Converts a watch key (`namespace/name` or `name`) to a key that includes the kind: `Kind namespace/name`. */
 function toObjectSetKey(kind: string, key: string): string {
   const [name = "", namespace = ""] = key.split("/").reverse()
-  return toKubernetesObjectKey({ kind, namespace, name })
+  return toObjectKey({ kind, namespace, name })
 }
 
 function listReadErrors({ connection, isListed }: Informer<JsonObject>): readonly string[] {

@@ -1,8 +1,8 @@
-import type { HistoryEntryWithReportingDaemon } from "../../actors/history/merge.ts"
+import type { SourcedHistoryEntry } from "../../actors/history/merge.ts"
 import { parseAddressRange } from "../../config/pools.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
-import type { PoolDashboardViewModel, AddressRangeDashboardViewModel } from "./view-model.ts"
+import type { PoolModel, RangeModel } from "./view-model.ts"
 
 /** The minimum time span of event history that is needed to forecast when a pool will be full. */
 const minHistoryMs = 86_400_000
@@ -12,8 +12,8 @@ const minHistoryMs = 86_400_000
  * growing or the history is too short.
  */
 export function estimatePoolExhaustionMs(
-  { ranges }: Pick<PoolDashboardViewModel, "ranges">,
-  entries: readonly HistoryEntryWithReportingDaemon[],
+  { ranges }: Pick<PoolModel, "ranges">,
+  entries: readonly SourcedHistoryEntry[],
   nowMs: number,
 ): number | undefined {
   const pastMs = nowMs - (entries[0]?.atMs ?? nowMs)
@@ -27,10 +27,7 @@ export function estimatePoolExhaustionMs(
 }
 
 /** Returns how many more addresses of the range were assigned than released in the given event history. */
-function countGrowth(
-  { text }: AddressRangeDashboardViewModel,
-  entries: readonly HistoryEntryWithReportingDaemon[],
-): number {
+function countGrowth({ text }: RangeModel, entries: readonly SourcedHistoryEntry[]): number {
   const blocks = parseAddressRange(text)
   if (!blocks.ok) return 0
   let growth = 0

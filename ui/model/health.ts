@@ -1,15 +1,9 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type DiagnosticCheckOutcome, summarizeDiagnosticChecks } from "../../diagnosis/summary.ts"
+import { type CheckOutcome, summarizeChecks } from "../../diagnosis/summary.ts"
 import { formatList, pluralize } from "../../diagnosis/text.ts"
-import type {
-  ClusterHealth,
-  ClusterHealthSummaryItem,
-  NodeDashboardViewModel,
-  ClusterDashboardViewModel,
-} from "./view-model.ts"
+import type { ClusterHealth, HealthItem, NodeModel, ViewModel } from "./view-model.ts"
 
-export interface ClusterHealthInput
-  extends Pick<ClusterDashboardViewModel, "nodes" | "services" | "routers" | "sessions"> {
+export interface HealthInput extends Pick<ViewModel, "nodes" | "services" | "routers" | "sessions"> {
   /** True if a controller Pod is ready. Undefined if Pods cannot be read, or if the cluster is Troupe's local test cluster. */
   readonly hasReadyController: boolean | undefined
   readonly configurationErrors: readonly string[]
@@ -17,7 +11,7 @@ export interface ClusterHealthInput
   readonly readErrors: readonly string[]
 }
 
-type LinkedCheck = DiagnosticCheckOutcome & Pick<ClusterHealthSummaryItem, "view" | "service">
+type LinkedCheck = CheckOutcome & Pick<HealthItem, "view" | "service">
 
 const severities = { works: "good", broken: "bad", unknown: "warn" } as const
 const maxProblems = 200
@@ -26,10 +20,10 @@ const maxProblems = 200
  * Computes the cluster's overall health, by the same rules as `troupe status` and `troupe diagnose`. A cause that affects
  * several objects counts as one problem.
  */
-export function assessClusterHealth(input: ClusterHealthInput): ClusterHealth {
+export function assessHealth(input: HealthInput): ClusterHealth {
   const checks = [...checkCluster(input), ...checkSessions(input), ...checkServices(input)]
-  const { state, failed } = summarizeDiagnosticChecks(checks)
-  const listItems = (wanted: DiagnosticCheckOutcome["result"], severity: ClusterHealthSummaryItem["severity"]) =>
+  const { state, failed } = summarizeChecks(checks)
+  const listItems = (wanted: CheckOutcome["result"], severity: HealthItem["severity"]) =>
     checks.flatMap(({ result, message, ...link }) => (result === wanted ? [{ text: message, severity, ...link }] : []))
   return {
     headline: {
@@ -43,13 +37,13 @@ export function assessClusterHealth(input: ClusterHealthInput): ClusterHealth {
   }
 }
 
-function buildCounts({ services, nodes, sessions }: ClusterHealthInput): readonly ClusterHealthSummaryItem[] {
+function buildCounts({ services, nodes, sessions }: HealthInput): readonly HealthItem[] {
   const count = <T>(
-    view: ClusterHealthSummaryItem["view"],
+    view: HealthItem["view"],
     label: string,
     all: readonly T[],
     isGood: (item: T) => boolean,
-  ): ClusterHealthSummaryItem[] => {
+  ): HealthItem[] => {
     const good = all.filter(isGood).length
     const text = `${good.toLocaleString("en")}/${all.length.toLocaleString("en")} ${label}`
     return all.length === 0 ? [] : [{ view, text, severity: good === all.length ? "plain" : "bad" }]
@@ -73,9 +67,9 @@ function* checkCluster({
   hasReadyController,
   configurationErrors,
   readErrors,
-}: ClusterHealthInput): Iterable<LinkedCheck> {
+}: HealthInput): Iterable<LinkedCheck> {
   const toFailure = (message: string): LinkedCheck => ({ result: "failed", message, view: "map" })
-  const formatNodes = (state: NodeDashboardViewModel["speaker"]) =>
+  const formatNodes = (state: NodeModel["speaker"]) =>
     formatList(nodes.flatMap(({ name, speaker }) => (speaker === state ? name : [])))
   if (hasReadyController === false) yield toFailure("No controller is ready")
   for (const error of new Set(configurationErrors))
@@ -88,7 +82,7 @@ function* checkCluster({
   for (const error of new Set(readErrors)) yield { result: "unknown", message: `Cannot read ${error}`, view: "map" }
 }
 
-function* checkSessions({ routers, sessions, nodes, readErrors }: ClusterHealthInput): Iterable<LinkedCheck> {
+function* checkSessions({ routers, sessions, nodes, readErrors }: HealthInput): Iterable<LinkedCheck> {
   // If a speaker is down, report that as one problem. Do not also report each of its BGP sessions as down.
   const running = new Set(
     nodes.flatMap(({ name, speaker }) => (speaker === "ready" || speaker === "not-known" ? name : [])),
@@ -106,7 +100,7 @@ function* checkSessions({ routers, sessions, nodes, readErrors }: ClusterHealthI
       yield { result: "unknown", message: `No speaker reports a BGP session to ${name}`, view: "sessions" }
 }
 
-function* checkServices({ services }: ClusterHealthInput): Iterable<LinkedCheck> {
+function* checkServices({ services }: HealthInput): Iterable<LinkedCheck> {
   const broken = services.filter(({ problem }) => problem !== undefined)
   for (const [problem, all] of Map.groupBy(broken, (service) => service.problem)) {
     const keys = all.map(({ key }) => key)

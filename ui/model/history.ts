@@ -1,32 +1,32 @@
-import { doesEventMentionAnyName } from "../../actors/history/entry.ts"
-import { mergeHistories, type HistoryEntryWithReportingDaemon } from "../../actors/history/merge.ts"
-import { reconstructPastAnnouncements } from "../../actors/history/historical-state.ts"
+import { mentionsAny } from "../../actors/history/entry.ts"
+import { mergeHistories, type SourcedHistoryEntry } from "../../actors/history/merge.ts"
+import { reconstructState } from "../../actors/history/historical-state.ts"
 import { toTimelineEvents } from "./events.ts"
 import {
-  expandServiceNameToItsAddresses,
-  tryFetchDaemonEventHistory,
-  type EventHistoryFetchedFromDaemon,
-  filterHistoryByService,
+  expandSubjectToAddresses,
+  tryFetchHistory,
+  type HistoryResponse,
+  filterByService,
 } from "../../admin/history.ts"
-import type { ControllerOrSpeakerProcess, DaemonsTargetedByCliCommand } from "../../admin/connect/daemons.ts"
+import type { Daemon, FoundDaemons } from "../../admin/connect/daemons.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { estimatePoolExhaustionMs } from "./forecast.ts"
-import type { DashboardEventTimeline, ClusterDashboardViewModel, BgpSessionHistory } from "./view-model.ts"
-import { buildHistoricalClusterViewModel } from "./past-view-model.ts"
+import type { Timeline, ViewModel, BgpSessionHistory } from "./view-model.ts"
+import { buildPastViewModel } from "./past-view-model.ts"
 
 /** The event histories of all controllers and speakers, merged and kept up to date. */
-export interface MergedDaemonEventHistory {
+export interface MergedHistory {
   /** Returns the latest `count` entries of the event history, oldest first. */
-  readonly newest: (count: number) => readonly HistoryEntryWithReportingDaemon[]
+  readonly newest: (count: number) => readonly SourcedHistoryEntry[]
   /** Returns the events that concern the named address, Service, node or router. If the name is empty, returns all events. */
-  readonly getTimeline: (name: string) => DashboardEventTimeline
+  readonly getTimeline: (name: string) => Timeline
   /** Returns the cluster's view model as it was at `atMs`, a past time in Unix milliseconds. */
-  readonly model: (atMs: number, now: ClusterDashboardViewModel) => ClusterDashboardViewModel
+  readonly model: (atMs: number, now: ViewModel) => ViewModel
   readonly sessions: () => readonly BgpSessionHistory[]
   /** The subnets of each node's interfaces, by node name. */
   readonly subnets: ReadonlyMap<string, readonly string[]>
   /** Returns the estimated milliseconds until a pool has no free address, for each pool whose usage is growing. */
-  readonly fullInMs: (now: ClusterDashboardViewModel) => Readonly<Record<string, number>>
+  readonly fullInMs: (now: ViewModel) => Readonly<Record<string, number>>
   readonly stop: () => void
 }
 
@@ -45,10 +45,10 @@ const discoveryIntervalMs = 30_000
 const discoveryRetryMs = 2_000
 
 /** Long-polls the histories of all daemons, and calls `onEntries` with each batch of new entries. */
-export function watchEventHistory(
-  find: () => Promise<DaemonsTargetedByCliCommand>,
-  onEntries: (pending: readonly HistoryEntryWithReportingDaemon[]) => void,
-): MergedDaemonEventHistory {
+export function watchHistory(
+  find: () => Promise<FoundDaemons>,
+  onEntries: (pending: readonly SourcedHistoryEntry[]) => void,
+): MergedHistory {
   const startMs = Date.now()
   const following = new Set<string>()
   /** For each daemon, the cursor from which its next history request continues. */
@@ -56,8 +56,8 @@ export function watchEventHistory(
   const errors = new Map<string, string>()
   const subnets = new Map<string, readonly string[]>()
   let missing: readonly string[] = []
-  let entries: readonly HistoryEntryWithReportingDaemon[] = []
-  let pending: EventHistoryFetchedFromDaemon[] = []
+  let entries: readonly SourcedHistoryEntry[] = []
+  let pending: HistoryResponse[] = []
   let timer: NodeJS.Timeout | undefined
   /** Stops polling the daemons for their event histories, and aborts pending requests, which would keep the process alive. */
   const stopped = new AbortController()
@@ -68,21 +68,19 @@ export function watchEventHistory(
   }
 
   async function discover(): Promise<void> {
-    const found = await find().catch(
-      (thrown: Error): DaemonsTargetedByCliCommand => ({ daemons: [], missing: [thrown.message] }),
-    )
+    const found = await find().catch((thrown: Error): FoundDaemons => ({ daemons: [], missing: [thrown.message] }))
     if (stopped.signal.aborted) return
     missing = found.missing
     scheduleDiscovery(found.daemons.length === 0 ? discoveryRetryMs : discoveryIntervalMs)
     for (const daemon of found.daemons.slice(0, maxFollowed)) if (!following.has(daemon.name)) void follow(daemon)
   }
 
-  async function follow(daemon: ControllerOrSpeakerProcess): Promise<void> {
+  async function follow(daemon: Daemon): Promise<void> {
     const { name } = daemon
     following.add(name)
     while (!stopped.signal.aborted) {
       const after = next.get(name)
-      const response = await tryFetchDaemonEventHistory(
+      const response = await tryFetchHistory(
         daemon,
         omitUndefined({
           subjects: [],
@@ -126,7 +124,7 @@ export function watchEventHistory(
         errors: [...missing, ...errors.values()],
       }
     },
-    model: (atMs, now) => buildHistoricalClusterViewModel(reconstructPastAnnouncements(entries, atMs), atMs, now),
+    model: (atMs, now) => buildPastViewModel(reconstructState(entries, atMs), atMs, now),
     sessions: () => buildSessionHistories(entries),
     subnets,
     fullInMs: ({ pools, atMs }) =>
@@ -140,17 +138,12 @@ export function watchEventHistory(
   }
 }
 
-function findEntries(
-  name: string,
-  entries: readonly HistoryEntryWithReportingDaemon[],
-): readonly HistoryEntryWithReportingDaemon[] {
-  const names = expandServiceNameToItsAddresses(name, entries)
-  return filterHistoryByService(name, entries).filter(
-    (entry) => entry.by === name || doesEventMentionAnyName(entry, names),
-  )
+function findEntries(name: string, entries: readonly SourcedHistoryEntry[]): readonly SourcedHistoryEntry[] {
+  const names = expandSubjectToAddresses(name, entries)
+  return filterByService(name, entries).filter((entry) => entry.by === name || mentionsAny(entry, names))
 }
 
-function buildSessionHistories(entries: readonly HistoryEntryWithReportingDaemon[]): readonly BgpSessionHistory[] {
+function buildSessionHistories(entries: readonly SourcedHistoryEntry[]): readonly BgpSessionHistory[] {
   const sessions = new Map<string, { node: string; router: string; changes: { atMs: number; up: boolean }[] }>()
   for (const { atMs, by: node, ...entry } of entries) {
     if (entry.type === "session-up" || entry.type === "session-down") {

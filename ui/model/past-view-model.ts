@@ -1,14 +1,10 @@
-import type { PastServiceAnnouncements } from "../../actors/history/historical-state.ts"
+import type { HistoricalState } from "../../actors/history/historical-state.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ClusterDashboardViewModel, ServiceDashboardViewModel } from "./view-model.ts"
+import type { ViewModel, ServiceModel } from "./view-model.ts"
 
 /** Builds a view model of the cluster as it was at `atMs`. Nodes and routers have no history, so the current ones are used. */
-export function buildHistoricalClusterViewModel(
-  { addresses, sessions }: PastServiceAnnouncements,
-  atMs: number,
-  now: ClusterDashboardViewModel,
-): ClusterDashboardViewModel {
-  const services = new Map<string, ServiceDashboardViewModel>()
+export function buildPastViewModel({ addresses, sessions }: HistoricalState, atMs: number, now: ViewModel): ViewModel {
+  const services = new Map<string, ServiceModel>()
   const pools = new Map(now.services.map(({ key, pool }) => [key, pool]))
   for (const [ip, { services: keys, layer2, bgp }] of addresses)
     for (const key of keys) {

@@ -1,20 +1,20 @@
 import { countPoolCapacity } from "../../decisions/allocation/capacity.ts"
-import { findConfigurationWarnings } from "../../admin/manifests/warnings.ts"
-import type { MetallbConfigResources } from "../../config/objects.ts"
+import { findConfigWarnings } from "../../admin/manifests/warnings.ts"
+import type { ConfigResources } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
-import { type ParsedPool, parseIpAddressPools } from "../../config/pools.ts"
+import { type ParsedPool, parsePools } from "../../config/pools.ts"
 import { type Ip, ipToNumber, parseIp } from "../../protocols/ip.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import type { Prefix } from "../../protocols/prefix.ts"
-import type { PoolDashboardViewModel, AddressRangeDashboardViewModel, ServiceDashboardViewModel } from "./view-model.ts"
+import type { PoolModel, RangeModel, ServiceModel } from "./view-model.ts"
 
 /** Returns the pools with their assigned addresses, in name order. */
-export function buildPoolViewModels(
-  configuration: MetallbConfigResources,
-  services: readonly ServiceDashboardViewModel[],
-): readonly PoolDashboardViewModel[] {
+export function buildPoolModels(
+  configuration: ConfigResources,
+  services: readonly ServiceModel[],
+): readonly PoolModel[] {
   const errors: ValidationError[] = []
-  const drafts = [...parseIpAddressPools(configuration.pools, configuration.namespaces, errors).values()]
+  const drafts = [...parsePools(configuration.pools, configuration.namespaces, errors).values()]
   const ranges = drafts.flatMap((draft) => draft.entries.map((entry) => createRangeUsage(entry, draft)))
   for (const ip of new Set(services.flatMap(({ addresses }) => addresses))) {
     const address = parseIp(ip)
@@ -22,7 +22,7 @@ export function buildPoolViewModels(
   }
   const invalid = Map.groupBy(errors, ({ object }) => object.name)
   const warnings = Map.groupBy(
-    [...findConfigurationWarnings(configuration)].filter(({ object }) => object.kind === "IPAddressPool"),
+    [...findConfigWarnings(configuration)].filter(({ object }) => object.kind === "IPAddressPool"),
     ({ object }) => object.name,
   )
   const names = [...new Set([...drafts.map(({ name }) => name), ...invalid.keys()])].sort()
@@ -35,7 +35,7 @@ export function buildPoolViewModels(
   }))
 }
 
-const sumUsage = (ranges: readonly RangeUsage[]): PoolDashboardViewModel["usage"] =>
+const sumUsage = (ranges: readonly RangeUsage[]): PoolModel["usage"] =>
   [...Map.groupBy(ranges, ({ family }) => family)].map(([family, all]) => ({
     family: family === "ipv4" ? "IPv4" : "IPv6",
     size: all.reduce((sum, { model }) => sum + model.size, 0),
@@ -47,7 +47,7 @@ interface RangeUsage {
   readonly first: bigint
   readonly last: bigint
   readonly family: Prefix["family"]
-  readonly model: AddressRangeDashboardViewModel & { readonly taken: { ip: string; offset: number }[] }
+  readonly model: RangeModel & { readonly taken: { ip: string; offset: number }[] }
 }
 
 function createRangeUsage(

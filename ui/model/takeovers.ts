@@ -1,10 +1,10 @@
-import type { HistoryEntryWithReportingDaemon } from "../../actors/history/merge.ts"
+import type { SourcedHistoryEntry } from "../../actors/history/merge.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 const betweenStatusesMs = 1_000
 
 /** The node that answers ARP and NDP for an address. */
-export interface Layer2AnnouncingNode {
+export interface Layer2Announcer {
   readonly node: string
   /** The reason why the node took over the address, if the history records one. */
   readonly reason?: string
@@ -14,19 +14,19 @@ export interface Layer2AnnouncingNode {
  * Tracks the layer 2 failovers that speakers record, so that the UI shows them at once. ServiceL2Status objects lag by
  * about 5 s.
  */
-export class Layer2FailoverTracker {
-  readonly #answering = new Map<string, Layer2AnnouncingNode>()
+export class TakeoverTracker {
+  readonly #answering = new Map<string, Layer2Announcer>()
   readonly #onChange: () => void
 
   constructor(onChange: () => void) {
     this.#onChange = onChange
   }
 
-  get answering(): ReadonlyMap<string, Layer2AnnouncingNode> {
+  get answering(): ReadonlyMap<string, Layer2Announcer> {
     return this.#answering
   }
 
-  record(entries: readonly HistoryEntryWithReportingDaemon[]): void {
+  record(entries: readonly SourcedHistoryEntry[]): void {
     for (const entry of entries)
       if (entry.type === "taken-over")
         this.#set(entry.ips, omitUndefined({ node: entry.by, reason: entry.reason || undefined }))
@@ -55,7 +55,7 @@ export class Layer2FailoverTracker {
     }, betweenStatusesMs).unref()
   }
 
-  #set(ips: readonly string[], answering: Layer2AnnouncingNode): void {
+  #set(ips: readonly string[], answering: Layer2Announcer): void {
     for (const ip of ips) this.#answering.set(ip, answering)
     this.#onChange()
   }

@@ -1,35 +1,35 @@
 /** The cluster state that the web dashboard and `troupe top` show. It is sent to the browser as JSON. */
-export interface ClusterDashboardViewModel {
+export interface ViewModel {
   /** The name to display for the cluster: the kubeconfig context or the lab's name, followed by any Service filters. */
   readonly cluster: string
   /** The time at which the cluster was in this state, in Unix milliseconds. */
   readonly atMs: number
   /** The nodes of the cluster. Like the other lists, it is sorted by name. */
-  readonly nodes: readonly NodeDashboardViewModel[]
-  readonly services: readonly ServiceDashboardViewModel[]
-  readonly pools: readonly PoolDashboardViewModel[]
-  readonly routers: readonly BgpRouterDashboardViewModel[]
-  readonly sessions: readonly BgpSessionDashboardViewModel[]
+  readonly nodes: readonly NodeModel[]
+  readonly services: readonly ServiceModel[]
+  readonly pools: readonly PoolModel[]
+  readonly routers: readonly RouterModel[]
+  readonly sessions: readonly SessionModel[]
   readonly health: ClusterHealth
   /** The faults that the user can inject from the dashboard. Present only in `troupe lab`. */
-  readonly experiments?: readonly LabFaultInjectionAction[]
+  readonly experiments?: readonly InjectableFault[]
 }
 
 /** The overall health that the dashboard and `troupe top` show. It is derived from API objects, without network tests. */
 export interface ClusterHealth {
   /** The overall state in a few words, such as "No problems found" or "3 problems". */
   readonly headline: string
-  readonly severity: DisplaySeverity
+  readonly severity: Severity
   /** The key figures of the cluster, such as "21/24 BGP sessions up". */
-  readonly counts: readonly ClusterHealthSummaryItem[]
+  readonly counts: readonly HealthItem[]
   /** The cluster health checks that failed, followed by the checks that could not be completed. */
-  readonly problems: readonly ClusterHealthSummaryItem[]
+  readonly problems: readonly HealthItem[]
 }
 
 /** One line of the health summary: a count such as "21/24 BGP sessions up", or a problem. It links to the details. */
-export interface ClusterHealthSummaryItem {
+export interface HealthItem {
   readonly text: string
-  readonly severity: DisplaySeverity
+  readonly severity: Severity
   /** The dashboard page that this line of the health summary links to. */
   readonly view: "map" | "services" | "pools" | "sessions"
   /** The Service's `namespace/name`, if this line of the health summary concerns exactly one Service. */
@@ -37,22 +37,22 @@ export interface ClusterHealthSummaryItem {
 }
 
 /** The severity of a problem or event. The dashboard uses it as a CSS class. */
-export type DisplaySeverity = "good" | "warn" | "bad" | "plain"
+export type Severity = "good" | "warn" | "bad" | "plain"
 
 /** The changes between two versions of the cluster data that the dashboard displays. */
-export interface ClusterViewModelUpdate {
+export interface ViewModelUpdate {
   readonly version: string
   /** True if the update contains the whole view model instead of only the changes. */
   readonly isFull: boolean
-  readonly model: Partial<Omit<ClusterDashboardViewModel, "services">>
+  readonly model: Partial<Omit<ViewModel, "services">>
   /** The Services that were added or changed since the previous version. */
-  readonly services: readonly ServiceDashboardViewModel[]
+  readonly services: readonly ServiceModel[]
   /** The `namespace/name` of each Service that was removed since the previous version of the view model. */
   readonly removed: readonly string[]
 }
 
 /** A node with the state of its speaker. */
-export interface NodeDashboardViewModel {
+export interface NodeModel {
   readonly name: string
   readonly addresses: readonly string[]
   /** The state of the node's speaker. */
@@ -72,7 +72,7 @@ export interface NodeDashboardViewModel {
 }
 
 /** The data that the dashboard displays for one Service of type LoadBalancer. */
-export interface ServiceDashboardViewModel {
+export interface ServiceModel {
   /** The Service's `namespace/name`. */
   readonly key: string
   readonly addresses: readonly string[]
@@ -94,10 +94,10 @@ export interface ServiceDashboardViewModel {
 }
 
 /** An IPAddressPool with its assigned addresses. */
-export interface PoolDashboardViewModel {
+export interface PoolModel {
   readonly name: string
   readonly autoAssign: boolean
-  readonly ranges: readonly AddressRangeDashboardViewModel[]
+  readonly ranges: readonly RangeModel[]
   /** Totals over all ranges, for each address family that the pool has. */
   readonly usage: readonly { readonly family: "IPv4" | "IPv6"; readonly size: number; readonly assigned: number }[]
   /** The validation errors and warnings for this pool. */
@@ -105,7 +105,7 @@ export interface PoolDashboardViewModel {
 }
 
 /** One address range of an IPAddressPool: an entry of its `spec.addresses`. */
-export interface AddressRangeDashboardViewModel {
+export interface RangeModel {
   readonly text: string
   readonly first: string
   /** Number of addresses in the range. */
@@ -122,14 +122,14 @@ interface AssignedAddress {
 }
 
 /** A BGP router, as a BGPPeer resource describes it. */
-export interface BgpRouterDashboardViewModel {
+export interface RouterModel {
   readonly name: string
   readonly address: string
   readonly asn: string
 }
 
 /** A BGP session of one node with one router. */
-export interface BgpSessionDashboardViewModel {
+export interface SessionModel {
   readonly node: string
   readonly router: string
   readonly up: boolean
@@ -142,10 +142,10 @@ export interface BgpSessionDashboardViewModel {
 }
 
 /** An event in the cluster's past, such as a failover, as the dashboard's timeline shows it. */
-export interface DashboardTimelineEvent {
+export interface TimelineEvent {
   /** The time of the event, in Unix milliseconds. */
   readonly atMs: number
-  readonly severity: DisplaySeverity
+  readonly severity: Severity
   readonly text: string
   readonly reason?: string
   /** The descriptions of up to 50 individual changes that this event summarizes. Absent for a single change. */
@@ -155,9 +155,9 @@ export interface DashboardTimelineEvent {
 }
 
 /** The past events of the cluster, or of one object. */
-export interface DashboardEventTimeline {
+export interface Timeline {
   /** The events, newest first. */
-  readonly events: readonly DashboardTimelineEvent[]
+  readonly events: readonly TimelineEvent[]
   /** The total number of matching events. It can exceed the length of `events`, which is limited. */
   readonly count: number
   /** One error for each daemon whose history could not be read. */
@@ -173,7 +173,7 @@ export interface BgpSessionHistory {
 }
 
 /** A fault that can be injected in a lab. */
-export interface LabFaultInjectionAction {
+export interface InjectableFault {
   readonly target: "speaker" | "link" | "gossip"
   readonly node: string
   readonly isBroken: boolean

@@ -1,29 +1,25 @@
 import { once } from "node:events"
 import { setTimeout } from "node:timers/promises"
-import {
-  type ClusterSelectionOptions,
-  selectKubeconfigOrRunningTestLab,
-  withClusterClient,
-} from "../../admin/connect/cluster.ts"
-import type { ServiceFilterOptions } from "../../admin/connect/select-services.ts"
+import { type ClusterOptions, selectCluster, withCluster } from "../../admin/connect/cluster.ts"
+import type { ServiceScope } from "../../admin/connect/select-services.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { describeSystemError } from "../../common/output.ts"
-import { watchClusterState } from "../model/cluster.ts"
+import { watchCluster } from "../model/cluster.ts"
 import { toTimelineEvents } from "../model/events.ts"
-import { renderTerminalUi, type TerminalDashboardData } from "./screen.ts"
+import { renderScreen, type ScreenContent } from "./screen.ts"
 import { openTerminal } from "./terminal.ts"
-import { initialTerminalViewState, applyKeyPressToTerminalView } from "./view-state.ts"
+import { initialViewState, applyKey } from "./view-state.ts"
 
 /** The flags of `troupe top`. */
-export interface TerminalUiOptions extends ClusterSelectionOptions, ServiceFilterOptions {
+export interface TopOptions extends ClusterOptions, ServiceScope {
   readonly troupeNamespace: string
   readonly lbClass?: string
 }
 
 /** The additional content and keyboard shortcuts that `troupe lab` adds to the `troupe top` screen. */
-export interface TerminalUiBannerAndShortcuts {
+export interface LabScreenExtension {
   /** Returns the test cluster's latest HTTP results (from its client) and routes (from its router). Called twice a second. */
-  readonly observe: () => Promise<Pick<TerminalDashboardData, "client" | "routes">>
+  readonly observe: () => Promise<Pick<ScreenContent, "client" | "routes">>
   readonly keys: Readonly<Record<string, KeyboardShortcut>>
   /** Lines of text that are always shown above the footer. */
   readonly banner: readonly string[]
@@ -47,21 +43,17 @@ const maxEntries = 5_000
 const maxEventAgeMs = 3_600_000
 
 /** Shows the `troupe top` screen until the user quits or the signal `stopped` is aborted. */
-export async function runTerminalUi(
-  options: TerminalUiOptions,
-  stopped: AbortSignal,
-  bannerAndShortcuts?: TerminalUiBannerAndShortcuts,
-): Promise<void> {
+export async function runTop(options: TopOptions, stopped: AbortSignal, extension?: LabScreenExtension): Promise<void> {
   const { troupeNamespace: installNamespace, lbClass } = options
-  const place = await selectKubeconfigOrRunningTestLab(options)
-  await withClusterClient(options, async (cluster) => {
+  const place = await selectCluster(options)
+  await withCluster(options, async (cluster) => {
     const oldestMs = Date.now() - maxEventAgeMs
     const quit = new AbortController()
     const ended = AbortSignal.any([quit.signal, stopped])
-    const { banner = [], hints = [], keys: actions = {} } = bannerAndShortcuts ?? {}
+    const { banner = [], hints = [], keys: actions = {} } = extension ?? {}
     const keys = Object.entries(actions).map(([key, { label }]) => [key, label] as const)
-    let content: TerminalDashboardData = { model: undefined, events: [], keys, banner, hints }
-    let state = initialTerminalViewState
+    let content: ScreenContent = { model: undefined, events: [], keys, banner, hints }
+    let state = initialViewState
     let isStale = true
     let timer: NodeJS.Timeout | undefined
     let lastAction = Promise.resolve()
@@ -74,11 +66,11 @@ export async function runTerminalUi(
         content = { ...content, model: followed.model(), events }
         isStale = false
       }
-      const { lines, from } = renderTerminalUi(content, state, terminal.size())
+      const { lines, from } = renderScreen(content, state, terminal.size())
       state = { ...state, from }
       terminal.draw(lines)
     }
-    function update(change: Partial<TerminalDashboardData>): void {
+    function update(change: Partial<ScreenContent>): void {
       content = { ...content, ...change }
       if (!ended.aborted) timer ??= globalThis.setTimeout(draw, redrawDelayMs)
     }
@@ -86,14 +78,14 @@ export async function runTerminalUi(
       isStale = true
       update({})
     }
-    async function keepObserving({ observe }: TerminalUiBannerAndShortcuts): Promise<void> {
+    async function keepObserving({ observe }: LabScreenExtension): Promise<void> {
       while (!ended.aborted) {
         update(await observe().catch(() => ({})))
         await setTimeout(observeIntervalMs)
       }
     }
     const showMessage = (text: string) => update({ banner: [...banner, text] })
-    const followed = watchClusterState(
+    const followed = watchCluster(
       cluster,
       omitUndefined({ place, scope: options, installNamespace, lbClass }),
       invalidate,
@@ -104,15 +96,15 @@ export async function runTerminalUi(
       key(key) {
         if (key === "interrupt" || (key === "q" && !state.isTyping)) return quit.abort()
         const action = state.isTyping ? undefined : actions[key]
-        if (action === undefined) state = applyKeyPressToTerminalView(state, key) ?? state
+        if (action === undefined) state = applyKey(state, key) ?? state
         else lastAction = lastAction.then(action.act).catch(describeSystemError).then(showMessage)
         draw()
       },
     })
     try {
       draw()
-      bannerAndShortcuts?.listen(showMessage)
-      if (bannerAndShortcuts !== undefined) void keepObserving(bannerAndShortcuts)
+      extension?.listen(showMessage)
+      if (extension !== undefined) void keepObserving(extension)
       if (!ended.aborted) await once(ended, "abort")
     } finally {
       clearTimeout(timer)

@@ -1,21 +1,16 @@
 import { styleText } from "node:util"
 import { wrapText } from "../../common/plain-text.ts"
-import { type TableColumnLayout, formatTable, truncateLine } from "../../admin/table.ts"
-import type {
-  ServiceDashboardViewModel,
-  DisplaySeverity,
-  DashboardTimelineEvent,
-  ClusterDashboardViewModel,
-} from "../model/view-model.ts"
-import { formatServiceAge, formatAnnouncingNodes, getServiceStatus } from "./service-text.ts"
-import { matchesTerminalSearchFilter, type TerminalViewState } from "./view-state.ts"
+import { type ColumnLayout, formatTable, truncateLine } from "../../admin/table.ts"
+import type { ServiceModel, Severity, TimelineEvent, ViewModel } from "../model/view-model.ts"
+import { formatServiceAge, formatAnnouncers, getServiceStatus } from "./service-text.ts"
+import { matchesFilter, type ViewState } from "./view-state.ts"
 
 /** Everything that the `troupe top` screen can show. The optional fields are set only by `troupe lab`. */
-export interface TerminalDashboardData {
+export interface ScreenContent {
   /** The state of the cluster. Undefined until the cluster has been read. */
-  readonly model: ClusterDashboardViewModel | undefined
+  readonly model: ViewModel | undefined
   /** The recent events, oldest first. */
-  readonly events: readonly DashboardTimelineEvent[]
+  readonly events: readonly TimelineEvent[]
   /** The result of the lab client's last HTTP request to each Service address. */
   readonly client?: ReadonlyMap<string, ClientResult>
   /** The routes of the lab's router, each as a prefix and its next hops. */
@@ -45,12 +40,11 @@ interface Frame {
 }
 
 const colors = { good: "green", warn: "yellow", bad: "red" } as const
-const paint = (severity: DisplaySeverity, text: string) =>
-  severity === "plain" ? text : styleText(colors[severity], text)
+const paint = (severity: Severity, text: string) => (severity === "plain" ? text : styleText(colors[severity], text))
 const dim = (text: string) => styleText("dim", text)
 
 /** Renders the screen, exactly as high and at most as wide as the terminal. */
-export function renderTerminalUi(content: TerminalDashboardData, state: TerminalViewState, size: TerminalSize): Frame {
+export function renderScreen(content: ScreenContent, state: ViewState, size: TerminalSize): Frame {
   const { model, banner = [] } = content
   const head = [...renderHeader(model, size.columns), ""]
   const foot = [...banner.map((line) => truncateLine(line, size.columns)), renderFooter(content, state, size.columns)]
@@ -60,7 +54,7 @@ export function renderTerminalUi(content: TerminalDashboardData, state: Terminal
   return { lines: [...head, ...padded, ...foot].slice(0, size.rows), from }
 }
 
-function renderBody(content: TerminalDashboardData, state: TerminalViewState, size: TerminalSize): Frame {
+function renderBody(content: ScreenContent, state: ViewState, size: TerminalSize): Frame {
   const { model } = content
   if (state.isHelpShown)
     return { lines: renderHelp(content).map((line) => truncateLine(line, size.columns)), from: state.from }
@@ -71,7 +65,7 @@ function renderBody(content: TerminalDashboardData, state: TerminalViewState, si
   return { lines: [dim(`PROBLEMS${position}`), ...(problems.length === 0 ? ["None found."] : visible)], from }
 }
 
-function renderHeader(model: ClusterDashboardViewModel | undefined, width: number): readonly string[] {
+function renderHeader(model: ViewModel | undefined, width: number): readonly string[] {
   if (model === undefined) return [styleText("bold", "troupe top"), ""]
   const { headline, severity, counts } = model.health
   const titleWidth = Math.max(0, width - headline.length - 2)
@@ -93,11 +87,7 @@ function renderHeader(model: ClusterDashboardViewModel | undefined, width: numbe
  * Renders the problems, followed by notes on drained and excluded nodes. Problems are wrapped and not truncated, since
  * the end of a message often names the cause.
  */
-function renderProblems(
-  { health, nodes }: ClusterDashboardViewModel,
-  state: TerminalViewState,
-  width: number,
-): readonly string[] {
+function renderProblems({ health, nodes }: ViewModel, state: ViewState, width: number): readonly string[] {
   const idle = Map.groupBy(
     nodes.filter(({ problem }) => problem !== undefined),
     ({ problem }) => problem,
@@ -108,7 +98,7 @@ function renderProblems(
   }))
   const markers = { bad: "! ", warn: "? ", good: "- ", plain: "- " }
   return [...health.problems, ...notes]
-    .filter(({ text }) => matchesTerminalSearchFilter(state, text))
+    .filter(({ text }) => matchesFilter(state, text))
     .flatMap(({ text, severity }) =>
       wrapText(text, width, markers[severity], "  ").map((line) => paint(severity, truncateLine(line, width))),
     )
@@ -116,10 +106,10 @@ function renderProblems(
 
 /** Renders the overview. Problems take at most half of the rows, events at least a tenth, and Services the rest. */
 function renderOverview(
-  content: TerminalDashboardData,
-  model: ClusterDashboardViewModel,
+  content: ScreenContent,
+  model: ViewModel,
   problems: readonly string[],
-  state: TerminalViewState,
+  state: ViewState,
   { rows, columns }: TerminalSize,
 ): Frame {
   const limit = Math.max(2, Math.floor(rows / 2))
@@ -133,7 +123,7 @@ function renderOverview(
   }).split("\n")
   const below = routes.length === 0 ? [] : ["", dim(routeHeader), ...routeRows]
   const events = content.events.filter(({ text, details = [] }) =>
-    [text, ...details].some((item) => matchesTerminalSearchFilter(state, item)),
+    [text, ...details].some((item) => matchesFilter(state, item)),
   )
   const reserved = events.length === 0 ? 0 : 1 + Math.min(events.length, Math.ceil(rows / 10))
   const table = renderServiceTable(content, model, state, {
@@ -145,7 +135,7 @@ function renderOverview(
   return { lines: [...lines, ...newest.map((event) => renderEvent(event, columns))], from: table.from }
 }
 
-function renderEvent({ atMs, severity, text, reason }: DashboardTimelineEvent, width: number): string {
+function renderEvent({ atMs, severity, text, reason }: TimelineEvent, width: number): string {
   const time = `${new Date(atMs).toTimeString().slice(0, 8)}  `
   return (
     dim(time) +
@@ -158,14 +148,14 @@ function renderEvent({ atMs, severity, text, reason }: DashboardTimelineEvent, w
 
 /** Renders one row for each address. Services with a problem come first. */
 function renderServiceTable(
-  { client }: TerminalDashboardData,
-  { services, atMs }: ClusterDashboardViewModel,
-  state: TerminalViewState,
+  { client }: ScreenContent,
+  { services, atMs }: ViewModel,
+  state: ViewState,
   size: TerminalSize,
 ): Frame {
   const all = services
     .filter(({ key, addresses, layer2, bgp, pool }) =>
-      matchesTerminalSearchFilter(state, [key, ...addresses, ...layer2, ...bgp, pool].join(" ")),
+      matchesFilter(state, [key, ...addresses, ...layer2, ...bgp, pool].join(" ")),
     )
     .sort((a, b) => Number(a.problem === undefined) - Number(b.problem === undefined))
     .flatMap((service) =>
@@ -177,9 +167,9 @@ function renderServiceTable(
       from: 0,
     }
   const { visible, from, position } = scroll(all, state.from, Math.max(2, size.rows - 1))
-  const columns: readonly (TableColumnLayout & {
+  const columns: readonly (ColumnLayout & {
     readonly title: string
-    readonly cell: (service: ServiceDashboardViewModel, ip: string) => string | undefined
+    readonly cell: (service: ServiceModel, ip: string) => string | undefined
   })[] = [
     {
       title: "NAMESPACE",
@@ -195,7 +185,7 @@ function renderServiceTable(
       minWidth: 11,
       hasNames: true,
       cell: (service) =>
-        getServiceStatus(service) === "Announced" ? formatAnnouncingNodes(service) : getServiceStatus(service),
+        getServiceStatus(service) === "Announced" ? formatAnnouncers(service) : getServiceStatus(service),
     },
     ...(client === undefined
       ? []
@@ -219,7 +209,7 @@ function scroll<T>(all: readonly T[], wanted: number, count: number) {
   return { visible: all.slice(from, from + count), from, position }
 }
 
-function renderFooter({ keys = [] }: TerminalDashboardData, state: TerminalViewState, width: number): string {
+function renderFooter({ keys = [] }: ScreenContent, state: ViewState, width: number): string {
   if (state.isTyping) return truncateLine(`filter: ${state.filter}▏  Enter: keep filter  Esc: clear filter`, width)
   const optional = [
     ...keys.map((key) => key.join(" ")),
@@ -232,7 +222,7 @@ function renderFooter({ keys = [] }: TerminalDashboardData, state: TerminalViewS
   return dim(truncateLine(line(), width))
 }
 
-const renderHelp = ({ hints = [] }: TerminalDashboardData): readonly string[] => [
+const renderHelp = ({ hints = [] }: ScreenContent): readonly string[] => [
   "Press / to filter by Service, address, node or pool. Esc clears the filter.",
   "Press p to show all problems.",
   'Failed checks are marked with "!", and incomplete checks with "?".',

@@ -16,7 +16,7 @@ const sequences: Readonly<Record<string, string>> = {
 }
 
 /** Splits terminal input into keys: characters, or names such as `page-up`. */
-export function parseKeyPresses(data: string): readonly string[] {
+export function parseKeys(data: string): readonly string[] {
   // eslint-disable-next-line no-control-regex
   const parts = data.match(/\x1b(?:\[[0-9;]*[A-Za-z~]|O[A-Z])|[^]/gu) ?? []
   return parts.flatMap((part) => sequences[part] ?? (part.length === 1 && part >= " " ? part : []))
@@ -36,7 +36,7 @@ export function openTerminal(handlers: {
 }): Terminal {
   const { stdin, stdout } = process
   const onInput = (data: Buffer) => {
-    for (const key of parseKeyPresses(data.toString("utf8"))) handlers.key(key)
+    for (const key of parseKeys(data.toString("utf8"))) handlers.key(key)
   }
   let isOpen = true
   const close = () => {

@@ -1,5 +1,5 @@
 /** The view settings of `troupe top` that the user changes with the keyboard, such as the filter and the scroll position. */
-export interface TerminalViewState {
+export interface ViewState {
   /** The text that rows must contain. An empty filter matches everything. */
   readonly filter: string
   /** True while the user edits the filter. */
@@ -11,7 +11,7 @@ export interface TerminalViewState {
 }
 
 /** The view settings of `troupe top` at startup. The Escape key restores them. */
-export const initialTerminalViewState: TerminalViewState = {
+export const initialViewState: ViewState = {
   filter: "",
   isTyping: false,
   isProblemsOnly: false,
@@ -20,16 +20,16 @@ export const initialTerminalViewState: TerminalViewState = {
 }
 
 /** Returns true if the text contains the filter, ignoring case. */
-export const matchesTerminalSearchFilter = ({ filter }: TerminalViewState, text: string): boolean =>
+export const matchesFilter = ({ filter }: ViewState, text: string): boolean =>
   text.toLowerCase().includes(filter.toLowerCase())
 
 const page = 10
 const maxFilterLength = 60
 
 /** Returns the view settings of `troupe top` after a key press, or undefined if the key has no function. */
-export function applyKeyPressToTerminalView(state: TerminalViewState, key: string): TerminalViewState | undefined {
+export function applyKey(state: ViewState, key: string): ViewState | undefined {
   if (state.isTyping) return editFilter(state, key)
-  const scroll = (by: number): TerminalViewState => ({ ...state, from: Math.max(0, state.from + by) })
+  const scroll = (by: number): ViewState => ({ ...state, from: Math.max(0, state.from + by) })
   switch (key) {
     case "/":
       return { ...state, isTyping: true, isHelpShown: false }
@@ -38,7 +38,7 @@ export function applyKeyPressToTerminalView(state: TerminalViewState, key: strin
     case "?":
       return { ...state, isHelpShown: !state.isHelpShown }
     case "escape":
-      return initialTerminalViewState
+      return initialViewState
     case "up":
       return scroll(-1)
     case "down":
@@ -52,7 +52,7 @@ export function applyKeyPressToTerminalView(state: TerminalViewState, key: strin
   }
 }
 
-function editFilter(state: TerminalViewState, key: string): TerminalViewState {
+function editFilter(state: ViewState, key: string): ViewState {
   if (key === "escape") return { ...state, filter: "", isTyping: false, from: 0 }
   if (key === "enter") return { ...state, isTyping: false }
   if (key === "backspace") return { ...state, filter: state.filter.slice(0, -1), from: 0 }

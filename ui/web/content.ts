@@ -3,47 +3,47 @@ import { fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
 import { diagnoseServices } from "../../admin/diagnose/diagnose-services.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { parseManifests } from "../../admin/manifests/parse.ts"
-import { createServiceExplainer } from "../../admin/planning/explain.ts"
-import { planManifestChanges } from "../../admin/planning/plan.ts"
-import { type ClusterSelectionOptions, selectKubeconfigOrRunningTestLab } from "../../admin/connect/cluster.ts"
-import { describeBgpSession, listSpeakerBgpSessions } from "../../admin/status/bgp.ts"
-import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
+import { createExplainer } from "../../admin/planning/explain.ts"
+import { planChanges } from "../../admin/planning/plan.ts"
+import { type ClusterOptions, selectCluster } from "../../admin/connect/cluster.ts"
+import { describeSession, listSessionViews } from "../../admin/status/bgp.ts"
+import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { watchClusterState } from "../model/cluster.ts"
-import type { LabFaultInjectionAction, ClusterDashboardViewModel } from "../model/view-model.ts"
-import { startDashboardUpdatePublisher } from "./updates.ts"
-import type { DashboardApiHandlers } from "./server.ts"
-import type { ServiceFilterOptions } from "../../admin/connect/select-services.ts"
+import { watchCluster } from "../model/cluster.ts"
+import type { InjectableFault, ViewModel } from "../model/view-model.ts"
+import { startViewModelUpdates } from "./updates.ts"
+import type { DashboardContent } from "./server.ts"
+import type { ServiceScope } from "../../admin/connect/select-services.ts"
 
 /** Lists, injects and repairs faults in a lab, such as a killed speaker or a link that is down. */
 export interface FaultInjector {
-  readonly list: () => readonly LabFaultInjectionAction[]
+  readonly list: () => readonly InjectableFault[]
   /** Injects or repairs a fault, and returns a description of the result. */
-  readonly change: (wanted: LabFaultInjectionAction) => Promise<string>
+  readonly change: (wanted: InjectableFault) => Promise<string>
 }
 
 /** Selects the cluster and the Services that the dashboard shows. `experiments` enables fault injection in a test cluster. */
-export interface DashboardApiOptions extends ClusterSelectionOptions, ServiceFilterOptions {
+export interface DashboardContentOptions extends ClusterOptions, ServiceScope {
   readonly troupeNamespace: string
   readonly lbClass?: string
   readonly experiments?: FaultInjector
 }
 
-interface RunningDashboardApi extends DashboardApiHandlers {
+interface FollowedContent extends DashboardContent {
   readonly stop: () => Promise<void>
 }
 
 /** Starts watching a cluster, and returns the handlers for the dashboard's API requests. */
-export async function startDashboardApi(
-  cluster: ApiServerClient,
-  options: DashboardApiOptions,
-): Promise<RunningDashboardApi> {
+export async function startDashboardContent(
+  cluster: ApiClient,
+  options: DashboardContentOptions,
+): Promise<FollowedContent> {
   const { troupeNamespace: installNamespace, lbClass, experiments, ...clusterOptions } = options
-  let explain: ReturnType<typeof createServiceExplainer> | undefined
-  const followed = watchClusterState(
+  let explain: ReturnType<typeof createExplainer> | undefined
+  const followed = watchCluster(
     cluster,
     omitUndefined({
-      place: await selectKubeconfigOrRunningTestLab(clusterOptions),
+      place: await selectCluster(clusterOptions),
       scope: options,
       installNamespace,
       lbClass,
@@ -58,9 +58,9 @@ export async function startDashboardApi(
     installNamespace,
     loadBalancerClass: lbClass ?? findLoadBalancerClass(objects.values(), installNamespace),
   })
-  const buildModel = (): ClusterDashboardViewModel =>
+  const buildModel = (): ViewModel =>
     experiments === undefined ? followed.model() : { ...followed.model(), experiments: experiments.list() }
-  const updates = startDashboardUpdatePublisher(buildModel)
+  const updates = startViewModelUpdates(buildModel)
   return {
     model: updates.after,
     past: past.getTimeline,
@@ -68,7 +68,7 @@ export async function startDashboardApi(
     sessionHistories: past.sessions,
     fullInMs: () => past.fullInMs(buildModel()),
     explanation(service) {
-      explain ??= createServiceExplainer(objects, getRules())
+      explain ??= createExplainer(objects, getRules())
       return explain(service)
     },
     async diagnosis(service, client) {
@@ -86,13 +86,13 @@ export async function startDashboardApi(
       const { daemons } = await followed.daemons()
       const speaker = daemons.find(({ name, component }) => name === node && component === "speaker")
       const status = speaker && (await fetchSpeakerStatus(speaker.at))
-      const view = status && listSpeakerBgpSessions(status).find(({ session }) => session.name === router)
+      const view = status && listSessionViews(status).find(({ session }) => session.name === router)
       if (!view) throw new UserError(`the speaker on ${node} reports no BGP session to ${router}`)
-      return describeBgpSession(view, Date.now())
+      return describeSession(view, Date.now())
     },
     plan(text) {
       const { manifests, errors } = parseManifests([{ name: "the page", text }])
-      return errors.length > 0 ? { errors } : planManifestChanges(objects, manifests, getRules())
+      return errors.length > 0 ? { errors } : planChanges(objects, manifests, getRules())
     },
     async experiment(wanted) {
       if (experiments === undefined)

@@ -1,15 +1,15 @@
 import { timingSafeEqual } from "node:crypto"
-import { type HttpHandlerResponse, type HttpRequestHead, textResponse } from "../../daemon/http/serve.ts"
+import { type HandlerResponse, type RequestHead, textResponse } from "../../daemon/http/serve.ts"
 
 /**
  * Checks a request to the dashboard. Returns an error response if the Host header is wrong (DNS rebinding), if the Origin is
  * another site, or if an API request lacks the access token. Returns undefined if the request is allowed.
  */
-export function rejectUnauthorizedDashboardRequest(
-  { path, header }: HttpRequestHead,
+export function authorizeRequest(
+  { path, header }: RequestHead,
   port: number,
   token: string,
-): HttpHandlerResponse | undefined {
+): HandlerResponse | undefined {
   const host = header("host")
   // Browsers omit port 80 from the Host header.
   const isOwn = (name: string) => host === `${name}:${port}` || (port === 80 && host === name)

@@ -3,14 +3,14 @@ import fs from "node:fs"
 import { stripTypeScriptTypes } from "node:module"
 import { fileURLToPath } from "node:url"
 
-interface DashboardAsset {
+interface PageFile {
   readonly type: string
   readonly text: string
 }
 
 /** The dashboard's static files, by URL path. */
-export interface DashboardAssets {
-  readonly files: Readonly<Record<string, DashboardAsset>>
+export interface PageFiles {
+  readonly files: Readonly<Record<string, PageFile>>
   /** Hash of the inline import map, for the Content-Security-Policy. */
   readonly inlineScript: string
 }
@@ -29,16 +29,16 @@ const libraries = ["preact", "preact/hooks", "htm", "htm/preact"]
 const packed = new URL("./page.json", import.meta.url)
 
 /** Returns the dashboard's static files. A release reads them from `page.json`. Otherwise they are built from the sources. */
-export const loadDashboardAssets = (): DashboardAssets =>
-  fs.existsSync(packed) ? (JSON.parse(fs.readFileSync(packed, "utf8")) as DashboardAssets) : buildDashboardAssets()
+export const loadPageFiles = (): PageFiles =>
+  fs.existsSync(packed) ? (JSON.parse(fs.readFileSync(packed, "utf8")) as PageFiles) : buildPageFiles()
 
 /** Reads the dashboard's source files, and converts TypeScript to JavaScript. The files are not bundled. */
-export function buildDashboardAssets(): DashboardAssets {
+export function buildPageFiles(): PageFiles {
   const imports = libraries.map((name) => [name, `/libraries/${name}.js`])
   const map = JSON.stringify({ imports: Object.fromEntries(imports) as unknown })
   const directory = new URL("./page/", import.meta.url)
   const read = (name: string) => fs.readFileSync(new URL(name, directory), "utf8")
-  const files: Record<string, DashboardAsset> = {
+  const files: Record<string, PageFile> = {
     "/": { type: "text/html; charset=utf-8", text: read("index.html").replace("{}", () => map) },
   }
   for (const name of fs.readdirSync(directory).sort()) {

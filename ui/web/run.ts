@@ -1,11 +1,11 @@
 import { once } from "node:events"
 import { UserError } from "../../common/user-error.ts"
-import { withClusterClient } from "../../admin/connect/cluster.ts"
-import { serviceCollection } from "../../kubernetes/client/collections.ts"
-import { startDashboardApi, type DashboardApiOptions } from "./content.ts"
+import { withCluster } from "../../admin/connect/cluster.ts"
+import { serviceCollection } from "../../kubernetes/client/connection/collections.ts"
+import { startDashboardContent, type DashboardContentOptions } from "./content.ts"
 import { serveDashboard } from "./server.ts"
 
-export interface DashboardRunOptions extends DashboardApiOptions {
+export interface DashboardRunOptions extends DashboardContentOptions {
   /** The port to listen on. 0 selects a free port. */
   readonly port: number
 }
@@ -19,7 +19,7 @@ export function runDashboard(
   onListening: (address: string) => void,
   stopped: AbortSignal,
 ): Promise<void> {
-  return withClusterClient(options, async (cluster) => {
+  return withCluster(options, async (cluster) => {
     // Fail early if the cluster is unreachable. After a later outage, the page shows the last known state.
     const listed = await cluster.request({
       verb: "list",
@@ -28,7 +28,7 @@ export function runDashboard(
       query: { limit: 1 },
     })
     if (!listed.ok) throw new UserError(`cannot list services: ${listed.error.message}`)
-    const content = await startDashboardApi(cluster, options)
+    const content = await startDashboardContent(cluster, options)
     try {
       const dashboard = await serveDashboard(content, port)
       onListening(dashboard.address)

@@ -1,38 +1,33 @@
 import { randomBytes } from "node:crypto"
 import { UserError } from "../../common/user-error.ts"
 import {
-  type HttpHandlerResponse,
-  type HttpHandlerRequest,
+  type HandlerResponse,
+  type HandlerRequest,
   jsonResponse,
   serveHttp,
   textResponse,
 } from "../../daemon/http/serve.ts"
-import type { ManifestFileError } from "../../admin/manifests/parse.ts"
-import type { ServiceIpAndAnnouncementExplanation } from "../../admin/planning/explain.ts"
-import type { PredictedEffectOfApplyingManifests } from "../../admin/planning/plan.ts"
-import type { ServiceReachabilityDiagnosis } from "../../diagnosis/diagnosis.ts"
-import { getObjectAt, parseJson } from "../../kubernetes/client/json.ts"
-import { rejectUnauthorizedDashboardRequest } from "./guard.ts"
-import { loadDashboardAssets } from "./page-files.ts"
-import type {
-  LabFaultInjectionAction,
-  DashboardEventTimeline,
-  ClusterDashboardViewModel,
-  BgpSessionHistory,
-} from "../model/view-model.ts"
+import type { FileError } from "../../admin/manifests/parse.ts"
+import type { ServiceExplanation } from "../../admin/planning/explain.ts"
+import type { Plan } from "../../admin/planning/plan.ts"
+import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
+import { getObjectAt, parseJson } from "../../kubernetes/client/connection/json.ts"
+import { authorizeRequest } from "./guard.ts"
+import { loadPageFiles } from "./page-files.ts"
+import type { InjectableFault, Timeline, ViewModel, BgpSessionHistory } from "../model/view-model.ts"
 
 /** The functions that answer the requests of the dashboard's HTTP API. */
-export interface DashboardApiHandlers {
+export interface DashboardContent {
   /** Waits until the view model's version differs from `known`, and returns the update as JSON. Returns undefined on timeout. */
   readonly model: (known: string) => Promise<string | undefined>
   /** Explains why a Service has its addresses and announcing nodes. Returns undefined if the Service does not exist. */
-  readonly explanation: (service: string) => ServiceIpAndAnnouncementExplanation | undefined
+  readonly explanation: (service: string) => ServiceExplanation | undefined
   /** Runs network tests for a Service. If `client` is not empty, also tests the return path to that IP address. */
-  readonly diagnosis: (service: string, client: string) => Promise<ServiceReachabilityDiagnosis | undefined>
+  readonly diagnosis: (service: string, client: string) => Promise<Diagnosis | undefined>
   /** Returns the timeline of past events for the named address, Service, node or router. An empty name selects all events. */
-  readonly past: (subject: string) => DashboardEventTimeline
+  readonly past: (subject: string) => Timeline
   /** Returns the cluster's view model as it was at `atMs`, a past time in Unix milliseconds. */
-  readonly modelAt: (atMs: number) => ClusterDashboardViewModel
+  readonly modelAt: (atMs: number) => ViewModel
   /** Returns the state changes of all BGP sessions. */
   readonly sessionHistories: () => readonly BgpSessionHistory[]
   /** Returns the details that a node's speaker reports about its BGP session with a router, as text. */
@@ -40,15 +35,13 @@ export interface DashboardApiHandlers {
   /** Returns the estimated milliseconds until a pool has no free address, for each pool whose usage is growing. */
   readonly fullInMs: () => Readonly<Record<string, number>>
   /** Injects or repairs a fault in the local test cluster (`troupe lab`), and describes the result. */
-  readonly experiment: (wanted: LabFaultInjectionAction) => Promise<string>
+  readonly experiment: (wanted: InjectableFault) => Promise<string>
   /** Computes the effect of applying the manifests. */
-  readonly plan: (
-    manifests: string,
-  ) => PredictedEffectOfApplyingManifests | { readonly errors: readonly ManifestFileError[] }
+  readonly plan: (manifests: string) => Plan | { readonly errors: readonly FileError[] }
 }
 
 /** A running dashboard server. */
-export interface DashboardServer {
+export interface Dashboard {
   /** The dashboard's URL, including the access token. */
   readonly address: string
   readonly close: () => Promise<void>
@@ -60,10 +53,10 @@ const maxPlanBytes = 8 * 1024 * 1024
  * Serves the web dashboard on the loopback address. Port 0 selects a free port.
  * @throws {UserError} if the port cannot be opened.
  */
-export async function serveDashboard(content: DashboardApiHandlers, port: number): Promise<DashboardServer> {
+export async function serveDashboard(content: DashboardContent, port: number): Promise<Dashboard> {
   // The access token has 96 bits. That is too many to guess, but the dashboard's URL still fits in 80 columns.
   const token = randomBytes(12).toString("base64url")
-  const { files, inlineScript } = loadDashboardAssets()
+  const { files, inlineScript } = loadPageFiles()
   const headers = {
     "content-security-policy": [
       "default-src 'none'",
@@ -89,13 +82,13 @@ export async function serveDashboard(content: DashboardApiHandlers, port: number
       bodies: {
         limitBytes: maxPlanBytes,
         budgetBytes: 2 * maxPlanBytes,
-        refuse: (head) => rejectUnauthorizedDashboardRequest(head, boundPort, token),
+        refuse: (head) => authorizeRequest(head, boundPort, token),
       },
     },
     [
       async (request) => {
         const file = files[request.path]
-        const response: HttpHandlerResponse | undefined =
+        const response: HandlerResponse | undefined =
           file === undefined
             ? await handleApiRequest(content, request)
             : { status: 200, type: file.type, body: file.text }
@@ -109,9 +102,9 @@ export async function serveDashboard(content: DashboardApiHandlers, port: number
 }
 
 async function handleApiRequest(
-  content: DashboardApiHandlers,
-  { method, path, query, body }: HttpHandlerRequest,
-): Promise<HttpHandlerResponse | undefined> {
+  content: DashboardContent,
+  { method, path, query, body }: HandlerRequest,
+): Promise<HandlerResponse | undefined> {
   const service = query.get("service") ?? ""
   try {
     switch (`${method} ${path}`) {
@@ -146,7 +139,7 @@ async function handleApiRequest(
   }
 }
 
-function parseExperiment(body: string): LabFaultInjectionAction {
+function parseExperiment(body: string): InjectableFault {
   const { target, node, isBroken } = getObjectAt(parseJson(body))
   if (
     (target !== "speaker" && target !== "link" && target !== "gossip") ||

@@ -1,16 +1,12 @@
 import { isDeepStrictEqual } from "node:util"
-import type {
-  ClusterDashboardViewModel,
-  ServiceDashboardViewModel,
-  ClusterViewModelUpdate,
-} from "../model/view-model.ts"
+import type { ViewModel, ServiceModel, ViewModelUpdate } from "../model/view-model.ts"
 
 /** Sends each new version of the cluster's view model to the browsers that wait for it by long polling. */
-export interface DashboardUpdatePublisher {
+export interface ViewModelUpdates {
   /** Signals that the cluster has changed, which schedules a rebuild of the view model. */
   readonly touch: () => void
   /**
-   * Returns the changes since `version` as a `ClusterViewModelUpdate` in JSON. If `version` is the current one, waits up to 20 s for
+   * Returns the changes since `version` as a `ViewModelUpdate` in JSON. If `version` is the current one, waits up to 20 s for
    * a change, and returns undefined if there is none.
    */
   readonly after: (version: string) => Promise<string | undefined>
@@ -22,7 +18,7 @@ const debounceMs = 20
 const pollTimeoutMs = 20_000
 
 /** Serves the dashboard's view model to long-polling clients. Calls `build` only after a cluster change has been signaled. */
-export function startDashboardUpdatePublisher(build: () => ClusterDashboardViewModel): DashboardUpdatePublisher {
+export function startViewModelUpdates(build: () => ViewModel): ViewModelUpdates {
   const waiting = new Set<() => void>()
   let version = 0
   let newest: Snapshot | undefined
@@ -44,7 +40,7 @@ export function startDashboardUpdatePublisher(build: () => ClusterDashboardViewM
       version: String(version),
       isFull: version === 1,
       ...changes,
-    } satisfies ClusterViewModelUpdate)
+    } satisfies ViewModelUpdate)
     for (const wake of waiting) wake()
   }
 
@@ -64,7 +60,7 @@ export function startDashboardUpdatePublisher(build: () => ClusterDashboardViewM
       version: String(version),
       isFull: true,
       ...listEverything(snapshot),
-    } satisfies ClusterViewModelUpdate)
+    } satisfies ViewModelUpdate)
 
   return {
     touch() {
@@ -96,12 +92,12 @@ export function startDashboardUpdatePublisher(build: () => ClusterDashboardViewM
 /** The dashboard's view model, split into maps so that two versions can be compared entry by entry. */
 interface Snapshot {
   readonly atMs: number
-  readonly services: ReadonlyMap<string, ServiceDashboardViewModel>
+  readonly services: ReadonlyMap<string, ServiceModel>
   /** The dashboard's data other than the Services, such as `nodes` and `pools`. Each part is resent only if it changes. */
   readonly parts: ReadonlyMap<string, unknown>
 }
 
-function toSnapshot({ atMs, services, ...rest }: ClusterDashboardViewModel): Snapshot {
+function toSnapshot({ atMs, services, ...rest }: ViewModel): Snapshot {
   return {
     atMs,
     services: new Map(services.map((service) => [service.key, service])),
@@ -109,7 +105,7 @@ function toSnapshot({ atMs, services, ...rest }: ClusterDashboardViewModel): Sna
   }
 }
 
-type Changes = Pick<ClusterViewModelUpdate, "model" | "services" | "removed">
+type Changes = Pick<ViewModelUpdate, "model" | "services" | "removed">
 
 const listEverything = ({ atMs, services, parts }: Snapshot): Changes => ({
   model: { atMs, ...Object.fromEntries(parts) },

@@ -1,28 +1,19 @@
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import type {
-  ArpNdpResolutionTestResult,
-  ArpNdpProbeOutcome,
-  DiagnosticProbeResult,
-} from "../../../diagnosis/observations.ts"
+import type { ResolutionObservation, ArpNdpProbeOutcome, ProbeResult } from "../../../diagnosis/observations.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, parseIp } from "../../../protocols/ip.ts"
 import {
   toProbeFailure,
-  type InterfaceWithArpNdpCapability,
-  type DiagnosticProbeContext,
-  sleepOnRealOrSimulatedClock,
-  convertErrnoToProbeFailure,
+  type ProbeLink,
+  type ProbeContext,
+  sleepInProbe,
+  toProbeSystemError,
   toProbeSuccess,
-  roundToTenthOfMs,
-  combineDiagnosticProbeResults,
+  roundMs,
+  combineProbeResults,
 } from "../context.ts"
-import {
-  type NeighborResolver,
-  openNeighborResolver,
-  findOwnAddressInSameSubnet,
-  type SentArpNdpRequest,
-} from "../resolver.ts"
-import { findOnLinkIpOfAnnouncingNode, selectDiagnosticProbeInterfaces } from "../segments.ts"
+import { type NeighborResolver, openNeighborResolver, findSourceAddress, type SentRequest } from "../resolver.ts"
+import { findLeaderAddress, selectProbeLinks } from "../segments.ts"
 
 /** How long to wait for replies to the first ARP or NDP probe. Linux delays proxy ARP replies by up to 800 ms (`proxy_delay`). */
 const proxyDelayMs = 850
@@ -30,26 +21,19 @@ const proxyDelayMs = 850
 const promptMs = 20
 const replyTimeoutMs = 400
 
-const results = new WeakMap<
-  DiagnosticProbeContext,
-  Promise<DiagnosticProbeResult<readonly ArpNdpResolutionTestResult[]>>
->()
+const results = new WeakMap<ProbeContext, Promise<ProbeResult<readonly ResolutionObservation[]>>>()
 
 /**
  * Finds the hosts that answer ARP or NDP for the Service's addresses. Repeated calls during one diagnosis share the
  * result.
  */
-export function probeAddressResolution(
-  context: DiagnosticProbeContext,
-): Promise<DiagnosticProbeResult<readonly ArpNdpResolutionTestResult[]>> {
+export function probeAddressResolution(context: ProbeContext): Promise<ProbeResult<readonly ResolutionObservation[]>> {
   const result = results.get(context) ?? probeAll(context)
   results.set(context, result)
   return result
 }
 
-async function probeAll(
-  context: DiagnosticProbeContext,
-): Promise<DiagnosticProbeResult<readonly ArpNdpResolutionTestResult[]>> {
+async function probeAll(context: ProbeContext): Promise<ProbeResult<readonly ResolutionObservation[]>> {
   const { addresses, leader } = context.subject
   // The announcing node must not probe its own address. It would treat any reply as an address conflict (RFC 5227 §2.4).
   if (leader?.isThisNode === true)
@@ -60,10 +44,10 @@ async function probeAll(
   const probes = addresses
     .flatMap((text) => parseIp(text) ?? [])
     .flatMap((address) =>
-      selectDiagnosticProbeInterfaces(address, context.links, leader).map(
-        async (link): Promise<DiagnosticProbeResult<ArpNdpResolutionTestResult[]>> => {
+      selectProbeLinks(address, context.links, leader).map(
+        async (link): Promise<ProbeResult<ResolutionObservation[]>> => {
           const opened = openNeighborResolver(link, getIpFamily(address), context)
-          if (!opened.ok) return convertErrnoToProbeFailure(opened.error)
+          if (!opened.ok) return toProbeSystemError(opened.error)
           try {
             return toProbeSuccess([await probeLink(link, address, opened.value, context)])
           } finally {
@@ -72,20 +56,20 @@ async function probeAll(
         },
       ),
     )
-  return combineDiagnosticProbeResults(probes)
+  return combineProbeResults(probes)
 }
 
 async function probeLink(
-  link: InterfaceWithArpNdpCapability,
+  link: ProbeLink,
   address: Ip,
   resolver: NeighborResolver,
-  { subject: { leader }, environment }: DiagnosticProbeContext,
-): Promise<ArpNdpResolutionTestResult> {
-  async function collect(target: Ip, sent: SentArpNdpRequest, waitMs = replyTimeoutMs): Promise<ArpNdpProbeOutcome> {
-    await sleepOnRealOrSimulatedClock(environment, waitMs)
+  { subject: { leader }, environment }: ProbeContext,
+): Promise<ResolutionObservation> {
+  async function collect(target: Ip, sent: SentRequest, waitMs = replyTimeoutMs): Promise<ArpNdpProbeOutcome> {
+    await sleepInProbe(environment, waitMs)
     const replies = resolver.replies
       .filter(({ ip, to, atMs }) => ip === target && to === sent.sender && atMs >= sent.atMs)
-      .map(({ mac, atMs }) => ({ mac, afterMs: roundToTenthOfMs(atMs - sent.atMs) }))
+      .map(({ mac, atMs }) => ({ mac, afterMs: roundMs(atMs - sent.atMs) }))
     return { requestsSent: 1, replies }
   }
   const request = async (target: Ip, to?: string) => collect(target, await resolver.request(target, to))
@@ -93,7 +77,7 @@ async function probeLink(
   // Send an ARP or NDP request with this node's IP as the sender, as a client would. Hosts with proxy ARP ignore
   // requests that have no sender IP.
   const first = await collect(address, await resolver.request(address, undefined, true), proxyDelayMs)
-  const isInSubnet = findOwnAddressInSameSubnet(link, address) !== undefined
+  const isInSubnet = findSourceAddress(link, address) !== undefined
   const common = { address, interface: link.name, ownMac: formatMac(link.mac), isInSubnet }
   // Ignore late ARP or NDP replies from the node that announces the address.
   // The announcing node answers within milliseconds, so a late reply probably belongs to an unrelated request.
@@ -104,7 +88,7 @@ async function probeLink(
   // The kernel's own ARP requests use this node's real IP, so their replies cannot be counted by mistake.
   const second = await request(address)
   if (second.replies.length > 0) return { ...common, byBroadcast: { requestsSent: 2, replies: second.replies } }
-  const nodeAddress = findOnLinkIpOfAnnouncingNode(link, getIpFamily(address), leader)
+  const nodeAddress = findLeaderAddress(link, getIpFamily(address), leader)
   const forNode = nodeAddress && (await request(nodeAddress))
   const mac = forNode?.replies[0]?.mac ?? (leader.macs.length === 1 ? leader.macs[0] : undefined)
   return omitUndefined({

@@ -1,44 +1,44 @@
 import type { NetworkError } from "../../../common/host-network.ts"
 import type {
-  ConnectionProbeResult,
-  EndpointConnectionResult,
-  EndpointConnectionTestResults,
-  DiagnosticProbeResult,
+  ConnectionAttempt,
+  ObservedEndpoint,
+  EndpointsObservation,
+  ProbeResult,
 } from "../../../diagnosis/observations.ts"
-import type { ActorEnvironment } from "../../../supervision/environment.ts"
-import { toProbeFailure, type DiagnosticProbeContext, toProbeSuccess, roundToTenthOfMs } from "../context.ts"
-import type { ServiceEndpointToProbe } from "../messages.ts"
+import type { Environment } from "../../../supervision/environment.ts"
+import { toProbeFailure, type ProbeContext, toProbeSuccess, roundMs } from "../context.ts"
+import type { EndpointTarget } from "../messages.ts"
 
 /** The timeout for each of the two connection attempts. A new attempt is quicker than waiting 1 s for a SYN retransmission. */
 const attemptTimeoutMs = 500
 
 /** Connects to each endpoint, and closes the connection at once. */
-export async function probeServiceEndpointsByTcp({
+export async function probeEndpoints({
   environment,
   subject,
-}: DiagnosticProbeContext): Promise<DiagnosticProbeResult<EndpointConnectionTestResults>> {
+}: ProbeContext): Promise<ProbeResult<EndpointsObservation>> {
   const { endpoints, omittedEndpoints } = subject
   if (!subject.ports.some(({ protocol }) => protocol === "TCP"))
     return toProbeFailure("not-applicable", "the Service has no TCP port")
-  const running = endpoints.map(async (endpoint): Promise<EndpointConnectionResult> => {
+  const running = endpoints.map(async (endpoint): Promise<ObservedEndpoint> => {
     const first = await connect(environment, endpoint)
     if (first.outcome !== "silent") return { ...endpoint, ...first }
     const second = await connect(environment, endpoint)
-    const afterMs = second.outcome === "silent" ? roundToTenthOfMs(first.afterMs + second.afterMs) : second.afterMs
+    const afterMs = second.outcome === "silent" ? roundMs(first.afterMs + second.afterMs) : second.afterMs
     return { ...endpoint, ...second, afterMs }
   })
   return toProbeSuccess({ endpoints: await Promise.all(running), omitted: omittedEndpoints })
 }
 
 function connect(
-  { network, clock, timers }: ActorEnvironment,
-  { address, port }: ServiceEndpointToProbe,
-): Promise<ConnectionProbeResult> {
+  { network, clock, timers }: Environment,
+  { address, port }: EndpointTarget,
+): Promise<ConnectionAttempt> {
   const fromMs = clock.monotonicMs()
   return new Promise((resolve) => {
-    const end = (outcome: Pick<ConnectionProbeResult, "outcome" | "unreachable">) => {
+    const end = (outcome: Pick<ConnectionAttempt, "outcome" | "unreachable">) => {
       cancel()
-      resolve({ ...outcome, afterMs: roundToTenthOfMs(clock.monotonicMs() - fromMs) })
+      resolve({ ...outcome, afterMs: roundMs(clock.monotonicMs() - fromMs) })
       connection.destroy()
     }
     // Time out with `timers.after`. The socket's own timeout uses a Node.js timer, which is less accurate in this thread.
@@ -54,7 +54,7 @@ function connect(
   })
 }
 
-function classifyConnectError(error: NetworkError | undefined): Pick<ConnectionProbeResult, "outcome" | "unreachable"> {
+function classifyConnectError(error: NetworkError | undefined): Pick<ConnectionAttempt, "outcome" | "unreachable"> {
   if (error === undefined) return { outcome: "accepted" }
   if (error.code === "ECONNREFUSED" || error.code === "ECONNRESET") return { outcome: "refused" }
   if (error.code === "ETIMEDOUT") return { outcome: "silent" }

@@ -1,30 +1,22 @@
-import type { PortProbeResult, DiagnosticProbeResult } from "../../../diagnosis/observations.ts"
+import type { PortProbeResult, ProbeResult } from "../../../diagnosis/observations.ts"
 import { formatMac, parseMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, parseIp } from "../../../protocols/ip.ts"
-import { probeServicePortsAtMacAddress } from "../handshakes.ts"
-import {
-  toProbeFailure,
-  type InterfaceWithArpNdpCapability,
-  type DiagnosticProbeContext,
-  toProbeSuccess,
-  combineDiagnosticProbeResults,
-} from "../context.ts"
-import { openNeighborResolver, findOwnAddressInSameSubnet } from "../resolver.ts"
-import { resolveNextHopMac, findNextHopToBgpPeer, selectSourceAddress } from "../router-path.ts"
+import { probePorts } from "../handshakes.ts"
+import { toProbeFailure, type ProbeLink, type ProbeContext, toProbeSuccess, combineProbeResults } from "../context.ts"
+import { openNeighborResolver, findSourceAddress } from "../resolver.ts"
+import { resolveNextHopMac, findRouterPath, selectSourceAddress } from "../router-path.ts"
 import { probeAddressResolution } from "./answerers.ts"
 
 const maxMacs = 8
 
 interface NextHop {
   readonly address: Ip
-  readonly link: InterfaceWithArpNdpCapability
+  readonly link: ProbeLink
   readonly mac: Uint8Array
 }
 
 /** Probes each port of the Service through each MAC that answers ARP or NDP, because a client may cache any of them. */
-export async function probeServicePortsFromSameSubnet(
-  context: DiagnosticProbeContext,
-): Promise<DiagnosticProbeResult<readonly PortProbeResult[]>> {
+export async function probeIngress(context: ProbeContext): Promise<ProbeResult<readonly PortProbeResult[]>> {
   const answerers = await probeAddressResolution(context)
   if (!("observation" in answerers)) return answerers
   const nextHops = answerers.observation.flatMap((answer): NextHop[] => {
@@ -41,18 +33,16 @@ export async function probeServicePortsFromSameSubnet(
  * Probes each port of the Service on one node that announces the Service by BGP. The probe bypasses the router, because ECMP
  * could send it to any of the announcing nodes.
  */
-export async function probeServicePortsOnAdvertisingNode(
-  context: DiagnosticProbeContext,
-): Promise<DiagnosticProbeResult<readonly PortProbeResult[]>> {
+export async function probeNextHop(context: ProbeContext): Promise<ProbeResult<readonly PortProbeResult[]>> {
   const { sessions, nextHopAddresses, addresses } = context.subject
   // Probe only through the interfaces of BGP sessions. Other interfaces carry no client traffic and may drop the probe.
   const links = sessions
-    .map((session) => findNextHopToBgpPeer(session, context))
+    .map((session) => findRouterPath(session, context))
     .flatMap((path) => ("observation" in path ? path.observation.link : []))
   const [path] = nextHopAddresses
     .flatMap((text) => parseIp(text) ?? [])
     .flatMap((peer) =>
-      links.filter((link) => findOwnAddressInSameSubnet(link, peer) !== undefined).map((link) => ({ link, peer })),
+      links.filter((link) => findSourceAddress(link, peer) !== undefined).map((link) => ({ link, peer })),
     )
   if (path === undefined)
     return toProbeFailure(
@@ -70,30 +60,24 @@ export async function probeServicePortsOnAdvertisingNode(
 
 async function probeThrough(
   nextHops: readonly NextHop[],
-  context: DiagnosticProbeContext,
-): Promise<DiagnosticProbeResult<readonly PortProbeResult[]>> {
-  const probes = nextHops.map(
-    async ({ address, link, mac }): Promise<DiagnosticProbeResult<readonly PortProbeResult[]>> => {
-      const source = selectSourceAddress(link, getIpFamily(address), address)
-      const probed = await probeServicePortsAtMacAddressWithRetry(link, { source, destination: address, mac }, context)
-      if (!("observation" in probed)) return probed
-      return toProbeSuccess(probed.observation.map((attempt) => ({ ...attempt, mac: formatMac(mac) })))
-    },
-  )
-  return combineDiagnosticProbeResults(probes)
+  context: ProbeContext,
+): Promise<ProbeResult<readonly PortProbeResult[]>> {
+  const probes = nextHops.map(async ({ address, link, mac }): Promise<ProbeResult<readonly PortProbeResult[]>> => {
+    const source = selectSourceAddress(link, getIpFamily(address), address)
+    const probed = await probePortsWithRetry(link, { source, destination: address, mac }, context)
+    if (!("observation" in probed)) return probed
+    return toProbeSuccess(probed.observation.map((attempt) => ({ ...attempt, mac: formatMac(mac) })))
+  })
+  return combineProbeResults(probes)
 }
 
 /**
  * Probes the Service's ports on another node.
  * If an IPv4 probe gets no answer, sends a gratuitous ARP and retries, because that node may lack this node's MAC address.
  */
-export const probeServicePortsAtMacAddressWithRetry: typeof probeServicePortsAtMacAddress = async (
-  link,
-  target,
-  context,
-) => {
+export const probePortsWithRetry: typeof probePorts = async (link, target, context) => {
   const { source } = target
-  const probed = await probeServicePortsAtMacAddress(link, target, context)
+  const probed = await probePorts(link, target, context)
   if (!("observation" in probed)) return probed
   const isSilent = probed.observation.some(({ outcome }) => outcome === "silent")
   if (!isSilent || source === undefined || getIpFamily(source) !== "ipv4") return probed
@@ -102,7 +86,7 @@ export const probeServicePortsAtMacAddressWithRetry: typeof probeServicePortsAtM
   // The probed node can use a Service IP as the ARP sender address, and this node may have the same IP on an interface.
   // Linux ignores ARP requests that come from one of its own IPs.
   if (opened.ok) await opened.value.request(source, undefined, true).finally(() => opened.value.close())
-  const retried = await probeServicePortsAtMacAddress(link, target, context)
+  const retried = await probePorts(link, target, context)
   if (!("observation" in retried)) return retried
   // Use the retry's result only for ports that did not respond to the first attempt.
   return toProbeSuccess(

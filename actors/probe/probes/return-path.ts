@@ -1,21 +1,21 @@
 import type { HostRoutingTableEntry } from "../../../common/host-network.ts"
 import type {
-  InterfaceReversePathFilterState,
-  DiagnosticProbeResult,
-  RouteToClientSubnet,
-  ReversePathFilterProbeResult,
+  IngressInterface,
+  ProbeResult,
+  SourceRoute,
+  ReturnPathObservation,
 } from "../../../diagnosis/observations.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { parsePrefix } from "../../../protocols/prefix.ts"
 import {
   toProbeFailure,
-  type InterfaceWithArpNdpCapability,
-  type DiagnosticProbeContext,
-  sleepOnRealOrSimulatedClock,
-  convertErrnoToProbeFailure,
+  type ProbeLink,
+  type ProbeContext,
+  sleepInProbe,
+  toProbeSystemError,
   toProbeSuccess,
 } from "../context.ts"
-import { removeRedundantReturnRoutes, pickExampleClientIpInPrefix } from "../sources.ts"
+import { aggregateSourceRoutes, pickAddressInPrefix } from "../sources.ts"
 
 const maxInterfaces = 8
 /** The `rp_filter` test reads at most this many routes from the kernel, because a node that runs BGP may have 100,000. */
@@ -29,22 +29,22 @@ const dropCounter = "IPReversePathFilter"
  * Tests whether `rp_filter` accepts client packets on each interface that receives Service traffic. The test uses one
  * example client address from each prefix in the routing table.
  */
-export async function probeReversePathFilter({
+export async function probeReturnPath({
   environment,
   host,
   links,
   subject,
-}: DiagnosticProbeContext): Promise<DiagnosticProbeResult<ReversePathFilterProbeResult>> {
+}: ProbeContext): Promise<ProbeResult<ReturnPathObservation>> {
   if (subject.addresses.every((address) => address.includes(":")))
     return toProbeFailure("not-applicable", "rp_filter applies only to IPv4, and the Service has no IPv4 address")
   const before = host.tcpCounters().get(dropCounter) ?? 0
   const routes = host.listRoutes(maxRoutes)
-  if (!routes.ok) return convertErrnoToProbeFailure(routes.error)
+  if (!routes.ok) return toProbeSystemError(routes.error)
   const names = new Map(links.map(({ index, name }) => [index, name]))
   // The `rp_filter` test simulates a client, so it must not use this node's own addresses as the source.
   // With kube-proxy in IPVS mode, those include every Service address.
   const ownAddresses = new Set(links.flatMap((link) => link.addresses.map(({ address }) => address)))
-  const arriving: InterfaceReversePathFilterState[] = []
+  const arriving: IngressInterface[] = []
   for (const link of links.filter((link) => isIngressLink(link, subject)).slice(0, maxInterfaces)) {
     const settings = host.settings(link.name)
     const own = link.addresses.find(({ address }) => !address.includes(":"))
@@ -60,30 +60,27 @@ export async function probeReversePathFilter({
   }
   if (arriving.length === 0)
     return toProbeFailure("not-applicable", "the node's layer 2 and BGP interfaces have no IPv4 address")
-  await sleepOnRealOrSimulatedClock(environment, watchedMs)
+  await sleepInProbe(environment, watchedMs)
   const reversePathDrops = host.tcpCounters().get(dropCounter) ?? 0
   return toProbeSuccess({ arriving, reversePathDrops, reversePathDropsNow: reversePathDrops - before })
 }
 
 /** Returns true if the speaker can answer ARP or NDP on the interface, or if the interface carries a BGP session. */
-const isIngressLink = (
-  { canAnnounce, addresses }: InterfaceWithArpNdpCapability,
-  { sessions }: DiagnosticProbeContext["subject"],
-): boolean =>
+const isIngressLink = ({ canAnnounce, addresses }: ProbeLink, { sessions }: ProbeContext["subject"]): boolean =>
   canAnnounce || sessions.some(({ transport }) => addresses.some(({ address }) => address === transport.local?.address))
 
 function listSourceRoutes(
   routes: readonly HostRoutingTableEntry[],
   names: ReadonlyMap<number, string>,
   own: ReadonlySet<string>,
-  checkReversePath: (from: string) => ReturnType<DiagnosticProbeContext["host"]["accepts"]>,
-): readonly RouteToClientSubnet[] {
+  checkReversePath: (from: string) => ReturnType<ProbeContext["host"]["accepts"]>,
+): readonly SourceRoute[] {
   // The kernel lists the routes to a prefix by ascending metric. Reverse them, so that the Map keeps the preferred one.
   const known = new Map(routes.toReversed().map((route) => [route.prefix, route]))
   const defaultRoute = "0.0.0.0/0"
   const prefixes = [...new Set([...known.keys(), defaultRoute])].flatMap((text) => parsePrefix(text) ?? [])
-  const sources = prefixes.flatMap((prefix): RouteToClientSubnet[] => {
-    const example = pickExampleClientIpInPrefix(prefix, prefixes, own)
+  const sources = prefixes.flatMap((prefix): SourceRoute[] => {
+    const example = pickAddressInPrefix(prefix, prefixes, own)
     const accepted = example === undefined ? undefined : checkReversePath(example)
     // Skip this route if the kernel could not be asked whether `rp_filter` accepts packets from its prefix.
     if (accepted?.ok !== true) return []
@@ -91,5 +88,5 @@ function listSourceRoutes(
     const returnInterface = route && names.get(route.interfaceIndex)
     return [omitUndefined({ prefix: prefix.text, accepted: accepted.value, returnInterface, gateway: route?.gateway })]
   })
-  return removeRedundantReturnRoutes(sources)
+  return aggregateSourceRoutes(sources)
 }

@@ -1,40 +1,32 @@
 import type {
-  ConnectionProbeResult,
-  DiagnosticProbeResult,
+  ConnectionAttempt,
+  ProbeResult,
   BgpPortProbeResults,
   ObservedBgpSession,
   BgpSessionsProbeResult,
 } from "../../../diagnosis/observations.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { getIpFamily } from "../../../protocols/ip.ts"
-import type { ActorEnvironment } from "../../../supervision/environment.ts"
+import type { Environment } from "../../../supervision/environment.ts"
 import type { BgpSessionReport } from "../../session/messages.ts"
-import { openTcpUdpPortProber, type TcpUdpPortProbeTarget } from "../handshakes.ts"
-import {
-  toProbeFailure,
-  type InterfaceWithArpNdpCapability,
-  type DiagnosticProbeContext,
-  convertErrnoToProbeFailure,
-  toProbeSuccess,
-} from "../context.ts"
-import { resolveNextHopMac, findNextHopToBgpPeer, type NextHopToBgpPeer, selectSourceAddress } from "../router-path.ts"
-import { findAlternateIpsForProbingBgpPort, type SourceAndDestinationIps } from "../alternate-source.ts"
+import { openHandshakeProber, type HandshakeTarget } from "../handshakes.ts"
+import { toProbeFailure, type ProbeLink, type ProbeContext, toProbeSystemError, toProbeSuccess } from "../context.ts"
+import { resolveNextHopMac, findRouterPath, type RouterPath, selectSourceAddress } from "../router-path.ts"
+import { findAlternateSource, type AddressPair } from "../alternate-source.ts"
 
 const maxSessions = 16
 /** A TCP port that should be closed on any BGP peer. It is probed for comparison with the BGP port. */
 const closedPort = 1790
 
 /** Reports each BGP session, and probes the peers of those that are down. */
-export async function probeBgpSessions(
-  context: DiagnosticProbeContext,
-): Promise<DiagnosticProbeResult<BgpSessionsProbeResult>> {
+export async function probeSessions(context: ProbeContext): Promise<ProbeResult<BgpSessionsProbeResult>> {
   const { sessions } = context.subject
   if (sessions.length === 0) return toProbeFailure("not-applicable", "this node has no BGP peer")
   const observed = await Promise.all(sessions.slice(0, maxSessions).map((session) => probeSession(session, context)))
   return toProbeSuccess({ sessions: observed })
 }
 
-async function probeSession(session: BgpSessionReport, context: DiagnosticProbeContext): Promise<ObservedBgpSession> {
+async function probeSession(session: BgpSessionReport, context: ProbeContext): Promise<ObservedBgpSession> {
   const { name, address, port, state, sinceMs, lostMs, passwordChangedMs, lastError, transport } = session
   return omitUndefined({
     peer: name,
@@ -47,17 +39,16 @@ async function probeSession(session: BgpSessionReport, context: DiagnosticProbeC
     authentication: transport.authentication,
     vrf: transport.vrf,
     lastError,
-    attempts:
-      state === "established" ? undefined : await probePeer(findNextHopToBgpPeer(session, context), port, context),
+    attempts: state === "established" ? undefined : await probePeer(findRouterPath(session, context), port, context),
   })
 }
 
 async function probePeer(
-  path: DiagnosticProbeResult<NextHopToBgpPeer>,
+  path: ProbeResult<RouterPath>,
   port: number,
-  context: DiagnosticProbeContext,
+  context: ProbeContext,
 ): Promise<BgpPortProbeResults> {
-  const failAll = (reason: DiagnosticProbeResult<never>): BgpPortProbeResults => ({
+  const failAll = (reason: ProbeResult<never>): BgpPortProbeResults => ({
     unsigned: reason,
     fromOtherAddress: reason,
     toClosedPort: reason,
@@ -71,12 +62,12 @@ async function probePeer(
     return failAll(
       toProbeFailure("not-known", `interface ${link.name} has no source address from which to probe the BGP peer`),
     )
-  const tryPort = (from: SourceAndDestinationIps, destinationPort: number) =>
+  const tryPort = (from: AddressPair, destinationPort: number) =>
     tryHandshake(link, { ...from, port: destinationPort, mac: mac.observation }, context.environment)
   const [unsigned, toClosedPort, fromOtherAddress] = await Promise.all([
     tryPort({ source, destination: peer }, port),
     tryPort({ source, destination: peer }, closedPort),
-    findAlternateIpsForProbingBgpPort(path.observation, mac.observation, source, context).then(async (pair) => {
+    findAlternateSource(path.observation, mac.observation, source, context).then(async (pair) => {
       if (pair === undefined)
         return toProbeFailure(
           "not-applicable",
@@ -95,12 +86,12 @@ async function probePeer(
 }
 
 async function tryHandshake(
-  link: InterfaceWithArpNdpCapability,
-  target: TcpUdpPortProbeTarget,
-  environment: ActorEnvironment,
-): Promise<DiagnosticProbeResult<ConnectionProbeResult>> {
-  const handshakes = openTcpUdpPortProber(link, getIpFamily(target.destination), environment)
-  if (!handshakes.ok) return convertErrnoToProbeFailure(handshakes.error)
+  link: ProbeLink,
+  target: HandshakeTarget,
+  environment: Environment,
+): Promise<ProbeResult<ConnectionAttempt>> {
+  const handshakes = openHandshakeProber(link, getIpFamily(target.destination), environment)
+  if (!handshakes.ok) return toProbeSystemError(handshakes.error)
   const { mac: _, outcome, ...rest } = await handshakes.value.probe(target)
   handshakes.value.close()
   return toProbeSuccess({ ...rest, outcome: outcome === "looped-back" ? "silent" : outcome })

@@ -1,23 +1,23 @@
-import { type BgpAnnouncementReason, describeBgpAnnouncementReason } from "../../../decisions/announcement/bgp.ts"
-import type { ReasonNodeCannotBeLayer2Leader } from "../../../decisions/announcement/candidates.ts"
-import type { AnnouncementDecisionWithReasons } from "../../../decisions/announcement/service.ts"
-import type { ServiceOutageCauseAndFix, DiagnosisFinding } from "../../diagnosis.ts"
-import type { ServiceDiagnosisInput } from "../../input.ts"
-import { findResourceInWrongNamespace } from "../../misplaced.ts"
+import { type BgpReason, describeBgpReason } from "../../../decisions/announcement/bgp.ts"
+import type { ExclusionReason } from "../../../decisions/announcement/candidates.ts"
+import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
+import type { CauseExplanation, DiagnosisFinding } from "../../diagnosis.ts"
+import type { DiagnosisInput } from "../../input.ts"
+import { findMisplacedResource } from "../../misplaced.ts"
 import { formatList } from "../../text.ts"
-import { explainWhyNoNodeCanAnnounce } from "./nodes.ts"
-import { listBgpAnnouncementReasons } from "./reasons.ts"
+import { explainIneligibleNodes } from "./nodes.ts"
+import { listBgpReasons } from "./reasons.ts"
 
 /** Explains why no node announces the Service by BGP. Returns undefined if the speakers' decisions show no cause. */
-export function explainNoBgpAnnouncement(
-  input: ServiceDiagnosisInput,
-  verdicts: readonly AnnouncementDecisionWithReasons[],
+export function explainNoBgp(
+  input: DiagnosisInput,
+  verdicts: readonly ServiceVerdict[],
 ): Omit<DiagnosisFinding, "effect"> | undefined {
   const { installNamespace, pool, announced } = input
-  const reasons = verdicts.flatMap(listBgpAnnouncementReasons)
+  const reasons = verdicts.flatMap(listBgpReasons)
   const advertisements = pool?.bgpAdvertisements.map(({ name }) => name) ?? []
   const edit = `kubectl -n ${installNamespace} edit bgpadvertisement ${advertisements[0] ?? ""}`
-  const find = (...rules: readonly BgpAnnouncementReason["rule"][]) => reasons.find(({ rule }) => rules.includes(rule))
+  const find = (...rules: readonly BgpReason["rule"][]) => reasons.find(({ rule }) => rules.includes(rule))
   if (find("advertised") !== undefined)
     return { ...explainMissingPeer(input), measured: "no node has a BGP peer to advertise the route to" }
   const conflict = find("conflicting-local-pref", "conflicting-attribute")
@@ -26,13 +26,13 @@ export function explainNoBgpAnnouncement(
     return {
       cause: "advertisements-conflict",
       reason: "two BGPAdvertisements contradict each other",
-      measured: describeBgpAnnouncementReason(conflict),
+      measured: describeBgpReason(conflict),
       fix: [{ text: `Set ${attribute} to the same value in both BGPAdvertisements`, run: edit }],
     }
   }
-  const ineligible = new Map<string, ReasonNodeCannotBeLayer2Leader>()
+  const ineligible = new Map<string, ExclusionReason>()
   for (const [node, verdict] of announced.verdicts)
-    for (const reason of listBgpAnnouncementReasons(verdict))
+    for (const reason of listBgpReasons(verdict))
       if (reason.rule === "node-ineligible") ineligible.set(node, reason.reason)
       else if (reason.rule === "no-local-endpoints") ineligible.set(node, "no-local-endpoint")
       else if (reason.rule === "no-advertisement-covers-node" && advertisements.length > 0)
@@ -42,13 +42,13 @@ export function explainNoBgpAnnouncement(
     return {
       cause: "advertisement-for-other-services",
       reason: `BGPAdvertisement ${formatList(advertisements)} does not select the Service`,
-      measured: describeBgpAnnouncementReason(others),
+      measured: describeBgpReason(others),
       fix: [{ text: "Make the BGPAdvertisement's serviceSelectors match the Service's labels", run: edit }],
     }
-  return ineligible.size > 0 ? explainWhyNoNodeCanAnnounce(input, ineligible, "bgpadvertisements") : undefined
+  return ineligible.size > 0 ? explainIneligibleNodes(input, ineligible, "bgpadvertisements") : undefined
 }
 
-function explainMissingPeer(input: ServiceDiagnosisInput): ServiceOutageCauseAndFix {
+function explainMissingPeer(input: DiagnosisInput): CauseExplanation {
   const { pool, peers, installNamespace } = input
   const [dangling] = (pool?.bgpAdvertisements ?? []).flatMap(({ name, peers: named }) =>
     named.filter((peer) => !peers.includes(peer)).map((peer) => ({ name, peer })),
@@ -60,7 +60,7 @@ function explainMissingPeer(input: ServiceDiagnosisInput): ServiceOutageCauseAnd
       fix: [{ text: "Check nodeSelectors", run: `kubectl -n ${installNamespace} edit bgppeers` }],
     }
   return (
-    findResourceInWrongNamespace(input, ["BGPPeer"], dangling?.peer) ?? {
+    findMisplacedResource(input, ["BGPPeer"], dangling?.peer) ?? {
       cause: "no-bgp-peer",
       reason:
         dangling === undefined

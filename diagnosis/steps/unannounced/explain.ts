@@ -1,21 +1,18 @@
 import { listServingEndpoints } from "../../../decisions/announcement/endpoints.ts"
-import {
-  describeBgpAndLayer2DecisionReason,
-  type AnnouncementDecisionWithReasons,
-} from "../../../decisions/announcement/service.ts"
+import { describeServiceReason, type ServiceVerdict } from "../../../decisions/announcement/service.ts"
 import type { DiagnosisFinding } from "../../diagnosis.ts"
-import type { ServiceDiagnosisInput } from "../../input.ts"
-import { findResourceInWrongNamespace } from "../../misplaced.ts"
+import type { DiagnosisInput } from "../../input.ts"
+import { findMisplacedResource } from "../../misplaced.ts"
 import { pluralize, deduplicate } from "../../text.ts"
-import { explainNoBgpAnnouncement } from "./bgp.ts"
-import { findMissingL2AdvertisementInterface, explainNoLayer2Announcement } from "./layer2.ts"
+import { explainNoBgp } from "./bgp.ts"
+import { explainMissingInterface, explainNoLayer2 } from "./layer2.ts"
 
 /** Explains why no node announces the Service. Of several causes, returns the one to fix first. */
-export function explainUnannouncedService(input: ServiceDiagnosisInput): Omit<DiagnosisFinding, "effect"> {
+export function explainUnannounced(input: DiagnosisInput): Omit<DiagnosisFinding, "effect"> {
   const { announced, endpoints, installNamespace, pool, configurationErrors, silentSpeakers, service } = input
   const verdicts = [...announced.verdicts.values()]
   if (verdicts.length === 0) {
-    if (configurationErrors.length > 0) return explainInvalidConfiguration(input)
+    if (configurationErrors.length > 0) return explainInvalidConfig(input)
     return {
       cause: "no-speaker",
       reason: "no speaker is ready",
@@ -30,7 +27,7 @@ export function explainUnannouncedService(input: ServiceDiagnosisInput): Omit<Di
   if (ready.length === 0) return explainMissingEndpoints(input)
   const configured = (pool?.l2Advertisements.length ?? 0) + (pool?.bgpAdvertisements.length ?? 0)
   if (configured === 0 && configurationErrors.length > 0)
-    return { ...explainInvalidConfiguration(input), certainty: "probable" }
+    return { ...explainInvalidConfig(input), certainty: "probable" }
   if (pool !== undefined && configured === 0)
     return {
       cause: "pool-not-advertised",
@@ -41,30 +38,28 @@ export function explainUnannouncedService(input: ServiceDiagnosisInput): Omit<Di
           text: `Create an L2Advertisement or a BGPAdvertisement in namespace ${installNamespace} with ipAddressPools: [${pool.name}]`,
         },
       ],
-      ...findResourceInWrongNamespace(input, ["L2Advertisement", "BGPAdvertisement"]),
+      ...findMisplacedResource(input, ["L2Advertisement", "BGPAdvertisement"]),
     }
-  const interfaces = findMissingL2AdvertisementInterface(input)
+  const interfaces = explainMissingInterface(input)
   if (interfaces !== undefined) return interfaces
-  const byLayer2 = (pool?.l2Advertisements.length ?? 0) > 0 ? explainNoLayer2Announcement(input, verdicts) : undefined
-  const found = byLayer2 ?? explainNoBgpAnnouncement(input, verdicts)
+  const byLayer2 = (pool?.l2Advertisements.length ?? 0) > 0 ? explainNoLayer2(input, verdicts) : undefined
+  const found = byLayer2 ?? explainNoBgp(input, verdicts)
   if (found !== undefined) return found
   return configurationErrors.length > 0
-    ? explainInvalidConfiguration(input)
+    ? explainInvalidConfig(input)
     : {
         cause: "no-speaker",
         certainty: "probable",
         reason: "no speaker announces the address yet",
-        measured: deduplicate(verdicts.flatMap(({ reasons }) => reasons.map(describeBgpAndLayer2DecisionReason))).join(
-          "; ",
-        ),
+        measured: deduplicate(verdicts.flatMap(({ reasons }) => reasons.map(describeServiceReason))).join("; "),
         fix: [{ run: `kubectl -n ${installNamespace} get pods -o wide` }],
       }
 }
 
-const explainInvalidConfiguration = ({
+const explainInvalidConfig = ({
   configurationErrors,
   installNamespace,
-}: ServiceDiagnosisInput): Omit<DiagnosisFinding, "effect"> => ({
+}: DiagnosisInput): Omit<DiagnosisFinding, "effect"> => ({
   cause: "configuration-not-in-force",
   reason: "the configuration is invalid, and the last valid configuration does not advertise the address",
   measured: "the speakers still use the last valid configuration",
@@ -72,20 +67,17 @@ const explainInvalidConfiguration = ({
   fix: [{ text: "Show the errors", run: `troupe config check --troupe-namespace ${installNamespace}` }],
 })
 
-function explainForeignAddress(
-  input: ServiceDiagnosisInput,
-  stopped: AnnouncementDecisionWithReasons,
-): Omit<DiagnosisFinding, "effect"> {
-  if (input.configurationErrors.length > 0) return explainInvalidConfiguration(input)
+function explainForeignAddress(input: DiagnosisInput, stopped: ServiceVerdict): Omit<DiagnosisFinding, "effect"> {
+  if (input.configurationErrors.length > 0) return explainInvalidConfig(input)
   return {
     cause: "address-in-no-pool",
     reason: "the address is in no pool",
-    measured: stopped.reasons.map(describeBgpAndLayer2DecisionReason).join("; "),
+    measured: stopped.reasons.map(describeServiceReason).join("; "),
     fix: [{ text: "Add the address to a pool", run: `kubectl -n ${input.installNamespace} edit ipaddresspools` }],
   }
 }
 
-function explainMissingEndpoints({ endpoints, service }: ServiceDiagnosisInput): Omit<DiagnosisFinding, "effect"> {
+function explainMissingEndpoints({ endpoints, service }: DiagnosisInput): Omit<DiagnosisFinding, "effect"> {
   const selector = Object.entries(service.selector).map(([key, value]) => `${key}=${value}`)
   const pods = `kubectl -n ${service.namespace} get pods${selector.length === 0 ? "" : ` -l ${selector.join(",")}`}`
   if (endpoints.length === 0)

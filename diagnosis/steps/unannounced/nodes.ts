@@ -1,18 +1,11 @@
 import { apiGroup } from "../../../common/api-group.ts"
-import {
-  describeElectionExclusion,
-  type ReasonNodeCannotBeLayer2Leader,
-} from "../../../decisions/announcement/candidates.ts"
-import {
-  isEndpointReadyOrServing,
-  hasLocalTrafficPolicy,
-  listEndpointNodes,
-} from "../../../decisions/announcement/endpoints.ts"
+import { describeExclusion, type ExclusionReason } from "../../../decisions/announcement/candidates.ts"
+import { canServe, hasLocalTrafficPolicy, listEndpointNodes } from "../../../decisions/announcement/endpoints.ts"
 import type { DiagnosisCause, DiagnosisFinding } from "../../diagnosis.ts"
-import type { ServiceDiagnosisInput } from "../../input.ts"
-import { formatList, deduplicate, selectSingularOrPlural } from "../../text.ts"
+import type { DiagnosisInput } from "../../input.ts"
+import { formatList, deduplicate, inflect } from "../../text.ts"
 
-const getReasonKind = (exclusion: ReasonNodeCannotBeLayer2Leader): string =>
+const getReasonKind = (exclusion: ExclusionReason): string =>
   typeof exclusion === "string" ? exclusion : exclusion.kind
 
 type NodeCause = Extract<
@@ -46,9 +39,9 @@ const causeByExclusion: Readonly<Record<string, NodeCause>> = {
  * Explains why no node can announce the Service, and lists the reason for each node.
  * `advertisements` is the resource type to name in the suggested `kubectl edit` command.
  */
-export function explainWhyNoNodeCanAnnounce(
-  input: ServiceDiagnosisInput,
-  exclusionByNode: ReadonlyMap<string, ReasonNodeCannotBeLayer2Leader>,
+export function explainIneligibleNodes(
+  input: DiagnosisInput,
+  exclusionByNode: ReadonlyMap<string, ExclusionReason>,
   advertisements: "l2advertisements" | "bgpadvertisements",
 ): Omit<DiagnosisFinding, "effect"> {
   const excluded = selectRelevantNodes(input, exclusionByNode)
@@ -63,25 +56,25 @@ export function explainWhyNoNodeCanAnnounce(
     ...describeCause(input, cause, nodes, advertisements),
     cause,
     measured: "no node is eligible to announce the address",
-    evidence: [...excluded].slice(0, 8).map(([node, exclusion]) => `${node}: ${describeElectionExclusion(exclusion)}`),
+    evidence: [...excluded].slice(0, 8).map(([node, exclusion]) => `${node}: ${describeExclusion(exclusion)}`),
   }
 }
 
 /** Selects the ineligible nodes to list in the message that explains why no node announces the Service. */
 function selectRelevantNodes(
-  { service, endpoints }: ServiceDiagnosisInput,
-  all: ReadonlyMap<string, ReasonNodeCannotBeLayer2Leader>,
-): ReadonlyMap<string, ReasonNodeCannotBeLayer2Leader> {
+  { service, endpoints }: DiagnosisInput,
+  all: ReadonlyMap<string, ExclusionReason>,
+): ReadonlyMap<string, ExclusionReason> {
   if (!hasLocalTrafficPolicy(service)) return all
   // With `externalTrafficPolicy: Local`, only the nodes that have an endpoint could announce the Service.
-  const hosts = [...listEndpointNodes(endpoints.filter(isEndpointReadyOrServing))]
+  const hosts = [...listEndpointNodes(endpoints.filter(canServe))]
     .map((node) => [node, all.get(node) ?? "not-a-member"] as const)
     .filter(([, reason]) => reason !== "not-covered")
   return hosts.length > 0 ? new Map(hosts) : all
 }
 
 function describeCause(
-  { service, installNamespace }: ServiceDiagnosisInput,
+  { service, installNamespace }: DiagnosisInput,
   cause: NodeCause,
   nodes: readonly string[],
   advertisements: string,
@@ -101,17 +94,17 @@ function describeCause(
       }
     case "node-excluded":
       return {
-        reason: `${formatList(nodes)} ${selectSingularOrPlural(nodes, "has", "have")} the label exclude-from-external-load-balancers`,
+        reason: `${formatList(nodes)} ${inflect(nodes, "has", "have")} the label exclude-from-external-load-balancers`,
         fix: [{ run: `kubectl label node ${node} node.kubernetes.io/exclude-from-external-load-balancers-` }],
       }
     case "node-network-unavailable":
       return {
-        reason: `${formatList(nodes)} ${selectSingularOrPlural(nodes, "has", "have")} the condition NetworkUnavailable`,
+        reason: `${formatList(nodes)} ${inflect(nodes, "has", "have")} the condition NetworkUnavailable`,
         fix: [{ text: "Check the CNI, which sets NetworkUnavailable", run: `kubectl describe node ${node}` }],
       }
     case "node-out-of-service":
       return {
-        reason: `${formatList(nodes)} ${selectSingularOrPlural(nodes, "has", "have")} the taint out-of-service`,
+        reason: `${formatList(nodes)} ${inflect(nodes, "has", "have")} the taint out-of-service`,
         fix: [
           {
             text: "Remove the out-of-service taint when the node has recovered",
@@ -121,7 +114,7 @@ function describeCause(
       }
     case "node-drained":
       return {
-        reason: `${formatList(nodes)} ${selectSingularOrPlural(nodes, "is", "are")} drained`,
+        reason: `${formatList(nodes)} ${inflect(nodes, "is", "are")} drained`,
         fix: [{ run: `troupe drain ${node} --undo` }],
       }
     case "node-in-other-subnet":

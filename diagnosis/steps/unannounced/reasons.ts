@@ -1,25 +1,22 @@
-import type { BgpAnnouncementReason } from "../../../decisions/announcement/bgp.ts"
-import type { Layer2AnnouncementReason } from "../../../decisions/announcement/layer2-reasons.ts"
-import type { AnnouncementDecisionWithReasons } from "../../../decisions/announcement/service.ts"
+import type { BgpReason } from "../../../decisions/announcement/bgp.ts"
+import type { Layer2Reason } from "../../../decisions/announcement/layer2-reasons.ts"
+import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
 
 /**
  * Returns the reasons why a node does or does not announce a Service by layer 2. The list is empty if the Service cannot be
  * announced at all, for example because it has no address.
  */
-export const listLayer2AnnouncementReasons = (
-  verdict: AnnouncementDecisionWithReasons | undefined,
-): readonly Layer2AnnouncementReason[] =>
+export const listLayer2Reasons = (verdict: ServiceVerdict | undefined): readonly Layer2Reason[] =>
   verdict?.decision.kind === "considered" ? verdict.decision.layer2.reasons : []
 /**
  * Returns the reasons why a node does or does not announce a Service by BGP. The list is empty if the Service cannot be announced
  * at all, for example because it has no address.
  */
-export const listBgpAnnouncementReasons = (
-  verdict: AnnouncementDecisionWithReasons | undefined,
-): readonly BgpAnnouncementReason[] => (verdict?.decision.kind === "considered" ? verdict.decision.bgp.reasons : [])
+export const listBgpReasons = (verdict: ServiceVerdict | undefined): readonly BgpReason[] =>
+  verdict?.decision.kind === "considered" ? verdict.decision.bgp.reasons : []
 
 /** Returns the nodes that can announce the Service by layer 2. The elected node comes first, then the standbys in order. */
-export const listLayer2LeaderAndStandbys = (verdict: AnnouncementDecisionWithReasons | undefined): readonly string[] =>
-  listLayer2AnnouncementReasons(verdict).flatMap((reason) =>
+export const listCandidates = (verdict: ServiceVerdict | undefined): readonly string[] =>
+  listLayer2Reasons(verdict).flatMap((reason) =>
     reason.rule === "election" ? reason.candidates.map(({ node }) => node) : [],
   )

@@ -2,13 +2,13 @@ import { execFile } from "node:child_process"
 import fs from "node:fs"
 import path from "node:path"
 import { stringify } from "yaml"
-import type { ServiceIpAndAnnouncementExplanation } from "../../../admin/planning/explain.ts"
-import type { PredictedEffectOfApplyingManifests } from "../../../admin/planning/plan.ts"
+import type { ServiceExplanation } from "../../../admin/planning/explain.ts"
+import type { Plan } from "../../../admin/planning/plan.ts"
 import * as actions from "../../../lab/actions.ts"
-import type { KubernetesManifestJson } from "../../../lab/kube.ts"
+import type { LabObject } from "../../../lab/kube.ts"
 import { startTestLab } from "../../../lab/lab.ts"
-import { getKubeconfigPath, createTestLabTopology } from "../../../lab/layout.ts"
-import { buildDemoPoolsAndBgpPeer } from "../../../lab/objects.ts"
+import { getKubeconfigPath, createLabLayout } from "../../../lab/layout.ts"
+import { buildLabConfiguration } from "../../../lab/objects.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
@@ -24,19 +24,19 @@ const troupe = <T>(...args: readonly string[]): Promise<T> =>
 
 test("real speakers and a real router behave as explain and plan predict", async (t) => {
   t.timeout(300_000)
-  const lab = await startTestLab(createTestLabTopology(`plan${process.pid}`, 3), { report: (line) => t.log(line) })
+  const lab = await startTestLab(createLabLayout(`plan${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
-    await actions.applyTestLabMetalLbResources(lab)
-    await actions.waitForGossipConvergence(lab)
-    const web = await actions.createTestLabService(lab, "web")
-    const shop = await actions.createTestLabService(lab, "shop", "routed")
+    await actions.applyConfiguration(lab)
+    await actions.waitForConvergence(lab)
+    const web = await actions.addService(lab, "web")
+    const shop = await actions.addService(lab, "shop", "routed")
     const names = lab.layout.nodes.map(({ name }) => name)
     const leader = await actions.waitForArpReply(lab, web)
-    await actions.waitForBgpRoute(lab, `${shop}/32`, names)
+    await actions.waitForRoute(lab, `${shop}/32`, names)
 
     const explain = (name: string) =>
       troupe<
-        ServiceIpAndAnnouncementExplanation & {
+        ServiceExplanation & {
           readonly live: readonly { node: string; layer2: boolean; bgp: boolean }[]
         }
       >("explain", "service", `default/${name}`, "--lab", lab.layout.name)
@@ -54,7 +54,7 @@ test("real speakers and a real router behave as explain and plan predict", async
 
     // Halve the pool, and stop announcing from two nodes.
     const [gone = "", ...rest] = names
-    const changed = buildDemoPoolsAndBgpPeer(lab.layout).flatMap((object): KubernetesManifestJson[] => {
+    const changed = buildLabConfiguration(lab.layout).flatMap((object): LabObject[] => {
       const { kind, metadata } = object
       if (kind === "IPAddressPool" && metadata.name === "segment")
         return [{ ...object, spec: { addresses: ["192.0.2.207-192.0.2.219"] } }]
@@ -65,13 +65,7 @@ test("real speakers and a real router behave as explain and plan predict", async
     })
     const file = path.join(lab.layout.directory, "change.yaml")
     fs.writeFileSync(file, changed.map((object) => stringify(object)).join("---\n"))
-    const planned = await troupe<PredictedEffectOfApplyingManifests>(
-      "plan",
-      "-f",
-      file,
-      "--kubeconfig",
-      getKubeconfigPath(lab.layout),
-    )
+    const planned = await troupe<Plan>("plan", "-f", file, "--kubeconfig", getKubeconfigPath(lab.layout))
     t.true(planned.valid)
     const [forShop, forWeb] = planned.services
     t.deepEqual([forShop?.service, forWeb?.service], ["default/shop", "default/web"])
@@ -84,14 +78,8 @@ test("real speakers and a real router behave as explain and plan predict", async
     )
     await actions.waitForHttpResponse(lab, next)
     t.is(await actions.waitForArpReply(lab, next), forWeb?.announcements.layer2.after ?? "no node")
-    await actions.waitForBgpRoute(lab, `${shop}/32`, rest)
-    const after = await troupe<PredictedEffectOfApplyingManifests>(
-      "plan",
-      "-f",
-      file,
-      "--kubeconfig",
-      getKubeconfigPath(lab.layout),
-    )
+    await actions.waitForRoute(lab, `${shop}/32`, rest)
+    const after = await troupe<Plan>("plan", "-f", file, "--kubeconfig", getKubeconfigPath(lab.layout))
     t.deepEqual([after.services, after.objects.map(({ change }) => change)], [[], ["none", "none"]])
   } finally {
     await lab.stop()

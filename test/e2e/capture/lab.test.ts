@@ -1,13 +1,8 @@
 import { spawnSync } from "node:child_process"
 import fs from "node:fs"
-import {
-  createTestLabService,
-  applyTestLabMetalLbResources,
-  waitForArpReply,
-  waitForGossipConvergence,
-} from "../../../lab/actions.ts"
+import { addService, applyConfiguration, waitForArpReply, waitForConvergence } from "../../../lab/actions.ts"
 import { startTestLab } from "../../../lab/lab.ts"
-import { createTestLabTopology } from "../../../lab/layout.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest, troupe } from "../../support/lab/support.ts"
 
@@ -15,11 +10,11 @@ const live = labTest("tcpdump", "tshark")
 
 live("capture records an ARP request and reply on the announcing node, and BGP messages with a peer", async (t) => {
   t.timeout(180_000)
-  const lab = await startTestLab(createTestLabTopology(`capture-${process.pid}`, 2), { report: () => undefined })
+  const lab = await startTestLab(createLabLayout(`capture-${process.pid}`, 2), { report: () => undefined })
   t.teardown(() => lab.stop())
-  await applyTestLabMetalLbResources(lab)
-  const ip = await createTestLabService(lab, "web")
-  await waitForGossipConvergence(lab)
+  await applyConfiguration(lab)
+  const ip = await addService(lab, "web")
+  await waitForConvergence(lab)
   const leader = await waitForArpReply(lab, ip)
   const read = (file: string, filter: string): string =>
     spawnSync("tcpdump", ["-n", "-r", file, ...filter.split(" ")], { encoding: "utf8" }).stdout
@@ -69,7 +64,7 @@ live("capture records an ARP request and reply on the announcing node, and BGP m
     await capture(
       "router",
       (bgp) => read(bgp, "tcp port 179").includes("BGP"),
-      () => createTestLabService(lab, "shop", "routed"),
+      () => addService(lab, "shop", "routed"),
     )
 })
 

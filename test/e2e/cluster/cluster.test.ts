@@ -1,37 +1,33 @@
 import ava, { type ExecutionContext } from "ava"
 import * as actions from "../../../lab/actions.ts"
-import { testLabInstallNamespace } from "../../../lab/objects.ts"
-import { buildCommandLineToRunCli } from "../../../lab/processes.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
+import { buildTroupeCommand } from "../../../lab/processes.ts"
 import { runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { UserError } from "../../../common/user-error.ts"
-import { didCommandSucceed } from "../../../dev-cluster/administrator.ts"
-import { type DevCluster, startDevCluster } from "../../../dev-cluster/cluster.ts"
+import { succeeds } from "../../../dev-cluster/administrator.ts"
+import { type DevCluster, startCluster } from "../../../dev-cluster/cluster.ts"
 import dashboard from "../../../deploy/chart/files/dashboard.json" with { type: "json" }
-import { waitForHttpResponseFromEveryNode } from "../../../dev-cluster/demo.ts"
+import { waitForAllBackends } from "../../../dev-cluster/demo.ts"
 import { frrK8sBuild, frrSidecar, kubernetesBuild } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { assertExitCode, diagnoseHealthyServices } from "./diagnose.ts"
 import { frrK8sNamespace, installFrrK8s } from "./frr-k8s.ts"
-import { findMissingDevClusterRequirements } from "../../../dev-cluster/requirements.ts"
+import { findMissingRequirements } from "../../../dev-cluster/requirements.ts"
 import { startPrometheus } from "./prometheus.ts"
+import { type PollingClient, mayHitConntrack, startPollingClient } from "../../../dev-cluster/polling-client.ts"
 import {
-  type HttpPollingClient,
-  mayMatchStaleConntrackEntry,
-  startHttpPollingClient,
-} from "../../../dev-cluster/polling-client.ts"
-import {
-  createDemoService,
+  addClusterService,
   buildDemoDeployment,
-  applyDemoPoolsAndBgpPeer,
-  installHelmChartAndWait,
+  configureCluster,
+  installTroupe,
   restartSpeakers,
-  runCliInSpeakerPod,
+  runTroupe,
 } from "../../../dev-cluster/troupe.ts"
 
 // All tests share one cluster and run in order. Each depends on the state that the previous one left.
 
-const missing = await findMissingDevClusterRequirements()
+const missing = await findMissingRequirements()
 const withCluster = requires(frrSidecar, "prometheus", kubernetesBuild, frrK8sBuild, () => missing)
 let cluster: DevCluster
 let web: { readonly ipv4: string; readonly ipv6: string }
@@ -45,8 +41,8 @@ function test(name: string, minutes: number, body: (t: ExecutionContext) => Prom
 }
 
 /** Sends requests to the addresses during `work`, and returns their results. */
-async function underLoad(ips: readonly string[], work: () => Promise<unknown>): Promise<readonly HttpPollingClient[]> {
-  const clients = ips.map((ip) => startHttpPollingClient(cluster.layout.client.namespace, ip))
+async function underLoad(ips: readonly string[], work: () => Promise<unknown>): Promise<readonly PollingClient[]> {
+  const clients = ips.map((ip) => startPollingClient(cluster.layout.client.namespace, ip))
   try {
     for (const { results } of clients)
       await pollUntil("waiting for the first answer", 10_000, async () => results.length > 0)
@@ -62,13 +58,13 @@ ava.after.always("the cluster is taken down", () => cluster?.stop())
 test("on a real cluster, the Pods of every node serve a Service over IPv4 and IPv6", 5, async (t) => {
   const began = performance.now()
   const log = (line: string) => t.log(`${((performance.now() - began) / 1000).toFixed(1)} s  ${line}`)
-  cluster = await startDevCluster({ name: `test${process.pid}`, frr: true, onProgress: log })
-  await installHelmChartAndWait(cluster, "--set", "controller.deadNodes=fence")
+  cluster = await startCluster({ name: `test${process.pid}`, frr: true, onProgress: log })
+  await installTroupe(cluster, "--set", "controller.deadNodes=fence")
   log("Troupe is installed")
   await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])
-  await applyDemoPoolsAndBgpPeer(cluster)
-  web = await createDemoService(cluster, "web")
-  for (const ip of [web.ipv4, web.ipv6]) await waitForHttpResponseFromEveryNode(cluster, ip)
+  await configureCluster(cluster)
+  web = await addClusterService(cluster, "web")
+  for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
   log(`${web.ipv4} and ${web.ipv6} are answered`)
   t.pass()
 })
@@ -77,7 +73,7 @@ test("the webhook rejects a pool that overlaps another", 1, async (t) => {
   const pool = {
     apiVersion: "metallb.io/v1beta1",
     kind: "IPAddressPool",
-    metadata: { name: "twice", namespace: testLabInstallNamespace },
+    metadata: { name: "twice", namespace: systemNamespace },
     spec: { addresses: ["192.0.2.200/32"] },
   }
   const refused = await t.throwsAsync(cluster.apply([pool]), { instanceOf: UserError })
@@ -86,16 +82,16 @@ test("the webhook rejects a pool that overlaps another", 1, async (t) => {
 
 test("the router has a route to each node, and `troupe status` in a speaker's Pod shows the session", 2, async (t) => {
   const names = cluster.layout.nodes.map(({ name }) => name)
-  shop = await createDemoService(cluster, "shop", "routed")
-  await actions.waitForBgpRoute(cluster, `${shop.ipv4}/32`, names)
-  await actions.waitForBgpRoute(cluster, `${shop.ipv6}/128`, names)
-  for (const ip of [shop.ipv4, shop.ipv6]) await waitForHttpResponseFromEveryNode(cluster, ip)
-  t.regex(await runCliInSpeakerPod(cluster, "status", "bgp"), /192\.0\.2\.1\b.*established/i)
+  shop = await addClusterService(cluster, "shop", "routed")
+  await actions.waitForRoute(cluster, `${shop.ipv4}/32`, names)
+  await actions.waitForRoute(cluster, `${shop.ipv6}/128`, names)
+  for (const ip of [shop.ipv4, shop.ipv6]) await waitForAllBackends(cluster, ip)
+  t.regex(await runTroupe(cluster, "status", "bgp"), /192\.0\.2\.1\b.*established/i)
 })
 
 test("a speaker's token writes only its own node's report, and capture needs an RBAC permission", 2, async (t) => {
   const kubectl = async (line: string) =>
-    (await cluster.kubectl([`--namespace=${testLabInstallNamespace}`, ...line.split(" ")])).trim()
+    (await cluster.kubectl([`--namespace=${systemNamespace}`, ...line.split(" ")])).trim()
   const pod = await kubectl(
     "get pods -l app.kubernetes.io/component=speaker --field-selector=spec.nodeName=node-1 -o jsonpath={.items[0].metadata.name}",
   )
@@ -105,7 +101,7 @@ test("a speaker's token writes only its own node's report, and capture needs an 
     const input = JSON.stringify({
       apiVersion: "troupe.dev/v1beta1",
       kind: "SilentNodeReport",
-      metadata: { name, namespace: testLabInstallNamespace },
+      metadata: { name, namespace: systemNamespace },
       spec,
     })
     return cluster
@@ -123,8 +119,8 @@ test("a speaker's token writes only its own node's report, and capture needs an 
       /^Unauthorized/,
     )
   const capture = ["capture", web.ipv4, "--packets=1", "--write=/dev/null"]
-  await runCliInSpeakerPod(cluster, ...capture)
-  const { command, args } = buildCommandLineToRunCli(...capture, "--nodes=node-1", `--kubeconfig=${cluster.kubeconfig}`)
+  await runTroupe(cluster, ...capture)
+  const { command, args } = buildTroupeCommand(...capture, "--nodes=node-1", `--kubeconfig=${cluster.kubeconfig}`)
   const captured = await runProgram(command, args, { timeoutMs: 60_000 })
   t.is(captured.code, 0, captured.error)
 })
@@ -158,10 +154,8 @@ test("open connections survive a crash of the announcing speaker", 2, async (t) 
   const { out, error } = await inNamespace(cluster.layout.client.namespace, ...client)
   t.is(out.trim(), "12", error)
   await pollUntil("waiting for a new speaker", 60_000, async () => ((await findSpeaker()) ?? pid) !== pid)
-  await actions.waitForArpReplyFromNode(cluster, web.ipv4, leader)
-  await pollUntil("waiting for a healthy cluster", 60_000, () =>
-    didCommandSucceed(runCliInSpeakerPod(cluster, "status")),
-  )
+  await actions.waitForNodeReply(cluster, web.ipv4, leader)
+  await pollUntil("waiting for a healthy cluster", 60_000, () => succeeds(runTroupe(cluster, "status")))
 })
 
 test("replacing all speakers loses no request", 4, async (t) => {
@@ -175,15 +169,15 @@ async function switchBackendAndBack(t: ExecutionContext, ...values: readonly [st
   const names = cluster.layout.nodes.map(({ name }) => name)
   for (const value of values) {
     const [client] = await underLoad([shop.ipv4], async () => {
-      await installHelmChartAndWait(cluster, "--reset-then-reuse-values", "--set", value)
+      await installTroupe(cluster, "--reset-then-reuse-values", "--set", value)
       for (const prefix of [`${shop.ipv4}/32`, `${shop.ipv6}/128`])
-        await actions.waitForBgpRoute(cluster, prefix, names, 60_000)
+        await actions.waitForRoute(cluster, prefix, names, 60_000)
     })
     t.log(`${value}: ${client?.summary()}`)
     t.deepEqual(client?.failed(), [])
     // FRR reports its routes to frr-k8s every 30 seconds.
     await pollUntil("waiting for a session with all its routes", 60_000, () =>
-      didCommandSucceed(runCliInSpeakerPod(cluster, "status", "bgp")),
+      succeeds(runTroupe(cluster, "status", "bgp")),
     )
   }
 }
@@ -282,13 +276,13 @@ test(
       await actions.waitForArpReply(cluster, web.ipv4, { not: leader })
       await new Promise((resolve) => setTimeout(resolve, 10_000))
     })
-    const failed = (client?.failed() ?? []).filter((one, _, all) => !mayMatchStaleConntrackEntry(one, all))
+    const failed = (client?.failed() ?? []).filter((one, _, all) => !mayHitConntrack(one, all))
     const lastFailureMs = Math.max(0, ...failed.map(({ atMs }) => atMs - offMs))
     t.log(`${client?.summary()}, the last one ${lastFailureMs.toFixed(0)} ms after the power went`)
     t.true(lastFailureMs < 5_000, "Kubernetes alone takes 40 s to take the dead node's Pods out of the Service")
 
     const began = performance.now()
-    const ips = await createDemoService(cluster, "late")
+    const ips = await addClusterService(cluster, "late")
     t.log(`a new Service had ${ips.ipv4} after ${((performance.now() - began) / 1000).toFixed(1)} s`)
     await assertExitCode(t, cluster, 0, "diagnose", "web")
     await cluster.powerOn(leader)

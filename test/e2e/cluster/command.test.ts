@@ -3,12 +3,12 @@ import { readFileSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import { pollUntil } from "../../../lab/wait.ts"
 import { leftovers } from "../../support/lab/support.ts"
-import { findMissingDevClusterRequirements } from "../../../dev-cluster/requirements.ts"
+import { findMissingRequirements } from "../../../dev-cluster/requirements.ts"
 import { kubernetesBuild, namespaces } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 
 const name = `command${process.pid}`
-const missing = await findMissingDevClusterRequirements()
+const missing = await findMissingRequirements()
 const test = requires(namespaces, kubernetesBuild, () => missing).serial
 
 /** `npm run cluster -- …` */

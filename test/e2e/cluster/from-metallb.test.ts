@@ -2,20 +2,20 @@ import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
 import ava, { type ExecutionContext } from "ava"
-import { excludeFromLoadBalancersLabel } from "../../../decisions/announcement/node-eligibility.ts"
+import { excludeLabel } from "../../../decisions/announcement/node-eligibility.ts"
 import { getImageName } from "../../../deploy/image/image.ts"
-import { testLabInstallNamespace } from "../../../lab/objects.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
 import { pollUntil } from "../../../lab/wait.ts"
-import { didCommandSucceed } from "../../../dev-cluster/administrator.ts"
-import { type DevCluster, startDevCluster } from "../../../dev-cluster/cluster.ts"
-import { waitForHttpResponseFromEveryNode } from "../../../dev-cluster/demo.ts"
-import { findMissingDevClusterRequirements } from "../../../dev-cluster/requirements.ts"
-import { startHttpPollingClient } from "../../../dev-cluster/polling-client.ts"
+import { succeeds } from "../../../dev-cluster/administrator.ts"
+import { type DevCluster, startCluster } from "../../../dev-cluster/cluster.ts"
+import { waitForAllBackends } from "../../../dev-cluster/demo.ts"
+import { findMissingRequirements } from "../../../dev-cluster/requirements.ts"
+import { startPollingClient } from "../../../dev-cluster/polling-client.ts"
 import {
-  createDemoService,
+  addClusterService,
   buildDemoDeployment,
-  applyDemoPoolsAndBgpPeer,
-  waitForSpeakerRollout,
+  configureCluster,
+  waitForSpeakers,
 } from "../../../dev-cluster/troupe.ts"
 import { kubernetesBuild, namespaces } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
@@ -27,12 +27,12 @@ import { troupe } from "../../support/lab/support.ts"
 
 const deploy = new URL("../../../deploy/", import.meta.url).pathname
 const chart = `${deploy}chart`
-const release = ["metallb", "--namespace", testLabInstallNamespace]
+const release = ["metallb", "--namespace", systemNamespace]
 const waiting = ["--wait", "--timeout=150s"]
 /** The user's resources, which an install, an upgrade or an uninstall must not change. */
 const kept = "ipaddresspools,l2advertisements,bgppeers,bgpadvertisements,frrconfigurations"
 
-const missing = await findMissingDevClusterRequirements()
+const missing = await findMissingRequirements()
 const withCluster = requires(namespaces, kubernetesBuild, () => missing)
 const metallbImage = "metallb.invalid/speaker:v0.16.1"
 const scratch = mkdtempSync(path.join(tmpdir(), "troupe-installed-metallb-"))
@@ -55,7 +55,7 @@ ava.after.always("the cluster is taken down", () => cluster?.stop())
 const helm = (command: string, ...args: readonly string[]) =>
   cluster.helm([command, ...release, ...args], { timeoutMs: 180_000 })
 
-const inSystem = (...args: readonly string[]) => cluster.kubectl(["--namespace", testLabInstallNamespace, ...args])
+const inSystem = (...args: readonly string[]) => cluster.kubectl(["--namespace", systemNamespace, ...args])
 const runTroupe = (...args: readonly string[]) => troupe([...args, `--kubeconfig=${cluster.kubeconfig}`]).ended
 
 /** Returns the names and contents of the user's objects, without server-managed counters. */
@@ -66,7 +66,7 @@ async function objectsOfTheUser(): Promise<string> {
 
 /** Sends ten requests a second to each address during `work` and for some seconds afterwards. Asserts that none fails. */
 async function nothingIsLost(t: ExecutionContext, work: () => Promise<unknown>): Promise<void> {
-  const clients = [web.ipv4, web.ipv6].map((ip) => startHttpPollingClient(cluster.layout.client.namespace, ip))
+  const clients = [web.ipv4, web.ipv6].map((ip) => startPollingClient(cluster.layout.client.namespace, ip))
   try {
     for (const { results } of clients)
       await pollUntil("waiting for the first answer", 10_000, async () => results.length > 0)
@@ -84,7 +84,7 @@ async function nothingIsLost(t: ExecutionContext, work: () => Promise<unknown>):
 }
 
 test("a release with MetalLB's names, labels, selectors and definitions is installed", async (t) => {
-  cluster = await startDevCluster({ name: `from${process.pid}`, nodes: 2, onProgress: (line) => t.log(line) })
+  cluster = await startCluster({ name: `from${process.pid}`, nodes: 2, onProgress: (line) => t.log(line) })
   // migrate check distinguishes MetalLB from Troupe by the image name.
   for (const { name } of cluster.layout.nodes)
     await cluster.inNode(name, "ctr", ["--namespace=k8s.io", "images", "tag", getImageName(), metallbImage])
@@ -96,13 +96,13 @@ test("a release with MetalLB's names, labels, selectors and definitions is insta
     {
       apiVersion: "frrk8s.metallb.io/v1beta1",
       kind: "FRRConfiguration",
-      metadata: { name: "own", namespace: testLabInstallNamespace },
+      metadata: { name: "own", namespace: systemNamespace },
       spec: { bgp: { routers: [{ asn: 64_512 }] } },
     },
   ])
-  await applyDemoPoolsAndBgpPeer(cluster)
-  web = await createDemoService(cluster, "web")
-  for (const ip of [web.ipv4, web.ipv6]) await waitForHttpResponseFromEveryNode(cluster, ip)
+  await configureCluster(cluster)
+  web = await addClusterService(cluster, "web")
+  for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
   objects = await objectsOfTheUser()
   t.regex(objects, /FRRConfiguration +own/)
 })
@@ -139,10 +139,10 @@ test("migrate check names what a customized MetalLB 0.13 would lose, and Helm ac
   const addFlag = [{ op: "add", path: "/spec/template/spec/containers/0/args/-", value: "--ml-wan-config" }]
   await inSystem("patch", "daemonset/metallb-speaker", "--type=json", `--patch=${JSON.stringify(addFlag)}`)
   await addPrometheusRule("sessions", "metallb_bgp_session_up == 0", "frrk8s_bfd_session_up == 0")
-  await cluster.kubectl(["label", "nodes", "--all", `${excludeFromLoadBalancersLabel}=`])
+  await cluster.kubectl(["label", "nodes", "--all", `${excludeLabel}=`])
 
   const { code, out } = await runTroupe("migrate", "check")
-  await cluster.kubectl(["label", "nodes", "--all", `${excludeFromLoadBalancersLabel}-`])
+  await cluster.kubectl(["label", "nodes", "--all", `${excludeLabel}-`])
   t.is(code, 2, out)
   const sections = out.split("\n\n").map((section) => section.replaceAll(/\s+/g, " "))
   const section = (title: string) => sections.find((text) => text.startsWith(title)) ?? ""
@@ -163,8 +163,8 @@ test("migrate check names what a customized MetalLB 0.13 would lose, and Helm ac
   t.notRegex(rendered, /image: .*v0\.13\.12/)
 
   await helm("rollback", "1")
-  await waitForSpeakerRollout(cluster)
-  for (const ip of [web.ipv4, web.ipv6]) await waitForHttpResponseFromEveryNode(cluster, ip)
+  await waitForSpeakers(cluster)
+  for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
 })
 
 test("config check and plan find the installation, and report a file that names another namespace", async (t) => {
@@ -186,13 +186,7 @@ test("--reuse-values would leave out our defaults: the chart says what to use in
 test("helm upgrade puts Troupe in its place: no request and no object is lost", async (t) => {
   await nothingIsLost(t, () => helm("upgrade", chart, "--reset-then-reuse-values", ...waiting))
   const output = "--output=jsonpath={..metadata.labels.helm\\.sh/chart}"
-  const charts = await cluster.kubectl([
-    "--namespace",
-    testLabInstallNamespace,
-    "get",
-    "daemonsets,deployments",
-    output,
-  ])
+  const charts = await cluster.kubectl(["--namespace", systemNamespace, "get", "daemonsets,deployments", output])
   t.regex(charts, /^troupe-\S+ troupe-\S+$/)
 })
 
@@ -223,8 +217,8 @@ test("as a subchart: migrate check says to change the dependency, and nothing is
     await cluster.kubectl(["delete", "service", "of-parent", "--ignore-not-found"])
   })
   await helm("upgrade", parentChart("metallb", metallb), "--set", `metallb.x-image=${metallbImage}`, ...waiting)
-  web = await createDemoService(cluster, "of-parent", "parent")
-  for (const ip of [web.ipv4, web.ipv6]) await waitForHttpResponseFromEveryNode(cluster, ip)
+  web = await addClusterService(cluster, "of-parent", "parent")
+  for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
   objects = await objectsOfTheUser()
   const addresses = await addressesOfServices()
 
@@ -239,9 +233,9 @@ test("as a subchart: migrate check says to change the dependency, and nothing is
 
   await nothingIsLost(t, async () => {
     await helm("upgrade", parentChart("troupe", chart), ...waiting)
-    await waitForSpeakerRollout(cluster)
+    await waitForSpeakers(cluster)
     t.regex(
-      await cluster.kubectl(["--namespace", testLabInstallNamespace, "get", "daemonsets", "--output=yaml"]),
+      await cluster.kubectl(["--namespace", systemNamespace, "get", "daemonsets", "--output=yaml"]),
       /--ignore-exclude-lb/,
     )
     await helm("rollback", ...waiting)
@@ -254,7 +248,7 @@ test("helm uninstall leaves definitions and objects; helm install takes them ove
   await helm("uninstall", "--wait")
   t.is(await objectsOfTheUser(), objects)
   await helm("install", chart, ...waiting)
-  for (const ip of [web.ipv4, web.ipv6]) await waitForHttpResponseFromEveryNode(cluster, ip)
+  for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
   t.is(await objectsOfTheUser(), objects)
 })
 
@@ -267,12 +261,10 @@ async function removeReleaseAndCrds(): Promise<void> {
 }
 
 async function expectWorkingService(t: ExecutionContext): Promise<void> {
-  await pollUntil("waiting for the pool", 60_000, () =>
-    didCommandSucceed(inSystem("get", "ipaddresspool", "from-values")),
-  )
-  const { ipv4 } = await createDemoService(cluster, "web")
+  await pollUntil("waiting for the pool", 60_000, () => succeeds(inSystem("get", "ipaddresspool", "from-values")))
+  const { ipv4 } = await addClusterService(cluster, "web")
   t.is(ipv4, "192.0.2.240")
-  await waitForHttpResponseFromEveryNode(cluster, ipv4)
+  await waitForAllBackends(cluster, ipv4)
 }
 
 test("helm install with addresses gives a working load balancer on a cluster without the CRDs", async (t) => {

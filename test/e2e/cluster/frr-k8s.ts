@@ -1,6 +1,6 @@
 import path from "node:path"
 import { frrK8sPrograms } from "../../support/frr/frr-k8s/build.ts"
-import type { ClusterAdminClient } from "../../../dev-cluster/administrator.ts"
+import type { AdminClient } from "../../../dev-cluster/administrator.ts"
 import { frrImage } from "../../../dev-cluster/frr-image.ts"
 
 export const frrK8sNamespace = "frr-k8s-system"
@@ -17,7 +17,7 @@ bfdd_options="-P 0"
 `
 
 /** Installs frr-k8s and FRR on every node from the machine's cache, and waits until they are ready. */
-export async function installFrrK8s(cluster: ClusterAdminClient): Promise<void> {
+export async function installFrrK8s(cluster: AdminClient): Promise<void> {
   const programs = await frrK8sPrograms.directory()
   await cluster.kubectl(["apply", "--server-side", "--filename", path.join(programs, "definitions")])
   const metadata = { name: "frr-k8s", namespace: frrK8sNamespace }

@@ -1,10 +1,10 @@
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
-import { testLabInstallNamespace } from "../../../lab/objects.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import type { DevCluster } from "../../../dev-cluster/cluster.ts"
-import { startTcpProxyIntoNetworkNamespace } from "../../../dev-cluster/proxy.ts"
-import { wrapCommandToDieWithParent } from "../../../dev-cluster/process.ts"
+import { startNamespaceProxy } from "../../../dev-cluster/proxy.ts"
+import { withParentDeathSignal } from "../../../dev-cluster/process.ts"
 
 const rules = fileURLToPath(new URL("../../../deploy/chart/files/alerts.yaml", import.meta.url))
 const port = 9090
@@ -28,7 +28,7 @@ export async function startPrometheus(cluster: DevCluster, token: string): Promi
   const directory = `${cluster.layout.directory}/prometheus`
   fs.mkdirSync(directory)
   fs.writeFileSync(`${directory}/token`, token)
-  const pods = ["--namespace", testLabInstallNamespace, "get", "pods", "--output=jsonpath={.items[*].status.podIP}"]
+  const pods = ["--namespace", systemNamespace, "get", "pods", "--output=jsonpath={.items[*].status.podIP}"]
   const addresses = (await cluster.kubectl(pods)).trim().split(" ")
   const configuration = {
     global: { scrape_interval: "1s", evaluation_interval: "1s" },
@@ -48,13 +48,13 @@ export async function startPrometheus(cluster: DevCluster, token: string): Promi
   cluster.processes.start({
     name: "prometheus",
     namespace,
-    ...wrapCommandToDieWithParent("prometheus", [
+    ...withParentDeathSignal("prometheus", [
       `--config.file=${directory}/prometheus.yml`,
       `--storage.tsdb.path=${directory}/data`,
       `--web.listen-address=127.0.0.1:${port}`,
     ]),
   })
-  const entrance = await startTcpProxyIntoNetworkNamespace(namespace)
+  const entrance = await startNamespaceProxy(namespace)
   entrance.open({ host: "127.0.0.1", port })
   const get = async (path: string): Promise<unknown> => {
     const response = await fetch(`http://127.0.0.1:${entrance.port}/api/v1/${path}`)

@@ -1,7 +1,7 @@
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
-import type { KubernetesManifestJson } from "../../../lab/kube.ts"
-import type { TestLabTopology } from "../../../lab/layout.ts"
-import { testLabInstallNamespace } from "../../../lab/objects.ts"
+import type { LabObject } from "../../../lab/kube.ts"
+import type { LabLayout } from "../../../lab/layout.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 
 /** A Service that is broken by its configuration. Services that must get an address first have names that sort first. */
@@ -9,27 +9,27 @@ export interface BrokenService {
   readonly cause: DiagnosisCause
   /** The expected first line after the name. `ADDRESS` is a placeholder for the Service's address. */
   readonly line: string
-  readonly objects: readonly KubernetesManifestJson[]
+  readonly objects: readonly LabObject[]
 }
 
-const custom = (kind: string, name: string, spec: unknown, version = "v1beta1"): KubernetesManifestJson => ({
+const custom = (kind: string, name: string, spec: unknown, version = "v1beta1"): LabObject => ({
   apiVersion: `metallb.io/${version}`,
   kind,
-  metadata: { name, namespace: testLabInstallNamespace },
+  metadata: { name, namespace: systemNamespace },
   spec,
 })
 
 /** A pool without automatic assignment. */
-export const pool = (name: string, address: string, more: object = {}): KubernetesManifestJson =>
+export const pool = (name: string, address: string, more: object = {}): LabObject =>
   custom("IPAddressPool", name, { addresses: [address], autoAssign: false, ...more })
 
-export const layer2 = (name: string, more: object = {}): KubernetesManifestJson =>
+export const layer2 = (name: string, more: object = {}): LabObject =>
   custom("L2Advertisement", name, { ipAddressPools: [name], ...more })
 
-export const bgp = (name: string, more: object = {}): KubernetesManifestJson =>
+export const bgp = (name: string, more: object = {}): LabObject =>
   custom("BGPAdvertisement", name, { ipAddressPools: [name], ...more })
 
-export const peer = (name: string, more: object): KubernetesManifestJson =>
+export const peer = (name: string, more: object): LabObject =>
   custom("BGPPeer", name, { myASN: 64512, peerASN: 64999, ...more }, "v1beta2")
 
 interface ServiceOptions {
@@ -42,7 +42,7 @@ interface ServiceOptions {
 export const service = (
   name: string,
   { annotations = {}, labels = {}, spec = {} }: ServiceOptions = {},
-): KubernetesManifestJson => ({
+): LabObject => ({
   apiVersion: "v1",
   kind: "Service",
   metadata: {
@@ -60,7 +60,7 @@ interface At {
   readonly ready?: boolean
 }
 
-export const slice = (name: string, endpoints: readonly At[], port = 80): KubernetesManifestJson => ({
+export const slice = (name: string, endpoints: readonly At[], port = 80): LabObject => ({
   apiVersion: "discovery.k8s.io/v1",
   kind: "EndpointSlice",
   metadata: { name: `${name}-own`, namespace: "default", labels: { "kubernetes.io/service-name": name } },
@@ -80,7 +80,7 @@ const unusedAddress = "192.0.2.99"
 
 const own = { spec: { selector: null } }
 
-export function brokenServices({ nodes, client, router }: TestLabTopology): Readonly<Record<string, BrokenService>> {
+export function brokenServices({ nodes, client, router }: LabLayout): Readonly<Record<string, BrokenService>> {
   const [first, second] = nodes
   const at = (name: string, index: number) => nodes[index]?.address ?? name
   const everywhere = nodes.map(({ name, address }) => ({ node: name, address }))
@@ -237,7 +237,7 @@ export function brokenServices({ nodes, client, router }: TestLabTopology): Read
         pool("contradiction", "198.51.100.130/32"),
         ...[100, 200].map((localPref) => ({
           ...bgp("contradiction", { localPref, serviceSelectors: [{ matchLabels: { tier: "both" } }] }),
-          metadata: { name: `preference-${localPref}`, namespace: testLabInstallNamespace },
+          metadata: { name: `preference-${localPref}`, namespace: systemNamespace },
         })),
         service("contradiction", { labels: { tier: "both" }, annotations: { "address-pool": "contradiction" } }),
       ],

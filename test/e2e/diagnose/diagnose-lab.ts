@@ -1,16 +1,12 @@
 import { diagnoseServices } from "../../../admin/diagnose/diagnose-services.ts"
-import type { ServiceReachabilityDiagnosis } from "../../../diagnosis/diagnosis.ts"
+import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
 import type { TestLab } from "../../../lab/lab.ts"
-import { testLabInstallNamespace } from "../../../lab/objects.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
 
 /** Diagnoses one Service of a lab, or all. `from` is a client's address. */
-export const diagnoseLab = (
-  lab: TestLab,
-  service?: string,
-  from?: string,
-): Promise<readonly ServiceReachabilityDiagnosis[]> =>
+export const diagnoseLab = (lab: TestLab, service?: string, from?: string): Promise<readonly Diagnosis[]> =>
   diagnoseServices(service, {
     lab: lab.layout.name,
-    troupeNamespace: testLabInstallNamespace,
+    troupeNamespace: systemNamespace,
     ...(from !== undefined && { from }),
   })

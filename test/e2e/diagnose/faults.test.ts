@@ -1,11 +1,11 @@
 // Injects faults into a lab. `troupe diagnose` must name each one, and pass after the repair.
 import type { ExecutionContext } from "ava"
-import { serviceReachableCondition } from "../../../decisions/service-conditions.ts"
-import type { ServiceReachabilityDiagnosis } from "../../../diagnosis/diagnosis.ts"
-import { isObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
+import { reachableCondition } from "../../../decisions/service-conditions.ts"
+import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
+import { isObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/connection/json.ts"
 import * as actions from "../../../lab/actions.ts"
 import { getTestLabNode, type TestLab, startTestLab } from "../../../lab/lab.ts"
-import { createTestLabTopology } from "../../../lab/layout.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 import { brokenServices } from "./broken-services.ts"
@@ -18,14 +18,14 @@ const only = process.env["FAULTS"]
 
 test("diagnose names each injected fault", async (t) => {
   t.timeout(300_000)
-  const lab = await startTestLab(createTestLabTopology(`diagnose${process.pid}`, 3), { report: (line) => t.log(line) })
+  const lab = await startTestLab(createLabLayout(`diagnose${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
-    await actions.applyTestLabMetalLbResources(lab)
-    await actions.waitForGossipConvergence(lab)
-    const web = await actions.createTestLabService(lab, "web")
-    const shop = await actions.createTestLabService(lab, "shop", "routed")
+    await actions.applyConfiguration(lab)
+    await actions.waitForConvergence(lab)
+    const web = await actions.addService(lab, "web")
+    const shop = await actions.addService(lab, "shop", "routed")
     const nodes = lab.layout.nodes.map(({ name }) => name)
-    await actions.waitForBgpRoute(lab, `${shop}/32`, nodes)
+    await actions.waitForRoute(lab, `${shop}/32`, nodes)
     const withoutReply = await withoutReplies(lab)
     if (only === undefined) await sideBySide(t, lab)
     await oneByOne(t, lab, web, withoutReply)
@@ -36,7 +36,7 @@ test("diagnose names each injected fault", async (t) => {
 
 /** Creates a Service whose ARP replies are dropped. Returns a function that waits for its Reachable condition. */
 async function withoutReplies(lab: TestLab): Promise<() => Promise<string>> {
-  const address = await actions.createTestLabService(lab, "unheard")
+  const address = await actions.addService(lab, "unheard")
   await actions.waitForArpReply(lab, address)
   const drops = `arp operation reply arp saddr ip ${address} drop`
   await rule(lab.layout.switch, "bridge", "forward", drops, "unheard").inject()
@@ -46,7 +46,7 @@ async function withoutReplies(lab: TestLab): Promise<() => Promise<string>> {
       const service = services.find(({ metadata }) => metadata.name === "unheard")
       const all = asArray(getObjectAt(service, "status")["conditions"]).filter(isObject)
       const reported = all.find(
-        ({ type, status }) => type === serviceReachableCondition.type && status === serviceReachableCondition.status,
+        ({ type, status }) => type === reachableCondition.type && status === reachableCondition.status,
       )
       return reported && asString(reported["message"])
     })
@@ -57,7 +57,7 @@ async function sideBySide(t: ExecutionContext, lab: TestLab): Promise<void> {
   const broken = brokenServices(lab.layout)
   for (const { objects } of Object.values(broken)) for (const object of objects) await lab.kube.apply(object)
   const expected = Object.entries(broken).map(([name, { cause }]) => `${name}: ${cause}`)
-  let found: readonly ServiceReachabilityDiagnosis[] = []
+  let found: readonly Diagnosis[] = []
   const causes = () =>
     Object.keys(broken).map((name) => `${name}: ${found.find(({ service }) => service === `default/${name}`)?.cause}`)
   await pollUntil("waiting for every fault to be named", 20_000, async () => {
@@ -92,7 +92,7 @@ async function oneByOne(
       t.regex(await withoutReply(), /^default\/unheard does not answer at [\d.]+: the ARP replies from node-\d are /)
     const began = performance.now()
     const known = wrong.length
-    let found: ServiceReachabilityDiagnosis | undefined
+    let found: Diagnosis | undefined
     const isNamed = async () => {
       found = (await diagnoseLab(lab, service, from))[0]
       return found?.cause === cause && line.test(found.line.replace(`default/${service} `, ""))

@@ -1,13 +1,13 @@
 import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
 import type { TestLab } from "../../../lab/lab.ts"
-import type { KubernetesManifestJson } from "../../../lab/kube.ts"
-import type { TestLabHost } from "../../../lab/layout.ts"
+import type { LabObject } from "../../../lab/kube.ts"
+import type { Host } from "../../../lab/layout.ts"
 import { bgp, layer2, pool, service, slice } from "./broken-services.ts"
 import { rule, sh } from "./injected-faults.ts"
 
 /** Starts a TCP server that closes each connection, and a silent UDP socket, on `port`. The caller kills the process. */
-export async function listen(host: TestLabHost, port: number): Promise<ChildProcess> {
+export async function listen(host: Host, port: number): Promise<ChildProcess> {
   const script = `dgram.createSocket("udp4").bind(${port}); net.createServer((c) => c.destroy()).listen(${port}, () => console.log())`
   const child = spawn("ip", ["netns", "exec", host.namespace, process.execPath, "-e", script], {
     stdio: ["ignore", "pipe", "inherit"],
@@ -22,7 +22,7 @@ export class Fixture {
   readonly name: string
   readonly id: number
   /** The node that announces by layer 2. */
-  readonly leader: TestLabHost
+  readonly leader: Host
   /** The name of the interfaces that `addSegment` creates. */
   readonly link: string
   readonly servers: ChildProcess[] = []
@@ -45,7 +45,7 @@ export class Fixture {
     this.address = `10.${this.id}.0.200`
   }
 
-  async plug(host: TestLabHost, name: string, address: string): Promise<void> {
+  async plug(host: Host, name: string, address: string): Promise<void> {
     await sh(
       this.lab.layout.switch,
       `ip link add ${host.name}-${name} up master lan${this.id} type veth peer name ${name} netns ${host.namespace}`,
@@ -53,7 +53,7 @@ export class Fixture {
     await sh(host, `ip address add ${address} dev ${name}; ip link set ${name} up`)
   }
 
-  filter(host: TestLabHost, text: string): Promise<void> {
+  filter(host: Host, text: string): Promise<void> {
     const table = `scenario${this.id}`
     return (
       host === this.lab.layout.switch
@@ -63,7 +63,7 @@ export class Fixture {
   }
 
   /** Gives the Service one endpoint that listens on a port of its own, and returns that port. */
-  async addEndpoint(host: TestLabHost): Promise<number> {
+  async addEndpoint(host: Host): Promise<number> {
     const port = 8_000 + this.id
     this.servers.push(await listen(host, port))
     await this.lab.kube.apply(slice(this.name, [{ address: host.address, node: host.name }], port))
@@ -80,7 +80,7 @@ export class Fixture {
     return this.#create(bgp(this.name, { peers: [peer] }), spec)
   }
 
-  async #create(advertisement: KubernetesManifestJson, spec: object): Promise<void> {
+  async #create(advertisement: LabObject, spec: object): Promise<void> {
     const { name, address, lab } = this
     const isIpv6 = address.includes(":")
     // This stands for kube-proxy's rule.

@@ -2,18 +2,14 @@
 import fs from "node:fs"
 import type { ExecutionContext } from "ava"
 import { diagnoseServices } from "../../../admin/diagnose/diagnose-services.ts"
-import type { ServiceReachabilityDiagnosis } from "../../../diagnosis/diagnosis.ts"
+import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
 import * as actions from "../../../lab/actions.ts"
-import type { KubernetesManifestJson } from "../../../lab/kube.ts"
+import type { LabObject } from "../../../lab/kube.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
-import { getTestLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
-import { createTestLabTopology } from "../../../lab/layout.ts"
-import {
-  buildPoolWithL2Advertisement,
-  buildTestLabServiceManifest,
-  testLabInstallNamespace,
-} from "../../../lab/objects.ts"
-import { runIpCommandsInNamespace, runProgram } from "../../../lab/run.ts"
+import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
+import { buildLayer2Pool, buildService, systemNamespace } from "../../../lab/objects.ts"
+import { runIpBatch, runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { podGateway } from "../../support/cli/pod-gateway.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
@@ -27,11 +23,11 @@ const test = labTest("bird", "birdc")
 
 test("diagnose raises no alarm on a healthy single node", async (t) => {
   t.timeout(60_000)
-  const lab = await startTestLab(createTestLabTopology(`alone${process.pid}`, 1), { report: (line) => t.log(line) })
+  const lab = await startTestLab(createLabLayout(`alone${process.pid}`, 1), { report: (line) => t.log(line) })
   try {
-    await actions.applyTestLabMetalLbResources(lab)
-    await actions.waitForArpReply(lab, await actions.createTestLabService(lab, "web"))
-    await actions.waitForBgpRoute(lab, `${await actions.createTestLabService(lab, "shop", "routed")}/32`, ["node-1"])
+    await actions.applyConfiguration(lab)
+    await actions.waitForArpReply(lab, await actions.addService(lab, "web"))
+    await actions.waitForRoute(lab, `${await actions.addService(lab, "shop", "routed")}/32`, ["node-1"])
     await isQuiet(t, lab, 2)
   } finally {
     await lab.stop()
@@ -40,16 +36,16 @@ test("diagnose raises no alarm on a healthy single node", async (t) => {
 
 test("diagnose raises no alarm for varied Services on three nodes, before and after a failover, and finds the one broken Service of 43", async (t) => {
   t.timeout(180_000)
-  const lab = await startTestLab(createTestLabTopology(`healthy${process.pid}`, 3), { report: (line) => t.log(line) })
+  const lab = await startTestLab(createLabLayout(`healthy${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
-    await actions.applyTestLabMetalLbResources(lab)
-    await actions.waitForGossipConvergence(lab)
-    const web = await actions.createTestLabService(lab, "web")
-    const shop = await actions.createTestLabService(lab, "shop", "routed")
-    await actions.createDualStackTestLabService(lab, "pair")
+    await actions.applyConfiguration(lab)
+    await actions.waitForConvergence(lab)
+    const web = await actions.addService(lab, "web")
+    const shop = await actions.addService(lab, "shop", "routed")
+    await actions.addDualStackService(lab, "pair")
     await actions.waitForArpReply(lab, web)
     const nodes = lab.layout.nodes.map(({ name }) => name)
-    await actions.waitForBgpRoute(lab, `${shop}/32`, nodes)
+    await actions.waitForRoute(lab, `${shop}/32`, nodes)
     for (const server of await Promise.all(lab.layout.nodes.map((node) => listen(node, 53))))
       t.teardown(() => void server.kill())
     const shapes = otherShapes()
@@ -64,16 +60,14 @@ test("diagnose raises no alarm for varied Services on three nodes, before and af
     await actions.waitForArpReply(lab, web, { not: leader })
     await isQuiet(t, lab, all, [`the speaker on ${leader} did not respond`])
     lab.startSpeaker(leader)
-    await actions.waitForGossipConvergence(lab)
-    await actions.waitForArpReplyFromNode(lab, web, leader)
+    await actions.waitForConvergence(lab)
+    await actions.waitForNodeReply(lab, web, leader)
 
     const routes = Array.from({ length: 231 }, (_, i) => `route replace local 192.0.2.${20 + i} dev lo`)
     const ours = routes.filter((route) => !route.includes(lab.layout.client.address))
-    for (const { namespace } of lab.layout.nodes) await runIpCommandsInNamespace(namespace, ours)
-    for (const object of buildPoolWithL2Advertisement("wide", wide)) await lab.kube.apply(object)
-    await Promise.all(
-      Array.from({ length: 42 - all }, (_, i) => lab.kube.apply(buildTestLabServiceManifest(`many-${i}`, "wide"))),
-    )
+    for (const { namespace } of lab.layout.nodes) await runIpBatch(namespace, ours)
+    for (const object of buildLayer2Pool("wide", wide)) await lab.kube.apply(object)
+    await Promise.all(Array.from({ length: 42 - all }, (_, i) => lab.kube.apply(buildService(`many-${i}`, "wide"))))
     await lastIsDead(t, lab)
   } finally {
     await lab.stop()
@@ -89,7 +83,7 @@ async function isQuiet(
   services: number,
   warnings: readonly string[] = [],
 ): Promise<void> {
-  let found: readonly ServiceReachabilityDiagnosis[] = []
+  let found: readonly Diagnosis[] = []
   const alarms = () => found.flatMap(({ state, line }) => (state === "works" ? [] : line))
   await pollUntil("waiting for no alarm", 20_000, async () => {
     found = await diagnoseLab(lab)
@@ -110,7 +104,7 @@ const command = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
 async function lastIsDead(t: ExecutionContext, lab: TestLab): Promise<void> {
   const troupe = (...args: readonly string[]) =>
     runProgram(process.execPath, [command, ...args, "--lab", lab.layout.name], { timeoutMs: 90_000 })
-  const dead = await actions.createTestLabService(lab, "zulu")
+  const dead = await actions.addService(lab, "zulu")
   await actions.waitForArpReply(lab, dead)
   for (const node of lab.layout.nodes) await rule(node, "inet", "input", `ip daddr ${dead} drop`).inject()
   const runs = [
@@ -133,21 +127,21 @@ async function lastIsDead(t: ExecutionContext, lab: TestLab): Promise<void> {
     t.regex(ran.out + ran.error, text)
     t.is(ran.code, code, args.join(" "))
   }
-  await lab.kube.apply(buildTestLabServiceManifest("pending", "missing"))
+  await lab.kube.apply(buildService("pending", "missing"))
   const status = await troupe("status")
   t.regex(status.out, /^1 problem found:\n {2}default\/pending has no address/)
   t.is(status.code, 2)
 }
 
 /** Returns two Services that share an address, and one with the traffic policy Local. */
-function otherShapes(): readonly KubernetesManifestJson[] {
-  const sharing = (name: string, protocol: "TCP" | "UDP"): KubernetesManifestJson => {
-    const one = buildTestLabServiceManifest(name)
+function otherShapes(): readonly LabObject[] {
+  const sharing = (name: string, protocol: "TCP" | "UDP"): LabObject => {
+    const one = buildService(name)
     const annotations = { "metallb.io/allow-shared-ip": "one", "metallb.io/loadBalancerIPs": "192.0.2.219" }
     const ports = [{ name: "http", port: protocol === "TCP" ? 80 : 53, protocol }]
     return { ...one, metadata: { ...one.metadata, annotations }, spec: { ...(one["spec"] as object), ports } }
   }
-  const local = buildTestLabServiceManifest("local")
+  const local = buildService("local")
   return [
     sharing("shares", "TCP"),
     sharing("shares-too", "UDP"),
@@ -160,8 +154,7 @@ async function throughTheApi(t: ExecutionContext, lab: TestLab): Promise<void> {
   const gateway = await podGateway(lab.kube.url, "a-token")
   const kubeconfigFile = `${temporaryDirectory()}/kubeconfig`
   fs.writeFileSync(kubeconfigFile, kubeconfig(gateway.url, { user: { token: "a-token" } }))
-  const runDiagnose = () =>
-    diagnoseServices("web", { kubeconfig: kubeconfigFile, troupeNamespace: testLabInstallNamespace })
+  const runDiagnose = () => diagnoseServices("web", { kubeconfig: kubeconfigFile, troupeNamespace: systemNamespace })
   try {
     const [without] = await runDiagnose()
     t.is(without?.state, "unknown")
@@ -170,7 +163,7 @@ async function throughTheApi(t: ExecutionContext, lab: TestLab): Promise<void> {
       /the network was not probed .*you may not forward ports to Pods in namespace metallb-system/,
     )
     for (const { name } of lab.layout.nodes)
-      gateway.forwards.set(`speaker-${name}`, getTestLabDebugSocketPath(lab.layout, name))
+      gateway.forwards.set(`speaker-${name}`, getDebugSocketPath(lab.layout, name))
     const [found] = await runDiagnose()
     t.is(found?.state, "works", found?.line)
   } finally {

@@ -1,9 +1,9 @@
 import fs from "node:fs"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import type { TestLab } from "../../../lab/lab.ts"
-import type { TestLabHost } from "../../../lab/layout.ts"
-import { testLabRouterAsn } from "../../../lab/layout.ts"
-import { buildTestLabServiceManifest, testLabInstallNamespace } from "../../../lab/objects.ts"
+import type { Host } from "../../../lab/layout.ts"
+import { routerAsn } from "../../../lab/layout.ts"
+import { buildService, systemNamespace } from "../../../lab/objects.ts"
 import { runProgram } from "../../../lab/run.ts"
 
 /** A fault that affects the whole lab. Each one is repaired before the next is injected. */
@@ -24,11 +24,11 @@ interface Where {
   /** The address that is announced by layer 2. */
   readonly web: string
   /** The node that announces `web`, and another node. */
-  readonly leader: TestLabHost
-  readonly other: TestLabHost
+  readonly leader: Host
+  readonly other: Host
 }
 
-export async function sh(host: TestLabHost, script: string): Promise<void> {
+export async function sh(host: Host, script: string): Promise<void> {
   // A test's PATH begins with the programs of npm packages, and one of them is called nft.
   const own = `export PATH=/usr/sbin:/usr/bin:/sbin:/bin\n${script}`
   const ran = await runProgram("ip", ["netns", "exec", host.namespace, "sh", "-ec", own])
@@ -37,7 +37,7 @@ export async function sh(host: TestLabHost, script: string): Promise<void> {
 
 /** Returns functions that add and remove a firewall rule. */
 export const rule = (
-  host: TestLabHost,
+  host: Host,
   family: "bridge" | "inet",
   hook: "forward" | "input",
   text: string,
@@ -77,7 +77,7 @@ export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Rec
     if (!answer.ok) throw new Error(`${path}: ${await answer.text()}`)
   }
   const peer = (spec: object) => () =>
-    patch(`/apis/metallb.io/v1beta2/namespaces/${testLabInstallNamespace}/bgppeers/router`, { spec })
+    patch(`/apis/metallb.io/v1beta2/namespaces/${systemNamespace}/bgppeers/router`, { spec })
   const eachNode = (change: object) => async () => {
     for (const { name } of nodes) await patch(`/api/v1/nodes/${name}`, change)
   }
@@ -218,7 +218,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
       line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, because the AS numbers of the BGPPeer and the router do not match$/,
       inject: peer({ peerASN: 64999 }),
       repair: async () => {
-        await peer({ peerASN: testLabRouterAsn })()
+        await peer({ peerASN: routerAsn })()
         await restartSession()
       },
     },
@@ -288,7 +288,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
       line: /^has no address: no controller is running$/,
       inject: async () => {
         await lab.processes.kill("controller")
-        await lab.kube.apply(buildTestLabServiceManifest("late"))
+        await lab.kube.apply(buildService("late"))
       },
     },
     "no speaker": {

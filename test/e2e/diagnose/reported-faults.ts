@@ -1,5 +1,5 @@
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
-import type { TestLabTopology } from "../../../lab/layout.ts"
+import type { LabLayout } from "../../../lab/layout.ts"
 import { peer, pool, service, slice } from "./broken-services.ts"
 import { sh } from "./injected-faults.ts"
 import { listen, type Fixture } from "./fixture.ts"
@@ -23,7 +23,7 @@ export function reportedFaults({
   client,
   switch: bridge,
   subnets,
-}: TestLabTopology): Readonly<Record<string, ReportedFault>> {
+}: LabLayout): Readonly<Record<string, ReportedFault>> {
   const others = (s: Fixture) => nodes.filter((node) => node !== s.leader)
   async function withPeer(s: Fixture, spec: object) {
     await s.lab.kube.apply(peer(s.name, spec))
@@ -36,7 +36,7 @@ export function reportedFaults({
     await s.announceByLayer2()
   }
   const filtered =
-    (host: (s: Fixture) => TestLabTopology["client"], text: string, address?: string) => async (s: Fixture) => {
+    (host: (s: Fixture) => LabLayout["client"], text: string, address?: string) => async (s: Fixture) => {
       s.address = address ?? s.address
       await s.filter(host(s), text.replace("ADDRESS", s.address))
       await s.announceByLayer2()

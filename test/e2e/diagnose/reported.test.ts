@@ -1,8 +1,8 @@
 // Faults from users' bug reports, side by side in one lab. None may be called healthy or get a wrong certain cause.
-import type { ServiceReachabilityDiagnosis } from "../../../diagnosis/diagnosis.ts"
+import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
 import * as actions from "../../../lab/actions.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
-import { createTestLabTopology } from "../../../lab/layout.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 import { getServiceIps } from "../../../lab/observe.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -12,15 +12,15 @@ import { Fixture } from "./fixture.ts"
 
 const test = labTest("bird", "birdc", "nft")
 
-const verdictOf = (found: ServiceReachabilityDiagnosis | undefined) =>
+const verdictOf = (found: Diagnosis | undefined) =>
   found?.state === "broken" ? `${found.certainty} ${found.cause}` : found?.state
 
 test("each reported fault gets the right verdict in the first run", async (t) => {
   t.timeout(240_000)
-  const lab = await startTestLab(createTestLabTopology(`reported${process.pid}`, 3), { report: () => undefined })
+  const lab = await startTestLab(createLabLayout(`reported${process.pid}`, 3), { report: () => undefined })
   t.teardown(() => lab.stop())
-  await actions.applyTestLabMetalLbResources(lab)
-  await actions.waitForGossipConvergence(lab)
+  await actions.applyConfiguration(lab)
+  await actions.waitForConvergence(lab)
   const faults = Object.entries(reportedFaults(lab.layout))
   t.true(faults.filter(([, { report }]) => report !== undefined).length >= 20)
   for (const [i, [name, { build }]] of faults.entries()) {
@@ -29,8 +29,8 @@ test("each reported fault gets the right verdict in the first run", async (t) =>
     await build(scenario)
   }
   // The daemons handle changes in order, so they have seen all faults when they announce this Service.
-  const last = await actions.createTestLabService(lab, "contested", "routed")
-  await actions.waitForBgpRoute(
+  const last = await actions.addService(lab, "contested", "routed")
+  await actions.waitForRoute(
     lab,
     `${last}/32`,
     lab.layout.nodes.map(({ name }) => name),

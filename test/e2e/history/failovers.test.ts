@@ -1,13 +1,13 @@
 // The leader is killed three times while a client sends an ARP request every 10 ms.
 import { setTimeout } from "node:timers/promises"
 import type { ExecutionContext } from "ava"
-import type { HistoryEntryWithReportingDaemon } from "../../../actors/history/merge.ts"
-import { reconstructPastAnnouncements } from "../../../actors/history/historical-state.ts"
+import type { SourcedHistoryEntry } from "../../../actors/history/merge.ts"
+import { reconstructState } from "../../../actors/history/historical-state.ts"
 import { debugStatus } from "../../support/lab/speaker-status.ts"
 import { monotonicMs, type Prober, probe } from "../../support/lab/arp-watch.ts"
-import { createTestLabService, applyTestLabMetalLbResources } from "../../../lab/actions.ts"
+import { addService, applyConfiguration } from "../../../lab/actions.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
-import { createTestLabTopology } from "../../../lab/layout.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest, troupe } from "../../support/lab/support.ts"
 
@@ -15,10 +15,10 @@ const live = labTest()
 
 live("the history records the node and time of three failovers, and survives killing all speakers", async (t) => {
   t.timeout(300_000)
-  const lab = await startTestLab(createTestLabTopology(`history-${process.pid}`, 3), { report: () => undefined })
+  const lab = await startTestLab(createLabLayout(`history-${process.pid}`, 3), { report: () => undefined })
   t.teardown(() => lab.stop())
-  await applyTestLabMetalLbResources(lab)
-  const ip = await createTestLabService(lab, "web")
+  await applyConfiguration(lab)
+  const ip = await addService(lab, "web")
   const client = probe(lab, ip)
   t.teardown(() => client.stop())
   await waitForSteadyState(lab)
@@ -58,9 +58,9 @@ async function waitForSteadyState(lab: TestLab): Promise<void> {
   await setTimeout(1500)
 }
 
-async function history(lab: TestLab, ip: string): Promise<readonly HistoryEntryWithReportingDaemon[]> {
+async function history(lab: TestLab, ip: string): Promise<readonly SourcedHistoryEntry[]> {
   const { out } = await troupe(["history", ip, "--lab", lab.layout.name, "-o", "json"]).ended
-  return JSON.parse(out) as HistoryEntryWithReportingDaemon[]
+  return JSON.parse(out) as SourcedHistoryEntry[]
 }
 
 /**
@@ -72,10 +72,10 @@ function agrees(
   client: Prober,
   ip: string,
   leader: string,
-  entries: readonly HistoryEntryWithReportingDaemon[],
+  entries: readonly SourcedHistoryEntry[],
 ): void {
   const wallMs = Date.now() - monotonicMs()
-  const answers = (atMs: number) => reconstructPastAnnouncements(entries, atMs).addresses.get(ip)?.layer2
+  const answers = (atMs: number) => reconstructState(entries, atMs).addresses.get(ip)?.layer2
   const moves = entries.filter(({ atMs }) => answers(atMs) !== answers(atMs - 1))
   // When a leader returns, both nodes answer until the hand-over ends. Its first reply counts.
   const stableChanges = client.changes.filter(({ atMs }, i) => (client.changes[i + 1]?.atMs ?? Infinity) - atMs > 200)

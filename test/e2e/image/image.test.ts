@@ -4,8 +4,8 @@ import { tmpdir } from "node:os"
 import path from "node:path"
 import test from "ava"
 import { build } from "esbuild"
-import { buildContainerImage } from "../../../deploy/image/image.ts"
-import { imageEntrypoint } from "../../../deploy/image/program.ts"
+import { buildImage } from "../../../deploy/image/image.ts"
+import { entrypoint } from "../../../deploy/image/program.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { namespaces } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
@@ -21,14 +21,14 @@ let digest = ""
 
 test.before(async (t) => {
   t.timeout(600_000, "the first build on a machine fetches packages and compresses Node")
-  digest = (await buildContainerImage(archive)).digest
+  digest = (await buildImage(archive)).digest
   for (const architecture of ["amd64", "arm64"] as const) unpack(archive, architecture, roots[architecture])
 })
 test.after.always(() => fs.rmSync(directory, { recursive: true, force: true }))
 
 live("two builds of the image are byte-identical", async (t) => {
   const again = path.join(directory, "again.tar")
-  t.is((await buildContainerImage(again)).digest, digest)
+  t.is((await buildImage(again)).digest, digest)
   t.true(fs.readFileSync(again).equals(fs.readFileSync(archive)))
 })
 
@@ -130,7 +130,7 @@ live("the programs in the manifests start without privileges", (t) => {
   }
   // As MetalLB's operator starts them: with flags, and without a command.
   const inPod = (variable?: string) =>
-    runContainer(omitUndefined({ root: roots.amd64, args: [...imageEntrypoint, "--help"], variable })).output
+    runContainer(omitUndefined({ root: roots.amd64, args: [...entrypoint, "--help"], variable })).output
   t.regex(inPod("METALLB_DEPLOYMENT=controller"), /^troupe controller: /)
   t.regex(inPod("METALLB_NODE_NAME=node-1"), /^troupe speaker: /)
   t.regex(inPod(), /^Usage: troupe /)

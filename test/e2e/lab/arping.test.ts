@@ -1,6 +1,6 @@
 import * as actions from "../../../lab/actions.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
-import { createTestLabTopology } from "../../../lab/layout.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 import { runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -9,13 +9,13 @@ const test = labTest("arping")
 
 test("arping gets exactly one MAC for each address; after kill -9 of the leader's speaker it gets the successor's", async (t) => {
   t.timeout(180_000)
-  const lab = await startTestLab(createTestLabTopology(`arping${process.pid}`, 3), { report: () => undefined })
+  const lab = await startTestLab(createLabLayout(`arping${process.pid}`, 3), { report: () => undefined })
   try {
-    await actions.applyTestLabMetalLbResources(lab)
-    await actions.waitForGossipConvergence(lab)
+    await actions.applyConfiguration(lab)
+    await actions.waitForConvergence(lab)
     const leaders = new Map<string, string>()
     for (const name of ["web", "mail", "files"]) {
-      const ip = await actions.createTestLabService(lab, name)
+      const ip = await actions.addService(lab, name)
       const leader = await actions.waitForArpReply(lab, ip)
       // Each of three broadcasts gets one reply, all from the same node.
       t.deepEqual(await arping(lab, ip, 3), [leader, leader, leader], ip)

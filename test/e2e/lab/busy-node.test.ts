@@ -2,15 +2,10 @@ import { type ChildProcess, execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
 import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
-import {
-  createTestLabService,
-  waitForHttpResponse,
-  applyTestLabMetalLbResources,
-  waitForGossipConvergence,
-} from "../../../lab/actions.ts"
+import { addService, waitForHttpResponse, applyConfiguration, waitForConvergence } from "../../../lab/actions.ts"
 import { startTestLab } from "../../../lab/lab.ts"
-import { createTestLabTopology } from "../../../lab/layout.ts"
-import { buildTestLabServiceManifest } from "../../../lab/objects.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
+import { buildService } from "../../../lab/objects.ts"
 import { labTest } from "../../support/lab/support.ts"
 
 const test = labTest("taskset")
@@ -33,11 +28,11 @@ test("three speakers and two busy programs share one CPU without starvation", as
   // Child processes inherit the CPU affinity.
   execFileSync("taskset", ["--all-tasks", "--cpu-list", "--pid", "0", `${process.pid}`], { stdio: "ignore" })
   const hogs: ChildProcess[] = []
-  const lab = await startTestLab(createTestLabTopology(`busy-${process.pid}`, 3), { report: () => undefined })
+  const lab = await startTestLab(createLabLayout(`busy-${process.pid}`, 3), { report: () => undefined })
   try {
-    await applyTestLabMetalLbResources(lab)
-    const ip = await createTestLabService(lab, "web")
-    await waitForGossipConvergence(lab)
+    await applyConfiguration(lab)
+    const ip = await addService(lab, "web")
+    await waitForConvergence(lab)
     await waitForHttpResponse(lab, ip)
     for (let i = 0; i < 2; i++)
       hogs.push(spawn("timeout", ["60", "sh", "-c", "while :; do :; done"], { stdio: "ignore" }))
@@ -46,7 +41,7 @@ test("three speakers and two busy programs share one CPU without starvation", as
     let maxMs = 0
     // Address churn causes announcements and garbage collection.
     for (let round = 0; performance.now() < fromMs + 15_000; round++) {
-      await lab.kube.apply(buildTestLabServiceManifest(`other-${round % 15}`))
+      await lab.kube.apply(buildService(`other-${round % 15}`))
       const startedMs = performance.now()
       await once(spawn("true"), "exit")
       maxMs = Math.max(maxMs, performance.now() - startedMs)

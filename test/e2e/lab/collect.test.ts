@@ -4,7 +4,7 @@ import path from "node:path"
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import * as actions from "../../../lab/actions.ts"
 import { startTestLab } from "../../../lab/lab.ts"
-import { createTestLabTopology } from "../../../lab/layout.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 import { unpacked } from "../../support/cli/unpack.ts"
 import { labTest, troupe } from "../../support/lab/support.ts"
 
@@ -15,10 +15,10 @@ test("a lab's archive has the daemons' status, their logs, and the host's state"
   const name = `collect${process.pid}`
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-collect-"))
   t.teardown(() => fs.rmSync(directory, { recursive: true }))
-  const lab = await startTestLab(createTestLabTopology(name, 1), { report: (line) => t.log(line) })
+  const lab = await startTestLab(createLabLayout(name, 1), { report: (line) => t.log(line) })
   try {
-    await actions.applyTestLabMetalLbResources(lab)
-    const web = await actions.createTestLabService(lab, "web")
+    await actions.applyConfiguration(lab)
+    const web = await actions.addService(lab, "web")
     t.is(await actions.waitForArpReply(lab, web), "node-1")
     const file = path.join(directory, "lab.tar.gz")
     const { code, out } = await troupe(["collect", "--lab", name, "--out", file, "--local"]).ended

@@ -1,16 +1,16 @@
 import { setTimeout } from "node:timers/promises"
 import { load } from "../../support/lab/load.ts"
-import { sendNodeDrainOperation, fetchSpeakerStatus } from "../../../admin/connect/debug-client.ts"
+import { requestDrain, fetchSpeakerStatus } from "../../../admin/connect/debug-client.ts"
 import {
-  createTestLabService,
-  applyTestLabMetalLbResources,
+  addService,
+  applyConfiguration,
   waitForArpReply,
-  waitForBgpRoute,
-  waitForGossipConvergence,
+  waitForRoute,
+  waitForConvergence,
 } from "../../../lab/actions.ts"
 import { startTestLab } from "../../../lab/lab.ts"
-import { getTestLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
-import { createTestLabTopology } from "../../../lab/layout.ts"
+import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
@@ -18,19 +18,15 @@ const test = labTest()
 
 test("no new request is lost under load when the leader is drained and its successor is stopped", async (t) => {
   t.timeout(240_000)
-  const lab = await startTestLab(createTestLabTopology(`handover${process.pid}`, 3), { report: () => undefined })
+  const lab = await startTestLab(createLabLayout(`handover${process.pid}`, 3), { report: () => undefined })
   try {
-    await applyTestLabMetalLbResources(lab)
-    const [ip, routed] = [
-      await createTestLabService(lab, "web"),
-      `${await createTestLabService(lab, "routed", "routed")}/32`,
-    ]
-    await waitForGossipConvergence(lab)
+    await applyConfiguration(lab)
+    const [ip, routed] = [await addService(lab, "web"), `${await addService(lab, "routed", "routed")}/32`]
+    await waitForConvergence(lab)
     const leader = await waitForArpReply(lab, ip)
     const others = lab.layout.nodes.map(({ name }) => name).filter((name) => name !== leader)
-    if (lab.hasRouter) await waitForBgpRoute(lab, routed, [leader, ...others])
-    const statusOf = (node: string) =>
-      sendNodeDrainOperation(getTestLabDebugSocketPath(lab.layout, node), "status", false)
+    if (lab.hasRouter) await waitForRoute(lab, routed, [leader, ...others])
+    const statusOf = (node: string) => requestDrain(getDebugSocketPath(lab.layout, node), "status", false)
     // The client's kernel is forced to resolve the address continuously. On a busy machine, a late response is not a failure.
     const requests = load(lab, ip, { perSecond: 100, timeoutMs: 10_000, forgetEveryMs: 50 })
     const waitForResponseFrom = (node: string) =>
@@ -38,7 +34,7 @@ test("no new request is lost under load when the leader is drained and its succe
     await waitForResponseFrom(leader)
     await setTimeout(2_500)
 
-    await sendNodeDrainOperation(getTestLabDebugSocketPath(lab.layout, leader), "drain", false)
+    await requestDrain(getDebugSocketPath(lab.layout, leader), "drain", false)
     const drained = await pollUntil("waiting for the drain", 20_000, async () => {
       const status = await statusOf(leader)
       return status.done ? status : undefined
@@ -47,8 +43,8 @@ test("no new request is lost under load when the leader is drained and its succe
     t.not(next, leader)
     await waitForResponseFrom(next)
     if (lab.hasRouter) {
-      await waitForBgpRoute(lab, routed, others)
-      const status = await fetchSpeakerStatus(getTestLabDebugSocketPath(lab.layout, leader))
+      await waitForRoute(lab, routed, others)
+      const status = await fetchSpeakerStatus(getDebugSocketPath(lab.layout, leader))
       t.deepEqual(
         status?.sessions.map(({ state, prefixesSent, downs }) => [state, prefixesSent, downs]),
         [["established", 0, 0]],

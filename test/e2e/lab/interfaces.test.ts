@@ -1,11 +1,11 @@
 import { fetchSpeakerStatus } from "../../../admin/connect/debug-client.ts"
 import * as actions from "../../../lab/actions.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
-import { getTestLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
-import { type TestLabHost, createTestLabTopology } from "../../../lab/layout.ts"
-import { speakerPodLabelSelector, testLabInstallNamespace } from "../../../lab/objects.ts"
-import type { SupervisedProgram } from "../../../lab/processes.ts"
-import { runIpCommandsInNamespace, runProgram } from "../../../lab/run.ts"
+import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { type Host, createLabLayout } from "../../../lab/layout.ts"
+import { speakerSelector, systemNamespace } from "../../../lab/objects.ts"
+import type { Program } from "../../../lab/processes.ts"
+import { runIpBatch, runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
@@ -28,11 +28,11 @@ const announcesOn: Readonly<Record<string, readonly Segment[]>> = {
 const titleSuffix = metallb === undefined ? "" : ", beside MetalLB's speakers"
 test(`after a take-over, the address is answered only on the interfaces of its advertisement${titleSuffix}`, async (t) => {
   t.timeout(420_000)
-  const lab = await startTestLab(createTestLabTopology(`interfaces${process.pid}`, 4), { report: () => undefined })
+  const lab = await startTestLab(createLabLayout(`interfaces${process.pid}`, 4), { report: () => undefined })
   try {
     await addSecondSegment(lab)
     const ours = lab.layout.nodes.slice(0, metallb === undefined ? 4 : 2)
-    const start = (host: TestLabHost) => {
+    const start = (host: Host) => {
       if (ours.includes(host) || metallb === undefined) lab.startSpeaker(host.name)
       else lab.processes.start(metallbSpeaker(lab, host, metallb))
     }
@@ -42,7 +42,7 @@ test(`after a take-over, the address is answered only on the interfaces of its a
       start(host)
     }
     await configure(lab)
-    const ips = await Promise.all(["a", "b", "c", "d", "e", "f"].map((name) => actions.createTestLabService(lab, name)))
+    const ips = await Promise.all(["a", "b", "c", "d", "e", "f"].map((name) => actions.addService(lab, name)))
     const macs = await macsOn(lab)
 
     /** Waits until each address is answered according to its leader's advertisement, three times in a row. */
@@ -91,7 +91,7 @@ test(`after a take-over, the address is answered only on the interfaces of its a
 
 /** Returns the speakers that take part in the node's elections. */
 async function ringOf({ layout }: TestLab, node: string): Promise<readonly string[]> {
-  const status = await fetchSpeakerStatus(getTestLabDebugSocketPath(layout, node)).catch(() => undefined)
+  const status = await fetchSpeakerStatus(getDebugSocketPath(layout, node)).catch(() => undefined)
   return !status || typeof status.gossip === "string" ? [] : status.gossip.speakers
 }
 
@@ -118,13 +118,13 @@ async function answersFor({ layout }: TestLab, ip: string, macs: ReadonlyMap<str
 /** Adds `eth1` to the client and to each node. */
 async function addSecondSegment({ layout }: TestLab): Promise<void> {
   const { namespace } = layout.switch
-  await runIpCommandsInNamespace(namespace, ["link add lan2 type bridge stp_state 0", "link set lan2 up"])
+  await runIpBatch(namespace, ["link add lan2 type bridge stp_state 0", "link set lan2 up"])
   for (const [i, host] of [layout.client, ...layout.nodes].entries()) {
-    await runIpCommandsInNamespace(namespace, [
+    await runIpBatch(namespace, [
       `link add ${host.name}-2 type veth peer name eth1 netns ${host.namespace}`,
       `link set ${host.name}-2 master lan2 up`,
     ])
-    await runIpCommandsInNamespace(host.namespace, [`addr add 203.0.113.${65 + i}/26 dev eth1`, "link set eth1 up"])
+    await runIpBatch(host.namespace, [`addr add 203.0.113.${65 + i}/26 dev eth1`, "link set eth1 up"])
   }
 }
 
@@ -143,7 +143,7 @@ async function configure(lab: TestLab): Promise<void> {
     lab.kube.apply({
       apiVersion: "metallb.io/v1beta1",
       kind,
-      metadata: { name, namespace: testLabInstallNamespace },
+      metadata: { name, namespace: systemNamespace },
       spec,
     })
   await object("IPAddressPool", "segment", { addresses: ["192.0.2.200-192.0.2.219"] })
@@ -153,11 +153,7 @@ async function configure(lab: TestLab): Promise<void> {
   }
 }
 
-function metallbSpeaker(
-  { layout }: TestLab,
-  { name, namespace, address }: TestLabHost,
-  program: string,
-): SupervisedProgram {
+function metallbSpeaker({ layout }: TestLab, { name, namespace, address }: Host, program: string): Program {
   return {
     name,
     namespace,
@@ -165,11 +161,11 @@ function metallbSpeaker(
     args: [
       `KUBECONFIG=${layout.directory}/node.kubeconfig`,
       program,
-      `--namespace=${testLabInstallNamespace}`,
+      `--namespace=${systemNamespace}`,
       `--node-name=${name}`,
       `--pod-name=speaker-${name}`,
       `--ml-bindaddr=${address}`,
-      `--ml-labels=${speakerPodLabelSelector}`,
+      `--ml-labels=${speakerSelector}`,
       "--port=0",
     ],
   }

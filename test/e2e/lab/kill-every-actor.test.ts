@@ -3,8 +3,8 @@ import { fetchActorTree, killActor } from "../../../admin/connect/debug-client.t
 import * as actions from "../../../lab/actions.ts"
 import { listActorPaths } from "../../../lab/interact.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
-import { getTestLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
-import { createTestLabTopology } from "../../../lab/layout.ts"
+import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 import { watchRouterLog } from "../../../lab/router-log.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -13,16 +13,16 @@ const test = labTest("bird", "birdc")
 
 test("killing any actor or thread leaves every address where it was and traffic working, and the router notices nothing", async (t) => {
   t.timeout(400_000)
-  const lab = await startTestLab(createTestLabTopology(`kill${process.pid}`, 3), { report: (line) => t.log(line) })
+  const lab = await startTestLab(createLabLayout(`kill${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
-    await actions.applyTestLabMetalLbResources(lab)
-    await actions.waitForGossipConvergence(lab)
-    const web = await actions.createTestLabService(lab, "web")
-    const { ipv4: shop, ipv6: shop6 } = await actions.createDualStackTestLabService(lab, "shop", "routed")
+    await actions.applyConfiguration(lab)
+    await actions.waitForConvergence(lab)
+    const web = await actions.addService(lab, "web")
+    const { ipv4: shop, ipv6: shop6 } = await actions.addDualStackService(lab, "shop", "routed")
     const prefixes = [`${shop}/32`, `${shop6}/128`]
     const names = lab.layout.nodes.map(({ name }) => name)
     const leader = await actions.waitForArpReply(lab, web)
-    for (const prefix of prefixes) await actions.waitForBgpRoute(lab, prefix, names)
+    for (const prefix of prefixes) await actions.waitForRoute(lab, prefix, names)
     const atRouter = watchRouterLog(lab.layout, prefixes)
     const other = names.find((name) => name !== leader) ?? ""
     let killed = 0
@@ -39,8 +39,8 @@ test("killing any actor or thread leaves every address where it was and traffic 
         t.is(await actions.readServiceAddress(lab, "web"), web, what)
         t.is(await actions.readServiceAddress(lab, "shop"), shop, what)
         // A standby may answer while the leader's thread is down. The address returns afterwards.
-        t.is(await actions.waitForArpReplyFromNode(lab, web, leader), leader, what)
-        for (const prefix of prefixes) await actions.waitForBgpRoute(lab, prefix, names, 20_000)
+        t.is(await actions.waitForNodeReply(lab, web, leader), leader, what)
+        for (const prefix of prefixes) await actions.waitForRoute(lab, prefix, names, 20_000)
         // Graceful restart: the router keeps the routes of a session that comes back.
         t.deepEqual(atRouter().changes, [], what)
         t.regex(await actions.waitForHttpResponse(lab, shop, 10_000), /answers at/, what)
@@ -50,7 +50,7 @@ test("killing any actor or thread leaves every address where it was and traffic 
     t.true(killed > 25)
     t.true(atRouter().restarts >= 4, "session and thread, on two nodes")
     // Allocation still works: a new Service gets the next free address.
-    const late = await actions.createTestLabService(lab, "late")
+    const late = await actions.addService(lab, "late")
     t.is(late, "192.0.2.201")
     t.regex(await actions.waitForHttpResponse(lab, late), /answers at/)
     for (const process of ["controller", ...names])
@@ -62,7 +62,7 @@ test("killing any actor or thread leaves every address where it was and traffic 
 
 async function kill(lab: TestLab, process: string, path: string): Promise<true | undefined> {
   try {
-    await killActor(getTestLabDebugSocketPath(lab.layout, process), path)
+    await killActor(getDebugSocketPath(lab.layout, process), path)
     return true
   } catch (error) {
     if (error instanceof UserError && error.message.startsWith("no actor at")) return undefined
@@ -71,5 +71,5 @@ async function kill(lab: TestLab, process: string, path: string): Promise<true |
 }
 
 async function paths(lab: TestLab, process: string): Promise<string[]> {
-  return listActorPaths((await fetchActorTree(getTestLabDebugSocketPath(lab.layout, process))).tree)
+  return listActorPaths((await fetchActorTree(getDebugSocketPath(lab.layout, process))).tree)
 }

@@ -1,7 +1,7 @@
 import * as actions from "../../../lab/actions.ts"
-import type { KubernetesManifestJson } from "../../../lab/kube.ts"
+import type { LabObject } from "../../../lab/kube.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
-import { createTestLabTopology } from "../../../lab/layout.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
@@ -9,15 +9,15 @@ const test = labTest("bird", "birdc")
 
 test("status objects match the network, also after the leader is killed", async (t) => {
   t.timeout(240_000)
-  const lab = await startTestLab(createTestLabTopology(`status${process.pid}`, 3), { report: (line) => t.log(line) })
+  const lab = await startTestLab(createLabLayout(`status${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
-    await actions.applyTestLabMetalLbResources(lab)
-    await actions.waitForGossipConvergence(lab)
-    const web = await actions.createTestLabService(lab, "web")
-    const shop = await actions.createTestLabService(lab, "shop", "routed")
+    await actions.applyConfiguration(lab)
+    await actions.waitForConvergence(lab)
+    const web = await actions.addService(lab, "web")
+    const shop = await actions.addService(lab, "shop", "routed")
     const names = lab.layout.nodes.map(({ name }) => name)
     const leader = await actions.waitForArpReply(lab, web)
-    await actions.waitForBgpRoute(lab, `${shop}/32`, names)
+    await actions.waitForRoute(lab, `${shop}/32`, names)
     await pollUntil("waiting for the leader in the API", 30_000, async () => (await layer2(lab)) === `web@${leader}`)
     await pollUntil(
       "waiting for its Pod as the owner",
@@ -37,7 +37,7 @@ test("status objects match the network, also after the leader is killed", async 
     // Each node writes its own BGP status, and the killed node's status is deleted only with its Pod.
     await pollUntil("waiting for the peers of all nodes still", 30_000, async () => (await bgp(lab)) === routers)
     lab.startSpeaker(leader)
-    t.is(await actions.waitForArpReplyFromNode(lab, web, leader), leader)
+    t.is(await actions.waitForNodeReply(lab, web, leader), leader)
     await pollUntil(
       "waiting for the old leader in the API again",
       30_000,
@@ -48,7 +48,7 @@ test("status objects match the network, also after the leader is killed", async 
   }
 })
 
-const objects = (lab: TestLab, plural: string): Promise<readonly KubernetesManifestJson[]> =>
+const objects = (lab: TestLab, plural: string): Promise<readonly LabObject[]> =>
   lab.kube.list(`/apis/metallb.io/v1beta1/namespaces/metallb-system/${plural}`)
 
 const owners = async (lab: TestLab): Promise<string> =>

@@ -4,10 +4,10 @@ import { setTimeout } from "node:timers/promises"
 import test from "ava"
 import { debugStatus } from "../../support/lab/speaker-status.ts"
 import { monotonicMs, type Prober, probe } from "../../support/lab/arp-watch.ts"
-import { createTestLabService, applyTestLabMetalLbResources } from "../../../lab/actions.ts"
+import { addService, applyConfiguration } from "../../../lab/actions.ts"
 import { getTestLabNode, type TestLab, startTestLab } from "../../../lab/lab.ts"
-import { createTestLabTopology } from "../../../lab/layout.ts"
-import { runIpCommandsInNamespace } from "../../../lab/run.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
+import { runIpBatch } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
@@ -33,9 +33,9 @@ async function waitForSteadyState(): Promise<void> {
 
 async function ensureLab(): Promise<void> {
   if (lab !== undefined) return waitForSteadyState()
-  lab = await startTestLab(createTestLabTopology(`liveness-${process.pid}`, 3), { report: () => undefined })
-  await applyTestLabMetalLbResources(lab)
-  prober = probe(lab, await createTestLabService(lab, "web"))
+  lab = await startTestLab(createLabLayout(`liveness-${process.pid}`, 3), { report: () => undefined })
+  await applyConfiguration(lab)
+  prober = probe(lab, await addService(lab, "web"))
   await waitForSteadyState()
   leader = await pollUntil("waiting for an answer", 30_000, async () => prober.now())
 }
@@ -81,7 +81,7 @@ live("after kill -9, a link failure or SIGSTOP, the standby answers before gossi
   lab.startSpeaker(leader)
 
   await waitForSteadyState()
-  const port = (state: string) => runIpCommandsInNamespace(lab.layout.switch.namespace, [`link set ${leader} ${state}`])
+  const port = (state: string) => runIpBatch(lab.layout.switch.namespace, [`link set ${leader} ${state}`])
   const down = await fails(() => port("down"))
   await port("up")
   t.true(down.tookMs < beforeGossipMs, `${down.tookMs}`)
@@ -109,7 +109,7 @@ live(
     for (const { name, namespace } of lab.layout.nodes) {
       const to = name === leader ? "" : `to ${address} `
       const rules = ["udp", "tcp"].map((protocol) => `rule add ${to}ipproto ${protocol} dport 7946 blackhole`)
-      await runIpCommandsInNamespace(namespace, rules)
+      await runIpBatch(namespace, rules)
     }
     const events = async () => {
       const all = (await lab.kube.list("/api/v1/events")) as unknown as {

@@ -3,8 +3,8 @@ import { stringify } from "yaml"
 import * as actions from "../../../lab/actions.ts"
 import { createFaultInjector } from "../../../lab/experiments.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
-import { createTestLabTopology } from "../../../lab/layout.ts"
-import { buildPoolWithL2Advertisement, testLabInstallNamespace } from "../../../lab/objects.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
+import { buildLayer2Pool, systemNamespace } from "../../../lab/objects.ts"
 import { getServiceIps } from "../../../lab/observe.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { runDashboard } from "../../../ui/web/run.ts"
@@ -20,21 +20,21 @@ test("the page shows an address move with its history, explains a Service, and f
   const closed = new AbortController()
   // Start both concurrently, because each takes several seconds.
   const [lab, browser] = await Promise.all([
-    startTestLab(createTestLabTopology(name, 3), { report: (line) => t.log(line) }),
+    startTestLab(createLabLayout(name, 3), { report: (line) => t.log(line) }),
     startBrowser(),
   ])
   try {
-    await actions.applyTestLabMetalLbResources(lab)
-    await actions.waitForGossipConvergence(lab)
-    const { ipv4 } = await actions.createDualStackTestLabService(lab, "web")
-    for (const other of ["api", "mail"]) await actions.createDualStackTestLabService(lab, other)
-    await actions.createDualStackTestLabService(lab, "shop", "routed")
+    await actions.applyConfiguration(lab)
+    await actions.waitForConvergence(lab)
+    const { ipv4 } = await actions.addDualStackService(lab, "web")
+    for (const other of ["api", "mail"]) await actions.addDualStackService(lab, other)
+    await actions.addDualStackService(lab, "shop", "routed")
     const leader = await actions.waitForArpReply(lab, ipv4)
 
     const address = await new Promise<string>((resolve, reject) => {
       const options = {
         lab: name,
-        troupeNamespace: testLabInstallNamespace,
+        troupeNamespace: systemNamespace,
         port: 0,
         experiments: createFaultInjector(lab),
       }
@@ -66,7 +66,7 @@ test("the page shows an address move with its history, explains a Service, and f
       late.push(performance.now() - movedMs)
       if ((late.at(-1) ?? 0) < 1_000) break
       lab.startSpeaker(from)
-      await actions.waitForGossipConvergence(lab)
+      await actions.waitForConvergence(lab)
       from = await actions.waitForArpReply(lab, ipv4)
     }
     t.log(`the map shows a move after ${late.map((ms) => ms.toFixed(0)).join(", ")} ms`)
@@ -81,10 +81,7 @@ test("the page shows an address move with its history, explains a Service, and f
     await screenshot(page, "dashboard-timeline")
 
     await page.keyboard.press("6")
-    const change = buildPoolWithL2Advertisement("segment", [
-      "192.0.2.201-192.0.2.219",
-      "2001:db8:1::200-2001:db8:1::21f",
-    ])
+    const change = buildLayer2Pool("segment", ["192.0.2.201-192.0.2.219", "2001:db8:1::200-2001:db8:1::21f"])
     await drop(page, change.map((object) => stringify(object)).join("---\n"))
     await page.getByText("1 Service would change").waitFor()
     t.deepEqual(await accessibilityViolations(page), [])

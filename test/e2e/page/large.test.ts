@@ -1,5 +1,5 @@
-import type { ClusterViewModelUpdate } from "../../../ui/model/view-model.ts"
-import { startDashboardUpdatePublisher } from "../../../ui/web/updates.ts"
+import type { ViewModelUpdate } from "../../../ui/model/view-model.ts"
+import { startViewModelUpdates } from "../../../ui/web/updates.ts"
 import { serveDashboard } from "../../../ui/web/server.ts"
 import { labTest } from "../../support/lab/support.ts"
 import { noContent } from "../../support/dashboard/no-content.ts"
@@ -56,7 +56,7 @@ test("10,000 Services on 100 nodes render within 2 s, and a change or a scroll r
   const response = page.waitForResponse(/model\?known=/)
   dashboard.moveService(service, "node-100")
   await rows.nth(20).filter({ hasText: "node-100" }).waitFor()
-  const { services } = (await (await response).json()) as ClusterViewModelUpdate
+  const { services } = (await (await response).json()) as ViewModelUpdate
   t.deepEqual(
     services.map(({ key }) => key),
     [`default/service-${service}`],
@@ -76,7 +76,7 @@ test("10,000 Services on 100 nodes render within 2 s, and a change or a scroll r
 test("with 150 Services, the problems and all 12 nodes fit the first screen, and every view is accessible", async (t) => {
   t.timeout(180_000)
   let model = productionModel()
-  const updates = startDashboardUpdatePublisher(() => model)
+  const updates = startViewModelUpdates(() => model)
   updates.touch()
   const events = toTimelineEvents(productionHistory).toReversed()
   const past = () => ({ events, count: events.length, errors: [] })

@@ -1,11 +1,11 @@
 // Runs the speakers' probes on a layer 2 Service and a BGP Service, in a healthy lab and with one fault at a time.
 import fs from "node:fs"
-import type { ResultTypeOfEachDiagnosticProbe, DiagnosticProbeName } from "../../../diagnosis/observations.ts"
-import { requestServiceDiagnosticProbes } from "../../../admin/connect/debug-client.ts"
+import type { ObservationByProbe, ProbeName } from "../../../diagnosis/observations.ts"
+import { requestProbe } from "../../../admin/connect/debug-client.ts"
 import * as actions from "../../../lab/actions.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
-import { getTestLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
-import { createTestLabTopology } from "../../../lab/layout.ts"
+import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 import { runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -18,13 +18,13 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
   t.timeout(240_000)
   // A take-over from the silent leader would hide the injected faults.
   const options = { speakerFlags: ["--layer2-liveness=false"] }
-  const lab = await startTestLab(createTestLabTopology(`probe${process.pid}`, 3), { report: () => undefined }, options)
+  const lab = await startTestLab(createLabLayout(`probe${process.pid}`, 3), { report: () => undefined }, options)
   try {
-    await actions.applyTestLabMetalLbResources(lab)
-    await actions.waitForGossipConvergence(lab)
-    const { ipv4: web, ipv6: web6 } = await actions.createDualStackTestLabService(lab, "web", "segment")
-    const shop = await actions.createTestLabService(lab, "shop", "routed")
-    await actions.waitForBgpRoute(lab, `${shop}/32`, ["node-1", "node-2", "node-3"])
+    await actions.applyConfiguration(lab)
+    await actions.waitForConvergence(lab)
+    const { ipv4: web, ipv6: web6 } = await actions.addDualStackService(lab, "web", "segment")
+    const shop = await actions.addService(lab, "shop", "routed")
+    await actions.waitForRoute(lab, `${shop}/32`, ["node-1", "node-2", "node-3"])
     const leader = await actions.waitForArpReply(lab, web)
     const [requester = "", other = ""] = ["node-1", "node-2", "node-3"].filter((name) => name !== leader)
     const macOf = (node: string) => [...lab.macs].find(([, name]) => name === node)?.[0]
@@ -172,13 +172,13 @@ const neighborByIpv6 = `protocol bgp six {
 `
 
 /** Runs one probe on a node. Throws if it returns an error. */
-async function see<Name extends DiagnosticProbeName>(
+async function see<Name extends ProbeName>(
   lab: TestLab,
   node: string,
   service: string,
   name: Name,
-): Promise<ResultTypeOfEachDiagnosticProbe[Name]> {
-  const { answers } = await requestServiceDiagnosticProbes(getTestLabDebugSocketPath(lab.layout, node), service, [name])
+): Promise<ObservationByProbe[Name]> {
+  const { answers } = await requestProbe(getDebugSocketPath(lab.layout, node), service, [name])
   const result = answers[name]
   if (result !== undefined && "observation" in result) return result.observation
   throw new Error(`${node}, ${name}: ${JSON.stringify(result)}`)

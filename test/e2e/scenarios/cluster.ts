@@ -3,10 +3,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
-import type { KubernetesApiRequest, ApiServerClient } from "../../../kubernetes/client/cluster.ts"
-import { type JsonObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
-import { loadApiServerClient } from "../../../kubernetes/client/load.ts"
-import { type ProgramRunResult, runProgram } from "../../../lab/run.ts"
+import type { ApiRequest, ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
+import { type JsonObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/connection/json.ts"
+import { loadApiClient } from "../../../kubernetes/client/connection/load.ts"
+import { type RunResult, runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { type Account, Daemons, timeoutMs } from "./daemons.ts"
@@ -21,12 +21,12 @@ const main = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
 export class ScenarioCluster {
   readonly server: Server
   readonly directory: string
-  readonly #cluster: ApiServerClient
+  readonly #cluster: ApiClient
   readonly daemons: Daemons
   /** True if this run created the namespaces. */
   #ours = false
 
-  private constructor(server: Server, directory: string, cluster: ApiServerClient) {
+  private constructor(server: Server, directory: string, cluster: ApiClient) {
     this.server = server
     this.directory = directory
     this.#cluster = cluster
@@ -35,7 +35,7 @@ export class ScenarioCluster {
 
   /** Applies with kubectl everything that must exist before the controller starts. Stops the server on failure. */
   static async start(server: Server): Promise<ScenarioCluster> {
-    const cluster = await loadApiServerClient({ kubeconfig: server.kubeconfig })
+    const cluster = await loadApiClient({ kubeconfig: server.kubeconfig })
     if (!cluster.ok) {
       await server.stop()
       throw new Error(cluster.error)
@@ -75,7 +75,7 @@ export class ScenarioCluster {
     this.#ours = true
   }
 
-  readonly kubectl = (line: string | readonly string[], input?: string): Promise<ProgramRunResult> => {
+  readonly kubectl = (line: string | readonly string[], input?: string): Promise<RunResult> => {
     const args = typeof line === "string" ? line.split(" ") : line
     const own = ["--kubeconfig", this.server.kubeconfig, "--cache-dir", path.join(this.directory, "kubectl-cache")]
     const options = omitUndefined({ timeoutMs, input })
@@ -108,7 +108,7 @@ export class ScenarioCluster {
     throw new Error(`${at}: ${answer.error.message}`)
   }
 
-  readonly request = async (request: KubernetesApiRequest): Promise<unknown> => {
+  readonly request = async (request: ApiRequest): Promise<unknown> => {
     const answer = await this.#cluster.request(request)
     if (!answer.ok) throw new Error(`${request.verb} ${request.path}: ${answer.error.message}`)
     return answer.value
@@ -183,7 +183,7 @@ export class ScenarioCluster {
     )
 
   /** Runs the `troupe` command. */
-  readonly troupe = (...args: readonly string[]): Promise<ProgramRunResult> =>
+  readonly troupe = (...args: readonly string[]): Promise<RunResult> =>
     new Promise((resolve) => {
       const line = [main, ...args, "--kubeconfig", this.server.kubeconfig]
       execFile(process.execPath, line, { timeout: timeoutMs }, (error, out, output) =>

@@ -1,5 +1,5 @@
-import type { PredictedEffectOfApplyingManifests } from "../../../admin/planning/plan.ts"
-import type { ServiceIpAndAnnouncementExplanation } from "../../../admin/planning/explain.ts"
+import type { Plan } from "../../../admin/planning/plan.ts"
+import type { ServiceExplanation } from "../../../admin/planning/explain.ts"
 import { community, pool, service, team } from "./objects.ts"
 import type { Scenario } from "./scenario.ts"
 
@@ -32,7 +32,7 @@ export const commandScenarios: readonly Scenario[] = [
       const before = await cluster.seeAll()
       const planned = await troupe("plan", "-f", change, "--output", "json")
       t.is(planned.code, 0, planned.error)
-      const { services, valid } = JSON.parse(planned.out) as PredictedEffectOfApplyingManifests
+      const { services, valid } = JSON.parse(planned.out) as Plan
       t.true(valid)
       // A plan writes nothing.
       t.deepEqual(await cluster.seeAll(), before)
@@ -83,7 +83,7 @@ export const commandScenarios: readonly Scenario[] = [
         const { code, out, error } = await troupe("explain", "service", `troupe-apps/${name}`, "--output", "json")
         // No speaker runs here, so the assigned address is not announced.
         t.is(code, 2, error)
-        return JSON.parse(out) as ServiceIpAndAnnouncementExplanation
+        return JSON.parse(out) as ServiceExplanation
       }
       const served = await explain("served")
       t.deepEqual([served.addresses, served.pool, served.allocation.state], [["192.0.2.1"], "full", "assigned"])

@@ -1,8 +1,8 @@
-import { serviceSplitBrainCondition } from "../../../decisions/service-conditions.ts"
-import type { DetectedServiceProblem } from "../../../config/cluster-api.ts"
-import { createInstrumentedKubernetesClient } from "../../../kubernetes/client/cluster-api.ts"
-import { isObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
-import { loadApiServerClient } from "../../../kubernetes/client/load.ts"
+import { splitBrainCondition } from "../../../decisions/service-conditions.ts"
+import type { ServiceFinding } from "../../../config/cluster-api.ts"
+import { createClusterApi } from "../../../kubernetes/client/cluster-api.ts"
+import { isObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/connection/json.ts"
+import { loadApiClient } from "../../../kubernetes/client/connection/load.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { memoryLog } from "../../support/kubernetes/client/fake-api.ts"
 import { timeoutMs } from "./daemons.ts"
@@ -17,10 +17,10 @@ export const conditionScenarios: readonly Scenario[] = [
     name: "a speaker's role allows it to report a split brain, and only the controller may set the Service's condition",
     async run(t, cluster) {
       const { apply, gets, read, ok } = cluster
-      const connection = await loadApiServerClient({ kubeconfig: await cluster.kubeconfigOf("speaker") })
+      const connection = await loadApiClient({ kubeconfig: await cluster.kubeconfigOf("speaker") })
       if (!connection.ok) throw new Error(connection.error)
       const log = memoryLog()
-      const api = createInstrumentedKubernetesClient(connection.value, { namespace: installNamespace, log })
+      const api = createClusterApi(connection.value, { namespace: installNamespace, log })
       t.teardown(async () => {
         await api.stop()
         await connection.value.close()
@@ -42,8 +42,7 @@ export const conditionScenarios: readonly Scenario[] = [
         timeoutMs,
         async () => (await now()).of(assigned)?.["status"] === "False",
       )
-      const report = (...findings: readonly DetectedServiceProblem[]) =>
-        api.reportServices({ nodeName: "node-1", findings })
+      const report = (...findings: readonly ServiceFinding[]) => api.reportServices({ nodeName: "node-1", findings })
       const { uid } = await now()
       if (cluster.server.users) {
         const body = { status: { loadBalancer: { ingress: [{ ip: "192.0.2.66" }] } } }
@@ -58,15 +57,8 @@ export const conditionScenarios: readonly Scenario[] = [
         t.like(await connection.value.request(stolen), { error: { status: 403 } })
       }
       report({ service: `${apps}/web`, uid, reason: "GossipSplit", message: "two have it" })
-      await ok([
-        "wait",
-        "-n",
-        apps,
-        `--for=condition=${serviceSplitBrainCondition.type}`,
-        "service/web",
-        "--timeout=60s",
-      ])
-      t.like((await now()).of(serviceSplitBrainCondition.type), {
+      await ok(["wait", "-n", apps, `--for=condition=${splitBrainCondition.type}`, "service/web", "--timeout=60s"])
+      t.like((await now()).of(splitBrainCondition.type), {
         status: "True",
         reason: "GossipSplit",
         message: "two have it",
@@ -75,18 +67,18 @@ export const conditionScenarios: readonly Scenario[] = [
 
       await apply(pool("p", ["192.0.2.100/30"]))
       await gets("web", ["192.0.2.100"])
-      t.deepEqual((await now()).types.toSorted(), [assigned, serviceSplitBrainCondition.type])
-      t.like((await now()).of(serviceSplitBrainCondition.type), { status: "True" })
+      t.deepEqual((await now()).types.toSorted(), [assigned, splitBrainCondition.type])
+      t.like((await now()).of(splitBrainCondition.type), { status: "True" })
       report()
       await ok([
         "wait",
         "-n",
         apps,
-        `--for=condition=${serviceSplitBrainCondition.type}=False`,
+        `--for=condition=${splitBrainCondition.type}=False`,
         "service/web",
         "--timeout=60s",
       ])
-      t.like((await now()).of(serviceSplitBrainCondition.type), { reason: "Healed" })
+      t.like((await now()).of(splitBrainCondition.type), { reason: "Healed" })
       t.is((await now()).of(assigned)?.["status"], "True")
       await gets("web", ["192.0.2.100"])
       t.deepEqual(log.lines, [])

@@ -1,11 +1,6 @@
 import type { ExecutionContext } from "ava"
-import { asStringArray } from "../../../kubernetes/client/json.ts"
-import {
-  isApiCallAllowed,
-  type KubernetesApiCall,
-  type GrantedRbacRule,
-  readRbacRulesFromManifests,
-} from "../../../dev-cluster/roles.ts"
+import { asStringArray } from "../../../kubernetes/client/connection/json.ts"
+import { isCallAllowed, type ApiCall, type GrantedRule, readGrantedRules } from "../../../dev-cluster/roles.ts"
 import { installNamespace } from "./objects.ts"
 
 /** Roles for MetalLB's own programs. `test/unit/kubernetes/roles.test.ts` checks them. */
@@ -24,9 +19,9 @@ const seldom: Readonly<Record<string, string>> = {
 const stolen = "speaker patch /services/status"
 
 /** Compares the API calls of controllers and speakers in all scenarios with `deploy/rbac.yaml`. */
-export function comparePermissions(t: ExecutionContext, calls: readonly KubernetesApiCall[]): void {
-  const rules = readRbacRulesFromManifests()
-  const beyond = calls.filter((call) => !rules.some((rule) => isApiCallAllowed(rule, call))).map(textOf)
+export function comparePermissions(t: ExecutionContext, calls: readonly ApiCall[]): void {
+  const rules = readGrantedRules()
+  const beyond = calls.filter((call) => !rules.some((rule) => isCallAllowed(rule, call))).map(textOf)
   t.deepEqual([...new Set(beyond)], [stolen], "requested but not granted")
 
   const idle = rules.filter(({ role }) => !forMetallb.test(role)).flatMap((rule) => unused(rule, calls))
@@ -37,16 +32,15 @@ export function comparePermissions(t: ExecutionContext, calls: readonly Kubernet
   )
 }
 
-const textOf = ({ account, verb, group, resource }: KubernetesApiCall): string =>
-  `${account} ${verb} ${group}/${resource}`
+const textOf = ({ account, verb, group, resource }: ApiCall): string => `${account} ${verb} ${group}/${resource}`
 
 /** Returns the unused permissions of a rule, including cluster-wide ones that are used only in the install namespace. */
-function unused(granted: GrantedRbacRule, calls: readonly KubernetesApiCall[]): readonly string[] {
+function unused(granted: GrantedRule, calls: readonly ApiCall[]): readonly string[] {
   const { accounts, namespace, rule } = granted
   const used = new Set(
     calls
       .filter(
-        (call) => isApiCallAllowed(granted, call) && (namespace !== undefined || call.namespace !== installNamespace),
+        (call) => isCallAllowed(granted, call) && (namespace !== undefined || call.namespace !== installNamespace),
       )
       .map(textOf),
   )

@@ -1,4 +1,4 @@
-import { getObjectAt } from "../../../kubernetes/client/json.ts"
+import { getObjectAt } from "../../../kubernetes/client/connection/json.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import {
   bfdProfile,

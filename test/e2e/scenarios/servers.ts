@@ -1,9 +1,9 @@
-import { startEmbeddedApiServer } from "../../../api-server/index.ts"
+import { startEmbeddedApi } from "../../../api-server/index.ts"
 import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
-import type { KubernetesApiCall } from "../../../dev-cluster/roles.ts"
+import type { ApiCall } from "../../../dev-cluster/roles.ts"
 import { findApiServerBinaries, startKubeApiServer } from "../../../dev-cluster/programs/api-server.ts"
 
 /** An API server to run the scenarios against. */
@@ -16,7 +16,7 @@ export interface Server {
   /** True if the server can call webhooks on this machine. */
   readonly callsWebhooks: boolean
   /** Returns the API calls of controllers and speakers so far. Omitted if the server has no audit log. */
-  readonly calls?: () => readonly KubernetesApiCall[]
+  readonly calls?: () => readonly ApiCall[]
   /** Takes a snapshot of etcd, and returns a function that restores it. Absent if the server does not use an etcd that the test started. */
   readonly snapshot?: () => () => Promise<void>
   readonly stop: () => Promise<void>
@@ -25,7 +25,7 @@ export interface Server {
 /** Starts the embedded API server in this process. */
 export async function embeddedServer(): Promise<Server> {
   const directory = mkdtempSync(path.join(tmpdir(), "troupe-embedded-"))
-  const api = await startEmbeddedApiServer({
+  const api = await startEmbeddedApi({
     listen: [{}],
     definitions: [],
     conversions: convertersByCrdName,

@@ -5,7 +5,7 @@ import {
   getObjectAt,
   asStringMap,
   asString,
-} from "../../../kubernetes/client/json.ts"
+} from "../../../kubernetes/client/connection/json.ts"
 
 /** The user-visible state of a Service. */
 export interface ServiceView {

@@ -3,11 +3,11 @@ import http from "node:http"
 import fs from "node:fs"
 import test from "ava"
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
-import { createTestLabService, applyTestLabMetalLbResources } from "../../../lab/actions.ts"
+import { addService, applyConfiguration } from "../../../lab/actions.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
-import { getTestLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
-import { createTestLabTopology } from "../../../lab/layout.ts"
-import { runIpCommandsInNamespace } from "../../../lab/run.ts"
+import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
+import { runIpBatch } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 import { RedisServer } from "../../support/witness/redis-server.ts"
@@ -27,7 +27,7 @@ test.after.always(async () => {
 function statusOf(of: TestLab, node: string): Promise<SpeakerStatus | undefined> {
   return new Promise((resolve) => {
     const at = {
-      socketPath: getTestLabDebugSocketPath(of.layout, node),
+      socketPath: getDebugSocketPath(of.layout, node),
       path: "/debug/status",
       timeout: 2000,
       agent: false,
@@ -50,13 +50,13 @@ live("in a partition both nodes announce and Events name them, and one is left a
   await redis.start()
   const speakerFlags = [`--witness=${redis.url}`, `--witness-password-file=${password}`, "--witness-prefix=lab:"]
   const it = await startTestLab(
-    createTestLabTopology(`witness-${process.pid}`, 3),
+    createLabLayout(`witness-${process.pid}`, 3),
     { report: () => undefined },
     { speakerFlags },
   )
   lab = it
-  await applyTestLabMetalLbResources(it)
-  const address = await createTestLabService(it, "web")
+  await applyConfiguration(it)
+  const address = await addService(it, "web")
   const nodes = it.layout.nodes.map(({ name }) => name)
   const witnesses = async () =>
     (await Promise.all(nodes.map(async (name) => ({ name, status: await statusOf(it, name) })))).map(
@@ -81,7 +81,7 @@ live("in a partition both nodes announce and Events name them, and one is left a
   )
 
   const { namespace } = it.layout.switch
-  await runIpCommandsInNamespace(namespace, [
+  await runIpBatch(namespace, [
     "link add other type bridge stp_state 0",
     "link set other up",
     `link set ${leader} master other`,
@@ -111,7 +111,7 @@ live("in a partition both nodes announce and Events name them, and one is left a
     "each goes on serving its side",
   )
 
-  await runIpCommandsInNamespace(namespace, [`link set ${leader} master lan`])
+  await runIpBatch(namespace, [`link set ${leader} master lan`])
   const after = await settled()
   t.is(await redis.cli("-a", "for-this-test", "--no-auth-warning", "HKEYS", `lab:claims:${address}`), after)
 

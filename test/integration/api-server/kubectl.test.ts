@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
 import type { ExecutionContext } from "ava"
-import { type EmbeddedApiServer, startEmbeddedApiServer } from "../../../api-server/index.ts"
-import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
+import { type EmbeddedApi, startEmbeddedApi } from "../../../api-server/index.ts"
+import { crds } from "../../../kubernetes/resources/definitions.ts"
 import { requires } from "../../support/requires.ts"
 
 // Runs an unmodified kubectl against the embedded API server. `KUBECTL` selects another binary.
@@ -31,7 +31,7 @@ interface Running {
 }
 
 interface User {
-  readonly api: EmbeddedApiServer
+  readonly api: EmbeddedApi
   /** Runs kubectl with these arguments. `input` is its standard input. */
   readonly run: (line: string, input?: unknown) => Promise<Output>
   /** Like `run`, but asserts success and returns the standard output. */
@@ -42,7 +42,7 @@ interface User {
 async function user(t: ExecutionContext): Promise<User> {
   const homeDirectory = mkdtempSync(path.join(tmpdir(), "troupe-kubectl-"))
   const namespace = { apiVersion: "v1", kind: "Namespace", metadata: { name: "metallb-system" } }
-  const api = await startEmbeddedApiServer({ listen: [{}], definitions: customResourceDefinitions, seeds: [namespace] })
+  const api = await startEmbeddedApi({ listen: [{}], definitions: crds, seeds: [namespace] })
   t.teardown(async () => {
     await api.close()
     rmSync(homeDirectory, { recursive: true })

@@ -8,9 +8,9 @@ import { promisify } from "node:util"
 import type { ExecutionContext } from "ava"
 import { startMetricsServer } from "../../../daemon/http/metrics-port.ts"
 import { textResponse } from "../../../daemon/http/serve.ts"
-import { issueSelfSignedCertificate } from "../../../kubernetes/certificates/issue.ts"
-import { createTokenAuthorizer } from "../../../kubernetes/client/access.ts"
-import { systemClock } from "../../../kubernetes/client/time.ts"
+import { issueSelfSigned } from "../../../kubernetes/certificates/issue.ts"
+import { createAccessCheck } from "../../../kubernetes/client/connection/access.ts"
+import { systemClock } from "../../../kubernetes/client/connection/time.ts"
 import { connectTo, memoryLog, until } from "../../support/kubernetes/client/fake-api.ts"
 import { requires } from "../../support/requires.ts"
 
@@ -65,7 +65,7 @@ async function reviewer(t: ExecutionContext) {
   let nowMs = 0
   const cluster = await connectTo({ url: `http://127.0.0.1:${port}` })
   const time = { ...systemClock, monotonicMs: () => nowMs }
-  const access = createTokenAuthorizer({ cluster, nonResourceURL: "/metrics", time })
+  const access = createAccessCheck({ cluster, nonResourceURL: "/metrics", time })
   t.teardown(async () => {
     await cluster.close()
     server.closeAllConnections()
@@ -216,7 +216,7 @@ test("without permission to create reviews, requests fail, are logged and are no
 test("a configured certificate is served", async (t) => {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-metrics-"))
   t.teardown(() => fs.rmSync(directory, { recursive: true }))
-  const { cert, key } = await issueSelfSignedCertificate(Date.now())
+  const { cert, key } = await issueSelfSigned(Date.now())
   fs.writeFileSync(path.join(directory, "tls.crt"), cert)
   fs.writeFileSync(path.join(directory, "tls.key"), key.reveal())
   const { server, as } = await opened(t, directory)

@@ -7,12 +7,12 @@ import { connect } from "node:tls"
 import { promisify } from "node:util"
 import ava from "ava"
 import { watchCertificateFiles, readCertificateFiles } from "../../../daemon/http/certificate-files.ts"
-import type { ServerTlsConfig } from "../../../daemon/http/http-server.ts"
+import type { ServerTls } from "../../../daemon/http/http-server.ts"
 import { type HttpHandler, type HttpServer, serveHttp, textResponse } from "../../../daemon/http/serve.ts"
 import { parseTlsSettings } from "../../../daemon/flags/tls.ts"
 import { pollUntil } from "../../../lab/wait.ts"
-import type { CertificateWithKey } from "../../../kubernetes/certificates/certificates.ts"
-import { issueSelfSignedCertificate } from "../../../kubernetes/certificates/issue.ts"
+import type { KeyPair } from "../../../kubernetes/certificates/certificates.ts"
+import { issueSelfSigned } from "../../../kubernetes/certificates/issue.ts"
 import { memoryLog } from "../../support/kubernetes/client/fake-api.ts"
 import { requires } from "../../support/requires.ts"
 
@@ -20,20 +20,20 @@ const test = requires("curl")
 
 const run = promisify(execFile)
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-serve-tls-"))
-let first: CertificateWithKey
-let second: CertificateWithKey
+let first: KeyPair
+let second: KeyPair
 ava.before(async () => {
-  ;[first, second] = await Promise.all([issueSelfSignedCertificate(Date.now()), issueSelfSignedCertificate(Date.now())])
+  ;[first, second] = await Promise.all([issueSelfSigned(Date.now()), issueSelfSigned(Date.now())])
 })
 ava.after.always(() => fs.rmSync(directory, { recursive: true }))
 
-const settingsOf = (suites: string, curves: string, version: string): ServerTlsConfig["settings"] => {
+const settingsOf = (suites: string, curves: string, version: string): ServerTls["settings"] => {
   const settings = parseTlsSettings(suites, curves, version)
   if (!settings.ok) throw new Error(settings.error)
   return settings.value
 }
 async function serving(
-  tls: Partial<ServerTlsConfig>,
+  tls: Partial<ServerTls>,
   handler: HttpHandler = () => textResponse("here"),
   bodyLimitBytes?: number,
 ) {
@@ -52,7 +52,7 @@ async function serving(
 const url = ({ port }: HttpServer) => `https://localhost:${port}/`
 
 /** Writes a certificate to a file for curl's --cacert. */
-function caFile({ cert }: CertificateWithKey): string {
+function caFile({ cert }: KeyPair): string {
   const file = path.join(directory, `${cert.length}-${Buffer.from(cert).toString("base64url").slice(600, 620)}.crt`)
   // Tests run concurrently, so another curl may be reading the file.
   if (!fs.existsSync(file)) fs.writeFileSync(file, cert)
@@ -158,7 +158,7 @@ test("a certificate without its key gives an error that quotes neither", async (
   t.regex(served.error, /^cannot serve over TLS: .*key values mismatch$/)
 })
 
-function files(name: string, { cert, key }: CertificateWithKey): string {
+function files(name: string, { cert, key }: KeyPair): string {
   const at = path.join(directory, name)
   fs.mkdirSync(at, { recursive: true })
   fs.writeFileSync(path.join(at, "tls.crt"), cert)
@@ -169,7 +169,7 @@ function files(name: string, { cert, key }: CertificateWithKey): string {
 test("changed certificate files are reloaded; incomplete ones are ignored and logged once", async (t) => {
   const at = files("followed", first)
   const log = memoryLog()
-  const seen: CertificateWithKey[] = []
+  const seen: KeyPair[] = []
   const known = readCertificateFiles(at)
   if (!known.ok) return t.fail(known.error)
   const followed = watchCertificateFiles(at, known.value, (pair) => seen.push(pair), log, 10)
@@ -198,7 +198,7 @@ test("files that kubelet replaces through a symbolic link are reloaded", async (
   }
   swap(files("v1", first))
   for (const name of ["tls.crt", "tls.key"]) fs.symlinkSync(`..data/${name}`, path.join(at, name))
-  const seen: CertificateWithKey[] = []
+  const seen: KeyPair[] = []
   const followed = watchCertificateFiles(at, undefined, (pair) => seen.push(pair), memoryLog(), 10)
   t.is(seen[0]?.cert, first.cert, "at once, when nothing was known")
   swap(files("v2", second))

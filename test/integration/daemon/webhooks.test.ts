@@ -7,10 +7,10 @@ import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import ava from "ava"
-import { getObjectAt, asString } from "../../../kubernetes/client/json.ts"
-import { startEmbeddedApiServer } from "../../../api-server/index.ts"
-import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
-import { validatingWebhookRules } from "../../../kubernetes/webhooks/rules.ts"
+import { getObjectAt, asString } from "../../../kubernetes/client/connection/json.ts"
+import { startEmbeddedApi } from "../../../api-server/index.ts"
+import { crds } from "../../../kubernetes/resources/definitions.ts"
+import { webhookRules } from "../../../kubernetes/webhooks/rules.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { peer } from "../../support/cli/small-cluster.ts"
 import { kubeconfig } from "../../support/kubernetes/client/fake-api.ts"
@@ -51,7 +51,7 @@ function controller(server: string, ...args: readonly string[]) {
 }
 
 test.serial("curl and openssl verify a webhook-only controller with the CA in the Secret", async (t) => {
-  const api = await startEmbeddedApiServer({ listen: [{}], definitions: customResourceDefinitions })
+  const api = await startEmbeddedApi({ listen: [{}], definitions: crds })
   t.teardown(() => api.close())
   api.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
   const daemon = controller(
@@ -91,7 +91,7 @@ test.serial("curl and openssl verify a webhook-only controller with the CA in th
 
   const trusting = ["-sS", "--max-time", "30", "--cacert", ca, "--resolve", `${dnsName}:${port}:127.0.0.1`]
   const review = async (kind: string, object: object) => {
-    const rule = validatingWebhookRules.find((rule) => rule.kind === kind)
+    const rule = webhookRules.find((rule) => rule.kind === kind)
     const body = path.join(directory, "body.json")
     const request = { uid: "u", operation: "CREATE", object }
     fs.writeFileSync(body, JSON.stringify({ apiVersion: "admission.k8s.io/v1", kind: "AdmissionReview", request }))
@@ -141,7 +141,7 @@ test.serial("curl and openssl verify a webhook-only controller with the CA in th
 })
 
 test.serial("without rotation the files are served once they exist, and a busy port blocks nothing else", async (t) => {
-  const api = await startEmbeddedApiServer({ listen: [{}], definitions: customResourceDefinitions })
+  const api = await startEmbeddedApi({ listen: [{}], definitions: crds })
   t.teardown(() => api.close())
   api.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
   const blocker = createServer().listen(0, "0.0.0.0")

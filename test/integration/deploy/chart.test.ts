@@ -3,14 +3,10 @@ import { readFileSync, rmSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import { parse } from "yaml"
 import { metallbComponents, findDaemonContainer } from "../../../cli/migrate/installed.ts"
-import {
-  getDaemonSettingOrDefault,
-  predictDaemonSettingsAfterMigration,
-  readDaemonSettings,
-} from "../../../cli/migrate/settings.ts"
+import { getEffectiveValue, predictSettings, readSettings } from "../../../cli/migrate/settings.ts"
 import { speakerFlags, controllerFlags } from "../../../daemon/flags/daemon.ts"
 import { parseFlags } from "../../../daemon/flags/parse.ts"
-import { asArray, getObjectAt, asString, asStringArray } from "../../../kubernetes/client/json.ts"
+import { asArray, getObjectAt, asString, asStringArray } from "../../../kubernetes/client/connection/json.ts"
 import { helmProgram } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { differences } from "./differences.ts"
@@ -237,20 +233,13 @@ test("migrate check predicts the flags and variables of the chart and of the man
       ? await render({ release: "prod", values })
       : metallbComponents.flatMap((name) => manifestsIn(read(`../../../deploy/${name}.yaml`)))
     for (const component of metallbComponents) {
-      const actual = readDaemonSettings(
+      const actual = readSettings(
         component,
         objects.map((object) => findDaemonContainer(object, component)).find(Boolean) ?? {},
       )
-      const predicted = predictDaemonSettingsAfterMigration(
-        component,
-        values && { releaseName: "prod", chartName: "metallb", values },
-      )
+      const predicted = predictSettings(component, values && { releaseName: "prod", chartName: "metallb", values })
       for (const setting of [...actual.keys(), ...predicted.keys()])
-        t.is(
-          getDaemonSettingOrDefault(component, predicted, setting),
-          getDaemonSettingOrDefault(component, actual, setting),
-          setting,
-        )
+        t.is(getEffectiveValue(component, predicted, setting), getEffectiveValue(component, actual, setting), setting)
     }
   }
 })

@@ -4,13 +4,13 @@ import { tmpdir } from "node:os"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
 import { stringify } from "yaml"
-import { kubernetesVersion, getDevClusterBinaryPath } from "../../../dev-cluster/programs/build.ts"
+import { kubernetesVersion, getProgramPath } from "../../../dev-cluster/programs/build.ts"
 import { helmProgram, unmet } from "../../support/prerequisites.ts"
 import { type Manifest, manifestsIn } from "./manifests.ts"
 
 export const chart = fileURLToPath(new URL("../../../deploy/chart", import.meta.url))
 
-const helm = process.env["HELM"] || (unmet(helmProgram) === undefined ? await getDevClusterBinaryPath("helm") : "helm")
+const helm = process.env["HELM"] || (unmet(helmProgram) === undefined ? await getProgramPath("helm") : "helm")
 
 /** Helm's output or its error message. */
 export interface Answer {

@@ -1,7 +1,7 @@
 import type { ExecutionContext } from "ava"
-import { startEmbeddedApiServer } from "../../../api-server/index.ts"
-import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
-import type { JsonObject } from "../../../kubernetes/client/json.ts"
+import { startEmbeddedApi } from "../../../api-server/index.ts"
+import { crds } from "../../../kubernetes/resources/definitions.ts"
+import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
 import { helmProgram } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { notes } from "./helm.ts"
@@ -11,13 +11,9 @@ import { notes } from "./helm.ts"
 const test = requires(helmProgram)
 const namespace = "metallb-system"
 
-async function cluster(
-  t: ExecutionContext,
-  seeds: readonly JsonObject[] = [],
-  known: typeof customResourceDefinitions = [],
-) {
+async function cluster(t: ExecutionContext, seeds: readonly JsonObject[] = [], known: typeof crds = []) {
   const installNamespace = { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } }
-  const server = await startEmbeddedApiServer({ listen: [{}], definitions: known, seeds: [installNamespace, ...seeds] })
+  const server = await startEmbeddedApi({ listen: [{}], definitions: known, seeds: [installNamespace, ...seeds] })
   t.teardown(() => server.close())
   return server.url
 }
@@ -45,7 +41,7 @@ test("if pools exist, the notes explain how to list announcements", async (t) =>
     metadata: { name: "first", namespace },
     spec: { addresses: ["192.0.2.0/24"] },
   }
-  const { text } = await notes(await cluster(t, [pool], customResourceDefinitions), { crds: { enabled: false } })
+  const { text } = await notes(await cluster(t, [pool], crds), { crds: { enabled: false } })
   t.regex(text, /kubectl -n metallb-system exec daemonset\/metallb-speaker -- \/troupe status/)
 })
 

@@ -2,8 +2,8 @@ import { spawnSync } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import test from "ava"
-import { generateManifestsAndChartFiles } from "../../../deploy/generated.ts"
-import { asArray, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
+import { generateFiles } from "../../../deploy/generated.ts"
+import { asArray, getObjectAt, asString } from "../../../kubernetes/client/connection/json.ts"
 import pkg from "../../../package.json" with { type: "json" }
 import { requires } from "../../support/requires.ts"
 import { type Manifest, manifestsIn, nameOf } from "./manifests.ts"
@@ -11,8 +11,7 @@ import { type Manifest, manifestsIn, nameOf } from "./manifests.ts"
 const deploy = new URL("../../../deploy/", import.meta.url)
 
 test("generated files are up to date (`npm run generate`)", (t) => {
-  for (const [file, text] of generateManifestsAndChartFiles())
-    t.is(readFileSync(new URL(file, deploy), "utf8"), text, file)
+  for (const [file, text] of generateFiles()) t.is(readFileSync(new URL(file, deploy), "utf8"), text, file)
 })
 
 const built = spawnSync("kubectl", ["kustomize", fileURLToPath(deploy)], { encoding: "utf8" })
@@ -21,7 +20,7 @@ const objects = (): readonly Manifest[] => manifestsIn(built.stdout)
 
 withKubectl("the kustomize base holds every manifest, and the image of this version", (t) => {
   t.is(built.status, 0, built.stderr)
-  const files = [...generateManifestsAndChartFiles().keys()].filter((file) => file.startsWith("crds/"))
+  const files = [...generateFiles().keys()].filter((file) => file.startsWith("crds/"))
   const ours = ["namespace", "rbac", "exclude-interfaces", "webhooks", "controller", "speaker"]
   const written = [...files, ...ours.map((name) => `${name}.yaml`)].flatMap((file) =>
     manifestsIn(readFileSync(new URL(file, deploy), "utf8")),

@@ -4,8 +4,8 @@ import os from "node:os"
 import path from "node:path"
 import test from "ava"
 import { parse, stringify } from "yaml"
-import { addGrafanaVariablesToQuery } from "../../../deploy/grafana/dashboard.ts"
-import { grafanaDashboardRows } from "../../../deploy/grafana/panels.ts"
+import { applyDashboardVariables } from "../../../deploy/grafana/dashboard.ts"
+import { dashboardRows } from "../../../deploy/grafana/panels.ts"
 import { requires } from "../../support/requires.ts"
 
 const rulesFile = new URL("../../../deploy/chart/files/alerts.yaml", import.meta.url)
@@ -39,12 +39,12 @@ withPromtool("each alert fires when it should, and is silent otherwise", (t) => 
 })
 
 withPromtool("Prometheus can read each query of the dashboard", (t) => {
-  const queries = grafanaDashboardRows.flatMap(({ panels }) =>
+  const queries = dashboardRows.flatMap(({ panels }) =>
     panels.flatMap((panel) => panel.queries.map((query) => ({ panel, query }))),
   )
   const rules = queries.map(({ panel, query }, i) => ({
     record: `query_${i}`,
-    expr: addGrafanaVariablesToQuery(query.expr, panel),
+    expr: applyDashboardVariables(query.expr, panel),
   }))
   t.true(rules.length > 20)
   t.is(

@@ -8,7 +8,7 @@ import test from "ava"
 import { parseAllDocuments } from "yaml"
 import {
   buildChartArchive,
-  buildCliNpmPackage,
+  buildCommandArchive,
   renderManifests,
   readPackageJson,
 } from "../../../deploy/release/files.ts"
@@ -65,7 +65,7 @@ test("the chart's archive has the version of the package, and the same bytes eac
 test("the command runs where npm installs it, from any directory", async (t) => {
   const directory = temporaryDirectory()
   const packageDirectory = path.join(directory, "lib/node_modules/troupe")
-  await unpack(await buildCliNpmPackage(project), path.join(directory, "unpacked"))
+  await unpack(await buildCommandArchive(project), path.join(directory, "unpacked"))
   fs.mkdirSync(path.dirname(packageDirectory), { recursive: true })
   fs.renameSync(path.join(directory, "unpacked/package"), packageDirectory)
   const run = (program: string, ...args: readonly string[]) =>

@@ -1,11 +1,11 @@
 import { writeFileSync } from "node:fs"
-import { startEmbeddedApiServer } from "../../../api-server/index.ts"
-import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
+import { startEmbeddedApi } from "../../../api-server/index.ts"
+import { crds } from "../../../kubernetes/resources/definitions.ts"
 import { kubeconfig } from "../../support/kubernetes/client/fake-api.ts"
 import { clusterObjects, generateCases } from "./generate.ts"
 
 // Usage: api-program.ts SEED KUBECONFIG. Serves the generated cluster, and writes the kubeconfig when it is ready.
 const [seed, file = ""] = process.argv.slice(2)
-const server = await startEmbeddedApiServer({ listen: [{}], definitions: customResourceDefinitions })
+const server = await startEmbeddedApi({ listen: [{}], definitions: crds })
 for (const object of clusterObjects(generateCases(Number(seed)))) server.objects.put(structuredClone(object))
 writeFileSync(file, kubeconfig(server.url))

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import ava from "ava"
-import { specSchemasByKind } from "../../../config/resources/specs.ts"
-import { getObjectAt } from "../../../kubernetes/client/json.ts"
+import { specSchemas } from "../../../config/resources/specs.ts"
+import { getObjectAt } from "../../../kubernetes/client/connection/json.ts"
 import { frrSidecar, vrfDevices } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { generateCases, type PeerCase, usesVrfs } from "./generate.ts"
@@ -25,21 +25,21 @@ ava("the generated configurations set every field", (t) => {
     )
   t.deepEqual(
     unsetFields(
-      specSchemasByKind.BGPPeer,
+      specSchemas.BGPPeer,
       cases.map(({ peer }) => peer),
     ),
     [],
   )
   t.deepEqual(
     unsetFields(
-      specSchemasByKind.BFDProfile,
+      specSchemas.BFDProfile,
       cases.map(({ bfd }) => bfd),
     ),
     [],
   )
   t.deepEqual(
     unsetFields(
-      specSchemasByKind.BGPAdvertisement,
+      specSchemas.BGPAdvertisement,
       cases.map(({ advertisement }) => advertisement),
     ),
     [],

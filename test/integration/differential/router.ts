@@ -7,7 +7,7 @@ import {
   getObjectAt,
   parseJson,
   asString,
-} from "../../../kubernetes/client/json.ts"
+} from "../../../kubernetes/client/connection/json.ts"
 import { nodeAsn, type PeerCase } from "./generate.ts"
 
 const families = ["ipv4", "ipv6"]

@@ -5,8 +5,8 @@ import { tmpdir } from "node:os"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
-import { buildFrrReloaderCommand } from "../../../lab/frr.ts"
-import { buildCommandLineToRunCli } from "../../../lab/processes.ts"
+import { defineFrrReloader } from "../../../lab/frr.ts"
+import { buildTroupeCommand } from "../../../lab/processes.ts"
 import { installNamespace } from "../../support/cli/small-cluster.ts"
 import { until } from "../../support/session/system.ts"
 import { generateCases, type PeerCase, routerAsnFor, routerPort } from "./generate.ts"
@@ -48,7 +48,7 @@ export class Testbed {
     const directory = this.#directory
     if (this.#backend === "frr") {
       this.#pod.push(...(await this.#startFrr("node", {})))
-      const { command, args } = buildFrrReloaderCommand(`${directory}/node`, `${directory}/node`)
+      const { command, args } = defineFrrReloader(`${directory}/node`, `${directory}/node`)
       this.#pod.push(this.#spawn("node", command, ...args))
       await this.#waitForFile("node/lock")
     }
@@ -63,7 +63,7 @@ export class Testbed {
       "--node-name=n1",
       "--port=0",
     ]
-    const { command, args } = buildCommandLineToRunCli("speaker", ...flags, "--log-level=warn")
+    const { command, args } = buildTroupeCommand("speaker", ...flags, "--log-level=warn")
     this.#pod.push(this.#spawn("node", "env", ...variables, command, ...args))
   }
 

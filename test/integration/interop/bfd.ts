@@ -1,15 +1,15 @@
 import {
   type BfdCommand,
-  type BfdStatusReport,
+  type BfdReport,
   toBfdSessionKey,
   type BfdSessionReport,
 } from "../../../actors/bfd/messages.ts"
-import type { BfdStatesByBgpPeer } from "../../../actors/session/messages.ts"
+import type { BfdPathStates } from "../../../actors/session/messages.ts"
 import type { BfdThreadConfig } from "../../../daemon/threads/bfd.ts"
-import { getWorkerScriptUrl } from "../../../daemon/threads/thread.ts"
-import { createSharedListOfOpenFileDescriptors } from "../../../io/descriptors.ts"
+import { getThreadModule } from "../../../daemon/threads/thread.ts"
+import { createDescriptorTable } from "../../../io/descriptors.ts"
 import type { Actor, Log } from "../../../supervision/actor.ts"
-import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { startActorSystem, type ActorSystem } from "../../../supervision/system.ts"
 
@@ -27,23 +27,23 @@ export interface BfdMonitor {
   session(watched: Watched): BfdSessionReport | undefined
 }
 
-type Message = BfdStatusReport | { readonly kind: "started"; readonly bfd: ActorRef<BfdCommand> }
+type Message = BfdReport | { readonly kind: "started"; readonly bfd: ActorRef<BfdCommand> }
 
 const idFor = ({ peer, local }: Watched) => ({ peer, local, multihop: false })
 
-export function watch(all: readonly Watched[], onPaths: (paths: BfdStatesByBgpPeer) => void): BfdMonitor {
+export function watch(all: readonly Watched[], onPaths: (paths: BfdPathStates) => void): BfdMonitor {
   const silent = (): void => {}
   const log: Log = { debug: silent, info: silent, warn: silent, error: silent }
-  const system = startActorSystem({ name: "bfd", environment: createRealActorEnvironment(), log })
-  const config: BfdThreadConfig = { logLevel: "error", descriptors: createSharedListOfOpenFileDescriptors() }
+  const system = startActorSystem({ name: "bfd", environment: createRealEnvironment(), log })
+  const config: BfdThreadConfig = { logLevel: "error", descriptors: createDescriptorTable() }
   // Long intervals tolerate a busy machine. The test checks interoperability, not speed.
   const profile = { transmitInterval: 300, receiveInterval: 300, detectMultiplier: 5 }
-  let sessions: BfdStatusReport["sessions"] = []
+  let sessions: BfdReport["sessions"] = []
   const session = (watched: Watched) => sessions.find(({ key }) => key === toBfdSessionKey(idFor(watched)))
   const actor: Actor<undefined, undefined, Message> = {
     kind: "watching",
     start(_, context) {
-      const entry = { kind: "module", url: getWorkerScriptUrl("bfd"), config } as const
+      const entry = { kind: "module", url: getThreadModule("bfd"), config } as const
       context.spawnThread<BfdCommand>({ id: "bfd", entry, started: (bfd) => ({ kind: "started", bfd }) })
       return undefined
     },

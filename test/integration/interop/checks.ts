@@ -1,5 +1,5 @@
 import { networkInterfaces } from "node:os"
-import type { NegotiatedBgpParametersReport } from "../../../actors/session/messages.ts"
+import type { NegotiatedReport } from "../../../actors/session/messages.ts"
 import type { IpFamily } from "../../../protocols/ip.ts"
 import type { SeenRoute } from "./router.ts"
 import { prefixesOf } from "./variants.ts"
@@ -12,7 +12,7 @@ export const works: Outcome = { works: true }
 export const established = (session: Session): Promise<void> =>
   session.until("established", () => session.report()?.state === "established")
 
-export const agreed = (session: Session, so: (agreed: NegotiatedBgpParametersReport) => boolean): Promise<void> =>
+export const agreed = (session: Session, so: (agreed: NegotiatedReport) => boolean): Promise<void> =>
   session.until("agreed", () => {
     const { negotiated: agreed } = session.report() ?? {}
     return agreed !== undefined && so(agreed)

@@ -1,5 +1,5 @@
 import { setTimeout } from "node:timers/promises"
-import type { BgpCommand, BgpRoutesWithSameAttributes, BgpSessionReport } from "../../../actors/session/messages.ts"
+import type { BgpCommand, RouteGroup, BgpSessionReport } from "../../../actors/session/messages.ts"
 import { createActorRef } from "../../../supervision/system.ts"
 import { type Speaker, startSpeaker, until } from "../../support/session/system.ts"
 import { type BfdMonitor, watch } from "./bfd.ts"
@@ -18,7 +18,7 @@ export interface Session {
   report(): BgpSessionReport | undefined
   route(prefix: string): SeenRoute | undefined
   /** Replaces the routes of this session only. */
-  readonly want: (...routes: readonly BgpRoutesWithSameAttributes[]) => void
+  readonly want: (...routes: readonly RouteGroup[]) => void
   /** Waits for the condition. Fails with `what` after `boundMs`. */
   until(what: string, condition: () => boolean, boundMs?: number): Promise<void>
 }
@@ -44,7 +44,7 @@ export class Testbed {
   bfdMonitor: BfdMonitor | undefined
   readonly #sessions = new Map<string, Session>()
   readonly #done = new Map<string, Promise<void>>()
-  readonly #routes = new Map<string, readonly BgpRoutesWithSameAttributes[]>()
+  readonly #routes = new Map<string, readonly RouteGroup[]>()
 
   constructor() {
     this.routers = [birdRouter(addSite()), frrRouter(addSite()), gobgpRouter(addSite())]

@@ -1,4 +1,4 @@
-import type { DesiredBgpPeer, BgpRoutesWithSameAttributes, BgpPeerSettings } from "../../../actors/session/messages.ts"
+import type { DesiredBgpPeer, RouteGroup, BgpPeerSettings } from "../../../actors/session/messages.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { linkLocals, type Site } from "./network.ts"
 import type { Neighbor, Router, Variant } from "./router.ts"
@@ -111,8 +111,8 @@ export const prefixesOf = ({ index }: Neighbor) => {
 }
 
 export function routesOf(one: Neighbor): {
-  readonly stay: BgpRoutesWithSameAttributes
-  readonly go: BgpRoutesWithSameAttributes
+  readonly stay: RouteGroup
+  readonly go: RouteGroup
 } {
   const { stay, go } = prefixesOf(one)
   return {
@@ -123,11 +123,7 @@ export function routesOf(one: Neighbor): {
 
 export const keyOf = ({ name }: Router, { name: neighbor }: Neighbor): string => `${name}_${neighbor}`
 
-export const desiredPeer = (
-  router: Router,
-  one: Neighbor,
-  routes: readonly BgpRoutesWithSameAttributes[],
-): DesiredBgpPeer => ({
+export const desiredPeer = (router: Router, one: Neighbor, routes: readonly RouteGroup[]): DesiredBgpPeer => ({
   name: keyOf(router, one),
   session: sessionOf(router, one),
   routes,

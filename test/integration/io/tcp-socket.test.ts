@@ -2,21 +2,16 @@ import type { ExecutionContext } from "ava"
 import type { Socket } from "node:net"
 import { setTimeout as sleep } from "node:timers/promises"
 import { encodeTcpAoKey, encodeTcpAoKeyRemoval, encodeTcpMd5Key } from "../../../io/tcp-options.ts"
-import { explainTcpConnectTimeout, parseTcpExtCounters } from "../../../io/tcp-counters.ts"
-import {
-  listenTcpWithOptions,
-  createUnconnectedTcpSocket,
-  type TcpListenerWithPeerAuthentication,
-  type TcpDestinationAndOptions,
-} from "../../../io/tcp-socket.ts"
+import { explainConnectTimeout, parseTcpExt } from "../../../io/tcp-counters.ts"
+import { listenTcpWithOptions, prepareTcp, type KeyedListener, type TcpDestination } from "../../../io/tcp-socket.ts"
 import { condition, linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 
 const test = requires(linux)
 
 /** Returns the result of a connection attempt within the time: connected, an error code, or none. */
-function tryTo(t: ExecutionContext, to: TcpDestinationAndOptions, withinMs: number): Promise<string> {
-  const prepared = createUnconnectedTcpSocket(to)
+function tryTo(t: ExecutionContext, to: TcpDestination, withinMs: number): Promise<string> {
+  const prepared = prepareTcp(to)
   if (!prepared.ok) return Promise.resolve(prepared.error.message)
   const { socket, host } = prepared.value
   t.teardown(() => socket.destroy())
@@ -32,7 +27,7 @@ function tryTo(t: ExecutionContext, to: TcpDestinationAndOptions, withinMs: numb
   })
 }
 
-async function listener(t: ExecutionContext, address: string): Promise<TcpListenerWithPeerAuthentication> {
+async function listener(t: ExecutionContext, address: string): Promise<KeyedListener> {
   const listening = await listenTcpWithOptions({ address, port: 0 })
   if (!listening.ok) throw new Error(listening.error.message)
   const accepted = new Set<Socket>()
@@ -92,7 +87,7 @@ for (const address of ["127.0.0.1", "::1"])
       socket.on("data", (bytes) => received.set(from, `${received.get(from)}${bytes.toString()}`))
     })
     const sendWithTtl = async (ttl: number): Promise<number> => {
-      const prepared = createUnconnectedTcpSocket({ address, port, ttl })
+      const prepared = prepareTcp({ address, port, ttl })
       if (!prepared.ok) throw new Error(prepared.error.message)
       const { socket } = prepared.value
       t.teardown(() => socket.destroy())
@@ -161,14 +156,14 @@ for (const [what, target, text] of [
     { unnumbered: true, device: "nosuch0" },
     `network device "nosuch0" doesn't exist on this host`,
   ],
-] as const satisfies readonly (readonly [string, Partial<TcpDestinationAndOptions>, string])[])
+] as const satisfies readonly (readonly [string, Partial<TcpDestination>, string])[])
   test(`a descriptive error is returned: ${what}`, (t) => {
-    const prepared = createUnconnectedTcpSocket({ ...to, ...target })
+    const prepared = prepareTcp({ ...to, ...target })
     t.is(prepared.ok ? undefined : prepared.error.message, text)
   })
 
 test("errors contain no secret", (t) => {
-  const prepared = createUnconnectedTcpSocket({ ...to, md5Password: "hunter2".repeat(20), device: "nosuch0" })
+  const prepared = prepareTcp({ ...to, md5Password: "hunter2".repeat(20), device: "nosuch0" })
   t.notRegex(JSON.stringify(prepared), /hunter2/)
 })
 
@@ -212,7 +207,7 @@ test("a listener's struct tcp_ao_add has no current key, and struct tcp_ao_del h
 
 const authentication = { key: "geheim", algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 2 } as const
 const without = "this kernel has no TCP-AO (Linux 6.7 or later with CONFIG_TCP_AO)"
-const signed = createUnconnectedTcpSocket({ ...to, authentication })
+const signed = prepareTcp({ ...to, authentication })
 if (signed.ok) signed.value.socket.destroy()
 const withAo = requires(linux, condition(signed.ok, without)).serial
 
@@ -270,17 +265,14 @@ for (const [signedWith, minimumTtl, values, text] of [
   [undefined, undefined, "9 9 9 9 9", undefined],
 ] as const)
   test(`a timeout is explained: ${signedWith ?? "unsigned"}, ${minimumTtl ?? "any TTL"}, ${values}`, (t) => {
-    const before = parseTcpExtCounters(netstat("0 0 0 0 0"))
-    t.is(
-      explainTcpConnectTimeout({ signed: signedWith, minimumTtl }, before, parseTcpExtCounters(netstat(values))),
-      text,
-    )
+    const before = parseTcpExt(netstat("0 0 0 0 0"))
+    t.is(explainConnectTimeout({ signed: signedWith, minimumTtl }, before, parseTcpExt(netstat(values))), text)
   })
 
 test("unreadable counters give no explanation and no error", (t) => {
-  t.deepEqual([...parseTcpExtCounters("")], [])
+  t.deepEqual([...parseTcpExt("")], [])
   t.deepEqual(
-    [...parseTcpExtCounters("TcpExt: A B\n")],
+    [...parseTcpExt("TcpExt: A B\n")],
     [
       ["A", 0],
       ["B", 0],

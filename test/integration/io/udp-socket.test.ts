@@ -1,14 +1,14 @@
 import { networkInterfaces } from "node:os"
 import ava from "ava"
 import type { DatagramMetadata, DatagramSocket, DatagramSocketApi, IpAndPort } from "../../../common/host-network.ts"
-import { createSocketPollEventLoop } from "../../../io/poll-loop.ts"
+import { createPollLoop } from "../../../io/poll-loop.ts"
 import { createDatagramSocketApi } from "../../../io/udp-socket.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 
 const test = requires(linux)
 
-const loop = createSocketPollEventLoop()
+const loop = createPollLoop()
 const port: DatagramSocketApi = createDatagramSocketApi(loop)
 ava.after.always(() => loop.stop())
 

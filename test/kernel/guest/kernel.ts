@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process"
 import { hash } from "node:crypto"
 import fs from "node:fs"
 import path from "node:path"
-import { ensureImageCacheDirectory } from "../../../deploy/image/cache.ts"
+import { getCacheDirectory } from "../../../deploy/image/cache.ts"
 
 const init = new URL("init", import.meta.url)
 /** The guest needs these modules to mount the host's files. It loads all others on demand. */
@@ -25,7 +25,7 @@ export function prepareKernel(): string {
   if (name === undefined) throw new Error("apt knows no Debian kernel for amd64. Run `apt-get update`.")
   const version = name.replace("linux-image-", "")
   const target = path.join(
-    ensureImageCacheDirectory("kernels"),
+    getCacheDirectory("kernels"),
     `${version}-${hash("sha256", fs.readFileSync(init)).slice(0, 8)}`,
   )
   if (fs.existsSync(target)) return target

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process"
 import fs from "node:fs"
 import path from "node:path"
 import { transform } from "esbuild"
-import { bundleJavaScriptForImage } from "../../../deploy/image/program.ts"
+import { bundleProgram } from "../../../deploy/image/program.ts"
 
 /**
  * Copies the project to `target` as JavaScript, because an emulated CPU needs minutes to strip the types.
@@ -22,7 +22,7 @@ export async function stageProject(project: string, target: string): Promise<voi
       write(stagedName(file), code.replaceAll(/\.ts(?=["`])/g, ".js"))
     } else fs.cpSync(source, `${target}/${file}`)
   }
-  for (const file of await bundleJavaScriptForImage(project)) if ("content" in file) write(file.path, file.content)
+  for (const file of await bundleProgram(project)) if ("content" in file) write(file.path, file.content)
   write("cli/main.js", 'import "../app/main.mjs"')
   const manifest = JSON.parse(fs.readFileSync(`${project}/package.json`, "utf8")) as object
   const ava = { files: ["test/**/*.test.js"], workerThreads: false, concurrency: 1, timeout: "600m" }

@@ -1,15 +1,15 @@
 // Starts and stops a small lab, so that the guest has read every file that a lab needs before a test's timeouts apply.
-import { waitForGossipConvergence } from "../../../lab/actions.ts"
+import { waitForConvergence } from "../../../lab/actions.ts"
 import { startTestLab } from "../../../lab/lab.ts"
-import { createTestLabTopology } from "../../../lab/layout.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 
 const maxAttempts = 5
 
 for (let attempt = 1; attempt <= maxAttempts; attempt++) {
   try {
-    const lab = await startTestLab(createTestLabTopology("warm-up", 1), { report: () => {} })
+    const lab = await startTestLab(createLabLayout("warm-up", 1), { report: () => {} })
     try {
-      await waitForGossipConvergence(lab)
+      await waitForConvergence(lab)
       break
     } finally {
       await lab.stop()

@@ -1,6 +1,6 @@
 import fs from "node:fs"
 import test from "ava"
-import { getTestLabDirectory } from "../../../admin/connect/local-labs.ts"
+import { getLabDirectory } from "../../../admin/connect/local-labs.ts"
 import { troupe } from "../../support/lab/support.ts"
 
 test("with Node alone, the demo runs on the simulated network and reports that", async (t) => {
@@ -10,5 +10,5 @@ test("with Node alone, the demo runs on the simulated network and reports that",
   t.regex(out, /simulated network.*\nFor real packets, /)
   t.regex(out, /resolve 2001:db8:1::200 from the client: NDP reply from node-\d/)
   t.regex(out, /address 192\.0\.2\.200 moved from node-\d to node-\d/)
-  t.false(fs.existsSync(getTestLabDirectory(name)))
+  t.false(fs.existsSync(getLabDirectory(name)))
 })

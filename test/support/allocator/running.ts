@@ -1,11 +1,11 @@
-import type { AllocatorMessage, AllocatorMetrics, LastIpAllocationResult } from "../../../actors/allocator/messages.ts"
+import type { AllocatorMessage, AllocatorMetrics, LatestAllocation } from "../../../actors/allocator/messages.ts"
 import { controllerActor, type ControllerConfig } from "../../../actors/controller.ts"
-import { type EventHistoryFileStore, eventHistoryActor, eventHistoryActorRef } from "../../../actors/history/history.ts"
+import { type HistoryFiles, historyActor, historyRef } from "../../../actors/history/history.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { createActorRef, startActorSystem, type ActorSystem } from "../../../supervision/system.ts"
-import type { ActorEnvironment } from "../../../supervision/environment.ts"
+import type { Environment } from "../../../supervision/environment.ts"
 import { recordingLog } from "../supervision/harness.ts"
 import { MemoryClusterApi } from "../memory-cluster-api.ts"
 import { poolResourcesOf, type PoolSpecs } from "../pools.ts"
@@ -19,7 +19,7 @@ export interface RunningController {
   readonly pools: (specs: PoolSpecs) => void
   /** Retries while the allocator restarts. */
   readonly metrics: () => Promise<AllocatorMetrics>
-  readonly explain: (key: string) => Promise<LastIpAllocationResult | undefined>
+  readonly explain: (key: string) => Promise<LatestAllocation | undefined>
   /** Addresses that were assigned twice without a sharing key. Updated on every write. */
   readonly duplicates: string[]
 }
@@ -28,9 +28,9 @@ export interface RunOptions extends Pick<ControllerConfig, "retention" | "probeS
   readonly loadBalancerClass?: string
   /** Populates the cluster before the controller starts. */
   readonly before?: (api: MemoryClusterApi) => void
-  readonly environment?: ActorEnvironment
+  readonly environment?: Environment
   /** Absent: no history is recorded. */
-  readonly history?: EventHistoryFileStore
+  readonly history?: HistoryFiles
 }
 
 export function startController(pools: PoolSpecs, options: RunOptions = {}): RunningController {
@@ -42,16 +42,15 @@ export function startController(pools: PoolSpecs, options: RunOptions = {}): Run
   const log = recordingLog()
   const system = startActorSystem({
     name: "test",
-    environment: options.environment ?? createRealActorEnvironment(),
+    environment: options.environment ?? createRealEnvironment(),
     log,
   })
   const { loadBalancerClass, history: files, retention, probeStore } = options
-  if (files !== undefined)
-    system.spawn({ id: "history", actor: eventHistoryActor, config: { maxEntries: 10_000, files } })
+  if (files !== undefined) system.spawn({ id: "history", actor: historyActor, config: { maxEntries: 10_000, files } })
   system.spawn({
     id: "controller",
     actor: controllerActor,
-    config: omitUndefined({ api, loadBalancerClass, retention, probeStore, history: files && eventHistoryActorRef }),
+    config: omitUndefined({ api, loadBalancerClass, retention, probeStore, history: files && historyRef }),
   })
   const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
   const query = async <R>(make: (replyTo: ActorRef<R>) => AllocatorMessage): Promise<R> => {
@@ -69,7 +68,7 @@ export function startController(pools: PoolSpecs, options: RunOptions = {}): Run
     addresses: (key) => (api.services.get(key)?.ingress ?? []).map(({ ip }) => ip).join(" "),
     pools: (specs) => api.configure({ pools: poolResourcesOf(specs) }),
     metrics: () => query<AllocatorMetrics>((replyTo) => ({ kind: "metrics", replyTo })),
-    explain: (key) => query<LastIpAllocationResult | undefined>((replyTo) => ({ kind: "explain", key, replyTo })),
+    explain: (key) => query<LatestAllocation | undefined>((replyTo) => ({ kind: "explain", key, replyTo })),
   }
 }
 
@@ -82,7 +81,7 @@ function findDuplicates(api: MemoryClusterApi): string[] {
 }
 
 /** Delays writes and their responses at random, and makes some fail. */
-export function injectWriteFailures(api: MemoryClusterApi, { random, timers }: ActorEnvironment): void {
+export function injectWriteFailures(api: MemoryClusterApi, { random, timers }: Environment): void {
   const pause = () => new Promise<void>((resolve) => void timers.after(random.u32() % 40, resolve))
   api.beforeWrite = async () => {
     await pause()

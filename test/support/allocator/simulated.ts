@@ -1,8 +1,8 @@
 import assert from "node:assert/strict"
 import type { ExecutionContext } from "ava"
-import { verifyEventHistoryByReplay } from "../../../actors/history/replay.ts"
+import { replayDecisions } from "../../../actors/history/replay.ts"
 import type { ParsedService } from "../../../config/objects.ts"
-import { createSimulator } from "../../../supervision/simulator/environment.ts"
+import { simulate } from "../../../supervision/simulator/environment.ts"
 import { disk } from "../history/disk.ts"
 import { MemoryConfigMap } from "../memory-config-map.ts"
 import type { PoolSpecs } from "../pools.ts"
@@ -16,7 +16,7 @@ import { createActorRef } from "../../../supervision/system.ts"
  * checks that no address was assigned twice and that the history replays.
  */
 export async function startSimulatedController(t: ExecutionContext, pools: PoolSpecs, durationMs = 3_600_000) {
-  const simulator = createSimulator(1)
+  const simulator = simulate(1)
   const [store, probeStore, history] = [new MemoryConfigMap(), new MemoryConfigMap(), disk()]
   const environment = simulator.environment("controller")
   const running = startController(pools, {
@@ -35,7 +35,7 @@ export async function startSimulatedController(t: ExecutionContext, pools: PoolS
   t.teardown(async () => {
     await settle(system.stop())
     assert.deepEqual(running.duplicates, [])
-    assert.deepEqual(verifyEventHistoryByReplay(history.recorded()).differences, [])
+    assert.deepEqual(replayDecisions(history.recorded()).differences, [])
   })
   await advance()
   return {

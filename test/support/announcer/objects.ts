@@ -1,11 +1,6 @@
-import type { ClusterStateSeenBySpeaker } from "../../../decisions/announcement/cluster-view.ts"
+import type { ClusterView } from "../../../decisions/announcement/cluster-view.ts"
 import type { ServiceEndpoints, ParsedNode, ParsedService } from "../../../config/objects.ts"
-import type {
-  BGPAdvertisement,
-  L2Advertisement,
-  ValidatedAddressPool,
-  ValidatedLoadBalancerConfig,
-} from "../../../config/snapshot.ts"
+import type { BGPAdvertisement, L2Advertisement, Pool, ConfigSnapshot } from "../../../config/snapshot.ts"
 import { type Ip, parseIp } from "../../../protocols/ip.ts"
 import { parsePrefix } from "../../../protocols/prefix.ts"
 
@@ -72,7 +67,7 @@ export const bgp = (over: Partial<BGPAdvertisement> = {}): BGPAdvertisement => (
   ...over,
 })
 
-export const pool = (over: Partial<ValidatedAddressPool> = {}, ...cidrs: readonly string[]): ValidatedAddressPool => ({
+export const pool = (over: Partial<Pool> = {}, ...cidrs: readonly string[]): Pool => ({
   name: "first",
   blocks: (cidrs.length === 0 ? ["192.0.2.0/24", "2001:db8::/64"] : cidrs).map((text) => {
     const prefix = parsePrefix(text)
@@ -86,12 +81,12 @@ export const pool = (over: Partial<ValidatedAddressPool> = {}, ...cidrs: readonl
   ...over,
 })
 
-export const snapshot = (...pools: readonly ValidatedAddressPool[]): ValidatedLoadBalancerConfig => ({
+export const snapshot = (...pools: readonly Pool[]): ConfigSnapshot => ({
   pools: new Map(pools.map((pool) => [pool.name, pool])),
   peers: [],
 })
 
-export const view = (over: Partial<ClusterStateSeenBySpeaker> = {}): ClusterStateSeenBySpeaker => ({
+export const view = (over: Partial<ClusterView> = {}): ClusterView => ({
   nodeName: "charlie",
   snapshot: snapshot(pool({ l2Advertisements: [l2()], bgpAdvertisements: [bgp()] })),
   nodes: new Map(everyNode.map((name) => [name, node(name)])),

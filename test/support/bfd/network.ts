@@ -4,7 +4,7 @@ import { tmpdir } from "node:os"
 import path from "node:path"
 import {
   toBfdSessionKey,
-  type BfdStatusReport,
+  type BfdReport,
   type BfdSessionId,
   type BfdSessionReport,
 } from "../../../actors/bfd/messages.ts"
@@ -27,7 +27,7 @@ const preferred = spawnSync("chrt", ["-r", "1", "true"]).status === 0 ? ["chrt",
 
 const ip = (...args: readonly string[]): void => void execFileSync("ip", args, { stdio: ["ignore", "ignore", "pipe"] })
 
-const isReport = (line: unknown): line is BfdStatusReport => (line as BfdStatusReport).kind === "bfd-report"
+const isReport = (line: unknown): line is BfdReport => (line as BfdReport).kind === "bfd-report"
 
 /** Three namespaces: the host under test, a directly connected client, and a host behind the client. */
 export class Network {
@@ -73,7 +73,7 @@ export class Network {
     return this.report()?.sessions.find(({ key }) => key === toBfdSessionKey(id))
   }
 
-  report(): BfdStatusReport | undefined {
+  report(): BfdReport | undefined {
     return this.speaker.lines.findLast(isReport)
   }
 

@@ -1,9 +1,9 @@
 import type { JSHandle } from "playwright-core"
-import { createKubernetesObjectMap } from "../../../admin/manifests/objects.ts"
-import type { JsonObject } from "../../../kubernetes/client/json.ts"
-import { buildClusterViewModel } from "../../../ui/model/build-view-model.ts"
+import { createObjectSet } from "../../../admin/manifests/objects.ts"
+import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
+import { buildViewModel } from "../../../ui/model/build-view-model.ts"
 import { serveDashboard } from "../../../ui/web/server.ts"
-import { startDashboardUpdatePublisher } from "../../../ui/web/updates.ts"
+import { startViewModelUpdates } from "../../../ui/web/updates.ts"
 import { noContent } from "../dashboard/no-content.ts"
 
 const installNamespace = "metallb-system"
@@ -56,10 +56,10 @@ const answeredBy = (service: number, node: string): JsonObject => ({
 
 /** Serves the dashboard of a cluster with the Services `service-0` to `service-9999` on `node-001` to `node-100`. */
 export async function serveLargeClusterDashboard() {
-  const objects = new Map(createKubernetesObjectMap(largeCluster(), installNamespace))
+  const objects = new Map(createObjectSet(largeCluster(), installNamespace))
   const around = { answering: new Map(), subnets: new Map(nodes.map((name) => [name, ["10.1.0.0/24"]])) }
-  const updates = startDashboardUpdatePublisher(() =>
-    buildClusterViewModel(objects, { cluster: "large", installNamespace, loadBalancerClass: "", atMs: 0, ...around }),
+  const updates = startViewModelUpdates(() =>
+    buildViewModel(objects, { cluster: "large", installNamespace, loadBalancerClass: "", atMs: 0, ...around }),
   )
   updates.touch()
   await updates.after("")

@@ -1,12 +1,12 @@
 import { controllerActor } from "../../../actors/controller.ts"
-import type { AllocatorMessage, AllocatorMetrics, LastIpAllocationResult } from "../../../actors/allocator/messages.ts"
-import { createKubernetesObjectMap, type KubernetesObjectMap } from "../../../admin/manifests/objects.ts"
-import { createInstrumentedKubernetesClient } from "../../../kubernetes/client/cluster-api.ts"
-import { type JsonObject, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
-import { type EmbeddedApiServer, startEmbeddedApiServer } from "../../../api-server/index.ts"
+import type { AllocatorMessage, AllocatorMetrics, LatestAllocation } from "../../../actors/allocator/messages.ts"
+import { createObjectSet, type ObjectSet } from "../../../admin/manifests/objects.ts"
+import { createClusterApi } from "../../../kubernetes/client/cluster-api.ts"
+import { type JsonObject, getObjectAt, asString } from "../../../kubernetes/client/connection/json.ts"
+import { type EmbeddedApi, startEmbeddedApi } from "../../../api-server/index.ts"
 import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
-import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
-import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
+import { crds } from "../../../kubernetes/resources/definitions.ts"
+import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { createActorRef, startActorSystem } from "../../../supervision/system.ts"
 import { recordingLog } from "../supervision/harness.ts"
@@ -16,9 +16,9 @@ export const installNamespace = "metallb-system"
 
 /** The embedded API server as a dual-stack cluster, optionally with a real controller. */
 export interface PlannedCluster {
-  readonly server: EmbeddedApiServer
+  readonly server: EmbeddedApi
   /** Returns the objects in the API server. */
-  readonly objects: () => KubernetesObjectMap
+  readonly objects: () => ObjectSet
   /** Applies an object as `kubectl apply` does. Errors come from the server. */
   readonly apply: (object: JsonObject) => Promise<string | undefined>
   readonly startController: () => void
@@ -45,9 +45,9 @@ const kinds = [
 const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
 
 export async function plannedCluster(): Promise<PlannedCluster> {
-  const server = await startEmbeddedApiServer({
+  const server = await startEmbeddedApi({
     listen: [{}],
-    definitions: customResourceDefinitions,
+    definitions: crds,
     conversions: convertersByCrdName,
     serviceCidrs: ["10.96.0.0/16", "fd00:96::/108"],
   })
@@ -58,8 +58,8 @@ export async function plannedCluster(): Promise<PlannedCluster> {
   const time = accelerated(20)
   const cluster = await connectTo(server, { time })
   const log = recordingLog()
-  const api = createInstrumentedKubernetesClient(cluster, { namespace: installNamespace, log, time })
-  const system = startActorSystem({ name: "controller", environment: createRealActorEnvironment(), log })
+  const api = createClusterApi(cluster, { namespace: installNamespace, log, time })
+  const system = startActorSystem({ name: "controller", environment: createRealEnvironment(), log })
   const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
   const query = async <R>(make: (replyTo: ActorRef<R>) => AllocatorMessage): Promise<R> => {
     // The allocator may not have started yet.
@@ -95,7 +95,7 @@ export async function plannedCluster(): Promise<PlannedCluster> {
     if (!isReady) return undefined
     for (const { metadata, spec, status } of services()) {
       const key = `${metadata.namespace}/${metadata.name}`
-      const known = await query<LastIpAllocationResult | undefined>((replyTo) => ({ kind: "explain", key, replyTo }))
+      const known = await query<LatestAllocation | undefined>((replyTo) => ({ kind: "explain", key, replyTo }))
       // A former LoadBalancer is dropped once its status is cleared.
       if (known === undefined && getObjectAt(spec)["type"] !== "LoadBalancer" && ingressOf(status) === "") continue
       if (known?.verdict === undefined || known.service.resourceVersion !== metadata.resourceVersion) return undefined
@@ -107,7 +107,7 @@ export async function plannedCluster(): Promise<PlannedCluster> {
   return {
     server,
     objects: () =>
-      createKubernetesObjectMap(
+      createObjectSet(
         kinds.flatMap(([apiVersion = "", kind = ""]) => server.objects.list(apiVersion, kind)),
         installNamespace,
       ),

@@ -1,6 +1,6 @@
-import { createKubernetesObjectMap, type KubernetesObjectMap } from "../../../admin/manifests/objects.ts"
-import type { ManifestObjectInFile } from "../../../admin/manifests/parse.ts"
-import type { JsonObject } from "../../../kubernetes/client/json.ts"
+import { createObjectSet, type ObjectSet } from "../../../admin/manifests/objects.ts"
+import type { Manifest } from "../../../admin/manifests/parse.ts"
+import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 
 /** API objects for tests of plan and explain. */
@@ -8,9 +8,8 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 export const installNamespace = "metallb-system"
 export const options = { installNamespace, loadBalancerClass: "" }
 
-export const manifest = (object: JsonObject): ManifestObjectInFile => ({ file: "test", object, findLine: () => 1 })
-export const set = (...objects: JsonObject[]): KubernetesObjectMap =>
-  createKubernetesObjectMap(objects, installNamespace)
+export const manifest = (object: JsonObject): Manifest => ({ file: "test", object, findLine: () => 1 })
+export const set = (...objects: JsonObject[]): ObjectSet => createObjectSet(objects, installNamespace)
 
 export const resource = (kind: string, name: string, spec: JsonObject = {}, version = "v1beta1"): JsonObject => ({
   apiVersion: `metallb.io/${version}`,

@@ -2,16 +2,16 @@ import type { ChildProcess } from "node:child_process"
 import fs from "node:fs"
 import os from "node:os"
 import path from "node:path"
-import { type EmbeddedApiServer, startEmbeddedApiServer } from "../../../api-server/index.ts"
+import { type EmbeddedApi, startEmbeddedApi } from "../../../api-server/index.ts"
 import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
-import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
+import { crds } from "../../../kubernetes/resources/definitions.ts"
 import { type Daemon, startDaemon } from "./daemon.ts"
 
 export const namespace = "metallb-system"
 
 /** An API server in this process, and real controller processes against it. */
 export interface ControllerFixture {
-  readonly api: EmbeddedApiServer
+  readonly api: EmbeddedApi
   readonly directory: string
   readonly kubeconfig: (server?: string) => string
   readonly controller: (name: string, ...args: readonly string[]) => Daemon
@@ -21,9 +21,9 @@ export interface ControllerFixture {
 
 export async function stage(): Promise<ControllerFixture> {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-controllers-"))
-  const api = await startEmbeddedApiServer({
+  const api = await startEmbeddedApi({
     listen: [{}],
-    definitions: customResourceDefinitions,
+    definitions: crds,
     conversions: convertersByCrdName,
   })
   api.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
@@ -84,7 +84,7 @@ interface Served {
 }
 
 /** Returns each Service's address, or an empty string if it has none. */
-export function addresses(api: EmbeddedApiServer): ReadonlyMap<string, string> {
+export function addresses(api: EmbeddedApi): ReadonlyMap<string, string> {
   const services = api.objects.list("v1", "Service", "default") as unknown as Served[]
   return new Map(
     services
@@ -94,7 +94,7 @@ export function addresses(api: EmbeddedApiServer): ReadonlyMap<string, string> {
 }
 
 /** Returns the addresses that are assigned to two Services. */
-export function duplicates(api: EmbeddedApiServer): readonly string[] {
+export function duplicates(api: EmbeddedApi): readonly string[] {
   const all = [...addresses(api).values()].filter((address) => address !== "")
   return all.filter((address, i) => all.indexOf(address) !== i)
 }

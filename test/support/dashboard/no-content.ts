@@ -1,7 +1,7 @@
-import type { DashboardApiHandlers } from "../../../ui/web/server.ts"
+import type { DashboardContent } from "../../../ui/web/server.ts"
 
 /** The content for a cluster without any data. */
-export const noContent: DashboardApiHandlers = {
+export const noContent: DashboardContent = {
   model: async () => undefined,
   explanation: () => undefined,
   diagnosis: async () => undefined,

@@ -1,7 +1,7 @@
-import type { HistoryEntryWithReportingDaemon } from "../../../actors/history/merge.ts"
-import { createKubernetesObjectMap } from "../../../admin/manifests/objects.ts"
-import type { JsonObject } from "../../../kubernetes/client/json.ts"
-import { buildClusterViewModel } from "../../../ui/model/build-view-model.ts"
+import type { SourcedHistoryEntry } from "../../../actors/history/merge.ts"
+import { createObjectSet } from "../../../admin/manifests/objects.ts"
+import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
+import { buildViewModel } from "../../../ui/model/build-view-model.ts"
 
 /** Not the default, so that commands have to find it. */
 export const installNamespace = "load-balancer"
@@ -121,7 +121,7 @@ function* serviceObjects(i: number): Iterable<JsonObject> {
 
 /** Builds the view model of that cluster. */
 export const productionModel = (objects: Iterable<JsonObject> = productionObjects()) =>
-  buildClusterViewModel(createKubernetesObjectMap(objects, installNamespace), {
+  buildViewModel(createObjectSet(objects, installNamespace), {
     cluster: "production",
     installNamespace,
     loadBalancerClass: "",
@@ -131,9 +131,9 @@ export const productionModel = (objects: Iterable<JsonObject> = productionObject
   })
 
 /** The history of its faults: three sessions are lost, and later nine addresses fail over. */
-export const productionHistory: readonly HistoryEntryWithReportingDaemon[] = [
+export const productionHistory: readonly SourcedHistoryEntry[] = [
   ...nodes.slice(9).map(
-    (by, i): HistoryEntryWithReportingDaemon => ({
+    (by, i): SourcedHistoryEntry => ({
       atMs: Date.now() - 500_000 + i,
       component: "speaker",
       by,
@@ -144,7 +144,7 @@ export const productionHistory: readonly HistoryEntryWithReportingDaemon[] = [
     }),
   ),
   ...liveNodes.slice(2).map(
-    (by, i): HistoryEntryWithReportingDaemon => ({
+    (by, i): SourcedHistoryEntry => ({
       atMs: Date.now() - 90_000 + i,
       component: "speaker",
       by,

@@ -1,11 +1,11 @@
-import { deadNodeDetectorActor } from "../../../actors/dead-nodes/dead-nodes.ts"
+import { deadNodesActor } from "../../../actors/dead-nodes/dead-nodes.ts"
 import type { Layer2Command, NodeHeartbeatReport } from "../../../actors/layer2/messages.ts"
-import { unreachableNodeReporterActor } from "../../../actors/node-watch/node-watch.ts"
+import { nodeWatchActor } from "../../../actors/node-watch/node-watch.ts"
 import type { GossipCommand } from "../../../cluster/messages.ts"
-import type { KubernetesWatchAndWriteApi, UnresponsiveNodesReport } from "../../../config/cluster-api.ts"
+import type { ClusterApi, SilentNodeReport } from "../../../config/cluster-api.ts"
 import type { Actor, Log } from "../../../supervision/actor.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
-import { createSimulator } from "../../../supervision/simulator/environment.ts"
+import { simulate } from "../../../supervision/simulator/environment.ts"
 import { startActorSystem } from "../../../supervision/system.ts"
 import { ip, node as parsedNode } from "../announcer/objects.ts"
 import { memoryLog } from "../kubernetes/client/fake-api.ts"
@@ -47,7 +47,7 @@ export async function fleet(
   size: number,
   { loss = 0, isLeader = (): boolean => true, onOneSegment = true, missedUntilSilent = 5 } = {},
 ) {
-  const simulator = createSimulator(seed, { network: { loss }, startMs })
+  const simulator = simulate(seed, { network: { loss }, startMs })
   const cluster = new MemoryClusterApi()
   const names = Array.from({ length: size }, (_, i) => `node-${i + 1}`)
   const machines = new Map<string, Machine>()
@@ -106,12 +106,12 @@ export async function fleet(
   })
 
   /** Reports that are delivered when the API server is reachable again. */
-  const pending = new Map<string, UnresponsiveNodesReport>()
-  const apiOf = (name: string): KubernetesWatchAndWriteApi =>
+  const pending = new Map<string, SilentNodeReport>()
+  const apiOf = (name: string): ClusterApi =>
     new Proxy(cluster, {
       get(target, property) {
         if (property === "reportSilentNodes")
-          return (report: UnresponsiveNodesReport) => {
+          return (report: SilentNodeReport) => {
             if (reachesApi(name)) target.reportSilentNodes(report)
             else pending.set(name, report)
           }
@@ -128,7 +128,7 @@ export async function fleet(
     const ports = { routine: 17_472, others: [7946, 10_250] }
     system.spawn({
       id: "watch",
-      actor: unreachableNodeReporterActor,
+      actor: nodeWatchActor,
       config: { nodeName: name, api: apiOf(name), gossip: ring, layer2: wire, ports },
     })
   }
@@ -146,7 +146,7 @@ export async function fleet(
   }
   startActorSystem({ name: "controller", environment, log }).spawn({
     id: "dead-nodes",
-    actor: deadNodeDetectorActor,
+    actor: deadNodesActor,
     config: { api: cluster, shouldFence: true, limits: { afterMs: 0, atOnce: 1 }, isLeader },
   })
 

@@ -1,6 +1,6 @@
 import type { DesiredBgpPeer } from "../../../actors/session/messages.ts"
 
-/** A peer as `selectDesiredBgpPeers` builds it for an FRR backend. */
+/** A peer as `selectDesiredPeers` builds it for an FRR backend. */
 export const exampleRouter: DesiredBgpPeer = {
   name: "router",
   session: { myASN: 64512, peerASN: 64600, address: "192.0.2.254", port: 179, holdSeconds: 90 },

@@ -3,8 +3,8 @@ import { existsSync } from "node:fs"
 import { type FrrSidecarClient, createFrrSidecarClient } from "../../../daemon/frr/files-host.ts"
 import { type FrrReloaderPaths, getFrrReloaderPaths } from "../../../daemon/frr/reloader-files.ts"
 import { queryFrr } from "../../../daemon/frr/vty.ts"
-import { systemClock } from "../../../kubernetes/client/time.ts"
-import { buildFrrReloaderCommand } from "../../../lab/frr.ts"
+import { systemClock } from "../../../kubernetes/client/connection/time.ts"
+import { defineFrrReloader } from "../../../lab/frr.ts"
 import { memoryLog } from "../kubernetes/client/fake-api.ts"
 import { until } from "../session/system.ts"
 import type { Site } from "./network.ts"
@@ -21,7 +21,7 @@ export interface FrrSidecar {
 /** Starts the speaker's FRR host and the reloader for the site's FRR, without any user configuration. */
 export async function startFrrSidecar(site: Site): Promise<FrrSidecar> {
   const files = getFrrReloaderPaths(site.shared)
-  const { command, args } = buildFrrReloaderCommand(site.shared, site.frrDirectory)
+  const { command, args } = defineFrrReloader(site.shared, site.frrDirectory)
   const reloader = spawn(command, args, { stdio: ["ignore", "pipe", "inherit"] })
   const log = memoryLog()
   let output = ""

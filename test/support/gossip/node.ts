@@ -5,10 +5,10 @@
 import { createInterface } from "node:readline"
 import type { GossipConfig } from "../../../cluster/gossip-config.ts"
 import { gossipActor } from "../../../cluster/gossip.ts"
-import type { GossipCommand, GossipCounters, GossipMemberList } from "../../../cluster/messages.ts"
+import type { GossipCommand, GossipCounters, Members } from "../../../cluster/messages.ts"
 import type { Actor, Log } from "../../../supervision/actor.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
-import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import { startActorSystem } from "../../../supervision/system.ts"
 
 const config = JSON.parse(process.argv[2] ?? "") as GossipConfig
@@ -21,7 +21,7 @@ const at =
 const log: Log = { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") }
 
 type Message =
-  | GossipMemberList
+  | Members
   | GossipCounters
   | { readonly kind: "left" }
   | { readonly kind: "started"; readonly gossip: ActorRef<GossipCommand> }
@@ -76,5 +76,5 @@ const owner: Actor<null, State, Message> = {
   },
 }
 
-const system = startActorSystem({ name: "node", environment: createRealActorEnvironment(), log })
+const system = startActorSystem({ name: "node", environment: createRealEnvironment(), log })
 system.spawn({ id: "owner", actor: owner, config: null })

@@ -5,7 +5,7 @@ import path from "node:path"
 import { createInterface } from "node:readline"
 import { fileURLToPath } from "node:url"
 import type { GossipConfig } from "../../../cluster/gossip-config.ts"
-import type { GossipCounters, GossipMember } from "../../../cluster/messages.ts"
+import type { GossipCounters, Member } from "../../../cluster/messages.ts"
 
 /** A ring member in a separate process, running either Troupe or memberlist. */
 export interface Peer {
@@ -67,7 +67,7 @@ function ending(child: ChildProcessWithoutNullStreams): Pick<Peer, "kill" | "end
 }
 
 export interface TroupePeer extends Peer {
-  readonly seen: GossipMember[]
+  readonly seen: Member[]
   states(): Record<string, string>
   counters(): Promise<GossipCounters>
 }
@@ -75,7 +75,7 @@ export interface TroupePeer extends Peer {
 export async function startTroupe(config: GossipConfig, thread = false): Promise<TroupePeer> {
   const log: string[] = []
   const gone = new Map<string, number>()
-  let seen: GossipMember[] = []
+  let seen: Member[] = []
   let counted: ((counters: GossipCounters) => void) | undefined
   const args = [
     fileURLToPath(new URL("node.ts", import.meta.url)),
@@ -85,7 +85,7 @@ export async function startTroupe(config: GossipConfig, thread = false): Promise
   const child = run(process.execPath, args, log, (line) => {
     if (line["kind"] === "gossip-counters") counted?.(line as unknown as GossipCounters)
     if (line["kind"] !== "members") return
-    const next = line["members"] as GossipMember[]
+    const next = line["members"] as Member[]
     for (const { name, state } of next) {
       const before = seen.find((member) => member.name === name)
       const hasDeparted =

@@ -1,10 +1,10 @@
-import type { EventHistoryEntry } from "../../../actors/history/entry.ts"
+import type { HistoryEntry } from "../../../actors/history/entry.ts"
 import type { ClusterObjectSnapshot } from "../../../actors/history/snapshots.ts"
-import type { EventHistoryFileStore } from "../../../actors/history/history.ts"
+import type { HistoryFiles } from "../../../actors/history/history.ts"
 
 export interface Disk {
-  readonly files: EventHistoryFileStore
-  readonly recorded: () => readonly (EventHistoryEntry | ClusterObjectSnapshot)[]
+  readonly files: HistoryFiles
+  readonly recorded: () => readonly (HistoryEntry | ClusterObjectSnapshot)[]
 }
 
 /** In-memory history files that keep every line across restarts. */
@@ -18,6 +18,6 @@ export function disk(): Disk {
       flush: async () => undefined,
       lost: 0,
     },
-    recorded: () => lines.map((line) => JSON.parse(line) as EventHistoryEntry | ClusterObjectSnapshot),
+    recorded: () => lines.map((line) => JSON.parse(line) as HistoryEntry | ClusterObjectSnapshot),
   }
 }

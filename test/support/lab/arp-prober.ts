@@ -2,15 +2,15 @@
 // INTERFACE ADDRESS EVERY_MS`, in the client's network namespace. Times are CLOCK_MONOTONIC, which all processes of a machine
 // share.
 import { createPacketSocketApi } from "../../../io/packet-port.ts"
-import { createSocketPollEventLoop } from "../../../io/poll-loop.ts"
-import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../../protocols/arp/claim.ts"
+import { createPollLoop } from "../../../io/poll-loop.ts"
+import { buildArpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 
 const [name, address = "", every = "10"] = process.argv.slice(2)
 const target = parseIp(address)
 if (target === undefined) throw new Error(`no address: ${address}`)
-const loop = createSocketPollEventLoop()
+const loop = createPollLoop()
 const port = createPacketSocketApi(loop)
 const links = port.interfaces()
 const link = links.ok ? links.value.find((one) => one.name === name) : undefined
@@ -22,7 +22,7 @@ const opened = port.open(
   { interfaceIndex: link.index, frames: "arp-claim" },
   {
     frame(bytes) {
-      const claim = decodeArpIpMacBinding(bytes)
+      const claim = decodeArpClaim(bytes)
       // Count only replies, and not gratuitous ARP.
       if (!claim.ok || claim.value.ip !== target || claim.value.gratuitous) return
       const mac = formatMac(claim.value.mac)

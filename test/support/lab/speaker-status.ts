@@ -1,13 +1,13 @@
 import http from "node:http"
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import type { TestLab } from "../../../lab/lab.ts"
-import { getTestLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 
 /** Returns undefined if the speaker does not respond. */
 export function debugStatus(lab: TestLab, node: string): Promise<ReturnType<typeof read>> {
   return new Promise((resolve) => {
     const request = http.request(
-      { socketPath: getTestLabDebugSocketPath(lab.layout, node), path: "/debug/status", timeout: 1000, agent: false },
+      { socketPath: getDebugSocketPath(lab.layout, node), path: "/debug/status", timeout: 1000, agent: false },
       (response) => {
         let body = ""
         response.setEncoding("utf8")

@@ -1,28 +1,23 @@
-import {
-  type EventHistoryFileStore,
-  eventHistoryActor,
-  eventHistoryMailboxLimits,
-  eventHistoryActorRef,
-} from "../../../actors/history/history.ts"
-import { layer2SupervisorActor, type Layer2Config, type Layer2ActorMessage } from "../../../actors/layer2/layer2.ts"
+import { type HistoryFiles, historyActor, historyMailbox, historyRef } from "../../../actors/history/history.ts"
+import { layer2Actor, type Layer2Config, type Layer2Message } from "../../../actors/layer2/layer2.ts"
 import type { Layer2Command } from "../../../actors/layer2/messages.ts"
-import type { NodeDrainStatus } from "../../../actors/announcer/drain-messages.ts"
+import type { DrainStatus } from "../../../actors/announcer/drain-messages.ts"
 import type { SpeakerMetrics, SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import { type SpeakerConfig, type SpeakerMessage, speakerActor } from "../../../actors/speaker.ts"
 import { gossipActor } from "../../../cluster/gossip.ts"
 import type { GossipCommand } from "../../../cluster/messages.ts"
-import { gossipNodeMetaVersion } from "../../../cluster/node-meta.ts"
-import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../../protocols/arp/claim.ts"
+import { nodeMetaVersion } from "../../../cluster/node-meta.ts"
+import { buildArpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
 import { buildGratuitousArpFrames } from "../../../protocols/arp/gratuitous.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import type { ParsedNode } from "../../../config/objects.ts"
-import type { Actor, Log, ThreadEntryPoint } from "../../../supervision/actor.ts"
-import { createSimulator, type SimulatedInterface } from "../../../supervision/simulator/environment.ts"
+import type { Actor, Log, ThreadEntry } from "../../../supervision/actor.ts"
+import { simulate, type SimulatedInterface } from "../../../supervision/simulator/environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { createActorRef, startActorSystem, type ActorSystem } from "../../../supervision/system.ts"
-import type { ActorEnvironment } from "../../../supervision/environment.ts"
+import type { Environment } from "../../../supervision/environment.ts"
 import { ip, node } from "../announcer/objects.ts"
 import { plain, pods, put } from "../speaker/harness.ts"
 import { poolNamed } from "../configuration.ts"
@@ -59,7 +54,7 @@ export interface Options {
   /** The hosts have link-local addresses, and there is an IPv6 pool. */
   readonly ipv6?: boolean
   /** Wraps the simulator's environment for a host. */
-  readonly environmentOf?: (host: string, environment: ActorEnvironment) => ActorEnvironment
+  readonly environmentOf?: (host: string, environment: Environment) => Environment
   /** The value of `troupe.dev/election-policy` on the L2Advertisement. */
   readonly policy?: string
   /** Further addresses of a host's interface. */
@@ -72,12 +67,12 @@ export interface Options {
   /** Returns each speaker's witness, which uses the simulation's clock. */
   readonly witness?: (nowMs: () => number) => SpeakerConfig["witness"]
   /** Returns the host's history files. Omit to record no history. */
-  readonly history?: (host: string) => EventHistoryFileStore
+  readonly history?: (host: string) => HistoryFiles
 }
 
 export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [web], ...options }: Options = {}) {
   const hosts = hostNames(size)
-  const sim = createSimulator(seed, { network: { loss } })
+  const sim = simulate(seed, { network: { loss } })
   const api = new MemoryClusterApi()
   const addressOf = (host: string) => `10.0.0.${hosts.indexOf(host) + 1}`
   const nodeOf = (host: string, over: Partial<ParsedNode> = {}) =>
@@ -116,7 +111,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     })
     systems.set(host, system)
     const liveness = options.liveness !== false && options.plainHosts?.includes(host) !== true
-    const gossip: ThreadEntryPoint<GossipCommand> = {
+    const gossip: ThreadEntry<GossipCommand> = {
       kind: "inline",
       actor: gossipActor,
       config: omitUndefined({
@@ -126,11 +121,11 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
         profile: "lan",
         isSilentUntilPeers: true,
         secretKey: options.keyOf?.(host),
-        ...(liveness ? { nodeMeta: { version: gossipNodeMetaVersion, macs: [] } } : {}),
+        ...(liveness ? { nodeMeta: { version: nodeMetaVersion, macs: [] } } : {}),
       }),
     }
-    const actor = layer2SupervisorActor as unknown as Actor<unknown, unknown, Layer2ActorMessage>
-    const layer2: ThreadEntryPoint<Layer2Command> = {
+    const actor = layer2Actor as unknown as Actor<unknown, unknown, Layer2Message>
+    const layer2: ThreadEntry<Layer2Command> = {
       kind: "inline",
       actor,
       config: options.layer2 ?? {},
@@ -139,11 +134,11 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     if (files !== undefined) {
       system.spawn({
         id: "history",
-        actor: eventHistoryActor,
+        actor: historyActor,
         config: { maxEntries: 10_000, files },
-        mailbox: eventHistoryMailboxLimits,
+        mailbox: historyMailbox,
       })
-      system.send(eventHistoryActorRef, {
+      system.send(historyRef, {
         kind: "entry",
         entry: { atMs: environment.clock.wallMs(), type: "started", version: "1" },
       })
@@ -157,7 +152,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
         memberlistLabels: "component=speaker",
         witness,
         nodeWatch: options.nodeWatch && { routine: 17_472, others: [7946, 10_250] },
-        history: files && eventHistoryActorRef,
+        history: files && historyRef,
         threads: {
           ...(options.gossip === false ? {} : { gossip }),
           layer2,
@@ -188,8 +183,8 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
   }
   const drain = (host: string, drained: boolean): void =>
     systems.get(host)?.send(createActorRef<SpeakerMessage>("/speaker"), { kind: "drain", isDrained: drained })
-  const drainStatus = async (host: string): Promise<NodeDrainStatus> => {
-    const make = (replyTo: ActorRef<NodeDrainStatus>): SpeakerMessage => ({ kind: "drain-status", replyTo })
+  const drainStatus = async (host: string): Promise<DrainStatus> => {
+    const make = (replyTo: ActorRef<DrainStatus>): SpeakerMessage => ({ kind: "drain-status", replyTo })
     const pending = systems.get(host)?.ask(createActorRef<SpeakerMessage>("/speaker"), make, 1000)
     const answer = pending && (await sim.settle(pending, { withinMs: 2000 }))
     if (answer?.ok !== true) throw new Error(`${host} reports no drain status`)
@@ -268,7 +263,7 @@ const idle: Actor<unknown, unknown, { readonly kind: string }> = {
 }
 
 /** Returns an environment with a firewall between the gossip port and the matching addresses. */
-function cutOff(environment: ActorEnvironment, isCut: (address: string) => boolean): ActorEnvironment {
+function cutOff(environment: Environment, isCut: (address: string) => boolean): Environment {
   const { network } = environment
   return {
     ...environment,
@@ -288,7 +283,7 @@ function cutOff(environment: ActorEnvironment, isCut: (address: string) => boole
   }
 }
 
-function clientOn(environment: ActorEnvironment, macs: ReadonlyMap<string, string>) {
+function clientOn(environment: Environment, macs: ReadonlyMap<string, string>) {
   const links = environment.packets.interfaces()
   const link = links.ok ? links.value[0] : undefined
   if (link === undefined) throw new Error("no interface")
@@ -298,7 +293,7 @@ function clientOn(environment: ActorEnvironment, macs: ReadonlyMap<string, strin
     { interfaceIndex: link.index, frames: "arp-claim" },
     {
       frame(bytes) {
-        const claim = decodeArpIpMacBinding(bytes)
+        const claim = decodeArpClaim(bytes)
         if (!claim.ok || claim.value.gratuitous || claim.value.ip !== requested) return
         const mac = formatMac(claim.value.mac)
         answers.push(macs.get(mac) ?? mac)

@@ -1,20 +1,16 @@
-// A fast, synchronous model of one segment. Each node runs the real `SpeakerLivenessMonitor`. Gossip's verdicts and the election are inputs,
+// A fast, synchronous model of one segment. Each node runs the real `SegmentLiveness`. Gossip's verdicts and the election are inputs,
 // and heartbeats are not encoded. `cluster.ts` runs whole speakers instead, at many times the cost.
-import { SpeakerLivenessMonitor } from "../../../cluster/liveness/segment.ts"
+import { SegmentLiveness } from "../../../cluster/liveness/segment.ts"
 import type {
-  IpFailoverState,
-  ServiceIpOwnershipEvent,
-  RemoteSpeakerGossipMember,
-  SpeakerLivenessMonitorCallbacks,
-  LocalNodeRankInLayer2Election,
+  ElectionOverrides,
+  LivenessEvent,
+  SegmentMember,
+  SegmentEnvironment,
+  RankedAddress,
 } from "../../../cluster/liveness/state.ts"
-import type { SpeakerHeartbeatMessage } from "../../../protocols/heartbeat/message.ts"
+import type { Heartbeat } from "../../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../../protocols/ip.ts"
-import {
-  type ArpOrNdpPacket,
-  SimulatedSwitch,
-  type SimulatedSwitchOptions,
-} from "../../../supervision/simulator/switch.ts"
+import { type NeighborPacket, SimulatedSwitch, type SwitchOptions } from "../../../supervision/simulator/switch.ts"
 
 export interface ModelOptions {
   readonly seed: number
@@ -23,7 +19,7 @@ export interface ModelOptions {
   readonly rankings: ReadonlyMap<Ip, readonly number[]>
   readonly liveness?: boolean
   readonly conflictPolicy?: "defend" | "cease"
-  readonly switch?: SimulatedSwitchOptions
+  readonly switch?: SwitchOptions
   /** The range of the one-way delay. */
   readonly delayMs?: readonly [number, number]
   readonly loss?: number
@@ -51,15 +47,13 @@ export class Model {
   readonly switch: SimulatedSwitch
   /** The neighbor cache of a router. Its entries do not expire within a run. */
   readonly cache = new Map<string, string>()
-  readonly events: (ServiceIpOwnershipEvent & { readonly at: string; readonly atMs: number })[] = []
+  readonly events: (LivenessEvent & { readonly at: string; readonly atMs: number })[] = []
   readonly byMac: ReadonlyMap<string, ModelNode>
-  readonly members: readonly RemoteSpeakerGossipMember[]
+  readonly members: readonly SegmentMember[]
   readonly random: () => number
   nowMs = 0
   /** Observes every frame that a node sends. */
-  tap:
-    | ((from: ModelNode, frame: readonly SpeakerHeartbeatMessage[] | ArpOrNdpPacket, to: string | undefined) => void)
-    | undefined
+  tap: ((from: ModelNode, frame: readonly Heartbeat[] | NeighborPacket, to: string | undefined) => void) | undefined
   /** Tasks by millisecond. */
   readonly #agenda = new Map<number, (() => void)[]>()
   readonly #clientLoss = new Map<string, () => number>()
@@ -123,14 +117,14 @@ export class Model {
   deliver(
     from: ModelNode,
     mac: string | undefined,
-    receive: (segment: SpeakerLivenessMonitor, node: ModelNode) => void,
+    receive: (segment: SegmentLiveness, node: ModelNode) => void,
   ): void {
     for (const to of mac === undefined ? this.nodes : [this.byMac.get(mac)])
       if (to !== undefined && to !== from && to.canReceive && to.side === from.side)
         this.transmit(() => to.run(receive))
   }
 
-  sendNeighborPacket(from: ModelNode, type: ArpOrNdpPacket["type"], ip: Ip, to?: string): void {
+  sendNeighborPacket(from: ModelNode, type: NeighborPacket["type"], ip: Ip, to?: string): void {
     const { mac } = from
     this.tap?.(from, { type, ip, mac }, to)
     if (!from.canSend) return
@@ -156,7 +150,7 @@ export class Model {
 }
 
 /** A machine with its speaker. The public flags are the faults that a test can inject. */
-export class ModelNode implements SpeakerLivenessMonitorCallbacks {
+export class ModelNode implements SegmentEnvironment {
   readonly index: number
   readonly name: string
   readonly mac: string
@@ -169,15 +163,15 @@ export class ModelNode implements SpeakerLivenessMonitorCallbacks {
   blocksHeartbeats = false
   /** The part of a partitioned segment. The clients are on side 0. */
   side = 0
-  segment: SpeakerLivenessMonitor | undefined
+  segment: SegmentLiveness | undefined
   /** Indexes of the nodes that this node's gossip calls dead. Call `elect` after a change. */
   readonly dead = new Set<number>()
   readonly #model: Model
   #own = new Set<Ip>()
-  #answering: IpFailoverState = { taken: new Set(), yielded: new Set() }
+  #answering: ElectionOverrides = { taken: new Set(), yielded: new Set() }
   /** The running burst of each announced address. */
   readonly #bursts = new Map<Ip, object>()
-  #backlog: ((segment: SpeakerLivenessMonitor, node: ModelNode) => void)[] | undefined
+  #backlog: ((segment: SegmentLiveness, node: ModelNode) => void)[] | undefined
   #hasChanged = false
   #timerMs = Infinity
   #receivedMs = -Infinity
@@ -209,7 +203,7 @@ export class ModelNode implements SpeakerLivenessMonitorCallbacks {
   start(): void {
     this.stop()
     const { random } = this.#model
-    this.segment = new SpeakerLivenessMonitor(this, {
+    this.segment = new SegmentLiveness(this, {
       session: Math.floor(random() * 2 ** 32),
       clockOffsetMs: Math.floor(random() * 5),
     })
@@ -230,7 +224,7 @@ export class ModelNode implements SpeakerLivenessMonitorCallbacks {
   elect(): void {
     const { options, members: all } = this.#model
     const { rankings, nodes, liveness = true, conflictPolicy = "defend" } = options
-    const addresses: LocalNodeRankInLayer2Election[] = []
+    const addresses: RankedAddress[] = []
     for (const [ip, ranking] of rankings) {
       if (!ranking.includes(this.index)) continue
       const ahead = ranking.slice(0, ranking.indexOf(this.index))
@@ -240,7 +234,7 @@ export class ModelNode implements SpeakerLivenessMonitorCallbacks {
     const members =
       this.dead.size === 0
         ? all
-        : all.map((each, i): RemoteSpeakerGossipMember => (this.dead.has(i) ? { ...each, state: "dead" } : each))
+        : all.map((each, i): SegmentMember => (this.dead.has(i) ? { ...each, state: "dead" } : each))
     this.run((segment) => {
       this.#own = new Set(addresses.filter(({ role }) => role === "own").map(({ ip }) => ip))
       this.#hasChanged = true
@@ -249,7 +243,7 @@ export class ModelNode implements SpeakerLivenessMonitorCallbacks {
   }
 
   /** Runs `work` in the speaker, then applies its decisions as the interface actor does. */
-  run(work: (segment: SpeakerLivenessMonitor, node: ModelNode) => void): void {
+  run(work: (segment: SegmentLiveness, node: ModelNode) => void): void {
     const { segment } = this
     if (segment === undefined) return
     if (this.#backlog !== undefined) return void this.#backlog.push(work)
@@ -276,7 +270,7 @@ export class ModelNode implements SpeakerLivenessMonitorCallbacks {
     return this.#model.nowMs
   }
 
-  send(messages: readonly SpeakerHeartbeatMessage[], mac: string | undefined): void {
+  send(messages: readonly Heartbeat[], mac: string | undefined): void {
     this.#model.tap?.(this, messages, mac)
     if (!this.canSend || this.blocksHeartbeats) return
     // Other nodes ignore a broadcast of pings and acks. Skipping them matters for speed on a large segment.
@@ -288,7 +282,7 @@ export class ModelNode implements SpeakerLivenessMonitorCallbacks {
       })
   }
 
-  probePort({ name, macs: [mac = ""] }: RemoteSpeakerGossipMember): void {
+  probePort({ name, macs: [mac = ""] }: SegmentMember): void {
     const model = this.#model
     const peer = model.byMac.get(mac)
     if (peer === undefined || !model.routes(this, peer) || !model.routes(peer, this)) return
@@ -346,7 +340,7 @@ export class ModelNode implements SpeakerLivenessMonitorCallbacks {
 
   countDrop(): void {}
 
-  report(event: ServiceIpOwnershipEvent): void {
+  report(event: LivenessEvent): void {
     this.#model.events.push({ ...event, at: this.name, atMs: this.nowMs() })
   }
 }

@@ -1,16 +1,16 @@
-import type { SpeakerLivenessMonitor } from "../../../cluster/liveness/segment.ts"
-import type { ServiceIpOwnershipEvent, SpeakerLivenessMonitorCallbacks } from "../../../cluster/liveness/state.ts"
+import type { SegmentLiveness } from "../../../cluster/liveness/segment.ts"
+import type { LivenessEvent, SegmentEnvironment } from "../../../cluster/liveness/state.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 
-/** The host of a single `SpeakerLivenessMonitor` that has no network. It records the effects. */
-export class RecordingHost implements SpeakerLivenessMonitorCallbacks {
-  readonly events: ServiceIpOwnershipEvent[] = []
+/** The host of a single `SegmentLiveness` that has no network. It records the effects. */
+export class RecordingHost implements SegmentEnvironment {
+  readonly events: LivenessEvent[] = []
   readonly announced: Ip[] = []
   readonly resolved: Ip[] = []
   #nowMs = 1000
 
   /** Advances the clock and runs the segment's timers. */
-  run(segment: SpeakerLivenessMonitor, forMs: number): void {
+  run(segment: SegmentLiveness, forMs: number): void {
     const endMs = this.#nowMs + forMs
     while (segment.dueMs <= endMs) {
       this.#nowMs = Math.max(this.#nowMs, segment.dueMs)
@@ -26,7 +26,7 @@ export class RecordingHost implements SpeakerLivenessMonitorCallbacks {
 
   nowMs = () => this.#nowMs
   announce = (ip: Ip) => void this.announced.push(ip)
-  report = (event: ServiceIpOwnershipEvent) => void this.events.push(event)
+  report = (event: LivenessEvent) => void this.events.push(event)
   reserveCheckMs = () => Infinity
   isOnLink = () => true
   isNeighbor = () => true

@@ -1,23 +1,19 @@
 // Whole speakers behind a managed switch, and a client with a neighbor cache. All frames are real ARP, NDP and heartbeats.
 import type { PacketSocketApi, PacketSocketHandlers } from "../../../common/host-network.ts"
-import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../../protocols/arp/claim.ts"
+import { buildArpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
 import { respondToArp } from "../../../protocols/arp/respond.ts"
 import { formatMac, parseMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, ipFromBytes } from "../../../protocols/ip.ts"
-import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../../protocols/ndp/claim.ts"
+import { decodeNdpClaim, buildSolicitationFrame } from "../../../protocols/ndp/claim.ts"
 import { allNodesMulticast, toMulticastMac } from "../../../protocols/ndp/groups.ts"
 import { respondToNdp } from "../../../protocols/ndp/respond.ts"
-import type { ActorEnvironment } from "../../../supervision/environment.ts"
-import {
-  type ArpOrNdpPacket,
-  SimulatedSwitch,
-  type SimulatedSwitchOptions,
-} from "../../../supervision/simulator/switch.ts"
+import type { Environment } from "../../../supervision/environment.ts"
+import { type NeighborPacket, SimulatedSwitch, type SwitchOptions } from "../../../supervision/simulator/switch.ts"
 import { ip } from "../announcer/objects.ts"
 import { cluster, type Options } from "./cluster.ts"
 
 export interface NetworkOptions extends Options {
-  readonly switch?: SimulatedSwitchOptions
+  readonly switch?: SwitchOptions
   /** The clients are on a second segment, `eth1`: a card with addresses, or a VLAN with the MAC of `eth0` and none. */
   readonly second?: "card" | "vlan"
 }
@@ -25,10 +21,10 @@ export interface NetworkOptions extends Options {
 const claimFrames = { ipv4: "arp-claim", ipv6: "neighbor-advertisement" } as const
 
 /** Returns undefined for a heartbeat. */
-function parse(frame: Uint8Array): (ArpOrNdpPacket & { readonly ip: Ip }) | undefined {
+function parse(frame: Uint8Array): (NeighborPacket & { readonly ip: Ip }) | undefined {
   if (frame[12] === 0x88) return undefined
   const isArp = frame[13] === 0x06
-  const claim = isArp ? decodeArpIpMacBinding(frame) : decodeNdpIpMacBinding(frame)
+  const claim = isArp ? decodeArpClaim(frame) : decodeNdpClaim(frame)
   const mac = formatMac(frame.subarray(6, 12))
   if (claim.ok) return { type: claim.value.gratuitous ? "announcement" : "reply", ip: claim.value.ip, mac }
   const target = ipFromBytes(isArp ? frame.subarray(38, 42) : frame.subarray(62, 78))
@@ -40,9 +36,9 @@ export function switchedNetwork(seed: number, { second, ...options }: NetworkOpt
   const hostsByMac = new Map<string, string>()
   /** Hosts whose port on the clients' segment keeps its carrier, and drops all frames or only heartbeats. */
   const blocked = new Map<string, "all" | "heartbeats">()
-  const sent: (ArpOrNdpPacket & { readonly host: string; readonly atMs: number })[] = []
+  const sent: (NeighborPacket & { readonly host: string; readonly atMs: number })[] = []
 
-  function attach(host: string, environment: ActorEnvironment): ActorEnvironment {
+  function attach(host: string, environment: Environment): Environment {
     const links = environment.packets.interfaces()
     const link = links.ok ? links.value.at(-1) : undefined
     if (link === undefined) throw new Error(`${host} has no interface`)
@@ -120,7 +116,7 @@ export function switchedNetwork(seed: number, { second, ...options }: NetworkOpt
       socket?.send(
         getIpFamily(target) === "ipv4"
           ? buildArpRequestFrame({ mac, target, to: undefined, senderIp: ip("10.0.0.101") })
-          : buildNeighborSolicitationFrame({ mac, target, to: undefined, senderIp: ip("fe80::101") }),
+          : buildSolicitationFrame({ mac, target, to: undefined, senderIp: ip("fe80::101") }),
       )
       await speakers.sim.runFor(10)
       return replies

@@ -1,9 +1,5 @@
 import { readFileSync } from "node:fs"
-import type {
-  GossipUdpMessage,
-  GossipPushPullMemberEntry,
-  GossipTcpMessage,
-} from "../../../protocols/memberlist/message.ts"
+import type { GossipUdpMessage, PushPullNode, GossipTcpMessage } from "../../../protocols/memberlist/message.ts"
 
 /**
  * Vectors recorded from a real memberlist 0.5.1, in `test/support/recordings/memberlist-vectors.json`. Byte strings are hex,
@@ -148,7 +144,7 @@ export function message(fields: Fields): GossipUdpMessage & GossipTcpMessage {
   }
   if (name === "pushPull") {
     const header = fields["header"] as { Join: boolean }
-    const nodes = (fields["nodes"] as Fields[]).map((node) => body(node) as unknown as GossipPushPullMemberEntry)
+    const nodes = (fields["nodes"] as Fields[]).map((node) => body(node) as unknown as PushPullNode)
     const userState = bytes((fields["userState"] as string | undefined) ?? "")
     return { kind: "push-pull", join: header.Join, nodes, userState } as unknown as GossipUdpMessage & GossipTcpMessage
   }

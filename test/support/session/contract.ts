@@ -1,10 +1,5 @@
 import test, { type ExecutionContext } from "ava"
-import type {
-  BgpCommand,
-  DesiredBgpPeer,
-  BgpRoutesWithSameAttributes,
-  AdvertisedRoutesReport,
-} from "../../../actors/session/messages.ts"
+import type { BgpCommand, DesiredBgpPeer, RouteGroup, RoutesReport } from "../../../actors/session/messages.ts"
 import { createActorRef } from "../../../supervision/system.ts"
 import { type Speaker, until as untilBy } from "./system.ts"
 
@@ -14,14 +9,14 @@ import { type Speaker, until as untilBy } from "./system.ts"
 export interface Backend {
   readonly speaker: Speaker
   /** Returns the router as a desired peer with these routes. */
-  readonly router: (...routes: BgpRoutesWithSameAttributes[]) => DesiredBgpPeer
+  readonly router: (...routes: RouteGroup[]) => DesiredBgpPeer
   /** Makes the router drop all sessions. It accepts new ones. */
   readonly lose: () => void
   /** Returns the router's prefixes, sorted. */
   readonly routes: () => readonly string[]
 }
 
-const group = (localPref: number, communities: string[], ...prefixes: string[]): BgpRoutesWithSameAttributes => ({
+const group = (localPref: number, communities: string[], ...prefixes: string[]): RouteGroup => ({
   localPref,
   communities,
   prefixes,
@@ -72,7 +67,7 @@ export function testBackendContract(
       t.timeout(10 * boundMs)
       const routesOf = async (peer: string) => {
         const make = (replyTo: Parameters<typeof routesRequest>[0]) => routesRequest(replyTo, peer)
-        const response = await speaker.system.ask<BgpCommand, AdvertisedRoutesReport>(
+        const response = await speaker.system.ask<BgpCommand, RoutesReport>(
           createActorRef("/speaker/bgp"),
           make,
           10_000,

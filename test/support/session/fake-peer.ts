@@ -1,17 +1,13 @@
 import net from "node:net"
-import { splitBgpMessages } from "../../../protocols/bgp/framing.ts"
+import { takeFrames } from "../../../protocols/bgp/framing.ts"
 import {
   decodeBgpMessage,
   encodeBgpMessage,
-  type OutgoingBgpMessage,
+  type OutgoingMessage,
   type ReceivedBgpMessage,
 } from "../../../protocols/bgp/packet.ts"
-import {
-  type OfferedBgpCapabilities,
-  buildOpenMessage,
-  defaultOfferedBgpCapabilities,
-} from "../../../protocols/bgp/open.ts"
-import { extractPrefixesFromBgpUpdate } from "../../../protocols/bgp/update.ts"
+import { type CapabilityOffer, buildOpenMessage, defaultCapabilityOffer } from "../../../protocols/bgp/open.ts"
+import { extractRoutes } from "../../../protocols/bgp/update.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import { until } from "./system.ts"
 
@@ -31,7 +27,7 @@ export interface FakeConnection {
   readonly routes: Set<string>
   bytes: number
   ended: boolean
-  send(message: OutgoingBgpMessage): void
+  send(message: OutgoingMessage): void
 }
 
 export interface FakeOptions {
@@ -39,13 +35,13 @@ export interface FakeOptions {
   readonly holdSeconds?: number
   readonly port?: number
   readonly address?: string
-  readonly offer?: OfferedBgpCapabilities
+  readonly offer?: CapabilityOffer
   /** Called for each message instead of the usual answers to OPEN and KEEPALIVE. */
   readonly answer?: (message: ReceivedBgpMessage, connection: FakeConnection) => void
 }
 
 export async function startFakePeer(options: FakeOptions = {}): Promise<FakePeer> {
-  const { asn = 64513, holdSeconds = 90, offer = defaultOfferedBgpCapabilities, address: at = "127.0.0.1" } = options
+  const { asn = 64513, holdSeconds = 90, offer = defaultCapabilityOffer, address: at = "127.0.0.1" } = options
   const connections: FakeConnection[] = []
   const usual = (message: ReceivedBgpMessage, connection: FakeConnection): void => {
     if (message.kind !== "open") return
@@ -67,14 +63,14 @@ export async function startFakePeer(options: FakeOptions = {}): Promise<FakePeer
     socket.on("close", () => (connection.ended = true))
     socket.on("data", (bytes) => {
       connection.bytes += bytes.length
-      const frames = splitBgpMessages(rest, bytes)
+      const frames = takeFrames(rest, bytes)
       rest = frames.rest
       for (const frame of frames.messages) {
         const message = decodeBgpMessage(frame, { fourOctet: true })
         if (!message.ok) throw new Error(`the speaker sent what does not decode: ${message.error.reason}`)
         connection.messages.push(message.value)
         if (message.value.kind === "update") {
-          const { announced, withdrawn } = extractPrefixesFromBgpUpdate(message.value)
+          const { announced, withdrawn } = extractRoutes(message.value)
           for (const { text } of withdrawn) connection.routes.delete(text)
           for (const { text } of announced) connection.routes.add(text)
         }

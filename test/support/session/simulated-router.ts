@@ -1,16 +1,16 @@
 import type { CancelFunction } from "../../../common/host-network.ts"
-import { splitBgpMessages } from "../../../protocols/bgp/framing.ts"
-import { type NegotiatedBgpParameters, validateOpenAndNegotiate } from "../../../protocols/bgp/negotiation.ts"
+import { takeFrames } from "../../../protocols/bgp/framing.ts"
+import { type NegotiatedBgpParameters, acceptOpen } from "../../../protocols/bgp/negotiation.ts"
 import { buildOpenMessage } from "../../../protocols/bgp/open.ts"
 import {
   decodeBgpMessage,
   encodeBgpMessage,
-  type OutgoingBgpMessage,
+  type OutgoingMessage,
   type ReceivedBgpMessage,
 } from "../../../protocols/bgp/packet.ts"
-import { extractPrefixesFromBgpUpdate } from "../../../protocols/bgp/update.ts"
+import { extractRoutes } from "../../../protocols/bgp/update.ts"
 import type { Ip } from "../../../protocols/ip.ts"
-import type { TcpConnection, TcpHandlers, ActorEnvironment } from "../../../supervision/environment.ts"
+import type { TcpConnection, TcpHandlers, Environment } from "../../../supervision/environment.ts"
 
 /** A simulated router that accepts sessions, keeps their routes while they are up, and enforces its hold timer. */
 export interface SimulatedRouter {
@@ -29,7 +29,7 @@ export interface RouterIdentity {
 }
 
 export async function startRouter(
-  environment: ActorEnvironment,
+  environment: Environment,
   address: string,
   identity: RouterIdentity,
 ): Promise<SimulatedRouter> {
@@ -58,7 +58,7 @@ export async function startRouter(
 
 class Session {
   readonly routes = new Set<string>()
-  readonly #environment: ActorEnvironment
+  readonly #environment: Environment
   readonly #connection: TcpConnection
   readonly #identity: RouterIdentity
   readonly #protocolErrors: string[]
@@ -69,7 +69,7 @@ class Session {
   #cancelBeat: CancelFunction = () => {}
 
   constructor(
-    environment: ActorEnvironment,
+    environment: Environment,
     connection: TcpConnection,
     identity: RouterIdentity,
     protocolErrors: string[],
@@ -86,7 +86,7 @@ class Session {
   readonly handlers: TcpHandlers = {
     opened: () => {},
     data: (bytes) => {
-      const frames = splitBgpMessages(this.#rest, bytes)
+      const frames = takeFrames(this.#rest, bytes)
       this.#rest = frames.rest
       for (const frame of frames.messages) {
         const message = decodeBgpMessage(frame, { fourOctet: true })
@@ -113,10 +113,10 @@ class Session {
         return this.#greet(message)
       case "update":
         if (message.errors.length > 0) this.#protocolErrors.push(message.errors[0]?.reason ?? "")
-        for (const { text } of extractPrefixesFromBgpUpdate(message).withdrawn) {
+        for (const { text } of extractRoutes(message).withdrawn) {
           if (!this.routes.delete(text)) this.#protocolErrors.push(`withdrawn, but never advertised: ${text}`)
         }
-        for (const { text } of extractPrefixesFromBgpUpdate(message).announced) this.routes.add(text)
+        for (const { text } of extractRoutes(message).announced) this.routes.add(text)
         return
       case "notification":
         return this.drop()
@@ -125,9 +125,9 @@ class Session {
     }
   }
 
-  #greet(open: Parameters<typeof validateOpenAndNegotiate>[0]): void {
+  #greet(open: Parameters<typeof acceptOpen>[0]): void {
     const { asn, peerAsn, identifier, holdSeconds } = this.#identity
-    const verdict = validateOpenAndNegotiate(open, { myASN: asn, peerASN: peerAsn, holdSeconds, identifier })
+    const verdict = acceptOpen(open, { myASN: asn, peerASN: peerAsn, holdSeconds, identifier })
     if (!verdict.ok) return void this.#protocolErrors.push(verdict.error.reason)
     this.#negotiated = verdict.value
     this.#send(buildOpenMessage(asn, holdSeconds, identifier))
@@ -148,7 +148,7 @@ class Session {
     })
   }
 
-  #send(message: OutgoingBgpMessage): void {
+  #send(message: OutgoingMessage): void {
     this.#connection.send(encodeBgpMessage(message, { fourOctet: true }))
   }
 }

@@ -1,14 +1,9 @@
-import { bgpPeerSupervisorActor, type BgpPeerSupervisorConfig } from "../../../actors/session/bgp.ts"
-import type {
-  BgpCommand,
-  BgpBackendStatusReport,
-  DesiredBgpPeer,
-  BgpSessionReport,
-} from "../../../actors/session/messages.ts"
-import type { Actor, ThreadEntryPoint } from "../../../supervision/actor.ts"
-import { createRealActorEnvironment, type ActorEnvironmentOverrides } from "../../../supervision/real-environment.ts"
+import { bgpActor, type BgpConfig } from "../../../actors/session/bgp.ts"
+import type { BgpCommand, BgpReport, DesiredBgpPeer, BgpSessionReport } from "../../../actors/session/messages.ts"
+import type { Actor, ThreadEntry } from "../../../supervision/actor.ts"
+import { createRealEnvironment, type EnvironmentOverrides } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
-import type { ActorEnvironment } from "../../../supervision/environment.ts"
+import type { Environment } from "../../../supervision/environment.ts"
 import { createActorRef, startActorSystem, type ActorSystem } from "../../../supervision/system.ts"
 
 export interface LogLine {
@@ -21,7 +16,7 @@ export interface LogLine {
 export interface Speaker {
   readonly system: ActorSystem
   readonly lines: LogLine[]
-  readonly reports: BgpBackendStatusReport[]
+  readonly reports: BgpReport[]
   want(...peers: DesiredBgpPeer[]): void
   session(name: string): BgpSessionReport | undefined
   /** Waits for the session to reach the state. */
@@ -30,7 +25,7 @@ export interface Speaker {
 }
 
 type ParentMessage =
-  | BgpBackendStatusReport
+  | BgpReport
   | { readonly kind: "want"; readonly peers: readonly DesiredBgpPeer[] }
   | { readonly kind: "started"; readonly bgp: ActorRef<BgpCommand> }
 
@@ -40,8 +35,8 @@ interface ParentState {
 }
 
 function parentActor(
-  entry: ThreadEntryPoint<BgpCommand>,
-  reported: (report: BgpBackendStatusReport) => void,
+  entry: ThreadEntry<BgpCommand>,
+  reported: (report: BgpReport) => void,
 ): Actor<undefined, ParentState, ParentMessage> {
   return {
     kind: "speaker",
@@ -54,11 +49,11 @@ function parentActor(
           reported(message)
           return state
         case "want":
-          context.send(state.bgp, { kind: "replace-all-peers", peers: message.peers })
+          context.send(state.bgp, { kind: "replace-peers", peers: message.peers })
           return { ...state, peers: message.peers }
         case "started":
           context.send(message.bgp, { kind: "subscribe", subscriber: context.self })
-          if (state.peers !== undefined) context.send(message.bgp, { kind: "replace-all-peers", peers: state.peers })
+          if (state.peers !== undefined) context.send(message.bgp, { kind: "replace-peers", peers: state.peers })
           return state
       }
     },
@@ -66,29 +61,29 @@ function parentActor(
 }
 
 export interface SpeakerOptions {
-  readonly config?: BgpPeerSupervisorConfig
+  readonly config?: BgpConfig
   /** Parts of the environment that a test replaces. */
-  readonly parts?: ActorEnvironmentOverrides
+  readonly parts?: EnvironmentOverrides
   /** Replaces the whole environment. */
-  readonly environment?: ActorEnvironment
+  readonly environment?: Environment
   /** Replaces the native BGP backend. */
-  readonly backend?: ThreadEntryPoint<BgpCommand>
+  readonly backend?: ThreadEntry<BgpCommand>
   /** Runs in a worker thread as in the daemon, with logging disabled. */
   readonly thread?: boolean
 }
 
 /** Retries quickly, because BIRD refuses connections for a second or two after an error. */
-const quick: BgpPeerSupervisorConfig = { retry: { firstMs: 50, maxMs: 500 } }
+const quick: BgpConfig = { retry: { firstMs: 50, maxMs: 500 } }
 
 export function startSpeaker({
   config = quick,
   parts = {},
-  environment = createRealActorEnvironment(parts),
+  environment = createRealEnvironment(parts),
   thread = false,
   backend,
 }: SpeakerOptions = {}): Speaker {
   const lines: LogLine[] = []
-  const reports: BgpBackendStatusReport[] = []
+  const reports: BgpReport[] = []
   const write =
     (level: LogLine["level"]) =>
     (message: string, fields: Readonly<Record<string, unknown>> = {}): void =>
@@ -98,9 +93,9 @@ export function startSpeaker({
     environment,
     log: { debug: write("debug"), info: write("info"), warn: write("warn"), error: write("error") },
   })
-  const own: ThreadEntryPoint<BgpCommand> = thread
+  const own: ThreadEntry<BgpCommand> = thread
     ? { kind: "module", url: new URL("bgp-thread.ts", import.meta.url).href, config }
-    : { kind: "inline", actor: bgpPeerSupervisorActor as unknown as Actor<unknown, unknown, BgpCommand>, config }
+    : { kind: "inline", actor: bgpActor as unknown as Actor<unknown, unknown, BgpCommand>, config }
   const actor = parentActor(backend ?? own, (report) => reports.push(report))
   const parent = system.spawn({ id: "speaker", actor, config: undefined })
   const bgp = createActorRef<BgpCommand>("/speaker/bgp")

@@ -1,12 +1,12 @@
 import type { PacketSocketApi, PacketSocketHandlers } from "../../../common/host-network.ts"
-import { rankElectionCandidates } from "../../../decisions/announcement/election.ts"
-import { spreadAddressesOverNodes } from "../../../decisions/announcement/spread.ts"
-import type { EventHistoryFileStore } from "../../../actors/history/history.ts"
+import { rankCandidates } from "../../../decisions/announcement/election.ts"
+import { distributeAddresses } from "../../../decisions/announcement/spread.ts"
+import type { HistoryFiles } from "../../../actors/history/history.ts"
 import type { ParsedNode } from "../../../config/objects.ts"
 import { buildArpRequestFrame } from "../../../protocols/arp/claim.ts"
 import { getIpFamily, type Ip } from "../../../protocols/ip.ts"
-import { buildNeighborSolicitationFrame } from "../../../protocols/ndp/claim.ts"
-import type { ActorEnvironment } from "../../../supervision/environment.ts"
+import { buildSolicitationFrame } from "../../../protocols/ndp/claim.ts"
+import type { Environment } from "../../../supervision/environment.ts"
 import { ip } from "../announcer/objects.ts"
 import { cluster } from "../liveness/cluster.ts"
 import { put } from "../speaker/harness.ts"
@@ -71,7 +71,7 @@ export class Fleet {
   #pendingRequest: { answered: boolean } | undefined
 
   /** `history`: as in `cluster`. */
-  constructor(scenario: Scenario, history?: (host: string) => EventHistoryFileStore) {
+  constructor(scenario: Scenario, history?: (host: string) => HistoryFiles) {
     this.scenario = scenario
     const { seed, hosts, loss, addresses, plainHosts, policy } = scenario
     this.it = cluster(seed, {
@@ -89,12 +89,12 @@ export class Fleet {
       this.it.start(host)
     }
     const able = [...this.hosts].sort()
-    const { orders } = spreadAddressesOverNodes(
+    const { orders } = distributeAddresses(
       policy === "spread" ? addresses.map((address) => ({ ip: address, allowed: able, candidates: able })) : [],
     )
     for (const address of addresses) {
       this.#requests.set(address, buildRequest(address))
-      const ranked = rankElectionCandidates(this.hosts, address, () => 0).map(({ node: name }) => name)
+      const ranked = rankCandidates(this.hosts, address, () => 0).map(({ node: name }) => name)
       this.#orders.set(address, [...new Set([...(orders.get(address) ?? []), ...ranked])])
     }
   }
@@ -316,11 +316,11 @@ export class Fleet {
       for (const other of groups) if (group !== other) for (const a of group) for (const b of other) each(a, b)
   }
 
-  #watched(host: string, environment: ActorEnvironment): ActorEnvironment {
+  #watched(host: string, environment: Environment): Environment {
     const listeners = new Set<PacketSocketHandlers>()
     this.#listeners.set(host, listeners)
     this.#known.delete(host)
-    const immediate: ActorEnvironment["immediate"] = (run) =>
+    const immediate: Environment["immediate"] = (run) =>
       environment.immediate(() => {
         this.#known.delete(host)
         run()
@@ -360,5 +360,5 @@ function buildRequest(address: Ip): Uint8Array {
   const target = { mac: clientMac, target: address, to: undefined }
   return getIpFamily(address) === "ipv4"
     ? buildArpRequestFrame({ ...target, senderIp: ip("10.0.0.250") })
-    : buildNeighborSolicitationFrame({ ...target, senderIp: ip("fe80::ffff") })
+    : buildSolicitationFrame({ ...target, senderIp: ip("fe80::ffff") })
 }

@@ -22,7 +22,7 @@ export const bounds = {
   /** A node answers although it is no longer a candidate, or although no Service has the address. */
   wrongMs: 2000,
   /** A drained node answers until its successor announces, but no longer than this. */
-  handOverMs: 4000,
+  handoverMs: 4000,
   /** How long after a fault an address may still move away from its holder, or to a node that was isolated. */
   causeMs: 45_000,
   /** How long after its return a preferred node may still take its address back. */
@@ -211,7 +211,7 @@ export class Invariants {
     for (const host of fleet.hosts) {
       const key = `${address} ${host}`
       const { available, handsOver } = fleet.condition(host)
-      const boundMs = handsOver && fleet.exists(address) ? bounds.handOverMs : bounds.wrongMs
+      const boundMs = handsOver && fleet.exists(address) ? bounds.handoverMs : bounds.wrongMs
       const wrong = answering.includes(host) && fleet.apiConnected && (!available || !fleet.exists(address))
       if (!wrong) this.#wrong.delete(key)
       else {

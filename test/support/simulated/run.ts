@@ -1,4 +1,4 @@
-import type { EventHistoryFileStore } from "../../../actors/history/history.ts"
+import type { HistoryFiles } from "../../../actors/history/history.ts"
 import { Fleet } from "./fleet.ts"
 import { bounds, Invariants, type Observed, type Violation } from "./invariants.ts"
 import { settledMs, type Scenario, type TimedFault } from "./scenario.ts"
@@ -25,10 +25,7 @@ interface FaultStep {
  * Runs the scenario and checks the invariants continuously. Stops at the first violation. `history` returns each host's
  * history files.
  */
-export async function runScenario(
-  scenario: Scenario,
-  history?: (host: string) => EventHistoryFileStore,
-): Promise<Outcome> {
+export async function runScenario(scenario: Scenario, history?: (host: string) => HistoryFiles): Promise<Outcome> {
   const fleet = new Fleet(scenario, history)
   const invariants = new Invariants(fleet)
   const { sim } = fleet.it

@@ -1,5 +1,5 @@
 import type { Ip } from "../../../protocols/ip.ts"
-import type { SimulatedTrafficKind } from "../../../supervision/simulator/environment.ts"
+import type { TrafficKind } from "../../../supervision/simulator/environment.ts"
 import { ip } from "../announcer/objects.ts"
 import { fixedRandom } from "../gossip/random.ts"
 import { hostNames } from "../liveness/cluster.ts"
@@ -28,7 +28,7 @@ export type Fault =
   /** A partition into groups. */
   | {
       readonly kind: "split"
-      readonly planes: readonly SimulatedTrafficKind[]
+      readonly planes: readonly TrafficKind[]
       readonly groups: readonly (readonly string[])[]
     }
   /** Loss in one direction. */
@@ -161,11 +161,7 @@ function severeFault(
     return { kind, host, forMs: kind === "hang" || kind === "suspend" ? Math.max(forMs, maxShortPauseMs + 1) : forMs }
   }
   if (what < 12) {
-    const planes = random.pick<readonly SimulatedTrafficKind[]>([
-      ["tcp-udp"],
-      ["raw-ethernet"],
-      ["tcp-udp", "raw-ethernet"],
-    ])
+    const planes = random.pick<readonly TrafficKind[]>([["tcp-udp"], ["raw-ethernet"], ["tcp-udp", "raw-ethernet"]])
     const groups: string[][] = random.chance(0.8) ? [[], []] : [[], [], []]
     for (const name of names) random.pick(groups).push(name)
     return { kind: "split", planes, groups: groups.filter((group) => group.length > 0), forMs }

@@ -1,17 +1,17 @@
-import type { Layer2Command, Layer2StatusReport } from "../../../actors/layer2/messages.ts"
-import type { SpeakerMetrics, SpeakerStatus, SpeakerStatusQuery } from "../../../actors/announcer/messages.ts"
-import type { BfdCommand, BfdStatusReport } from "../../../actors/bfd/messages.ts"
-import type { BgpCommand, BgpBackendStatusReport, BgpSessionReport } from "../../../actors/session/messages.ts"
-import type { RunNetworkProbesRequest } from "../../../actors/probe/messages.ts"
+import type { Layer2Command, Layer2Report } from "../../../actors/layer2/messages.ts"
+import type { SpeakerMetrics, SpeakerStatus, StatusQuery } from "../../../actors/announcer/messages.ts"
+import type { BfdCommand, BfdReport } from "../../../actors/bfd/messages.ts"
+import type { BgpCommand, BgpReport, BgpSessionReport } from "../../../actors/session/messages.ts"
+import type { ObserverRequest } from "../../../actors/probe/messages.ts"
 import { type SpeakerConfig, speakerActor } from "../../../actors/speaker.ts"
-import type { GossipCommand, GossipMember, GossipMemberList } from "../../../cluster/messages.ts"
-import type { SpeakerPodNameAndIp } from "../../../config/objects.ts"
-import type { Actor, Log, ThreadEntryPoint } from "../../../supervision/actor.ts"
-import { VersionedMapReplica, type VersionedMapUpdate } from "../../../supervision/desired-state.ts"
-import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
+import type { GossipCommand, Member, Members } from "../../../cluster/messages.ts"
+import type { ParsedSpeakerPod } from "../../../config/objects.ts"
+import type { Actor, Log, ThreadEntry } from "../../../supervision/actor.ts"
+import { DesiredStateReplica, type StateUpdate } from "../../../supervision/desired-state.ts"
+import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { startActorSystem } from "../../../supervision/system.ts"
-import type { ActorEnvironment } from "../../../supervision/environment.ts"
+import type { Environment } from "../../../supervision/environment.ts"
 import { endpoints, ip, node, service } from "../announcer/objects.ts"
 import { bgpNamed, l2Named, peerNamed, poolNamed } from "../configuration.ts"
 import { MemoryClusterApi } from "../memory-cluster-api.ts"
@@ -40,11 +40,11 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
   const time = virtualTime(over.seed)
   const lines: LogLine[] = []
   const system = startActorSystem({ name: "speaker", environment: time.environment, log: logTo(lines) })
-  const layer2 = recorder<Layer2Command, Layer2StatusReport>()
-  const bgp = recorder<BgpCommand, BgpBackendStatusReport>()
-  const gossip = recorder<GossipCommand, GossipMemberList>()
-  const bfd = recorder<BfdCommand, BfdStatusReport>()
-  const observer = recorder<RunNetworkProbesRequest, never>()
+  const layer2 = recorder<Layer2Command, Layer2Report>()
+  const bgp = recorder<BgpCommand, BgpReport>()
+  const gossip = recorder<GossipCommand, Members>()
+  const bfd = recorder<BfdCommand, BfdReport>()
+  const observer = recorder<ObserverRequest, never>()
   const { gossip: withGossip, seed: _, before, ...config } = over
 
   for (const name of ["alpha", "bravo", "charlie"]) cluster.putNode(node(name))
@@ -105,7 +105,7 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
       how(cluster)
       await quiet()
     },
-    members: (...names: readonly (string | GossipMember)[]) =>
+    members: (...names: readonly (string | Member)[]) =>
       report(gossip, {
         kind: "members",
         members: names.map((name) => (typeof name === "string" ? member(name) : name)),
@@ -117,9 +117,9 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
         system.send(gossip.subscriber, { kind: "members", members: [...states, member("charlie")] })
       }
     },
-    layer2Report: (over: Partial<Layer2StatusReport>) => report(layer2, { ...noReport, ...over }),
-    bgpReport: (report_: BgpBackendStatusReport) => report(bgp, report_),
-    bfdReport: (sessions: BfdStatusReport["sessions"]) =>
+    layer2Report: (over: Partial<Layer2Report>) => report(layer2, { ...noReport, ...over }),
+    bgpReport: (report_: BgpReport) => report(bgp, report_),
+    bfdReport: (sessions: BfdReport["sessions"]) =>
       report(bfd, { kind: "bfd-report", sessions, dropped: { ttl: 4 }, refused: 0 }),
     /** The thread misses its next update or version check. */
     loseNextUpdate: (thread: "layer2" | "bgp", onLost: () => void) => ({ layer2, bgp })[thread].loseNext(onLost),
@@ -137,9 +137,9 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
     paths: () => lastOf(bgp.received, "bfd-states")?.states,
     events: () => cluster.events.map(({ reason, message }) => `${reason}: ${message}`),
     logged: (message: string) => lines.filter((line) => line.message === message).map(({ fields }) => fields),
-    async status(query: SpeakerStatusQuery = {}): Promise<SpeakerStatus> {
+    async status(query: StatusQuery = {}): Promise<SpeakerStatus> {
       const response = await system.ask<
-        { kind: "status"; query: SpeakerStatusQuery; replyTo: ActorRef<SpeakerStatus> },
+        { kind: "status"; query: StatusQuery; replyTo: ActorRef<SpeakerStatus> },
         SpeakerStatus
       >(root, (replyTo) => ({ kind: "status", query, replyTo }), 1000)
       if (!response.ok) throw new Error(JSON.stringify(response.error))
@@ -161,7 +161,7 @@ export type Speaker = Awaited<ReturnType<typeof speaker>>
 
 const addressOf: Readonly<Record<string, string>> = { alpha: "10.0.0.1", bravo: "10.0.0.2", charlie: "10.0.0.3" }
 
-export const member = (name: string, state: GossipMember["state"] = "alive"): GossipMember => ({
+export const member = (name: string, state: Member["state"] = "alive"): Member => ({
   name,
   address: addressOf[name] ?? "10.0.0.99",
   port: 7946,
@@ -176,7 +176,7 @@ export const plain = {
   peers: [peerNamed("router", { myASN: 64500, peerASN: 64501, peerAddress: "10.0.0.254" })],
 }
 
-export const pods = (...podIPs: readonly string[]): SpeakerPodNameAndIp[] =>
+export const pods = (...podIPs: readonly string[]): ParsedSpeakerPod[] =>
   podIPs.map((podIP, i) => ({ name: `speaker-${i}`, podIP }))
 
 /** Adds a Service with its address and, by default, one ready endpoint on alpha. */
@@ -216,7 +216,7 @@ export const sessionReport = (name: string, over: Partial<BgpSessionReport>): Bg
 
 interface Recorder<M, R> {
   readonly received: Received<M>
-  readonly entry: ThreadEntryPoint<M>
+  readonly entry: ThreadEntry<M>
   loseNext(onLost: () => void): void
   /** The subscriber of the current incarnation. */
   readonly subscriber: ActorRef<R> | undefined
@@ -230,13 +230,13 @@ interface Subscribe<R> {
 function recorder<M extends { readonly kind: string }, R>(): Recorder<M, R> {
   const received: Received<M> = []
   const state: { subscriber: ActorRef<R> | undefined } = { subscriber: undefined }
-  let replica = new VersionedMapReplica()
+  let replica = new DesiredStateReplica()
   let lose: (() => void) | undefined
   const actor: Actor<unknown, unknown, M> = {
     kind: "recorder",
     start() {
       state.subscriber = undefined
-      replica = new VersionedMapReplica()
+      replica = new DesiredStateReplica()
       received.push([])
       return undefined
     },
@@ -247,7 +247,7 @@ function recorder<M extends { readonly kind: string }, R>(): Recorder<M, R> {
           return (lose = undefined)
         }
         // Requests the full state after a gap, as the real thread does.
-        replica.apply(message.update as VersionedMapUpdate<unknown, unknown, unknown>, context)
+        replica.apply(message.update as StateUpdate<unknown, unknown, unknown>, context)
       }
       if (!isVersionCheck(message)) received.at(-1)?.push(message)
       if (message.kind === "subscribe") state.subscriber = (message as M & Subscribe<R>).subscriber
@@ -273,7 +273,7 @@ function lastOf<M extends { readonly kind: string }, K extends M["kind"]>(receiv
   return received.at(-1)?.findLast((message): message is Extract<M, { readonly kind: K }> => message.kind === kind)
 }
 
-const noReport: Layer2StatusReport = {
+const noReport: Layer2Report = {
   kind: "layer2-report",
   interfaces: ["eth0"],
   requestsReceived: {},
@@ -297,7 +297,7 @@ function virtualTime(seed?: number) {
       (first, timer) => (first === undefined || timer.atMs < first.atMs ? timer : first),
       undefined,
     )
-  const environment = createRealActorEnvironment({
+  const environment = createRealEnvironment({
     clock: { monotonicMs: () => nowMs, wallMs: () => 1_700_000_000_000 + nowMs },
     timers: {
       after(delayMs, run) {
@@ -326,7 +326,7 @@ function virtualTime(seed?: number) {
 }
 
 /** Runs pending callbacks in an order that the seed determines. */
-function shuffled(seed: number): ActorEnvironment["immediate"] {
+function shuffled(seed: number): Environment["immediate"] {
   const waiting: (() => void)[] = []
   let state = seed >>> 0
   return (run) => {

@@ -1,5 +1,5 @@
-import type { GossipMember } from "../../../cluster/messages.ts"
-import { gossipNodeMetaVersion, type GossipNodeMeta } from "../../../cluster/node-meta.ts"
+import type { Member } from "../../../cluster/messages.ts"
+import { nodeMetaVersion, type NodeMeta } from "../../../cluster/node-meta.ts"
 import type { ServiceEndpoints } from "../../../config/objects.ts"
 import { poolNamed } from "../configuration.ts"
 import { member, plain } from "./harness.ts"
@@ -9,13 +9,9 @@ export const nodeNames = (count: number): readonly string[] =>
   Array.from({ length: count }, (_, i) => ["alpha", "bravo", "charlie"][i] ?? `node-${i}`)
 
 /** A gossip member that is a Troupe speaker. */
-export const troupeMember = (
-  name: string,
-  state: GossipMember["state"] = "alive",
-  meta: Partial<GossipNodeMeta> = {},
-): GossipMember => ({
+export const troupeMember = (name: string, state: Member["state"] = "alive", meta: Partial<NodeMeta> = {}): Member => ({
   ...member(name, state),
-  nodeMeta: { version: gossipNodeMetaVersion, macs: ["02:00:00:00:00:01"], ...meta },
+  nodeMeta: { version: nodeMetaVersion, macs: ["02:00:00:00:00:01"], ...meta },
 })
 
 export const fastFailover = { liveness: true, conflictPolicy: "defend" } as const

@@ -1,27 +1,24 @@
 import type {
-  ArpNdpResponderIpEntry,
+  Layer2Address,
   Layer2Command,
-  SettingsForAllLayer2Interfaces,
-  Layer2AddressTableUpdate,
-  Layer2FailureDetectionConfig,
+  Layer2Settings,
+  Layer2Table,
+  LivenessConfig,
 } from "../../../actors/layer2/messages.ts"
 import type { BgpCommand, DesiredBgpPeer } from "../../../actors/session/messages.ts"
-import { DesiredBgpPeerTable } from "../../../actors/session/peer-table.ts"
+import { PeerTable } from "../../../actors/session/peer-table.ts"
 import type { Ip } from "../../../protocols/ip.ts"
-import { VersionedMapReplica, type VersionedMapUpdate } from "../../../supervision/desired-state.ts"
+import { DesiredStateReplica, type StateUpdate } from "../../../supervision/desired-state.ts"
 import { createActorRef } from "../../../supervision/system.ts"
 
 /** An address of a layer 2 table. The role defaults to `own`. */
-export type Layer2Entry = Omit<ArpNdpResponderIpEntry, "role"> & {
+export type Layer2Entry = Omit<Layer2Address, "role"> & {
   readonly ip: string
-  readonly role?: ArpNdpResponderIpEntry["role"]
+  readonly role?: Layer2Address["role"]
 }
 
 /** Builds the command that replaces the whole table. */
-export const fullTable = (
-  entries: readonly Layer2Entry[],
-  wire?: Layer2FailureDetectionConfig,
-): Layer2AddressTableUpdate => ({
+export const fullTable = (entries: readonly Layer2Entry[], wire?: LivenessConfig): Layer2Table => ({
   kind: "table",
   update: {
     owner: createActorRef("/test"),
@@ -36,8 +33,8 @@ const noResync = { send() {} }
 
 /** Returns the table of a layer 2 thread after each update among `messages`, sorted by address. */
 export function tablesAfter(messages: readonly Layer2Command[]) {
-  const replica = new VersionedMapReplica<SettingsForAllLayer2Interfaces, Ip, ArpNdpResponderIpEntry>()
-  const withRole = (wanted: ArpNdpResponderIpEntry["role"]): readonly Layer2Entry[] =>
+  const replica = new DesiredStateReplica<Layer2Settings, Ip, Layer2Address>()
+  const withRole = (wanted: Layer2Address["role"]): readonly Layer2Entry[] =>
     [...replica.entries]
       .flatMap(([ip, { role, ...address }]) => (role === wanted ? [{ ip, ...address }] : []))
       .sort((a, b) => (a.ip < b.ip ? -1 : 1))
@@ -60,7 +57,7 @@ export function tablesAfter(messages: readonly Layer2Command[]) {
 
 /** Returns the peers of a BGP thread after each update among `messages`. */
 export function peersAfter(messages: readonly BgpCommand[]): readonly (readonly DesiredBgpPeer[])[] {
-  const table = new DesiredBgpPeerTable()
+  const table = new PeerTable()
   return messages.flatMap((message) => {
     const peers = message.kind === "peers-update" ? table.apply(message, noResync) : undefined
     return peers === undefined ? [] : [peers]
@@ -72,5 +69,5 @@ export const isVersionCheck = ({
   update,
 }: {
   readonly kind: string
-  readonly update?: VersionedMapUpdate<unknown, unknown, unknown>
+  readonly update?: StateUpdate<unknown, unknown, unknown>
 }): boolean => update !== undefined && update.baseVersion === update.version

@@ -1,9 +1,9 @@
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { Actor, ActorContext, Log, SupervisionPolicy } from "../../../supervision/actor.ts"
 import type { ActorTreeNode } from "../../../supervision/introspection.ts"
-import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
-import { type NetworkSimulator, createSimulator } from "../../../supervision/simulator/environment.ts"
-import { type UndeliveredActorMessage, startActorSystem, type ActorSystem } from "../../../supervision/system.ts"
+import { createRealEnvironment } from "../../../supervision/real-environment.ts"
+import { type Simulator, simulate } from "../../../supervision/simulator/environment.ts"
+import { type DeadLetter, startActorSystem, type ActorSystem } from "../../../supervision/system.ts"
 
 interface Line {
   readonly level: string
@@ -24,15 +24,15 @@ export function recordingLog(): Log & { readonly lines: Line[] } {
 export interface Running {
   readonly system: ActorSystem
   readonly log: ReturnType<typeof recordingLog>
-  readonly dead: UndeliveredActorMessage[]
+  readonly dead: DeadLetter[]
 }
 
 export function start(): Running {
   const log = recordingLog()
-  const dead: UndeliveredActorMessage[] = []
+  const dead: DeadLetter[] = []
   const system = startActorSystem({
     name: "test",
-    environment: createRealActorEnvironment(),
+    environment: createRealEnvironment(),
     log,
     deadLetter: (letter) => void dead.push(letter),
   })
@@ -76,12 +76,12 @@ export function scripted(options: {
 }
 
 export interface Simulated extends Running {
-  readonly sim: NetworkSimulator
+  readonly sim: Simulator
 }
 export function simulated(seed = 1): Simulated {
-  const sim = createSimulator(seed)
+  const sim = simulate(seed)
   const log = recordingLog()
-  const dead: UndeliveredActorMessage[] = []
+  const dead: DeadLetter[] = []
   const environment = sim.environment("host")
   const system = startActorSystem({ name: "test", environment, log, deadLetter: (letter) => void dead.push(letter) })
   return { sim, system, log, dead }

@@ -1,13 +1,9 @@
-import type {
-  AnnouncingNodesRecordedInRedis,
-  AnnouncingNodeRecordInRedis,
-  RedisClientForSplitBrainDetection,
-} from "../../../cluster/witness/messages.ts"
+import type { WitnessResponse, WitnessClaim, WitnessStore } from "../../../cluster/witness/messages.ts"
 
 /** Implements the rules of the Redis script in memory, on the test's clock. `store.test.ts` runs the same tests on both. */
 export class MemoryWitness {
   readonly #nowMs: () => number
-  readonly #claims = new Map<string, Map<string, AnnouncingNodeRecordInRedis>>()
+  readonly #claims = new Map<string, Map<string, WitnessClaim>>()
   readonly #epochs = new Map<string, number>()
   /** The behavior of an exchange. By default it is answered at once. */
   mode: "answers" | "refuses" | "hangs" = "answers"
@@ -26,7 +22,7 @@ export class MemoryWitness {
     return [...(this.#claims.get(ip)?.keys() ?? [])].sort()
   }
 
-  store(): RedisClientForSplitBrainDetection {
+  store(): WitnessStore {
     return {
       displayUrl: "memory",
       close: () => undefined,
@@ -34,9 +30,9 @@ export class MemoryWitness {
         this.exchanges++
         if (this.mode === "refuses") throw new Error("ECONNREFUSED")
         if (this.mode === "hangs") return new Promise(() => undefined)
-        return requests.map(({ ip, operation }): AnnouncingNodesRecordedInRedis => {
+        return requests.map(({ ip, operation }): WitnessResponse => {
           const nowMs = this.#nowMs()
-          const claims = this.#claims.get(ip) ?? new Map<string, AnnouncingNodeRecordInRedis>()
+          const claims = this.#claims.get(ip) ?? new Map<string, WitnessClaim>()
           this.#claims.set(ip, claims)
           for (const [name, { renewedMs }] of claims) if (renewedMs + ttlMs < nowMs) claims.delete(name)
           const others = [...claims.values()].filter((claim) => claim.node !== node)

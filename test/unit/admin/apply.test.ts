@@ -1,8 +1,8 @@
 import test from "ava"
-import { simulateKubectlApply, hasSameObjectContent } from "../../../admin/manifests/apply.ts"
-import { applyServiceDefaults, inferClusterIpFamilies } from "../../../admin/manifests/complete-service.ts"
-import { createKubernetesObjectMap } from "../../../admin/manifests/objects.ts"
-import type { JsonObject } from "../../../kubernetes/client/json.ts"
+import { applyManifest, isSameObject } from "../../../admin/manifests/apply.ts"
+import { applyServiceDefaults, inferClusterFamilies } from "../../../admin/manifests/complete-service.ts"
+import { createObjectSet } from "../../../admin/manifests/objects.ts"
+import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
 
 const last = (spec: JsonObject, annotations: JsonObject = {}) => ({
   "kubectl.kubernetes.io/last-applied-configuration": JSON.stringify({ metadata: { annotations }, spec }),
@@ -25,17 +25,17 @@ test("apply sets its fields, removes those it set before, and keeps those of oth
     spec: { kept: 2, deep: {}, list: [3], nothing: null },
     status: { from: "manifest" },
   }
-  const result = simulateKubectlApply(present, manifest)
+  const result = applyManifest(present, manifest)
   t.deepEqual(result["spec"], { kept: 2, deep: { stays: 2 }, clusterIP: "10.0.0.1", list: [3] })
   t.deepEqual(result["status"], { from: "server" })
   t.like(result["metadata"], { uid: "1", annotations: { theirs: "y", mine: undefined } })
-  t.false(hasSameObjectContent(present, result))
-  t.true(hasSameObjectContent(result, simulateKubectlApply(result, manifest)))
-  t.deepEqual(simulateKubectlApply(result, { ...manifest, spec: {} })["spec"], { clusterIP: "10.0.0.1" })
+  t.false(isSameObject(present, result))
+  t.true(isSameObject(result, applyManifest(result, manifest)))
+  t.deepEqual(applyManifest(result, { ...manifest, spec: {} })["spec"], { clusterIP: "10.0.0.1" })
 })
 
 const service = (spec: JsonObject, name = "a") => ({ kind: "Service", metadata: { name, namespace: "default" }, spec })
-const families = (...all: JsonObject[]) => inferClusterIpFamilies(createKubernetesObjectMap(all, "metallb-system"))
+const families = (...all: JsonObject[]) => inferClusterFamilies(createObjectSet(all, "metallb-system"))
 
 test("the cluster's IP families are derived from ServiceCIDRs, nodes or Services", (t) => {
   const own = (...clusterIPs: string[]) => service({ clusterIPs }, "kubernetes")

@@ -1,7 +1,7 @@
 import test from "ava"
 import { checkBeforeInstall } from "../../../cli/check/before-install.ts"
-import { formatPreInstallCheckReport } from "../../../cli/commands/check.ts"
-import type { JsonObject } from "../../../kubernetes/client/json.ts"
+import { describeFindings } from "../../../cli/commands/check.ts"
+import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
 import { installedMetalLB } from "../../support/cli/installed-metallb.ts"
 
 const machine = (name: string, operatingSystem = "linux", architecture = "amd64") => ({
@@ -22,7 +22,7 @@ const findings = (...objects: readonly JsonObject[]) =>
 
 test("a compatible installation has no blocker", (t) => {
   t.deepEqual(findings(machine("n1"), machine("n2", "linux", "arm64")), [])
-  t.is(formatPreInstallCheckReport([]), "Troupe would work in this cluster")
+  t.is(describeFindings([]), "Troupe would work in this cluster")
 })
 
 test("blockers are listed", (t) => {
@@ -40,7 +40,7 @@ test("blockers are listed", (t) => {
     ["Kubernetes 1.20", "RBAC permissions"],
   )
   t.regex(
-    formatPreInstallCheckReport(old),
+    describeFindings(old),
     /^Troupe would not work.*\n\nDO THIS FIRST\n {2}Kubernetes 1\.20: Troupe needs version 1\.25 or newer\n/,
   )
 })

@@ -2,10 +2,10 @@ import fs from "node:fs"
 import path from "node:path"
 import test, { type ExecutionContext } from "ava"
 import { UserError } from "../../../common/user-error.ts"
-import { type ClusterSelectionOptions, selectKubeconfigOrRunningTestLab } from "../../../admin/connect/cluster.ts"
-import { withSelectedDaemons } from "../../../admin/connect/daemons.ts"
-import { acquireTestLabLock, tearDownTestLab } from "../../../lab/lock.ts"
-import { createTestLabTopology } from "../../../lab/layout.ts"
+import { type ClusterOptions, selectCluster } from "../../../admin/connect/cluster.ts"
+import { withDaemons } from "../../../admin/connect/daemons.ts"
+import { lockLab, unlockLab } from "../../../lab/lock.ts"
+import { createLabLayout } from "../../../lab/layout.ts"
 import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { runDrainCommand } from "../../../cli/commands/drain.ts"
 
@@ -15,9 +15,9 @@ delete process.env["KUBECONFIG"]
 
 /** Fakes a lab as other programs see it: its directory, and a process with its name. */
 async function fakeLab(t: ExecutionContext, name: string): Promise<string> {
-  const lab = createTestLabTopology(name, 2)
-  await acquireTestLabLock(lab)
-  t.teardown(() => tearDownTestLab(lab))
+  const lab = createLabLayout(name, 2)
+  await lockLab(lab)
+  t.teardown(() => unlockLab(lab))
   for (const file of ["controller.debug.sock", "node-1.debug.sock", "node-2.debug.sock", "kubeconfig", "api.sock"])
     fs.writeFileSync(`${lab.directory}/${file}`, "")
   return lab.directory
@@ -41,7 +41,7 @@ test.serial("another context is never replaced by the lab whose kubeconfig is in
       JSON.stringify({ "current-context": current, contexts, clusters, users: [{ name: "u", user: {} }] }),
     )
   }
-  const drain = (options: ClusterSelectionOptions) =>
+  const drain = (options: ClusterOptions) =>
     refused(runDrainCommand("node-2", { ...options, output: "text", timeout: "1s" }))
   write("lab")
   t.regex(await drain({}), /node-2\.debug\.sock/)
@@ -50,14 +50,14 @@ test.serial("another context is never replaced by the lab whose kubeconfig is in
   t.is(await drain({ context: "" }), "--context needs a value.")
   write("staging")
   t.regex(await drain({}), /of staging/)
-  t.like(await selectKubeconfigOrRunningTestLab({ lab: "mine" }), { lab: "mine", context: "lab" })
+  t.like(await selectCluster({ lab: "mine" }), { lab: "mine", context: "lab" })
 })
 
 test.serial("a lab is named by --lab or by its kubeconfig, its speakers by their node", async (t) => {
   const [one, two] = [`reach-a${process.pid}`, `reach-b${process.pid}`]
   const directories = [await fakeLab(t, one), await fakeLab(t, two)]
-  const names = (options: Parameters<typeof withSelectedDaemons>[0]) =>
-    withSelectedDaemons(options, async ({ lab, daemons }) => [lab, ...daemons.map(({ at }) => at)])
+  const names = (options: Parameters<typeof withDaemons>[0]) =>
+    withDaemons(options, async ({ lab, daemons }) => [lab, ...daemons.map(({ at }) => at)])
   t.deepEqual(await names({ lab: two, node: "node-2" }), [two, `${directories[1]}/node-2.debug.sock`])
   t.deepEqual(await names({ kubeconfig: `${directories[0]}/kubeconfig`, node: "node-2" }), [
     one,
@@ -65,18 +65,18 @@ test.serial("a lab is named by --lab or by its kubeconfig, its speakers by their
   ])
   process.env["KUBECONFIG"] = `${directories[1]}/kubeconfig`
   t.teardown(() => delete process.env["KUBECONFIG"])
-  t.is((await selectKubeconfigOrRunningTestLab({})).lab, two)
-  t.is((await selectKubeconfigOrRunningTestLab({ lab: one })).lab, one)
+  t.is((await selectCluster({})).lab, two)
+  t.is((await selectCluster({ lab: one })).lab, one)
   t.is(
     await refused(names({ lab: one, node: "node-9" })),
     `No speaker found on node node-9 in lab ${one}. Available: node-1, node-2.`,
   )
   // A real cluster on this machine has the same directories, but no sockets.
   fs.rmSync(`${directories[1]}/api.sock`)
-  t.deepEqual(await selectKubeconfigOrRunningTestLab({ lab: two }), { kubeconfig: `${directories[1]}/kubeconfig` })
-  t.deepEqual(await selectKubeconfigOrRunningTestLab({}), { kubeconfig: `${directories[1]}/kubeconfig` })
-  t.regex(await refused(selectKubeconfigOrRunningTestLab({ lab: "none-such" })), /^--lab none-such: lab not found. /)
-  t.regex(await refused(selectKubeconfigOrRunningTestLab({ lab: one, context: "x" })), /cannot be combined/)
+  t.deepEqual(await selectCluster({ lab: two }), { kubeconfig: `${directories[1]}/kubeconfig` })
+  t.deepEqual(await selectCluster({}), { kubeconfig: `${directories[1]}/kubeconfig` })
+  t.regex(await refused(selectCluster({ lab: "none-such" })), /^--lab none-such: lab not found. /)
+  t.regex(await refused(selectCluster({ lab: one, context: "x" })), /cannot be combined/)
 
   // With two labs and no selection, the command must refuse.
   delete process.env["KUBECONFIG"]
@@ -87,7 +87,7 @@ test.serial("a lab is named by --lab or by its kubeconfig, its speakers by their
 })
 
 test.serial("a health port is named by its host and port, also by an IPv6 address", async (t) => {
-  const at = (address: string) => withSelectedDaemons({ address }, async ({ daemons: [one] }) => one?.at)
+  const at = (address: string) => withDaemons({ address }, async ({ daemons: [one] }) => one?.at)
   t.like(await at("192.0.2.1:17472"), { host: "192.0.2.1", port: 17472 })
   t.like(await at(":17472"), { host: "127.0.0.1", port: 17472 })
   t.like(await at("[2001:db8::1]:17472"), { host: "2001:db8::1", port: 17472 })
@@ -98,9 +98,9 @@ test.serial("a health port is named by its host and port, also by an IPv6 addres
 
 test.serial("a kubeconfig that belongs to no lab names a cluster", async (t) => {
   const file = path.join(temporaryDirectory(), "kubeconfig")
-  t.deepEqual(await selectKubeconfigOrRunningTestLab({ kubeconfig: file, context: "prod" }), {
+  t.deepEqual(await selectCluster({ kubeconfig: file, context: "prod" }), {
     kubeconfig: file,
     context: "prod",
   })
-  t.regex(await refused(withSelectedDaemons({ socket: "/x", node: "a" }, async () => undefined)), /cannot be combined/)
+  t.regex(await refused(withDaemons({ socket: "/x", node: "a" }, async () => undefined)), /cannot be combined/)
 })

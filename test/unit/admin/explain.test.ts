@@ -1,7 +1,7 @@
 import test from "ava"
-import { rankElectionCandidates } from "../../../decisions/announcement/election.ts"
-import { createServiceExplainer, explainService } from "../../../admin/planning/explain.ts"
-import type { JsonObject } from "../../../kubernetes/client/json.ts"
+import { rankCandidates } from "../../../decisions/announcement/election.ts"
+import { createExplainer, explainService } from "../../../admin/planning/explain.ts"
+import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import {
   endpoints,
@@ -107,7 +107,7 @@ test("Services that share the address are listed", (t) => {
 })
 
 const web = service("web", { ip: "10.0.0.1", pool: "a" })
-const order = rankElectionCandidates(nodes, "10.0.0.1" as Ip, () => 0).map((ranked) => ranked.node)
+const order = rankCandidates(nodes, "10.0.0.1" as Ip, () => 0).map((ranked) => ranked.node)
 
 test("layer 2 shows the leader, the standbys and the ineligible nodes", (t) => {
   const [first = "", second = ""] = order
@@ -243,7 +243,7 @@ test("explaining one Service does not affect the explanation of another", (t) =>
   const keys = ["has", "shares", "shares-too", "first", "second", "dual", "stray", "unhappy"].map((n) => `default/${n}`)
   const alone = new Map(keys.map((key) => [key, explainService(objects, key, options)]))
   for (const order of [keys, keys.toReversed(), [...keys, ...keys]]) {
-    const explain = createServiceExplainer(objects, options)
+    const explain = createExplainer(objects, options)
     for (const key of order) t.deepEqual(explain(key), alone.get(key), key)
   }
 })

@@ -1,7 +1,7 @@
 import test from "ava"
-import { rankElectionCandidates } from "../../../decisions/announcement/election.ts"
-import { planManifestChanges, type ServiceChangeInDryRun } from "../../../admin/planning/plan.ts"
-import type { JsonObject } from "../../../kubernetes/client/json.ts"
+import { rankCandidates } from "../../../decisions/announcement/election.ts"
+import { planChanges, type ServiceChange } from "../../../admin/planning/plan.ts"
+import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 import {
   endpoints,
@@ -22,14 +22,11 @@ const web = service("web", { ip: "10.0.0.1", pool: "a" })
 const wide = pool("a", ["10.0.0.0/24"])
 const everything = [...machines, wide, web, endpoints("web", ...nodes)]
 const change = (present: JsonObject[], ...manifests: JsonObject[]) =>
-  planManifestChanges(set(...present), manifests.map(manifest), options)
-const only = (
-  t: { fail: (text: string) => never },
-  services: readonly ServiceChangeInDryRun[],
-): ServiceChangeInDryRun =>
+  planChanges(set(...present), manifests.map(manifest), options)
+const only = (t: { fail: (text: string) => never }, services: readonly ServiceChange[]): ServiceChange =>
   services.length === 1 && services[0] !== undefined ? services[0] : t.fail(JSON.stringify(services))
 const leader = (ip: string, among = nodes) =>
-  rankElectionCandidates(
+  rankCandidates(
     among,
     parseIp(ip) ??
       (() => {

@@ -1,10 +1,10 @@
 import test from "ava"
 import fc from "fast-check"
-import { allocatedFromPoolAnnotation } from "../../../decisions/allocation/request.ts"
-import { IpAllocationDryRun } from "../../../admin/planning/allocation.ts"
-import { planManifestChanges } from "../../../admin/planning/plan.ts"
+import { poolAnnotation } from "../../../decisions/allocation/request.ts"
+import { AllocationSimulator } from "../../../admin/planning/allocation.ts"
+import { planChanges } from "../../../admin/planning/plan.ts"
 import type { ParsedService } from "../../../config/objects.ts"
-import type { JsonObject } from "../../../kubernetes/client/json.ts"
+import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
 import { arbitraryPools, arbitraryService, serviceKeys } from "../../support/arbitrary-cluster.ts"
 import { nothing } from "../../support/configuration.ts"
 import { type PoolSpecs, poolResourcesOf } from "../../support/pools.ts"
@@ -13,7 +13,7 @@ import { manifest, options, pool, service, set } from "../../support/cli/small-c
 const textOf = (addresses: ParsedService["ingress"]) => addresses.map(({ ip }) => ip).join(" ")
 
 /** Describes the addresses of all Services. */
-const held = (allocation: IpAllocationDryRun) =>
+const held = (allocation: AllocationSimulator) =>
   Object.fromEntries(
     [...allocation.keys()].sort().flatMap((key) => {
       const text = textOf(allocation.service(key)?.ingress ?? [])
@@ -30,17 +30,17 @@ test("a planned state is stable under further reconciles and a controller restar
   const step = fc.oneof({ weight: 4, arbitrary: arbitraryService }, { weight: 1, arbitrary: arbitraryPools })
   const isService = (one: ParsedService | PoolSpecs): one is ParsedService => typeof one["resourceVersion"] === "string"
   const run = (first: PoolSpecs, steps: readonly (ParsedService | PoolSpecs)[], order: readonly string[]) => {
-    const allocation = new IpAllocationDryRun(simulation)
+    const allocation = new AllocationSimulator(simulation)
     let configuration = { ...nothing, pools: poolResourcesOf(first) }
     allocation.start([], configuration)
     for (const one of steps) {
       if (isService(one)) {
         const { ingress = [], annotations = {}, conditions } = allocation.service(one.key) ?? {}
-        const from = annotations[allocatedFromPoolAnnotation]
+        const from = annotations[poolAnnotation]
         allocation.updateService({
           ...one,
           ingress,
-          annotations: { ...one.annotations, ...(from !== undefined && { [allocatedFromPoolAnnotation]: from }) },
+          annotations: { ...one.annotations, ...(from !== undefined && { [poolAnnotation]: from }) },
           ...(conditions && { conditions }),
         })
       } else {
@@ -56,7 +56,7 @@ test("a planned state is stable under further reconciles and a controller restar
         t.is(decision.ingress.join(" "), before[key] ?? "", key)
         t.deepEqual(decision.annotations, {}, key)
       }
-      const restarted = new IpAllocationDryRun(simulation)
+      const restarted = new AllocationSimulator(simulation)
       restarted.start(
         [...allocation.keys()].flatMap((key) => allocation.service(key) ?? []),
         configuration,
@@ -79,7 +79,7 @@ test("a Service that requests its only address never releases it", (t) => {
   const waiting = service("zoe", { annotations: requests("10.0.0.1,fc00::1"), spec: two })
   const present = [both, service("web", { ip: "10.0.0.1", pool: "a" }), waiting]
   const wanted = service("web", { ip: "10.0.0.1", pool: "a", annotations: requests("10.0.0.1"), spec: two })
-  const planned = planManifestChanges(set(...present), [manifest(wanted)], options)
+  const planned = planChanges(set(...present), [manifest(wanted)], options)
   t.true(planned.valid)
   t.deepEqual(planned.objects, [{ object: "Service default/web", change: "change" }])
   t.deepEqual(planned.services, [])
@@ -91,7 +91,7 @@ test("a reason is listed once, even if a waiting Service is reconciled repeatedl
   const otherTerms = service("web", { ip: "10.0.0.1", pool: "a", annotations: { "metallb.io/allow-shared-ip": "j" } })
   const moves = service("web", { annotations: { "metallb.io/address-pool": "b" } })
   const present = [both, pool("b", ["10.0.1.1/32"]), web]
-  const planned = planManifestChanges(set(...present), [late, otherTerms, moves].map(manifest), options)
+  const planned = planChanges(set(...present), [late, otherTerms, moves].map(manifest), options)
   const found = planned.services.find(({ service }) => service === "default/late")
   t.deepEqual(found?.addresses.reasons, [
     'can\'t change sharing key for "default/late", address also in use by default/web',
@@ -102,7 +102,7 @@ test("a reason is listed once, even if a waiting Service is reconciled repeatedl
 test("a new Service without an address is listed with the reason, but one that already waits is not", (t) => {
   const waits = service("waits", { annotations: requests("10.9.9.8") })
   const late = service("late", { annotations: requests("10.9.9.9") })
-  const [found, ...others] = planManifestChanges(set(both, waits), [manifest(late)], options).services
+  const [found, ...others] = planChanges(set(both, waits), [manifest(late)], options).services
   t.deepEqual(others, [])
   t.is(found?.service, "default/late")
   t.deepEqual(found?.addresses, { before: [], after: [], reasons: ['["10.9.9.9"] is not allowed in config'] })

@@ -1,11 +1,11 @@
 import test from "ava"
 import fc from "fast-check"
-import { planManifestChanges } from "../../../admin/planning/plan.ts"
-import type { ManifestObjectInFile } from "../../../admin/manifests/parse.ts"
-import type { JsonObject } from "../../../kubernetes/client/json.ts"
+import { planChanges } from "../../../admin/planning/plan.ts"
+import type { Manifest } from "../../../admin/manifests/parse.ts"
+import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
 import { installNamespace, plannedCluster } from "../../support/cli/planned-cluster.ts"
 
-const manifest = (object: JsonObject): ManifestObjectInFile => ({ file: "test", object, findLine: () => 1 })
+const manifest = (object: JsonObject): Manifest => ({ file: "test", object, findLine: () => 1 })
 const options = { installNamespace, loadBalancerClass: "" }
 
 /** Few addresses, so that Services compete for them. */
@@ -185,7 +185,7 @@ test("a plan predicts exactly the changes of a real controller", async (t) => {
           const change = drawn(drawing)
           if (change === undefined) continue
           const before = cluster.addresses()
-          const planned = planManifestChanges(cluster.objects(), [manifest(change)], options)
+          const planned = planChanges(cluster.objects(), [manifest(change)], options)
           // Skip changes that the API server rejects, such as a new primary family.
           if ((await cluster.apply(change)) !== undefined) continue
           compared++

@@ -5,11 +5,11 @@ import path from "node:path"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import test from "ava"
-import { createCeaseNotification } from "../../../protocols/bgp/notification.ts"
+import { createCease } from "../../../protocols/bgp/notification.ts"
 import { ceaseSubcode } from "../../../protocols/bgp/iana.ts"
-import { startEmbeddedApiServer } from "../../../api-server/index.ts"
+import { startEmbeddedApi } from "../../../api-server/index.ts"
 import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
-import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
+import { crds } from "../../../kubernetes/resources/definitions.ts"
 import { childEnvironment } from "../../support/child-environment.ts"
 import { kubeconfig } from "../../support/kubernetes/client/fake-api.ts"
 import { linux } from "../../support/prerequisites.ts"
@@ -29,9 +29,9 @@ const address = `127.9.${(process.pid >> 8) & 255}.${process.pid & 255}`
 
 /** Starts a speaker process with one node, one Service, one responsive peer and one unreachable peer. */
 async function setUp(fake: FakePeer) {
-  const server = await startEmbeddedApiServer({
+  const server = await startEmbeddedApi({
     listen: [{}],
-    definitions: customResourceDefinitions,
+    definitions: crds,
     conversions: convertersByCrdName,
   })
   const { objects } = server
@@ -129,7 +129,7 @@ requires(linux)(
     }
     await until("the route at the peer", isSettled)
     // Take the session down once with a Shutdown Communication, and let it recover.
-    fake.connections[0]?.send(createCeaseNotification(ceaseSubcode.administrativeShutdown, "back in a minute"))
+    fake.connections[0]?.send(createCease(ceaseSubcode.administrativeShutdown, "back in a minute"))
     fake.connections[0]?.socket.end()
     await until("again", async () => fake.connections.length === 2 && (await isSettled()))
 

@@ -1,9 +1,4 @@
-import {
-  type EmbeddedApiServer,
-  type EmbeddedApiServerOptions,
-  type EmbeddedApiServerCrd,
-  startEmbeddedApiServer,
-} from "../../../api-server/index.ts"
+import { type EmbeddedApi, type EmbeddedApiOptions, type Crd, startEmbeddedApi } from "../../../api-server/index.ts"
 
 export type Json = Record<string, unknown>
 
@@ -83,9 +78,9 @@ export interface Line {
 /** Starts a server that stops when the test ends. */
 export async function server(
   t: { teardown(end: () => Promise<void>): void },
-  options: Partial<EmbeddedApiServerOptions> = {},
-): Promise<{ api: EmbeddedApiServer; http: Client }> {
-  const api = await startEmbeddedApiServer({ listen: [{}], definitions: [], ...options })
+  options: Partial<EmbeddedApiOptions> = {},
+): Promise<{ api: EmbeddedApi; http: Client }> {
+  const api = await startEmbeddedApi({ listen: [{}], definitions: [], ...options })
   t.teardown(() => api.close())
   return { api, http: new Client(api.url) }
 }
@@ -214,7 +209,7 @@ export function configMap(name: string, data: Json = {}, metadata: Json = {}): J
 }
 
 /** Builds a CRD with one version and the given schema for `spec`. */
-export function definition(plural: string, kind: string, spec: Json, more: Json = {}): EmbeddedApiServerCrd {
+export function definition(plural: string, kind: string, spec: Json, more: Json = {}): Crd {
   return {
     spec: {
       group: "example.org",

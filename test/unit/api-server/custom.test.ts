@@ -1,5 +1,5 @@
 import test from "ava"
-import type { KubeObject, EmbeddedApiServerCrd } from "../../../api-server/index.ts"
+import type { KubeObject, Crd } from "../../../api-server/index.ts"
 import { definition, type Json, server } from "./client.ts"
 
 const things = "/apis/example.org/v1/namespaces/default/things"
@@ -231,7 +231,7 @@ test("rules that could not be evaluated are reported", async (t) => {
   t.regex(body.details.causes[1]?.message ?? "", /some validation rules were not checked/)
 })
 
-const versioned: EmbeddedApiServerCrd = {
+const versioned: Crd = {
   spec: {
     group: "example.org",
     scope: "Namespaced",

@@ -1,7 +1,7 @@
 import test from "ava"
 import { formatHumanDuration } from "../../../api-server/duration.ts"
 import { evaluateJsonPath } from "../../../api-server/jsonpath.ts"
-import { decodeKubernetesProtobuf } from "../../../api-server/protobuf.ts"
+import { decodeProtobuf } from "../../../api-server/protobuf.ts"
 import { ApiError } from "../../../api-server/status.ts"
 import { configMap, configMaps, server } from "./client.ts"
 
@@ -92,7 +92,7 @@ const envelope = [
 const sent = Buffer.concat(envelope)
 
 test("a protobuf body is decoded to JSON", (t) => {
-  t.deepEqual(decodeKubernetesProtobuf(sent), {
+  t.deepEqual(decodeProtobuf(sent), {
     apiVersion: "v1",
     kind: "Service",
     metadata: { name: "demo", creationTimestamp: null, labels: { app: "demo" } },
@@ -109,8 +109,8 @@ test("protobuf that is truncated between fields decodes, and is rejected anywher
   const ends = envelope.map((_, i) => Buffer.concat(envelope.slice(0, i + 1)).length)
   for (const length of sent.keys()) {
     const cut = sent.subarray(0, length)
-    if (length > 4 && ends.includes(length)) t.notThrows(() => decodeKubernetesProtobuf(cut), `${length} bytes`)
-    else t.throws(() => decodeKubernetesProtobuf(cut), { instanceOf: ApiError }, `${length} bytes`)
+    if (length > 4 && ends.includes(length)) t.notThrows(() => decodeProtobuf(cut), `${length} bytes`)
+    else t.throws(() => decodeProtobuf(cut), { instanceOf: ApiError }, `${length} bytes`)
   }
 })
 

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs"
 import test, { type ExecutionContext } from "ava"
-import { startEmbeddedApiServer } from "../../../api-server/index.ts"
-import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
+import { startEmbeddedApi } from "../../../api-server/index.ts"
+import { crds } from "../../../kubernetes/resources/definitions.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { Counterparts, differences, type Exchange, latestTime } from "../../support/api-server/replay.ts"
 
@@ -49,8 +49,8 @@ const binaryMs = Date.parse("2026-11-22T23:47:31Z")
 
 let nowMs = Date.parse("2026-11-22T23:44:57Z")
 /** The recorded server did not have Troupe's own kinds. */
-const recorded = customResourceDefinitions.filter(({ spec }) => spec.group === "metallb.io")
-const api = await startEmbeddedApiServer({
+const recorded = crds.filter(({ spec }) => spec.group === "metallb.io")
+const api = await startEmbeddedApi({
   listen: [{}],
   definitions: recorded,
   nowMs: () => nowMs,

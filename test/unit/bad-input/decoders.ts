@@ -1,20 +1,20 @@
 import { respondToArp } from "../../../protocols/arp/respond.ts"
-import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../../protocols/arp/claim.ts"
+import { buildArpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
 import { buildGratuitousArpFrames } from "../../../protocols/arp/gratuitous.ts"
-import { decodeEthernetFrame } from "../../../protocols/ethernet/frame.ts"
+import { decodeFrame } from "../../../protocols/ethernet/frame.ts"
 import { isGroupMac, areBytesEqual } from "../../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../../protocols/ip.ts"
-import { encryptGossip } from "../../../protocols/memberlist/encryption.ts"
+import { encrypt } from "../../../protocols/memberlist/encryption.ts"
 import { lzwDecompress } from "../../../protocols/memberlist/lzw.ts"
-import { encodeGossipUdpMessage, type GossipUdpMessage } from "../../../protocols/memberlist/message.ts"
-import { decodeGossipPacket, encodeGossipPacket } from "../../../protocols/memberlist/packet.ts"
-import { GossipStreamDecoder } from "../../../protocols/memberlist/stream.ts"
+import { encodeMessage, type GossipUdpMessage } from "../../../protocols/memberlist/message.ts"
+import { decodePacket, encodePacket } from "../../../protocols/memberlist/packet.ts"
+import { StreamDecoder } from "../../../protocols/memberlist/stream.ts"
 import { encodeStream } from "../../support/memberlist/stream.ts"
-import { encodeGossipCompoundMessage, compressGossipMessage } from "../../../protocols/memberlist/wrapping.ts"
-import { buildUnsolicitedAdvertisementFrame } from "../../../protocols/ndp/advertisement.ts"
-import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../../protocols/ndp/claim.ts"
+import { encodeCompound, encodeCompressed } from "../../../protocols/memberlist/wrapping.ts"
+import { buildUnsolicitedFrame } from "../../../protocols/ndp/advertisement.ts"
+import { decodeNdpClaim, buildSolicitationFrame } from "../../../protocols/ndp/claim.ts"
 import { respondToNdp } from "../../../protocols/ndp/respond.ts"
-import { decodeGossipNodeMeta, encodeGossipNodeMeta } from "../../../cluster/node-meta.ts"
+import { decodeNodeMeta, encodeNodeMeta } from "../../../cluster/node-meta.ts"
 import { ip } from "../../support/announcer/objects.ts"
 import type { Mutator } from "./mutator.ts"
 
@@ -47,7 +47,7 @@ function checkReply(
   if (verdict.decision === "drop") return undefined
   const { target, frame, senderMac } = verdict
   if (answers.get(target) !== "on-this-interface") return `a reply for ${target}`
-  const [probe, reply] = [decodeEthernetFrame(request), decodeEthernetFrame(frame)]
+  const [probe, reply] = [decodeFrame(request), decodeFrame(frame)]
   if (!probe.ok || !reply.ok) return "a reply to what is no frame"
   if (!areBytesEqual(reply.value.source, ours)) return "a reply in another's name"
   if (areBytesEqual(senderMac, ours) || isGroupMac(senderMac)) return "a reply to ourselves, or to all"
@@ -62,15 +62,15 @@ const alive: GossipUdpMessage = {
   node: "charlie",
   addr: Uint8Array.of(10, 0, 0, 3),
   port: 7946,
-  meta: encodeGossipNodeMeta({ version: 2, macs: ["02:00:00:00:00:03"] }),
+  meta: encodeNodeMeta({ version: 2, macs: ["02:00:00:00:00:03"] }),
   vsn: Uint8Array.of(1, 5, 2, 0, 0, 0),
 }
 const messages: readonly Uint8Array[] = [
-  encodeGossipUdpMessage(alive),
-  encodeGossipUdpMessage({ kind: "suspect", incarnation: 3, node: "charlie", from: "bravo" }),
-  encodeGossipUdpMessage({ kind: "ack", seqNo: 9, payload: new Uint8Array() }),
+  encodeMessage(alive),
+  encodeMessage({ kind: "suspect", incarnation: 3, node: "charlie", from: "bravo" }),
+  encodeMessage({ kind: "ack", seqNo: 9, payload: new Uint8Array() }),
 ]
-const compound = encodeGossipCompoundMessage(messages)
+const compound = encodeCompound(messages)
 const label = new Uint8Array()
 const plain = { label, shouldCompress: false, hasChecksum: true }
 const security = { keys: [], label, acceptsPlaintext: true }
@@ -106,57 +106,54 @@ export const targets: readonly Target[] = [
     name: "ARP claims",
     good: buildGratuitousArpFrames(clientMac, vip),
     maxBytes: 120,
-    try: (bytes) => shaped(decodeArpIpMacBinding(bytes)),
+    try: (bytes) => shaped(decodeArpClaim(bytes)),
   },
   {
     name: "neighbor solicitations",
-    good: [
-      buildNeighborSolicitationFrame({ ...request6, to: undefined }),
-      buildNeighborSolicitationFrame({ ...request6, to: ours }),
-    ],
+    good: [buildSolicitationFrame({ ...request6, to: undefined }), buildSolicitationFrame({ ...request6, to: ours })],
     maxBytes: 160,
     try: (bytes) => checkReply(respondToNdp(bytes, ours, answers), bytes),
   },
   {
     name: "neighbor advertisements",
-    good: [buildUnsolicitedAdvertisementFrame(clientMac, vip6)],
+    good: [buildUnsolicitedFrame(clientMac, vip6)],
     maxBytes: 160,
-    try: (bytes) => shaped(decodeNdpIpMacBinding(bytes)),
+    try: (bytes) => shaped(decodeNdpClaim(bytes)),
   },
   {
     name: "gossip packets",
-    good: [compound, compressGossipMessage(compound), ...messages, encodeGossipPacket(compound, plain)],
+    good: [compound, encodeCompressed(compound), ...messages, encodePacket(compound, plain)],
     maxBytes: 400,
-    try: (bytes) => shaped(decodeGossipPacket(bytes, security)),
+    try: (bytes) => shaped(decodePacket(bytes, security)),
   },
   {
     name: "gossip packets with a key",
-    good: [encodeGossipPacket(compound, { ...plain, encryption: { key, nonce } })],
+    good: [encodePacket(compound, { ...plain, encryption: { key, nonce } })],
     maxBytes: 400,
     try(bytes) {
-      const decoded = decodeGossipPacket(bytes, sealed)
+      const decoded = decodePacket(bytes, sealed)
       return decoded.ok && !isGenuine(bytes) ? "a forged packet was taken" : undefined
     },
   },
   {
     name: "gossip packets from a ring that has the key",
-    good: [compound, compressGossipMessage(compound), ...messages],
+    good: [compound, encodeCompressed(compound), ...messages],
     maxBytes: 400,
-    try: (bytes) => shaped(decodeGossipPacket(encryptGossip(bytes, { key, nonce }, label), sealed)),
+    try: (bytes) => shaped(decodePacket(encrypt(bytes, { key, nonce }, label), sealed)),
   },
   { name: "gossip streams", good: [stream], maxBytes: 500, try: decodeInChunks },
   {
     name: "LZW",
-    good: [compressGossipMessage(compound).subarray(4)],
+    good: [encodeCompressed(compound).subarray(4)],
     maxBytes: 600,
     try: (bytes) => shaped(lzwDecompress(bytes, 40_000)),
   },
   {
     name: "node meta",
     good: [
-      encodeGossipNodeMeta({ version: 1, macs: ["02:00:00:00:00:03"] }),
-      encodeGossipNodeMeta({ version: 2, macs: ["02:00:00:00:00:03"], drained: true }),
-      encodeGossipNodeMeta({
+      encodeNodeMeta({ version: 1, macs: ["02:00:00:00:00:03"] }),
+      encodeNodeMeta({ version: 2, macs: ["02:00:00:00:00:03"], drained: true }),
+      encodeNodeMeta({
         version: 2,
         macs: [],
         downLinks: { interfaces: [7], subnets: [{ interface: 7, prefix: "192.0.2.0/24" }] },
@@ -164,13 +161,13 @@ export const targets: readonly Target[] = [
     ],
     maxBytes: 512,
     try(bytes) {
-      const nodeMeta = decodeGossipNodeMeta(bytes)
+      const nodeMeta = decodeNodeMeta(bytes)
       return nodeMeta !== undefined && nodeMeta.macs.length > 84 ? "more MACs than fit" : undefined
     },
   },
 ]
 
-const genuine = encodeGossipPacket(compound, { ...plain, encryption: { key, nonce } })
+const genuine = encodePacket(compound, { ...plain, encryption: { key, nonce } })
 const isGenuine = (bytes: Uint8Array): boolean => bytes.length === genuine.length && areBytesEqual(bytes, genuine)
 
 function shaped(result: { readonly ok: boolean; readonly error?: unknown }): string | undefined {
@@ -179,7 +176,7 @@ function shaped(result: { readonly ok: boolean; readonly error?: unknown }): str
 
 /** Decodes the bytes in chunks, as TCP delivers them. */
 function decodeInChunks(bytes: Uint8Array): string | undefined {
-  const decoder = new GossipStreamDecoder(security, "request")
+  const decoder = new StreamDecoder(security, "request")
   for (let at = 0; at < bytes.length; at += 300) {
     const result = decoder.push(bytes.subarray(at, at + 300))
     if (result) return shaped(result)

@@ -2,13 +2,13 @@
 // errors must be counted.
 import test from "ava"
 import { buildArpRequestFrame } from "../../../protocols/arp/claim.ts"
-import type { ActorEnvironment } from "../../../supervision/environment.ts"
+import type { Environment } from "../../../supervision/environment.ts"
 import { ip } from "../../support/announcer/objects.ts"
 import { cluster, web } from "../../support/liveness/cluster.ts"
 import { targets } from "./decoders.ts"
 import { Mutator } from "./mutator.ts"
 
-function sender(environment: ActorEnvironment, onFrame: (bytes: Uint8Array) => void = () => undefined) {
+function sender(environment: Environment, onFrame: (bytes: Uint8Array) => void = () => undefined) {
   const links = environment.packets.interfaces()
   const link = links.ok ? links.value[0] : undefined
   if (link === undefined) throw new Error("no interface")
@@ -76,7 +76,7 @@ test("an interface without an IPv4 address answers ARP and monitors leaders", as
 })
 
 /** Gossip has its own network, and the announcing interface has only a link-local address. */
-function withoutIpv4(environment: ActorEnvironment): ActorEnvironment {
+function withoutIpv4(environment: Environment): Environment {
   const { packets } = environment
   const interfaces: typeof packets.interfaces = () => {
     const links = packets.interfaces()

@@ -2,23 +2,23 @@
 import test from "ava"
 import { gossipActor } from "../../../cluster/gossip.ts"
 import type { GossipConfig } from "../../../cluster/gossip-config.ts"
-import type { GossipCommand, GossipCounters, GossipMember, GossipMemberList } from "../../../cluster/messages.ts"
-import { encodeGossipUdpMessage } from "../../../protocols/memberlist/message.ts"
+import type { GossipCommand, GossipCounters, Member, Members } from "../../../cluster/messages.ts"
+import { encodeMessage } from "../../../protocols/memberlist/message.ts"
 import type { Actor, Log } from "../../../supervision/actor.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
-import { createSimulator } from "../../../supervision/simulator/environment.ts"
+import { simulate } from "../../../supervision/simulator/environment.ts"
 import { createActorRef, startActorSystem } from "../../../supervision/system.ts"
 import { targets } from "./decoders.ts"
 import { Mutator } from "./mutator.ts"
 
 interface Node {
-  states(): Record<string, GossipMember["state"]>
+  states(): Record<string, Member["state"]>
   addressOf(name: string): string | undefined
   counters(): Promise<GossipCounters>
 }
 
 function setUp(seed: number) {
-  const sim = createSimulator(seed)
+  const sim = simulate(seed)
   const crashes: string[] = []
   const start = (host: string, address: string, over: Partial<GossipConfig>, peers: readonly string[]): Node => {
     const log: Log = {
@@ -30,8 +30,8 @@ function setUp(seed: number) {
       },
     }
     const system = startActorSystem({ name: host, environment: sim.environment(host, { addresses: [address] }), log })
-    let members: readonly GossipMember[] = []
-    const listener: Actor<null, null, GossipMemberList> = {
+    let members: readonly Member[] = []
+    const listener: Actor<null, null, Members> = {
       kind: "listener",
       start: () => null,
       receive(state, message) {
@@ -141,7 +141,7 @@ test("a forged dead message at the highest incarnation is ignored and logged", a
   const { network } = sim.environment("mallory", { addresses: ["10.0.0.9"] })
   const opened = await network.openUdp({ address: "10.0.0.9", port: 7946 }, { datagram() {}, error() {} })
   if (!opened.ok) return t.fail(opened.error.message)
-  const forEver = encodeGossipUdpMessage({ kind: "dead", node: "b", from: "a", incarnation: 0xffff_ffff })
+  const forEver = encodeMessage({ kind: "dead", node: "b", from: "a", incarnation: 0xffff_ffff })
   for (const address of both) opened.value.send(forEver, { address, port: 7946 })
   await sim.runFor(60_000)
   for (const node of nodes) {

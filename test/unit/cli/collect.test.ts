@@ -5,7 +5,7 @@ import net, { type AddressInfo } from "node:net"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
 import test, { type ExecutionContext } from "ava"
-import { stringifyLosslessJson } from "../../../common/exact-json.ts"
+import { stringifyExactJson } from "../../../common/exact-json.ts"
 import { namespace, pool, service, stage } from "../../support/controller/processes.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
@@ -90,7 +90,7 @@ test.serial("the archive has objects, logs, explanations and the daemons' status
   for (const name of ["a", "b", "c"]) api.objects.put(service(name))
   const daemon = controller("controller", "--leader-elect-lease-duration=60s")
   await until(async () => (await daemon.debugGet("/readyz")) === "ok\n", 60_000)
-  const stored = () => stringifyLosslessJson(api.objects.get("metallb.io/v1beta1", "IPAddressPool", "p", namespace))
+  const stored = () => stringifyExactJson(api.objects.get("metallb.io/v1beta1", "IPAddressPool", "p", namespace))
   await until(() => stored().includes('"assignedIPv4":2'), 60_000)
   // On a busy machine, an early scrape can lack the allocator's metrics.
   await until(async () => String(await daemon.debugGet("/metrics")).includes('addresses_total{pool="p"}'), 60_000)

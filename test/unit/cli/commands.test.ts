@@ -3,10 +3,10 @@ import { execFile } from "node:child_process"
 import fs from "node:fs"
 import path from "node:path"
 import { stringify } from "yaml"
-import type { JsonObject } from "../../../kubernetes/client/json.ts"
-import { startEmbeddedApiServer } from "../../../api-server/index.ts"
+import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
+import { startEmbeddedApi } from "../../../api-server/index.ts"
 import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
-import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
+import { crds } from "../../../kubernetes/resources/definitions.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { endpoints, machines, nodes, peer, pool, resource, service } from "../../support/cli/small-cluster.ts"
 
@@ -106,9 +106,9 @@ test("plan reads files, prints text or JSON, and signals a change by its exit co
 })
 
 test("a cluster gives the same results as files", async (t) => {
-  const server = await startEmbeddedApiServer({
+  const server = await startEmbeddedApi({
     listen: [{}],
-    definitions: customResourceDefinitions,
+    definitions: crds,
     conversions: convertersByCrdName,
   })
   t.teardown(() => server.close())

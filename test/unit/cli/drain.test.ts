@@ -1,9 +1,9 @@
 import test from "ava"
-import type { NodeDrainProgressForService, NodeDrainStatus } from "../../../actors/announcer/drain-messages.ts"
+import type { DrainedService, DrainStatus } from "../../../actors/announcer/drain-messages.ts"
 import { createDrainHandler } from "../../../daemon/drain.ts"
-import { describeDrainStatus } from "../../../admin/status/drain.ts"
+import { describeDrain } from "../../../admin/status/drain.ts"
 
-const service = (over: Partial<NodeDrainProgressForService> = {}): NodeDrainProgressForService => ({
+const service = (over: Partial<DrainedService> = {}): DrainedService => ({
   service: "default/web",
   protocol: "layer2",
   ips: ["192.0.2.10"],
@@ -12,7 +12,7 @@ const service = (over: Partial<NodeDrainProgressForService> = {}): NodeDrainProg
   isOnlyCandidate: false,
   ...over,
 })
-const statusOf = (...services: readonly NodeDrainProgressForService[]): NodeDrainStatus => ({
+const statusOf = (...services: readonly DrainedService[]): DrainStatus => ({
   node: "alpha",
   command: false,
   services,
@@ -21,7 +21,7 @@ const statusOf = (...services: readonly NodeDrainProgressForService[]): NodeDrai
 })
 const { to: _, ...lonely } = service({ isOnlyCandidate: true })
 
-function speaker(status: NodeDrainStatus | undefined) {
+function speaker(status: DrainStatus | undefined) {
   const drained: boolean[] = []
   const handler = createDrainHandler({ status: async () => status, drain: (on) => void drained.push(on) })
   const request = (method: string, query = "", path = "/debug/drain") =>
@@ -70,7 +70,7 @@ test("a speaker that does not respond is reported", async (t) => {
 
 test("the drain status has one line for each Service and protocol", (t) => {
   t.is(
-    describeDrainStatus({
+    describeDrain({
       ...statusOf(
         service({ state: "moved" }),
         service({ service: "default/mail", state: "handing-over" }),

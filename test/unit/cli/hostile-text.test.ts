@@ -1,14 +1,14 @@
 // Untrusted text, such as annotations and log lines, must be processed in linear time.
 import test from "ava"
-import { redactSecretsInText } from "../../../cli/collect/redact.ts"
+import { redactText } from "../../../cli/collect/redact.ts"
 import { SecretScrubber } from "../../../cli/collect/scrub.ts"
 import { parseDurationMs } from "../../../common/duration.ts"
 import { validateLabelKey, validateLabelValue } from "../../../config/label-syntax.ts"
 
-const redact = (text: string): void => void redactSecretsInText(text, () => undefined)
+const redact = (text: string): void => void redactText(text, () => undefined)
 const scrub = (text: string): void => {
   const scrubber = new SecretScrubber()
-  redactSecretsInText(text, (secret, certain) => scrubber.add(secret, certain))
+  redactText(text, (secret, certain) => scrubber.add(secret, certain))
   scrubber.clean(text)
 }
 

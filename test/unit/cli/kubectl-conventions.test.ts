@@ -6,18 +6,18 @@ import type { AddressInfo } from "node:net"
 import path from "node:path"
 import ava from "ava"
 import { parse } from "yaml"
-import { startEmbeddedApiServer } from "../../../api-server/index.ts"
-import { listShellCompletions } from "../../../cli/complete.ts"
-import { createCliCommandTree } from "../../../cli/program.ts"
+import { startEmbeddedApi } from "../../../api-server/index.ts"
+import { listCompletions } from "../../../cli/complete.ts"
+import { createTroupeProgram } from "../../../cli/program.ts"
 import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
-import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
+import { crds } from "../../../kubernetes/resources/definitions.ts"
 import { productionObjects } from "../../support/dashboard/production.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 
 const test = ava.serial
-const server = await startEmbeddedApiServer({
+const server = await startEmbeddedApi({
   listen: [{}],
-  definitions: customResourceDefinitions,
+  definitions: crds,
   conversions: convertersByCrdName,
 })
 for (const object of productionObjects()) server.objects.put(object)
@@ -100,7 +100,7 @@ test("a usage error points to the help of its command, and two targets are rejec
 })
 
 test("completion offers the names in the cluster", async (t) => {
-  const program = createCliCommandTree(() => undefined)
+  const program = createTroupeProgram(() => undefined)
   for (const [line, expected] of [
     [`diagnose -n payments svc/${kafka}`, [`svc/${kafka}`]],
     [`explain service search/${kafka}`, [`search/${kafka}`]],
@@ -110,5 +110,5 @@ test("completion offers the names in the cluster", async (t) => {
     ["get pools o", ["office"]],
     ["status --context ", ["here"]],
   ] as const)
-    t.deepEqual(await listShellCompletions(program, line.split(" ")), expected, line)
+    t.deepEqual(await listCompletions(program, line.split(" ")), expected, line)
 })

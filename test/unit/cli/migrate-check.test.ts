@@ -2,11 +2,11 @@ import { execFile } from "node:child_process"
 import fs from "node:fs"
 import path from "node:path"
 import test from "ava"
-import { describeMigrationCheck } from "../../../cli/commands/migrate-check.ts"
-import { checkMigrationFromMetallb } from "../../../cli/migrate/check.ts"
-import { type JsonObject, getObjectAt } from "../../../kubernetes/client/json.ts"
-import { startEmbeddedApiServer } from "../../../api-server/index.ts"
-import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
+import { describeMigration } from "../../../cli/commands/migrate-check.ts"
+import { checkMigration } from "../../../cli/migrate/check.ts"
+import { type JsonObject, getObjectAt } from "../../../kubernetes/client/connection/json.ts"
+import { startEmbeddedApi } from "../../../api-server/index.ts"
+import { crds } from "../../../kubernetes/resources/definitions.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { frrConfiguration, frrDefinition, installedMetalLB } from "../../support/cli/installed-metallb.ts"
 import {
@@ -20,7 +20,7 @@ import {
   service,
 } from "../../support/cli/small-cluster.ts"
 
-const check = (...objects: readonly JsonObject[]) => checkMigrationFromMetallb(objects, installNamespace, "1.2.3")
+const check = (...objects: readonly JsonObject[]) => checkMigration(objects, installNamespace, "1.2.3")
 /** Returns the impact and subject of each finding other than `same`. */
 const changes = (...objects: readonly JsonObject[]) =>
   check(...objects).findings.flatMap(({ impact, subject }) => (impact === "same" ? [] : [`${impact} ${subject}`]))
@@ -45,7 +45,7 @@ test("a native MetalLB from manifests has no blocker, and the next command is sh
     ],
   )
   t.is(
-    describeMigrationCheck(found),
+    describeMigration(found),
     `MetalLB v0.16.1 runs in namespace metallb-system.
 MetalLB was installed from plain YAML manifests.
 MetalLB's BGP backend is native.
@@ -155,7 +155,7 @@ test("for MetalLB rendered by Argo CD, the check warns that its manifests would 
     ],
   )
   t.regex(
-    describeMigrationCheck(found),
+    describeMigration(found),
     /^MetalLB v0\.16\.1 .*\n.* applied without a Helm release, for example by Argo CD\.\n.* backend is frr-k8s\.\n/,
   )
 })
@@ -340,11 +340,11 @@ test("metrics in PrometheusRules that Troupe does not export are lost", (t) => {
 test("without MetalLB, the check explains how to install", (t) => {
   const found = check()
   t.like(found, { ready: true, findings: [] })
-  t.regex(describeMigrationCheck(found), /^There is no MetalLB in this cluster\.\n[^]*\n {2}helm install metallb /)
+  t.regex(describeMigration(found), /^There is no MetalLB in this cluster\.\n[^]*\n {2}helm install metallb /)
 })
 
 test("the check reads a real API server, sets the exit code, and writes nothing", async (t) => {
-  const server = await startEmbeddedApiServer({ listen: [{}], definitions: customResourceDefinitions })
+  const server = await startEmbeddedApi({ listen: [{}], definitions: crds })
   t.teardown(() => server.close())
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: installNamespace } })
   for (const object of installedMetalLB({ values: { configInline: { peers: [] } } }))

@@ -2,7 +2,7 @@ import test from "ava"
 import fc from "fast-check"
 import { parse } from "yaml"
 import { formatResourcesYaml } from "../../../cli/commands/migrate.ts"
-import { convertLegacyConfigMap } from "../../../cli/migrate/configmap.ts"
+import { migrateConfigMap } from "../../../cli/migrate/configmap.ts"
 import { checkManifests } from "../../../admin/manifests/check.ts"
 import { parseManifests } from "../../../admin/manifests/parse.ts"
 
@@ -16,12 +16,12 @@ data:
 ${config.replace(/^(?=.)/gm, "    ")}`
 
 function migrated(config: string, namespace?: string) {
-  const result = convertLegacyConfigMap(configMap(config, namespace), false)
+  const result = migrateConfigMap(configMap(config, namespace), false)
   if (!result.ok) throw new Error(result.error)
   return { yaml: formatResourcesYaml(result.value.resources), changes: result.value.changes }
 }
 const errorOf = (text: string, onlyData = true): string => {
-  const result = convertLegacyConfigMap(text, onlyData)
+  const result = migrateConfigMap(text, onlyData)
   return result.ok ? "" : result.error
 }
 
@@ -240,7 +240,7 @@ for (const [name, result] of [
   test(`pool name ${name}`, (t) => {
     const pools = `address-pools: [{name: "${name}", protocol: layer2, addresses: [10.0.0.0/24]}]`
     if (result === undefined) return void t.is(errorOf(pools), `failed to make IpAddressPool K8S compatible: ${name}`)
-    const found = convertLegacyConfigMap(pools, true)
+    const found = migrateConfigMap(pools, true)
     if (!found.ok) return void t.fail(found.error)
     const { resources, changes } = found.value
     t.like(resources[0], { metadata: { name: result } })
@@ -302,7 +302,7 @@ test("arbitrary text gives resources or an error message", (t) => {
       ),
       fc.boolean(),
       (text, onlyData) => {
-        const result = convertLegacyConfigMap(text, onlyData)
+        const result = migrateConfigMap(text, onlyData)
         return result.ok || (result.error.length > 0 && !result.error.includes("\n  at "))
       },
     ),
@@ -313,9 +313,9 @@ test("arbitrary text gives resources or an error message", (t) => {
 test("the ConfigMap is found among other documents, and in a List", (t) => {
   const config = configMap("address-pools: [{name: a, protocol: layer2, addresses: [10.0.0.0/24]}]\n")
   const others = "apiVersion: v1\nkind: Namespace\nmetadata: {name: metallb-system}\n---\n"
-  t.is(convertLegacyConfigMap(others + config, false).ok, true)
-  t.is(convertLegacyConfigMap(`${config}\n---\n`, false).ok, true)
-  t.is(convertLegacyConfigMap(JSON.stringify({ kind: "List", items: [parse(config)] }), false).ok, true)
+  t.is(migrateConfigMap(others + config, false).ok, true)
+  t.is(migrateConfigMap(`${config}\n---\n`, false).ok, true)
+  t.is(migrateConfigMap(JSON.stringify({ kind: "List", items: [parse(config)] }), false).ok, true)
   t.regex(
     errorOf(`${config}\n---\n${config}`, false),
     /^2 ConfigMaps have a data\.config field\. Pass only one of them\.$/,
@@ -323,10 +323,7 @@ test("the ConfigMap is found among other documents, and in a List", (t) => {
 })
 
 test("misspelled keys are reported, and an empty configuration is an error", (t) => {
-  const result = convertLegacyConfigMap(
-    "address-pools: [{name: a, adresses: [], addresses: [10.0.0.0/24]}]\npeer: []",
-    true,
-  )
+  const result = migrateConfigMap("address-pools: [{name: a, adresses: [], addresses: [10.0.0.0/24]}]\npeer: []", true)
   t.deepEqual(result.ok && result.value.unknown, ["peer", "address-pools[0].adresses"])
   t.is(
     errorOf("address-pool: [{name: a}]"),

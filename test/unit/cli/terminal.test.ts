@@ -2,9 +2,9 @@ import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
 import fs from "node:fs"
 import test from "ava"
-import type { CliCommand } from "../../../cli/command.ts"
-import { listShellCompletions } from "../../../cli/complete.ts"
-import { createCliCommandTree } from "../../../cli/program.ts"
+import type { TroupeCommand } from "../../../cli/command.ts"
+import { listCompletions } from "../../../cli/complete.ts"
+import { createTroupeProgram } from "../../../cli/program.ts"
 import { childEnvironment } from "../../support/child-environment.ts"
 import { linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
@@ -79,11 +79,11 @@ test("without a command, the help goes to standard output with exit code 0", asy
   }
 })
 
-const all = (command: CliCommand): readonly CliCommand[] => [
+const all = (command: TroupeCommand): readonly TroupeCommand[] => [
   command,
-  ...command.commands.flatMap((one) => all(one as CliCommand)),
+  ...command.commands.flatMap((one) => all(one as TroupeCommand)),
 ]
-const program = createCliCommandTree(() => undefined)
+const program = createTroupeProgram(() => undefined)
 
 test("every help text fits 80 columns, and every command lists its exit codes", (t) => {
   for (const command of all(program)) {
@@ -113,7 +113,7 @@ test("a flag means the same in every command", (t) => {
 })
 
 test("completion offers commands, flags and choices", async (t) => {
-  const offered = async (line: string) => (await listShellCompletions(program, line.split(" "))).join(" ")
+  const offered = async (line: string) => (await listCompletions(program, line.split(" "))).join(" ")
   t.is(await offered("st"), "status")
   t.is(await offered("status "), "layer2 bgp")
   t.is(await offered("status -o "), "text wide json yaml")

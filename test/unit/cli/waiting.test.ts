@@ -1,5 +1,5 @@
 import test from "ava"
-import { repeatCheckUntilOk } from "../../../cli/waiting.ts"
+import { repeatUntilOk } from "../../../cli/waiting.ts"
 
 const answering = (...answers: readonly string[]) => {
   const left = [...answers]
@@ -8,17 +8,17 @@ const answering = (...answers: readonly string[]) => {
 const isFine = (answer: string) => answer === "fine"
 
 test("--wait repeats until success or timeout", async (t) => {
-  t.is(await repeatCheckUntilOk({ wait: true, timeout: "1m" }, answering("bad", "fine", "bad"), isFine), "fine")
-  t.is(await repeatCheckUntilOk({ wait: true, timeout: "100ms" }, answering("bad", "worse"), isFine), "worse")
+  t.is(await repeatUntilOk({ wait: true, timeout: "1m" }, answering("bad", "fine", "bad"), isFine), "fine")
+  t.is(await repeatUntilOk({ wait: true, timeout: "100ms" }, answering("bad", "worse"), isFine), "worse")
 })
 
 test("without --wait there is one attempt", async (t) => {
-  t.is(await repeatCheckUntilOk({ timeout: "1m" }, answering("bad", "fine"), isFine), "bad")
+  t.is(await repeatUntilOk({ timeout: "1m" }, answering("bad", "fine"), isFine), "bad")
 })
 
 test("an invalid timeout is rejected", async (t) => {
   const attempt = async () => ""
-  await t.throwsAsync(repeatCheckUntilOk({ wait: true, timeout: "soon" }, attempt, isFine), {
+  await t.throwsAsync(repeatUntilOk({ wait: true, timeout: "soon" }, attempt, isFine), {
     message: /^--timeout soon: expected a duration/,
   })
 })

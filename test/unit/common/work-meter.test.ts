@@ -1,12 +1,12 @@
 import test from "ava"
-import { type Histogram, createWorkQueueMetricsRecorder } from "../../../common/work-meter.ts"
+import { type Histogram, createWorkQueueMeter } from "../../../common/work-meter.ts"
 
 function metered() {
   let nowMs = 1_000
   const pass = (ms: number) => {
     nowMs += ms
   }
-  return { meter: createWorkQueueMetricsRecorder(() => nowMs), pass }
+  return { meter: createWorkQueueMeter(() => nowMs), pass }
 }
 
 /** Returns the counts of the non-empty buckets, by bound. */

@@ -1,11 +1,11 @@
 import test from "ava"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { compileConfiguration } from "../../../config/compile.ts"
-import type { BGPPeerSpec, MetallbConfigResources, ParsedSecret } from "../../../config/objects.ts"
+import type { BGPPeerSpec, ConfigResources, ParsedSecret } from "../../../config/objects.ts"
 import { SecretText } from "../../../config/secret-text.ts"
 import { bgpNamed, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
-const around: MetallbConfigResources = {
+const around: ConfigResources = {
   ...nothing,
   pools: [poolNamed("p", { addresses: ["192.0.2.0/24"] })],
   nodes: [node("n")],
@@ -14,7 +14,7 @@ const advertisement = (name: string, annotations: Record<string, string>, spec =
   ...bgpNamed(name, spec),
   annotations,
 })
-const texts = (...bgpAdvertisements: MetallbConfigResources["bgpAdvertisements"]): string[] => {
+const texts = (...bgpAdvertisements: ConfigResources["bgpAdvertisements"]): string[] => {
   const result = compileConfiguration({ ...around, bgpAdvertisements })
   return result.ok ? [] : result.error.map(({ object, field, text }) => `${object.name} ${field}: ${text}`)
 }
@@ -207,5 +207,5 @@ test("a peer does not connect if the Secret with its key was not read", (t) => {
     },
   ]
   const result = compileConfiguration({ ...nothing, peers })
-  t.true(result.ok && result.value.peers[0]?.isPasswordSecretNotLoaded)
+  t.true(result.ok && result.value.peers[0]?.isPasswordUnread)
 })

@@ -1,6 +1,6 @@
 import test from "ava"
 import { compileConfiguration } from "../../../config/compile.ts"
-import type { BGPAdvertisementSpec, MetallbConfigResources, L2AdvertisementSpec } from "../../../config/objects.ts"
+import type { BGPAdvertisementSpec, ConfigResources, L2AdvertisementSpec } from "../../../config/objects.ts"
 import { bgpNamed, l2Named, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
 /** Tests which advertisements are attached to a pool, and which ones conflict. */
@@ -11,7 +11,7 @@ const v4 = poolNamed("v4", { addresses: ["10.0.0.0/24"] }, { kind: "four" })
 const v6 = poolNamed("v6", { addresses: ["fc00::/120"] }, { kind: "six" })
 const mixed = poolNamed("mixed", { addresses: ["10.0.1.0/24", "fc00:1::/120"] }, { kind: "both" })
 
-function result(facts: Partial<MetallbConfigResources>) {
+function result(facts: Partial<ConfigResources>) {
   const compiled = compileConfiguration({ ...nothing, nodes, ...facts })
   return compiled.ok ? { pools: compiled.value.pools, errors: [] } : { errors: compiled.error.map(({ text }) => text) }
 }
@@ -125,7 +125,7 @@ for (const [what, pool, first, second, stands] of [
   ["one is for some Services", v4, { serviceSelectors: [{}] }, {}, true],
 ] as const satisfies readonly (readonly [
   string,
-  MetallbConfigResources["pools"][number],
+  ConfigResources["pools"][number],
   BGPAdvertisementSpec,
   BGPAdvertisementSpec,
   boolean,

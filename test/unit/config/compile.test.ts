@@ -1,17 +1,14 @@
 import test from "ava"
-import { compileConfiguration, type CompileConfigurationOptions } from "../../../config/compile.ts"
-import type { MetallbConfigResources } from "../../../config/objects.ts"
-import type { ValidatedLoadBalancerConfig } from "../../../config/snapshot.ts"
+import { compileConfiguration, type CompileOptions } from "../../../config/compile.ts"
+import type { ConfigResources } from "../../../config/objects.ts"
+import type { ConfigSnapshot } from "../../../config/snapshot.ts"
 import { bgpNamed, communityNamed, l2Named, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
-const errorsOf = (facts: Partial<MetallbConfigResources>, options: CompileConfigurationOptions = {}): string[] => {
+const errorsOf = (facts: Partial<ConfigResources>, options: CompileOptions = {}): string[] => {
   const result = compileConfiguration({ ...nothing, ...facts }, options)
   return result.ok ? [] : result.error.map(({ text }) => text)
 }
-const compiled = (
-  facts: Partial<MetallbConfigResources>,
-  options: CompileConfigurationOptions = {},
-): ValidatedLoadBalancerConfig => {
+const compiled = (facts: Partial<ConfigResources>, options: CompileOptions = {}): ConfigSnapshot => {
   const result = compileConfiguration({ ...nothing, ...facts }, options)
   if (!result.ok) throw new Error(result.error.map(({ text }) => text).join("; "))
   return result.value

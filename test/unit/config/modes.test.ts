@@ -1,22 +1,22 @@
 import test from "ava"
-import { compileConfiguration, type CompileConfigurationOptions } from "../../../config/compile.ts"
-import type { BFDProfileSpec, BGPPeerSpec, MetallbConfigResources } from "../../../config/objects.ts"
+import { compileConfiguration, type CompileOptions } from "../../../config/compile.ts"
+import type { BFDProfileSpec, BGPPeerSpec, ConfigResources } from "../../../config/objects.ts"
 import type { BgpMode } from "../../../config/modes.ts"
 import { SecretText } from "../../../config/secret-text.ts"
 import { bgpNamed, communityNamed, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
-const errorsOf = (facts: Partial<MetallbConfigResources>, options: CompileConfigurationOptions = {}) => {
+const errorsOf = (facts: Partial<ConfigResources>, options: CompileOptions = {}) => {
   const result = compileConfiguration({ ...nothing, ...facts }, options)
   return result.ok ? [] : result.error
 }
-const texts = (facts: Partial<MetallbConfigResources>, options: CompileConfigurationOptions = {}): string[] =>
+const texts = (facts: Partial<ConfigResources>, options: CompileOptions = {}): string[] =>
   errorsOf(facts, options).map(({ text }) => text)
 
 const profile = (name: string, spec: BFDProfileSpec = {}) => ({ name, labels: {}, spec })
 const peer = (name: string, more: Partial<BGPPeerSpec> = {}) =>
   peerNamed(name, { myASN: 64512, peerASN: 64513, peerAddress: "10.0.0.1", ...more })
 
-const inMode = (mode: BgpMode, facts: Partial<MetallbConfigResources>) =>
+const inMode = (mode: BgpMode, facts: Partial<ConfigResources>) =>
   texts({ bfdProfiles: [profile("bfd")], ...facts }, { mode })
 
 for (const [more, message] of [
@@ -144,7 +144,7 @@ test("BFD profiles: limits are in range, names are required and unique", (t) => 
 
 test("a peer's references must exist, unless Secrets are not watched", (t) => {
   const peers = [peer("p", { passwordSecret: { name: "s" }, bfdProfile: "b" })]
-  const found = (facts: Partial<MetallbConfigResources>) => errorsOf({ peers, ...facts }, { mode: "frr" })
+  const found = (facts: Partial<ConfigResources>) => errorsOf({ peers, ...facts }, { mode: "frr" })
   t.deepEqual(found({}), [])
   t.deepEqual(
     found({ bfdProfiles: [], passwordSecrets: [] }).map(({ text, isTransient }) => [text, isTransient]),
@@ -200,7 +200,7 @@ test("equal advertisements are duplicates, and the same name with other content 
 })
 
 test("the first error is the one at which MetalLB stops", (t) => {
-  const facts: Partial<MetallbConfigResources> = {
+  const facts: Partial<ConfigResources> = {
     pools: [poolNamed("p", { addresses: [] })],
     communities: [communityNamed("c", { communities: [{ name: "x", value: "y" }] })],
     peers: [peer("b", { myASN: 0 }), peer("a", { bfdProfile: "missing" })],

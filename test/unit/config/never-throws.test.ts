@@ -1,7 +1,7 @@
 import test from "ava"
 import fc from "fast-check"
 import { compileConfiguration } from "../../../config/compile.ts"
-import type { MetallbConfigResources } from "../../../config/objects.ts"
+import type { ConfigResources } from "../../../config/objects.ts"
 import { bgpModes } from "../../../config/modes.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { node, nothing } from "../../support/configuration.ts"
@@ -112,7 +112,7 @@ test("compile never throws, and every error names an object", (t) => {
     fc.constantFrom(...bgpModes),
     fc.constantFrom(undefined, "x"),
     (found, mode, nodeName) => {
-      const facts = { ...nothing, ...(found as unknown as MetallbConfigResources), nodes: [node("x", { a: "b" })] }
+      const facts = { ...nothing, ...(found as unknown as ConfigResources), nodes: [node("x", { a: "b" })] }
       const result = compileConfiguration(facts, omitUndefined({ mode, nodeName }))
       return result.ok || result.error.every(({ object, text }) => object.kind.length * text.length > 0)
     },
@@ -124,7 +124,7 @@ test("a wrong type is an error with its path, and null means absent", (t) => {
   const pool = (spec: unknown) =>
     compileConfiguration({
       ...nothing,
-      pools: [{ name: "p", labels: {}, spec }] as unknown as MetallbConfigResources["pools"],
+      pools: [{ name: "p", labels: {}, spec }] as unknown as ConfigResources["pools"],
     })
   for (const [spec, field, text] of [
     [{}, "addresses", "spec.addresses is required"],

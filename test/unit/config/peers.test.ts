@@ -1,16 +1,16 @@
 import test from "ava"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import { createPasswordSecretParser } from "../../../kubernetes/client/parse/secret.ts"
+import { createSecretParser } from "../../../kubernetes/client/watch/parse/secret.ts"
 import { compileConfiguration } from "../../../config/compile.ts"
 import type { BGPPeerSpec, ParsedSecret } from "../../../config/objects.ts"
 import { SecretText } from "../../../config/secret-text.ts"
-import type { ValidatedBgpPeer } from "../../../config/snapshot.ts"
+import type { Peer } from "../../../config/snapshot.ts"
 import { bgpNamed, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
 const good: BGPPeerSpec = { myASN: 64500, peerASN: 64501, peerAddress: "192.0.2.1" }
 const plain = { myASN: 64500, peerASN: 64501, address: "192.0.2.1", port: 179, holdSeconds: 90 }
 
-function read(spec: Partial<BGPPeerSpec>, secrets?: readonly ParsedSecret[]): ValidatedBgpPeer | undefined {
+function read(spec: Partial<BGPPeerSpec>, secrets?: readonly ParsedSecret[]): Peer | undefined {
   const peers = [peerNamed("p", { ...good, ...spec })]
   const result = compileConfiguration(omitUndefined({ ...nothing, peers, passwordSecrets: secrets }))
   if (!result.ok) throw new Error(result.error.map(({ text }) => text).join("; "))
@@ -95,7 +95,7 @@ test("an annotation enables TTL security", (t) => {
 })
 
 test("a Secret with an empty password turns TCP MD5 off", (t) => {
-  const secret = createPasswordSecretParser()({
+  const secret = createSecretParser()({
     metadata: { name: "s" },
     type: "kubernetes.io/basic-auth",
     data: { password: "" },
@@ -118,7 +118,7 @@ test("a password from a Secret gives the same opaque object for the same text", 
 })
 
 test("a peer is marked if it needs a Secret and Secrets are not watched", (t) => {
-  t.like(read({ passwordSecret: { name: "s" } }), { isPasswordSecretNotLoaded: true })
+  t.like(read({ passwordSecret: { name: "s" } }), { isPasswordUnread: true })
 })
 
 test("a BFD profile is attached to its peers, and a missing one gives MetalLB's error", (t) => {

@@ -1,11 +1,11 @@
 import test from "ava"
 import { compileConfiguration } from "../../../config/compile.ts"
-import type { MetallbConfigResources, LabelSelector } from "../../../config/objects.ts"
+import type { ConfigResources, LabelSelector } from "../../../config/objects.ts"
 import { bgpNamed, l2Named, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
 /** Rules that are rarely violated, because an API server or common sense prevents it. */
 
-const texts = (facts: Partial<MetallbConfigResources>): string[] => {
+const texts = (facts: Partial<ConfigResources>): string[] => {
   const result = compileConfiguration({ ...nothing, ...facts })
   return result.ok ? [] : result.error.map(({ text }) => text)
 }

@@ -2,8 +2,8 @@ import test from "ava"
 import { formatDuration, parseDurationMs } from "../../../common/duration.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { LabelSelector } from "../../../config/objects.ts"
-import { quoteStringLikeGo } from "../../../config/go-text.ts"
-import { formatCanonicalLabelSelector, matchesLabelSelector, validateLabelSelector } from "../../../config/selector.ts"
+import { quoteGoString } from "../../../config/go-text.ts"
+import { canonicalizeSelector, matchesSelector, validateSelector } from "../../../config/selector.ts"
 
 const expression = (operator: string, values?: string[]): LabelSelector => ({
   matchExpressions: [omitUndefined({ key: "k", operator, values })],
@@ -20,28 +20,28 @@ for (const [name, selector, with1, with2, without] of [
 ] as const)
   test(`selector: ${name}`, (t) =>
     t.deepEqual(
-      [{ k: "1" }, { k: "2" }, { constructor: "1" }].map((labels) => matchesLabelSelector(selector, labels)),
+      [{ k: "1" }, { k: "2" }, { constructor: "1" }].map((labels) => matchesSelector(selector, labels)),
       [with1, with2, without],
     ))
 
 test("selector errors use Kubernetes' messages", (t) => {
-  t.is(validateLabelSelector(expression("In", ["a"])), undefined)
-  t.is(validateLabelSelector(expression("Is", ["a"])), '"Is" is not a valid label selector operator')
+  t.is(validateSelector(expression("In", ["a"])), undefined)
+  t.is(validateSelector(expression("Is", ["a"])), '"Is" is not a valid label selector operator')
   t.is(
-    validateLabelSelector(expression("Exists", ["a"])),
+    validateSelector(expression("Exists", ["a"])),
     'values: Invalid value: ["a"]: values set must be empty for exists and does not exist',
   )
   t.regex(
-    validateLabelSelector({ matchLabels: { "": "x" } }) ?? "",
+    validateSelector({ matchLabels: { "": "x" } }) ?? "",
     /^key: Invalid value: "": name part must be non-empty; /,
   )
-  t.regex(validateLabelSelector({ matchLabels: { "A_/b": "x" } }) ?? "", /prefix part a lowercase RFC 1123 subdomain/)
-  t.is(validateLabelSelector({ matchLabels: { "example.com/b": "" } }), undefined)
+  t.regex(validateSelector({ matchLabels: { "A_/b": "x" } }) ?? "", /prefix part a lowercase RFC 1123 subdomain/)
+  t.is(validateSelector({ matchLabels: { "example.com/b": "" } }), undefined)
 })
 
 test("canonical text orders terms by key", (t) => {
   t.is(
-    formatCanonicalLabelSelector({
+    canonicalizeSelector({
       matchLabels: { z: "1" },
       matchExpressions: [
         { key: "b", operator: "In", values: ["y", "x"] },
@@ -53,7 +53,7 @@ test("canonical text orders terms by key", (t) => {
 })
 
 test("strings are quoted as in Go", (t) => {
-  t.is(quoteStringLikeGo('a"b\\\n\u0000\u00e9\u200b'), '"a\\"b\\\\\\n\\x00\u00e9\\u200b"')
+  t.is(quoteGoString('a"b\\\n\u0000\u00e9\u200b'), '"a\\"b\\\\\\n\\x00\u00e9\\u200b"')
 })
 
 for (const [text, ms, back] of [

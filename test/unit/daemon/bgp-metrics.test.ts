@@ -1,7 +1,7 @@
 import test from "ava"
 import type { BgpSessionReport } from "../../../actors/session/messages.ts"
 import { exportBgpMetrics } from "../../../daemon/metrics/bgp.ts"
-import { collectPrometheusMetrics } from "../../../daemon/metrics/metrics.ts"
+import { scrape } from "../../../daemon/metrics/metrics.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 
 const zero = { opens: 0, updates: 0, notifications: 0, keepalives: 0, routeRefreshes: 0, total: 0 }
@@ -33,7 +33,7 @@ test("sessions with one address and port share a series, which is up only if bot
     session("from-b", "active", 0),
     session("red", "established", 2, "red"),
   ]
-  const lines = (await collectPrometheusMetrics((to) => exportBgpMetrics(to, sessions))).split("\n")
+  const lines = (await scrape((to) => exportBgpMetrics(to, sessions))).split("\n")
   const peer = 'peer="192.0.2.1:179"'
   for (const line of [
     `metallb_bgp_session_up{${peer},vrf="default"} 0`,

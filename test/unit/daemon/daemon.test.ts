@@ -7,8 +7,8 @@ import path from "node:path"
 import { fileURLToPath } from "node:url"
 import test from "ava"
 import { fetchActorTree } from "../../../admin/connect/debug-client.ts"
-import { startEmbeddedApiServer } from "../../../api-server/index.ts"
-import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
+import { startEmbeddedApi } from "../../../api-server/index.ts"
+import { crds } from "../../../kubernetes/resources/definitions.ts"
 import { createKubeClient } from "../../../lab/kube.ts"
 import * as objects from "../../../lab/objects.ts"
 import { pollUntil } from "../../../lab/wait.ts"
@@ -156,9 +156,9 @@ test.serial("METALLB_BGP_TYPE has MetalLB's values and errors", (t) => {
 })
 
 requires(linux).serial("a speaker that returns to native BGP deletes its FRRConfiguration", async (t) => {
-  const api = await startEmbeddedApiServer({
+  const api = await startEmbeddedApi({
     listen: [{}],
-    definitions: [...customResourceDefinitions, ...frrK8sDefinitions],
+    definitions: [...crds, ...frrK8sDefinitions],
   })
   t.teardown(() => api.close())
   const namespace = "frr-k8s-system"
@@ -181,9 +181,9 @@ test.serial("--help names the flags and exits 0", async (t) => {
 test.serial("the daemon waits for an API server that is down at start, and SIGTERM stops it gracefully", async (t) => {
   t.timeout(60_000)
   // A port that is free now; the API server comes up on it later.
-  const placeholder = await startEmbeddedApiServer({
+  const placeholder = await startEmbeddedApi({
     listen: [{ host: "127.0.0.1", port: 0 }],
-    definitions: customResourceDefinitions,
+    definitions: crds,
   })
   const port = Number(new URL(placeholder.url).port)
   await placeholder.close()
@@ -203,23 +203,22 @@ test.serial("the daemon waits for an API server that is down at start, and SIGTE
   t.is(before.status, 503)
   t.like(await get({ socketPath: socket }, "/healthz"), { status: 200 }, "alive all the same")
 
-  const api = await startEmbeddedApiServer({
+  const api = await startEmbeddedApi({
     listen: [{ host: "127.0.0.1", port }],
-    definitions: customResourceDefinitions,
+    definitions: crds,
   })
   const cluster = createKubeClient(api.url)
-  for (const name of ["default", objects.testLabInstallNamespace])
-    await cluster.apply(objects.buildNamespaceManifest(name))
+  for (const name of ["default", objects.systemNamespace]) await cluster.apply(objects.buildNamespace(name))
   await cluster.apply({
     apiVersion: "metallb.io/v1beta1",
     kind: "IPAddressPool",
-    metadata: { name: "p", namespace: objects.testLabInstallNamespace },
+    metadata: { name: "p", namespace: objects.systemNamespace },
     spec: { addresses: ["192.0.2.0/30"] },
   })
   await pollUntil("waiting for readiness", 45_000, async () =>
     (await get({ socketPath: socket }, "/readyz")).status === 200 ? true : undefined,
   )
-  await cluster.apply(objects.buildTestLabServiceManifest("web"))
+  await cluster.apply(objects.buildService("web"))
   await pollUntil("waiting for an address", 10_000, async () => {
     const { body } = await get({ socketPath: socket }, "/metrics")
     return body.includes('metallb_allocator_addresses_in_use_total{pool="p"} 1') ? true : undefined
@@ -258,7 +257,7 @@ test.serial("with --exit-with-stdin it ends when standard input does", async (t)
 
 test.serial("a port that cannot be opened is logged, counted and retried, and blocks nothing else", async (t) => {
   t.timeout(90_000)
-  const api = await startEmbeddedApiServer({ listen: [{}], definitions: customResourceDefinitions })
+  const api = await startEmbeddedApi({ listen: [{}], definitions: crds })
   t.teardown(() => api.close())
   const blocker = createServer().listen(0, "0.0.0.0")
   t.teardown(() => void blocker.close())

@@ -5,11 +5,11 @@ import tls from "node:tls"
 import test from "ava"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { serveHttp, textResponse } from "../../../daemon/http/serve.ts"
-import { issueSelfSignedCertificate } from "../../../kubernetes/certificates/issue.ts"
+import { issueSelfSigned } from "../../../kubernetes/certificates/issue.ts"
 import { until } from "../../support/supervision/harness.ts"
 
 const host = "127.0.0.1"
-const secure = { settings: { minVersion: "TLSv1.3" }, pair: await issueSelfSignedCertificate(Date.now()) } as const
+const secure = { settings: { minVersion: "TLSv1.3" }, pair: await issueSelfSigned(Date.now()) } as const
 let parsedRequests = 0
 subscribe("http.server.request.start", () => parsedRequests++)
 

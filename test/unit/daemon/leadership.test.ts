@@ -1,6 +1,6 @@
 // Leader election among controllers.
 import test from "ava"
-import { createControllerLeadership } from "../../../daemon/leadership.ts"
+import { createLeadership } from "../../../daemon/leadership.ts"
 import { connectTo, fakeApi, memoryLog, type Request, status, until } from "../../support/kubernetes/client/fake-api.ts"
 
 const flags = {
@@ -16,7 +16,7 @@ test("leader election starts after a temporary denial of the Lease", async (t) =
   // This is the response of an API server that has not loaded its roles yet.
   api.intercept(isLease, status(403, "Forbidden", "leases.coordination.k8s.io is forbidden: role not found"))
   const cluster = await connectTo(api)
-  const lead = createControllerLeadership(cluster, { flags, namespace, log: memoryLog() })
+  const lead = createLeadership(cluster, { flags, namespace, log: memoryLog() })
   const events: string[] = []
   lead.start({
     started: () => void events.push(`at work, lease: ${lead.lease()}`),
@@ -36,7 +36,7 @@ test("a 401 is retried and does not count as a denial of the Lease", async (t) =
   const api = await fakeApi()
   api.intercept(isLease, status(401, "Unauthorized", "Unauthorized"))
   const cluster = await connectTo(api)
-  const lead = createControllerLeadership(cluster, { flags, namespace, log: memoryLog() })
+  const lead = createLeadership(cluster, { flags, namespace, log: memoryLog() })
   const leases: (string | undefined)[] = []
   lead.start({ started: () => void leases.push(lead.lease()), stopped: async () => undefined })
   await until(() => leases.length === 1, "it is at work")
@@ -51,7 +51,7 @@ test("a controller that loses access to the Lease is not ready until access retu
   let isForbidden = false
   for (let i = 0; i < 1_000; i++) api.intercept(() => isForbidden, status(403, "Forbidden", "leases is forbidden"))
   const cluster = await connectTo(api)
-  const lead = createControllerLeadership(cluster, {
+  const lead = createLeadership(cluster, {
     flags: { ...flags, text: () => "2s" },
     namespace,
     log: memoryLog(),

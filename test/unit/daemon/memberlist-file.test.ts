@@ -1,6 +1,6 @@
 import test from "ava"
 import { parseMemberlistSettings } from "../../../daemon/memberlist-file.ts"
-import { resolveGossipProtocolSettings } from "../../../cluster/swim/settings.ts"
+import { resolveSwimSettings } from "../../../cluster/swim/settings.ts"
 
 const whole = {
   TCPTimeout: "10s",
@@ -27,7 +27,7 @@ const read = (change: Readonly<Record<string, unknown>> = {}) =>
   parseMemberlistSettings(JSON.stringify({ ...whole, ...change }))
 
 test("MetalLB's explicit defaults equal the LAN profile", (t) => {
-  t.deepEqual(read(), { ok: true, value: resolveGossipProtocolSettings("lan") })
+  t.deepEqual(read(), { ok: true, value: resolveSwimSettings("lan") })
 })
 
 test("every key is applied, regardless of case", (t) => {
@@ -35,7 +35,7 @@ test("every key is applied, regardless of case", (t) => {
   const result = parseMemberlistSettings(JSON.stringify({ ...rest, probeinterval: "250ms", GossipNodes: 5 }))
   t.deepEqual(result, {
     ok: true,
-    value: { ...resolveGossipProtocolSettings("lan"), probeIntervalMs: 250, gossipNodes: 5 },
+    value: { ...resolveSwimSettings("lan"), probeIntervalMs: 250, gossipNodes: 5 },
   })
   t.is(ProbeInterval, "1s")
 })

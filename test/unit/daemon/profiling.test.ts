@@ -1,6 +1,6 @@
 import { gunzipSync } from "node:zlib"
 import test from "ava"
-import { encodePprofProfile } from "../../../daemon/http/pprof-format.ts"
+import { encodeProfile } from "../../../daemon/http/pprof-format.ts"
 import { parseProfilingAddress, startProfiling } from "../../../daemon/http/profiling.ts"
 
 interface Field {
@@ -86,7 +86,7 @@ function read(bytes: Uint8Array) {
 
 test("a pprof profile lists each string, function and location once", (t) => {
   const outer = { function: "outer", file: "a.ts", line: 3 }
-  const bytes = encodePprofProfile({
+  const bytes = encodeProfile({
     valueTypes: [
       ["samples", "count"],
       ["cpu", "nanoseconds"],

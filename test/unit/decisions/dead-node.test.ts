@@ -1,17 +1,14 @@
 // Each row adds evidence that keeps a node from being declared dead.
 import test from "ava"
 import {
-  decideWhetherNodeIsDead,
+  decideDeadNode,
   type DeadNodeEvidence,
-  type NodeLivenessEvidence,
-  describeNodeLivenessEvidence,
+  type DeadNodeReason,
+  describeDeadNodeReason,
 } from "../../../decisions/dead-node.ts"
-import type { NodeLivenessProbeSummary } from "../../../cluster/node-watch/watch.ts"
+import type { NodeSilence } from "../../../cluster/node-watch/watch.ts"
 
-const report = (
-  silent: Readonly<Record<string, number>>,
-  ...answered: readonly string[]
-): NodeLivenessProbeSummary => ({
+const report = (silent: Readonly<Record<string, number>>, ...answered: readonly string[]): NodeSilence => ({
   silentForMs: new Map(Object.entries(silent)),
   answered,
 })
@@ -33,9 +30,9 @@ const evidence: DeadNodeEvidence = {
   limits: { afterMs: 0, atOnce: 1 },
 }
 const with_ = (name: string, is: Partial<typeof fine>) => new Map([...nodes, [name, { ...fine, ...is }]])
-const reports = (...all: readonly (readonly [string, NodeLivenessProbeSummary])[]) => new Map(all)
+const reports = (...all: readonly (readonly [string, NodeSilence])[]) => new Map(all)
 
-type Row = readonly [string, Partial<DeadNodeEvidence>, NodeLivenessEvidence["rule"] | "dead"]
+type Row = readonly [string, Partial<DeadNodeEvidence>, DeadNodeReason["rule"] | "dead"]
 const rows: readonly Row[] = [
   ["two speakers agree", {}, "dead"],
   ["one speaker alone", { reports: reports(["alpha", report({ delta: 300 }, "bravo")]) }, "single-report"],
@@ -74,8 +71,8 @@ const rows: readonly Row[] = [
 ]
 for (const [name, change, expected] of rows) {
   test(name, (t) => {
-    const { decision, reasons } = decideWhetherNodeIsDead({ ...evidence, ...change })
+    const { decision, reasons } = decideDeadNode({ ...evidence, ...change })
     t.is(decision === "dead" ? "dead" : reasons.at(-1)?.rule, expected)
-    for (const reason of reasons) t.notRegex(describeNodeLivenessEvidence(reason), /undefined|NaN|Infinity/)
+    for (const reason of reasons) t.notRegex(describeDeadNodeReason(reason), /undefined|NaN|Infinity/)
   })
 }

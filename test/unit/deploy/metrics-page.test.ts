@@ -1,9 +1,9 @@
 import { globSync, readFileSync } from "node:fs"
 import test from "ava"
-import { renderMetricsDocsPage } from "../../../deploy/metrics-page.ts"
+import { renderMetricsPage } from "../../../deploy/metrics-page.ts"
 
 test("the metrics reference lists every metric that the daemons' source names", (t) => {
-  const page = renderMetricsDocsPage()
+  const page = renderMetricsPage()
   const names = globSync("daemon/**/*.ts").flatMap(
     (file) => readFileSync(file, "utf8").match(/(?<=")(troupe|metallb)_\w+(?=")/g) ?? [],
   )

@@ -1,22 +1,22 @@
 import test from "ava"
 import fc from "fast-check"
-import { mergeDiagnosisWithItsRetry } from "../../../diagnosis/attempts.ts"
-import { planDiagnosisProbes } from "../../../diagnosis/plan.ts"
-import { buildDiagnosisInputsForAllServices } from "../../../admin/diagnose/diagnosis-index.ts"
+import { combineAttempts } from "../../../diagnosis/attempts.ts"
+import { planProbes } from "../../../diagnosis/plan.ts"
+import { buildDiagnosisIndex } from "../../../admin/diagnose/diagnosis-index.ts"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
-import { diagnoseServiceReachability } from "../../../diagnosis/diagnose.ts"
-import type { ServiceDiagnosisInput, NetworkProbeResults } from "../../../diagnosis/input.ts"
+import { diagnose } from "../../../diagnosis/diagnose.ts"
+import type { DiagnosisInput, NetworkEvidence } from "../../../diagnosis/input.ts"
 import type {
-  ResultTypeOfEachDiagnosticProbe,
-  ArpNdpResolutionTestResult,
-  ConnectionProbeResult,
-  EndpointConnectionResult,
-  NodeInterfaceStateAndSettings,
-  NodeDiagnosticProbeResults,
-  ObservedArpNdpReply,
+  ObservationByProbe,
+  ResolutionObservation,
+  ConnectionAttempt,
+  ObservedEndpoint,
+  ObservedInterface,
+  Observations,
+  ObservedReply,
   BgpPortProbeResults,
 } from "../../../diagnosis/observations.ts"
-import { type JsonObject, getObjectAt } from "../../../kubernetes/client/json.ts"
+import { type JsonObject, getObjectAt } from "../../../kubernetes/client/connection/json.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import {
   endpoints,
@@ -40,16 +40,12 @@ const macs: Readonly<Record<string, string>> = {
 }
 const macOf = (node: string): string => macs[node] ?? ""
 
-const reply = (node: string, afterMs = 0.2): ObservedArpNdpReply => ({ mac: macOf(node), node, afterMs })
-const foreignReply: ObservedArpNdpReply = { mac: "5a:0c:1e:77:90:b2", afterMs: 0.3 }
-const probeResult = (replies: readonly ObservedArpNdpReply[]) => ({ requestsSent: 3, replies })
-const three = (one: ObservedArpNdpReply) => [one, one, one]
+const reply = (node: string, afterMs = 0.2): ObservedReply => ({ mac: macOf(node), node, afterMs })
+const foreignReply: ObservedReply = { mac: "5a:0c:1e:77:90:b2", afterMs: 0.3 }
+const probeResult = (replies: readonly ObservedReply[]) => ({ requestsSent: 3, replies })
+const three = (one: ObservedReply) => [one, one, one]
 
-const answerers = (
-  node: string,
-  leader: string,
-  more: Partial<ArpNdpResolutionTestResult> = {},
-): ArpNdpResolutionTestResult => ({
+const answerers = (node: string, leader: string, more: Partial<ResolutionObservation> = {}): ResolutionObservation => ({
   address,
   interface: "eth0",
   ownMac: macOf(node),
@@ -60,13 +56,13 @@ const answerers = (
   ...more,
 })
 
-const accepted: ConnectionProbeResult = { outcome: "accepted", afterMs: 0.4 }
-const refused: ConnectionProbeResult = { outcome: "refused", afterMs: 0.4 }
-const silent: ConnectionProbeResult = { outcome: "silent", afterMs: 500 }
+const accepted: ConnectionAttempt = { outcome: "accepted", afterMs: 0.4 }
+const refused: ConnectionAttempt = { outcome: "refused", afterMs: 0.4 }
+const silent: ConnectionAttempt = { outcome: "silent", afterMs: 500 }
 
-const pods = (outcomes: readonly ConnectionProbeResult[]): ResultTypeOfEachDiagnosticProbe["endpoints"] => ({
+const pods = (outcomes: readonly ConnectionAttempt[]): ObservationByProbe["endpoints"] => ({
   endpoints: nodes.map(
-    (node, i): EndpointConnectionResult => ({
+    (node, i): ObservedEndpoint => ({
       address: `10.1.0.${i + 1}`,
       port: 80,
       node,
@@ -77,7 +73,7 @@ const pods = (outcomes: readonly ConnectionProbeResult[]): ResultTypeOfEachDiagn
   omitted: 0,
 })
 
-const eth0 = (more: Partial<NodeInterfaceStateAndSettings> = {}): NodeInterfaceStateAndSettings => ({
+const eth0 = (more: Partial<ObservedInterface> = {}): ObservedInterface => ({
   name: "eth0",
   mac: "",
   up: true,
@@ -91,12 +87,12 @@ const eth0 = (more: Partial<NodeInterfaceStateAndSettings> = {}): NodeInterfaceS
   ...more,
 })
 
-const interfaces = (...seen: NodeInterfaceStateAndSettings[]): ResultTypeOfEachDiagnosticProbe["interfaces"] => ({
+const interfaces = (...seen: ObservedInterface[]): ObservationByProbe["interfaces"] => ({
   interfaces: seen.length === 0 ? [eth0()] : seen,
   neighbors: [],
 })
 
-const returnPath = (accepts: boolean, drops = 0): ResultTypeOfEachDiagnosticProbe["returnPath"] => ({
+const returnPath = (accepts: boolean, drops = 0): ObservationByProbe["returnPath"] => ({
   arriving: [
     {
       interface: "eth0",
@@ -117,8 +113,8 @@ const returnPath = (accepts: boolean, drops = 0): ResultTypeOfEachDiagnosticProb
   reversePathDropsNow: drops,
 })
 
-type Seen = { readonly [Name in keyof ResultTypeOfEachDiagnosticProbe]?: ResultTypeOfEachDiagnosticProbe[Name] }
-const by = (node: string, seen: Seen): NodeDiagnosticProbeResults => ({
+type Seen = { readonly [Name in keyof ObservationByProbe]?: ObservationByProbe[Name] }
+const by = (node: string, seen: Seen): Observations => ({
   service: "default/web",
   node,
   atMs: 0,
@@ -126,14 +122,14 @@ const by = (node: string, seen: Seen): NodeDiagnosticProbeResults => ({
   answers: Object.fromEntries(Object.entries(seen).map(([name, one]) => [name, { observation: one }])),
 })
 
-function verdictOf(objects: readonly JsonObject[], network: NetworkProbeResults, client?: string) {
-  return diagnoseServiceReachability({ ...knownOf(objects, client), network })
+function verdictOf(objects: readonly JsonObject[], network: NetworkEvidence, client?: string) {
+  return diagnose({ ...knownOf(objects, client), network })
 }
 
 const http = { address, protocol: "TCP", port: 80, source: "192.0.2.11", interface: "eth0" }
 
-function knownOf(objects: readonly JsonObject[], client?: string): ServiceDiagnosisInput {
-  const index = buildDiagnosisInputsForAllServices({
+function knownOf(objects: readonly JsonObject[], client?: string): DiagnosisInput {
+  const index = buildDiagnosisIndex({
     objects: set(...objects),
     installNamespace,
     loadBalancerClass: "",
@@ -159,22 +155,22 @@ const layer2 = [
 const {
   leader = "",
   resolvers: [one = "", two = ""],
-} = planDiagnosisProbes(knownOf(layer2))
+} = planProbes(knownOf(layer2))
 
 /** Returns the observations of a healthy segment, with overrides. */
 function segment(
   changes: {
-    readonly found?: Partial<ArpNdpResolutionTestResult>
-    readonly ingress?: ConnectionProbeResult & { readonly protocol?: string }
-    readonly pods?: readonly ConnectionProbeResult[]
-    readonly localPods?: readonly ConnectionProbeResult[]
+    readonly found?: Partial<ResolutionObservation>
+    readonly ingress?: ConnectionAttempt & { readonly protocol?: string }
+    readonly pods?: readonly ConnectionAttempt[]
+    readonly localPods?: readonly ConnectionAttempt[]
     readonly received?: { readonly requests: number; readonly replies: number }
-    readonly interfaces?: ResultTypeOfEachDiagnosticProbe["interfaces"]
-    readonly own?: ResultTypeOfEachDiagnosticProbe["interfaces"]
-    readonly returnPath?: ResultTypeOfEachDiagnosticProbe["returnPath"]
+    readonly interfaces?: ObservationByProbe["interfaces"]
+    readonly own?: ObservationByProbe["interfaces"]
+    readonly returnPath?: ObservationByProbe["returnPath"]
     readonly clients?: readonly string[]
   } = {},
-): NetworkProbeResults {
+): NetworkEvidence {
   const others = [one, two].map((node) =>
     by(node, {
       answerers: [answerers(node, leader, changes.found)],
@@ -203,7 +199,7 @@ function segment(
 }
 
 const deaf = { byBroadcast: probeResult([]), byUnicast: probeResult([]) }
-const failures: Readonly<Record<string, readonly [DiagnosisCause, NetworkProbeResults, string]>> = {
+const failures: Readonly<Record<string, readonly [DiagnosisCause, NetworkEvidence, string]>> = {
   "ARP replies are lost": [
     "arp-replies-lost",
     segment({ found: deaf }),
@@ -322,12 +318,12 @@ const routed = [
   endpoints("web", ...nodes),
   web,
 ]
-const unreachable: ConnectionProbeResult = {
+const unreachable: ConnectionAttempt = {
   outcome: "unreachable",
   afterMs: 1,
   unreachable: { by: "192.0.2.1", reason: "no route to the network" },
 }
-const byRouter = (outcome: ConnectionProbeResult, back = returnPath(true)): NetworkProbeResults => ({
+const byRouter = (outcome: ConnectionAttempt, back = returnPath(true)): NetworkEvidence => ({
   kind: "probed",
   observations: nodes.map((node) =>
     by(node, {
@@ -413,7 +409,7 @@ test("a missing return route to the client is detected", (t) => {
 })
 
 test("without --from, the return path is checked for the last client", (t) => {
-  const wayTo = (network: NetworkProbeResults, client?: string) =>
+  const wayTo = (network: NetworkEvidence, client?: string) =>
     verdictOf(layer2, network, client).steps.find(({ step }) => step === "return-path")
   t.like(wayTo(segment({ clients: ["203.0.113.2", "203.0.113.1"] })), {
     result: "passed",
@@ -471,7 +467,7 @@ test("a Service that could not be probed is unknown", (t) => {
   )
 })
 
-type Tries = readonly [unsigned: ConnectionProbeResult, other: ConnectionProbeResult, closed: ConnectionProbeResult]
+type Tries = readonly [unsigned: ConnectionAttempt, other: ConnectionAttempt, closed: ConnectionAttempt]
 const sessionFaults: Readonly<Record<string, readonly [DiagnosisCause, "none" | "md5", Tries]>> = {
   "a wrong password": ["bgp-wrong-password", "md5", [silent, accepted, refused]],
   "a password that the BGPPeer lacks": ["bgp-password-missing", "none", [silent, accepted, refused]],
@@ -546,12 +542,12 @@ for (const [reason, cause, detail] of speakerReports)
 
 test("port 7946 is suspected only if gossip is cut, and a cut is mentioned for a Service that works", (t) => {
   const network = segment({ found: { byBroadcast: probeResult([reply(leader), reply(one)]) } })
-  const cut: ServiceDiagnosisInput = { ...knownOf(layer2), gossipPartitions: [[one, leader]] }
+  const cut: DiagnosisInput = { ...knownOf(layer2), gossipPartitions: [[one, leader]] }
   t.is(verdictOf(layer2, network).certainty, "probable")
   t.notRegex(JSON.stringify(verdictOf(layer2, network)), /7946/)
-  t.regex(JSON.stringify(diagnoseServiceReachability({ ...cut, network }).candidates), /7946/)
+  t.regex(JSON.stringify(diagnose({ ...cut, network }).candidates), /7946/)
   t.regex(
-    diagnoseServiceReachability({ ...cut, network: segment() }).warnings.join(),
+    diagnose({ ...cut, network: segment() }).warnings.join(),
     /^running speakers cannot reach each other by gossip/,
   )
 })
@@ -559,16 +555,13 @@ test("port 7946 is suspected only if gossip is cut, and a cut is mentioned for a
 test("a node that is cut off is not taken for a broken Pod network", (t) => {
   const network = segment({ pods: nodes.map((node) => (node === one ? silent : accepted)), localPods: [] })
   t.is(
-    diagnoseServiceReachability({ ...knownOf(layer2), network, lostMembers: new Map([[leader, [one]]]) }).cause,
+    diagnose({ ...knownOf(layer2), network, lostMembers: new Map([[leader, [one]]]) }).cause,
     "endpoint-node-unreachable",
   )
 })
 
 test("a failure is cleared by a probe that passes, and not by silence", (t) => {
-  const again = mergeDiagnosisWithItsRetry(
-    verdictOf(layer2, segment({ ingress: silent })),
-    verdictOf(layer2, segment()),
-  )
+  const again = combineAttempts(verdictOf(layer2, segment({ ingress: silent })), verdictOf(layer2, segment()))
   t.like(again, {
     state: "works",
     warnings: [
@@ -588,7 +581,7 @@ test("a failure is cleared by a probe that passes, and not by silence", (t) => {
   )
   const quiet = verdictOf(udp, segment({ ingress: { ...silent, protocol: "UDP" } }))
   t.regex(quiet.line, /passed all checks that could be run: .* UDP port 80 may be open or filtered\./)
-  t.is(mergeDiagnosisWithItsRetry(closed, quiet).cause, "udp-port-closed")
+  t.is(combineAttempts(closed, quiet).cause, "udp-port-closed")
 })
 
 /** Picks the healthy value in most cases, so that single faults are as common as combined ones. */
@@ -598,7 +591,7 @@ const anyAttempt = mostly(accepted, refused, silent, unreachable)
 const anyReturnPath = mostly(returnPath(true), returnPath(false), returnPath(false, 9))
 const anySegment = fc
   .record({
-    found: mostly<Partial<ArpNdpResolutionTestResult>>(
+    found: mostly<Partial<ResolutionObservation>>(
       {},
       deaf,
       { isInSubnet: false },
@@ -646,11 +639,11 @@ for (const [name, objects, anyNetwork] of [
               answers: { [probeName]: answer },
             })),
           )
-        let before = diagnoseServiceReachability({ ...known, network: { kind: "probed", observations: answers } })
+        let before = diagnose({ ...known, network: { kind: "probed", observations: answers } })
         states.add(before.certainty ?? before.state)
         for (const index of removals) {
           answers = answers.toSpliced(index % answers.length, 1)
-          const after = diagnoseServiceReachability({ ...known, network: { kind: "probed", observations: answers } })
+          const after = diagnose({ ...known, network: { kind: "probed", observations: answers } })
           if (after.state === "works" && before.state !== "works") return false
           if (after.certainty === "certain" && (before.certainty !== "certain" || before.cause !== after.cause))
             return false

@@ -1,13 +1,10 @@
 import test from "ava"
-import {
-  type ClusterObjectsAndDaemonStatuses,
-  buildDiagnosisInputsForAllServices,
-} from "../../../admin/diagnose/diagnosis-index.ts"
+import { type ClusterState, buildDiagnosisIndex } from "../../../admin/diagnose/diagnosis-index.ts"
 import { describeDiagnoses, describeDiagnosis } from "../../../admin/diagnose/text.ts"
 import { explainService } from "../../../admin/planning/explain.ts"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
-import { diagnoseServiceReachability } from "../../../diagnosis/diagnose.ts"
-import type { JsonObject } from "../../../kubernetes/client/json.ts"
+import { diagnose } from "../../../diagnosis/diagnose.ts"
+import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
 import {
   endpoints,
   installNamespace,
@@ -25,8 +22,8 @@ import {
 
 /** Diagnoses from the cluster's objects alone, without speakers. */
 
-const verdictOf = (objects: readonly JsonObject[], more: Partial<ClusterObjectsAndDaemonStatuses> = {}) => {
-  const index = buildDiagnosisInputsForAllServices({
+const verdictOf = (objects: readonly JsonObject[], more: Partial<ClusterState> = {}) => {
+  const index = buildDiagnosisIndex({
     objects: set(...objects),
     installNamespace,
     loadBalancerClass: "",
@@ -38,7 +35,7 @@ const verdictOf = (objects: readonly JsonObject[], more: Partial<ClusterObjectsA
   })
   const known = index.getInput("default/web")
   if (known === undefined) throw new Error("no such Service")
-  return diagnoseServiceReachability(known)
+  return diagnose(known)
 }
 
 const segment = pool("segment", ["192.0.2.200/30"])

@@ -1,8 +1,8 @@
 import test from "ava"
-import { type DiagnosticCheckOutcome, summarizeDiagnosticChecks } from "../../../diagnosis/summary.ts"
+import { type CheckOutcome, summarizeChecks } from "../../../diagnosis/summary.ts"
 
-const codeOf = (...results: readonly DiagnosticCheckOutcome["result"][]) =>
-  summarizeDiagnosticChecks(results.map((result) => ({ result, message: "" }))).exitCode
+const codeOf = (...results: readonly CheckOutcome["result"][]) =>
+  summarizeChecks(results.map((result) => ({ result, message: "" }))).exitCode
 
 test("exit code 0 needs every applicable check passed, a failure gives 2, and anything else 1", (t) => {
   t.is(codeOf("passed", "not-applicable"), 0)
@@ -13,12 +13,12 @@ test("exit code 0 needs every applicable check passed, a failure gives 2, and an
 })
 
 test("what cannot be tested is named, and does not change the exit code", (t) => {
-  const udp: DiagnosticCheckOutcome = {
+  const udp: CheckOutcome = {
     result: "unknown",
     message: "",
     untestable: "UDP port 53 may be open or filtered.",
   }
-  t.like(summarizeDiagnosticChecks([{ result: "passed", message: "" }, udp]), {
+  t.like(summarizeChecks([{ result: "passed", message: "" }, udp]), {
     exitCode: 0,
     untestable: ["UDP port 53 may be open or filtered."],
   })

@@ -1,8 +1,8 @@
 import fs from "node:fs"
 import test from "ava"
 import { parseAllDocuments } from "yaml"
-import { planManifestChanges } from "../../../admin/planning/plan.ts"
-import type { JsonObject } from "../../../kubernetes/client/json.ts"
+import { planChanges } from "../../../admin/planning/plan.ts"
+import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
 import { installNamespace, plannedCluster } from "../../support/cli/planned-cluster.ts"
 
 const expectedAddresses = {
@@ -25,10 +25,7 @@ for (const [file, addresses] of Object.entries(expectedAddresses)) {
       (document) => document.toJS() as JsonObject,
     )
     const manifests = objects.map((object) => ({ file, object, findLine: () => 1 }))
-    t.deepEqual(
-      planManifestChanges(cluster.objects(), manifests, { installNamespace, loadBalancerClass: "" }).errors,
-      [],
-    )
+    t.deepEqual(planChanges(cluster.objects(), manifests, { installNamespace, loadBalancerClass: "" }).errors, [])
     for (const object of objects) t.is(await cluster.apply(object), undefined)
     cluster.startController()
     await cluster.settled()

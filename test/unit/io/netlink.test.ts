@@ -1,10 +1,10 @@
 import test from "ava"
 import fc from "fast-check"
 import {
-  decodeNetlinkAddress,
-  decodeNetlinkLink,
+  decodeAddress,
+  decodeLink,
   readDeletedLinkIndex,
-  encodeNetlinkDumpRequest,
+  encodeDumpRequest,
   readNetlinkError,
   splitNetlinkMessages,
 } from "../../../io/netlink.ts"
@@ -23,7 +23,7 @@ const link = (flags: number, ...attributes: readonly number[][]) =>
   view([0, 0, 1, 0, ...little(7), ...little(flags), 0, 0, 0, 0, ...attributes.flat()])
 
 test("a link is decoded with its name, MAC and flags", (t) => {
-  t.deepEqual(decodeNetlinkLink(link(0x11043, attribute(3, text("eth0.100")), attribute(1, mac))), {
+  t.deepEqual(decodeLink(link(0x11043, attribute(3, text("eth0.100")), attribute(1, mac))), {
     index: 7,
     name: "eth0.100",
     mac: Uint8Array.from(mac),
@@ -36,38 +36,36 @@ test("a link is decoded with its name, MAC and flags", (t) => {
 })
 
 test("a link is up only if it is enabled and has carrier", (t) => {
-  const up = (flags: number) => decodeNetlinkLink(link(flags, attribute(3, text("a"))))?.up
+  const up = (flags: number) => decodeLink(link(flags, attribute(3, text("a"))))?.up
   t.deepEqual([up(0), up(1), up(0x10000), up(0x10001)], [false, false, false, true])
 })
 
 test("a bridge port has a master, NOARP is decoded, and a tunnel has no MAC", (t) => {
-  const port = decodeNetlinkLink(
-    link(1, attribute(3, text("p")), attribute(10, little(3)), attribute(1, [10, 0, 0, 1])),
-  )
+  const port = decodeLink(link(1, attribute(3, text("p")), attribute(10, little(3)), attribute(1, [10, 0, 0, 1])))
   t.is(port?.hasMaster, true)
   t.deepEqual(port?.mac, new Uint8Array(0))
-  t.is(decodeNetlinkLink(link(0x80, attribute(3, text("w"))))?.noArp, true)
-  t.is(decodeNetlinkLink(link(8, attribute(3, text("lo"))))?.loopback, true)
+  t.is(decodeLink(link(0x80, attribute(3, text("w"))))?.noArp, true)
+  t.is(decodeLink(link(8, attribute(3, text("lo"))))?.loopback, true)
 })
 
-test("a link without a name is ignored", (t) => t.is(decodeNetlinkLink(link(1)), undefined))
+test("a link without a name is ignored", (t) => t.is(decodeLink(link(1)), undefined))
 
 const address = (prefix: number, flags: number, ...attributes: readonly number[][]) =>
   view([2, prefix, flags, 0, ...little(7), ...attributes.flat()])
 const linkLocal = [0xfe, 0x80, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xfe, 0, 0, 10]
 
 test("addresses of both families are decoded, with the local one on a point-to-point link", (t) => {
-  t.deepEqual(decodeNetlinkAddress(address(32, 0, attribute(1, [10, 0, 0, 2]), attribute(2, [10, 0, 0, 1]))), {
+  t.deepEqual(decodeAddress(address(32, 0, attribute(1, [10, 0, 0, 2]), attribute(2, [10, 0, 0, 1]))), {
     index: 7,
     address: "10.0.0.1",
     prefixLength: 32,
     tentative: false,
   })
-  t.is(decodeNetlinkAddress(address(64, 0, attribute(1, linkLocal)))?.address, "fe80::ff:fe00:a")
+  t.is(decodeAddress(address(64, 0, attribute(1, linkLocal)))?.address, "fe80::ff:fe00:a")
 })
 
 test("an address is tentative during and after failed duplicate detection, and IFA_FLAGS takes precedence", (t) => {
-  const tentative = (...a: Parameters<typeof address>) => decodeNetlinkAddress(address(...a))?.tentative
+  const tentative = (...a: Parameters<typeof address>) => decodeAddress(address(...a))?.tentative
   t.is(tentative(64, 0x40, attribute(1, linkLocal)), true)
   t.is(tentative(64, 0x08, attribute(1, linkLocal)), true)
   t.is(tentative(64, 0x80, attribute(1, linkLocal)), false)
@@ -77,7 +75,7 @@ test("an address is tentative during and after failed duplicate detection, and I
 
 test("an attribute with an excessive length ends the list", (t) => {
   const body = address(24, 0, attribute(1, [10, 0, 0, 2]), [200, 0, 2, 0, 9, 9, 9, 9])
-  t.is(decodeNetlinkAddress(body)?.address, "10.0.0.2")
+  t.is(decodeAddress(body)?.address, "10.0.0.2")
 })
 
 test("a link that leaves its bridge is not reported as deleted", (t) => {
@@ -110,7 +108,7 @@ test("a datagram's messages are decoded up to one with an invalid length", (t) =
 })
 
 test("a dump request is a whole message, and an error is a negated errno", (t) => {
-  const request = encodeNetlinkDumpRequest(18)
+  const request = encodeDumpRequest(18)
   t.deepEqual([request.length, request[0], request[4], request[6], request[7]], [32, 32, 18, 1, 3])
   t.is(readNetlinkError(view([0xff, 0xff, 0xff, 0xff])), -1)
 })
@@ -119,14 +117,14 @@ test("decoding arbitrary bytes never throws", (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       for (const { body } of splitNetlinkMessages(bytes)) {
-        decodeNetlinkLink(body)
-        decodeNetlinkAddress(body)
+        decodeLink(body)
+        decodeAddress(body)
         readDeletedLinkIndex(body)
         readNetlinkError(body)
       }
       const body = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-      decodeNetlinkLink(body)
-      decodeNetlinkAddress(body)
+      decodeLink(body)
+      decodeAddress(body)
     }),
   )
   t.pass()

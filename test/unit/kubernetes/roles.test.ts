@@ -1,11 +1,11 @@
 import test from "ava"
-import { isApiCallAllowed, type KubernetesApiCall, readRbacRulesFromManifests } from "../../../dev-cluster/roles.ts"
+import { isCallAllowed, type ApiCall, readGrantedRules } from "../../../dev-cluster/roles.ts"
 
 /**
  * The API calls of MetalLB's own programs. "all" means all namespaces or a cluster-scoped object, and the programs exit if
  * that is denied. "own" means their own namespace.
  */
-const calls: readonly KubernetesApiCall[] = [
+const calls: readonly ApiCall[] = [
   ...permissions("both", "all", "", ["services", "namespaces", "nodes"], ["list", "watch"]),
   ...permissions("both", "all", "", ["events"], ["create", "patch"]),
   ...permissions("both", "all", "metallb.io", ["configurationstates"], ["list", "watch"]),
@@ -62,7 +62,7 @@ function permissions(
   resources: readonly string[],
   verbs: readonly string[],
   name?: string,
-): readonly KubernetesApiCall[] {
+): readonly ApiCall[] {
   const about = { group, ...(where === "own" && { namespace: "metallb-system" }), ...(name !== undefined && { name }) }
   return (role === "both" ? ["controller", "speaker"] : [role]).flatMap((account) =>
     resources.flatMap((resource) => verbs.map((verb) => ({ account, verb, resource, ...about }))),
@@ -70,7 +70,7 @@ function permissions(
 }
 
 test("deploy/rbac.yaml grants all permissions that MetalLB's own programs need", (t) => {
-  const rules = readRbacRulesFromManifests()
-  const refused = calls.filter((call) => !rules.some((granted) => isApiCallAllowed(granted, call)))
+  const rules = readGrantedRules()
+  const refused = calls.filter((call) => !rules.some((granted) => isCallAllowed(granted, call)))
   t.deepEqual(refused, [])
 })

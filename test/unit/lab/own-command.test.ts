@@ -2,7 +2,7 @@ import fs from "node:fs"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
 import test from "ava"
-import { getOwnExecutableNameOrPath } from "../../../lab/view.ts"
+import { getTroupeCommand } from "../../../lab/view.ts"
 import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 
 test("the printed command runs this program from any directory", (t) => {
@@ -10,7 +10,7 @@ test("the printed command runs this program from any directory", (t) => {
   const [own, other] = [temporaryDirectory(), temporaryDirectory()]
   fs.symlinkSync(program, path.join(own, "troupe"))
   fs.writeFileSync(path.join(other, "troupe"), "")
-  t.is(getOwnExecutableNameOrPath(`/nowhere:${own}:${other}`), "troupe")
-  t.is(getOwnExecutableNameOrPath(`${other}:${own}`), program, "another program has the name")
-  t.is(getOwnExecutableNameOrPath("/nowhere"), program)
+  t.is(getTroupeCommand(`/nowhere:${own}:${other}`), "troupe")
+  t.is(getTroupeCommand(`${other}:${own}`), program, "another program has the name")
+  t.is(getTroupeCommand("/nowhere"), program)
 })

@@ -1,6 +1,6 @@
 import test from "ava"
-import { parseBirdRoutes } from "../../../lab/router.ts"
-import { summarizeBirdLog } from "../../../lab/router-log.ts"
+import { parseRoutes } from "../../../lab/router.ts"
+import { parseRouterEvents } from "../../../lab/router-log.ts"
 
 test("birdc's table is parsed with multiple paths, other prefixes, both families and noise", (t) => {
   const out = `BIRD 2.0.12 ready.
@@ -20,12 +20,12 @@ Table master6:
                      unicast [node2 08:25:36.967 from 192.0.2.12] (100) [AS64512i]
 \tvia 2001:db8:1::12 on eth0
 `
-  t.deepEqual(parseBirdRoutes(out), [
+  t.deepEqual(parseRoutes(out), [
     { prefix: "198.51.100.1/32", nextHops: ["192.0.2.11", "192.0.2.12", "192.0.2.13"] },
     { prefix: "198.51.100.2/32", nextHops: ["192.0.2.11"] },
     { prefix: "2001:db8:2::1/128", nextHops: ["2001:db8:1::11", "2001:db8:1::12"] },
   ])
-  t.deepEqual(parseBirdRoutes(""), [])
+  t.deepEqual(parseRoutes(""), [])
 })
 
 const at = "2026-11-24 08:25:39.086661 <TRACE>"
@@ -40,7 +40,7 @@ ${at} node1.ipv6 > ignored 2001:db8:2::1/128 0L 5G unicast
 ${at} node1.ipv4 > added [best] 198.51.100.2/32 0L 5G unicast
 ${at} node1: Neighbor graceful restart done
 `
-  t.deepEqual(summarizeBirdLog(log, ["198.51.100.1/32", "2001:db8:2::1/128"]), {
+  t.deepEqual(parseRouterEvents(log, ["198.51.100.1/32", "2001:db8:2::1/128"]), {
     changes: [],
     restarts: 1,
   })
@@ -53,7 +53,7 @@ ${at} node1.ipv6 > removed [sole] 2001:db8:2::1/128 0L 4G unicast
 ${at} node1.ipv6 > added [best] 2001:db8:2::1/128 0L 4G unicast
 ${at} node2.ipv4 > updated 198.51.100.9/32 0L 4G unicast
 `
-  t.deepEqual(summarizeBirdLog(log, ["198.51.100.1/32", "2001:db8:2::1/128"]), {
+  t.deepEqual(parseRouterEvents(log, ["198.51.100.1/32", "2001:db8:2::1/128"]), {
     changes: [
       "node1.ipv4 > removed 198.51.100.1/32",
       "kernel4.ipv4 < replaced 198.51.100.1/32",

@@ -1,16 +1,16 @@
 import test from "ava"
 import {
-  countHeartbeatsThatFitInFrame,
+  countHeartbeatsPerFrame,
   decodeHeartbeats,
-  deriveHeartbeatHmacKeys,
+  deriveKeys,
   encodeHeartbeats,
 } from "../../../protocols/heartbeat/frame.ts"
-import { type SpeakerHeartbeatMessage, maxServiceIpsPerHeartbeat } from "../../../protocols/heartbeat/message.ts"
+import { type Heartbeat, maxHeartbeatAddresses } from "../../../protocols/heartbeat/message.ts"
 import { ip } from "../../support/arp/frames.ts"
 
-const keysOf = (...secrets: readonly string[]) => deriveHeartbeatHmacKeys(secrets.map((secret) => Buffer.from(secret)))
+const keysOf = (...secrets: readonly string[]) => deriveKeys(secrets.map((secret) => Buffer.from(secret)))
 const keys = keysOf("old")
-const ack: SpeakerHeartbeatMessage = {
+const ack: Heartbeat = {
   kind: "ack",
   from: "alpha",
   to: "bravo",
@@ -47,7 +47,7 @@ test("every flipped bit and every truncation of the payload is rejected", (t) =>
 
 test("the longest names and a full address list fit an MTU of 1,280 bytes", (t) => {
   const name = "n".repeat(253)
-  const addresses = Array.from({ length: maxServiceIpsPerHeartbeat }, () => ({
+  const addresses = Array.from({ length: maxHeartbeatAddresses }, () => ({
     ip: ip("2001:db8::1"),
     precedence: "not-announcing" as const,
   }))
@@ -59,7 +59,7 @@ test("the longest names and a full address list fit an MTU of 1,280 bytes", (t) 
 
 test("messages for several recipients share a frame, as many as fit", (t) => {
   const messages = Array.from({ length: 100 }, (_, i) => ({ ...ack, to: `node-${i}`, session: i }))
-  const count = countHeartbeatsThatFitInFrame(messages)
+  const count = countHeartbeatsPerFrame(messages)
   const roundTrip = (length: number) =>
     decodeHeartbeats(encodeHeartbeats(messages.slice(0, length), undefined, keys), keys)
   t.true(count > 10)

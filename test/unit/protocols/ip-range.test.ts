@@ -3,12 +3,10 @@ import fc from "fast-check"
 import ipaddr from "ipaddr.js"
 import { getPrefixBounds, rangeToPrefixes } from "../../../protocols/ip-range.ts"
 import { type IpFamily, type Ip, ipFromNumber, ipToBytes, ipToNumber, parseIp } from "../../../protocols/ip.ts"
-import { getAddressLengthInBits, parsePrefix, toEnclosingPrefix, prefixContains } from "../../../protocols/prefix.ts"
+import { getAddressBits, parsePrefix, toEnclosingPrefix, prefixContains } from "../../../protocols/prefix.ts"
 
 const ip = (family: IpFamily): fc.Arbitrary<Ip> =>
-  fc
-    .bigInt({ min: 0n, max: (1n << BigInt(getAddressLengthInBits(family))) - 1n })
-    .map((number) => ipFromNumber(number, family))
+  fc.bigInt({ min: 0n, max: (1n << BigInt(getAddressBits(family))) - 1n }).map((number) => ipFromNumber(number, family))
 const anyIp = fc.oneof(ip("ipv4"), ip("ipv6"))
 
 test("text, bytes and number of an address agree with ipaddr.js", (t) => {
@@ -34,7 +32,7 @@ test("prefix containment agrees with ipaddr.js", (t) => {
   fc.assert(
     fc.property(anyIp, anyIp, fc.nat(128), (a, b, n) => {
       const family: IpFamily = a.includes(":") ? "ipv6" : "ipv4"
-      const prefix = toEnclosingPrefix(a, n % (getAddressLengthInBits(family) + 1))
+      const prefix = toEnclosingPrefix(a, n % (getAddressBits(family) + 1))
       t.true(prefixContains(prefix, a))
       t.deepEqual(parsePrefix(prefix.text), prefix)
       const other = ipaddr.parse(b)

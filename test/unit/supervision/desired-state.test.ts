@@ -2,11 +2,7 @@ import assert from "node:assert/strict"
 import test from "ava"
 import fc from "fast-check"
 import { setOrDelete } from "../../../common/collections.ts"
-import {
-  VersionedMapPublisher,
-  VersionedMapReplica,
-  type VersionedMapUpdate,
-} from "../../../supervision/desired-state.ts"
+import { DesiredState, DesiredStateReplica, type StateUpdate } from "../../../supervision/desired-state.ts"
 
 const small = fc.nat(4)
 const step = fc.record({
@@ -30,14 +26,14 @@ test("a replica holds only states that its owner had, and the newest after one v
   const property = fc.property(fc.array(step, { maxLength: 60, size: "max" }), (steps) => {
     let uid = 0
     const newOwner = () =>
-      new VersionedMapPublisher<number, number, number>({ thread: "main", path: "/owner", uid: ++uid }, "topic")
-    let [owner, replica, requests] = [newOwner(), new VersionedMapReplica<number, number, number>(), 0]
+      new DesiredState<number, number, number>({ thread: "main", path: "/owner", uid: ++uid }, "topic")
+    let [owner, replica, requests] = [newOwner(), new DesiredStateReplica<number, number, number>(), 0]
     /** The state that a recipient derives from the changed keys alone. */
     const derived = new Map<number, number>()
     const textOf = ({ header, entries }: typeof owner | typeof replica) =>
       `${header} ${[...entries].map(String).sort().join(" ")}`
     const history = new Set([textOf(replica)])
-    const channel: VersionedMapUpdate<number, number, number>[] = []
+    const channel: StateUpdate<number, number, number>[] = []
     const send = (update: (typeof channel)[number] | undefined) => update && channel.push(update)
     const deliver = () => {
       const update = channel.shift()
@@ -60,7 +56,7 @@ test("a replica holds only states that its owner had, and the newest after one v
       if (kind === "resync" && requests > 0) send(owner.fullUpdate())
       if (kind === "resync" || kind === "lose-resync") requests = 0
       if (kind === "crash-replica") {
-        replica = new VersionedMapReplica()
+        replica = new DesiredStateReplica()
         derived.clear()
       }
     }

@@ -1,14 +1,14 @@
 import test from "ava"
 import type { Actor } from "../../../supervision/actor.ts"
-import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import { startActorSystem } from "../../../supervision/system.ts"
 import { memoryLog, until } from "../../support/kubernetes/client/fake-api.ts"
 
 test("workers that hang while loading do not pile up, and the thread restarts when they exit", async (t) => {
   const config = new Int32Array(new SharedArrayBuffer(8))
   const workers = () => Atomics.load(config, 0)
-  const { timers } = createRealActorEnvironment()
-  const environment = createRealActorEnvironment({
+  const { timers } = createRealEnvironment()
+  const environment = createRealEnvironment({
     timers: { ...timers, after: (ms, run) => timers.after(ms / 100, run) },
   })
   const log = memoryLog()

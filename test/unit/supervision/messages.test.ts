@@ -1,16 +1,10 @@
 import { spawnSync } from "node:child_process"
 import test from "ava"
-import type {
-  Actor,
-  ActorRequestFailure,
-  ActorContext,
-  ActorExit,
-  ActorMailboxLimits,
-} from "../../../supervision/actor.ts"
-import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
+import type { Actor, AskFailure, ActorContext, Exit, MailboxLimits } from "../../../supervision/actor.ts"
+import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { createActorRef, startActorSystem } from "../../../supervision/system.ts"
-import type { ActorEnvironment } from "../../../supervision/environment.ts"
+import type { Environment } from "../../../supervision/environment.ts"
 import { type Inside, nodeAt, recordingLog, scripted, simulated, start } from "../../support/supervision/harness.ts"
 
 const withinMs = 100_000
@@ -33,7 +27,7 @@ function listener(): { readonly received: string[]; readonly actor: Actor<undefi
   }
   return { received, actor }
 }
-function listening(mailbox?: ActorMailboxLimits) {
+function listening(mailbox?: MailboxLimits) {
   const environment = simulated()
   const { received, actor } = listener()
   const ref = environment.system.spawn({
@@ -194,12 +188,12 @@ test("a periodic timer keeps its schedule and skips ticks that a slow handler mi
 })
 
 interface WatchFixture {
-  readonly exits: ActorExit[]
+  readonly exits: Exit[]
   readonly watcher: ActorRef<Message>
 }
-type Message = ActorExit | ((context: ActorContext<Message>) => void)
+type Message = Exit | ((context: ActorContext<Message>) => void)
 function startWatcher({ system }: ReturnType<typeof simulated>): WatchFixture {
-  const exits: ActorExit[] = []
+  const exits: Exit[] = []
   const actor: Actor<undefined, undefined, Message> = {
     kind: "watcher",
     start: () => undefined,
@@ -285,7 +279,7 @@ test("ask returns a reply or times out, and a late reply is a dead letter", asyn
 
 test("ask fails immediately if the target is missing or crashes, even during a slow cleanup", async (t) => {
   const { sim, system } = simulated()
-  const kindOf = (response: { ok: true; value: string } | { ok: false; error: ActorRequestFailure }) =>
+  const kindOf = (response: { ok: true; value: string } | { ok: false; error: AskFailure }) =>
     response.ok ? response.value : response.error.kind === "exit" ? response.error.exit.reason : response.error.kind
   const startMs = sim.nowMs()
   t.is(kindOf(await sim.settle(system.ask(createActorRef<Request>("/missing"), request, 60_000), { withinMs })), "gone")
@@ -332,8 +326,8 @@ for (const [costMs, limitMs] of [
   test(`a thousand busy actors at ${costMs} ms a message yield to the event loop within ${limitMs} ms`, (t) => {
     let nowMs = 0
     let callbacks: (() => void)[] = []
-    const environment: ActorEnvironment = {
-      ...createRealActorEnvironment(),
+    const environment: Environment = {
+      ...createRealEnvironment(),
       clock: { monotonicMs: () => nowMs, wallMs: () => nowMs },
       immediate(run) {
         callbacks.push(run)

@@ -1,13 +1,13 @@
 import test from "ava"
 import type { IpAndPort } from "../../../common/host-network.ts"
-import { listAddressesOnSameInterface } from "../../../supervision/real-tcp.ts"
-import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
-import type { TcpConnection, TcpHandlers, TcpListener, TcpConnectOptions } from "../../../supervision/environment.ts"
+import { findInterfaceAddresses } from "../../../supervision/real-tcp.ts"
+import { createRealEnvironment } from "../../../supervision/real-environment.ts"
+import type { TcpConnection, TcpHandlers, TcpListener, TcpTarget } from "../../../supervision/environment.ts"
 import { ipv6Loopback, linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { until } from "../../support/supervision/harness.ts"
 
-const { network, timers, random, packets, clock } = createRealActorEnvironment()
+const { network, timers, random, packets, clock } = createRealEnvironment()
 
 async function udp(address: string, got: string[], errors: string[] = []) {
   const opened = await network.openUdp(
@@ -93,7 +93,7 @@ async function listen(address: string, on: (connection: TcpConnection) => TcpHan
   if (!outcome.ok) throw new Error(outcome.error.message)
   return outcome.value
 }
-const to = (endpoint: IpAndPort, more: Partial<TcpConnectOptions> = {}): TcpConnectOptions => ({
+const to = (endpoint: IpAndPort, more: Partial<TcpTarget> = {}): TcpTarget => ({
   ...endpoint,
   timeoutMs: 10_000,
   ...more,
@@ -153,7 +153,7 @@ test("each TCP failure (refused, timeout, bad port, host name, foreign source) c
   const listener = await listen("127.0.0.1", () => recorder().handlers)
   const { port } = listener.local
   listener.close()
-  const cases: [TcpConnectOptions, RegExp][] = [
+  const cases: [TcpTarget, RegExp][] = [
     [to({ address: "127.0.0.1", port }), /^closed ECONNREFUSED$/],
     [to({ address: "127.0.0.1", port: 70_000 }), /^closed EINVAL$/],
     [to({ address: "localhost", port }), /^closed EINVAL$/],
@@ -215,10 +215,10 @@ test("VLANs on one NIC share a link-local address, and the zone distinguishes th
     eth0: [{ address: "192.0.2.1" }, { address: "2001:db8::1" }, { address: "fe80::1" }],
     "eth0.100": [{ address: "fe80::1" }, { address: "2001:db8:100::1" }],
   }
-  t.deepEqual(listAddressesOnSameInterface("fe80::1", "eth0.100", interfaces), ["fe80::1", "2001:db8:100::1"])
-  t.deepEqual(listAddressesOnSameInterface("192.0.2.1", undefined, interfaces), ["192.0.2.1", "2001:db8::1", "fe80::1"])
-  t.deepEqual(listAddressesOnSameInterface("fe80::1", "a-vrf", interfaces), ["192.0.2.1", "2001:db8::1", "fe80::1"])
-  t.deepEqual(listAddressesOnSameInterface("192.0.2.9", undefined, interfaces), [])
+  t.deepEqual(findInterfaceAddresses("fe80::1", "eth0.100", interfaces), ["fe80::1", "2001:db8:100::1"])
+  t.deepEqual(findInterfaceAddresses("192.0.2.1", undefined, interfaces), ["192.0.2.1", "2001:db8::1", "fe80::1"])
+  t.deepEqual(findInterfaceAddresses("fe80::1", "a-vrf", interfaces), ["192.0.2.1", "2001:db8::1", "fe80::1"])
+  t.deepEqual(findInterfaceAddresses("192.0.2.9", undefined, interfaces), [])
 })
 
 test("a delay above Node's timer limit does not fire at once", async (t) => {

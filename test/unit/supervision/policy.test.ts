@@ -1,12 +1,12 @@
 import test from "ava"
 import fc from "fast-check"
-import type { ActorRestartPolicy, SupervisionPolicy } from "../../../supervision/actor.ts"
+import type { RestartType, SupervisionPolicy } from "../../../supervision/actor.ts"
 import {
-  defaultSupervisionPolicy,
-  type ActorSupervisorAction,
-  planRestartsAfterActorExit,
-  type SupervisedChildActor,
-  type ActorSupervisorState,
+  defaultPolicy,
+  type SupervisorEffect,
+  onExit,
+  type SupervisedChild,
+  type Supervisor,
 } from "../../../supervision/policy.ts"
 
 const crash = { reason: "crash", error: "boom" } as const
@@ -16,24 +16,24 @@ const middle = { u32: () => 2 ** 31 }
 
 function supervisor(
   policy: Partial<SupervisionPolicy>,
-  children: Record<string, Partial<SupervisedChildActor>>,
-): ActorSupervisorState {
-  const all = Object.entries(children).map(([id, child]): [string, SupervisedChildActor] => [
+  children: Record<string, Partial<SupervisedChild>>,
+): Supervisor {
+  const all = Object.entries(children).map(([id, child]): [string, SupervisedChild] => [
     id,
     { restart: "permanent", failures: 0, readySinceMs: 0, ...child },
   ])
-  return { policy: { ...defaultSupervisionPolicy, ...policy }, children: new Map(all), recentMs: [] }
+  return { policy: { ...defaultPolicy, ...policy }, children: new Map(all), recentMs: [] }
 }
 
 const abc = { a: {}, b: {}, c: {} }
-const started = (ids: string[], afterMs = 20, failures = 1): ActorSupervisorAction => ({
+const started = (ids: string[], afterMs = 20, failures = 1): SupervisorEffect => ({
   kind: "start",
   ids,
   afterMs,
   failures,
 })
 
-const strategies: [SupervisionPolicy["strategy"], string, ActorSupervisorAction[]][] = [
+const strategies: [SupervisionPolicy["strategy"], string, SupervisorEffect[]][] = [
   ["one_for_one", "b", [started(["b"])]],
   ["rest_for_one", "a", [{ kind: "stop", ids: ["c", "b"] }, started(["a", "b", "c"])]],
   ["rest_for_one", "b", [{ kind: "stop", ids: ["c"] }, started(["b", "c"])]],
@@ -43,11 +43,11 @@ const strategies: [SupervisionPolicy["strategy"], string, ActorSupervisorAction[
 ]
 for (const [strategy, id, expected] of strategies) {
   test(`${strategy}: ${id} of a, b, c crashes`, (t) => {
-    t.deepEqual(planRestartsAfterActorExit(supervisor({ strategy }, abc), id, crash, 10, middle)[1], expected)
+    t.deepEqual(onExit(supervisor({ strategy }, abc), id, crash, 10, middle)[1], expected)
   })
 }
 
-const types: [ActorRestartPolicy, "crash" | "normal", boolean][] = [
+const types: [RestartType, "crash" | "normal", boolean][] = [
   ["permanent", "crash", true],
   ["permanent", "normal", true],
   ["transient", "crash", true],
@@ -58,14 +58,14 @@ const types: [ActorRestartPolicy, "crash" | "normal", boolean][] = [
 for (const [restart, reason, again] of types) {
   test(`a ${restart} child that ends by ${reason} is ${again ? "started again" : "forgotten"}`, (t) => {
     const before = supervisor({ strategy: "one_for_all" }, { a: { restart }, b: {} })
-    const [, effects] = planRestartsAfterActorExit(before, "a", reason === "crash" ? crash : normal, 10, middle)
+    const [, effects] = onExit(before, "a", reason === "crash" ? crash : normal, 10, middle)
     t.deepEqual(effects, again ? [{ kind: "stop", ids: ["b"] }, started(["a", "b"])] : [{ kind: "forget", ids: ["a"] }])
   })
 }
 
 test("a temporary sibling that is stopped with the others does not come back", (t) => {
   const before = supervisor({ strategy: "one_for_all" }, { a: {}, b: { restart: "temporary" }, c: {} })
-  t.deepEqual(planRestartsAfterActorExit(before, "a", crash, 10, middle)[1], [
+  t.deepEqual(onExit(before, "a", crash, 10, middle)[1], [
     { kind: "stop", ids: ["c", "b"] },
     { kind: "forget", ids: ["b"] },
     started(["a", "c"]),
@@ -74,34 +74,28 @@ test("a temporary sibling that is stopped with the others does not come back", (
 
 test("the exit of an unknown child changes nothing", (t) => {
   const before = supervisor({}, abc)
-  t.deepEqual(planRestartsAfterActorExit(before, "d", crash, 10, middle), [before, []])
+  t.deepEqual(onExit(before, "d", crash, 10, middle), [before, []])
 })
 
 test("the supervisor gives up exactly when restarts exceed the intensity within the window", (t) => {
   let now = supervisor({ intensity: { restarts: 3, withinMs: 1_000 } }, abc)
   for (const atMs of [0, 400, 800]) {
-    const [next, effects] = planRestartsAfterActorExit(now, "a", crash, atMs, middle)
+    const [next, effects] = onExit(now, "a", crash, atMs, middle)
     t.is(effects[0]?.kind, "start")
     now = next
   }
-  const [, effects] = planRestartsAfterActorExit(now, "b", crash, 999, middle)
+  const [, effects] = onExit(now, "b", crash, 999, middle)
   t.deepEqual(effects, [
     { kind: "give-up", error: "gave up restarting b after more than 3 failures within 1000 ms. Last failure: boom" },
   ])
   // The first has left the window.
-  t.is(planRestartsAfterActorExit(now, "b", crash, 1_000, middle)[1][0]?.kind, "start")
+  t.is(onExit(now, "b", crash, 1_000, middle)[1][0]?.kind, "start")
 })
 
 test("the back-off doubles up to its maximum and starts over after a quiet period", (t) => {
   const policy = { backoff: { minMs: 10, maxMs: 100, jitter: 0 }, intensity: { restarts: 100, withinMs: 500 } }
   const delays = [0, 1, 2, 3, 4, 40].map((failures) => {
-    const [, effects] = planRestartsAfterActorExit(
-      supervisor(policy, { a: { failures, readySinceMs: 100 } }),
-      "a",
-      crash,
-      200,
-      middle,
-    )
+    const [, effects] = onExit(supervisor(policy, { a: { failures, readySinceMs: 100 } }), "a", crash, 200, middle)
     return effects[0]?.kind === "start" ? [effects[0].afterMs, effects[0].failures] : undefined
   })
   t.deepEqual(delays, [
@@ -113,7 +107,7 @@ test("the back-off doubles up to its maximum and starts over after a quiet perio
     [100, 41],
   ])
   const quiet = (readySinceMs: number | undefined, nowMs: number) =>
-    planRestartsAfterActorExit(supervisor(policy, { a: { failures: 3, readySinceMs } }), "a", crash, nowMs, middle)[1]
+    onExit(supervisor(policy, { a: { failures: 3, readySinceMs } }), "a", crash, nowMs, middle)[1]
   t.deepEqual(quiet(100, 600), [started(["a"], 10, 1)])
   t.deepEqual(quiet(100, 599), [started(["a"], 80, 4)])
   // The child never became ready, so it had no quiet period.
@@ -125,7 +119,7 @@ test("jitter stays within its share, and neither input nor children are changed"
     fc.property(fc.nat(0xffffffff), fc.nat(12), (draw, failures) => {
       const before = supervisor({ backoff: { minMs: 10, maxMs: 1_000, jitter: 0.25 } }, { a: { failures }, b: {} })
       const copy = structuredClone(before)
-      const [after, effects] = planRestartsAfterActorExit(before, "a", crash, 10, { u32: () => draw })
+      const [after, effects] = onExit(before, "a", crash, 10, { u32: () => draw })
       const base = Math.min(1_000, 10 * 2 ** failures)
       const [start] = effects
       t.true(start?.kind === "start" && start.afterMs >= base * 0.75 && start.afterMs <= base * 1.25)
@@ -137,5 +131,5 @@ test("jitter stays within its share, and neither input nor children are changed"
 
 test("unlimited intensity stores no restart times", (t) => {
   const before = supervisor({ intensity: { restarts: Number.POSITIVE_INFINITY, withinMs: 1_000 } }, abc)
-  t.deepEqual(planRestartsAfterActorExit(before, "a", crash, 10, middle)[0].recentMs, [])
+  t.deepEqual(onExit(before, "a", crash, 10, middle)[0].recentMs, [])
 })

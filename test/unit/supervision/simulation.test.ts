@@ -3,14 +3,14 @@ import fc from "fast-check"
 import type { PacketSocket } from "../../../common/host-network.ts"
 import type { Actor } from "../../../supervision/actor.ts"
 import type { ActorTreeNode } from "../../../supervision/introspection.ts"
-import { type NetworkSimulator, createSimulator } from "../../../supervision/simulator/environment.ts"
+import { type Simulator, simulate } from "../../../supervision/simulator/environment.ts"
 import { createActorRef, startActorSystem, type ActorSystem } from "../../../supervision/system.ts"
-import type { TcpConnection, BoundUdpSocket, ActorEnvironment } from "../../../supervision/environment.ts"
+import type { TcpConnection, BoundUdpSocket, Environment } from "../../../supervision/environment.ts"
 import { recordingLog } from "../../support/supervision/harness.ts"
 
 const withinMs = 600_000
 
-function systemOn(environment: ActorEnvironment): ActorSystem {
+function systemOn(environment: Environment): ActorSystem {
   return startActorSystem({ name: "simulated", environment, log: recordingLog() })
 }
 
@@ -49,7 +49,7 @@ const hostActor: Actor<{ readonly address: string }, undefined, never> = {
 }
 
 async function greetings(seed: number): Promise<readonly string[]> {
-  const sim = createSimulator(seed, { network: { loss: 0.1 } })
+  const sim = simulate(seed, { network: { loss: 0.1 } })
   const systems = ["a", "b", "c"].map((name) => systemOn(sim.environment(name)))
   systems.forEach((system, at) => {
     system.spawn({ id: "house", actor: hostActor, config: { address: `10.0.0.${at + 1}` } })
@@ -77,7 +77,7 @@ test("the same seed gives the same run, and another seed a different one", async
 })
 
 test("virtual hours pass instantly, and a failed wait names the seed", async (t) => {
-  const sim = createSimulator(42)
+  const sim = simulate(42)
   const environment = sim.environment("a")
   const fired: number[] = []
   environment.timers.after(3_600_000, () => void fired.push(environment.clock.monotonicMs()))
@@ -94,8 +94,8 @@ test("virtual hours pass instantly, and a failed wait names the seed", async (t)
 })
 
 async function openUdp(
-  sim: NetworkSimulator,
-  environment: ActorEnvironment,
+  sim: Simulator,
+  environment: Environment,
   address: string,
   got: string[],
 ): Promise<BoundUdpSocket> {
@@ -106,7 +106,7 @@ async function openUdp(
 }
 
 test("datagrams are subject to partitions, pauses and loss, and a killed host is silent until it restarts", async (t) => {
-  const sim = createSimulator(1)
+  const sim = simulate(1)
   const got: string[] = []
   const a = await openUdp(sim, sim.environment("a"), "0.0.0.0", [])
   await openUdp(sim, sim.environment("b"), "10.0.0.2", got)
@@ -147,7 +147,7 @@ interface Talk {
   readonly events: string[]
   readonly connection: TcpConnection
 }
-function dial(environment: ActorEnvironment, port: number, timeoutMs = 1_000): Talk {
+function dial(environment: Environment, port: number, timeoutMs = 1_000): Talk {
   const events: string[] = []
   const connection = environment.network.connectTcp(
     { address: "10.0.0.2", port, timeoutMs },
@@ -161,7 +161,7 @@ function dial(environment: ActorEnvironment, port: number, timeoutMs = 1_000): T
 }
 
 test("streams stay in order through loss and a short partition, and can be refused, time out or be reset", async (t) => {
-  const sim = createSimulator(2, { network: { loss: 0.3 } })
+  const sim = simulate(2, { network: { loss: 0.3 } })
   const [a, b] = [sim.environment("a"), sim.environment("b")]
   const received: string[] = []
   await b.network.listenTcp(
@@ -207,7 +207,7 @@ test("streams stay in order through loss and a short partition, and can be refus
 })
 
 test("broadcast, unicast and multicast frames are delivered, but not to the sender or over a dead link", (t) => {
-  const sim = createSimulator(3)
+  const sim = simulate(3)
   const received: string[] = []
   const join = (host: string) => {
     const { packets } = sim.environment(host)
@@ -301,7 +301,7 @@ function planned(
   }
 }
 type Blow = "crash" | "late"
-const pause = (environment: ActorEnvironment, ms: number) =>
+const pause = (environment: Environment, ms: number) =>
   new Promise<void>((resolve) => void environment.timers.after(ms, resolve))
 const generous = {
   intensity: { restarts: 10_000, withinMs: 1_000 },
@@ -323,7 +323,7 @@ test("after any crashes, each permanent child runs exactly once, and stop leaves
       fc.array(fc.tuple(fc.nat(200), fc.nat(1_000), fc.constantFrom("crash", "late", "kill")), { maxLength: 20 }),
       fc.nat(),
       async (plan, crashes, seed) => {
-        const sim = createSimulator(seed)
+        const sim = simulate(seed)
         const system = systemOn(sim.environment("a"))
         const alive = new Map<string, number>()
         system.spawn({ id: plan.id, actor: planned(plan, new Map(), alive), config: undefined })

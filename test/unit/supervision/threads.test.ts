@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from "ava"
-import type { Actor, ActorContext, ActorExit } from "../../../supervision/actor.ts"
+import type { Actor, ActorContext, Exit } from "../../../supervision/actor.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { createActorRef } from "../../../supervision/system.ts"
 import { linux } from "../../support/prerequisites.ts"
@@ -13,11 +13,11 @@ const url = new URL("./threads/worker.ts", import.meta.url).href
 interface Seen {
   readonly started: ActorRef<WorkerMessage>[]
   readonly texts: string[]
-  readonly exits: ActorExit[]
+  readonly exits: Exit[]
 }
 type ParentMessage =
   | { readonly started: ActorRef<WorkerMessage> }
-  | { readonly exit: ActorExit }
+  | { readonly exit: Exit }
   | { readonly run: (context: ActorContext<ParentMessage>) => void }
   | string
 

@@ -1,14 +1,10 @@
 import test from "ava"
-import type { HistoryEntryWithReportingDaemon } from "../../../actors/history/merge.ts"
+import type { SourcedHistoryEntry } from "../../../actors/history/merge.ts"
 import { estimatePoolExhaustionMs } from "../../../ui/model/forecast.ts"
 
 const dayMs = 86_400_000
 
-const entry = (
-  days: number,
-  what: "address-assigned" | "address-released",
-  ip: string,
-): HistoryEntryWithReportingDaemon => ({
+const entry = (days: number, what: "address-assigned" | "address-released", ip: string): SourcedHistoryEntry => ({
   atMs: days * dayMs,
   type: what,
   service: `default/of-${ip}`,

@@ -2,7 +2,7 @@ import { once } from "node:events"
 import http from "node:http"
 import path from "node:path"
 import test from "ava"
-import { watchEventHistory } from "../../../ui/model/history.ts"
+import { watchHistory } from "../../../ui/model/history.ts"
 import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 
 test("stopping aborts pending long polls", async (t) => {
@@ -14,7 +14,7 @@ test("stopping aborts pending long polls", async (t) => {
   const at = path.join(temporaryDirectory(), "speaker.sock")
   await once(speaker.listen(at), "listening")
   const find = async () => ({ daemons: [{ name: "node-1", component: "speaker" as const, at }], missing: [] })
-  const past = watchEventHistory(find, () => undefined)
+  const past = watchHistory(find, () => undefined)
   const { socket } = await waiting.promise
   const stoppedMs = performance.now()
   past.stop()

@@ -1,18 +1,14 @@
 import { stripVTControlCharacters } from "node:util"
 import test from "ava"
-import type { ClusterDashboardViewModel, ServiceDashboardViewModel } from "../../../ui/model/view-model.ts"
-import {
-  initialTerminalViewState,
-  type TerminalViewState,
-  applyKeyPressToTerminalView,
-} from "../../../ui/terminal/view-state.ts"
-import { renderTerminalUi, type TerminalDashboardData } from "../../../ui/terminal/screen.ts"
-import { parseKeyPresses } from "../../../ui/terminal/terminal.ts"
+import type { ViewModel, ServiceModel } from "../../../ui/model/view-model.ts"
+import { initialViewState, type ViewState, applyKey } from "../../../ui/terminal/view-state.ts"
+import { renderScreen, type ScreenContent } from "../../../ui/terminal/screen.ts"
+import { parseKeys } from "../../../ui/terminal/terminal.ts"
 import { toTimelineEvents } from "../../../ui/model/events.ts"
-import { assessClusterHealth } from "../../../ui/model/health.ts"
+import { assessHealth } from "../../../ui/model/health.ts"
 import { productionHistory, productionModel } from "../../support/dashboard/production.ts"
 
-const service = (name: string, over: Partial<ServiceDashboardViewModel> = {}): ServiceDashboardViewModel => ({
+const service = (name: string, over: Partial<ServiceModel> = {}): ServiceModel => ({
   key: `default/${name}`,
   addresses: ["192.0.2.1"],
   layer2: ["node-1"],
@@ -20,40 +16,33 @@ const service = (name: string, over: Partial<ServiceDashboardViewModel> = {}): S
   ...over,
 })
 function model(
-  services: readonly ServiceDashboardViewModel[],
-  over: Partial<ClusterDashboardViewModel> & { readErrors?: string[] } = {},
-): ClusterDashboardViewModel {
+  services: readonly ServiceModel[],
+  over: Partial<ViewModel> & { readErrors?: string[] } = {},
+): ViewModel {
   const nodes = ["node-1", "node-2", "node-3"].map((name) => ({ name, addresses: [], speaker: "ready" as const }))
   const parts = { cluster: "production", atMs: 0, nodes, services, pools: [], routers: [], sessions: [], ...over }
   return {
     ...parts,
-    health: assessClusterHealth({ hasReadyController: true, configurationErrors: [], readErrors: [], ...parts }),
+    health: assessHealth({ hasReadyController: true, configurationErrors: [], readErrors: [], ...parts }),
   }
 }
-const screen = (...args: Parameters<typeof renderTerminalUi>) => renderTerminalUi(...args).lines
+const screen = (...args: Parameters<typeof renderScreen>) => renderScreen(...args).lines
 const events = Array.from({ length: 40 }, (_, i) => ({
   atMs: i * 1000,
   severity: "plain" as const,
   text: `event ${i}, described at such length that no terminal of eighty columns has room for all of it`,
 }))
 const usual = { rows: 24, columns: 80 }
-const drawn = (
-  shown: Partial<TerminalDashboardData>,
-  state: TerminalViewState = initialTerminalViewState,
-  size = usual,
-): readonly string[] =>
+const drawn = (shown: Partial<ScreenContent>, state: ViewState = initialViewState, size = usual): readonly string[] =>
   screen({ model: model([service("web")]), events, ...shown }, state, size).map(stripVTControlCharacters)
 const after = (...keys: readonly string[]) =>
-  keys.reduce(
-    (state: TerminalViewState, key) => applyKeyPressToTerminalView(state, key) ?? state,
-    initialTerminalViewState,
-  )
+  keys.reduce((state: ViewState, key) => applyKey(state, key) ?? state, initialViewState)
 
 test("untrusted text cannot move the cursor or add lines", (t) => {
   const wrong = service("web", { layer2: ["\x1b[2Jnode-1"], problem: "no address:\nthe pool\tis full" })
   const lines = screen(
     { model: model([wrong], { readErrors: ["services:\nforbidden"], cluster: "\x1b]0;x\x07prod" }), events },
-    initialTerminalViewState,
+    initialViewState,
     usual,
   ).map(stripColors)
   t.is(lines.length, usual.rows)
@@ -68,12 +57,12 @@ const stripColors = (line: string): string => line.replaceAll(/\p{Cc}\[\d+m/gu, 
 
 test("scrolling stops at the end of the list, and one key moves back", (t) => {
   const many = model(Array.from({ length: 60 }, (_, i) => service(`web-${i + 10}`)))
-  const first = (state: TerminalViewState) => drawn({ model: many }, state).find((line) => line.includes("web-"))
+  const first = (state: ViewState) => drawn({ model: many }, state).find((line) => line.includes("web-"))
   const end = after(...Array.from({ length: 30 }, () => "page-down"))
-  const within = { ...end, from: renderTerminalUi({ model: many, events }, end, usual).from }
+  const within = { ...end, from: renderScreen({ model: many, events }, end, usual).from }
   t.is(first(within), first(end))
-  t.not(first(applyKeyPressToTerminalView(within, "up") ?? within), first(end))
-  t.is(renderTerminalUi({ model: model([service("web")]), events }, end, usual).from, 0)
+  t.not(first(applyKey(within, "up") ?? within), first(end))
+  t.is(renderScreen({ model: model([service("web")]), events }, end, usual).from, 0)
 })
 
 test("the screen fits the terminal with any content", (t) => {
@@ -94,12 +83,7 @@ test("the screen fits the terminal with any content", (t) => {
   const models = [undefined, model([]), model(many, { nodes, readErrors: ["cannot list pods: forbidden"] })]
   for (const size of sizes)
     for (const one of models)
-      for (const state of [
-        initialTerminalViewState,
-        after("?"),
-        after("page-down", "down"),
-        after("/", "w", "e", "b"),
-      ]) {
+      for (const state of [initialViewState, after("?"), after("page-down", "down"), after("/", "w", "e", "b")]) {
         const lines = drawn({ model: one }, state, size)
         t.is(lines.length, size.rows)
         t.deepEqual(
@@ -123,7 +107,7 @@ test("announcing nodes and problems are shown and can be filtered", (t) => {
   t.regex(drawn(shown)[0] ?? "", /^troupe top {2}production +1 problem$/)
   t.true(drawn(shown).some((line) => /^default +web +192\.0\.2\.1 +node-1 /.test(line)))
   t.true(drawn(shown).some((line) => /^! default\/shop: no node announces it$/.test(line)))
-  const names = (state: TerminalViewState) =>
+  const names = (state: ViewState) =>
     drawn(shown, state).flatMap((line) => /^default +(web|shop) /.exec(line)?.[1] ?? [])
   t.deepEqual(drawn(shown, after("p")).slice(3, 6), ["PROBLEMS", "! default/shop: no node announces it", ""])
   t.deepEqual(names(after("/", "W", "e")), ["web"])
@@ -135,21 +119,21 @@ test("scrolling ends at the last Service", (t) => {
   const services = Array.from({ length: 100 }, (_, i) => service(`web-${i}`))
   const shown = { model: model(services) }
   t.true(drawn(shown)[3]?.includes("NAME (1-"))
-  const end = drawn(shown, { ...initialTerminalViewState, from: 10_000 })
+  const end = drawn(shown, { ...initialViewState, from: 10_000 })
   t.regex(end[3] ?? "", /NAME \(\d+-100\/100\) /)
   t.true(end.some((line) => line.includes("web-99 ")))
 })
 
 test("tenant-supplied text cannot control the terminal", (t) => {
   const problem = "\x1b[2Jgone"
-  const lines = screen({ model: model([service("web", { problem })]), events: [] }, initialTerminalViewState, usual)
+  const lines = screen({ model: model([service("web", { problem })]), events: [] }, initialViewState, usual)
   t.false(lines.join("").includes("\x1b[2J"))
 })
 
 test("keys that arrive in one chunk are all handled, and escape sequences are named", (t) => {
-  t.deepEqual(parseKeyPresses("ks?"), ["k", "s", "?"])
-  t.deepEqual(parseKeyPresses("\x1b[Aq\x1b[6~\x1b"), ["up", "q", "page-down", "escape"])
-  t.deepEqual(parseKeyPresses("\x1b[17~é\r"), ["é", "enter"])
+  t.deepEqual(parseKeys("ks?"), ["k", "s", "?"])
+  t.deepEqual(parseKeys("\x1b[Aq\x1b[6~\x1b"), ["up", "q", "page-down", "escape"])
+  t.deepEqual(parseKeys("\x1b[17~é\r"), ["é", "enter"])
 })
 
 test("with 150 Services at 80 columns, problems come first and whole, and a failover is one line", (t) => {
@@ -177,5 +161,5 @@ test("data that cannot be read is never reported as free of problems", (t) => {
 
 test("the lab's banner is whole at 80 columns, also in the help", (t) => {
   const banner = ["Web page: http://127.0.0.1:39437/#token=0123456789abcdef"]
-  for (const state of [initialTerminalViewState, after("?")]) t.is(drawn({ banner }, state).at(-2), banner[0])
+  for (const state of [initialViewState, after("?")]) t.is(drawn({ banner }, state).at(-2), banner[0])
 })

@@ -1,6 +1,6 @@
 import http from "node:http"
 import test from "ava"
-import { rejectUnauthorizedDashboardRequest } from "../../../ui/web/guard.ts"
+import { authorizeRequest } from "../../../ui/web/guard.ts"
 import { serveDashboard } from "../../../ui/web/server.ts"
 import { noContent } from "../../support/dashboard/no-content.ts"
 
@@ -17,7 +17,7 @@ test("on port 80, a Host header without the port is accepted", (t) => {
   const status = (port: number, host: string, origin = "") => {
     const header = (name: string) => ({ host, origin, authorization: "Bearer x" })[name] ?? ""
     const head = { method: "GET", path: "/api/model", query: new URLSearchParams(), isLocal: true, header }
-    return rejectUnauthorizedDashboardRequest(head, port, "x")?.status
+    return authorizeRequest(head, port, "x")?.status
   }
   t.is(status(80, "127.0.0.1"), undefined)
   t.is(status(80, "127.0.0.1", "http://127.0.0.1"), undefined)

@@ -1,9 +1,9 @@
 import test from "ava"
-import { createKubernetesObjectMap } from "../../../admin/manifests/objects.ts"
-import { Layer2FailoverTracker } from "../../../ui/model/takeovers.ts"
-import type { Layer2AnnouncingNode } from "../../../ui/model/takeovers.ts"
-import { buildClusterViewModel } from "../../../ui/model/build-view-model.ts"
-import type { JsonObject } from "../../../kubernetes/client/json.ts"
+import { createObjectSet } from "../../../admin/manifests/objects.ts"
+import { TakeoverTracker } from "../../../ui/model/takeovers.ts"
+import type { Layer2Announcer } from "../../../ui/model/takeovers.ts"
+import { buildViewModel } from "../../../ui/model/build-view-model.ts"
+import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
 
 const installNamespace = "metallb-system"
 
@@ -38,9 +38,9 @@ const session = (bgpStatus: string): JsonObject => ({
 
 const rules = { cluster: "test", installNamespace, loadBalancerClass: "", atMs: 0, subnets: new Map() }
 
-function seen(objects: readonly JsonObject[], answering: ReadonlyMap<string, Layer2AnnouncingNode> = new Map()) {
+function seen(objects: readonly JsonObject[], answering: ReadonlyMap<string, Layer2Announcer> = new Map()) {
   const all = [node("node-1"), node("node-2"), speaker("node-2", true), ...objects]
-  return buildClusterViewModel(createKubernetesObjectMap(all, installNamespace), { ...rules, answering }).services[0]
+  return buildViewModel(createObjectSet(all, installNamespace), { ...rules, answering }).services[0]
 }
 
 test("the model gives the reason why a Service is unreachable", (t) => {
@@ -60,7 +60,7 @@ test("the model gives the reason why a Service is unreachable", (t) => {
 })
 
 test("a take-over is shown before its status object is written", (t) => {
-  const moves = new Layer2FailoverTracker(() => undefined)
+  const moves = new TakeoverTracker(() => undefined)
   const objects = [speaker("node-1", false), addressed, status("ServiceL2Status", { node: "node-1" })]
   const by = { component: "speaker", by: "node-2" } as const
   moves.record([{ ...by, atMs: 1, type: "taken-over", ips: ["192.0.2.200"], from: "node-1", reason: "it died" }])
@@ -88,7 +88,7 @@ test("nodes with addresses in one subnet share a segment, regardless of their ot
     ["node-3", ["10.0.2.0/24"]],
     ["node-4", ["10.0.3.1/32"]],
   ])
-  const { nodes } = buildClusterViewModel(createKubernetesObjectMap(objects, installNamespace), {
+  const { nodes } = buildViewModel(createObjectSet(objects, installNamespace), {
     ...rules,
     answering: new Map(),
     subnets,
@@ -119,7 +119,7 @@ test("a powered-off node is shown as down while Kubernetes still reports it as R
   const names = ["node-1", "node-2", "node-3"]
   const cluster = names.flatMap((name) => [node(name), speaker(name, true)])
   const speakers = (...reports: readonly JsonObject[]) =>
-    buildClusterViewModel(createKubernetesObjectMap([...cluster, ...reports], installNamespace), {
+    buildViewModel(createObjectSet([...cluster, ...reports], installNamespace), {
       ...rules,
       answering: new Map(),
     }).nodes.map((one) => one.speaker)

@@ -11,7 +11,7 @@ function readToken(): string {
 const token = readToken()
 
 /** A failed request, with a message for the user. */
-export class DashboardApiError extends Error {
+export class RequestError extends Error {
   /** True if a retry cannot succeed because the token is invalid. */
   readonly isFinal: boolean
 
@@ -21,15 +21,15 @@ export class DashboardApiError extends Error {
   }
 }
 
-/** Returns the message to show for an error of `requestDashboardApi`. */
-export const describeDashboardApiError = (thrown: unknown): string =>
-  thrown instanceof DashboardApiError ? thrown.message : "Cannot read the response of the dashboard server."
+/** Returns the message to show for an error of `requestApi`. */
+export const describeRequestError = (thrown: unknown): string =>
+  thrown instanceof RequestError ? thrown.message : "Cannot read the response of the dashboard server."
 
 /**
  * Calls the dashboard's API. Returns undefined for 204 No Content.
- * @throws {DashboardApiError} if the request fails.
+ * @throws {RequestError} if the request fails.
  */
-export async function requestDashboardApi<T>(path: string, body?: string): Promise<T | undefined> {
+export async function requestApi<T>(path: string, body?: string): Promise<T | undefined> {
   let response: Response
   try {
     response = await fetch(`/api/${path}`, {
@@ -37,11 +37,11 @@ export async function requestDashboardApi<T>(path: string, body?: string): Promi
       ...(body !== undefined && { method: "POST", body }),
     })
   } catch {
-    throw new DashboardApiError("Disconnected. Is troupe dashboard still running?")
+    throw new RequestError("Disconnected. Is troupe dashboard still running?")
   }
   if (response.status === 204) return undefined
   if (response.ok) return (await response.json()) as T
   if (response.status === 401)
-    throw new DashboardApiError("This URL has expired. Open the latest URL that troupe dashboard printed.", true)
-  throw new DashboardApiError((await response.text()).trim() || `HTTP ${response.status}`)
+    throw new RequestError("This URL has expired. Open the latest URL that troupe dashboard printed.", true)
+  throw new RequestError((await response.text()).trim() || `HTTP ${response.status}`)
 }

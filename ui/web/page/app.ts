@@ -1,15 +1,15 @@
 import { html } from "htm/preact"
 import { useEffect } from "preact/hooks"
-import type { ClusterDashboardViewModel } from "../../model/view-model.ts"
-import { ServiceDetailsPanel, useServiceExplanationFromApi } from "./details.ts"
-import { useLiveDashboardState } from "./follow.ts"
+import type { ViewModel } from "../../model/view-model.ts"
+import { ServiceDetailsPanel, useExplanation } from "./details.ts"
+import { useCluster } from "./follow.ts"
 import { RecentEvents } from "./events.ts"
-import { ClusterMapView } from "./map.ts"
-import { toDashboardHref, useDashboardUrlLocation } from "./route.ts"
-import { ManifestPreviewView } from "./plan.ts"
+import { MapView } from "./map.ts"
+import { toHref, useRoute } from "./route.ts"
+import { PlanView } from "./plan.ts"
 import { PoolsView } from "./pools.ts"
 import { ServicesView } from "./services.ts"
-import { BgpSessionsView } from "./sessions.ts"
+import { SessionsView } from "./sessions.ts"
 import { TimelineView } from "./timeline.ts"
 import { HealthSummary, ProblemList } from "./health.ts"
 
@@ -23,13 +23,13 @@ const views = [
 ] as const
 
 /** The root component: header, navigation, the selected view, and the details of a Service. */
-export function DashboardApp() {
-  const { model, changes, lost, report } = useLiveDashboardState()
-  const place = useDashboardUrlLocation()
+export function App() {
+  const { model, changes, lost, report } = useCluster()
+  const place = useRoute()
   const { service } = place
   const view = views.find(({ id }) => id === place.view)?.id ?? "map"
   const serviceModel = model?.services.find(({ key }) => key === service)
-  const explanation = useServiceExplanationFromApi(serviceModel)
+  const explanation = useExplanation(serviceModel)
   useKeys(view)
   useEffect(() => {
     document.title = `${model === undefined ? "" : `${model.cluster}: `}${view} · Troupe`
@@ -40,7 +40,7 @@ export function DashboardApp() {
     switch (view) {
       case "map":
         return html`
-          <${ClusterMapView} ...${{ model, report, view }} selected=${service} order=${explanation?.order} />
+          <${MapView} ...${{ model, report, view }} selected=${service} order=${explanation?.order} />
           <${RecentEvents} changes=${changes} />
         `
       case "services":
@@ -48,11 +48,11 @@ export function DashboardApp() {
       case "pools":
         return html`<${PoolsView} model=${model} />`
       case "sessions":
-        return html`<${BgpSessionsView} model=${model} />`
+        return html`<${SessionsView} model=${model} />`
       case "timeline":
         return html`<${TimelineView} model=${model} selected=${service} />`
       case "plan":
-        return html`<${ManifestPreviewView} model=${model} />`
+        return html`<${PlanView} model=${model} />`
     }
   }
 
@@ -66,7 +66,7 @@ export function DashboardApp() {
     <nav aria-label="Views">
       ${views.map(
         ({ id, name }, i) =>
-          html`<a href=${toDashboardHref({ view: id })} aria-current=${id === view ? "page" : undefined} title=${`Key ${i + 1}`}>
+          html`<a href=${toHref({ view: id })} aria-current=${id === view ? "page" : undefined} title=${`Key ${i + 1}`}>
             ${name}<small>${model && formatViewCount(id, model)}</small>
           </a>`,
       )}
@@ -80,7 +80,7 @@ export function DashboardApp() {
   `
 }
 
-function formatViewCount(view: string, { services, pools, sessions }: ClusterDashboardViewModel): string {
+function formatViewCount(view: string, { services, pools, sessions }: ViewModel): string {
   if (view === "services") return services.length.toLocaleString("en")
   if (view === "pools") return String(pools.length)
   if (view === "sessions") return sessions.length.toLocaleString("en")
@@ -93,16 +93,16 @@ function useKeys(view: string): void {
     const onKeyDown = (event: KeyboardEvent) => {
       if (event.ctrlKey || event.metaKey || event.altKey) return
       if (event.key === "Escape") {
-        location.hash = toDashboardHref({ view })
+        location.hash = toHref({ view })
         return
       }
       if (event.target instanceof Element && event.target.matches("input[type=search], textarea")) return
       const wanted = views[Number(event.key) - 1]
-      if (wanted !== undefined) location.hash = toDashboardHref({ view: wanted.id })
+      if (wanted !== undefined) location.hash = toHref({ view: wanted.id })
       if (event.key !== "/") return
       event.preventDefault()
       if (view === "services") document.querySelector<HTMLInputElement>("input[type=search]")?.focus()
-      else location.hash = toDashboardHref({ view: "services" })
+      else location.hash = toHref({ view: "services" })
     }
     addEventListener("keydown", onKeyDown)
     return () => removeEventListener("keydown", onKeyDown)

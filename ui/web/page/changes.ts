@@ -1,27 +1,23 @@
-import type {
-  DashboardTimelineEvent,
-  ClusterDashboardViewModel,
-  ServiceDashboardViewModel,
-} from "../../model/view-model.ts"
+import type { TimelineEvent, ViewModel, ServiceModel } from "../../model/view-model.ts"
 
 /** A change in the cluster that the dashboard detects by comparing two consecutive snapshots of the cluster's state. */
-export interface DetectedClusterChange extends DashboardTimelineEvent {
+export interface TimelineChange extends TimelineEvent {
   /** A summary such as "Services moved from node-1". Changes with the same summary are merged into one event. */
   readonly group?: string
   readonly count?: number
 }
 
-type ChangeText = Omit<DetectedClusterChange, "atMs" | "service">
+type ChangeText = Omit<TimelineChange, "atMs" | "service">
 
 const mergeWithinMs = 10_000
 const maxChanges = 200
 const maxDetails = 50
 
 /** Adds cluster changes to the dashboard's list, newest first. Related changes, such as those of one failover, form one item. */
-export function addChangesToDashboardEventList(
-  known: readonly DetectedClusterChange[],
-  added: readonly DetectedClusterChange[],
-): readonly DetectedClusterChange[] {
+export function mergeChanges(
+  known: readonly TimelineChange[],
+  added: readonly TimelineChange[],
+): readonly TimelineChange[] {
   const merged = [...known]
   for (const change of added.toReversed()) {
     const { group, atMs, severity, text } = change
@@ -39,12 +35,9 @@ export function addChangesToDashboardEventList(
 }
 
 /** Lists the changes to Services, nodes and BGP sessions between two versions of the dashboard's view model, newest first. */
-export function diffViewModels(
-  before: ClusterDashboardViewModel,
-  after: ClusterDashboardViewModel,
-): readonly DetectedClusterChange[] {
+export function diffViewModels(before: ViewModel, after: ViewModel): readonly TimelineChange[] {
   const { atMs } = after
-  const changes: DetectedClusterChange[] = []
+  const changes: TimelineChange[] = []
   // An unchanged Service is the same object in both view models, so comparing references is enough.
   const [known, now] = [new Set(before.services), new Set(after.services)]
   const services = new Map(before.services.flatMap((other) => (now.has(other) ? [] : [[other.key, other] as const])))
@@ -61,8 +54,8 @@ export function diffViewModels(
 }
 
 function* diffService(
-  old: ServiceDashboardViewModel | undefined,
-  { key, addresses, layer2, takeoverReason: reason, problem }: ServiceDashboardViewModel,
+  old: ServiceModel | undefined,
+  { key, addresses, layer2, takeoverReason: reason, problem }: ServiceModel,
 ): Iterable<ChangeText> {
   const previous = old?.addresses ?? []
   const assigned = addresses.filter((ip) => !previous.includes(ip))
@@ -92,7 +85,7 @@ function* diffService(
     yield { severity: "bad", group: `Services: ${problem}`, text: `${key}: ${problem}` }
 }
 
-function* diffNodes(before: ClusterDashboardViewModel, after: ClusterDashboardViewModel): Iterable<ChangeText> {
+function* diffNodes(before: ViewModel, after: ViewModel): Iterable<ChangeText> {
   const speakers = new Map(before.nodes.map(({ name, speaker }) => [name, speaker]))
   for (const { name, speaker } of after.nodes) {
     const old = speakers.get(name)
@@ -103,7 +96,7 @@ function* diffNodes(before: ClusterDashboardViewModel, after: ClusterDashboardVi
   }
 }
 
-function* diffSessions(before: ClusterDashboardViewModel, after: ClusterDashboardViewModel): Iterable<ChangeText> {
+function* diffSessions(before: ViewModel, after: ViewModel): Iterable<ChangeText> {
   const sessions = new Map(before.sessions.map(({ node, router, up }) => [`${node} ${router}`, up]))
   for (const { node, router, up, lastError: reason } of after.sessions) {
     if (sessions.get(`${node} ${router}`) === up) continue

@@ -1,11 +1,11 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
-import type { ServiceDashboardViewModel } from "../../model/view-model.ts"
-import { formatShortServiceName } from "./format.ts"
-import { toDashboardHref } from "./route.ts"
+import type { ServiceModel } from "../../model/view-model.ts"
+import { formatShortName } from "./format.ts"
+import { toHref } from "./route.ts"
 
 /** The Services that the dashboard's cluster map highlights, and how much detail the map shows. */
-export interface TopologyDiagramDisplayOptions {
+export interface ServiceFocus {
   /** The ID of the open dashboard tab, such as `map`. Clicking a Service shows its details without leaving this tab. */
   readonly view: string
   /** The `namespace/name` of the Service whose details are open. */
@@ -17,17 +17,17 @@ export interface TopologyDiagramDisplayOptions {
 }
 
 interface AddressesProps {
-  readonly services: readonly ServiceDashboardViewModel[]
-  readonly focus: TopologyDiagramDisplayOptions
+  readonly services: readonly ServiceModel[]
+  readonly focus: ServiceFocus
   readonly protocol: "layer 2" | "BGP"
   /** The name of the node or router whose card shows this list of Service addresses. */
-  readonly nodeOrRouterName: string
+  readonly owner: string
 }
 
 const maxChips = 100
 
 /** Shows the Service addresses of a node or router. A collapsed list shows only the addresses of highlighted Services. */
-export function ServiceAddressList({ services, focus, protocol, nodeOrRouterName }: AddressesProps) {
+export function AddressChips({ services, focus, protocol, owner }: AddressesProps) {
   const [isExpanded, setExpanded] = useState(false)
   const isHighlighted = (key: string) => key === focus.selected || focus.highlighted?.has(key) === true
   const all = services.flatMap(({ key, addresses, problem }) => addresses.map((ip) => ({ key, ip, problem })))
@@ -47,15 +47,15 @@ export function ServiceAddressList({ services, focus, protocol, nodeOrRouterName
           <a
             key=${`${ip} ${key}`}
             class=${`chip ${problem === undefined ? "" : "bad"} ${isHighlighted(key) ? "selected" : ""}`}
-            href=${toDashboardHref({ view: focus.view, service: key })}
+            href=${toHref({ view: focus.view, service: key })}
             data-ip=${ip}
             title=${problem ?? key}
           >
-            <b class="mono">${ip}</b><span>${formatShortServiceName(key)}</span>
+            <b class="mono">${ip}</b><span>${formatShortName(key)}</span>
           </a>
         `,
       )}
-      ${shown.length > maxChips && html`<a class="more" href=${toDashboardHref({ view: "services", search: nodeOrRouterName })}>Show all</a>`}
+      ${shown.length > maxChips && html`<a class="more" href=${toHref({ view: "services", search: owner })}>Show all</a>`}
     </div>
   `
 }

@@ -1,28 +1,22 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
-import type { ServiceIpAndAnnouncementExplanation } from "../../../admin/planning/explain.ts"
-import type {
-  TroubleshootingAdvice,
-  ServiceReachabilityDiagnosis,
-  ServiceTroubleshootingStep,
-} from "../../../diagnosis/diagnosis.ts"
-import type { DashboardEventTimeline, ServiceDashboardViewModel } from "../../model/view-model.ts"
+import type { ServiceExplanation } from "../../../admin/planning/explain.ts"
+import type { Advice, Diagnosis, DiagnosisStep } from "../../../diagnosis/diagnosis.ts"
+import type { Timeline, ServiceModel } from "../../model/view-model.ts"
 
-import { useApiRequest } from "./use-request.ts"
-import { toDashboardHref } from "./route.ts"
-import { TimelineEventItem } from "./events.ts"
+import { useRequest } from "./use-request.ts"
+import { toHref } from "./route.ts"
+import { EventItem } from "./events.ts"
 
-type ExplanationWithFailoverOrder = ServiceIpAndAnnouncementExplanation & {
+type RankedExplanation = ServiceExplanation & {
   /** The nodes that can announce the Service by layer 2, in failover order. The announcing node comes first. */
   readonly order: readonly string[]
 }
 
 /** Fetches the explanation of why a Service has its addresses and announcing nodes. Fetches it again when the Service changes. */
-export function useServiceExplanationFromApi(
-  serviceModel: ServiceDashboardViewModel | undefined,
-): ExplanationWithFailoverOrder | undefined {
+export function useExplanation(serviceModel: ServiceModel | undefined): RankedExplanation | undefined {
   const path = serviceModel && `explanation?service=${encodeURIComponent(serviceModel.key)}`
-  const { answer: explained } = useApiRequest<ServiceIpAndAnnouncementExplanation | null>(path, {
+  const { answer: explained } = useRequest<ServiceExplanation | null>(path, {
     state: JSON.stringify(serviceModel),
   })
   if (serviceModel === undefined || !explained) return undefined
@@ -33,16 +27,16 @@ export function useServiceExplanationFromApi(
 interface DetailsProps {
   readonly service: string
   /** The Service to show. Absent if it does not exist. */
-  readonly serviceModel?: ServiceDashboardViewModel
+  readonly serviceModel?: ServiceModel
   readonly view: string
-  readonly explanation?: ExplanationWithFailoverOrder
+  readonly explanation?: RankedExplanation
 }
 
 /** Shows the addresses, explanation, diagnosis and events of one Service. */
 export function ServiceDetailsPanel({ service, serviceModel, view, explanation }: DetailsProps) {
   return html`
     <aside class="details" aria-label=${`Service ${service}`}>
-      <a class="close" href=${toDashboardHref({ view })} aria-label="Close">✕</a>
+      <a class="close" href=${toHref({ view })} aria-label="Close">✕</a>
       <h2>${service}</h2>
       ${serviceModel === undefined && html`<p class="muted">There is no LoadBalancer Service with this name.</p>`}
       ${serviceModel && html`<${ServiceSummary} serviceModel=${serviceModel} next=${explanation?.order.slice(serviceModel.layer2.length)} />`}
@@ -57,7 +51,7 @@ function ServiceSummary({
   serviceModel,
   next,
 }: {
-  readonly serviceModel: ServiceDashboardViewModel
+  readonly serviceModel: ServiceModel
   readonly next?: readonly string[]
 }) {
   const { addresses, pool, layer2, bgp, problem } = serviceModel
@@ -83,7 +77,7 @@ function ServiceSummary({
   `
 }
 
-function ExplanationPanel({ explanation }: { readonly explanation: ExplanationWithFailoverOrder }) {
+function ExplanationPanel({ explanation }: { readonly explanation: RankedExplanation }) {
   const { addresses, allocation, announcements, sharesWith } = explanation
   return html`
     <details open>
@@ -114,7 +108,7 @@ function ExplanationPanel({ explanation }: { readonly explanation: ExplanationWi
 
 /** Lists the latest events of a Service. */
 function ServiceEvents({ service }: { readonly service: string }) {
-  const { answer: past } = useApiRequest<DashboardEventTimeline>(`past?subject=${encodeURIComponent(service)}`, {
+  const { answer: past } = useRequest<Timeline>(`past?subject=${encodeURIComponent(service)}`, {
     everyMs: 2_000,
   })
   if (past === undefined || past.events.length === 0) return null
@@ -122,7 +116,7 @@ function ServiceEvents({ service }: { readonly service: string }) {
     <section class="events">
       <h3>Events</h3>
       <ol>
-        ${past.events.slice(0, 10).map((event) => html`<${TimelineEventItem} event=${event} />`)}
+        ${past.events.slice(0, 10).map((event) => html`<${EventItem} event=${event} />`)}
       </ol>
     </section>
   `
@@ -136,7 +130,7 @@ function DiagnosisPanel({ service }: { readonly service: string }) {
   const [from, setFrom] = useState("")
   const [client, setClient] = useState("")
   const query = new URLSearchParams({ service, from: client, attempt: String(attempt) })
-  const { answer: found, failure } = useApiRequest<ServiceReachabilityDiagnosis | null>(`diagnosis?${query}`)
+  const { answer: found, failure } = useRequest<Diagnosis | null>(`diagnosis?${query}`)
   const isBusy = found === undefined && failure === undefined
   const submit = (event: Event) => {
     event.preventDefault()
@@ -162,7 +156,7 @@ function DiagnosisPanel({ service }: { readonly service: string }) {
   `
 }
 
-const renderAdvice = (title: string, items: readonly TroubleshootingAdvice[]) => html`
+const renderAdvice = (title: string, items: readonly Advice[]) => html`
   ${items.length > 0 && html`<h4>${title}</h4>`}
   ${items.map(
     ({ text, run }) =>
@@ -173,13 +167,13 @@ const renderAdvice = (title: string, items: readonly TroubleshootingAdvice[]) =>
 function DiagnosisResult({
   diagnosis: { state, line, steps, evidence, candidates, fix, warnings },
 }: {
-  readonly diagnosis: ServiceReachabilityDiagnosis
+  readonly diagnosis: Diagnosis
 }) {
   return html`
     <p class=${`verdict ${state === "works" ? "good" : state === "broken" ? "bad" : ""}`}>${line}</p>
     <ol class="steps">
       ${steps.map(
-        ({ step, result, text }: ServiceTroubleshootingStep) => html`
+        ({ step, result, text }: DiagnosisStep) => html`
           <li>
             <i class=${`mark ${resultClasses[result]}`} role="img" aria-label=${result}></i>
             <b>${step}</b><span>${text}</span>

@@ -1,7 +1,7 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
-import type { LabFaultInjectionAction } from "../../model/view-model.ts"
-import { requestDashboardApi, type DashboardApiError } from "./api.ts"
+import type { InjectableFault } from "../../model/view-model.ts"
+import { requestApi, type RequestError } from "./api.ts"
 
 const names = {
   speaker: { break: "Kill speaker", restore: "Start speaker" },
@@ -11,22 +11,17 @@ const names = {
 
 interface ExperimentsProps {
   /** The faults that can be injected on one node. */
-  readonly experiments: readonly LabFaultInjectionAction[]
+  readonly experiments: readonly InjectableFault[]
   readonly report: (text: string) => void
 }
 
 /** Shows the buttons that inject and repair faults in the local test cluster (`troupe lab`). */
-export function FaultInjectionButtons({ experiments, report }: ExperimentsProps) {
+export function ExperimentButtons({ experiments, report }: ExperimentsProps) {
   const [isBusy, setBusy] = useState(false)
-  const change = async (experiment: LabFaultInjectionAction) => {
+  const change = async (experiment: InjectableFault) => {
     setBusy(true)
     const wanted = JSON.stringify({ ...experiment, isBroken: !experiment.isBroken })
-    report(
-      await requestDashboardApi<string>("experiment", wanted).then(
-        String,
-        (thrown) => (thrown as DashboardApiError).message,
-      ),
-    )
+    report(await requestApi<string>("experiment", wanted).then(String, (thrown) => (thrown as RequestError).message))
     setBusy(false)
   }
   return html`

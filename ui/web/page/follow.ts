@@ -1,17 +1,17 @@
 import { useEffect, useState } from "preact/hooks"
-import type { ClusterDashboardViewModel, ClusterViewModelUpdate } from "../../model/view-model.ts"
-import { requestDashboardApi, DashboardApiError, describeDashboardApiError } from "./api.ts"
-import { type DetectedClusterChange, diffViewModels, addChangesToDashboardEventList } from "./changes.ts"
+import type { ViewModel, ViewModelUpdate } from "../../model/view-model.ts"
+import { requestApi, RequestError, describeRequestError } from "./api.ts"
+import { type TimelineChange, diffViewModels, mergeChanges } from "./changes.ts"
 
 interface DashboardState {
-  readonly model?: ClusterDashboardViewModel
+  readonly model?: ViewModel
   /** The changes in the cluster since the dashboard was opened, newest first. */
-  readonly changes: readonly DetectedClusterChange[]
+  readonly changes: readonly TimelineChange[]
   /** The error message while the dashboard has no connection to its server. */
   readonly lost?: string
 }
 
-export interface LiveDashboardState extends DashboardState {
+export interface LiveCluster extends DashboardState {
   /** Adds a message to the dashboard's list of recent events. */
   readonly report: (text: string) => void
 }
@@ -19,7 +19,7 @@ export interface LiveDashboardState extends DashboardState {
 const retryMs = 1_000
 
 /** Keeps the view model up to date by long polling. */
-export function useLiveDashboardState(): LiveDashboardState {
+export function useCluster(): LiveCluster {
   const [followed, setFollowed] = useState<DashboardState>({ changes: [] })
   useEffect(() => {
     void run(setFollowed)
@@ -36,17 +36,17 @@ async function run(set: (change: (before: DashboardState) => DashboardState) => 
   let known = ""
   for (;;) {
     try {
-      const update = await requestDashboardApi<ClusterViewModelUpdate>(`model?known=${known}`)
+      const update = await requestApi<ViewModelUpdate>(`model?known=${known}`)
       if (update !== undefined) known = update.version
       set(({ model: before, changes }) => {
         if (update === undefined) return { changes, ...(before && { model: before }) }
         const model = applyUpdate(before, update)
         const added = before === undefined ? [] : diffViewModels(before, model)
-        return { model, changes: addChangesToDashboardEventList(changes, added) }
+        return { model, changes: mergeChanges(changes, added) }
       })
     } catch (thrown) {
-      set((before) => ({ ...before, lost: describeDashboardApiError(thrown) }))
-      if (thrown instanceof DashboardApiError && thrown.isFinal) return
+      set((before) => ({ ...before, lost: describeRequestError(thrown) }))
+      if (thrown instanceof RequestError && thrown.isFinal) return
       // Forget the last known data version, because the server may have restarted.
       // The next request then fetches all data.
       known = ""
@@ -56,11 +56,8 @@ async function run(set: (change: (before: DashboardState) => DashboardState) => 
 }
 
 /** Returns the view model with an update applied. The objects of unchanged parts are reused. */
-function applyUpdate(
-  before: ClusterDashboardViewModel | undefined,
-  { isFull, model, services, removed }: ClusterViewModelUpdate,
-): ClusterDashboardViewModel {
-  if (isFull || before === undefined) return { ...(model as ClusterDashboardViewModel), services }
+function applyUpdate(before: ViewModel | undefined, { isFull, model, services, removed }: ViewModelUpdate): ViewModel {
+  if (isFull || before === undefined) return { ...(model as ViewModel), services }
   if (services.length + removed.length === 0) return { ...before, ...model }
   const changed = new Map(services.map((service) => [service.key, service]))
   const left = new Set(removed)

@@ -26,4 +26,4 @@ export function formatTimeSpan(ms: number): string {
 }
 
 /** Omits the namespace `default` from a Service's key. */
-export const formatShortServiceName = (key: string): string => key.replace(/^default\//, "")
+export const formatShortName = (key: string): string => key.replace(/^default\//, "")

@@ -1,14 +1,14 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
-import type { ClusterHealth, ClusterHealthSummaryItem } from "../../model/view-model.ts"
-import { toDashboardHref } from "./route.ts"
-import { unhealthyServicesSearchTerm as onlyProblems } from "./services.ts"
+import type { ClusterHealth, HealthItem } from "../../model/view-model.ts"
+import { toHref } from "./route.ts"
+import { problemSearchTerm as onlyProblems } from "./services.ts"
 
 const maxCollapsed = 5
 
-function toItemHref({ view, service, severity }: ClusterHealthSummaryItem): string {
-  if (service !== undefined) return toDashboardHref({ view: "map", service })
-  return toDashboardHref(view === "services" && severity === "bad" ? { view, search: onlyProblems } : { view })
+function toItemHref({ view, service, severity }: HealthItem): string {
+  if (service !== undefined) return toHref({ view: "map", service })
+  return toHref(view === "services" && severity === "bad" ? { view, search: onlyProblems } : { view })
 }
 
 /** Shows the cluster's overall health and key figures in the dashboard's header. */

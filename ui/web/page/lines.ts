@@ -1,6 +1,6 @@
 import { html } from "htm/preact"
 import { useLayoutEffect, useRef, useState } from "preact/hooks"
-import type { ServiceDashboardViewModel, BgpSessionDashboardViewModel } from "../../model/view-model.ts"
+import type { ServiceModel, SessionModel } from "../../model/view-model.ts"
 
 interface Line {
   readonly path: string
@@ -8,12 +8,12 @@ interface Line {
 }
 
 /** Draws each BGP session as a line between a node and a router. Highlights the sessions that advertise the selected Service. */
-export function BgpSessionDiagramLines({
+export function ConnectionLines({
   sessions,
   selected,
 }: {
-  readonly sessions: readonly BgpSessionDashboardViewModel[]
-  readonly selected?: ServiceDashboardViewModel
+  readonly sessions: readonly SessionModel[]
+  readonly selected?: ServiceModel
 }) {
   const svg = useRef<SVGSVGElement>(null)
   const [lines, setLines] = useState<readonly Line[]>([])
@@ -42,11 +42,7 @@ export function BgpSessionDiagramLines({
 const isOneRow = (map: HTMLElement, selector: string): boolean =>
   new Set([...map.querySelectorAll(selector)].map((card) => card.getBoundingClientRect().top)).size === 1
 
-function computeLine(
-  map: HTMLElement,
-  { router, node, up }: BgpSessionDashboardViewModel,
-  selected?: ServiceDashboardViewModel,
-): Line | undefined {
+function computeLine(map: HTMLElement, { router, node, up }: SessionModel, selected?: ServiceModel): Line | undefined {
   const from = map.querySelector(`[data-router="${CSS.escape(router)}"]`)?.getBoundingClientRect()
   const to = map.querySelector(`[data-node="${CSS.escape(node)}"]`)?.getBoundingClientRect()
   if (from === undefined || to === undefined) return undefined

@@ -1,4 +1,4 @@
 import { html, render } from "htm/preact"
-import { DashboardApp } from "./app.ts"
+import { App } from "./app.ts"
 
-render(html`<${DashboardApp} />`, document.body)
+render(html`<${App} />`, document.body)

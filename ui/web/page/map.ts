@@ -1,14 +1,14 @@
 import { html } from "htm/preact"
-import type { ClusterDashboardViewModel, NodeDashboardViewModel } from "../../model/view-model.ts"
-import type { TopologyDiagramDisplayOptions } from "./chip.ts"
-import { FaultInjectionButtons } from "./experiments.ts"
-import { BgpSessionDiagramLines } from "./lines.ts"
-import { useAddressMoveAnimation } from "./moves.ts"
-import { NodeCard, CompactNodeCard } from "./node.ts"
+import type { ViewModel, NodeModel } from "../../model/view-model.ts"
+import type { ServiceFocus } from "./chip.ts"
+import { ExperimentButtons } from "./experiments.ts"
+import { ConnectionLines } from "./lines.ts"
+import { useMoveAnimation } from "./moves.ts"
+import { NodeCard, NodeTile } from "./node.ts"
 import { RouterCard } from "./router.ts"
 
-interface MapProps extends Omit<TopologyDiagramDisplayOptions, "isCompact"> {
-  readonly model: ClusterDashboardViewModel
+interface MapProps extends Omit<ServiceFocus, "isCompact"> {
+  readonly model: ViewModel
   /** The nodes that can announce the selected Service by layer 2, in failover order. The announcing node comes first. */
   readonly order?: readonly string[]
   /** Receives the result of injecting or repairing a fault. If absent, the fault injection buttons are hidden. */
@@ -24,10 +24,10 @@ const maxCards = 36
 const maxDetailed = { nodes: 4, services: 12 }
 
 /** Shows routers, nodes, their addresses, and the BGP sessions between them. */
-export function ClusterMapView({ model, order = [], report, view, selected, highlighted }: MapProps) {
+export function MapView({ model, order = [], report, view, selected, highlighted }: MapProps) {
   const { nodes, services, routers, sessions, experiments = [] } = model
   const isCompact = nodes.length > maxDetailed.nodes || services.length > maxDetailed.services
-  const focus: TopologyDiagramDisplayOptions = {
+  const focus: ServiceFocus = {
     view,
     isCompact,
     ...(selected && { selected }),
@@ -39,21 +39,21 @@ export function ClusterMapView({ model, order = [], report, view, selected, high
   )
   const areMany = nodes.length > maxCards
   const segments = [...Map.groupBy(nodes, ({ segment }) => segment)]
-  const root = useAddressMoveAnimation(services)
-  const renderNode = (node: NodeDashboardViewModel) => {
+  const root = useMoveAnimation(services)
+  const renderNode = (node: NodeModel) => {
     const { name } = node
     const layer2Services = (held.get(name) ?? []).map(({ service }) => service)
     const props = {
       node,
       layer2Services,
       sessions: sessions.filter((item) => item.node === name),
-      failoverPosition: order.indexOf(name),
+      rank: order.indexOf(name),
     }
-    if (areMany) return html`<${CompactNodeCard} key=${name} ...${props} />`
+    if (areMany) return html`<${NodeTile} key=${name} ...${props} />`
     const breakable = report === undefined ? [] : experiments.filter((item) => item.node === name)
     return html`
       <${NodeCard} key=${name} ...${props} focus=${focus}>
-        ${breakable.length > 0 && html`<${FaultInjectionButtons} experiments=${breakable} report=${report} />`}
+        ${breakable.length > 0 && html`<${ExperimentButtons} experiments=${breakable} report=${report} />`}
       <//>
     `
   }
@@ -68,7 +68,7 @@ export function ClusterMapView({ model, order = [], report, view, selected, high
           )}
         </section>`
       }
-      ${!isCompact && html`<${BgpSessionDiagramLines} sessions=${sessions} selected=${services.find(({ key }) => key === selected)} />`}
+      ${!isCompact && html`<${ConnectionLines} sessions=${sessions} selected=${services.find(({ key }) => key === selected)} />`}
       ${isCompact && html`<p class="caption">Nodes</p>`}
       <div class="segments">
         ${segments.map(

@@ -1,5 +1,5 @@
 import { useLayoutEffect, useRef } from "preact/hooks"
-import type { ServiceDashboardViewModel } from "../../model/view-model.ts"
+import type { ServiceModel } from "../../model/view-model.ts"
 
 interface Position {
   readonly x: number
@@ -10,7 +10,7 @@ interface Position {
 const moveMs = 450
 
 /** Animates an address that moves to another node on the cluster map. Returns a ref to attach to the map's root element. */
-export function useAddressMoveAnimation(services: readonly ServiceDashboardViewModel[]) {
+export function useMoveAnimation(services: readonly ServiceModel[]) {
   const root = useRef<HTMLElement>(null)
   const before = useRef(new Map<string, Position>())
   useLayoutEffect(() => {

@@ -1,27 +1,23 @@
 import { html } from "htm/preact"
 import type { ComponentChildren } from "preact"
-import type {
-  NodeDashboardViewModel,
-  ServiceDashboardViewModel,
-  BgpSessionDashboardViewModel,
-} from "../../model/view-model.ts"
-import { ServiceAddressList, type TopologyDiagramDisplayOptions } from "./chip.ts"
-import { toDashboardHref } from "./route.ts"
+import type { NodeModel, ServiceModel, SessionModel } from "../../model/view-model.ts"
+import { AddressChips, type ServiceFocus } from "./chip.ts"
+import { toHref } from "./route.ts"
 import { formatCount } from "./format.ts"
 
 interface NodeProps {
-  readonly node: NodeDashboardViewModel
+  readonly node: NodeModel
   /** The Services that the node announces by layer 2. */
-  readonly layer2Services: readonly ServiceDashboardViewModel[]
-  readonly sessions: readonly BgpSessionDashboardViewModel[]
+  readonly layer2Services: readonly ServiceModel[]
+  readonly sessions: readonly SessionModel[]
   /**
    * The node's position among the nodes that can announce the selected Service, in failover order. It starts at 0, and is -1 if
    * the node cannot announce that Service.
    */
-  readonly failoverPosition: number
+  readonly rank: number
 }
 
-function describeNodeState({ speaker, problem }: NodeDashboardViewModel): {
+function describeNodeState({ speaker, problem }: NodeModel): {
   readonly severity: string
   readonly text?: string
 } {
@@ -33,13 +29,13 @@ function describeNodeState({ speaker, problem }: NodeDashboardViewModel): {
 }
 
 interface NodeCardProps extends NodeProps {
-  readonly focus: TopologyDiagramDisplayOptions
+  readonly focus: ServiceFocus
   readonly children?: ComponentChildren
 }
 
 /** Shows a node with its sessions and addresses. */
 export function NodeCard(props: NodeCardProps) {
-  const { node, layer2Services, sessions, failoverPosition, focus, children } = props
+  const { node, layer2Services, sessions, rank, focus, children } = props
   const state = describeNodeState(node)
   const severity = state.severity === "good" && sessions.some(({ up }) => !up) ? "warn" : state.severity
   return html`
@@ -53,25 +49,24 @@ export function NodeCard(props: NodeCardProps) {
           ${sessions.map(({ router, up }) => html`<span class=${up ? "muted" : "bad"}>${router} ${up ? "up" : "down"}</span>`)}
         </p>`
       }
-      <${ServiceAddressList} services=${layer2Services} focus=${focus} protocol="layer 2" nodeOrRouterName=${node.name} />
-      ${failoverPosition === 1 && html`<span class="chip next">Standby for this Service</span>`}
+      <${AddressChips} services=${layer2Services} focus=${focus} protocol="layer 2" owner=${node.name} />
+      ${rank === 1 && html`<span class="chip next">Standby for this Service</span>`}
       ${children}
     </article>
   `
 }
 
 /** Shows a node as a small tile, for large clusters. */
-export function CompactNodeCard(props: NodeProps) {
-  const { node, layer2Services, sessions, failoverPosition } = props
+export function NodeTile(props: NodeProps) {
+  const { node, layer2Services, sessions, rank } = props
   const state = describeNodeState(node)
   const down = sessions.filter(({ up }) => !up).length
   const severity = down > 0 ? "bad" : state.severity
-  const text =
-    state.text ?? (down > 0 ? `${formatCount(down, "BGP session")} down` : failoverPosition === 1 ? "Standby" : "")
+  const text = state.text ?? (down > 0 ? `${formatCount(down, "BGP session")} down` : rank === 1 ? "Standby" : "")
   return html`
     <a
-      class=${`card tile ${severity} ${failoverPosition === 0 ? "selected" : ""}`}
-      href=${toDashboardHref({ view: "services", search: node.name })}
+      class=${`card tile ${severity} ${rank === 0 ? "selected" : ""}`}
+      href=${toHref({ view: "services", search: node.name })}
       data-node=${node.name}
     >
       <strong><i class=${`mark ${severity}`}></i>${node.name}</strong>

@@ -1,16 +1,16 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
-import type { ManifestFileError } from "../../../admin/manifests/parse.ts"
-import type { PredictedEffectOfApplyingManifests, ServiceChangeInDryRun } from "../../../admin/planning/plan.ts"
-import type { ClusterDashboardViewModel } from "../../model/view-model.ts"
-import { requestDashboardApi, describeDashboardApiError } from "./api.ts"
-import { ClusterMapView } from "./map.ts"
+import type { FileError } from "../../../admin/manifests/parse.ts"
+import type { Plan, ServiceChange } from "../../../admin/planning/plan.ts"
+import type { ViewModel } from "../../model/view-model.ts"
+import { requestApi, describeRequestError } from "./api.ts"
+import { MapView } from "./map.ts"
 import { formatCount } from "./format.ts"
 
-type Answer = PredictedEffectOfApplyingManifests | { readonly errors: readonly ManifestFileError[] }
+type Answer = Plan | { readonly errors: readonly FileError[] }
 
 /** Previews the effect of applying manifests. */
-export function ManifestPreviewView({ model }: { readonly model: ClusterDashboardViewModel }) {
+export function PlanView({ model }: { readonly model: ViewModel }) {
   const [text, setText] = useState("")
   const [answer, setAnswer] = useState<Answer | string | undefined>(undefined)
   const [isDragOver, setDragOver] = useState(false)
@@ -19,9 +19,9 @@ export function ManifestPreviewView({ model }: { readonly model: ClusterDashboar
     setAnswer(undefined)
     if (manifests.trim() === "") return
     try {
-      setAnswer(await requestDashboardApi<Answer>("plan", manifests))
+      setAnswer(await requestApi<Answer>("plan", manifests))
     } catch (thrown) {
-      setAnswer(describeDashboardApiError(thrown))
+      setAnswer(describeRequestError(thrown))
     }
   }
   const onDrop = async (event: DragEvent) => {
@@ -65,7 +65,7 @@ export function ManifestPreviewView({ model }: { readonly model: ClusterDashboar
       answer.services.length > 0 &&
       html`
         <h3>The map after it is applied</h3>
-        <${ClusterMapView}
+        <${MapView}
           model=${applyPlan(model, answer)}
           highlighted=${new Set(answer.services.map(({ service }) => service))}
           view="plan"
@@ -102,10 +102,7 @@ function Planned({ answer }: { readonly answer: Answer }) {
 }
 
 /** Returns the view model as it would be after the previewed manifests are applied. */
-function applyPlan(
-  model: ClusterDashboardViewModel,
-  { services: changes }: PredictedEffectOfApplyingManifests,
-): ClusterDashboardViewModel {
+function applyPlan(model: ViewModel, { services: changes }: Plan): ViewModel {
   const services = new Map(model.services.map((item) => [item.key, item]))
   for (const { service: key, addresses, pool, announcements } of changes) {
     const { layer2, bgp } = announcements
@@ -129,11 +126,7 @@ function applyPlan(
   return { ...model, services: [...services.values()] }
 }
 
-function Changed({
-  change: { service, addresses, pool, announcements, notes },
-}: {
-  readonly change: ServiceChangeInDryRun
-}) {
+function Changed({ change: { service, addresses, pool, announcements, notes } }: { readonly change: ServiceChange }) {
   const { before, after, reasons } = addresses
   const { layer2, bgp } = announcements
   const isMoved = before.join() !== after.join()

@@ -1,18 +1,14 @@
 import { html } from "htm/preact"
-import type {
-  ClusterDashboardViewModel,
-  PoolDashboardViewModel,
-  AddressRangeDashboardViewModel,
-} from "../../model/view-model.ts"
+import type { ViewModel, PoolModel, RangeModel } from "../../model/view-model.ts"
 
-import { useApiRequest } from "./use-request.ts"
-import { toDashboardHref } from "./route.ts"
-import { formatTimeSpan, formatShortServiceName } from "./format.ts"
+import { useRequest } from "./use-request.ts"
+import { toHref } from "./route.ts"
+import { formatTimeSpan, formatShortName } from "./format.ts"
 
 /** Shows the usage and the assigned addresses of each pool. */
-export function PoolsView({ model }: { readonly model: ClusterDashboardViewModel }) {
+export function PoolsView({ model }: { readonly model: ViewModel }) {
   const { pools, services } = model
-  const { answer: full } = useApiRequest<Readonly<Record<string, number>>>("full-in-ms")
+  const { answer: full } = useRequest<Readonly<Record<string, number>>>("full-in-ms")
   const owners = new Map<string, readonly string[]>()
   for (const { key, addresses } of services)
     for (const ip of addresses) owners.set(ip, [...(owners.get(ip) ?? []), key])
@@ -23,7 +19,7 @@ export function PoolsView({ model }: { readonly model: ClusterDashboardViewModel
 type Owners = ReadonlyMap<string, readonly string[]>
 
 interface PoolProps {
-  readonly pool: PoolDashboardViewModel
+  readonly pool: PoolModel
   readonly owners: Owners
   /** The estimated time until the pool is full. Absent if there is no forecast. */
   readonly fullInMs?: number
@@ -49,7 +45,7 @@ const maxCells = 256
 const maxLength = 64
 
 /** Shows the usage of one address family of a pool, summed over all its ranges. */
-function Usage({ pool, family, size, assigned }: PoolDashboardViewModel["usage"][number] & { readonly pool: string }) {
+function Usage({ pool, family, size, assigned }: PoolModel["usage"][number] & { readonly pool: string }) {
   const share = size === 0 ? 1 : Math.min(1, assigned / size)
   const severity = share === 1 ? "bad" : share >= 0.8 ? "warn" : "good"
   return html`
@@ -63,7 +59,7 @@ function Usage({ pool, family, size, assigned }: PoolDashboardViewModel["usage"]
   `
 }
 
-function Range({ range, owners }: { readonly range: AddressRangeDashboardViewModel; readonly owners: Owners }) {
+function Range({ range, owners }: { readonly range: RangeModel; readonly owners: Owners }) {
   const { text, length, size, taken } = range
   return html`
     <details class="range" open=${owners.size <= maxOpenAddresses}>
@@ -80,13 +76,7 @@ function Range({ range, owners }: { readonly range: AddressRangeDashboardViewMod
 export const formatPoolSize = (size: number): string =>
   size < 1e9 ? size.toLocaleString("en") : size.toExponential(0).replace("e+", "·10^").replace(/^1·/, "")
 
-function Cells({
-  range: { first, length, taken },
-  owners,
-}: {
-  readonly range: AddressRangeDashboardViewModel
-  readonly owners: Owners
-}) {
+function Cells({ range: { first, length, taken }, owners }: { readonly range: RangeModel; readonly owners: Owners }) {
   const byOffset = new Map(taken.map(({ offset, ip }) => [offset, ip]))
   const isWhole = length <= maxLength
   const cells = isWhole
@@ -97,8 +87,8 @@ function Cells({
       ${cells.map(({ offset, ip }) => {
         if (ip === undefined) return html`<span class="mono">${formatLastGroup(first, offset)}</span>`
         const keys = owners.get(ip) ?? []
-        return html`<a href=${keys[0] && toDashboardHref({ view: "pools", service: keys[0] })}>
-          <b class="mono">${ip}</b>${keys.map(formatShortServiceName).join(", ")}
+        return html`<a href=${keys[0] && toHref({ view: "pools", service: keys[0] })}>
+          <b class="mono">${ip}</b>${keys.map(formatShortName).join(", ")}
         </a>`
       })}
       ${taken.length > maxCells && html`<span>${(taken.length - maxCells).toLocaleString("en")} more</span>`}

@@ -1,7 +1,7 @@
 import { useEffect, useState } from "preact/hooks"
 
 /** The parsed URL fragment, such as `#/services/default/web` or `#/services?node-1`. */
-export interface ParsedDashboardUrlFragment {
+export interface Route {
   readonly view: string
   /** The `namespace/name` of the Service whose details are open. */
   readonly service?: string
@@ -9,11 +9,11 @@ export interface ParsedDashboardUrlFragment {
 }
 
 /** Returns the URL fragment for a dashboard location, such as `#/services/default/web`. */
-export function toDashboardHref({ view, service, search }: ParsedDashboardUrlFragment): string {
+export function toHref({ view, service, search }: Route): string {
   return `#/${view}${service === undefined ? "" : `/${service}`}${search ? `?${encodeURIComponent(search)}` : ""}`
 }
 
-function read(): ParsedDashboardUrlFragment {
+function read(): Route {
   const [path = "", search] = location.hash.replace(/^#\//, "").split("?")
   const [view = "", ...rest] = path.split("/")
   return {
@@ -24,7 +24,7 @@ function read(): ParsedDashboardUrlFragment {
 }
 
 /** Returns the parsed URL fragment, and renders the component again when the fragment changes. */
-export function useDashboardUrlLocation(): ParsedDashboardUrlFragment {
+export function useRoute(): Route {
   const [place, setPlace] = useState(read)
   useEffect(() => {
     const onHashChange = () => setPlace(read())

@@ -1,18 +1,14 @@
 import { html } from "htm/preact"
-import type {
-  BgpRouterDashboardViewModel,
-  ServiceDashboardViewModel,
-  BgpSessionDashboardViewModel,
-} from "../../model/view-model.ts"
-import { ServiceAddressList, type TopologyDiagramDisplayOptions } from "./chip.ts"
+import type { RouterModel, ServiceModel, SessionModel } from "../../model/view-model.ts"
+import { AddressChips, type ServiceFocus } from "./chip.ts"
 import { formatCount } from "./format.ts"
 
 interface RouterProps {
-  readonly router: BgpRouterDashboardViewModel
+  readonly router: RouterModel
   /** The sessions of all routers. */
-  readonly sessions: readonly BgpSessionDashboardViewModel[]
-  readonly services: readonly ServiceDashboardViewModel[]
-  readonly focus: TopologyDiagramDisplayOptions
+  readonly sessions: readonly SessionModel[]
+  readonly services: readonly ServiceModel[]
+  readonly focus: ServiceFocus
 }
 
 /** Shows a BGP router and the Service addresses that nodes announce to it. */
@@ -25,7 +21,7 @@ export function RouterCard({ router: { name, address, asn }, sessions, services,
     <article class=${`card router ${severity}`} data-router=${name}>
       <h3><i class=${`mark ${severity}`}></i>${name} <small><span class="mono">${address}</span> · AS ${asn}</small></h3>
       <p class=${`session ${severity}`}>${up} of ${formatCount(own.length, "BGP session")} up</p>
-      <${ServiceAddressList} services=${routed} focus=${focus} protocol="BGP" nodeOrRouterName=${name} />
+      <${AddressChips} services=${routed} focus=${focus} protocol="BGP" owner=${name} />
     </article>
   `
 }

@@ -1,17 +1,17 @@
 import { html } from "htm/preact"
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks"
-import type { ClusterDashboardViewModel, ServiceDashboardViewModel } from "../../model/view-model.ts"
-import { toDashboardHref } from "./route.ts"
+import type { ViewModel, ServiceModel } from "../../model/view-model.ts"
+import { toHref } from "./route.ts"
 import { formatCount, formatTimeSpan } from "./format.ts"
 
 interface ServicesProps {
-  readonly model: ClusterDashboardViewModel
+  readonly model: ViewModel
   readonly selected?: string
   readonly search?: string
 }
 
 /** The search term for Services with a problem. */
-export const unhealthyServicesSearchTerm = "is:problem"
+export const problemSearchTerm = "is:problem"
 
 /** Lists the Services. Only the visible rows are rendered. */
 export function ServicesView({ model: { services }, selected, search = "" }: ServicesProps) {
@@ -20,10 +20,10 @@ export function ServicesView({ model: { services }, selected, search = "" }: Ser
     .sort((a, b) => Number(a.problem === undefined) - Number(b.problem === undefined))
   const find = (text: string) => {
     // Replace the URL, so that typing in the search box does not add a browser history entry for each letter.
-    history.replaceState(null, "", toDashboardHref({ view: "services", search: text }))
+    history.replaceState(null, "", toHref({ view: "services", search: text }))
     dispatchEvent(new HashChangeEvent("hashchange"))
   }
-  const keys = createServiceListArrowKeyHandler(found, selected, search)
+  const keys = handleArrowKeys(found, selected, search)
   return html`
     <form class="search" role="search" onSubmit=${(event: Event) => event.preventDefault()}>
       <input
@@ -33,7 +33,7 @@ export function ServicesView({ model: { services }, selected, search = "" }: Ser
         value=${search}
         onInput=${({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => find(currentTarget.value)}
       />
-      <button type="button" aria-pressed=${search === unhealthyServicesSearchTerm} onClick=${() => find(search === unhealthyServicesSearchTerm ? "" : unhealthyServicesSearchTerm)}>
+      <button type="button" aria-pressed=${search === problemSearchTerm} onClick=${() => find(search === problemSearchTerm ? "" : problemSearchTerm)}>
         Only problems
       </button>
       <span class="muted">${formatCount(found.length, "Service")}</span>
@@ -43,11 +43,11 @@ export function ServicesView({ model: { services }, selected, search = "" }: Ser
 }
 
 function matches(
-  { key, addresses, pool, layer2, bgp, routers = [], ports = [], problem }: ServiceDashboardViewModel,
+  { key, addresses, pool, layer2, bgp, routers = [], ports = [], problem }: ServiceModel,
   wanted: string,
 ): boolean {
   if (wanted === "") return true
-  if (wanted === unhealthyServicesSearchTerm) return problem !== undefined
+  if (wanted === problemSearchTerm) return problem !== undefined
   return [key, ...addresses, pool ?? "", ...layer2, ...bgp, ...routers, ...ports].some((text) =>
     text.toLowerCase().includes(wanted),
   )
@@ -57,7 +57,7 @@ function matches(
 const getRowHeight = () => (matchMedia("(max-width: 700px)").matches ? 76 : 40)
 
 interface RowsProps {
-  readonly services: readonly ServiceDashboardViewModel[]
+  readonly services: readonly ServiceModel[]
   readonly selected?: string
   readonly search: string
   readonly onKeyDown: (event: KeyboardEvent) => void
@@ -110,7 +110,7 @@ function Rows({ services, selected, search, onKeyDown }: RowsProps) {
 }
 
 interface RowProps {
-  readonly service: ServiceDashboardViewModel
+  readonly service: ServiceModel
   readonly isSelected: boolean
   readonly search: string
 }
@@ -132,7 +132,7 @@ function Row({
   return html`
     <div class=${`row ${isSelected ? "selected" : ""}`} role="row" title=${problem ?? key}>
       <span role="cell"><i class=${`mark ${severity}`}></i>${namespace}</span>
-      <span role="cell"><a href=${toDashboardHref({ view: "services", service: key, search })}>${name}</a></span>
+      <span role="cell"><a href=${toHref({ view: "services", service: key, search })}>${name}</a></span>
       <span role="cell" class="mono">${addresses.join(" ") || "pending"}</span>
       <span role="cell" class="mono">${ports.join(" ") || "–"}</span>
       <span role="cell">${pool ?? "–"}</span>
@@ -143,17 +143,13 @@ function Row({
 }
 
 /** Returns a handler that moves the selection with the arrow keys. */
-export function createServiceListArrowKeyHandler(
-  services: readonly ServiceDashboardViewModel[],
-  selected: string | undefined,
-  search: string,
-) {
+export function handleArrowKeys(services: readonly ServiceModel[], selected: string | undefined, search: string) {
   return (event: KeyboardEvent) => {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key]
     if (step === undefined) return
     event.preventDefault()
     const at = services.findIndex(({ key }) => key === selected)
     const next = services[Math.min(services.length - 1, Math.max(0, at + step))]
-    if (next !== undefined) location.hash = toDashboardHref({ view: "services", service: next.key, search })
+    if (next !== undefined) location.hash = toHref({ view: "services", service: next.key, search })
   }
 }

@@ -1,23 +1,19 @@
 import { html } from "htm/preact"
 import { useEffect, useState } from "preact/hooks"
-import type {
-  ClusterDashboardViewModel,
-  BgpSessionDashboardViewModel,
-  BgpSessionHistory,
-} from "../../model/view-model.ts"
+import type { ViewModel, SessionModel, BgpSessionHistory } from "../../model/view-model.ts"
 
-import { useApiRequest } from "./use-request.ts"
+import { useRequest } from "./use-request.ts"
 import { formatTimeSpan } from "./format.ts"
 
 const shownMs = 86_400_000
 
 /** Lists BGP and BFD sessions by router. Sessions that are down come first. */
-export function BgpSessionsView({ model: { sessions, routers } }: { readonly model: ClusterDashboardViewModel }) {
+export function SessionsView({ model: { sessions, routers } }: { readonly model: ViewModel }) {
   const nowMs = useNow()
-  const { answer: histories } = useApiRequest<readonly BgpSessionHistory[]>("sessions-past", { everyMs: 5_000 })
+  const { answer: histories } = useRequest<readonly BgpSessionHistory[]>("sessions-past", { everyMs: 5_000 })
   if (routers.length === 0) return html`<p class="empty">No BGP peers to show.</p>`
   const countDown = (name: string) => sessions.filter(({ router, up }) => router === name && !up).length
-  const findHistory = ({ node, router }: BgpSessionDashboardViewModel) =>
+  const findHistory = ({ node, router }: SessionModel) =>
     histories?.find((history) => history.node === node && history.router === router)
   return html`
     <div class="sessions">
@@ -48,7 +44,7 @@ export function BgpSessionsView({ model: { sessions, routers } }: { readonly mod
 }
 
 interface SessionProps {
-  readonly session: BgpSessionDashboardViewModel
+  readonly session: SessionModel
   readonly past?: BgpSessionHistory
   readonly nowMs: number
 }
@@ -98,9 +94,9 @@ function Flaps({ past: { changes }, nowMs, isUp }: FlapsProps) {
 }
 
 /** Shows the session details that the speaker reports. */
-function SessionDetails({ node, router }: Pick<BgpSessionDashboardViewModel, "node" | "router">) {
+function SessionDetails({ node, router }: Pick<SessionModel, "node" | "router">) {
   const query = new URLSearchParams({ node, router })
-  const { answer, failure } = useApiRequest<string>(`session?${query}`)
+  const { answer, failure } = useRequest<string>(`session?${query}`)
   return html`
     <tr>
       <td colspan="6"><pre>${answer ?? failure ?? "Loading …"}</pre></td>

@@ -1,18 +1,14 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
-import type {
-  DashboardTimelineEvent,
-  DashboardEventTimeline,
-  ClusterDashboardViewModel,
-} from "../../model/view-model.ts"
+import type { TimelineEvent, Timeline, ViewModel } from "../../model/view-model.ts"
 
-import { useApiRequest } from "./use-request.ts"
-import { ClusterMapView } from "./map.ts"
+import { useRequest } from "./use-request.ts"
+import { MapView } from "./map.ts"
 import { formatTimeOfDay, formatDate, formatTimeSpan } from "./format.ts"
-import { TimelineEventItem } from "./events.ts"
+import { EventItem } from "./events.ts"
 
 interface TimelineProps {
-  readonly model: ClusterDashboardViewModel
+  readonly model: ViewModel
   readonly selected?: string
 }
 
@@ -29,17 +25,11 @@ export function TimelineView({ model, selected }: TimelineProps) {
   const [spanMs, setSpanMs] = useState<number>(spans[0].ms)
   const [atMs, setAtMs] = useState<number | undefined>(undefined)
   const steady = { isSteady: true }
-  const { answer: past, failure } = useApiRequest<DashboardEventTimeline>(
-    `past?subject=${encodeURIComponent(subject.trim())}`,
-    {
-      everyMs: 2_000,
-      ...steady,
-    },
-  )
-  const { answer: then } = useApiRequest<ClusterDashboardViewModel>(
-    atMs === undefined ? undefined : `model-at?ms=${atMs}`,
-    steady,
-  )
+  const { answer: past, failure } = useRequest<Timeline>(`past?subject=${encodeURIComponent(subject.trim())}`, {
+    everyMs: 2_000,
+    ...steady,
+  })
+  const { answer: then } = useRequest<ViewModel>(atMs === undefined ? undefined : `model-at?ms=${atMs}`, steady)
   const nowMs = Math.max(model.atMs, Date.now())
   return html`
     <form class="search" role="search" onSubmit=${(event: Event) => event.preventDefault()}>
@@ -60,7 +50,7 @@ export function TimelineView({ model, selected }: TimelineProps) {
     <${Slider} events=${past?.events ?? []} ...${{ fromMs: nowMs - spanMs, nowMs, atMs, setAtMs }} />
     <div class="then">
       <section tabindex="0" aria-label="The map at that moment">
-        <${ClusterMapView} model=${then ?? model} selected=${selected} view="timeline" />
+        <${MapView} model=${then ?? model} selected=${selected} view="timeline" />
       </section>
       ${past && html`<${EventList} past=${past} atMs=${atMs} setAtMs=${setAtMs} />`}
     </div>
@@ -74,7 +64,7 @@ function HistoryErrors({ errors: [first, ...others] }: { readonly errors: readon
 }
 
 interface SliderProps {
-  readonly events: readonly DashboardTimelineEvent[]
+  readonly events: readonly TimelineEvent[]
   readonly fromMs: number
   readonly nowMs: number
   /** The past time that is selected on the slider, in Unix milliseconds. Absent while the current state is shown. */
@@ -121,7 +111,7 @@ function Slider({ events, fromMs, nowMs, atMs, setAtMs }: SliderProps) {
 }
 
 interface EventListProps {
-  readonly past: DashboardEventTimeline
+  readonly past: Timeline
   readonly atMs?: number
   readonly setAtMs: (atMs: number) => void
 }
@@ -136,7 +126,7 @@ function EventList({ past: { events, count }, atMs, setAtMs }: EventListProps) {
           .slice(0, 200)
           .map(
             (event) =>
-              html`<${TimelineEventItem} event=${event} view="timeline" onSelect=${setAtMs} isDimmed=${event.atMs > (atMs ?? event.atMs)} />`,
+              html`<${EventItem} event=${event} view="timeline" onSelect=${setAtMs} isDimmed=${event.atMs > (atMs ?? event.atMs)} />`,
           )}
       </ol>
       ${count > 200 && html`<p class="muted">The newest 200 of ${count.toLocaleString("en")}.</p>`}

@@ -1,12 +1,12 @@
 import { useEffect, useState } from "preact/hooks"
-import { requestDashboardApi, describeDashboardApiError } from "./api.ts"
+import { requestApi, describeRequestError } from "./api.ts"
 
 interface Options {
   /** The polling interval. If absent, the request is sent only once. */
   readonly everyMs?: number
   /** A refresh key, such as the JSON of the displayed Service. Whenever the key changes, the data is fetched again. */
   readonly state?: string
-  /** If true, `useApiRequest` keeps returning the old response while it loads a different URL. */
+  /** If true, `useRequest` keeps returning the old response while it loads a different URL. */
   readonly isSteady?: boolean
 }
 
@@ -20,7 +20,7 @@ interface RequestState<T> {
 const nothing = {}
 
 /** A hook that fetches `path` from the dashboard's API. If `path` is undefined, no request is sent. */
-export function useApiRequest<T>(path: string | undefined, options: Options = {}): RequestState<T> {
+export function useRequest<T>(path: string | undefined, options: Options = {}): RequestState<T> {
   const { everyMs, state, isSteady = false } = options
   const [known, setKnown] = useState<RequestState<T> & { readonly path?: string }>(nothing)
   useEffect(() => {
@@ -44,9 +44,9 @@ export function useApiRequest<T>(path: string | undefined, options: Options = {}
 
 async function fetchState<T>(path: string): Promise<RequestState<T>> {
   try {
-    const answer = await requestDashboardApi<T>(path)
+    const answer = await requestApi<T>(path)
     return answer === undefined ? {} : { answer }
   } catch (thrown) {
-    return { failure: describeDashboardApiError(thrown) }
+    return { failure: describeRequestError(thrown) }
   }
 }

@@ -1,16 +1,16 @@
 import { fileURLToPath } from "node:url"
 import { isMainThread, Worker } from "node:worker_threads"
-import { enablePermittedCapabilities } from "../../../../io/capabilities.ts"
+import { usePermittedCapabilities } from "../../../../io/capabilities.ts"
 import { createPacketSocketApi } from "../../../../io/packet-port.ts"
-import { createSocketPollEventLoop } from "../../../../io/poll-loop.ts"
+import { createPollLoop } from "../../../../io/poll-loop.ts"
 
 // Runs bundled in the image, and checks whether a worker thread may open a packet socket.
 if (isMainThread) {
   const thread = new Worker(fileURLToPath(import.meta.url))
   thread.on("exit", (code) => process.exit(code))
 } else {
-  enablePermittedCapabilities()
-  const loop = createSocketPollEventLoop()
+  usePermittedCapabilities()
+  const loop = createPollLoop()
   const loopback = 1
   const opened = createPacketSocketApi(loop).open(
     { interfaceIndex: loopback, frames: "arp" },

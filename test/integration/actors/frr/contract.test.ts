@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process"
 import { setTimeout } from "node:timers"
 import type { ExecutionContext } from "ava"
-import { frrBackendActor } from "../../../../actors/frr/frr.ts"
+import { frrActor } from "../../../../actors/frr/frr.ts"
 import type { BgpCommand } from "../../../../actors/session/messages.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
 import { frrSidecar, unmet } from "../../../support/prerequisites.ts"
@@ -16,7 +16,7 @@ async function startBackend(t: ExecutionContext): Promise<Backend> {
   const site = await frrAndRouter((end) => t.teardown(end))
   const { host, stop } = await startFrrSidecar(site)
   host.extras("")
-  const actor = frrBackendActor as unknown as Actor<unknown, unknown, BgpCommand>
+  const actor = frrActor as unknown as Actor<unknown, unknown, BgpCommand>
   const speaker = startSpeaker({ backend: { kind: "inline", actor, config: { host } } })
   t.teardown(async () => {
     await speaker.system.stop()

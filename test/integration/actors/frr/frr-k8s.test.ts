@@ -1,7 +1,7 @@
-import { frrBackendActor } from "../../../../actors/frr/frr.ts"
+import { frrActor } from "../../../../actors/frr/frr.ts"
 import type { BgpCommand } from "../../../../actors/session/messages.ts"
-import { createInstrumentedKubernetesClient } from "../../../../kubernetes/client/cluster-api.ts"
-import { loadApiServerClient } from "../../../../kubernetes/client/load.ts"
+import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { loadApiClient } from "../../../../kubernetes/client/connection/load.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
 import { memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
 import { findApiServerBinaries, startKubeApiServer } from "../../../../dev-cluster/programs/api-server.ts"
@@ -23,11 +23,11 @@ test("real frr-k8s advertises the routes, reports sessions and errors, and is cl
   t.teardown(stop)
   const frrK8s = await startFrrK8s(site, kubeconfig)
   t.teardown(frrK8s.stop)
-  const cluster = await loadApiServerClient({ kubeconfig })
+  const cluster = await loadApiClient({ kubeconfig })
   if (!cluster.ok) return t.fail(cluster.error)
-  const api = createInstrumentedKubernetesClient(cluster.value, { namespace, log: memoryLog() })
+  const api = createClusterApi(cluster.value, { namespace, log: memoryLog() })
   const host = api.frrK8s({ namespace, nodeName })
-  const actor = frrBackendActor as unknown as Actor<unknown, unknown, BgpCommand>
+  const actor = frrActor as unknown as Actor<unknown, unknown, BgpCommand>
   const speaker = startSpeaker({ backend: { kind: "inline", actor, config: { host } } })
   t.teardown(async () => {
     await speaker.system.stop()

@@ -2,7 +2,7 @@ import { execFile, execFileSync, spawn } from "node:child_process"
 import { writeFileSync } from "node:fs"
 import path from "node:path"
 import { promisify } from "node:util"
-import { startEmbeddedApiServer } from "../../../../api-server/index.ts"
+import { startEmbeddedApi } from "../../../../api-server/index.ts"
 import { kubeconfig, temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
 import { frrSidecar } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
@@ -27,7 +27,7 @@ test("troupe frr-metrics serves FRR's counters under MetalLB's names to authoriz
   const places = ["--vty_socket", site.frrDirectory, "--config_dir", site.frrDirectory]
   execFileSync("vtysh", [...places, ...commands.flatMap((command) => ["-c", command])])
 
-  const server = await startEmbeddedApiServer({ listen: [{}], definitions: [] })
+  const server = await startEmbeddedApi({ listen: [{}], definitions: [] })
   t.teardown(() => server.close())
   const file = path.join(temporaryDirectory(), "config")
   writeFileSync(file, kubeconfig(server.url))

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process"
 import { existsSync, readFileSync, writeFileSync } from "node:fs"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
-import { getFrrReloaderPaths, readFrrReloadStatus } from "../../../../daemon/frr/reloader-files.ts"
+import { getFrrReloaderPaths, readReloadStatus } from "../../../../daemon/frr/reloader-files.ts"
 import { temporaryDirectory, until } from "../../../support/kubernetes/client/fake-api.ts"
 import { linux } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
@@ -25,7 +25,7 @@ test("if the lines cannot be numbered, FRR keeps its configuration and the error
   t.teardown(() => reloader.kill("SIGTERM"))
   await until(() => existsSync(files.lock), "the reloader is there")
   reloader.kill("SIGHUP")
-  const outcome = () => readFrrReloadStatus(files.status)?.outcome ?? "unreadable"
+  const outcome = () => readReloadStatus(files.status)?.outcome ?? "unreadable"
   await until(() => outcome() !== "unreadable", "an outcome")
   t.is(outcome(), "failure")
   t.regex(readFileSync(files.lastError, "utf8"), /no space left/)

@@ -1,7 +1,7 @@
 // Runs a speaker's layer 2 thread on one end of a veth pair, and the kernel and real programs on the other.
 import test from "ava"
 import type { Layer2Config } from "../../../../actors/layer2/layer2.ts"
-import type { Layer2StatusReport } from "../../../../actors/layer2/messages.ts"
+import type { Layer2Report } from "../../../../actors/layer2/messages.ts"
 import type { ActorTreeNode } from "../../../../supervision/introspection.ts"
 import { type Program, until, Wire } from "../../../support/io/namespaces.ts"
 import { namespaces, vlanDevices } from "../../../support/prerequisites.ts"
@@ -44,9 +44,9 @@ async function responders(speaker: Program): Promise<void> {
 }
 
 const reports = ({ lines }: Program) => (lines as Line[]).filter((line) => line.kind === "layer2-report")
-const lastReport = (speaker: Program) => reports(speaker).at(-1) as unknown as Layer2StatusReport | undefined
-const reported = (speaker: Program, fits: (report: Layer2StatusReport) => boolean) =>
-  speaker.line<Layer2StatusReport>((line) => line.kind === "layer2-report" && fits(line))
+const lastReport = (speaker: Program) => reports(speaker).at(-1) as unknown as Layer2Report | undefined
+const reported = (speaker: Program, fits: (report: Layer2Report) => boolean) =>
+  speaker.line<Layer2Report>((line) => line.kind === "layer2-report" && fits(line))
 
 async function tree(speaker: Program): Promise<{ readonly tree: ActorTreeNode; readonly descriptors: number }> {
   const before = speaker.lines.length

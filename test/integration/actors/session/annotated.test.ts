@@ -1,6 +1,6 @@
 import anyTest from "ava"
-import { decideBgpAnnouncement } from "../../../../decisions/announcement/bgp.ts"
-import { selectDesiredBgpPeers } from "../../../../actors/peers/sessions.ts"
+import { decideBgp } from "../../../../decisions/announcement/bgp.ts"
+import { selectDesiredPeers } from "../../../../actors/peers/sessions.ts"
 import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import { compileConfiguration } from "../../../../config/compile.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
@@ -10,7 +10,7 @@ import { birdRouter, frrRouter, gobgpRouter } from "../../../support/prerequisit
 import { requires } from "../../../support/requires.ts"
 import { addLink, Bird, cleanUp, Frr, GoBgp, type Link } from "../../../support/session/routers.ts"
 import { startSpeaker, until } from "../../../support/session/system.ts"
-import { groupPeerRoutesByPathAttributes } from "../../../../actors/session/route-groups.ts"
+import { groupPeerRoutes } from "../../../../actors/session/route-groups.ts"
 
 /** Tests that annotations on the resources reach the tables of real routers. */
 
@@ -34,11 +34,11 @@ function desired(link: Link, peerASN: number, annotations: Record<string, string
   const pool = result.value.pools.get("p")
   if (pool === undefined) throw new Error("no pool")
   const around = view({ nodes: new Map([["charlie", parsedNode("charlie")]]), snapshot: result.value })
-  const { decision } = decideBgpAnnouncement(service(), [address], pool, endpoints("charlie"), around)
+  const { decision } = decideBgp(service(), [address], pool, endpoints("charlie"), around)
   if (decision.kind !== "announce") throw new Error(decision.reason)
-  return selectDesiredBgpPeers({ peers: result.value.peers, labels: {}, isDrained: false }, "charlie").map((peer) => ({
+  return selectDesiredPeers({ peers: result.value.peers, labels: {}, isDrained: false }, "charlie").map((peer) => ({
     ...peer,
-    routes: groupPeerRoutesByPathAttributes(peer.name, decision.routes),
+    routes: groupPeerRoutes(peer.name, decision.routes),
   }))
 }
 

@@ -1,9 +1,5 @@
 import anyTest from "ava"
-import type {
-  DesiredBgpPeer,
-  BgpRoutesWithSameAttributes,
-  BgpPeerSettings,
-} from "../../../../actors/session/messages.ts"
+import type { DesiredBgpPeer, RouteGroup, BgpPeerSettings } from "../../../../actors/session/messages.ts"
 import { birdRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { addLink, Bird, cleanUp, type Link } from "../../../support/session/routers.ts"
@@ -15,7 +11,7 @@ const live = requires(birdRouter).serial
 
 const families = ["ipv4", "ipv6"] as const
 const ourAsn = 64512
-const routes: readonly BgpRoutesWithSameAttributes[] = [
+const routes: readonly RouteGroup[] = [
   {
     localPref: 250,
     communities: ["65000:1", "65000:1:2"],

@@ -2,8 +2,8 @@ import anyTest, { type ExecutionContext } from "ava"
 import { execFileSync, spawn, spawnSync, type ChildProcess } from "node:child_process"
 import { once } from "node:events"
 import { createInterface } from "node:readline"
-import type { BgpBackendStatusReport, DesiredBgpPeer, BgpSessionReport } from "../../../../actors/session/messages.ts"
-import type { PeerRouteImportSettings } from "../../../../config/snapshot.ts"
+import type { BgpReport, DesiredBgpPeer, BgpSessionReport } from "../../../../actors/session/messages.ts"
+import type { PeerImportSettings } from "../../../../config/snapshot.ts"
 import { birdRouter, frrRouter, gobgpRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { Bird, cleanUp, Frr, GoBgp, type Link } from "../../../support/session/routers.ts"
@@ -82,7 +82,7 @@ const programs = new Set<ChildProcess>()
 interface Speaker {
   want(...peers: DesiredBgpPeer[]): void
   kill(path: string): void
-  report(): BgpBackendStatusReport | undefined
+  report(): BgpReport | undefined
   session(peer: string): BgpSessionReport | undefined
   readonly log: LogLine[]
   shutDown(): Promise<void>
@@ -94,10 +94,10 @@ function startOnNode(t: ExecutionContext): Speaker {
   const child = spawn("ip", ["netns", "exec", node, process.execPath, script], { stdio: ["pipe", "pipe", "inherit"] })
   programs.add(child)
   const exited = once(child, "exit").then(() => void programs.delete(child))
-  let last: BgpBackendStatusReport | undefined
+  let last: BgpReport | undefined
   const log: LogLine[] = []
   createInterface({ input: child.stdout }).on("line", (line) => {
-    const parsed = JSON.parse(line) as { report: BgpBackendStatusReport } | { log: LogLine }
+    const parsed = JSON.parse(line) as { report: BgpReport } | { log: LogLine }
     if ("report" in parsed) last = parsed.report
     else log.push(parsed.log)
   })
@@ -158,7 +158,7 @@ const peer = (
   title: string,
   link: Link,
   peerASN: number,
-  settings: Partial<PeerRouteImportSettings> = {},
+  settings: Partial<PeerImportSettings> = {},
 ): DesiredBgpPeer => ({
   name: title,
   session: {

@@ -2,7 +2,7 @@ import anyTest, { type ExecutionContext } from "ava"
 import { execFileSync, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import net from "node:net"
-import type { DesiredBgpPeer, BgpListenSocketStatus, BgpPeerSettings } from "../../../../actors/session/messages.ts"
+import type { DesiredBgpPeer, ListenerReport, BgpPeerSettings } from "../../../../actors/session/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { birdRouter, condition, frrRouter, gobgpRouter, namespaces } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
@@ -33,7 +33,7 @@ const passive = (title: string, address: string, listenPort: number, settings: P
     routes,
   }) satisfies DesiredBgpPeer
 const start = (): Speaker => startSpeaker({ parts: { network } })
-const listeners = (speaker: Speaker): readonly BgpListenSocketStatus[] => speaker.reports.at(-1)?.listeners ?? []
+const listeners = (speaker: Speaker): readonly ListenerReport[] => speaker.reports.at(-1)?.listeners ?? []
 
 /** Returns a port that is currently free. */
 async function freePort(): Promise<number> {

@@ -1,11 +1,7 @@
 import anyTest from "ava"
 import { spawn } from "node:child_process"
 import { fileURLToPath } from "node:url"
-import type {
-  DesiredBgpPeer,
-  BgpRoutesWithSameAttributes,
-  BgpPeerSettings,
-} from "../../../../actors/session/messages.ts"
+import type { DesiredBgpPeer, RouteGroup, BgpPeerSettings } from "../../../../actors/session/messages.ts"
 import { birdRouter, gobgpRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { addLink, Bird, cleanUp, GoBgp, type Link } from "../../../support/session/routers.ts"
@@ -14,7 +10,7 @@ import { startSpeaker, until } from "../../../support/session/system.ts"
 const test = requires(birdRouter, gobgpRouter).serial
 anyTest.after.always(cleanUp)
 
-const route = (prefix: string, localPref = 0, communities: string[] = []): BgpRoutesWithSameAttributes => ({
+const route = (prefix: string, localPref = 0, communities: string[] = []): RouteGroup => ({
   localPref,
   communities,
   prefixes: [prefix],
@@ -22,7 +18,7 @@ const route = (prefix: string, localPref = 0, communities: string[] = []): BgpRo
 const peer = (
   title: string,
   link: Link,
-  routes: BgpRoutesWithSameAttributes[],
+  routes: RouteGroup[],
   settings: Partial<BgpPeerSettings> = {},
 ): DesiredBgpPeer => ({
   name: title,

@@ -1,9 +1,9 @@
 import test, { type ExecutionContext } from "ava"
 import { createSocket } from "node:dgram"
 import { setTimeout as sleep } from "node:timers/promises"
-import { gossipNodeMetaVersion } from "../../../../cluster/node-meta.ts"
-import { deriveLegacyGossipKey, deriveMetallbGossipKeys } from "../../../../protocols/memberlist/encryption.ts"
-import { encodeGossipUdpMessage } from "../../../../protocols/memberlist/message.ts"
+import { nodeMetaVersion } from "../../../../cluster/node-meta.ts"
+import { deriveMetallbKey, deriveMetallbKeys } from "../../../../protocols/memberlist/encryption.ts"
+import { encodeMessage } from "../../../../protocols/memberlist/message.ts"
 import { hex } from "../../../support/memberlist/vectors.ts"
 import {
   buildMemberlist,
@@ -36,7 +36,7 @@ const secret = "MDEyMzQ1Njc4OWFiY2RlZg"
 const profile = { pushPullIntervalMs: 3000 }
 
 /** The node meta of Troupe's speakers. memberlist nodes forward it unchanged. */
-const nodeMeta = { version: gossipNodeMetaVersion, macs: ["02:00:00:00:00:0a", "02:00:00:00:00:0b"] }
+const nodeMeta = { version: nodeMetaVersion, macs: ["02:00:00:00:00:0a", "02:00:00:00:00:0b"] }
 
 let hosts = 1
 const nextAddress = () => `127.0.0.${++hosts}`
@@ -46,7 +46,7 @@ async function ours(name: string, encrypted: boolean, thread = false): Promise<T
   return startTroupe({ name, bindAddress: nextAddress(), bindPort: 0, profile, nodeMeta, ...security }, thread)
 }
 async function theirs(name: string, encrypted: boolean): Promise<Peer> {
-  const flags = ["-push-pull", "3s", ...(encrypted ? ["-key", hex(deriveLegacyGossipKey(Buffer.from(secret)))] : [])]
+  const flags = ["-push-pull", "3s", ...(encrypted ? ["-key", hex(deriveMetallbKey(Buffer.from(secret)))] : [])]
   return startMemberlist(real.binary, name, nextAddress(), flags)
 }
 
@@ -202,7 +202,7 @@ live(
     const { us, them, all } = await mixed(false)
     const [witness, victim] = us
     if (!witness || !victim) throw new Error("two Troupe nodes are needed")
-    const forEver = encodeGossipUdpMessage({
+    const forEver = encodeMessage({
       kind: "dead",
       node: victim.name,
       from: "forger",
@@ -254,7 +254,7 @@ live("a mixed ring works with a label, and with compression only on Troupe's sid
     "-push-pull",
     "3s",
     "-key",
-    hex(deriveLegacyGossipKey(Buffer.from(secret))),
+    hex(deriveMetallbKey(Buffer.from(secret))),
   ]
   const config = { bindPort: 0, profile, secretKey: secret, label: "blue" }
   const us = await startTroupe({ name: "ours-a", bindAddress: nextAddress(), ...config })
@@ -277,7 +277,7 @@ live("a mixed ring works with a label, and with compression only on Troupe's sid
 
 live("a mixed ring works with the key that MetalLB derives from the Secret since v0.16", async (t) => {
   t.timeout(120_000)
-  const [, key = new Uint8Array()] = deriveMetallbGossipKeys(Buffer.from(secret))
+  const [, key = new Uint8Array()] = deriveMetallbKeys(Buffer.from(secret))
   const newer = (name: string) =>
     startMemberlist(real.binary, name, nextAddress(), ["-push-pull", "3s", "-key", hex(key)])
   const [oursA, oursB] = [await ours("ours-a", true), await ours("ours-b", true)]
@@ -301,7 +301,7 @@ live("a mixed ring works with the key that MetalLB derives from the Secret since
 requires(linux, goProgram, ipv6Loopback).serial("IPv6", async (t) => {
   t.timeout(120_000)
   const us = await startTroupe({ name: "ours-a", bindAddress: "::1", bindPort: 0, profile, secretKey: secret })
-  const flags = ["-push-pull", "3s", "-key", hex(deriveLegacyGossipKey(Buffer.from(secret)))]
+  const flags = ["-push-pull", "3s", "-key", hex(deriveMetallbKey(Buffer.from(secret)))]
   const them = await startMemberlist(real.binary, "real-a", "::1", flags)
   us.join(them)
   await agree([us, them])

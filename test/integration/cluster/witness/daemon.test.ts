@@ -3,13 +3,13 @@ import fs from "node:fs"
 import os from "node:os"
 import path from "node:path"
 import ava from "ava"
-import type { SpeakerMetrics, SplitBrainDetectionStatus } from "../../../../actors/announcer/messages.ts"
+import type { SpeakerMetrics, WitnessStatus } from "../../../../actors/announcer/messages.ts"
 import { UserError } from "../../../../common/user-error.ts"
-import { collectPrometheusMetrics } from "../../../../daemon/metrics/metrics.ts"
+import { scrape } from "../../../../daemon/metrics/metrics.ts"
 import { exportSpeakerMetrics } from "../../../../daemon/metrics/speaker.ts"
 import { speakerFlags } from "../../../../daemon/flags/daemon.ts"
 import { parseFlags } from "../../../../daemon/flags/parse.ts"
-import { configureSplitBrainDetection } from "../../../../daemon/witness/open.ts"
+import { openWitness } from "../../../../daemon/witness/open.ts"
 import { requires } from "../../../support/requires.ts"
 import { RedisServer, until } from "../../../support/witness/redis-server.ts"
 
@@ -21,7 +21,7 @@ ava.after.always(() => fs.rmSync(directory, { recursive: true }))
 async function opened(args: readonly string[], env: Readonly<Record<string, string>> = {}) {
   const flags = parseFlags(speakerFlags, args, env)
   if (!flags.ok) throw new Error(flags.error)
-  const witness = configureSplitBrainDetection(flags.value, env)
+  const witness = openWitness(flags.value, env)
   witness?.store.close()
   return witness
 }
@@ -89,7 +89,7 @@ test("a password that is changed while the speaker runs is read again", async (t
 const metrics: SpeakerMetrics = {
   node: "alpha",
   announced: [],
-  handOvers: { confirmed: 0, timeout: 0 },
+  handovers: { confirmed: 0, timeout: 0 },
   layer2: { requestsReceived: {}, responsesSent: {}, gratuitousSent: {} },
   sessions: [],
   bfd: [],
@@ -98,7 +98,7 @@ const metrics: SpeakerMetrics = {
   isConfigurationLoaded: true,
   isConfigurationStale: false,
 }
-const witness: SplitBrainDetectionStatus = {
+const witness: WitnessStatus = {
   displayUrl: "redis://h:6379",
   up: true,
   claims: 3,
@@ -112,7 +112,7 @@ const witness: SplitBrainDetectionStatus = {
   yielded: ["192.0.2.2"],
 }
 const lines = async (of: SpeakerMetrics): Promise<string[]> => {
-  const text = await collectPrometheusMetrics((to) => exportSpeakerMetrics(to, of))
+  const text = await scrape((to) => exportSpeakerMetrics(to, of))
   return text.split("\n").filter((line) => /^troupe_(witness|layer2_(election|sticky))/.test(line))
 }
 

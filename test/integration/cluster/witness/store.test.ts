@@ -7,12 +7,8 @@ import path from "node:path"
 import { once } from "node:events"
 import ava from "ava"
 import { parseRedisUrl } from "../../../../daemon/witness/address.ts"
-import { openRedisForSplitBrainDetection } from "../../../../daemon/witness/redis-store.ts"
-import type {
-  AnnouncingNodesRecordedInRedis,
-  SplitBrainDetectorRedisRequest,
-  RedisClientForSplitBrainDetection,
-} from "../../../../cluster/witness/messages.ts"
+import { openRedisStore } from "../../../../daemon/witness/redis-store.ts"
+import type { WitnessResponse, WitnessRequest, WitnessStore } from "../../../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { requires } from "../../../support/requires.ts"
 import { MemoryWitness } from "../../../support/witness/memory-store.ts"
@@ -23,7 +19,7 @@ const test = requires("redis-server", "redis-cli", "openssl")
 const web = "192.0.2.10"
 const macs = ["02:00:00:00:00:0a", "02:00:00:00:00:0b"]
 
-const open: (RedisClientForSplitBrainDetection | RedisServer | Server)[] = []
+const open: (WitnessStore | RedisServer | Server)[] = []
 ava.afterEach.always(async () => {
   for (const one of open.splice(0)) {
     if (one instanceof RedisServer) await one.remove()
@@ -42,7 +38,7 @@ async function store(
 ) {
   const address = parseRedisUrl(url, { prefix: "troupe:", ...over })
   if (!address.ok) throw new Error(address.error)
-  const made = await openRedisForSplitBrainDetection(address.value)
+  const made = await openRedisStore(address.value)
   open.push(made)
   return made
 }
@@ -54,22 +50,21 @@ async function freePort(): Promise<number> {
   await new Promise((done) => listener.close(done))
   return typeof address === "object" && address !== null ? address.port : 0
 }
-const claim = (epoch?: number, ip = web): SplitBrainDetectorRedisRequest => ({
+const claim = (epoch?: number, ip = web): WitnessRequest => ({
   ip,
   operation: omitUndefined({ kind: "claim", epoch }),
 })
-const watch: SplitBrainDetectorRedisRequest = { ip: web, operation: { kind: "watch" } }
-const release: SplitBrainDetectorRedisRequest = { ip: web, operation: { kind: "release" } }
-const as = (to: RedisClientForSplitBrainDetection, node: string, ttlMs = 60_000) => ({
-  exchange: async (...requests: readonly SplitBrainDetectorRedisRequest[]) =>
-    to.exchange({ node, macs, ttlMs }, requests),
-  async one(request: SplitBrainDetectorRedisRequest): Promise<AnnouncingNodesRecordedInRedis> {
+const watch: WitnessRequest = { ip: web, operation: { kind: "watch" } }
+const release: WitnessRequest = { ip: web, operation: { kind: "release" } }
+const as = (to: WitnessStore, node: string, ttlMs = 60_000) => ({
+  exchange: async (...requests: readonly WitnessRequest[]) => to.exchange({ node, macs, ttlMs }, requests),
+  async one(request: WitnessRequest): Promise<WitnessResponse> {
     const [answer] = await to.exchange({ node, macs, ttlMs }, [request])
     if (answer === undefined) throw new Error("no answer")
     return answer
   },
 })
-const otherNodes = ({ others }: AnnouncingNodesRecordedInRedis) => others.map(({ node, epoch }) => [node, epoch])
+const otherNodes = ({ others }: WitnessResponse) => others.map(({ node, epoch }) => [node, epoch])
 
 const kinds = {
   async Redis() {

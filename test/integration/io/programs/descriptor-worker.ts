@@ -1,10 +1,10 @@
 // A worker that opens packet sockets, joins a group and reports that. It closes nothing, because the test terminates it.
 import { parentPort, workerData } from "node:worker_threads"
 import { createPacketSocketApi } from "../../../../io/packet-port.ts"
-import { createSocketPollEventLoop } from "../../../../io/poll-loop.ts"
+import { createPollLoop } from "../../../../io/poll-loop.ts"
 
 const { descriptors, interfaceIndex } = workerData as { descriptors: SharedArrayBuffer; interfaceIndex: number }
-const port = createPacketSocketApi(createSocketPollEventLoop(descriptors))
+const port = createPacketSocketApi(createPollLoop(descriptors))
 const on = { frame: () => {}, error: () => {} }
 const arp = port.open({ interfaceIndex, frames: "arp" }, on)
 const ndp = port.open({ interfaceIndex, frames: "neighbor-solicitation" }, on)

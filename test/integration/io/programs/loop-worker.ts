@@ -1,6 +1,6 @@
 // A worker thread with a raw loop, for tests of the loop. It replies to each message with its observations.
 import { parentPort } from "node:worker_threads"
-import { createSocketPollEventLoop } from "../../../../io/poll-loop.ts"
+import { createPollLoop } from "../../../../io/poll-loop.ts"
 
 export type LoopCommand =
   | { readonly kind: "echo" }
@@ -11,7 +11,7 @@ export type LoopCommand =
   | { readonly kind: "throw" }
   | { readonly kind: "stop" }
 
-const loop = createSocketPollEventLoop()
+const loop = createPollLoop()
 const port = parentPort
 if (port === null) throw new Error("run me as a worker")
 

@@ -1,13 +1,13 @@
 // Joins the groups for the given number of IPv6 service addresses, leaves them, and prints the membership counts.
 import { readFileSync } from "node:fs"
-import { FileDescriptorTable, createSharedListOfOpenFileDescriptors } from "../../../../io/descriptors.ts"
-import { addressFamily, socketTypeNumbers } from "../../../../io/linux.ts"
+import { DescriptorTable, createDescriptorTable } from "../../../../io/descriptors.ts"
+import { addressFamily, socketType } from "../../../../io/linux.ts"
 import { MulticastMemberships } from "../../../../io/memberships.ts"
 import { openSocket } from "../../../../io/socket.ts"
 
 const loopback = 1
-const descriptors = new FileDescriptorTable(createSharedListOfOpenFileDescriptors())
-const opened = openSocket(descriptors, addressFamily.packet, socketTypeNumbers.raw, 0)
+const descriptors = new DescriptorTable(createDescriptorTable())
+const opened = openSocket(descriptors, addressFamily.packet, socketType.raw, 0)
 if (!opened.ok) throw new Error(opened.error.message)
 const memberships = new MulticastMemberships(opened.value, loopback, { descriptors })
 const groups = Array.from({ length: Number(process.argv[2]) }, (_, i) =>

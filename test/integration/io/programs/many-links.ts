@@ -4,7 +4,7 @@ import fs from "node:fs"
 import { isDeepStrictEqual } from "node:util"
 import type { SyscallResult } from "../../../../io/outcome.ts"
 import { createPacketSocketApi } from "../../../../io/packet-port.ts"
-import { createSocketPollEventLoop } from "../../../../io/poll-loop.ts"
+import { createPollLoop } from "../../../../io/poll-loop.ts"
 
 const ip = (...commands: readonly string[]) => execFileSync("ip", ["-batch", "-"], { input: commands.join("\n") })
 
@@ -13,7 +13,7 @@ function valueOf<Value>(outcome: SyscallResult<Value>): Value {
   return outcome.value
 }
 
-const loop = createSocketPollEventLoop()
+const loop = createPollLoop()
 const port = createPacketSocketApi(loop)
 const cached = () => valueOf(port.interfaces("cached"))
 

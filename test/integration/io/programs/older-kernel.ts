@@ -3,12 +3,12 @@
 import koffi from "koffi"
 import { buildArpRequestFrame } from "../../../../protocols/arp/claim.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
-import { FileDescriptorTable, createSharedListOfOpenFileDescriptors } from "../../../../io/descriptors.ts"
-import { errno, socketOptionLevels } from "../../../../io/linux.ts"
+import { DescriptorTable, createDescriptorTable } from "../../../../io/descriptors.ts"
+import { errno, socketLevel } from "../../../../io/linux.ts"
 import { assembleBpf } from "../../../../io/packet-filters.ts"
 import { openPacketSocket } from "../../../../io/packet-socket.ts"
-import type { SocketPollEventLoop } from "../../../../io/poll-loop.ts"
-import { getBufferMemoryAddress } from "../../../../io/system-calls.ts"
+import type { PollLoop } from "../../../../io/poll-loop.ts"
+import { getBufferAddress } from "../../../../io/system-calls.ts"
 
 const setsockopt = process.arch === "x64" ? 54 : 208
 const ignoreOutgoing = 23
@@ -17,7 +17,7 @@ const refusing = assembleBpf([
   [0x20, 0, 0, 0],
   [0x15, 0, 5, setsockopt],
   [0x20, 0, 0, 24],
-  [0x15, 0, 3, socketOptionLevels.packet],
+  [0x15, 0, 3, socketLevel.packet],
   [0x20, 0, 0, 32],
   [0x15, 0, 1, ignoreOutgoing],
   [0x06, 0, 0, 0x0005_0000 - errno.noProtocolOption],
@@ -25,7 +25,7 @@ const refusing = assembleBpf([
 ])
 const program = Buffer.alloc(16)
 program.writeUInt16LE(refusing.length / 8, 0)
-program.writeBigUInt64LE(getBufferMemoryAddress(refusing), 8)
+program.writeBigUInt64LE(getBufferAddress(refusing), 8)
 const prctl = koffi.load(null).func("int prctl(int what, unsigned long a, void *b, unsigned long c, unsigned long d)")
 const [noNewPrivileges, seccomp, byFilter] = [38, 22, 2]
 if (prctl(noNewPrivileges, 1, null, 0, 0) !== 0 || prctl(seccomp, byFilter, program, 0, 0) !== 0)
@@ -33,12 +33,12 @@ if (prctl(noNewPrivileges, 1, null, 0, 0) !== 0 || prctl(seccomp, byFilter, prog
 
 const ready: (() => void)[] = []
 const loop = {
-  descriptors: new FileDescriptorTable(createSharedListOfOpenFileDescriptors()),
+  descriptors: new DescriptorTable(createDescriptorTable()),
   add(_: number, run: () => void) {
     ready.push(run)
     return () => undefined
   },
-} as unknown as SocketPollEventLoop
+} as unknown as PollLoop
 const loopback = 1
 const received: number[] = []
 const open = (which: number) => {

@@ -2,7 +2,7 @@
 import { createInterface } from "node:readline"
 import type { PacketSocketFilter, PacketSocket, PacketSocketApi } from "../../../../common/host-network.ts"
 import { createPacketSocketApi } from "../../../../io/packet-port.ts"
-import { createSocketPollEventLoop } from "../../../../io/poll-loop.ts"
+import { createPollLoop } from "../../../../io/poll-loop.ts"
 
 export type PortCommand =
   | { readonly kind: "interfaces" }
@@ -13,7 +13,7 @@ export type PortCommand =
   | { readonly kind: "leave"; readonly hex: string }
   | { readonly kind: "close" }
 
-const loop = createSocketPollEventLoop()
+const loop = createPollLoop()
 const port: PacketSocketApi = createPacketSocketApi(loop)
 let socket: PacketSocket | undefined
 

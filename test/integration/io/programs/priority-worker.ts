@@ -3,8 +3,8 @@
 // loop.
 import { readdirSync, readFileSync } from "node:fs"
 import { parentPort, workerData } from "node:worker_threads"
-import { ThreadRealTimePriorityManager, type ThreadPriorityChange } from "../../../../io/priority.ts"
-import { createSocketPollEventLoop } from "../../../../io/poll-loop.ts"
+import { ThreadPriority, type PriorityChange } from "../../../../io/priority.ts"
+import { createPollLoop } from "../../../../io/poll-loop.ts"
 
 /** Field 41 of proc_pid_stat(5); the name in field 2 may hold anything but ends with the last parenthesis. */
 function policy(thread: string): number {
@@ -16,14 +16,12 @@ const policies = () =>
 
 export type PriorityReport =
   | { readonly kind: "started"; readonly ok: boolean; readonly policies: ReturnType<typeof policies> }
-  | { readonly kind: "changed"; readonly change: ThreadPriorityChange; readonly policies: ReturnType<typeof policies> }
+  | { readonly kind: "changed"; readonly change: PriorityChange; readonly policies: ReturnType<typeof policies> }
   | { readonly kind: "idle"; readonly usedMs: number }
 
 const post = (report: PriorityReport) => parentPort?.postMessage(report, [])
-const loop = createSocketPollEventLoop()
-const priority = new ThreadRealTimePriorityManager(loop.timers, (change) =>
-  post({ kind: "changed", change, policies: policies() }),
-)
+const loop = createPollLoop()
+const priority = new ThreadPriority(loop.timers, (change) => post({ kind: "changed", change, policies: policies() }))
 post({ kind: "started", ok: priority.preferThisThread().ok, policies: policies() })
 
 const usedMs = () => {

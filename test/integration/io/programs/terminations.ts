@@ -2,11 +2,11 @@
 import { once } from "node:events"
 import { readdirSync } from "node:fs"
 import { Worker } from "node:worker_threads"
-import { createSharedListOfOpenFileDescriptors, closeLeakedFileDescriptors } from "../../../../io/descriptors.ts"
+import { createDescriptorTable, closeLeakedDescriptors } from "../../../../io/descriptors.ts"
 
 const [times = "50", interfaceIndex = "1"] = process.argv.slice(2)
 const sockets = () => readdirSync("/proc/self/fd").length
-const descriptors = createSharedListOfOpenFileDescriptors()
+const descriptors = createDescriptorTable()
 
 async function live(end: (worker: Worker) => Promise<unknown>): Promise<boolean> {
   const workerData = { descriptors, interfaceIndex: Number(interfaceIndex) }
@@ -19,11 +19,11 @@ async function live(end: (worker: Worker) => Promise<unknown>): Promise<boolean>
 const terminate = (worker: Worker) => worker.terminate()
 // The first worker also opens descriptors that the process keeps for its lifetime.
 let opened = await live(terminate)
-const leftByOne = closeLeakedFileDescriptors(descriptors)
+const leftByOne = closeLeakedDescriptors(descriptors)
 const before = sockets()
 for (let i = 0; i < Number(times); i++) opened = (await live(terminate)) && opened
 const leftByLast = sockets() - before
-const reclaimed = closeLeakedFileDescriptors(descriptors)
+const reclaimed = closeLeakedDescriptors(descriptors)
 process.stdout.write(
   `${JSON.stringify({ kind: "counted", opened, leftByOne, leftByLast, reclaimed, before, after: sockets() })}\n`,
 )

@@ -1,8 +1,8 @@
 import { execFile } from "node:child_process"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
-import { startEmbeddedApiServer } from "../../../../api-server/index.ts"
-import { customResourceDefinitions } from "../../../../kubernetes/resources/definitions.ts"
+import { startEmbeddedApi } from "../../../../api-server/index.ts"
+import { crds } from "../../../../kubernetes/resources/definitions.ts"
 import { temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
 import { requires } from "../../../support/requires.ts"
 
@@ -10,7 +10,7 @@ const live = requires("kubectl")
 const run = promisify(execFile)
 
 live("kubectl applies deploy/crds, explains a field and lists a kind", async (t) => {
-  const server = await startEmbeddedApiServer({ listen: [{}], definitions: [] })
+  const server = await startEmbeddedApi({ listen: [{}], definitions: [] })
   t.teardown(() => server.close())
   const cache = temporaryDirectory()
   const runKubectl = async (...args: string[]) =>
@@ -20,7 +20,7 @@ live("kubectl applies deploy/crds, explains a field and lists a kind", async (t)
       })
     ).stdout
   const applied = await runKubectl("apply", "-f", fileURLToPath(new URL("../../../../deploy/crds", import.meta.url)))
-  t.is(applied.trim().split("\n").length, customResourceDefinitions.length)
+  t.is(applied.trim().split("\n").length, crds.length)
   t.regex(applied, /ipaddresspools\.metallb\.io created/)
   t.regex(applied, /bgpsessionstates\.troupe\.dev created/)
   t.regex(await runKubectl("explain", "ipaddresspools.spec.addresses"), /Address ranges/)

@@ -4,16 +4,16 @@ import os from "node:os"
 import path from "node:path"
 import { inspect, promisify } from "node:util"
 import ava from "ava"
-import type { WebhookCertificates, CertificateWithKey } from "../../../../kubernetes/certificates/certificates.ts"
+import type { Certificates, KeyPair } from "../../../../kubernetes/certificates/certificates.ts"
 import {
-  issueWebhookCertificates,
-  issueSelfSignedCertificate,
+  issueCertificates,
+  issueSelfSigned,
   issueServerCertificate,
 } from "../../../../kubernetes/certificates/issue.ts"
 import {
-  describeCertificateRenewalReason,
-  decideCertificateRenewal,
-  type CertificatePemFiles,
+  describeRenewalReason,
+  checkCertificates,
+  type CertificatePems,
 } from "../../../../kubernetes/certificates/verdict.ts"
 import { requires } from "../../../support/requires.ts"
 
@@ -26,20 +26,17 @@ ava.after.always(() => fs.rmSync(directory, { recursive: true }))
 const dnsName = "metallb-webhook-service.metallb-system.svc"
 const dayMs = 86_400_000
 const nowMs = Date.UTC(2027, 0, 1)
-let made: WebhookCertificates
-let other: WebhookCertificates
+let made: Certificates
+let other: Certificates
 let ecKey: string
-let good: CertificatePemFiles
+let good: CertificatePems
 ava.before(async () => {
-  ;[made, other] = await Promise.all([
-    issueWebhookCertificates(dnsName, nowMs),
-    issueWebhookCertificates(dnsName, nowMs),
-  ])
+  ;[made, other] = await Promise.all([issueCertificates(dnsName, nowMs), issueCertificates(dnsName, nowMs)])
   ecKey = (await run("openssl", ["genpkey", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256"])).stdout
   good = pemsOf(made)
 })
 
-const pemsOf = ({ ca, server }: WebhookCertificates): CertificatePemFiles => ({
+const pemsOf = ({ ca, server }: Certificates): CertificatePems => ({
   "ca.crt": ca.cert,
   "ca.key": ca.key.reveal(),
   "tls.crt": server.cert,
@@ -51,7 +48,7 @@ function written(name: string, content: string): string {
   fs.writeFileSync(file, content)
   return file
 }
-const opensslText = async (name: string, { cert }: CertificateWithKey) =>
+const opensslText = async (name: string, { cert }: KeyPair) =>
   (await run("openssl", ["x509", "-noout", "-text", "-in", written(name, cert)])).stdout
 
 test("openssl verifies the server certificate against the CA, for its name and purpose", async (t) => {
@@ -82,11 +79,11 @@ test("a new server certificate keeps the CA", async (t) => {
   const server = await issueServerCertificate(made.ca, "x.y.svc", nowMs)
   t.not(server.cert, made.server.cert)
   const pems = pemsOf({ ca: made.ca, server })
-  t.deepEqual(decideCertificateRenewal(pems, "x.y.svc", nowMs), { decision: "keep", reasons: [] })
+  t.deepEqual(checkCertificates(pems, "x.y.svc", nowMs), { decision: "keep", reasons: [] })
 })
 
 test("the certificate of /metrics is its own CA, for localhost", async (t) => {
-  const text = await opensslText("metrics", await issueSelfSignedCertificate(nowMs))
+  const text = await opensslText("metrics", await issueSelfSigned(nowMs))
   t.regex(text, /DNS:localhost, IP Address:127.0.0.1/)
   t.regex(text, /CN ?= ?localhost/)
 })
@@ -94,7 +91,7 @@ test("the certificate of /metrics is its own CA, for localhost", async (t) => {
 const forName = async (name: string) => (await issueServerCertificate(made.ca, name, nowMs)).cert
 test("each renewal reason renews the right certificates", async (t) => {
   const openssl = await selfMade()
-  const rows: readonly (readonly [string, CertificatePemFiles, number, string, readonly string[]])[] = [
+  const rows: readonly (readonly [string, CertificatePems, number, string, readonly string[]])[] = [
     ["all well", good, nowMs, "keep", []],
     ["89 days before the end is too late", good, nowMs + (3650 - 89) * dayMs, "renew-all", ["expires-soon"]],
     ["91 days before the end is not", good, nowMs + (3650 - 91) * dayMs, "keep", []],
@@ -132,20 +129,19 @@ test("each renewal reason renews the right certificates", async (t) => {
     ["an EC CA cannot sign", { ...openssl, "tls.key": "" }, Date.now(), "renew-all", ["unusable-ca-key", "missing"]],
   ]
   for (const [what, pems, atMs, decision, kinds] of rows) {
-    const verdict = decideCertificateRenewal(pems, dnsName, atMs)
+    const verdict = checkCertificates(pems, dnsName, atMs)
     t.is(verdict.decision, decision as typeof verdict.decision, what)
     t.deepEqual(
       verdict.reasons.map(({ kind }) => kind),
       kinds as (typeof verdict.reasons)[number]["kind"][],
       what,
     )
-    for (const reason of verdict.reasons)
-      t.regex(describeCertificateRenewalReason(reason), /^[a-z]+[^\n]{5,120}$/, what)
+    for (const reason of verdict.reasons) t.regex(describeRenewalReason(reason), /^[a-z]+[^\n]{5,120}$/, what)
   }
 })
 
 /** Creates certificates as an administrator might by hand. */
-async function selfMade(): Promise<CertificatePemFiles> {
+async function selfMade(): Promise<CertificatePems> {
   const [caKey, ca, key, request, server] = ["ca.k", "ca.c", "s.k", "s.r", "s.c"].map((name) =>
     path.join(directory, name),
   )
@@ -175,10 +171,6 @@ test("no output contains a private key", (t) => {
   for (const text of [inspect(made, { depth: 9 }), JSON.stringify(made), String(made.ca.key)]) {
     t.false(text.includes("PRIVATE KEY"))
   }
-  const verdict = decideCertificateRenewal(
-    { ...good, "tls.key": `${good["tls.key"]}trailing`, "ca.crt": "z" },
-    dnsName,
-    nowMs,
-  )
+  const verdict = checkCertificates({ ...good, "tls.key": `${good["tls.key"]}trailing`, "ca.crt": "z" }, dnsName, nowMs)
   t.false(JSON.stringify(verdict).includes("PRIVATE"))
 })

@@ -1,9 +1,9 @@
 import test from "ava"
-import { verifyEventHistoryByReplay } from "../../../../actors/history/replay.ts"
+import { replayDecisions } from "../../../../actors/history/replay.ts"
 import type { ActorTreeNode } from "../../../../supervision/introspection.ts"
 import { dualStack, service } from "../../../support/service.ts"
-import type { RandomNumberSource } from "../../../../supervision/environment.ts"
-import { createSimulator, type NetworkSimulator } from "../../../../supervision/simulator/environment.ts"
+import type { Random } from "../../../../supervision/environment.ts"
+import { simulate, type Simulator } from "../../../../supervision/simulator/environment.ts"
 import { until } from "../../../support/supervision/harness.ts"
 import { disk } from "../../../support/history/disk.ts"
 import { startController, type RunningController, injectWriteFailures } from "../../../support/allocator/running.ts"
@@ -60,8 +60,8 @@ for (const victim of [
   })
 
 interface Chaos {
-  readonly simulator: NetworkSimulator
-  readonly random: RandomNumberSource
+  readonly simulator: Simulator
+  readonly random: Random
   readonly running: RunningController
 }
 
@@ -110,7 +110,7 @@ for (let seed = 1; seed <= SEEDS; seed++)
   test.serial(
     `random actor crashes during Service churn never change or duplicate an address; seed ${seed}`,
     async (t) => {
-      const simulator = createSimulator(seed)
+      const simulator = simulate(seed)
       const environment = simulator.environment("controller")
       const { files: history, recorded } = disk()
       const retention = { durationMs: seed % 2 === 0 ? 0 : 3_600_000, store: new MemoryConfigMap() }
@@ -135,7 +135,7 @@ for (let seed = 1; seed <= SEEDS; seed++)
       for (const [key, all] of statuses)
         for (const [i, now] of all.entries()) t.true(now.startsWith(all[i - 1] ?? ""), `${key}: ${all.join(" → ")}`)
       t.true(kills.size > 5)
-      const { same, differences, unknown } = verifyEventHistoryByReplay(recorded())
+      const { same, differences, unknown } = replayDecisions(recorded())
       t.deepEqual([differences, unknown], [[], 0], "decided again, it comes out differently")
       t.true(same > 20, `${same} decisions`)
       await simulator.settle(system.stop(), { withinMs: 60_000 })
@@ -144,7 +144,7 @@ for (let seed = 1; seed <= SEEDS; seed++)
 
 test("an address granted to a Service actor that then crashes is released", async (t) => {
   for (let steps = 1; steps <= 40; steps++) {
-    const simulator = createSimulator(steps)
+    const simulator = simulate(steps)
     const { api, addresses, system, metrics } = startController(pools, {
       environment: simulator.environment("controller"),
     })
@@ -167,7 +167,7 @@ test("an address granted to a Service actor that then crashes is released", asyn
 })
 
 test("waiting Services do not requeue each other while a pool restarts", async (t) => {
-  const simulator = createSimulator(1)
+  const simulator = simulate(1)
   const { api, addresses, system } = startController(
     { a: ["10.0.0.0/32"] },
     { environment: simulator.environment("controller") },

@@ -1,5 +1,5 @@
 import ava from "ava"
-import { formatIpReservationsByService, maxIpReservationsConfigMapBytes } from "../../../../config/address-records.ts"
+import { formatAddressRecords, maxRecordBytes } from "../../../../config/address-records.ts"
 import { ipFromNumber } from "../../../../protocols/ip.ts"
 import { startSimulatedController as start } from "../../../support/allocator/simulated.ts"
 import { dualStack, service } from "../../../support/service.ts"
@@ -205,10 +205,10 @@ test("beyond the size limit the oldest records are dropped and counted", async (
       [`${"n".repeat(60)}/s${i}`, { addresses: [ipFromNumber(BigInt(i), "ipv4")], releasedAtMs: nowMs - i }] as const,
   )
   api.putService(service("ns/held"))
-  store.replace({ assignments: formatIpReservationsByService(new Map(records)) })
+  store.replace({ assignments: formatAddressRecords(new Map(records)) })
   await advance(40_000)
   const text = store.stored?.data["assignments"] ?? ""
-  t.true(text.length <= maxIpReservationsConfigMapBytes)
+  t.true(text.length <= maxRecordBytes)
   t.deepEqual(
     ["/held ", "/s0 ", "/s9499 "].map((name) => text.includes(name)),
     [true, true, false],

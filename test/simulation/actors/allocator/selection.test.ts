@@ -1,8 +1,5 @@
 import ava, { type ExecutionContext } from "ava"
-import {
-  decodeAddressConflictProbeRequest,
-  encodeNodeAddressConflictProbeResult,
-} from "../../../../config/address-probes.ts"
+import { decodeProbeRequest, encodeProbeResult } from "../../../../config/address-probes.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { startSimulatedController as start } from "../../../support/allocator/simulated.ts"
 import { node, peerNamed } from "../../../support/configuration.ts"
@@ -98,14 +95,13 @@ async function startProbing(t: ExecutionContext, hosts?: ReadonlySet<string>) {
   const probed = new Map<string, string>()
   api.putNode(nodeAt("n1", "10.0.0.100"))
   probeStore.watch((stored) => {
-    const request = decodeAddressConflictProbeRequest(stored?.data ?? {})
+    const request = decodeProbeRequest(stored?.data ?? {})
     if (hosts === undefined || request === undefined || probed.has(request.id)) return
     probed.set(request.id, request.address)
     const kind = hosts.has(request.address) ? "conflict" : "free"
     environment.timers.after(
       700,
-      () =>
-        void probeStore.patch(encodeNodeAddressConflictProbeResult(request, "n1", { kind, mac: "02:00:00:00:00:01" })),
+      () => void probeStore.patch(encodeProbeResult(request, "n1", { kind, mac: "02:00:00:00:00:01" })),
     )
   })
   await controller.annotatePools({ "troupe.dev/probe-before-assign": "true" })

@@ -3,21 +3,21 @@ import { bfdActor } from "../../../../actors/bfd/bfd.ts"
 import {
   toBfdSessionKey,
   type BfdCommand,
-  type BfdStatusReport,
+  type BfdReport,
   type BfdSessionReport,
   type DesiredBfdSession,
 } from "../../../../actors/bfd/messages.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
-import { type NetworkSimulator, createSimulator } from "../../../../supervision/simulator/environment.ts"
+import { type Simulator, simulate } from "../../../../supervision/simulator/environment.ts"
 import { createActorRef, startActorSystem, type ActorSystem } from "../../../../supervision/system.ts"
-import type { ActorEnvironment } from "../../../../supervision/environment.ts"
+import type { Environment } from "../../../../supervision/environment.ts"
 import { recordingLog } from "../../../support/supervision/harness.ts"
 
 const profile = { transmitInterval: 50, receiveInterval: 50, detectMultiplier: 3 }
 
 interface Node {
   readonly system: ActorSystem
-  readonly reports: BfdStatusReport[]
+  readonly reports: BfdReport[]
   /** Sends the sessions again, as after a restart of the actor. */
   republish(...sessions: DesiredBfdSession[]): void
   want(...sessions: DesiredBfdSession[]): void
@@ -25,15 +25,15 @@ interface Node {
 }
 
 function node(
-  sim: NetworkSimulator,
+  sim: Simulator,
   name: string,
   address: string,
   peer: string,
-  environment: ActorEnvironment = sim.environment(name, { addresses: [address] }),
+  environment: Environment = sim.environment(name, { addresses: [address] }),
 ): Node {
   const system = startActorSystem({ name, environment, log: recordingLog() })
-  const reports: BfdStatusReport[] = []
-  const subscriber: Actor<undefined, undefined, BfdStatusReport> = {
+  const reports: BfdReport[] = []
+  const subscriber: Actor<undefined, undefined, BfdReport> = {
     kind: "subscriber",
     start: () => undefined,
     receive(_state, report) {
@@ -67,8 +67,8 @@ const to = (peer: string, more: Partial<DesiredBfdSession["profile"]> = {}): Des
 /** BFD packets have no sequence numbers and must arrive in order, so the delay is constant. */
 const steady = [0.5, 0.5] as const
 
-async function pair(seed: number, loss = 0): Promise<{ sim: NetworkSimulator; a: Node; b: Node }> {
-  const sim = createSimulator(seed, { network: { loss, delayMs: steady } })
+async function pair(seed: number, loss = 0): Promise<{ sim: Simulator; a: Node; b: Node }> {
+  const sim = simulate(seed, { network: { loss, delayMs: steady } })
   const a = node(sim, "a", "10.0.0.1", "10.0.0.2")
   const b = node(sim, "b", "10.0.0.2", "10.0.0.1")
   a.want(to("10.0.0.2"))
@@ -124,7 +124,7 @@ test("every state change is reported in order, including a flap between two Up s
 })
 
 test("two passive sides stay silent", async (t) => {
-  const sim = createSimulator(11)
+  const sim = simulate(11)
   const a = node(sim, "a", "10.0.0.1", "10.0.0.2")
   const b = node(sim, "b", "10.0.0.2", "10.0.0.1")
   a.want(to("10.0.0.2", { passiveMode: true }))
@@ -158,7 +158,7 @@ test("invalid settings are reported, and the session comes up after they are fix
 })
 
 test("sessions beyond the thread's limit are rejected and counted, and the others work", async (t) => {
-  const sim = createSimulator(8)
+  const sim = simulate(8)
   const a = node(sim, "a", "10.0.0.1", "10.0.0.2")
   const many = Array.from({ length: 520 }, (_, at) => to(`10.0.${1 + (at >> 8)}.${at & 0xff}`, { passiveMode: true }))
   a.want(...many)
@@ -195,11 +195,11 @@ test("the session always recovers from seeded kills on both sides", async (t) =>
 })
 
 test("after an interface is recreated, the session recovers with a socket bound to the new one", async (t) => {
-  const sim = createSimulator(13, { network: { delayMs: steady } })
+  const sim = simulate(13, { network: { delayMs: steady } })
   const plain = sim.environment("a", { addresses: ["10.0.0.1"] })
   /** Counts how often the interface was created. */
   let generation = 1
-  const open: ActorEnvironment["datagrams"]["open"] = (at, on) => {
+  const open: Environment["datagrams"]["open"] = (at, on) => {
     const opened = plain.datagrams.open(at, on)
     if (!opened.ok || at.interface === undefined) return opened
     const bound = generation

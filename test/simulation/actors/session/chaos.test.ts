@@ -1,7 +1,7 @@
 import test from "ava"
 import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
-import { createSimulator } from "../../../../supervision/simulator/environment.ts"
+import { simulate } from "../../../../supervision/simulator/environment.ts"
 import { type SimulatedRouter, startRouter } from "../../../support/session/simulated-router.ts"
 import { startSpeaker } from "../../../support/session/system.ts"
 
@@ -24,7 +24,7 @@ function seededRandom(seed: number): (sides: number) => number {
 for (let seed = 1; seed <= (Number(process.env["SEEDS"]) || 12); seed++) {
   test(`seed ${seed}: after partitions, reboots, killed actors and route changes, every router has exactly its routes`, async (t) => {
     const roll = seededRandom(seed)
-    const sim = createSimulator(seed)
+    const sim = simulate(seed)
     const running = new Map<Router, SimulatedRouter>()
     const boot = async (router: Router): Promise<void> => {
       const address = addressOf(router)

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import test from "ava"
 import fc from "fast-check"
-import { decideServiceAnnouncement } from "../../../../decisions/announcement/service.ts"
+import { decideService } from "../../../../decisions/announcement/service.ts"
 import { compileConfiguration } from "../../../../config/compile.ts"
 import type { ServiceEndpoints, ParsedNode, ParsedService } from "../../../../config/objects.ts"
 import { endpoints, ip, node, service } from "../../../support/announcer/objects.ts"
@@ -89,7 +89,7 @@ class Model {
     const table = new Set<string>()
     const routes = new Set<string>()
     for (const [key, facts] of this.services) {
-      const { decision } = decideServiceAnnouncement(facts, this.endpoints.get(key), view)
+      const { decision } = decideService(facts, this.endpoints.get(key), view)
       if (decision.kind !== "considered") continue
       if (decision.layer2.decision.kind === "announce") for (const ip of decision.ips) table.add(ip)
       if (decision.bgp.decision.kind === "announce") {

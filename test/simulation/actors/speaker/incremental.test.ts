@@ -3,10 +3,10 @@
 import assert from "node:assert/strict"
 import test from "ava"
 import fc from "fast-check"
-import type { GossipMember } from "../../../../cluster/messages.ts"
+import type { Member } from "../../../../cluster/messages.ts"
 import { hashIpAddress } from "../../../../cluster/node-meta.ts"
 import type { ParsedNode } from "../../../../config/objects.ts"
-import { maxStandbyNodesPerAddress } from "../../../../decisions/announcement/failover-rank.ts"
+import { maxLiveSpeakersAhead } from "../../../../decisions/announcement/failover-rank.ts"
 import { ip, node } from "../../../support/announcer/objects.ts"
 import { bgpNamed, l2Named } from "../../../support/configuration.ts"
 import type { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
@@ -54,7 +54,7 @@ const nodeStates: readonly Partial<ParsedNode>[] = [
   { networkUnavailable: true },
   { taints: [{ key: "troupe.dev/drain", value: "", effect: "NoSchedule" }] },
 ]
-const memberStates: readonly ((name: string, address: string) => GossipMember)[] = [
+const memberStates: readonly ((name: string, address: string) => Member)[] = [
   (name) => troupeMember(name, "alive", { claims: [] }),
   (name) => troupeMember(name, "dead", { claims: [] }),
   (name) => troupeMember(name, "alive", { claims: [], drained: true }),
@@ -147,7 +147,7 @@ async function assertFullElections(speaker: Speaker): Promise<void> {
       .find((entry) => entry.ip === decision.ips[0])
       ?.ahead?.filter((name) => candidates.includes(name))
     if (place !== 0)
-      assert.deepEqual(ahead, place > 0 && place <= maxStandbyNodesPerAddress ? candidates.slice(0, place) : undefined)
+      assert.deepEqual(ahead, place > 0 && place <= maxLiveSpeakersAhead ? candidates.slice(0, place) : undefined)
   }
 }
 

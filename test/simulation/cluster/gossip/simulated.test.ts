@@ -1,9 +1,9 @@
 import test from "ava"
-import { gossipActor, type GossipActorMessage } from "../../../../cluster/gossip.ts"
-import type { GossipMember, GossipMemberList } from "../../../../cluster/messages.ts"
+import { gossipActor, type GossipMessage } from "../../../../cluster/gossip.ts"
+import type { Member, Members } from "../../../../cluster/messages.ts"
 import type { Actor, Log } from "../../../../supervision/actor.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
-import { createSimulator, type NetworkSimulator } from "../../../../supervision/simulator/environment.ts"
+import { simulate, type Simulator } from "../../../../supervision/simulator/environment.ts"
 import { startActorSystem, type ActorSystem } from "../../../../supervision/system.ts"
 
 /** Runs rings of the real gossip actor on simulated machines, with sockets, timers and crashes. */
@@ -13,12 +13,12 @@ interface Machine {
   readonly name: string
   readonly address: string
   system: ActorSystem
-  members: readonly GossipMember[]
+  members: readonly Member[]
   /** All member states that the node reported, in order. */
   readonly notifications: string[]
 }
 
-type OwnerMessage = GossipMemberList | { readonly kind: "started"; readonly gossip: ActorRef<GossipActorMessage> }
+type OwnerMessage = Members | { readonly kind: "started"; readonly gossip: ActorRef<GossipMessage> }
 
 /** Like the speaker's tree, it resends the desired state whenever the child restarts. */
 function owner(machine: Machine, peers: readonly string[]): Actor<null, null, OwnerMessage> {
@@ -55,7 +55,7 @@ function owner(machine: Machine, peers: readonly string[]): Actor<null, null, Ow
 }
 
 interface Ring {
-  readonly simulator: NetworkSimulator
+  readonly simulator: Simulator
   readonly machines: Machine[]
   readonly boot: (machine: Machine) => void
   readonly at: (index: number) => Machine
@@ -63,7 +63,7 @@ interface Ring {
 }
 
 function ring(seed: number, size: number, loss = 0): Ring {
-  const simulator = createSimulator(seed, { network: { loss } })
+  const simulator = simulate(seed, { network: { loss } })
   const machines: Machine[] = []
   const boot = (machine: Machine): void => {
     const environment = simulator.environment(machine.name, { addresses: [machine.address] })

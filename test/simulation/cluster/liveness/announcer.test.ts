@@ -1,8 +1,8 @@
 // The announcer's inputs to failure detection, its node meta, and its Events.
 import test from "ava"
-import type { IpFailoverOrConflictMessage } from "../../../../actors/layer2/messages.ts"
-import type { GossipMember } from "../../../../cluster/messages.ts"
-import { gossipNodeMetaVersion } from "../../../../cluster/node-meta.ts"
+import type { Layer2Event } from "../../../../actors/layer2/messages.ts"
+import type { Member } from "../../../../cluster/messages.ts"
+import { nodeMetaVersion } from "../../../../cluster/node-meta.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { node } from "../../../support/announcer/objects.ts"
@@ -17,7 +17,7 @@ const macs: Readonly<Record<string, string>> = {
   bravo: "02:00:00:00:00:0b",
   charlie: "02:00:00:00:00:0c",
 }
-const marked = (name: string, state: GossipMember["state"] = "alive"): GossipMember => ({
+const marked = (name: string, state: Member["state"] = "alive"): Member => ({
   ...member(name, state),
   nodeMeta: { version: 1, macs: [macs[name] ?? ""] },
 })
@@ -104,7 +104,7 @@ test("the node meta lists this node's MACs, also after a gossip restart", async 
   const nodeMetaMessages = () => it.gossip.at(-1)?.filter((message) => message.kind === "node-meta")
   const nodeMetaMessage = {
     kind: "node-meta",
-    nodeMeta: { version: gossipNodeMetaVersion, macs: ["02:00:00:00:00:0c"], claims: [] },
+    nodeMeta: { version: nodeMetaVersion, macs: ["02:00:00:00:00:0c"], claims: [] },
   } as const
   t.deepEqual(nodeMetaMessages(), [nodeMetaMessage])
   await it.layer2Report({ macs: ["02:00:00:00:00:0c"], requestsReceived: { "192.0.2.10": 1 } })
@@ -119,9 +119,9 @@ test("a node with a drain taint hands over once another speaker supports drains"
   await it.change((cluster) => cluster.putNode(node("charlie", { taints })))
   t.true(it.addresses()?.includes("192.0.2.10"), "the others would not announce in its place")
   const membersWithMeta = ["alpha", "bravo", "charlie"].map(
-    (name): GossipMember => ({
+    (name): Member => ({
       ...marked(name),
-      nodeMeta: { version: gossipNodeMetaVersion, macs: [macs[name] ?? ""] },
+      nodeMeta: { version: nodeMetaVersion, macs: [macs[name] ?? ""] },
     }),
   )
   await it.members(...membersWithMeta)
@@ -130,8 +130,7 @@ test("a node with a drain taint hands over once another speaker supports drains"
 
 test("a contest triggers one state exchange with the other member", async (t) => {
   const it = await started()
-  const to = it.layer2.at(-1)?.findLast((message) => message.kind === "subscribe-events")
-    ?.to as ActorRef<IpFailoverOrConflictMessage>
+  const to = it.layer2.at(-1)?.findLast((message) => message.kind === "subscribe-events")?.to as ActorRef<Layer2Event>
   const contested = (address: string, by: "alpha" | "bravo") =>
     it.system.send(to, {
       kind: "layer2-event",
@@ -155,8 +154,7 @@ test("a contest triggers one state exchange with the other member", async (t) =>
 test("a liveness event becomes an Event of the Service", async (t) => {
   const it = await started()
   await it.pass(1000)
-  const to = it.layer2.at(-1)?.findLast((message) => message.kind === "subscribe-events")
-    ?.to as ActorRef<IpFailoverOrConflictMessage>
+  const to = it.layer2.at(-1)?.findLast((message) => message.kind === "subscribe-events")?.to as ActorRef<Layer2Event>
   const where = { kind: "layer2-event", atMs: 0, interface: "eth0", mac: macs["charlie"] ?? "" } as const
   const address = ip("192.0.2.12")
   it.system.send(to, {

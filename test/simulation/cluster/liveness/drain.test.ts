@@ -1,6 +1,6 @@
 // Tests planned hand-overs with whole speakers, for several seeds. A client that keeps sending requests always gets a reply.
 import test, { type ExecutionContext } from "ava"
-import type { NodeDrainStatus } from "../../../../actors/announcer/drain-messages.ts"
+import type { DrainStatus } from "../../../../actors/announcer/drain-messages.ts"
 import type { ParsedNode } from "../../../../config/objects.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { type Cluster, cluster, type Options, web } from "../../../support/liveness/cluster.ts"
@@ -41,7 +41,7 @@ function goesTo(
   t.is(found.by.at(-1), to, `seed ${seed}: ${found.by.join(", ")}`)
 }
 
-const layer2Of = ({ services }: NodeDrainStatus) => services.find(({ protocol }) => protocol === "layer2")
+const layer2Of = ({ services }: DrainStatus) => services.find(({ protocol }) => protocol === "layer2")
 
 const taint = (key: string): Partial<ParsedNode> => ({ taints: [{ key, value: "", effect: "NoSchedule" }] })
 

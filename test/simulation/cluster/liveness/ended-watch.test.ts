@@ -1,7 +1,7 @@
 // A stopped watch leaves no state behind and ignores late callbacks.
 import test from "ava"
-import { gossipPortConnectTimeoutMs } from "../../../../actors/layer2/watch.ts"
-import type { TcpHandlers, ActorEnvironment } from "../../../../supervision/environment.ts"
+import { portProbeTimeoutMs } from "../../../../actors/layer2/liveness.ts"
+import type { TcpHandlers, Environment } from "../../../../supervision/environment.ts"
 import { cluster } from "../../../support/liveness/cluster.ts"
 
 test("an address that was taken over is no longer listed after its Service is deleted", async (t) => {
@@ -18,7 +18,7 @@ test("an address that was taken over is no longer listed after its Service is de
 test("a connection that closes after the watch has ended does not restart it", async (t) => {
   let held: TcpHandlers[] | undefined
   let connections = 0
-  const environmentOf = (host: string, environment: ActorEnvironment): ActorEnvironment => {
+  const environmentOf = (host: string, environment: Environment): Environment => {
     if (host !== "bravo") return environment
     const { network, packets, timers } = environment
     return {
@@ -27,7 +27,7 @@ test("a connection that closes after the watch has ended does not restart it", a
         ...network,
         connectTcp(to, on) {
           // The other connections are those of the node watch.
-          if (to.timeoutMs !== gossipPortConnectTimeoutMs) return network.connectTcp(to, on)
+          if (to.timeoutMs !== portProbeTimeoutMs) return network.connectTcp(to, on)
           connections++
           if (held === undefined) return network.connectTcp(to, on)
           held.push(on)

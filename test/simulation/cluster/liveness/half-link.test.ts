@@ -1,7 +1,7 @@
 // Tests a link that works in only one direction. The node behind it loses its addresses at once. Neighbors accept the latest
 // announcement, so the node's own announcements matter too.
 import test from "ava"
-import { decodeArpIpMacBinding } from "../../../../protocols/arp/claim.ts"
+import { decodeArpClaim } from "../../../../protocols/arp/claim.ts"
 import { formatMac } from "../../../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { ip } from "../../../support/announcer/objects.ts"
@@ -20,7 +20,7 @@ function neighbor(it: Cluster): ReadonlyMap<Ip, string> {
     { interfaceIndex: links.value[0].index, frames: "arp-claim" },
     {
       frame(bytes) {
-        const claim = decodeArpIpMacBinding(bytes)
+        const claim = decodeArpClaim(bytes)
         if (claim.ok) cache.set(claim.value.ip, formatMac(claim.value.mac))
       },
       error: () => undefined,

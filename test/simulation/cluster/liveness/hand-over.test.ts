@@ -1,24 +1,20 @@
 // Make before break: the old leader answers until the new one has started.
 import test from "ava"
-import { SpeakerLivenessMonitor } from "../../../../cluster/liveness/segment.ts"
-import type {
-  IpFailoverState,
-  SpeakerLivenessMonitorConfig,
-  LocalNodeRankInLayer2Election,
-} from "../../../../cluster/liveness/state.ts"
+import { SegmentLiveness } from "../../../../cluster/liveness/segment.ts"
+import type { ElectionOverrides, SegmentConfig, RankedAddress } from "../../../../cluster/liveness/state.ts"
 import { RecordingHost } from "../../../support/liveness/recording-host.ts"
 import { ip } from "../../../support/arp/frames.ts"
 
 const vip = ip("192.0.2.200")
 const mac = { us: "02:00:00:00:00:02", next: "02:00:00:00:00:01", foreign: "02:00:00:00:00:ee" }
-const own: LocalNodeRankInLayer2Election = { ip: vip, role: "own", ahead: [] }
-const handingOver: LocalNodeRankInLayer2Election = { ip: vip, role: "handing-over", ahead: [] }
-const standby: LocalNodeRankInLayer2Election = { ip: vip, role: "standby", ahead: ["next"] }
+const own: RankedAddress = { ip: vip, role: "own", ahead: [] }
+const handingOver: RankedAddress = { ip: vip, role: "handing-over", ahead: [] }
+const standby: RankedAddress = { ip: vip, role: "standby", ahead: ["next"] }
 
 function setUp(liveness = true) {
   const host = new RecordingHost()
-  const segment = new SpeakerLivenessMonitor(host, { session: 1, clockOffsetMs: 0 })
-  const desired = (...addresses: readonly LocalNodeRankInLayer2Election[]): SpeakerLivenessMonitorConfig => ({
+  const segment = new SegmentLiveness(host, { session: 1, clockOffsetMs: 0 })
+  const desired = (...addresses: readonly RankedAddress[]): SegmentConfig => ({
     self: "us",
     mac: mac.us,
     members: [{ name: "next", address: ip("10.0.0.1"), port: 7946, macs: [mac.next], state: "alive" }],
@@ -27,8 +23,8 @@ function setUp(liveness = true) {
     conflictPolicy: "defend",
   })
   return {
-    publish: (...addresses: readonly LocalNodeRankInLayer2Election[]) => segment.update(desired(...addresses)),
-    adopt: (adopt: IpFailoverState, ...addresses: readonly LocalNodeRankInLayer2Election[]) =>
+    publish: (...addresses: readonly RankedAddress[]) => segment.update(desired(...addresses)),
+    adopt: (adopt: ElectionOverrides, ...addresses: readonly RankedAddress[]) =>
       segment.update(desired(...addresses), undefined, adopt),
     claim: (by: string) => segment.onClaim({ ip: vip, mac: by, gratuitous: true }),
     pass: (ms: number) => host.run(segment, ms),

@@ -1,6 +1,6 @@
 // The heartbeat protocol on the fast model of a segment.
 import test from "ava"
-import type { SpeakerHeartbeatMessage } from "../../../../protocols/heartbeat/message.ts"
+import type { Heartbeat } from "../../../../protocols/heartbeat/message.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { Model } from "../../../support/liveness/model.ts"
 import { comparePair, describeScenario, scenarioOf } from "../../../support/liveness/pairs.ts"
@@ -58,7 +58,7 @@ test("of two nodes, one whose own link returns does not replace its peer", (t) =
 
 test("replayed heartbeats do not keep a dead leader alive, nor bring it back after a restart", (t) => {
   const model = start(3)
-  const recorded: SpeakerHeartbeatMessage[] = []
+  const recorded: Heartbeat[] = []
   model.tap = (from, frame) => void (from.index === 0 && !("type" in frame) && recorded.push(...frame))
   model.run(3000)
   powerOff(model, 0)
@@ -112,7 +112,7 @@ test("no node sends more than 70 heartbeats a second while all start, one fails,
 
 test("a flood of replayed pings neither exceeds the limit nor makes the leader look dead", (t) => {
   const model = start(5)
-  const recorded: SpeakerHeartbeatMessage[] = []
+  const recorded: Heartbeat[] = []
   model.tap = (_, frame, to) => void (to === model.node(0).mac && !("type" in frame) && recorded.push(...frame))
   model.run(1000)
   const { heartbeats } = measureRates(model, () => {

@@ -1,11 +1,11 @@
 // The Reachable condition of a Service whose ARP replies are dropped.
 import test from "ava"
-import { serviceReachableCondition } from "../../../../decisions/service-conditions.ts"
+import { reachableCondition } from "../../../../decisions/service-conditions.ts"
 import { serviceConditionsActor } from "../../../../actors/service-conditions/service-conditions.ts"
 import type { Log } from "../../../../supervision/actor.ts"
-import { decodeArpIpMacBinding } from "../../../../protocols/arp/claim.ts"
+import { decodeArpClaim } from "../../../../protocols/arp/claim.ts"
 import { startActorSystem } from "../../../../supervision/system.ts"
-import type { ActorEnvironment } from "../../../../supervision/environment.ts"
+import type { Environment } from "../../../../supervision/environment.ts"
 import { ip } from "../../../support/announcer/objects.ts"
 import { type Cluster, cluster as speakers, type Options } from "../../../support/liveness/cluster.ts"
 
@@ -13,7 +13,7 @@ const silent: Log = { debug() {}, info() {}, warn() {}, error() {} }
 const key = "default/web-0"
 
 /** Simulates a switch port that passes only packets for the host's own address, while `guards` returns true. */
-function behindGuard(environment: ActorEnvironment, guards: () => boolean): ActorEnvironment {
+function behindGuard(environment: Environment, guards: () => boolean): Environment {
   return {
     ...environment,
     packets: {
@@ -23,7 +23,7 @@ function behindGuard(environment: ActorEnvironment, guards: () => boolean): Acto
         if (!opened.ok) return opened
         const { value } = opened
         const isForged = (frame: Uint8Array): boolean => {
-          const claim = decodeArpIpMacBinding(frame)
+          const claim = decodeArpClaim(frame)
           return claim.ok && claim.value.ip.startsWith("192.0.2.")
         }
         const send: typeof value.send = (frame) =>
@@ -46,9 +46,8 @@ function cluster(seed: number, options?: Options) {
   return { ...it, guard: (on: boolean) => void (guarded = on) }
 }
 const condition = ({ api }: Pick<Cluster, "api">, service = key) =>
-  api.services.get(service)?.conditions?.[serviceReachableCondition.type]
-const events = ({ api }: Pick<Cluster, "api">) =>
-  api.events.filter(({ reason }) => reason === serviceReachableCondition.event)
+  api.services.get(service)?.conditions?.[reachableCondition.type]
+const events = ({ api }: Pick<Cluster, "api">) => api.events.filter(({ reason }) => reason === reachableCondition.event)
 const lost = `${key} does not answer at 192.0.2.10: the ARP replies from charlie are probably lost in transit`
 
 test("lost replies set the condition, and recovery clears it", async (t) => {

@@ -1,6 +1,6 @@
 // Failover with whole speakers, for several seeds.
 import test from "ava"
-import type { Layer2FailoverCounters } from "../../../../cluster/liveness/state.ts"
+import type { LivenessCounts } from "../../../../cluster/liveness/state.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { type Cluster, cluster, type Options, web } from "../../../support/liveness/cluster.ts"
 
@@ -89,7 +89,7 @@ test("pauses of 300 ms and 5 % loss cause no take-over", async (t) => {
       }
       t.deepEqual(it.logged("takeOver"), [], `seed ${seed}, ${size} hosts`)
       await it.sim.runFor(11_000)
-      const counts: (Layer2FailoverCounters | undefined)[] = []
+      const counts: (LivenessCounts | undefined)[] = []
       for (const host of it.hosts) {
         const status = await it.status(host)
         t.is(status?.liveness?.state, "on")

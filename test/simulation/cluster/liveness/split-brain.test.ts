@@ -1,8 +1,8 @@
 // The SplitBrain condition of a Service, with whole speakers and the controller's condition actor.
 import test from "ava"
 import { serviceConditionsActor } from "../../../../actors/service-conditions/service-conditions.ts"
-import { serviceSplitBrainCondition } from "../../../../decisions/service-conditions.ts"
-import { serviceProblemsReportTtlMs } from "../../../../config/cluster-api.ts"
+import { splitBrainCondition } from "../../../../decisions/service-conditions.ts"
+import { reportTtlMs } from "../../../../config/cluster-api.ts"
 import type { ServiceCondition } from "../../../../config/objects.ts"
 import type { Log } from "../../../../supervision/actor.ts"
 import { startActorSystem } from "../../../../supervision/system.ts"
@@ -22,7 +22,7 @@ function cluster(seed: number, options?: Options): Cluster {
 
 const key = "default/web-0"
 const condition = ({ api }: Cluster): ServiceCondition | undefined =>
-  api.services.get(key)?.conditions?.[serviceSplitBrainCondition.type]
+  api.services.get(key)?.conditions?.[splitBrainCondition.type]
 const events = ({ api }: Cluster) => api.events.filter(({ reason }) => reason === "splitBrain")
 /** Returns the statuses in chronological order. */
 function history({ api }: Cluster): readonly string[] {
@@ -97,9 +97,7 @@ test("speaker restarts during a split do not make the condition flap", async (t)
   it.cutGossip("charlie")
   await it.sim.runFor(60_000)
   const split = () =>
-    [...it.api.services.values()].filter(
-      ({ conditions }) => conditions?.[serviceSplitBrainCondition.type] !== undefined,
-    )
+    [...it.api.services.values()].filter(({ conditions }) => conditions?.[splitBrainCondition.type] !== undefined)
   const before = split().length
   t.true(before > 1)
   for (const name of ["alpha", "bravo", "charlie"]) {
@@ -125,10 +123,10 @@ test("a stale report keeps an existing condition for a while, but creates none",
   await it.sim.runFor(10_000)
   t.is(condition(it), undefined)
   it.api.changeService(key, {
-    conditions: { [serviceSplitBrainCondition.type]: { status: "True", reason: "GossipSplit", message } },
+    conditions: { [splitBrainCondition.type]: { status: "True", reason: "GossipSplit", message } },
   })
   await it.sim.runFor(10_000)
   t.is(condition(it)?.status, "True")
-  await it.sim.runFor(serviceProblemsReportTtlMs)
+  await it.sim.runFor(reportTtlMs)
   t.like(condition(it), { status: "False", reason: "Healed" })
 })

@@ -1,11 +1,11 @@
 // Runs the BFD thread under a parent that resends its state after a restart. Commands, logs and reports are JSON lines.
 import { readdirSync } from "node:fs"
 import { createInterface } from "node:readline"
-import type { BfdCommand, BfdStatusReport, DesiredBfdSession } from "../../../../actors/bfd/messages.ts"
+import type { BfdCommand, BfdReport, DesiredBfdSession } from "../../../../actors/bfd/messages.ts"
 import type { BfdThreadConfig } from "../../../../daemon/threads/bfd.ts"
-import { createSharedListOfOpenFileDescriptors } from "../../../../io/descriptors.ts"
-import type { Actor, ActorContext, Log, ThreadEntryPoint } from "../../../../supervision/actor.ts"
-import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
+import { createDescriptorTable } from "../../../../io/descriptors.ts"
+import type { Actor, ActorContext, Log, ThreadEntry } from "../../../../supervision/actor.ts"
+import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
 
@@ -20,7 +20,7 @@ export type SpeakerCommand =
 type Message =
   | { readonly kind: "sessions"; readonly sessions: readonly DesiredBfdSession[] }
   | { readonly kind: "up" }
-  | BfdStatusReport
+  | BfdReport
 
 interface State {
   readonly bfd: ActorRef<BfdCommand>
@@ -34,7 +34,7 @@ const logged = (level: string) => (msg: string, fields?: Readonly<Record<string,
   print({ ...fields, level, msg })
 const log: Log = { debug: () => {}, info: logged("info"), warn: logged("warn"), error: logged("error") }
 
-const speaker: Actor<ThreadEntryPoint<BfdCommand>, State, Message> = {
+const speaker: Actor<ThreadEntry<BfdCommand>, State, Message> = {
   kind: "speaker",
   start: (entry, context) => ({
     bfd: context.spawnThread({ id: "bfd", entry, started: () => ({ kind: "up" }) }),
@@ -65,13 +65,13 @@ function publishSessions({ bfd, sessions }: State, context: ActorContext<Message
   if (sessions !== undefined) context.send(bfd, { kind: "sessions", sessions })
 }
 
-const config: BfdThreadConfig = { descriptors: createSharedListOfOpenFileDescriptors(), logLevel: "info" }
-const entry: ThreadEntryPoint<BfdCommand> = {
+const config: BfdThreadConfig = { descriptors: createDescriptorTable(), logLevel: "info" }
+const entry: ThreadEntry<BfdCommand> = {
   kind: "module",
   url: new URL("../../../../daemon/threads/bfd.ts", import.meta.url).href,
   config,
 }
-const system = startActorSystem({ name: "test", environment: createRealActorEnvironment(), log })
+const system = startActorSystem({ name: "test", environment: createRealEnvironment(), log })
 system.spawn({ id: "speaker", actor: speaker, config: entry })
 
 async function perform(command: SpeakerCommand): Promise<void> {

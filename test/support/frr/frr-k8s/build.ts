@@ -2,25 +2,25 @@ import { spawnSync } from "node:child_process"
 import { chmodSync, cpSync } from "node:fs"
 import path from "node:path"
 import {
-  runGoBuildScript,
-  getGoFlagsForFastBuild,
-  getGoExecutable,
-  getEnvVarsForGoBuild,
-  createGoBinaryBuilder,
+  buildIfMain,
+  getFastBuildFlags,
+  findGoBinary,
+  getGoEnvironment,
+  defineGoPrograms,
 } from "../../../../dev-cluster/programs/go-build.ts"
 
 /** Builds the frr-k8s version that MetalLB installs: its programs, its reloader, and its CRDs in `definitions`. */
-export const frrK8sPrograms = createGoBinaryBuilder({
+export const frrK8sPrograms = defineGoPrograms({
   directory: import.meta.dirname,
   name: "frr-k8s",
   sources: ["go.mod", "go.sum"],
-  flags: getGoFlagsForFastBuild(),
+  flags: getFastBuildFlags(),
   packages: ["github.com/metallb/frr-k8s/cmd/frr-k8s-controller", "github.com/metallb/frr-k8s/cmd/status"],
   finish(directory) {
     const where = ["list", "-m", "-f", "{{.Dir}}", "github.com/metallb/frr-k8s"]
-    const { stdout } = spawnSync(getGoExecutable(), where, {
+    const { stdout } = spawnSync(findGoBinary(), where, {
       cwd: import.meta.dirname,
-      env: getEnvVarsForGoBuild(),
+      env: getGoEnvironment(),
       encoding: "utf8",
     })
     const copy = (from: string, to: string) =>
@@ -32,4 +32,4 @@ export const frrK8sPrograms = createGoBinaryBuilder({
   },
 })
 
-await runGoBuildScript(import.meta.url, "frr-k8s", frrK8sPrograms)
+await buildIfMain(import.meta.url, "frr-k8s", frrK8sPrograms)

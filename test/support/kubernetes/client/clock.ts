@@ -1,4 +1,4 @@
-import type { ApiClientClock } from "../../../../kubernetes/client/time.ts"
+import type { ApiClientClock } from "../../../../kubernetes/client/connection/time.ts"
 
 /** Creates a manually advanced clock. */
 export function clock() {

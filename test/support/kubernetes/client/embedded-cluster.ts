@@ -1,15 +1,12 @@
 import type { ExecutionContext } from "ava"
 import { writeFileSync } from "node:fs"
 import path from "node:path"
-import type { ApiServerClient } from "../../../../kubernetes/client/cluster.ts"
-import {
-  type InstrumentedKubernetesClient,
-  createInstrumentedKubernetesClient,
-} from "../../../../kubernetes/client/cluster-api.ts"
-import { loadApiServerClient } from "../../../../kubernetes/client/load.ts"
-import { type EmbeddedApiServer, type KubeObject, startEmbeddedApiServer } from "../../../../api-server/index.ts"
+import type { ApiClient } from "../../../../kubernetes/client/connection/api-client.ts"
+import { type KubernetesClusterApi, createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { loadApiClient } from "../../../../kubernetes/client/connection/load.ts"
+import { type EmbeddedApi, type KubeObject, startEmbeddedApi } from "../../../../api-server/index.ts"
 import { convertersByCrdName } from "../../../../kubernetes/resources/convert.ts"
-import { customResourceDefinitions } from "../../../../kubernetes/resources/definitions.ts"
+import { crds } from "../../../../kubernetes/resources/definitions.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { accelerated, kubeconfig, memoryLog, temporaryDirectory, until } from "./fake-api.ts"
 
@@ -17,9 +14,9 @@ export const ours = "metallb-system"
 
 /** Starts the embedded API server with the install namespace, the CRDs and two Troupe Pods, and creates clients for it. */
 export async function embeddedCluster(t: ExecutionContext) {
-  const server = await startEmbeddedApiServer({
+  const server = await startEmbeddedApi({
     listen: [{}],
-    definitions: customResourceDefinitions,
+    definitions: crds,
     conversions: convertersByCrdName,
   })
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: ours } })
@@ -35,13 +32,10 @@ export async function embeddedCluster(t: ExecutionContext) {
   const log = memoryLog()
   const time = accelerated(20)
 
-  async function client(podName?: string): Promise<{ cluster: ApiServerClient; api: InstrumentedKubernetesClient }> {
-    const cluster = await loadApiServerClient({ kubeconfig: file, time })
+  async function client(podName?: string): Promise<{ cluster: ApiClient; api: KubernetesClusterApi }> {
+    const cluster = await loadApiClient({ kubeconfig: file, time })
     if (!cluster.ok) throw new Error(cluster.error)
-    const api = createInstrumentedKubernetesClient(
-      cluster.value,
-      omitUndefined({ namespace: ours, log, time, podName }),
-    )
+    const api = createClusterApi(cluster.value, omitUndefined({ namespace: ours, log, time, podName }))
     closing.push(async () => {
       await api.stop()
       await cluster.value.close()
@@ -60,7 +54,7 @@ export async function embeddedCluster(t: ExecutionContext) {
 
 /** Sends one request to the API server, as a user would. */
 export async function send(
-  server: EmbeddedApiServer,
+  server: EmbeddedApi,
   method: string,
   at: string,
   body: unknown,
@@ -77,6 +71,6 @@ export async function send(
 export const customPath = (plural: string, name: string) =>
   `/apis/metallb.io/v1beta1/namespaces/${ours}/${plural}/${name}`
 
-export function custom(server: EmbeddedApiServer, kind: string): readonly KubeObject[] {
+export function custom(server: EmbeddedApi, kind: string): readonly KubeObject[] {
   return server.objects.list("metallb.io/v1beta1", kind, ours)
 }

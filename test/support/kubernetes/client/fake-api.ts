@@ -4,10 +4,10 @@ import { createSecureServer } from "node:http2"
 import type { AddressInfo, Socket } from "node:net"
 import { tmpdir } from "node:os"
 import path from "node:path"
-import type { ApiServerClient } from "../../../../kubernetes/client/cluster.ts"
-import { loadApiServerClient } from "../../../../kubernetes/client/load.ts"
-import type { ApiClientLogger } from "../../../../kubernetes/client/log.ts"
-import { systemClock, type ApiClientClock } from "../../../../kubernetes/client/time.ts"
+import type { ApiClient } from "../../../../kubernetes/client/connection/api-client.ts"
+import { loadApiClient } from "../../../../kubernetes/client/connection/load.ts"
+import type { ClientLog } from "../../../../kubernetes/client/connection/log.ts"
+import { systemClock, type ApiClientClock } from "../../../../kubernetes/client/connection/time.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 
 /** A scriptable API server, for failures that a correct one does not produce. */
@@ -223,8 +223,8 @@ process.on("exit", () => {
 
 /** Creates a self-signed certificate for 127.0.0.1, and its key. */
 export async function certificate(): Promise<Certificate> {
-  const { issueSelfSignedCertificate } = await import("../../../../kubernetes/certificates/issue.ts")
-  const { key, cert } = await issueSelfSignedCertificate(Date.now())
+  const { issueSelfSigned } = await import("../../../../kubernetes/certificates/issue.ts")
+  const { key, cert } = await issueSelfSigned(Date.now())
   return { key: key.reveal(), cert }
 }
 
@@ -242,10 +242,10 @@ export function kubeconfig(server: string, more: { cluster?: object; user?: obje
 export async function connectTo(
   api: { readonly url: string },
   options: { time?: ApiClientClock; cluster?: object; user?: object } = {},
-): Promise<ApiServerClient> {
+): Promise<ApiClient> {
   const file = path.join(temporaryDirectory(), "config")
   writeFileSync(file, kubeconfig(api.url, options))
-  const cluster = await loadApiServerClient(omitUndefined({ kubeconfig: file, time: options.time }))
+  const cluster = await loadApiClient(omitUndefined({ kubeconfig: file, time: options.time }))
   if (!cluster.ok) throw new Error(cluster.error)
   return cluster.value
 }
@@ -259,7 +259,7 @@ export const accelerated = (factor: number): ApiClientClock => ({
   after: (delayMs, run) => systemClock.after(requestTimeoutsMs.includes(delayMs) ? delayMs : delayMs / factor, run),
 })
 
-export function memoryLog(): ApiClientLogger & { readonly lines: string[] } {
+export function memoryLog(): ClientLog & { readonly lines: string[] } {
   const lines: string[] = []
   const line =
     (level: string) =>

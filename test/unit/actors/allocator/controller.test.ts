@@ -2,7 +2,7 @@ import test from "ava"
 import type { ActorTreeNode } from "../../../../supervision/introspection.ts"
 import type { ControllerCommand } from "../../../../actors/controller.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
-import { createSimulator } from "../../../../supervision/simulator/environment.ts"
+import { simulate } from "../../../../supervision/simulator/environment.ts"
 import { createActorRef } from "../../../../supervision/system.ts"
 import { dualStack, holding, service } from "../../../support/service.ts"
 import { until } from "../../../support/supervision/harness.ts"
@@ -446,7 +446,7 @@ test("a controller that becomes a standby at any step of a reconcile logs no err
   const controller = createActorRef<ControllerCommand>("/controller")
   const standBy = (replyTo: ActorRef<"standing by">) => ({ kind: "stand-by", replyTo }) as const
   for (let steps = 0; steps < 40; steps++) {
-    const simulator = createSimulator(steps)
+    const simulator = simulate(steps)
     const environment = simulator.environment("controller")
     const { api, system, log } = startController(one, { environment })
     const interrupt = async () => {

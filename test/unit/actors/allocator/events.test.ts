@@ -1,5 +1,5 @@
 import test from "ava"
-import { createSimulator } from "../../../../supervision/simulator/environment.ts"
+import { simulate } from "../../../../supervision/simulator/environment.ts"
 import type { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
 import { dualStack, service } from "../../../support/service.ts"
 import { until } from "../../../support/supervision/harness.ts"
@@ -69,7 +69,7 @@ const layouts = [
 
 for (let seed = 1; seed <= 100; seed++)
   test.serial(`delayed and failed writes never duplicate an Event; seed ${seed}`, async (t) => {
-    const simulator = createSimulator(seed)
+    const simulator = simulate(seed)
     const environment = simulator.environment("controller")
     const { api, addresses, pools, system } = startController({}, { environment })
     injectWriteFailures(api, environment)

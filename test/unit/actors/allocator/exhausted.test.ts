@@ -2,15 +2,15 @@ import test from "ava"
 import fc from "fast-check"
 import { createAllocatorState } from "../../../../actors/allocator/allocator-state.ts"
 import {
-  rejectIfPoolIsKnownToBeExhausted,
-  invalidateExhaustedPoolCache,
-  rememberExhaustedPools,
+  findCachedRefusal,
+  invalidateExhaustedPools,
+  cacheExhaustedPools,
 } from "../../../../actors/allocator/exhausted.ts"
 import type { ServiceReconcileResult } from "../../../../actors/allocator/messages.ts"
-import { type AddressSharingConstraints, PoolAllocator } from "../../../../decisions/allocation/pool-allocator.ts"
+import { type SharingConstraints, PoolAllocator } from "../../../../decisions/allocation/pool-allocator.ts"
 import type { AllocationReason } from "../../../../decisions/allocation/reasons.ts"
-import { requeueServicesWaitingForAddress, onServiceReconciled } from "../../../../actors/allocator/reconcile.ts"
-import { IpAllocationDryRun } from "../../../../admin/planning/allocation.ts"
+import { onAddressReleased, onReconciled } from "../../../../actors/allocator/reconcile.ts"
+import { AllocationSimulator } from "../../../../admin/planning/allocation.ts"
 import type { ParsedService } from "../../../../config/objects.ts"
 import type { IpFamily } from "../../../../protocols/ip.ts"
 import { nothing } from "../../../support/configuration.ts"
@@ -19,7 +19,7 @@ import { dualStack, service } from "../../../support/service.ts"
 import { settled, until } from "../../../support/supervision/harness.ts"
 import { startController, type RunningController } from "../../../support/allocator/running.ts"
 
-const terms = (key: string, sharing = ""): AddressSharingConstraints => ({
+const terms = (key: string, sharing = ""): SharingConstraints => ({
   key,
   ports: ["TCP/80"],
   sharing,
@@ -44,8 +44,8 @@ test("the cached refusal equals the pool's own", (t) => {
       for (const key of ["a", "b"]) table.take(terms(key + family), [family])
     for (const families of [["ipv4"], ["ipv6"], ["ipv4", "ipv6"]] as const) {
       const request = { kind: "take", pool: "p", terms: terms("new"), families, keep: [] } as const
-      t.deepEqual(rejectIfPoolIsKnownToBeExhausted(new Set(["p"]), request), table.take(request.terms, families))
-      t.is(rejectIfPoolIsKnownToBeExhausted(new Set(["q"]), request), undefined)
+      t.deepEqual(findCachedRefusal(new Set(["p"]), request), table.take(request.terms, families))
+      t.is(findCachedRefusal(new Set(["q"]), request), undefined)
     }
   }
 })
@@ -53,22 +53,19 @@ test("the cached refusal equals the pool's own", (t) => {
 test("requests with a sharing key or a specific address bypass the cache", (t) => {
   const exhausted = new Set(["p"])
   const take = { kind: "take", pool: "p", families: ["ipv4"], keep: [] } as const
-  t.is(rejectIfPoolIsKnownToBeExhausted(exhausted, { ...take, terms: terms("new", "key") }), undefined)
-  t.is(
-    rejectIfPoolIsKnownToBeExhausted(exhausted, { kind: "assign", pool: "p", terms: terms("new"), addresses: [] }),
-    undefined,
-  )
+  t.is(findCachedRefusal(exhausted, { ...take, terms: terms("new", "key") }), undefined)
+  t.is(findCachedRefusal(exhausted, { kind: "assign", pool: "p", terms: terms("new"), addresses: [] }), undefined)
 })
 
 test("a pool is cached as exhausted when all families are full, until it releases an address", (t) => {
   const now = state()
-  rememberExhaustedPools(now, [refusal("a"), refusal("b", ["ipv6"]), refusal("c")], false)
+  cacheExhaustedPools(now, [refusal("a"), refusal("b", ["ipv6"]), refusal("c")], false)
   t.deepEqual([...now.directory.exhausted], ["a", "c"])
-  invalidateExhaustedPoolCache(now, "b")
+  invalidateExhaustedPools(now, "b")
   t.deepEqual([...now.directory.exhausted], ["a", "c"])
-  invalidateExhaustedPoolCache(now, "a")
+  invalidateExhaustedPools(now, "a")
   t.deepEqual([...now.directory.exhausted], ["c"])
-  invalidateExhaustedPoolCache(now)
+  invalidateExhaustedPools(now)
   t.deepEqual([...now.directory.exhausted], [])
 })
 
@@ -89,7 +86,7 @@ test("a release during a reconcile prevents caching and requeues the waiting Ser
     }
     now.services.set("ns/web", entry)
     now.running = { key: "ns/web", mode: "converge", mayHaveChanged: false }
-    if (meanwhile) requeueServicesWaitingForAddress(now, "a")
+    if (meanwhile) onAddressReleased(now, "a")
     const decision = { state: "waiting", isWaitingForRelease: true, ingress: [] }
     const verdict = { decision, reasons: [refusal("a"), { kind: "not-assigned", refusal: { kind: "none-available" } }] }
     const outcome = {
@@ -99,7 +96,7 @@ test("a release during a reconcile prevents caching and requeues the waiting Ser
       hasReleasedAddress: false,
       verdict,
     } as unknown as ServiceReconcileResult
-    onServiceReconciled(now, { kind: "reconciled", key: "ns/web", outcome, hasTimedOut: false }, context)
+    onReconciled(now, { kind: "reconciled", key: "ns/web", outcome, hasTimedOut: false }, context)
     t.deepEqual([...now.directory.exhausted], meanwhile ? [] : ["a"])
     t.deepEqual([...now.converging], meanwhile ? ["ns/web"] : [])
     t.deepEqual(
@@ -149,7 +146,7 @@ test("the cache of exhausted pools does not change any assignment", async (t) =>
   const property = fc.asyncProperty(fc.array(step, { minLength: 40, maxLength: 60 }), async (steps) => {
     const running = startController(pools)
     const { api, system, addresses } = running
-    const uncached = new IpAllocationDryRun({ loadBalancerClass: "", namespace: "metallb-system" })
+    const uncached = new AllocationSimulator({ loadBalancerClass: "", namespace: "metallb-system" })
     uncached.start([], { ...nothing, pools: poolResourcesOf(pools) })
     const expected = new Map<string, string>()
     for (const { name, ...mode } of steps) {

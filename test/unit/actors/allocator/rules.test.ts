@@ -1,21 +1,21 @@
 import test from "ava"
-import { IpAllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
-import { sortServicesByAddressCount } from "../../../../actors/allocator/allocator-state.ts"
+import { AllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
+import { sortByAddressCount } from "../../../../actors/allocator/allocator-state.ts"
 import { countPoolCapacity } from "../../../../decisions/allocation/capacity.ts"
-import { needsAllocationReconcile } from "../../../../actors/allocator/allocator.ts"
-import { addressAssignedConditionType } from "../../../../decisions/allocation/condition.ts"
+import { needsReconcile } from "../../../../actors/allocator/allocator.ts"
+import { addressConditionType } from "../../../../decisions/allocation/condition.ts"
 import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
-import { getIpFamilyOrDualStack } from "../../../../decisions/allocation/families.ts"
+import { getStackFamily } from "../../../../decisions/allocation/families.ts"
 import { buildAllocationLogLines } from "../../../../actors/allocator/log-lines.ts"
-import { describeAddressAllocationError } from "../../../../decisions/allocation/reasons.ts"
+import { describeRefusal } from "../../../../decisions/allocation/reasons.ts"
 import {
   parseRequestedAddresses,
   getRequestedPool,
-  getAddressSharingConstraints,
+  getSharingConstraints,
 } from "../../../../decisions/allocation/request.ts"
 import type { IPAddressPoolSpec, ParsedNamespace, ParsedService } from "../../../../config/objects.ts"
 import { compileConfiguration } from "../../../../config/compile.ts"
-import type { ValidatedAddressPool } from "../../../../config/snapshot.ts"
+import type { Pool } from "../../../../config/snapshot.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { nothing } from "../../../support/configuration.ts"
 import { poolResourcesOf, type PoolSpecs, poolsOf } from "../../../support/pools.ts"
@@ -23,10 +23,7 @@ import { dualStack, holding, service } from "../../../support/service.ts"
 
 /** MetalLB's allocation rules as tables. Each row has an input and the expected result. */
 
-const poolsWith = (
-  specs: PoolSpecs,
-  namespaces: readonly ParsedNamespace[],
-): ReadonlyMap<string, ValidatedAddressPool> => {
+const poolsWith = (specs: PoolSpecs, namespaces: readonly ParsedNamespace[]): ReadonlyMap<string, Pool> => {
   const result = compileConfiguration({ ...nothing, pools: poolResourcesOf(specs), namespaces })
   if (!result.ok) throw new Error(result.error.map(({ text }) => text).join("; "))
   return result.value.pools
@@ -59,7 +56,7 @@ for (const [what, facts, want] of [
   ["Local without a selector", { externalTrafficPolicy: "Local", selector: {} }, { backend: "" }],
   ["Cluster: no backend key", { externalTrafficPolicy: "Cluster", selector }, { backend: "" }],
 ] as const satisfies readonly (readonly [string, Partial<ParsedService>, object])[])
-  test(`keys of a Service: ${what}`, (t) => t.like(getAddressSharingConstraints(service("ns/web", facts)), want))
+  test(`keys of a Service: ${what}`, (t) => t.like(getSharingConstraints(service("ns/web", facts)), want))
 
 const key = { annotations: { "metallb.io/allow-shared-ip": "k", "metallb.io/loadBalancerIPs": "10.0.0.1" } }
 const local = { ...key, externalTrafficPolicy: "Local" }
@@ -72,13 +69,13 @@ for (const [what, first, second, shares] of [
   ["both Local with different selectors", { ...local, selector }, { ...local, selector: { a: "1" }, ...on(81) }, false],
 ] as const satisfies readonly (readonly [string, Partial<ParsedService>, Partial<ParsedService>, boolean])[])
   test(`sharing between Services: ${what}`, (t) => {
-    const table = new IpAllocationTable(poolsOf({ p: ["10.0.0.0/24"] }))
+    const table = new AllocationTable(poolsOf({ p: ["10.0.0.0/24"] }))
     t.deepEqual(decideAllocation(service("ns/first", first), table).decision.ingress, ["10.0.0.1"])
     t.deepEqual(decideAllocation(service("ns/second", second), table).decision.ingress, shares ? ["10.0.0.1"] : [])
   })
 
 test("a Service with a sharing key takes the first usable address, shared or not", (t) => {
-  const table = new IpAllocationTable(poolsOf({ p: ["10.0.0.0/24"] }))
+  const table = new AllocationTable(poolsOf({ p: ["10.0.0.0/24"] }))
   const sharing = { annotations: { "metallb.io/allow-shared-ip": "k" } }
   decideAllocation(service("ns/first", key), table)
   t.deepEqual(decideAllocation(service("ns/second", { ...sharing, ...on(81) }), table).decision.ingress, ["10.0.0.0"])
@@ -143,17 +140,14 @@ for (const [what, serviceAllocation, facts, requested, automatic] of [
     const requests = { annotations: { "metallb.io/address-pool": "p" } }
     const named = decideAllocation(
       service("ns/web", { ...facts, ...requests }),
-      new IpAllocationTable(poolsWith({ p: spec }, red)),
+      new AllocationTable(poolsWith({ p: spec }, red)),
     )
     t.is(named.decision.state, requested ? "assigned" : "waiting")
     // An unrestricted pool that sorts first by name.
     const pools = poolsWith({ a: ["10.0.0.0/24"], p: spec }, red)
-    const chosen = decideAllocation(service("ns/web", facts), new IpAllocationTable(pools)).decision
+    const chosen = decideAllocation(service("ns/web", facts), new AllocationTable(pools)).decision
     t.is(chosen.pool, automatic === "pinned" ? "p" : "a")
-    const alone = decideAllocation(
-      service("ns/web", facts),
-      new IpAllocationTable(poolsWith({ p: spec }, red)),
-    ).decision
+    const alone = decideAllocation(service("ns/web", facts), new AllocationTable(poolsWith({ p: spec }, red))).decision
     t.is(alone.state, automatic === "never" ? "waiting" : "assigned")
   })
 }
@@ -173,7 +167,7 @@ for (const [what, priorities, want] of [
         serviceAllocation: omitUndefined({ namespaces: ["ns"], priority }),
       },
     ])
-    const table = new IpAllocationTable(poolsOf(Object.fromEntries(specs) as PoolSpecs))
+    const table = new AllocationTable(poolsOf(Object.fromEntries(specs) as PoolSpecs))
     t.is(decideAllocation(service("ns/web"), table).decision.pool, want)
   })
 
@@ -182,7 +176,7 @@ test("pinned pools that are full or lack the family fall through to unrestricted
     a: { addresses: ["10.0.1.0/32"], serviceAllocation: { namespaces: ["ns"] } },
     b: ["10.0.2.0/24", "fc00::/120"],
   })
-  const table = new IpAllocationTable(pools)
+  const table = new AllocationTable(pools)
   t.is(decideAllocation(service("ns/one"), table).decision.pool, "a")
   t.is(decideAllocation(service("ns/two"), table).decision.pool, "b")
   t.is(decideAllocation(service("ns/six", { clusterIPs: ["fd00::1"], ipFamilies: ["IPv6"] }), table).decision.pool, "b")
@@ -203,8 +197,8 @@ for (const [addresses, want] of [
   [["10.0.0.1", "fc00::1", "10.0.0.2"], 'IPFamilyForAddresses: invalid ips length 3 ["10.0.0.1" "fc00::1" "10.0.0.2"]'],
 ] as const)
   test(`family of [${addresses.join(" ")}]`, (t) => {
-    const family = getIpFamilyOrDualStack(addresses)
-    t.is(family.ok ? family.value : describeAddressAllocationError(family.error), want)
+    const family = getStackFamily(addresses)
+    t.is(family.ok ? family.value : describeRefusal(family.error), want)
   })
 
 const v4 = ["10.0.0.0/30"]
@@ -243,7 +237,7 @@ for (const [what, pools, facts, want] of [
   ],
 ] as const satisfies readonly (readonly [string, PoolSpecs, Partial<ParsedService>, string])[])
   test(`families, automatic: ${what}`, (t) => {
-    const { decision } = decideAllocation(service("ns/web", facts), new IpAllocationTable(poolsOf(pools)))
+    const { decision } = decideAllocation(service("ns/web", facts), new AllocationTable(poolsOf(pools)))
     const failed = 'Failed to allocate IP for "ns/web": '
     const [event] = decision.events
     t.is(
@@ -265,7 +259,7 @@ for (const [what, pool, facts, want] of [
 ] as const satisfies readonly (readonly [string, readonly string[], Partial<ParsedService>, string])[])
   test(`families, of a requested pool: ${what}`, (t) => {
     const requests = { ...facts, annotations: { "metallb.io/address-pool": "p" } }
-    const { decision } = decideAllocation(service("ns/web", requests), new IpAllocationTable(poolsOf({ p: pool })))
+    const { decision } = decideAllocation(service("ns/web", requests), new AllocationTable(poolsOf({ p: pool })))
     const failed = 'Failed to allocate IP for "ns/web": '
     t.is(
       decision.pool === undefined
@@ -316,7 +310,7 @@ for (const [what, facts, want] of [
 ] as const satisfies readonly (readonly [string, Partial<ParsedService>, string])[])
   test(`requested addresses: ${what}`, (t) => {
     const requested = parseRequestedAddresses(service("ns/web", facts))
-    t.is(requested.ok ? requested.value.join(" ") : describeAddressAllocationError(requested.error), want)
+    t.is(requested.ok ? requested.value.join(" ") : describeRefusal(requested.error), want)
   })
 
 for (const [annotations, want] of [
@@ -352,7 +346,7 @@ for (const [what, facts, want] of [
       others: { addresses: ["10.0.3.0/24"], serviceAllocation: { namespaces: ["other"] } },
       manual: { addresses: ["10.0.4.0/24"], autoAssign: false },
     })
-    const table = new IpAllocationTable(pools)
+    const table = new AllocationTable(pools)
     decideAllocation(service("ns/first", { loadBalancerIP: "10.0.0.3" }), table)
     const { decision } = decideAllocation(service("ns/web", facts), table)
     const failed = 'Failed to allocate IP for "ns/web": '
@@ -412,7 +406,7 @@ for (const [what, before, after, facts, want] of [
   ["all removed", { p: v4 }, {}, holding("10.0.0.1"), gone],
 ] as const satisfies readonly (readonly [string, PoolSpecs, PoolSpecs, Partial<ParsedService>, string])[])
   test(`the pool is ${what}`, (t) => {
-    const table = new IpAllocationTable(poolsOf(before))
+    const table = new AllocationTable(poolsOf(before))
     const has = service("ns/web", { ...facts, annotations: { "metallb.io/ip-allocated-from-pool": "p" } })
     t.deepEqual(
       decideAllocation(has, table).decision.ingress.slice(0, has.ingress.length),
@@ -450,7 +444,7 @@ for (const [addresses, avoidBuggyIPs, want] of [
 
 test("of two Services with the same address, the one with more addresses keeps it, then the first by name", (t) => {
   const entry = (...addresses: string[]) => ({ service: service("ns/x", holding(...addresses)), last: undefined })
-  const order = sortServicesByAddressCount([
+  const order = sortByAddressCount([
     ["ns/waits", entry()],
     ["ns/b", entry("10.0.0.1")],
     ["ns/a", entry("10.0.0.1")],
@@ -472,11 +466,11 @@ for (const [what, facts, want] of [
   ],
   [
     "another type with a leftover condition",
-    { type: "NodePort", conditions: { [addressAssignedConditionType]: { status: "True", reason: "x", message: "" } } },
+    { type: "NodePort", conditions: { [addressConditionType]: { status: "True", reason: "x", message: "" } } },
     true,
   ],
 ] as const satisfies readonly (readonly [string, Partial<ParsedService>, boolean])[])
-  test(`reconcile: ${what}`, (t) => t.is(needsAllocationReconcile(service("ns/web", facts)), want))
+  test(`reconcile: ${what}`, (t) => t.is(needsReconcile(service("ns/web", facts)), want))
 
 // Log messages and keys match MetalLB's.
 
@@ -569,7 +563,7 @@ for (const [what, pools, facts, want] of [
   ],
 ] as const satisfies readonly (readonly [string, PoolSpecs, Partial<ParsedService>, readonly string[]])[])
   test(`log lines: ${what}`, (t) => {
-    const { decision, reasons } = decideAllocation(service("ns/web", facts), new IpAllocationTable(poolsOf(pools)))
+    const { decision, reasons } = decideAllocation(service("ns/web", facts), new AllocationTable(poolsOf(pools)))
     const lines = buildAllocationLogLines(reasons, decision.events).map(({ level, message, fields }) =>
       [level, message, ...Object.entries(fields).map(([name, value]) => `${name}=${String(value)}`)].join(" "),
     )

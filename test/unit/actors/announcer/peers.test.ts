@@ -1,20 +1,20 @@
 import test from "ava"
-import { selectDesiredBgpPeers } from "../../../../actors/peers/sessions.ts"
-import { diffDesiredBgpPeers } from "../../../../actors/peers/changes.ts"
+import { selectDesiredPeers } from "../../../../actors/peers/sessions.ts"
+import { diffPeers } from "../../../../actors/peers/changes.ts"
 import { SecretText } from "../../../../config/secret-text.ts"
-import type { ValidatedBgpPeer, BgpPeerSessionSettings } from "../../../../config/snapshot.ts"
+import type { Peer, PeerSession } from "../../../../config/snapshot.ts"
 import type { DesiredBgpPeer, BgpPeerSettings } from "../../../../actors/session/messages.ts"
 
 const session = { myASN: 64500, peerASN: 64501, address: "192.0.2.1", port: 179, holdSeconds: 90 }
-const peer: ValidatedBgpPeer = { name: "p", nodeSelectors: [], session }
-const sessionsOf = (...peers: readonly ValidatedBgpPeer[]): BgpPeerSettings[] =>
-  selectDesiredBgpPeers({ peers, labels: { rack: "a" }, isDrained: false }, "worker-1").map((one) => one.session)
+const peer: Peer = { name: "p", nodeSelectors: [], session }
+const sessionsOf = (...peers: readonly Peer[]): BgpPeerSettings[] =>
+  selectDesiredPeers({ peers, labels: { rack: "a" }, isDrained: false }, "worker-1").map((one) => one.session)
 
 test("a session has its resolved secrets, and a fallback router ID for nodes without an IPv4 address", (t) => {
-  const settings: BgpPeerSessionSettings = { ...session, vrf: "red", passive: true }
+  const settings: PeerSession = { ...session, vrf: "red", passive: true }
   const want = { ...settings, fallbackRouterId: "160.112.56.60" }
   const keys = { algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 2 } as const
-  const withSession = (more: Partial<BgpPeerSessionSettings>): ValidatedBgpPeer => ({
+  const withSession = (more: Partial<PeerSession>): Peer => ({
     ...peer,
     session: { ...settings, ...more },
   })
@@ -35,7 +35,7 @@ test("a session has its resolved secrets, and a fallback router ID for nodes wit
 })
 
 test("a peer whose password could not be read gets no session instead of an unsigned one", (t) => {
-  t.deepEqual(sessionsOf({ ...peer, isPasswordSecretNotLoaded: true }), [])
+  t.deepEqual(sessionsOf({ ...peer, isPasswordUnread: true }), [])
 })
 
 const desired = (name: string, more: Partial<BgpPeerSettings> = {}): DesiredBgpPeer => ({
@@ -47,14 +47,14 @@ const address = session.address
 const all = new Set(["a", "b"])
 
 test("started and stopped sessions are listed with their reasons", (t) => {
-  t.deepEqual(diffDesiredBgpPeers([], [desired("a")], all), [{ kind: "added", name: "a", address }])
-  t.deepEqual(diffDesiredBgpPeers([desired("a")], [], new Set()), [
+  t.deepEqual(diffPeers([], [desired("a")], all), [{ kind: "added", name: "a", address }])
+  t.deepEqual(diffPeers([desired("a")], [], new Set()), [
     { kind: "removed", name: "a", address, reason: "removedFromConfig" },
   ])
-  t.deepEqual(diffDesiredBgpPeers([desired("a")], [], all), [
+  t.deepEqual(diffPeers([desired("a")], [], all), [
     { kind: "removed", name: "a", address, reason: "filteredByNodeSelector" },
   ])
-  t.deepEqual(diffDesiredBgpPeers([desired("a"), desired("b")], [desired("a"), desired("b", { password: "x" })], all), [
+  t.deepEqual(diffPeers([desired("a"), desired("b")], [desired("a"), desired("b", { password: "x" })], all), [
     { kind: "removed", name: "b", address, reason: "removedFromConfig" },
     { kind: "added", name: "b", address },
   ])
@@ -63,5 +63,5 @@ test("started and stopped sessions are listed with their reasons", (t) => {
 test("route changes start or stop no session", (t) => {
   const routes = [{ localPref: 0, communities: [], prefixes: ["192.0.2.0/24"] }]
   const withRoutes: DesiredBgpPeer = { ...desired("a"), routes }
-  t.deepEqual(diffDesiredBgpPeers([desired("a")], [withRoutes], all), [])
+  t.deepEqual(diffPeers([desired("a")], [withRoutes], all), [])
 })

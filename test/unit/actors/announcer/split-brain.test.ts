@@ -1,14 +1,11 @@
 import test from "ava"
-import {
-  describeSplitBrainDetectedInRedis,
-  describeSplitBrainDetectedByArpNdp,
-} from "../../../../actors/reports/split-texts.ts"
+import { describeWitnessConflict, describeGossipSplit } from "../../../../actors/reports/split-texts.ts"
 
 const [macA, macB] = ["02:00:00:00:00:0a", "02:00:00:00:00:0b"]
 
 test("Event and condition name both nodes, both MACs and the address", (t) => {
   t.is(
-    describeSplitBrainDetectedByArpNdp("alpha", {
+    describeGossipSplit("alpha", {
       ip: "192.0.2.10",
       node: "bravo",
       mac: macB,
@@ -18,7 +15,7 @@ test("Event and condition name both nodes, both MACs and the address", (t) => {
     `split brain: node "bravo" announces 192.0.2.10 with MAC ${macB}. Node "alpha" saw the announcement on its interface eth0 (${macA}). Both nodes announce the address, because gossip on "alpha" considers "bravo" dead`,
   )
   t.is(
-    describeSplitBrainDetectedInRedis("alpha", [macA], {
+    describeWitnessConflict("alpha", [macA], {
       ip: "192.0.2.10",
       node: "bravo",
       macs: [macB],

@@ -1,21 +1,21 @@
 import test from "ava"
 import {
-  findBfdEchoDropReason,
-  buildBfdSessionLookupTable,
-  type ReceivedBfdPacketMetadata,
-  findSessionForBfdPacket,
-  type BfdSessionLookupEntry,
+  checkEcho,
+  buildDemuxTable,
+  type BfdPacketInfo,
+  demultiplex,
+  type DemuxEntry,
 } from "../../../../actors/bfd/demultiplex.ts"
 import { toBfdSessionKey, type DesiredBfdSession } from "../../../../actors/bfd/messages.ts"
-import { setBfdMultihopUnlessPeerIsDirectlyConnected } from "../../../../actors/bfd/hops.ts"
+import { selectHopMode } from "../../../../actors/bfd/hops.ts"
 import { BfdReceiver } from "../../../../actors/bfd/receiver.ts"
-import { maxBfdSessions, validateAndConvertBfdSettings, listBfdSourcePorts } from "../../../../actors/bfd/settings.ts"
+import { maxBfdSessions, resolveBfdSession, listSourcePorts } from "../../../../actors/bfd/settings.ts"
 import type { BfdPacket } from "../../../../protocols/bfd/packet.ts"
-import { createSimulator } from "../../../../supervision/simulator/environment.ts"
-import type { ActorEnvironment } from "../../../../supervision/environment.ts"
+import { simulate } from "../../../../supervision/simulator/environment.ts"
+import type { Environment } from "../../../../supervision/environment.ts"
 import { recordingLog } from "../../../support/supervision/harness.ts"
 
-const target = (owner: string, more: Partial<BfdSessionLookupEntry<string>> = {}): BfdSessionLookupEntry<string> => ({
+const target = (owner: string, more: Partial<DemuxEntry<string>> = {}): DemuxEntry<string> => ({
   owner,
   discriminator: 1,
   peer: "192.0.2.1",
@@ -23,7 +23,7 @@ const target = (owner: string, more: Partial<BfdSessionLookupEntry<string>> = {}
   minimumTtl: 254,
   ...more,
 })
-const directory = buildBfdSessionLookupTable([
+const directory = buildDemuxTable([
   target("plain"),
   target("on eth1", { discriminator: 2, interface: "eth1" }),
   target("far", { discriminator: 3, multihop: true, local: "198.51.100.1", minimumTtl: 250 }),
@@ -44,7 +44,7 @@ const packet = (yourDiscriminator: number): BfdPacket => ({
   requiredMinRxUs: 50_000,
   requiredMinEchoRxUs: 0,
 })
-const envelope = (more: Partial<ReceivedBfdPacketMetadata> = {}): ReceivedBfdPacketMetadata => ({
+const envelope = (more: Partial<BfdPacketInfo> = {}): BfdPacketInfo => ({
   from: "192.0.2.1",
   to: "192.0.2.2",
   ttl: 255,
@@ -53,17 +53,12 @@ const envelope = (more: Partial<ReceivedBfdPacketMetadata> = {}): ReceivedBfdPac
   multihop: false,
   ...more,
 })
-const find = (discriminator: number, more: Partial<ReceivedBfdPacketMetadata> = {}): string => {
-  const found = findSessionForBfdPacket(directory, packet(discriminator), envelope(more))
+const find = (discriminator: number, more: Partial<BfdPacketInfo> = {}): string => {
+  const found = demultiplex(directory, packet(discriminator), envelope(more))
   return typeof found === "string" ? found : found.owner
 }
 
-const rows: readonly (readonly [
-  what: string,
-  discriminator: number,
-  more: Partial<ReceivedBfdPacketMetadata>,
-  owner: string,
-])[] = [
+const rows: readonly (readonly [what: string, discriminator: number, more: Partial<BfdPacketInfo>, owner: string])[] = [
   ["RFC 5880 §6.3: by our discriminator, wherever it comes from", 1, { from: "203.0.113.9" }, "plain"],
   ["Down with the discriminator of an earlier session, by its source", 9, {}, "plain"],
   ["Down with an unknown discriminator and source", 9, { from: "203.0.113.9" }, "no-session"],
@@ -89,13 +84,13 @@ for (const [what, discriminator, more, owner] of rows) {
 
 test("RFC 5880 §6.8.6: any other state with an unknown discriminator is discarded", (t) => {
   for (const state of ["admin-down", "init", "up"] as const)
-    t.is(findSessionForBfdPacket(directory, { ...packet(9), state }, envelope()), "no-session")
+    t.is(demultiplex(directory, { ...packet(9), state }, envelope()), "no-session")
 })
 
 test("RFC 5881 §4: source ports start at 49152 and are unique per session", (t) => {
   const seen = new Set<number>()
   for (let slot = 0; slot < maxBfdSessions; slot++) {
-    for (const port of listBfdSourcePorts(slot, slot * 7919)) {
+    for (const port of listSourcePorts(slot, slot * 7919)) {
       if (seen.has(port) || port < 49_152 || port > 65_535) t.fail(`${port}`)
       seen.add(port)
     }
@@ -106,7 +101,7 @@ test("RFC 5881 §4: source ports start at 49152 and are unique per session", (t)
 const one: DesiredBfdSession = { peer: "192.0.2.1", multihop: false, profile: {} }
 
 test("an empty profile means FRR's defaults", (t) => {
-  t.deepEqual(validateAndConvertBfdSettings(one), {
+  t.deepEqual(resolveBfdSession(one), {
     ok: true,
     value: {
       peer: "192.0.2.1",
@@ -131,7 +126,7 @@ const invalidCases: readonly (readonly [desired: Partial<DesiredBfdSession>, err
 ]
 for (const [desired, error] of invalidCases) {
   test(`invalid settings are rejected: ${JSON.stringify(desired)}`, (t) => {
-    const plan = validateAndConvertBfdSettings({ ...one, ...desired })
+    const plan = resolveBfdSession({ ...one, ...desired })
     t.false(plan.ok)
     t.regex(plan.ok ? "" : plan.error, error)
   })
@@ -140,7 +135,7 @@ for (const [desired, error] of invalidCases) {
 test("Echo is disabled with a reason where it is not possible", (t) => {
   const profile = { echoMode: true, echoInterval: 20 }
   const without = (desired: Partial<DesiredBfdSession>): string | undefined => {
-    const plan = validateAndConvertBfdSettings({ ...one, ...desired, profile })
+    const plan = resolveBfdSession({ ...one, ...desired, profile })
     return plan.ok ? (plan.value.withoutEcho ?? `every ${plan.value.settings.echoIntervalUs} µs`) : plan.error
   }
   t.is(without({}), "every 20000 µs")
@@ -191,13 +186,12 @@ const hopRows: readonly (readonly [
   ["multihop is configured for an on-link peer", { multihop: true }, links, true],
 ]
 for (const [what, desired, known, multihop] of hopRows)
-  test(`single-hop or multihop: ${what}`, (t) =>
-    t.is(setBfdMultihopUnlessPeerIsDirectlyConnected({ ...one, ...desired }, known).multihop, multihop))
+  test(`single-hop or multihop: ${what}`, (t) => t.is(selectHopMode({ ...one, ...desired }, known).multihop, multihop))
 
 test("a recreated VRF gets a new socket", (t) => {
-  const environment = createSimulator(1).environment("a")
+  const environment = simulate(1).environment("a")
   const did: string[] = []
-  const open: ActorEnvironment["datagrams"]["open"] = ({ interface: device = "any" }) => {
+  const open: Environment["datagrams"]["open"] = ({ interface: device = "any" }) => {
     did.push(`open ${device}`)
     return {
       ok: true,
@@ -220,7 +214,7 @@ test("a recreated VRF gets a new socket", (t) => {
 })
 
 test("only Echo packets of a single-hop peer are returned", (t) => {
-  t.is(findBfdEchoDropReason(directory, envelope()), undefined)
-  t.is(findBfdEchoDropReason(directory, envelope({ ttl: 254 })), "ttl")
-  t.is(findBfdEchoDropReason(directory, envelope({ from: "192.0.2.99" })), "no-session")
+  t.is(checkEcho(directory, envelope()), undefined)
+  t.is(checkEcho(directory, envelope({ ttl: 254 })), "ttl")
+  t.is(checkEcho(directory, envelope({ from: "192.0.2.99" })), "no-session")
 })

@@ -1,8 +1,8 @@
 import test from "ava"
 import { buildFrrConfiguration } from "../../../../actors/frr/neighbors.ts"
-import type { ApiServerClient } from "../../../../kubernetes/client/cluster.ts"
-import type { Informer, InformerListener } from "../../../../kubernetes/client/informer.ts"
-import { createFrrK8sBackend } from "../../../../kubernetes/client/frr-k8s.ts"
+import type { ApiClient } from "../../../../kubernetes/client/connection/api-client.ts"
+import type { Informer, InformerListener } from "../../../../kubernetes/client/watch/informer.ts"
+import { createFrrK8sBackend } from "../../../../kubernetes/client/writers/frr-k8s.ts"
 import { err, ok } from "../../../../common/result.ts"
 import { clock } from "../../../support/kubernetes/client/clock.ts"
 import { memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
@@ -14,7 +14,7 @@ function started() {
   const listeners: InformerListener<unknown>[] = []
   const writtenAtMs: number[] = []
   let object: unknown
-  const request: ApiServerClient["request"] = async ({ verb, body }) => {
+  const request: ApiClient["request"] = async ({ verb, body }) => {
     if (verb === "create" || verb === "update") {
       object = body
       writtenAtMs.push(time.monotonicMs())
@@ -35,7 +35,7 @@ function started() {
     relist: async () => undefined,
     stop: async () => undefined,
   })
-  const cluster = { request } as unknown as ApiServerClient
+  const cluster = { request } as unknown as ApiClient
   const host = createFrrK8sBackend("node-a", {
     cluster,
     namespace: "metallb-system",

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import test from "ava"
-import { annotationDescriptionsByKind } from "../../../../config/annotations.ts"
+import { troupeAnnotations } from "../../../../config/annotations.ts"
 import type { BGPAdvertisementSpec, BGPPeerSpec } from "../../../../config/objects.ts"
 import { bgpAdvertisementSchema } from "../../../../config/resources/bgp-advertisement.ts"
 import { bgpPeerSchema } from "../../../../config/resources/bgp-peer.ts"
@@ -140,7 +140,7 @@ test("every field is covered", (t) => {
   t.deepEqual(Object.keys(peerFields), Object.keys(bgpPeerSchema.properties ?? {}))
   t.deepEqual(Object.keys(advertisementFields).sort(), Object.keys(bgpAdvertisementSchema.properties ?? {}).sort())
   const shown = Object.keys(annotations).map((name) => name.replace("…", ""))
-  const own = Object.keys({ ...annotationDescriptionsByKind.BGPPeer, ...annotationDescriptionsByKind.BGPAdvertisement })
+  const own = Object.keys({ ...troupeAnnotations.BGPPeer, ...troupeAnnotations.BGPAdvertisement })
   t.deepEqual(
     own.filter((name) => !shown.some((one) => name.startsWith(one))),
     [],

@@ -1,4 +1,4 @@
-import type { FrrBackendApi, FrrStatus } from "../../../../config/frr-host.ts"
+import type { FrrHost, FrrStatus } from "../../../../config/frr-host.ts"
 import type { FrrConfiguration } from "../../../../protocols/frr/configuration.ts"
 
 /** A fake FRR that records configurations, and reports the status that a test sets. */
@@ -6,7 +6,7 @@ export function memoryHost() {
   const desired: (FrrConfiguration | undefined)[] = []
   const listeners = new Set<(seen: FrrStatus) => void>()
   let last: FrrStatus | undefined
-  const host: FrrBackendApi = {
+  const host: FrrHost = {
     desire: (configuration) => void desired.push(configuration),
     follow(changed) {
       listeners.add(changed)

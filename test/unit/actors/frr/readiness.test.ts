@@ -1,10 +1,10 @@
 import test from "ava"
-import { createFrrReadinessCheck } from "../../../../daemon/frr/readiness.ts"
+import { createFrrReadiness } from "../../../../daemon/frr/readiness.ts"
 
 test("a speaker is ready when FRR has its sessions, without a peer after a moment, and in any case after 30 seconds", (t) => {
   const started = () => {
     let nowMs = 5_000
-    const frr = createFrrReadinessCheck({ monotonicMs: () => nowMs })
+    const frr = createFrrReadiness({ monotonicMs: () => nowMs })
     return (afterMs: number, ...states: ("idle" | "established")[]) => {
       nowMs = 5_000 + afterMs
       return frr.getWaitReason(states.map((state, i) => ({ name: `router-${i}`, state })))

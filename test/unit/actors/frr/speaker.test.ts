@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from "ava"
 import type { SpeakerConfig } from "../../../../actors/speaker.ts"
-import type { ComponentThatReadsBgpPasswords } from "../../../../actors/peers/sessions.ts"
+import type { PasswordReader } from "../../../../actors/peers/sessions.ts"
 import type { BGPPeerSpec } from "../../../../config/objects.ts"
 import { SecretText } from "../../../../config/secret-text.ts"
 import { toFrrConfigurationSpec } from "../../../../protocols/frr/object.ts"
@@ -102,7 +102,7 @@ test("the ConfigurationState names settings that frr-k8s does not support", asyn
 test("passwords are passed as text, from a Secret, or as a Secret reference", async (t) => {
   const passwordSecret = { name: "of-router", namespace: "elsewhere" }
   const secret = { name: "of-router", type: "kubernetes.io/basic-auth", password: new SecretText("hunter2") }
-  const written = async (secrets: ComponentThatReadsBgpPasswords, spec: Partial<BGPPeerSpec>, known = true) => {
+  const written = async (secrets: PasswordReader, spec: Partial<BGPPeerSpec>, known = true) => {
     const it = await started(t, { mode: "frr-k8s", secrets })
     const peers = [peerNamed("router", { ...router, ...spec })]
     await it.change((cluster) => cluster.configure({ peers, ...(known && { passwordSecrets: [secret] }) }))

@@ -1,4 +1,4 @@
-import { frrBackendActor } from "../../../../actors/frr/frr.ts"
+import { frrActor } from "../../../../actors/frr/frr.ts"
 import type { BgpCommand } from "../../../../actors/session/messages.ts"
 import type { SpeakerConfig } from "../../../../actors/speaker.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
@@ -8,7 +8,7 @@ import { memoryHost } from "./memory-host.ts"
 /** Starts a speaker on virtual time with an in-memory FRR backend. */
 export async function speakerWithFrr(frr: NonNullable<SpeakerConfig["frr"]>) {
   const frrHost = memoryHost()
-  const actor = frrBackendActor as unknown as Actor<unknown, unknown, BgpCommand>
+  const actor = frrActor as unknown as Actor<unknown, unknown, BgpCommand>
   const nothing = { kind: "nothing", start: () => undefined, receive: () => undefined }
   const threads = {
     layer2: { kind: "inline", actor: nothing, config: undefined },

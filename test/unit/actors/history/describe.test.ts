@@ -1,9 +1,9 @@
 import test from "ava"
-import type { EventHistoryEntry } from "../../../../actors/history/entry.ts"
-import { eventHistoryActor, eventHistoryActorRef } from "../../../../actors/history/history.ts"
-import type { EventHistoryActorCommand, EventHistoryResultPage } from "../../../../actors/history/messages.ts"
-import { describeEventHistoryEntry } from "../../../../actors/history/describe.ts"
-import { buildLayer2HistoryEntry } from "../../../../actors/history/layer2.ts"
+import type { HistoryEntry } from "../../../../actors/history/entry.ts"
+import { historyActor, historyRef } from "../../../../actors/history/history.ts"
+import type { HistoryCommand, HistoryPage } from "../../../../actors/history/messages.ts"
+import { describeEntry } from "../../../../actors/history/describe.ts"
+import { buildLayer2Entry } from "../../../../actors/history/layer2.ts"
 import type { BgpSessionReport } from "../../../../actors/session/messages.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { poolNamed } from "../../../support/configuration.ts"
@@ -26,24 +26,24 @@ const session: BgpSessionReport = {
 }
 
 test("a speaker's events are described in order", async (t) => {
-  const it = await speaker({ history: eventHistoryActorRef })
+  const it = await speaker({ history: historyRef })
   it.system.spawn({
     id: "history",
-    actor: eventHistoryActor,
+    actor: historyActor,
     config: { maxEntries: 100 },
   })
   await it.members("alpha", "bravo", "charlie")
   await it.pass(2000)
   const describeAll = async (): Promise<readonly string[]> => {
-    const reply = it.system.ask<EventHistoryActorCommand, EventHistoryResultPage>(
-      eventHistoryActorRef,
+    const reply = it.system.ask<HistoryCommand, HistoryPage>(
+      historyRef,
       (replyTo) => ({ kind: "read", query: { subjects: [] }, waitMs: 0, replyTo }),
       1000,
     )
     await it.quiet()
     const page = await reply
     if (!page.ok) throw new Error(page.error.kind)
-    return page.value.lines.map((line) => describeEventHistoryEntry(JSON.parse(line) as EventHistoryEntry, "charlie"))
+    return page.value.lines.map((line) => describeEntry(JSON.parse(line) as HistoryEntry, "charlie"))
   }
 
   await it.change((cluster) => put(cluster, "web", "192.0.2.1"))
@@ -70,6 +70,6 @@ test("a speaker's events are described in order", async (t) => {
 test("the interface of a layer 2 event is shown in parentheses", (t) => {
   const mac = "02:00:00:00:00:01"
   const event = { kind: "yielded", ip: "192.0.2.10" as Ip, to: "bravo", mac } as const
-  const entry = buildLayer2HistoryEntry({ kind: "layer2-event", atMs: 0, interface: "eth0", mac, event })
-  t.is(entry && describeEventHistoryEntry(entry, "alpha"), "alpha yields 192.0.2.10 to bravo (on interface eth0)")
+  const entry = buildLayer2Entry({ kind: "layer2-event", atMs: 0, interface: "eth0", mac, event })
+  t.is(entry && describeEntry(entry, "alpha"), "alpha yields 192.0.2.10 to bravo (on interface eth0)")
 })

@@ -1,27 +1,27 @@
 import test from "ava"
-import { EventHistoryBuffer } from "../../../../actors/history/entry-list.ts"
-import type { EventHistoryEntry } from "../../../../actors/history/entry.ts"
+import { HistoryBuffer } from "../../../../actors/history/entry-list.ts"
+import type { HistoryEntry } from "../../../../actors/history/entry.ts"
 
-const announcementStart = (atMs: number, service: string, ip: string): EventHistoryEntry => ({
+const announcementStart = (atMs: number, service: string, ip: string): HistoryEntry => ({
   atMs,
   type: "announcement-started",
   service,
   ips: [ip],
   protocol: "layer2",
 })
-const ended = (atMs: number, service: string, ip: string): EventHistoryEntry => ({
+const ended = (atMs: number, service: string, ip: string): HistoryEntry => ({
   atMs,
   type: "announcement-ended",
   service,
   ips: [ip],
   protocol: "layer2",
 })
-const taken = (atMs: number): EventHistoryEntry => ({ atMs, type: "taken-over", ips: ["192.0.2.9"], from: "alpha" })
+const taken = (atMs: number): HistoryEntry => ({ atMs, type: "taken-over", ips: ["192.0.2.9"], from: "alpha" })
 const all = { subjects: [] }
-const times = (lines: readonly string[]) => lines.map((line) => (JSON.parse(line) as EventHistoryEntry).atMs)
+const times = (lines: readonly string[]) => lines.map((line) => (JSON.parse(line) as HistoryEntry).atMs)
 
 test("a full list drops the oldest entries but keeps ongoing announcements", (t) => {
-  const list = new EventHistoryBuffer(10, "a")
+  const list = new HistoryBuffer(10, "a")
   list.add(announcementStart(1, "default/web", "192.0.2.1"))
   list.add(announcementStart(2, "default/shop", "192.0.2.2"))
   list.add(ended(3, "default/shop", "192.0.2.2"))
@@ -34,7 +34,7 @@ test("a full list drops the oldest entries but keeps ongoing announcements", (t)
 })
 
 test("facts of deleted Services are dropped even without a final decision", (t) => {
-  const list = new EventHistoryBuffer(10, "a")
+  const list = new HistoryBuffer(10, "a")
   const fact = (atMs: number, service: string, endpoints: number) =>
     list.add({ atMs, type: "fact", subject: `service ${service}`, value: { endpoints } })
   fact(1, "default/web", 1)
@@ -52,11 +52,11 @@ test("facts of deleted Services are dropped even without a final decision", (t) 
 })
 
 test("repeated entries are dropped after an actor restart, but recorded after a process restart", (t) => {
-  const list = new EventHistoryBuffer(10, "a")
+  const list = new HistoryBuffer(10, "a")
   t.truthy(list.add(announcementStart(1, "default/web", "192.0.2.1")))
   t.falsy(list.add(announcementStart(2, "default/web", "192.0.2.1")))
   t.truthy(list.add(announcementStart(3, "default/web", "192.0.2.7")), "another address is news")
-  const refused = (atMs: number, reason: string): EventHistoryEntry => ({ atMs, type: "configuration-refused", reason })
+  const refused = (atMs: number, reason: string): HistoryEntry => ({ atMs, type: "configuration-refused", reason })
   t.truthy(list.add(refused(4, "pool a overlaps")))
   t.falsy(list.add(refused(4, "pool a overlaps")))
   t.truthy(list.add(refused(4, "pool b overlaps")), "another reason, too")
@@ -65,7 +65,7 @@ test("repeated entries are dropped after an actor restart, but recorded after a 
 })
 
 test("a cursor stays valid across a process restart", (t) => {
-  const list = new EventHistoryBuffer(10, "a")
+  const list = new HistoryBuffer(10, "a")
   list.add(taken(1))
   list.add(taken(2))
   const { next } = list.read(all)
@@ -73,13 +73,13 @@ test("a cursor stays valid across a process restart", (t) => {
   list.add(taken(3))
   t.deepEqual(times(list.read({ ...all, after: next }).lines), [3])
 
-  const restarted = new EventHistoryBuffer(10, "b")
+  const restarted = new HistoryBuffer(10, "b")
   for (const atMs of [1, 2, 4]) restarted.add(taken(atMs))
   t.deepEqual(times(restarted.read({ ...all, after: next }).lines), [4])
 })
 
 test("a Service matches with or without its namespace, and an address only in full", (t) => {
-  const list = new EventHistoryBuffer(10, "a")
+  const list = new HistoryBuffer(10, "a")
   list.add(announcementStart(1, "default/web", "192.0.2.10"))
   const found = (name: string) => list.read({ subjects: [name] }).lines.length
   t.deepEqual(["default/web", "web", "192.0.2.10"].map(found), [1, 1, 1])

@@ -1,10 +1,10 @@
 import test from "ava"
-import type { EventHistoryEntry } from "../../../../actors/history/entry.ts"
-import { type TimestampedEventHistory, mergeHistories } from "../../../../actors/history/merge.ts"
-import { reconstructPastAnnouncements } from "../../../../actors/history/historical-state.ts"
+import type { HistoryEntry } from "../../../../actors/history/entry.ts"
+import { type FetchedHistory, mergeHistories } from "../../../../actors/history/merge.ts"
+import { reconstructState } from "../../../../actors/history/historical-state.ts"
 
 const ips = ["192.0.2.1"]
-const leads = (atMs: number): EventHistoryEntry => ({
+const leads = (atMs: number): HistoryEntry => ({
   atMs,
   type: "announcement-started",
   service: "default/web",
@@ -13,7 +13,7 @@ const leads = (atMs: number): EventHistoryEntry => ({
 })
 
 /** A history requested at time 10,000 with a round trip of 20 ms. */
-const fetched = (name: string, entries: readonly EventHistoryEntry[], aheadMs = 0): TimestampedEventHistory => ({
+const fetched = (name: string, entries: readonly HistoryEntry[], aheadMs = 0): FetchedHistory => ({
   requestedAtMs: 10_000,
   receivedAtMs: 10_020,
   history: { component: "speaker", name, nowMs: 10_010 + aheadMs, entries },
@@ -53,11 +53,11 @@ test("the announcing node is reconstructed throughout a failover and fail-back",
     fetched("bravo", [
       { atMs: 2000, type: "taken-over", ips, from: "alpha" },
       leads(4000),
-      { ...leads(5600), type: "announcement-ended", to: "alpha" } as EventHistoryEntry,
+      { ...leads(5600), type: "announcement-ended", to: "alpha" } as HistoryEntry,
       { atMs: 5510, type: "handed-back", ips, to: "alpha" },
     ]),
   ])
-  const answers = (atMs: number) => reconstructPastAnnouncements(merged, atMs).addresses.get("192.0.2.1")?.layer2
+  const answers = (atMs: number) => reconstructState(merged, atMs).addresses.get("192.0.2.1")?.layer2
   t.deepEqual([500, 1000, 2500, 4500, 5200, 5505, 6000].map(answers), [
     undefined,
     "alpha",
@@ -70,17 +70,17 @@ test("the announcing node is reconstructed throughout a failover and fail-back",
 })
 
 test("a speaker's start ends its earlier announcements", (t) => {
-  const bgp: EventHistoryEntry = {
+  const bgp: HistoryEntry = {
     atMs: 1000,
     type: "announcement-started",
     service: "default/web",
     ips,
     protocol: "bgp",
   }
-  const session: EventHistoryEntry = { atMs: 1100, type: "session-up", peer: "router", address: "192.0.2.254" }
+  const session: HistoryEntry = { atMs: 1100, type: "session-up", peer: "router", address: "192.0.2.254" }
   const merged = mergeHistories([fetched("alpha", [bgp, session, { atMs: 3000, type: "started", version: "1" }])])
-  t.deepEqual(reconstructPastAnnouncements(merged, 2000).addresses.get("192.0.2.1")?.bgp, ["alpha"])
-  t.deepEqual(reconstructPastAnnouncements(merged, 2000).sessions, [{ node: "alpha", peer: "router", isUp: true }])
-  t.deepEqual(reconstructPastAnnouncements(merged, 3000).addresses.get("192.0.2.1")?.bgp, [])
-  t.deepEqual(reconstructPastAnnouncements(merged, 3000).sessions, [])
+  t.deepEqual(reconstructState(merged, 2000).addresses.get("192.0.2.1")?.bgp, ["alpha"])
+  t.deepEqual(reconstructState(merged, 2000).sessions, [{ node: "alpha", peer: "router", isUp: true }])
+  t.deepEqual(reconstructState(merged, 3000).addresses.get("192.0.2.1")?.bgp, [])
+  t.deepEqual(reconstructState(merged, 3000).sessions, [])
 })

@@ -1,9 +1,9 @@
 import fs from "node:fs"
 import test from "ava"
-import { EventHistoryBuffer } from "../../../../actors/history/entry-list.ts"
-import type { EventHistoryEntry } from "../../../../actors/history/entry.ts"
+import { HistoryBuffer } from "../../../../actors/history/entry-list.ts"
+import type { HistoryEntry } from "../../../../actors/history/entry.ts"
 import type { ClusterObjectSnapshot } from "../../../../actors/history/snapshots.ts"
-import { verifyEventHistoryByReplay } from "../../../../actors/history/replay.ts"
+import { replayDecisions } from "../../../../actors/history/replay.ts"
 import { temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
 import { troupe } from "../../../support/lab/support.ts"
 import { runScenario } from "../../../support/simulated/run.ts"
@@ -22,12 +22,12 @@ async function recorded(seed: number): Promise<ReadonlyMap<string, Disk>> {
 }
 
 /** Returns the lines that a small history keeps. */
-function newest(own: Disk): readonly (EventHistoryEntry | ClusterObjectSnapshot)[] {
-  const list = new EventHistoryBuffer(20, "a")
+function newest(own: Disk): readonly (HistoryEntry | ClusterObjectSnapshot)[] {
+  const list = new HistoryBuffer(20, "a")
   for (const one of own.recorded()) list.add(one)
   return list
     .read({ subjects: [], facts: true })
-    .lines.map((line) => JSON.parse(line) as EventHistoryEntry | ClusterObjectSnapshot)
+    .lines.map((line) => JSON.parse(line) as HistoryEntry | ClusterObjectSnapshot)
 }
 
 const seeds = Array.from({ length: Number(process.env["SEEDS"] ?? 5) }, (_, i) => i + 1)
@@ -37,14 +37,10 @@ test("the decisions of simulated speakers replay with the same results", async (
   let same = 0
   for (const seed of seeds) {
     for (const [host, own] of await recorded(seed)) {
-      const again = verifyEventHistoryByReplay(own.recorded())
+      const again = replayDecisions(own.recorded())
       t.deepEqual([again.differences, again.unknown], [[], 0], `seed ${seed}, ${host}`)
       same += again.same
-      t.deepEqual(
-        verifyEventHistoryByReplay(newest(own)).differences,
-        [],
-        `seed ${seed}, ${host}, without what is long ago`,
-      )
+      t.deepEqual(replayDecisions(newest(own)).differences, [], `seed ${seed}, ${host}, without what is long ago`)
     }
   }
   t.log(`${same} decisions`)

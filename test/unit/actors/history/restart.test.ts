@@ -2,20 +2,12 @@ import fs from "node:fs"
 import os from "node:os"
 import path from "node:path"
 import test, { type ExecutionContext } from "ava"
-import type { EventHistoryEntry } from "../../../../actors/history/entry.ts"
-import {
-  eventHistoryActor,
-  eventHistoryMailboxLimits,
-  eventHistoryActorRef,
-} from "../../../../actors/history/history.ts"
-import type {
-  EventHistoryActorCommand,
-  EventHistoryMetrics,
-  EventHistoryResultPage,
-} from "../../../../actors/history/messages.ts"
-import { EventHistoryFileWriter } from "../../../../daemon/history-files.ts"
+import type { HistoryEntry } from "../../../../actors/history/entry.ts"
+import { historyActor, historyMailbox, historyRef } from "../../../../actors/history/history.ts"
+import type { HistoryCommand, HistoryMetrics, HistoryPage } from "../../../../actors/history/messages.ts"
+import { HistoryFileWriter } from "../../../../daemon/history-files.ts"
 import { pollUntil } from "../../../../lab/wait.ts"
-import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { startActorSystem } from "../../../../supervision/system.ts"
 import { service } from "../../../support/announcer/objects.ts"
@@ -33,8 +25,8 @@ const answerWithinMs = 60_000
 
 /** Starts the history of one process. */
 function startProcess(t: ExecutionContext, file: string, maxEntries = 1000) {
-  const system = startActorSystem({ name: "history", environment: createRealActorEnvironment(), log: silent })
-  const files = new EventHistoryFileWriter(file, maxEntries * 400, silent)
+  const system = startActorSystem({ name: "history", environment: createRealEnvironment(), log: silent })
+  const files = new HistoryFileWriter(file, maxEntries * 400, silent)
   t.teardown(async () => {
     await system.stop()
     // Otherwise a file may be written while the directory is being removed.
@@ -42,17 +34,17 @@ function startProcess(t: ExecutionContext, file: string, maxEntries = 1000) {
   })
   system.spawn({
     id: "history",
-    actor: eventHistoryActor,
+    actor: historyActor,
     config: { maxEntries, files },
-    mailbox: eventHistoryMailboxLimits,
+    mailbox: historyMailbox,
   })
-  const query = async <R>(make: (replyTo: ActorRef<R>) => EventHistoryActorCommand): Promise<R> => {
-    const reply = await system.ask<EventHistoryActorCommand, R>(eventHistoryActorRef, make, answerWithinMs)
+  const query = async <R>(make: (replyTo: ActorRef<R>) => HistoryCommand): Promise<R> => {
+    const reply = await system.ask<HistoryCommand, R>(historyRef, make, answerWithinMs)
     if (!reply.ok) throw new Error(JSON.stringify(reply.error))
     return reply.value
   }
   const read = (waitMs = 0, after?: string) =>
-    query<EventHistoryResultPage>((replyTo) => ({
+    query<HistoryPage>((replyTo) => ({
       kind: "read",
       query: { subjects: [], ...(after !== undefined && { after }) },
       waitMs,
@@ -60,10 +52,10 @@ function startProcess(t: ExecutionContext, file: string, maxEntries = 1000) {
     }))
   return {
     system,
-    record: (entry: EventHistoryEntry) => system.send(eventHistoryActorRef, { kind: "entry", entry }),
+    record: (entry: HistoryEntry) => system.send(historyRef, { kind: "entry", entry }),
     read,
-    counts: () => query<EventHistoryMetrics>((replyTo) => ({ kind: "metrics", replyTo })),
-    entries: async () => (await read()).lines.map((line) => JSON.parse(line) as EventHistoryEntry),
+    counts: () => query<HistoryMetrics>((replyTo) => ({ kind: "metrics", replyTo })),
+    entries: async () => (await read()).lines.map((line) => JSON.parse(line) as HistoryEntry),
     /** Shuts down gracefully. */
     async end() {
       await query<"written">((replyTo) => ({ kind: "stopping", atMs: 900, replyTo }))
@@ -72,9 +64,9 @@ function startProcess(t: ExecutionContext, file: string, maxEntries = 1000) {
   }
 }
 
-const taken = (atMs: number): EventHistoryEntry => ({ atMs, type: "taken-over", ips: ["192.0.2.1"], from: "alpha" })
-const assigned: EventHistoryEntry = { atMs: 1, type: "address-assigned", service: "default/web", ips: ["192.0.2.1"] }
-const kinds = (entries: readonly EventHistoryEntry[]) => entries.map(({ type: what }) => what)
+const taken = (atMs: number): HistoryEntry => ({ atMs, type: "taken-over", ips: ["192.0.2.1"], from: "alpha" })
+const assigned: HistoryEntry = { atMs: 1, type: "address-assigned", service: "default/web", ips: ["192.0.2.1"] }
+const kinds = (entries: readonly HistoryEntry[]) => entries.map(({ type: what }) => what)
 
 test("a restarted process loads its history, even with a truncated last line", async (t) => {
   const file = `${directory(t)}/new/speaker.jsonl`
@@ -118,7 +110,7 @@ test.serial("files stay small with many Services, and the newest contains their 
     const [name, address] = [`web-${i}`, `10.0.${i >> 8}.${i & 255}`]
     const facts = service({ key: `default/${name}`, name, labels: { team: "x".repeat(500) }, ingress: [] })
     const condition = { status: "True", reason: "Assigned", message: `assigned at ${atMs}` } as const
-    one.system.send(eventHistoryActorRef, {
+    one.system.send(historyRef, {
       kind: "addresses-decided",
       atMs,
       service: facts.key,
@@ -155,7 +147,7 @@ test("repeated restarts in a large cluster lose neither active nor recent entrie
 
 test("all initial lines of a new file are written, regardless of their number", async (t) => {
   const file = `${directory(t)}/controller.jsonl`
-  const files = new EventHistoryFileWriter(file, 1000, silent)
+  const files = new HistoryFileWriter(file, 1000, silent)
   files.append(["old"])
   files.rotate(Array.from({ length: 100_000 }, (_, i) => `${i} ${"x".repeat(50)}`))
   await files.flush()

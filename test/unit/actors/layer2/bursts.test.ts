@@ -1,18 +1,13 @@
 import test from "ava"
 import {
-  queueGratuitousAnnouncements,
-  type GratuitousAnnouncementSchedule,
-  updateGratuitousArpNdpSchedule,
-  getNextAnnouncementDelayMs,
-  dequeueDueGratuitousAnnouncements,
+  queueBursts,
+  type AnnouncementBursts,
+  updateBursts,
+  getNextBurstDelayMs,
+  takeDueAnnouncements,
 } from "../../../../actors/layer2/bursts.ts"
-import {
-  ArpNdpFrameCounter,
-  mergeLayer2StatusReports,
-  emptyArpNdpFrameCounts,
-  NodeWideArpNdpFrameCounter,
-} from "../../../../actors/layer2/counts.ts"
-import type { Layer2StatusReport } from "../../../../actors/layer2/messages.ts"
+import { FrameCounter, mergeFrameReports, noFrameCounts, FrameTotals } from "../../../../actors/layer2/counts.ts"
+import type { Layer2Report } from "../../../../actors/layer2/messages.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { ip } from "../../../support/arp/frames.ts"
 
@@ -21,83 +16,83 @@ const set = (...ips: readonly Ip[]): ReadonlySet<Ip> => new Set(ips)
 
 /** Returns the virtual times at which each address was announced. */
 function run(
-  bursts: GratuitousAnnouncementSchedule,
+  bursts: AnnouncementBursts,
   fromMs: number,
   untilMs: number,
   repeatMs?: number,
-): [string[], GratuitousAnnouncementSchedule] {
+): [string[], AnnouncementBursts] {
   const sent: string[] = []
   let [now, rest] = [fromMs, bursts]
   for (;;) {
-    const waitMs = getNextAnnouncementDelayMs(rest, now)
+    const waitMs = getNextBurstDelayMs(rest, now)
     if (waitMs === undefined || now + waitMs > untilMs) return [sent, rest]
     now += waitMs
-    const taken = dequeueDueGratuitousAnnouncements(rest, now, repeatMs)
+    const taken = takeDueAnnouncements(rest, now, repeatMs)
     rest = taken.bursts
     for (const ip of taken.due) sent.push(`${now} ${ip}`)
   }
 }
 
 test("an extra announcement is sent at once, and neither shifts nor starts a burst", (t) => {
-  const [, running] = run(updateGratuitousArpNdpSchedule(new Map(), set(), set(a), 1000), 1000, 3300)
-  const [sent, rest] = run(queueGratuitousAnnouncements(running, [a, b]), 3300, 60_000)
+  const [, running] = run(updateBursts(new Map(), set(), set(a), 1000), 1000, 3300)
+  const [sent, rest] = run(queueBursts(running, [a, b]), 3300, 60_000)
   t.deepEqual(sent, [`3300 ${a}`, `3300 ${b}`, `4300 ${a}`, `5400 ${a}`])
   t.is(rest.size, 0)
 })
 
 test("a new address is announced five times, 1.1 seconds apart", (t) => {
-  const [sent, rest] = run(updateGratuitousArpNdpSchedule(new Map(), set(), set(a), 1000), 1000, 60_000)
+  const [sent, rest] = run(updateBursts(new Map(), set(), set(a), 1000), 1000, 60_000)
   t.deepEqual(sent, [`1000 ${a}`, `2100 ${a}`, `3200 ${a}`, `4300 ${a}`, `5400 ${a}`])
   t.is(rest.size, 0)
 })
 
 test("repeating an address does not restart its burst", (t) => {
-  const [, halfway] = run(updateGratuitousArpNdpSchedule(new Map(), set(), set(a), 0), 0, 2500)
-  const [sent, rest] = run(updateGratuitousArpNdpSchedule(halfway, set(a), set(a), 2500), 2500, 60_000)
+  const [, halfway] = run(updateBursts(new Map(), set(), set(a), 0), 0, 2500)
+  const [sent, rest] = run(updateBursts(halfway, set(a), set(a), 2500), 2500, 60_000)
   t.deepEqual(sent, [`3300 ${a}`, `4400 ${a}`])
-  t.is(updateGratuitousArpNdpSchedule(rest, set(a), set(a), 9000).size, 0)
+  t.is(updateBursts(rest, set(a), set(a), 9000).size, 0)
 })
 
 test("a removed address is no longer announced, and starts a new burst when it returns", (t) => {
-  const [, running] = run(updateGratuitousArpNdpSchedule(new Map(), set(), set(a, b), 0), 0, 1500)
-  const without = updateGratuitousArpNdpSchedule(running, set(a, b), set(b), 1500)
+  const [, running] = run(updateBursts(new Map(), set(), set(a, b), 0), 0, 1500)
+  const without = updateBursts(running, set(a, b), set(b), 1500)
   t.deepEqual(run(without, 1500, 2300)[0], [`2200 ${b}`])
-  const back = updateGratuitousArpNdpSchedule(without, set(b), set(a, b), 2000)
+  const back = updateBursts(without, set(b), set(a, b), 2000)
   t.deepEqual(run(back, 2000, 2300)[0], [`2000 ${a}`, `2200 ${b}`])
 })
 
 test("a thousand new addresses are announced in batches, five times each", (t) => {
   const many = new Set(Array.from({ length: 1000 }, (_, i) => ip(`198.51.${i >> 8}.${i & 255}`)))
-  const bursts = updateGratuitousArpNdpSchedule(new Map(), set(), many, 0)
-  t.is(dequeueDueGratuitousAnnouncements(bursts, 0).due.length, 64)
+  const bursts = updateBursts(new Map(), set(), many, 0)
+  t.is(takeDueAnnouncements(bursts, 0).due.length, 64)
   t.is(run(bursts, 0, 60_000)[0].length, 5000)
 })
 
 test("periodic announcements repeat until the address is removed", (t) => {
-  const [sent, running] = run(updateGratuitousArpNdpSchedule(new Map(), set(), set(a), 0), 0, 30_000, 10_000)
+  const [sent, running] = run(updateBursts(new Map(), set(), set(a), 0), 0, 30_000, 10_000)
   t.deepEqual(sent.slice(4), [`4400 ${a}`, `14400 ${a}`, `24400 ${a}`])
-  t.is(updateGratuitousArpNdpSchedule(running, set(a), set(), 30_000).size, 0)
+  t.is(updateBursts(running, set(a), set(), 30_000).size, 0)
 })
 
 test("a machine pause causes no flood of announcements afterwards", (t) => {
-  const [, bursts] = run(updateGratuitousArpNdpSchedule(new Map(), set(), set(a), 0), 0, 0)
+  const [, bursts] = run(updateBursts(new Map(), set(), set(a), 0), 0, 0)
   t.deepEqual(run(bursts, 30_000, 31_000)[0], [`30000 ${a}`])
 })
 
 test("counts are taken once, and the next count triggers the callback", (t) => {
   let started = 0
-  const ledger = new ArpNdpFrameCounter(() => started++)
+  const ledger = new FrameCounter(() => started++)
   t.is(ledger.take(), undefined)
   ledger.add("requestsReceived", a)
   ledger.add("requestsReceived", a)
   ledger.add("responsesSent", a)
   t.is(started, 1)
-  const totals = new NodeWideArpNdpFrameCounter(new Map())
-  totals.add(ledger.take() ?? emptyArpNdpFrameCounts)
+  const totals = new FrameTotals(new Map())
+  totals.add(ledger.take() ?? noFrameCounts)
   t.is(ledger.take(), undefined)
   ledger.add("responsesSent", a)
   t.is(started, 2)
-  totals.add(ledger.take() ?? emptyArpNdpFrameCounts)
+  totals.add(ledger.take() ?? noFrameCounts)
   t.deepEqual(totals.report("all"), {
     requestsReceived: { [a]: 2 },
     responsesSent: { [a]: 2 },
@@ -106,17 +101,17 @@ test("counts are taken once, and the next count triggers the callback", (t) => {
 })
 
 test("above the limit, removed addresses are evicted and announced ones are kept", (t) => {
-  const all = new NodeWideArpNdpFrameCounter(new Map([[ip("10.0.0.0"), "all"]]))
+  const all = new FrameTotals(new Map([[ip("10.0.0.0"), "all"]]))
   const totals = all.counts
-  let merged: Layer2StatusReport | undefined
+  let merged: Layer2Report | undefined
   let reported = 0
   for (let i = 0; i < 5000; i++) {
-    const ledger = new ArpNdpFrameCounter(() => {})
+    const ledger = new FrameCounter(() => {})
     ledger.add("gratuitousSent", ip(`10.0.${i >> 8}.${i & 255}`))
-    all.add(ledger.take() ?? emptyArpNdpFrameCounts)
+    all.add(ledger.take() ?? noFrameCounts)
     const changes = all.report("changes")
     reported += Object.keys(changes.gratuitousSent).length
-    merged = mergeLayer2StatusReports(merged, { kind: "layer2-report", interfaces: [], ...changes })
+    merged = mergeFrameReports(merged, { kind: "layer2-report", interfaces: [], ...changes })
   }
   t.true(reported < 10_000, "reports list only the changed totals")
   t.deepEqual(merged?.gratuitousSent, all.report("all").gratuitousSent)

@@ -1,14 +1,14 @@
 // Runs the whole layer 2 tree on virtual time. `a` replies, and `b` sends requests and listens on the same segment.
 import test from "ava"
 import type { PacketSocket, PacketSocketApi } from "../../../../common/host-network.ts"
-import { layer2SupervisorActor } from "../../../../actors/layer2/layer2.ts"
-import type { Layer2Command, Layer2StatusReport, Layer2AddressTableUpdate } from "../../../../actors/layer2/messages.ts"
+import { layer2Actor } from "../../../../actors/layer2/layer2.ts"
+import type { Layer2Command, Layer2Report, Layer2Table } from "../../../../actors/layer2/messages.ts"
 import { buildArpFrame, decodeArp, arpOperations } from "../../../../protocols/arp/packet.ts"
 import { broadcastMac, formatMac } from "../../../../protocols/ethernet/mac.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
-import { type NetworkSimulator, createSimulator } from "../../../../supervision/simulator/environment.ts"
+import { type Simulator, simulate } from "../../../../supervision/simulator/environment.ts"
 import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
-import type { ActorEnvironment } from "../../../../supervision/environment.ts"
+import type { Environment } from "../../../../supervision/environment.ts"
 import { recordingLog } from "../../../support/supervision/harness.ts"
 import { ip, mac } from "../../../support/arp/frames.ts"
 import { fullTable, type Layer2Entry } from "../../../support/speaker/tables.ts"
@@ -26,11 +26,11 @@ interface Seen {
 }
 
 interface Fixture {
-  readonly sim: NetworkSimulator
+  readonly sim: Simulator
   readonly log: ReturnType<typeof recordingLog>
   /** The ARP packets that `b` received. */
   readonly seen: Seen[]
-  readonly reports: { readonly atMs: number; readonly report: Layer2StatusReport }[]
+  readonly reports: { readonly atMs: number; readonly report: Layer2Report }[]
   table(entries: readonly Layer2Entry[]): void
   /** Sends a request from `b`, and returns true if a reply arrives within a second. */
   answered(address?: string): Promise<boolean>
@@ -39,18 +39,18 @@ interface Fixture {
 }
 
 function setUp(change: (packets: PacketSocketApi) => Partial<PacketSocketApi> = () => ({})): Fixture {
-  const sim = createSimulator(1)
+  const sim = simulate(1)
   const card = (...addresses: readonly string[]) => ({ interfaces: [{ name: "eth0", segment: "lan", addresses }] })
   const plain = sim.environment("a", card("10.0.0.1", "fe80::1"))
-  const environment: ActorEnvironment = { ...plain, packets: { ...plain.packets, ...change(plain.packets) } }
+  const environment: Environment = { ...plain, packets: { ...plain.packets, ...change(plain.packets) } }
   const log = recordingLog()
   const reports: Fixture["reports"] = []
-  const parent: Actor<undefined, undefined, Layer2StatusReport | Layer2AddressTableUpdate> = {
+  const parent: Actor<undefined, undefined, Layer2Report | Layer2Table> = {
     kind: "speaker",
     start(_, context) {
       const child = context.spawn<object, unknown, never>({
         id: "layer2",
-        actor: layer2SupervisorActor,
+        actor: layer2Actor,
         config: {},
       })
       const layer2 = child as unknown as Parameters<typeof context.send<Layer2Command>>[0]
@@ -90,7 +90,7 @@ function setUp(change: (packets: PacketSocketApi) => Partial<PacketSocketApi> = 
   }
 }
 
-function listen(sim: NetworkSimulator, seen: Seen[]): { readonly socket: PacketSocket; readonly mac: Uint8Array } {
+function listen(sim: Simulator, seen: Seen[]): { readonly socket: PacketSocket; readonly mac: Uint8Array } {
   const { packets } = sim.environment("b", { interfaces: [{ name: "eth0", segment: "lan", addresses: ["10.0.0.2"] }] })
   const links = packets.interfaces()
   const eth0 = links.ok ? links.value[0] : undefined

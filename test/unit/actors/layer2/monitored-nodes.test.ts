@@ -1,14 +1,11 @@
 import test from "ava"
-import {
-  mergePerInterfaceHeartbeatResults,
-  updateHeartbeatResultsByInterface,
-} from "../../../../actors/layer2/report.ts"
-import type { Layer2ThreadState } from "../../../../actors/layer2/state.ts"
+import { mergeMonitoredNodes, withMonitoredNodes } from "../../../../actors/layer2/report.ts"
+import type { Layer2State } from "../../../../actors/layer2/state.ts"
 
 test("a removed interface leaves no entry behind", (t) => {
-  let nodes: Layer2ThreadState["monitoredNodes"] = new Map()
+  let nodes: Layer2State["monitoredNodes"] = new Map()
   const report = (name: string, received: readonly string[]) => {
-    nodes = updateHeartbeatResultsByInterface(nodes, {
+    nodes = withMonitoredNodes(nodes, {
       kind: "interface-nodes",
       name,
       nodes: { responsive: received, silent: [] },
@@ -21,5 +18,5 @@ test("a removed interface leaves no entry behind", (t) => {
     report(`pod${i}`, [])
   }
   t.deepEqual([...nodes.keys()], ["eth0"])
-  t.deepEqual(mergePerInterfaceHeartbeatResults(nodes), { kind: "monitored-nodes", responsive: ["bravo"], silent: [] })
+  t.deepEqual(mergeMonitoredNodes(nodes), { kind: "monitored-nodes", responsive: ["bravo"], silent: [] })
 })

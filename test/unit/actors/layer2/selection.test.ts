@@ -1,7 +1,7 @@
 import test from "ava"
 import type { NetworkInterface } from "../../../../common/host-network.ts"
-import { findWhereThisNodeAnnouncesIp } from "../../../../actors/layer2/answers.ts"
-import { compileInterfaceNamePattern, decideInterfaceArpNdpSupport } from "../../../../actors/layer2/selection.ts"
+import { getAnnouncementLocation } from "../../../../actors/layer2/answers.ts"
+import { compileInterfacePattern, decideInterfaceUse } from "../../../../actors/layer2/selection.ts"
 
 const linkLocal = { address: "fe80::1", prefixLength: 64, tentative: false }
 const ethernet: NetworkInterface = {
@@ -37,9 +37,9 @@ const shipped = [
   .join("|")
 
 function judge(change: Partial<NetworkInterface>, pattern?: string) {
-  const exclude = compileInterfaceNamePattern("excludeInterfaces", pattern)
+  const exclude = compileInterfacePattern("excludeInterfaces", pattern)
   if (!exclude.ok) throw new Error(exclude.error.message)
-  const { decision, reasons } = decideInterfaceArpNdpSupport({ ...ethernet, ...change }, exclude.value)
+  const { decision, reasons } = decideInterfaceUse({ ...ethernet, ...change }, exclude.value)
   return { ...decision, reasons: reasons.map(({ rule }) => rule).join() }
 }
 
@@ -106,19 +106,19 @@ test("Go's own syntax matches the same names as in MetalLB", (t) => {
     t.false(judge({ name: matches }, pattern).isPresent, pattern)
     t.true(judge({ name: other }, pattern).isPresent, pattern)
   }
-  t.false(compileInterfaceNamePattern("excludeInterfaces", "eth(?!0)").ok, "Go has no lookahead")
+  t.false(compileInterfacePattern("excludeInterfaces", "eth(?!0)").ok, "Go has no lookahead")
 })
 
 test("the error for an invalid pattern names the field and the pattern", (t) => {
-  const compiled = compileInterfaceNamePattern("excludeInterfaces", "^(eth")
+  const compiled = compileInterfacePattern("excludeInterfaces", "^(eth")
   if (compiled.ok) return t.fail()
   t.is(compiled.error.field, "excludeInterfaces")
   t.is(compiled.error.pattern, "^(eth")
 })
 
 test("an interface answers only for own addresses that select it", (t) => {
-  t.is(findWhereThisNodeAnnouncesIp("eth0", { role: "own", interfaces: "all" }), "on-this-interface")
-  t.is(findWhereThisNodeAnnouncesIp("eth0", { role: "own", interfaces: ["eth0", "eth1"] }), "on-this-interface")
-  t.is(findWhereThisNodeAnnouncesIp("eth2", { role: "own", interfaces: ["eth0", "eth1"] }), "on-other-interface")
-  t.is(findWhereThisNodeAnnouncesIp("eth0", { role: "standby", interfaces: "all" }), undefined)
+  t.is(getAnnouncementLocation("eth0", { role: "own", interfaces: "all" }), "on-this-interface")
+  t.is(getAnnouncementLocation("eth0", { role: "own", interfaces: ["eth0", "eth1"] }), "on-this-interface")
+  t.is(getAnnouncementLocation("eth2", { role: "own", interfaces: ["eth0", "eth1"] }), "on-other-interface")
+  t.is(getAnnouncementLocation("eth0", { role: "standby", interfaces: "all" }), undefined)
 })

@@ -1,12 +1,12 @@
 // One node has two NICs on one segment, such as cable and Wi-Fi, or the ports of a bond. Each receives the other's frames.
 import test from "ava"
-import { layer2SupervisorActor } from "../../../../actors/layer2/layer2.ts"
-import type { ArpNdpResponderIpEntry, Layer2Command } from "../../../../actors/layer2/messages.ts"
-import type { GossipEncryptionKeysSubscription } from "../../../../cluster/messages.ts"
+import { layer2Actor } from "../../../../actors/layer2/layer2.ts"
+import type { Layer2Address, Layer2Command } from "../../../../actors/layer2/messages.ts"
+import type { SubscribeKeys } from "../../../../cluster/messages.ts"
 import { buildGratuitousArpFrames } from "../../../../protocols/arp/gratuitous.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
-import { buildUnsolicitedAdvertisementFrame } from "../../../../protocols/ndp/advertisement.ts"
-import { createSimulator } from "../../../../supervision/simulator/environment.ts"
+import { buildUnsolicitedFrame } from "../../../../protocols/ndp/advertisement.ts"
+import { simulate } from "../../../../supervision/simulator/environment.ts"
 import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { recordingLog } from "../../../support/supervision/harness.ts"
@@ -16,7 +16,7 @@ const vip = "10.0.0.100"
 
 /** With `isBond`, the second NIC is a port of the first. */
 function setUp(isBond = false) {
-  const sim = createSimulator(1)
+  const sim = simulate(1)
   const interfaces = ["eth0", "wlan0"].map((name, i) => ({
     name,
     segment: "lan",
@@ -29,8 +29,8 @@ function setUp(isBond = false) {
   const links = listed.value.map((link, i) => ({ ...link, hasMaster: i > 0 }))
   const packets = isBond ? { ...host.packets, interfaces: () => ({ ok: true, value: links }) as const } : host.packets
   const system = startActorSystem({ name: "layer2", environment: { ...host, packets }, log })
-  system.spawn({ id: "layer2", actor: layer2SupervisorActor, config: {} })
-  const table = (ips: readonly string[], role: ArpNdpResponderIpEntry["role"] = "own") =>
+  system.spawn({ id: "layer2", actor: layer2Actor, config: {} })
+  const table = (ips: readonly string[], role: Layer2Address["role"] = "own") =>
     system.send(
       createActorRef<Layer2Command>("/layer2"),
       fullTable(
@@ -40,7 +40,7 @@ function setUp(isBond = false) {
           liveness: true,
           conflictPolicy: "cease",
           members: [],
-          gossip: createActorRef<GossipEncryptionKeysSubscription>("/gossip"),
+          gossip: createActorRef<SubscribeKeys>("/gossip"),
         },
       ),
     )
@@ -72,7 +72,7 @@ test("a NIC does not mistake the node's other NIC for the next leader", async (t
 
 for (const [family, address, announce] of [
   ["IPv4", ip(vip), buildGratuitousArpFrames],
-  ["IPv6", ip("2001:db8::100"), (mac, target) => [buildUnsolicitedAdvertisementFrame(mac, target)]],
+  ["IPv6", ip("2001:db8::100"), (mac, target) => [buildUnsolicitedFrame(mac, target)]],
 ] satisfies [string, Ip, (mac: Uint8Array, ip: Ip) => readonly Uint8Array[]][])
   test(`${family}: an announcement with the MAC of a bond's port, as in balance-alb, is no address conflict`, async (t) => {
     const { sim, table, logged, packets, links } = setUp(true)

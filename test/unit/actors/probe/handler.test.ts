@@ -1,17 +1,17 @@
 import test from "ava"
-import type { RunDiagnosticProbesReply } from "../../../../actors/probe/messages.ts"
-import { DiagnosticProbeHttpHandler } from "../../../../daemon/probe.ts"
+import type { ProbeReply } from "../../../../actors/probe/messages.ts"
+import { ProbeEndpoint } from "../../../../daemon/probe.ts"
 
 const observations = { service: "default/web", node: "node-1", atMs: 0, durationMs: 1, answers: {} }
 
-function setUp(answer: RunDiagnosticProbesReply | undefined = { kind: "observed", observations }) {
+function setUp(answer: ProbeReply | undefined = { kind: "observed", observations }) {
   const calls: unknown[] = []
   let nowMs = 0
   const probe = (...args: unknown[]) => {
     calls.push(args)
     return Promise.resolve(answer)
   }
-  const { handler, metrics } = bound(new DiagnosticProbeHttpHandler(probe, () => nowMs))
+  const { handler, metrics } = bound(new ProbeEndpoint(probe, () => nowMs))
   return {
     calls,
     later: (ms: number) => void (nowMs += ms),
@@ -28,7 +28,7 @@ function setUp(answer: RunDiagnosticProbesReply | undefined = { kind: "observed"
     },
   }
 }
-const bound = (it: DiagnosticProbeHttpHandler) => ({ handler: it.handler, metrics: it.metrics.bind(it) })
+const bound = (it: ProbeEndpoint) => ({ handler: it.handler, metrics: it.metrics.bind(it) })
 
 test("a request names a Service and probes; an invalid one gets a helpful error", async (t) => {
   const { post, calls } = setUp()

@@ -1,11 +1,11 @@
 import { setImmediate } from "node:timers/promises"
 import test from "ava"
-import { ArpNdpProbeRateLimiter } from "../../../../actors/probe/request-budget.ts"
+import { ProbeRateLimiter } from "../../../../actors/probe/request-budget.ts"
 
 test("probes send four requests a second, and fail instead of waiting more than 15 seconds", async (t) => {
   const timers: { readonly atMs: number; readonly run: () => unknown }[] = []
   let nowMs = 0
-  const budget = new ArpNdpProbeRateLimiter({
+  const budget = new ProbeRateLimiter({
     after(delayMs, run) {
       timers.push({ atMs: nowMs + delayMs, run })
       return () => undefined

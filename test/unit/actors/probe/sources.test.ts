@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import { removeRedundantReturnRoutes, pickExampleClientIpInPrefix } from "../../../../actors/probe/sources.ts"
+import { aggregateSourceRoutes, pickAddressInPrefix } from "../../../../actors/probe/sources.ts"
 import { type Prefix, parsePrefix, prefixContains } from "../../../../protocols/prefix.ts"
 
 const prefix = (text: string): Prefix => {
@@ -19,7 +19,7 @@ test("an example lies in its own prefix and in none of the narrower ones", (t) =
   fc.assert(
     fc.property(few, (all) => {
       for (const one of all) {
-        const example = pickExampleClientIpInPrefix(one, all)
+        const example = pickAddressInPrefix(one, all)
         if (example === undefined) continue
         const narrower = all.filter((other) => other.length > one.length && prefixContains(other, example))
         if (!prefixContains(one, example) || narrower.length > 0) return false
@@ -27,10 +27,10 @@ test("an example lies in its own prefix and in none of the narrower ones", (t) =
       return true
     }),
   )
-  t.is(String(pickExampleClientIpInPrefix(prefix("10.0.0.0/8"), [prefix("10.0.0.0/9")])), "10.128.0.0")
-  t.is(pickExampleClientIpInPrefix(prefix("10.0.0.0/8"), [prefix("10.0.0.0/9"), prefix("10.128.0.0/9")]), undefined)
-  t.is(String(pickExampleClientIpInPrefix(prefix("0.0.0.0/0"), [])), "1.0.0.0")
-  t.is(String(pickExampleClientIpInPrefix(prefix("10.9.0.0/24"), [], new Set(["10.9.0.1", "10.9.0.2"]))), "10.9.0.3")
+  t.is(String(pickAddressInPrefix(prefix("10.0.0.0/8"), [prefix("10.0.0.0/9")])), "10.128.0.0")
+  t.is(pickAddressInPrefix(prefix("10.0.0.0/8"), [prefix("10.0.0.0/9"), prefix("10.128.0.0/9")]), undefined)
+  t.is(String(pickAddressInPrefix(prefix("0.0.0.0/0"), [])), "1.0.0.0")
+  t.is(String(pickAddressInPrefix(prefix("10.9.0.0/24"), [], new Set(["10.9.0.1", "10.9.0.2"]))), "10.9.0.3")
 })
 
 test("condensing the sources keeps the result for every client", (t) => {
@@ -41,14 +41,14 @@ test("condensing the sources keeps the result for every client", (t) => {
       returnInterface: i % 2 === 0 ? "eth0" : "eth1",
     })),
   )
-  const resultOf = (list: ReturnType<typeof removeRedundantReturnRoutes>, client: Prefix) => {
+  const resultOf = (list: ReturnType<typeof aggregateSourceRoutes>, client: Prefix) => {
     const found = list.filter((source) => prefixContains(prefix(source.prefix), client.address))
     const [longestMatch] = found.toSorted((a, b) => prefix(b.prefix).length - prefix(a.prefix).length)
     return longestMatch && `${longestMatch.accepted} ${longestMatch.returnInterface}`
   }
   fc.assert(
     fc.property(sources, few, (list, clients) =>
-      clients.every((client) => resultOf(list, client) === resultOf(removeRedundantReturnRoutes(list), client)),
+      clients.every((client) => resultOf(list, client) === resultOf(aggregateSourceRoutes(list), client)),
     ),
   )
   t.pass()

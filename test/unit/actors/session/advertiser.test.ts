@@ -1,8 +1,8 @@
 import test, { type ExecutionContext } from "ava"
-import { ipv6RouterAdvertiserActor } from "../../../../actors/session/advertiser.ts"
+import { routerAdvertiserActor } from "../../../../actors/session/advertiser.ts"
 import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
-import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import { startActorSystem } from "../../../../supervision/system.ts"
 import type { SocketApi } from "../../../../supervision/environment.ts"
 import { type LogLine, startSpeaker, until } from "../../../support/session/system.ts"
@@ -22,7 +22,7 @@ async function advertise(t: ExecutionContext, outcomes: readonly SendResult[], r
     (level: LogLine["level"]) =>
     (message: string, fields: Readonly<Record<string, unknown>> = {}): void =>
       void lines.push({ level, message, fields })
-  const environment = createRealActorEnvironment({
+  const environment = createRealEnvironment({
     clock: { monotonicMs: () => nowMs, wallMs: () => nowMs },
     timers: {
       after(delayMs, run) {
@@ -46,7 +46,7 @@ async function advertise(t: ExecutionContext, outcomes: readonly SendResult[], r
   })
   const log = { debug: write("debug"), info: write("info"), warn: write("warn"), error: write("error") }
   const system = startActorSystem({ name: "advertiser-test", environment, log })
-  system.spawn({ id: "advertiser", actor: ipv6RouterAdvertiserActor, config: { device: "eth0" } })
+  system.spawn({ id: "advertiser", actor: routerAdvertiserActor, config: { device: "eth0" } })
   await until("all rounds", () => waits.length >= rounds)
   const seen = { waits: [...waits], sent: [...sent], lines: [...lines] }
   await system.stop()

@@ -2,8 +2,8 @@ import test from "ava"
 import type {
   BgpCommand,
   DesiredBgpPeer,
-  BgpRoutesWithSameAttributes,
-  AdvertisedRoutesReport,
+  RouteGroup,
+  RoutesReport,
   BgpPeerSettings,
 } from "../../../../actors/session/messages.ts"
 import { describeNotification } from "../../../../protocols/bgp/notification.ts"
@@ -15,18 +15,18 @@ import { requires } from "../../../support/requires.ts"
 import { type FakePeer, startFakePeer } from "../../../support/session/fake-peer.ts"
 import { startSpeaker, until } from "../../../support/session/system.ts"
 
-const route = (prefix: string, localPref = 0): BgpRoutesWithSameAttributes => ({
+const route = (prefix: string, localPref = 0): RouteGroup => ({
   localPref,
   communities: [],
   prefixes: [prefix],
 })
-const hosts = (count: number): BgpRoutesWithSameAttributes[] =>
+const hosts = (count: number): RouteGroup[] =>
   Array.from({ length: count }, (_, i) => route(`10.${i >> 16}.${(i >> 8) & 255}.${i & 255}/32`))
 
 function peer(
   name: string,
   fake: FakePeer,
-  routes: BgpRoutesWithSameAttributes[],
+  routes: RouteGroup[],
   settings: Partial<BgpPeerSettings> = {},
 ): DesiredBgpPeer {
   const { port } = fake
@@ -72,7 +72,7 @@ test.serial(
     const fake = await startFakePeer({ holdSeconds: 30 })
     const speaker = startSpeaker()
     const queryRoutes = (name: string) =>
-      speaker.system.ask<BgpCommand, AdvertisedRoutesReport>(
+      speaker.system.ask<BgpCommand, RoutesReport>(
         createActorRef("/speaker/bgp"),
         (replyTo) => ({ kind: "routes", name, replyTo }),
         5_000,

@@ -1,18 +1,18 @@
 import test, { type ExecutionContext } from "ava"
 import net from "node:net"
 import type { DesiredBgpPeer, BgpPeerSettings } from "../../../../actors/session/messages.ts"
-import { splitBgpMessages } from "../../../../protocols/bgp/framing.ts"
+import { takeFrames } from "../../../../protocols/bgp/framing.ts"
 import { describeNotification } from "../../../../protocols/bgp/notification.ts"
-import { buildOpenMessage, defaultOfferedBgpCapabilities } from "../../../../protocols/bgp/open.ts"
+import { buildOpenMessage, defaultCapabilityOffer } from "../../../../protocols/bgp/open.ts"
 import {
   decodeBgpMessage,
   encodeBgpMessage,
-  type OutgoingBgpMessage,
+  type OutgoingMessage,
   type ReceivedBgpMessage,
 } from "../../../../protocols/bgp/packet.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
-import { createSimulator } from "../../../../supervision/simulator/environment.ts"
-import type { ActorEnvironment } from "../../../../supervision/environment.ts"
+import { simulate } from "../../../../supervision/simulator/environment.ts"
+import type { Environment } from "../../../../supervision/environment.ts"
 import { linux } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { type FakePeer, startFakePeer } from "../../../support/session/fake-peer.ts"
@@ -22,7 +22,7 @@ import { type Speaker, startSpeaker, until } from "../../../support/session/syst
 interface Caller {
   readonly messages: ReceivedBgpMessage[]
   readonly ended: () => boolean
-  send(message: OutgoingBgpMessage): void
+  send(message: OutgoingMessage): void
 }
 
 function call(t: ExecutionContext, port: number, localAddress = "127.0.0.1"): Caller {
@@ -34,7 +34,7 @@ function call(t: ExecutionContext, port: number, localAddress = "127.0.0.1"): Ca
   socket.on("error", () => {})
   socket.on("close", () => (ended = true))
   socket.on("data", (bytes) => {
-    const frames = splitBgpMessages(rest, bytes)
+    const frames = takeFrames(rest, bytes)
     rest = frames.rest
     for (const frame of frames.messages) {
       const message = decodeBgpMessage(frame, { fourOctet: true })
@@ -49,7 +49,7 @@ function call(t: ExecutionContext, port: number, localAddress = "127.0.0.1"): Ca
 }
 
 const keepalive = { kind: "keepalive" } as const
-const open = (asn = 64513) => buildOpenMessage(asn, 90, "192.0.2.200" as Ip, defaultOfferedBgpCapabilities)
+const open = (asn = 64513) => buildOpenMessage(asn, 90, "192.0.2.200" as Ip, defaultCapabilityOffer)
 const has = (messages: readonly ReceivedBgpMessage[], kind: ReceivedBgpMessage["kind"]): boolean =>
   messages.some((one) => one.kind === kind)
 const summarize = (messages: readonly ReceivedBgpMessage[]): string[] =>
@@ -215,22 +215,20 @@ requires(linux).serial("unknown hosts are disconnected without a NOTIFICATION, a
 
 /** Simulates a router that connects to the node and establishes a session. Counts the UPDATEs with routes that it receives. */
 function connectFrom(
-  environment: ActorEnvironment,
+  environment: Environment,
   gracefulRestart: boolean,
 ): { routes: number; readonly refused: string[] } {
   const seen = { routes: 0, refused: [] as string[] }
   const restart = { seconds: 120, restarting: true }
-  const offer = gracefulRestart
-    ? { ...defaultOfferedBgpCapabilities, gracefulRestart: restart }
-    : defaultOfferedBgpCapabilities
+  const offer = gracefulRestart ? { ...defaultCapabilityOffer, gracefulRestart: restart } : defaultCapabilityOffer
   let rest: Uint8Array = new Uint8Array(0)
-  const send = (message: OutgoingBgpMessage): void => void tcp.send(encodeBgpMessage(message, { fourOctet: true }))
+  const send = (message: OutgoingMessage): void => void tcp.send(encodeBgpMessage(message, { fourOctet: true }))
   const tcp = environment.network.connectTcp(
     { address: "10.1.0.9", port: 179, timeoutMs: 10_000 },
     {
       opened: () => send(buildOpenMessage(64513, 90, "10.1.0.1" as Ip, offer)),
       data(bytes) {
-        const frames = splitBgpMessages(rest, bytes)
+        const frames = takeFrames(rest, bytes)
         rest = frames.rest
         for (const frame of frames.messages) {
           const message = decodeBgpMessage(frame, { fourOctet: true })
@@ -249,8 +247,8 @@ function connectFrom(
 for (const gracefulRestart of [true, false]) {
   const title = gracefulRestart ? "is taken at once (RFC 4724 §5)" : "without graceful restart waits (RFC 4271 §6.8)"
   test(`a router that reboots and connects again ${title}`, async (t) => {
-    const sim = createSimulator(1)
-    const router = (): ActorEnvironment => sim.environment("router", { addresses: ["10.1.0.1"] })
+    const sim = simulate(1)
+    const router = (): Environment => sim.environment("router", { addresses: ["10.1.0.1"] })
     const speaker = startSpeaker({ environment: sim.environment("node", { addresses: ["10.1.0.9"] }), config: {} })
     const session = { myASN: 64512, peerASN: 64513, address: "10.1.0.1", port: 179, holdSeconds: 90 }
     const restart = gracefulRestart ? { gracefulRestart: { seconds: 120 } } : {}

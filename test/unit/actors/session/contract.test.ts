@@ -1,7 +1,13 @@
 import type { ExecutionContext } from "ava"
-import { frrBackendActor } from "../../../../actors/frr/frr.ts"
+import { frrActor } from "../../../../actors/frr/frr.ts"
 import type { BgpCommand } from "../../../../actors/session/messages.ts"
-import { isObject, type JsonObject, asArray, getObjectAt, asStringArray } from "../../../../kubernetes/client/json.ts"
+import {
+  isObject,
+  type JsonObject,
+  asArray,
+  getObjectAt,
+  asStringArray,
+} from "../../../../kubernetes/client/connection/json.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
 import { frrK8sDefinitions } from "../../../support/frr/kinds.ts"
 import { embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
@@ -57,7 +63,7 @@ async function frrK8s(t: ExecutionContext): Promise<Backend> {
   }, 20)
   const { api } = await client()
   const host = api.frrK8s({ namespace: ours, nodeName })
-  const actor = frrBackendActor as unknown as Actor<unknown, unknown, BgpCommand>
+  const actor = frrActor as unknown as Actor<unknown, unknown, BgpCommand>
   const speaker = startSpeaker({ backend: { kind: "inline", actor, config: { host } } })
   t.teardown(async () => {
     clearInterval(standIn)

@@ -1,11 +1,11 @@
 // A drained node's routes first get GRACEFUL_SHUTDOWN (RFC 8326) and are then withdrawn. The session stays up.
 import test from "ava"
-import type { DesiredBgpPeer, BgpRoutesWithSameAttributes } from "../../../../actors/session/messages.ts"
+import type { DesiredBgpPeer, RouteGroup } from "../../../../actors/session/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { type FakePeer, startFakePeer } from "../../../support/session/fake-peer.ts"
 import { startSpeaker, until } from "../../../support/session/system.ts"
 
-const route = (prefix: string): BgpRoutesWithSameAttributes => ({
+const route = (prefix: string): RouteGroup => ({
   localPref: 100,
   communities: ["65000:1"],
   prefixes: [prefix],

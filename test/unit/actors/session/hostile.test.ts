@@ -1,6 +1,6 @@
 import test from "ava"
 import type { DesiredBgpPeer, BgpPeerSettings } from "../../../../actors/session/messages.ts"
-import { encodeBgpMessage, type OutgoingBgpMessage } from "../../../../protocols/bgp/packet.ts"
+import { encodeBgpMessage, type OutgoingMessage } from "../../../../protocols/bgp/packet.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix, type Prefix } from "../../../../protocols/prefix.ts"
 import type { ActorTreeNode } from "../../../../supervision/introspection.ts"
@@ -44,7 +44,7 @@ async function startWithGoodPeer(settings: Partial<BgpPeerSettings>) {
 /** Sends as fast as the socket accepts, until the condition holds. */
 async function flood(
   { socket }: FakeConnection,
-  messages: readonly OutgoingBgpMessage[],
+  messages: readonly OutgoingMessage[],
   done: () => Promise<boolean>,
 ): Promise<void> {
   const chunk = Buffer.concat(messages.map((message) => encodeBgpMessage(message, { fourOctet: true })))
@@ -75,10 +75,8 @@ async function waiting(speaker: Speaker, name: string): Promise<number> {
 const routes = Array.from({ length: 20 }, (_, block) =>
   Array.from({ length: 900 }, (_, i) => prefix(`11.${block * 4 + (i >> 8)}.${i & 255}.0/24`)),
 )
-const announced = routes.map((nlri): OutgoingBgpMessage => ({ kind: "update", withdrawn: [], attributes, nlri }))
-const withdrawn = routes.map(
-  (gone): OutgoingBgpMessage => ({ kind: "update", withdrawn: gone, attributes: {}, nlri: [] }),
-)
+const announced = routes.map((nlri): OutgoingMessage => ({ kind: "update", withdrawn: [], attributes, nlri }))
+const withdrawn = routes.map((gone): OutgoingMessage => ({ kind: "update", withdrawn: gone, attributes: {}, nlri: [] }))
 
 for (const [title, messages] of [
   ["far more routes than the maximum", announced],
@@ -112,7 +110,7 @@ test.serial("a flood of ROUTE-REFRESH requests is answered once a second", async
   const fromMs = performance.now()
   const requests = Array.from(
     { length: 1000 },
-    (): OutgoingBgpMessage => ({ kind: "route-refresh", afi: 1, safi: 1, subtype: 0 }),
+    (): OutgoingMessage => ({ kind: "route-refresh", afi: 1, safi: 1, subtype: 0 }),
   )
   let times = 0
   await flood(bad, requests, () => Promise.resolve(++times > 100))

@@ -7,14 +7,14 @@ import type {
 } from "../../../../common/host-network.ts"
 import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import {
-  diffKernelRoutesAndRules,
-  type RoutesImportedFromBgpPeer,
-  selectBestBgpRoutesForKernel,
+  diffKernelState,
+  type PeerImports,
+  planKernelRoutes,
   type NextHopResolver,
 } from "../../../../actors/session/kernel-plan.ts"
-import { buildEndOfRib, type BgpUpdateMessage } from "../../../../protocols/bgp/update.ts"
-import { buildOpenMessage, defaultOfferedBgpCapabilities } from "../../../../protocols/bgp/open.ts"
-import type { ImportedBgpRoute } from "../../../../protocols/bgp/rib-in.ts"
+import { buildEndOfRib, type UpdateMessage } from "../../../../protocols/bgp/update.ts"
+import { buildOpenMessage, defaultCapabilityOffer } from "../../../../protocols/bgp/open.ts"
+import type { ReceivedRoute } from "../../../../protocols/bgp/rib-in.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix, type Prefix } from "../../../../protocols/prefix.ts"
 import { type FakeConnection, startFakePeer } from "../../../support/session/fake-peer.ts"
@@ -25,7 +25,7 @@ const prefix = (text: string): Prefix => {
   if (parsed === undefined) throw new Error(text)
   return parsed
 }
-const route = (text: string, nextHop: string, more: Partial<ImportedBgpRoute> = {}): ImportedBgpRoute => ({
+const route = (text: string, nextHop: string, more: Partial<ReceivedRoute> = {}): ReceivedRoute => ({
   prefix: prefix(text),
   nextHop: nextHop as Ip,
   asPath: [],
@@ -34,7 +34,7 @@ const route = (text: string, nextHop: string, more: Partial<ImportedBgpRoute> = 
   localPref: 100,
   ...more,
 })
-const from = (peer: string, ...routes: ImportedBgpRoute[]): RoutesImportedFromBgpPeer => ({
+const from = (peer: string, ...routes: ReceivedRoute[]): PeerImports => ({
   peer,
   table: 1,
   isExternal: true,
@@ -47,7 +47,7 @@ const onLink: NextHopResolver = (gateway) =>
     : { ok: false, error: `no way to ${gateway}` }
 
 test("the best reachable route wins, equal routes use ECMP without duplicates, and tables are separate", (t) => {
-  const plan = selectBestBgpRoutesForKernel(
+  const plan = planKernelRoutes(
     [
       from("a", route("10.0.0.0/8", "192.0.2.1"), route("10.1.0.0/16", "192.0.2.1")),
       from("b", route("10.0.0.0/8", "192.0.2.2"), route("10.1.0.0/16", "203.0.113.9", { localPref: 900 })),
@@ -73,7 +73,7 @@ test("the best reachable route wins, equal routes use ECMP without duplicates, a
 test("the fewest rules cover the addresses, up to the limit", (t) => {
   const hosts = (count: number, step: number): string[] =>
     Array.from({ length: count }, (_, i) => `10.${(i * step) >> 16}.${((i * step) >> 8) & 255}.${(i * step) & 255}/32`)
-  const rules = (...prefixes: string[]) => selectBestBgpRoutesForKernel([], [{ table: 7, prefixes }], onLink)
+  const rules = (...prefixes: string[]) => planKernelRoutes([], [{ table: 7, prefixes }], onLink)
   t.deepEqual(
     [...rules(...hosts(256, 1), "2001:db8::1/128").rules.values()],
     [
@@ -81,11 +81,7 @@ test("the fewest rules cover the addresses, up to the limit", (t) => {
       { from: "2001:db8::1/128", table: 7, priority: 17_900 },
     ],
   )
-  const pods = selectBestBgpRoutesForKernel(
-    [],
-    [{ table: 7, prefixes: ["192.0.2.1/32"], sources: ["10.244.1.0/24"] }],
-    onLink,
-  )
+  const pods = planKernelRoutes([], [{ table: 7, prefixes: ["192.0.2.1/32"], sources: ["10.244.1.0/24"] }], onLink)
   t.deepEqual(
     [...pods.rules.values()],
     [
@@ -115,11 +111,11 @@ test("the diff adds routes before it removes any, and skips unchanged ones", (t)
     [kernelRoute("a", "2", "1"), kernelRoute("b", "2"), kernelRoute("d", "1")],
     [rule("y"), rule("z")],
   )
-  const changes = diffKernelRoutesAndRules(now, wanted).map(
+  const changes = diffKernelState(now, wanted).map(
     (change) => `${change.kind} ${"route" in change ? change.route.prefix : change.rule.from}`,
   )
   t.deepEqual(changes, ["set-route b", "set-route d", "set-rule z", "remove-rule x", "remove-route c"])
-  t.deepEqual(diffKernelRoutesAndRules(now, now), [])
+  t.deepEqual(diffKernelState(now, now), [])
 })
 
 /** An in-memory kernel that can reject selected changes. */
@@ -147,13 +143,13 @@ class FakeKernel implements KernelRoutingApi {
   }
 }
 
-const announce = (...prefixes: string[]): BgpUpdateMessage => ({
+const announce = (...prefixes: string[]): UpdateMessage => ({
   kind: "update",
   withdrawn: [],
   attributes: { origin: "igp", asPath: [{ type: "sequence", asns: [64513] }], nextHop: "192.0.2.2" as Ip },
   nlri: prefixes.map(prefix),
 })
-const withdraw = (...prefixes: string[]): BgpUpdateMessage => ({
+const withdraw = (...prefixes: string[]): UpdateMessage => ({
   kind: "update",
   withdrawn: prefixes.map(prefix),
   attributes: {},
@@ -166,7 +162,7 @@ async function stage(t: ExecutionContext, maximum: number, ...first: string[]) {
     answer(message, connection: FakeConnection) {
       if (message.kind === "open") {
         connection.send(
-          buildOpenMessage(64513, 90, "192.0.2.200" as Ip, { ...defaultOfferedBgpCapabilities, routeRefresh: true }),
+          buildOpenMessage(64513, 90, "192.0.2.200" as Ip, { ...defaultCapabilityOffer, routeRefresh: true }),
         )
         connection.send({ kind: "keepalive" })
         connection.send(announce(...first))

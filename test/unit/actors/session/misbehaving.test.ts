@@ -2,8 +2,8 @@ import test from "ava"
 import { setFlagsFromString } from "node:v8"
 import { runInNewContext } from "node:vm"
 import type { DesiredBgpPeer, BgpSessionReport, BgpPeerSettings } from "../../../../actors/session/messages.ts"
-import { encodeBgpMessage, type OutgoingBgpMessage, type ReceivedBgpMessage } from "../../../../protocols/bgp/packet.ts"
-import { type OfferedBgpCapabilities, buildOpenMessage } from "../../../../protocols/bgp/open.ts"
+import { encodeBgpMessage, type OutgoingMessage, type ReceivedBgpMessage } from "../../../../protocols/bgp/packet.ts"
+import { type CapabilityOffer, buildOpenMessage } from "../../../../protocols/bgp/open.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix } from "../../../../protocols/prefix.ts"
 import { type FakePeer, type FakeConnection, startFakePeer } from "../../../support/session/fake-peer.ts"
@@ -34,12 +34,12 @@ interface Opened {
   readonly asn?: number
   readonly holdSeconds?: number
   readonly identifier?: string
-  readonly offer?: OfferedBgpCapabilities
+  readonly offer?: CapabilityOffer
 }
-const open = ({ asn = 64513, holdSeconds = 90, identifier = "192.0.2.9", offer }: Opened): OutgoingBgpMessage =>
+const open = ({ asn = 64513, holdSeconds = 90, identifier = "192.0.2.9", offer }: Opened): OutgoingMessage =>
   buildOpenMessage(asn, holdSeconds, identifier as Ip, offer)
 const onOpen =
-  (...messages: readonly OutgoingBgpMessage[]) =>
+  (...messages: readonly OutgoingMessage[]) =>
   (message: ReceivedBgpMessage, connection: FakeConnection): void => {
     if (message.kind === "open") for (const one of messages) connection.send(one)
   }
@@ -48,7 +48,7 @@ const raw =
   (message: ReceivedBgpMessage, { socket }: FakeConnection): void => {
     if (message.kind === "open") socket.write(bytes)
   }
-const keepalive: OutgoingBgpMessage = { kind: "keepalive" }
+const keepalive: OutgoingMessage = { kind: "keepalive" }
 
 const misbehaviors: readonly Misbehavior[] = [
   {

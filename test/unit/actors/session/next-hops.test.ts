@@ -1,10 +1,10 @@
 import test from "ava"
-import type { BgpCommand, AdvertisedRoutesReport } from "../../../../actors/session/messages.ts"
+import type { BgpCommand, RoutesReport } from "../../../../actors/session/messages.ts"
 import { selectNextHops } from "../../../../actors/session/next-hops.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
-import { createSimulator } from "../../../../supervision/simulator/environment.ts"
+import { simulate } from "../../../../supervision/simulator/environment.ts"
 import { createActorRef } from "../../../../supervision/system.ts"
-import type { ActorEnvironment } from "../../../../supervision/environment.ts"
+import type { Environment } from "../../../../supervision/environment.ts"
 import { startRouter } from "../../../support/session/simulated-router.ts"
 import { startSpeaker } from "../../../support/session/system.ts"
 
@@ -80,12 +80,12 @@ test("an unconfigured family is skipped silently, and one that the peer lacks gi
 })
 
 test("routes are sent with an IPv6 address that is added or replaced later", async (t) => {
-  const sim = createSimulator(1)
+  const sim = simulate(1)
   const identity = { asn: 64513, peerAsn: 64512, identifier: "10.1.0.1" as Ip, holdSeconds: 90 }
   const router = await startRouter(sim.environment("router", { addresses: ["10.1.0.1"] }), "10.1.0.1", identity)
   const environment = sim.environment("node", { addresses: ["10.1.0.9"] })
   let interfaceAddresses = ["10.1.0.9", "fe80::9"]
-  const connectTcp: ActorEnvironment["network"]["connectTcp"] = (to, on) => {
+  const connectTcp: Environment["network"]["connectTcp"] = (to, on) => {
     const tcp = environment.network.connectTcp(to, on)
     return {
       get local() {
@@ -113,7 +113,7 @@ test("routes are sent with an IPv6 address that is added or replaced later", asy
   await sim.runUntil(() => router.routes().join() === prefixes.join(), { withinMs: 6_000 })
 
   const nextHop = async () => {
-    const response = speaker.system.ask<BgpCommand, AdvertisedRoutesReport>(
+    const response = speaker.system.ask<BgpCommand, RoutesReport>(
       createActorRef("/speaker/bgp"),
       (replyTo) => ({ kind: "routes", name: "a", replyTo }),
       1_000,

@@ -1,7 +1,7 @@
 import test from "ava"
 import type { BgpCommand, DesiredBgpPeer, BgpPeerBfdState } from "../../../../actors/session/messages.ts"
 import { describeNotification } from "../../../../protocols/bgp/notification.ts"
-import { defaultOfferedBgpCapabilities } from "../../../../protocols/bgp/open.ts"
+import { defaultCapabilityOffer } from "../../../../protocols/bgp/open.ts"
 import { createActorRef } from "../../../../supervision/system.ts"
 import { type FakePeer, startFakePeer } from "../../../support/session/fake-peer.ts"
 import { type Speaker, startSpeaker, until } from "../../../support/session/system.ts"
@@ -88,7 +88,7 @@ test.serial("BFD Up ends the wait for the next connection attempt", async (t) =>
 })
 
 test.serial("a peer that keeps routes after a NOTIFICATION gets a Hard Reset (RFC 8538)", async (t) => {
-  const offer = { ...defaultOfferedBgpCapabilities, gracefulRestart: { seconds: 60, restarting: false } }
+  const offer = { ...defaultCapabilityOffer, gracefulRestart: { seconds: 60, restarting: false } }
   const fake = await startFakePeer({ offer })
   const speaker = startSpeaker()
   speaker.want(peer("a", fake, { gracefulRestart: { seconds: 120 } }))

@@ -2,11 +2,11 @@
 import { once } from "node:events"
 import net from "node:net"
 import test, { type ExecutionContext } from "ava"
-import { openBgpConnection } from "../../../../actors/session/connection.ts"
-import { createBgpSentAndReceivedCounters } from "../../../../actors/session/counters.ts"
-import type { BgpFsmEvent } from "../../../../protocols/bgp/session.ts"
-import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
-import { createSimulator } from "../../../../supervision/simulator/environment.ts"
+import { openConnection } from "../../../../actors/session/connection.ts"
+import { createMessageCounters } from "../../../../actors/session/counters.ts"
+import type { BgpEvent } from "../../../../protocols/bgp/session.ts"
+import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
+import { simulate } from "../../../../supervision/simulator/environment.ts"
 import { until } from "../../../support/session/system.ts"
 
 const minuteMs = 60_000
@@ -15,12 +15,12 @@ async function withFullBuffer(t: ExecutionContext) {
   const server = net.createServer({ pauseOnConnect: true }).listen(0, "127.0.0.1")
   await once(server, "listening")
   const { address, port } = server.address() as net.AddressInfo
-  const simulator = createSimulator(1)
-  const seen = { events: [] as BgpFsmEvent[], drained: false, gone: false }
-  const connection = openBgpConnection(
-    createRealActorEnvironment({ timers: simulator.environment("node").timers }),
+  const simulator = simulate(1)
+  const seen = { events: [] as BgpEvent[], drained: false, gone: false }
+  const connection = openConnection(
+    createRealEnvironment({ timers: simulator.environment("node").timers }),
     { address, port, timeoutMs: 30_000 },
-    { counters: createBgpSentAndReceivedCounters(), shouldKeepUpdates: false },
+    { counters: createMessageCounters(), shouldKeepUpdates: false },
     {
       events: (events) => seen.events.push(...events),
       drained: () => (seen.drained = true),

@@ -1,6 +1,6 @@
 import test from "ava"
 import type { BgpPeerSettings } from "../../../../actors/session/messages.ts"
-import { defaultConnectBackoff, validateAndConvertBgpSettings } from "../../../../actors/session/settings.ts"
+import { defaultConnectBackoff, resolveBgpSession } from "../../../../actors/session/settings.ts"
 import type { SocketApi } from "../../../../supervision/environment.ts"
 
 const able = { supportsTcpMd5: true, supportsTcpRouting: true } as SocketApi
@@ -8,7 +8,7 @@ const unable = {} as SocketApi
 const settings: BgpPeerSettings = { myASN: 64512, peerASN: 64513, address: "192.0.2.1", port: 179, holdSeconds: 90 }
 
 const plan = (more: Partial<BgpPeerSettings>, network = able) =>
-  validateAndConvertBgpSettings({ ...settings, ...more }, defaultConnectBackoff, network)
+  resolveBgpSession({ ...settings, ...more }, defaultConnectBackoff, network)
 const target = { address: "192.0.2.1", port: 179, timeoutMs: 10_000 }
 const session = { myASN: 64512, peerASN: 64513, holdSeconds: 90, retry: defaultConnectBackoff }
 

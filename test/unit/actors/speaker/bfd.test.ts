@@ -1,8 +1,8 @@
 import test from "ava"
 import { toBfdSessionKey, type BfdSessionId, type BfdSessionReport } from "../../../../actors/bfd/messages.ts"
-import type { BgpBackendStatusReport, BgpSessionReport } from "../../../../actors/session/messages.ts"
+import type { BgpReport, BgpSessionReport } from "../../../../actors/session/messages.ts"
 import type { SpeakerMessage } from "../../../../actors/speaker.ts"
-import { collectPrometheusMetrics } from "../../../../daemon/metrics/metrics.ts"
+import { scrape } from "../../../../daemon/metrics/metrics.ts"
 import { exportSpeakerMetrics } from "../../../../daemon/metrics/speaker.ts"
 import { peerNamed } from "../../../support/configuration.ts"
 import { plain, put, speaker } from "../../../support/speaker/harness.ts"
@@ -109,7 +109,7 @@ test("BFD monitors internal peers single-hop or multihop, VRF peers in their VRF
     { peer: "10.9.0.4", ...one, multihopOffLink: true },
   ]
   t.deepEqual(harness.watched(), known)
-  const at = (address: string): BgpBackendStatusReport => ({ kind: "bgp-report", sessions: [unnumbered(address)] })
+  const at = (address: string): BgpReport => ({ kind: "bgp-report", sessions: [unnumbered(address)] })
   await harness.bgpReport(at("eth1"))
   t.deepEqual(harness.watched(), known, "no neighbor has been discovered yet")
   const found = (peer: string) => [known[0], known[1], { peer, interface: "eth1", ...one }, known[2], known[3]]
@@ -176,7 +176,7 @@ test("status and metrics have the sessions under MetalLB's names", async (t) => 
     ],
   )
   const metrics = await speaker.metrics()
-  const lines = (await collectPrometheusMetrics((to) => exportSpeakerMetrics(to, metrics))).split("\n")
+  const lines = (await scrape((to) => exportSpeakerMetrics(to, metrics))).split("\n")
   for (const line of [
     'metallb_bfd_session_up{peer="10.0.0.254",vrf="default"} 1',
     'metallb_bfd_session_up{peer="10.0.0.254",vrf="red"} 0',

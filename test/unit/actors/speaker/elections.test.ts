@@ -1,6 +1,6 @@
 // Three speakers with the same facts must agree on the leader, the standbys and the BGP advertisers.
 import test from "ava"
-import { rankElectionCandidates } from "../../../../decisions/announcement/election.ts"
+import { rankCandidates } from "../../../../decisions/announcement/election.ts"
 import { ip, node } from "../../../support/announcer/objects.ts"
 import type { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
 import { member, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
@@ -16,7 +16,7 @@ import { tablesAfter } from "../../../support/speaker/tables.ts"
 
 const names = nodeNames(3)
 const local = { externalTrafficPolicy: "Local", annotations: { "metallb.io/allow-shared-ip": "key" } }
-const hashOrder = (address: string) => rankElectionCandidates(names, ip(address), () => 0).map((ranked) => ranked.node)
+const hashOrder = (address: string) => rankCandidates(names, ip(address), () => 0).map((ranked) => ranked.node)
 
 async function ring(kind: "troupe" | "mixed", before: (cluster: MemoryClusterApi) => void) {
   const speakers = new Map<string, Speaker>()

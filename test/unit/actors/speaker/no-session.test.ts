@@ -1,6 +1,6 @@
 // The condition of a Service without a BGP session. Runs a speaker and the controller's condition writer.
 import test from "ava"
-import { serviceReachableCondition } from "../../../../decisions/service-conditions.ts"
+import { reachableCondition } from "../../../../decisions/service-conditions.ts"
 import { serviceConditionsActor } from "../../../../actors/service-conditions/service-conditions.ts"
 import type { BGPPeerSpec } from "../../../../config/objects.ts"
 import { endpoints, node } from "../../../support/announcer/objects.ts"
@@ -41,11 +41,9 @@ async function cluster(peer: Partial<BGPPeerSpec> = {}) {
       })
       await harness.pass(5_000)
     },
-    condition: () => harness.cluster.services.get(key)?.conditions?.[serviceReachableCondition.type],
+    condition: () => harness.cluster.services.get(key)?.conditions?.[reachableCondition.type],
     events: () =>
-      harness.cluster.events
-        .filter(({ reason }) => reason === serviceReachableCondition.event)
-        .map(({ message }) => message),
+      harness.cluster.events.filter(({ reason }) => reason === reachableCondition.event).map(({ message }) => message),
   }
 }
 

@@ -1,11 +1,11 @@
 import test from "ava"
-import type { RunDiagnosticProbesReply, RunDiagnosticProbesCommand } from "../../../../actors/probe/messages.ts"
+import type { ProbeReply, ProbeCommand } from "../../../../actors/probe/messages.ts"
 import { endpoints, service } from "../../../support/announcer/objects.ts"
 import { type Speaker, speaker } from "../../../support/speaker/harness.ts"
 
 /** The harness's observer replies at once, with no observations. */
 const requestProbe = ({ system, root }: Speaker, key: string): Promise<unknown> =>
-  system.ask<RunDiagnosticProbesCommand, RunDiagnosticProbesReply>(
+  system.ask<ProbeCommand, ProbeReply>(
     root,
     (replyTo) => ({ kind: "run-probes", service: key, probeNames: ["ingress"], replyTo }),
     10_000,

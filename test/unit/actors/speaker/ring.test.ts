@@ -3,9 +3,9 @@ import type { Layer2Command } from "../../../../actors/layer2/messages.ts"
 import { type SpeakerMessage, speakerActor } from "../../../../actors/speaker.ts"
 import { gossipActor } from "../../../../cluster/gossip.ts"
 import type { GossipCommand } from "../../../../cluster/messages.ts"
-import { GossipKeyRotation } from "../../../../daemon/keyring.ts"
-import type { Actor, Log, ThreadEntryPoint } from "../../../../supervision/actor.ts"
-import { type NetworkSimulator, createSimulator } from "../../../../supervision/simulator/environment.ts"
+import { KeyRotation } from "../../../../daemon/keyring.ts"
+import type { Actor, Log, ThreadEntry } from "../../../../supervision/actor.ts"
+import { type Simulator, simulate } from "../../../../supervision/simulator/environment.ts"
 import { createActorRef, startActorSystem, type ActorSystem } from "../../../../supervision/system.ts"
 import { node } from "../../../support/announcer/objects.ts"
 import { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
@@ -21,7 +21,7 @@ const silent: Log = { debug() {}, info() {}, warn() {}, error() {} }
 const addressOf = (host: string) => `10.0.0.${hosts.indexOf(host) + 1}`
 
 interface Ring {
-  readonly sim: NetworkSimulator
+  readonly sim: Simulator
   /** The addresses that each live host answers for. */
   readonly tables: Map<string, readonly string[]>
   /** Every published table, with its host. */
@@ -34,7 +34,7 @@ interface Ring {
 }
 
 function ring(seed: number): Ring {
-  const sim = createSimulator(seed, { network: { loss: 0.02 } })
+  const sim = simulate(seed, { network: { loss: 0.02 } })
   const cluster = new MemoryClusterApi()
   for (const host of hosts) cluster.putNode(node(host))
   cluster.configure(plain)
@@ -44,7 +44,7 @@ function ring(seed: number): Ring {
   const published: { host: string; ips: readonly string[] }[] = []
   const systems = new Map<string, ActorSystem>()
 
-  const table = (host: string): ThreadEntryPoint<Layer2Command> => {
+  const table = (host: string): ThreadEntry<Layer2Command> => {
     const received: Layer2Command[] = []
     const actor: Actor<unknown, unknown, Layer2Command> = {
       kind: "table",
@@ -63,7 +63,7 @@ function ring(seed: number): Ring {
     return { kind: "inline", actor, config: undefined }
   }
   const idle: Actor<unknown, unknown, { readonly kind: string }> = { kind: "idle", start() {}, receive() {} }
-  const gossip = (host: string, secretKey: string): ThreadEntryPoint<GossipCommand> => ({
+  const gossip = (host: string, secretKey: string): ThreadEntry<GossipCommand> => ({
     kind: "inline",
     actor: gossipActor,
     config: { name: host, bindAddress: addressOf(host), bindPort: 7946, profile: "lan", secretKey },
@@ -173,7 +173,7 @@ async function rotatingRing(seed: number) {
   const { timers } = harness.sim.environment("clock", { addresses: ["10.0.1.1"] })
   for (const system of harness.systems.values()) {
     const speaker = createActorRef<SpeakerMessage>("/speaker")
-    const rotation = new GossipKeyRotation(Buffer.from("hush"), timers, (keyring) =>
+    const rotation = new KeyRotation(Buffer.from("hush"), timers, (keyring) =>
       system.send(speaker, { kind: "keyring", keyring }),
     )
     rotation.rotateTo(Buffer.from("new"))

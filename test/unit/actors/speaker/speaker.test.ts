@@ -1,7 +1,7 @@
 import test from "ava"
 import type { SpeakerMessage } from "../../../../actors/speaker.ts"
-import { checkSpeakerHealth } from "../../../../admin/status/checks.ts"
-import { summarizeDiagnosticChecks } from "../../../../diagnosis/summary.ts"
+import { checkSpeakers } from "../../../../admin/status/checks.ts"
+import { summarizeChecks } from "../../../../diagnosis/summary.ts"
 import { endpoints, node, service } from "../../../support/announcer/objects.ts"
 import { bgpNamed, l2Named, peerNamed, poolNamed } from "../../../support/configuration.ts"
 import { member, plain, pods, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
@@ -439,7 +439,7 @@ for (const path of paths) {
 
 for (const [what, error] of [
   ["BGP peers", "setDesiredSessionStates"],
-  ["status objects", "setDesiredServiceStatuses"],
+  ["status objects", "setServiceStatuses"],
 ] as const) {
   test(`repeated crashes of the actor for ${what} do not delay a take-over`, async (t) => {
     const late: number[] = []
@@ -498,7 +498,7 @@ test("a speaker joins the ring only when it is ready to announce", async (t) => 
   const reason = "this speaker has not fully joined the gossip cluster because"
   t.is(harness.logged(`${reason} no valid configuration has been loaded`).length, 1)
   t.regex(
-    summarizeDiagnosticChecks(checkSpeakerHealth([await harness.status()])).failed.join(),
+    summarizeChecks(checkSpeakers([await harness.status()])).failed.join(),
     /charlie: The speaker has not joined the gossip cluster yet because no valid configuration/,
   )
   await harness.change((cluster) => cluster.configure(plain))
@@ -523,7 +523,7 @@ test("a speaker logs unreachable speakers once, until it reaches them", async (t
     ).length,
     1,
   )
-  const shown = async () => summarizeDiagnosticChecks(checkSpeakerHealth([await harness.status()])).failed.join()
+  const shown = async () => summarizeChecks(checkSpeakers([await harness.status()])).failed.join()
   t.regex(
     await shown(),
     /charlie: The speaker has not joined the gossip cluster yet because no gossip reply has arrived from the speakers at 10\.0\.0\.2$/m,

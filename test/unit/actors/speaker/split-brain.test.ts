@@ -1,8 +1,8 @@
 // Tests what a speaker reports to the controller when its layer 2 thread detects many split brains at once.
 import test from "ava"
-import { maxServiceProblemsPerReport, serviceProblemsReportTtlMs } from "../../../../config/cluster-api.ts"
-import { serviceSplitBrainCondition } from "../../../../decisions/service-conditions.ts"
-import type { IpFailoverOrConflictMessage } from "../../../../actors/layer2/messages.ts"
+import { maxServiceFindings, reportTtlMs } from "../../../../config/cluster-api.ts"
+import { splitBrainCondition } from "../../../../decisions/service-conditions.ts"
+import type { Layer2Event } from "../../../../actors/layer2/messages.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { member, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
@@ -11,7 +11,7 @@ const wire = { liveness: true, conflictPolicy: "defend" } as const
 
 async function split(speaker: Speaker, ...ips: readonly string[]): Promise<void> {
   const to = speaker.layer2.at(-1)?.findLast((message) => message.kind === "subscribe-events")
-    ?.to as ActorRef<IpFailoverOrConflictMessage>
+    ?.to as ActorRef<Layer2Event>
   for (const address of ips)
     speaker.system.send(to, {
       kind: "layer2-event",
@@ -44,7 +44,7 @@ test("a split brain is reported at once, repeatedly while it lasts, and once whe
   await speaker.pass(25_000)
   const sofar = reports(speaker).length
   t.true(sofar >= 2, "otherwise the controller would take it for the stale report of a dead node")
-  t.true(sofar <= 1 + serviceProblemsReportTtlMs / 15_000)
+  t.true(sofar <= 1 + reportTtlMs / 15_000)
   await speaker.pass(20_000)
   t.deepEqual(reported(speaker), [])
   const sets = reports(speaker).length
@@ -53,10 +53,7 @@ test("a split brain is reported at once, repeatedly while it lasts, and once whe
 })
 
 test("a report is limited in Services, and the omitted count is logged once", async (t) => {
-  const addresses = Array.from(
-    { length: maxServiceProblemsPerReport + 50 },
-    (_, i) => `192.0.${2 + (i >> 8)}.${i & 255}`,
-  )
+  const addresses = Array.from({ length: maxServiceFindings + 50 }, (_, i) => `192.0.${2 + (i >> 8)}.${i & 255}`)
   const harness = await speaker({ livenessConfig: wire })
   await harness.change((cluster) => {
     const [pool] = cluster.configuration.pools
@@ -68,11 +65,11 @@ test("a report is limited in Services, and the omitted count is logged once", as
   await harness.pass(60_000)
   await split(harness, ...addresses)
   await harness.pass(12_000)
-  t.is(reported(harness).length, maxServiceProblemsPerReport)
+  t.is(reported(harness).length, maxServiceFindings)
   const fields = harness.lines.map((line) => line.fields).filter(({ event }) => event === "serviceReport")
   t.deepEqual(
     fields.map((each) => [each["reported"], each["omittedCount"]]),
-    [[maxServiceProblemsPerReport, 50]],
+    [[maxServiceFindings, 50]],
   )
 })
 
@@ -86,7 +83,7 @@ test("a split brain lasts while this node yields the address, also across an ann
   const message = reports(speaker).at(-1)?.findings[0]?.message ?? ""
   // The condition that the controller derives from it.
   const condition = { status: "True", reason: "GossipSplit", message } as const
-  speaker.cluster.changeService("default/web-0", { conditions: { [serviceSplitBrainCondition.type]: condition } })
+  speaker.cluster.changeService("default/web-0", { conditions: { [splitBrainCondition.type]: condition } })
   await speaker.kill("/speaker/announcer")
   await speaker.members(member("alpha", "dead"), member("bravo", "dead"), member("charlie"))
   await speaker.layer2Report({ liveness: yielded })

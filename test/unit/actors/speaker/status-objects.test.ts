@@ -1,11 +1,11 @@
 import test from "ava"
-import { asArray, getObjectAt } from "../../../../kubernetes/client/json.ts"
-import type { EmbeddedApiServer } from "../../../../api-server/index.ts"
+import { asArray, getObjectAt } from "../../../../kubernetes/client/connection/json.ts"
+import type { EmbeddedApi } from "../../../../api-server/index.ts"
 import { custom, embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { member, speaker } from "../../../support/speaker/harness.ts"
 
 /** Formats each object as `default/web@charlie eth0`, sorted. */
-const summarize = (server: EmbeddedApiServer, kind: string) =>
+const summarize = (server: EmbeddedApi, kind: string) =>
   custom(server, kind)
     .map((object) => {
       const { node, serviceNamespace, serviceName, interfaces, peers } = getObjectAt(object, "status")
@@ -16,7 +16,7 @@ const summarize = (server: EmbeddedApiServer, kind: string) =>
     .join("; ")
 
 /** Adds two nodes and one Service with this address to the API server. */
-function populate({ objects }: EmbeddedApiServer, address: string): void {
+function populate({ objects }: EmbeddedApi, address: string): void {
   const metadata = { name: "web", namespace: "default" }
   for (const name of ["alpha", "charlie"]) {
     objects.put({ apiVersion: "v1", kind: "Node", metadata: { name, labels: { "kubernetes.io/hostname": name } } })

@@ -1,5 +1,5 @@
 import test from "ava"
-import type { DesiredServiceStatusObjects } from "../../../../config/cluster-api.ts"
+import type { DesiredServiceStatuses } from "../../../../config/cluster-api.ts"
 import { SecretText } from "../../../../config/secret-text.ts"
 import { bgpNamed, l2Named, peerNamed, poolNamed } from "../../../support/configuration.ts"
 import { member, plain, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
@@ -9,7 +9,7 @@ import { member, plain, put, type Speaker, speaker } from "../../../support/spea
 /** Returns every desired set of this kind that was sent to the API, in order. Each may be slightly delayed. */
 async function desiredStatuses(
   speaker: Speaker,
-  kind: DesiredServiceStatusObjects["kind"],
+  kind: DesiredServiceStatuses["kind"],
 ): Promise<Record<string, readonly string[]>[]> {
   await speaker.pass(1000)
   return speaker.cluster.serviceStatusSets

@@ -1,11 +1,11 @@
 import test from "ava"
-import { type GossipBroadcast, takeGossipBroadcastBatch } from "../../../../cluster/swim/broadcasts.ts"
-import { encodeGossipUdpMessage } from "../../../../protocols/memberlist/message.ts"
-import { memberlistMessageLimits } from "../../../../protocols/memberlist/numbers.ts"
-import { decodeGossipPacket, encodeGossipPacket } from "../../../../protocols/memberlist/packet.ts"
+import { type Broadcast, takeBroadcasts } from "../../../../cluster/swim/broadcasts.ts"
+import { encodeMessage } from "../../../../protocols/memberlist/message.ts"
+import { memberlistLimits } from "../../../../protocols/memberlist/numbers.ts"
+import { decodePacket, encodePacket } from "../../../../protocols/memberlist/packet.ts"
 import { addrOf, aliveAt, at, Harness, tableEntry } from "./harness.ts"
 
-const waiting = (key: string, length: number, transmits: number, order: number): GossipBroadcast => ({
+const waiting = (key: string, length: number, transmits: number, order: number): Broadcast => ({
   key,
   bytes: new Uint8Array(length).fill(order),
   transmits,
@@ -17,20 +17,20 @@ const orders = (messages: readonly Uint8Array[]) => messages.map((bytes) => byte
 
 test("broadcasts are ordered by fewest transmissions, then by length, then newest first", (t) => {
   const queue = [waiting("a", 10, 1, 1), waiting("b", 10, 0, 2), waiting("c", 20, 0, 3), waiting("d", 10, 0, 4)]
-  t.deepEqual(orders(takeGossipBroadcastBatch(queue, 1000, 4).messages), [3, 4, 2, 1])
+  t.deepEqual(orders(takeBroadcasts(queue, 1000, 4).messages), [3, 4, 2, 1])
 })
 
 test("a broadcast that does not fit is skipped, and each has two bytes of overhead", (t) => {
   const queue = [waiting("a", 100, 0, 1), waiting("b", 30, 0, 2), waiting("c", 20, 0, 3)]
-  t.deepEqual(orders(takeGossipBroadcastBatch(queue, 54, 4).messages), [2, 3])
-  t.deepEqual(orders(takeGossipBroadcastBatch(queue, 53, 4).messages), [2])
-  t.deepEqual(orders(takeGossipBroadcastBatch(queue, 21, 4).messages), [])
+  t.deepEqual(orders(takeBroadcasts(queue, 54, 4).messages), [2, 3])
+  t.deepEqual(orders(takeBroadcasts(queue, 53, 4).messages), [2])
+  t.deepEqual(orders(takeBroadcasts(queue, 21, 4).messages), [])
 })
 
 test("a broadcast is dropped at the retransmit limit", (t) => {
-  let queue: readonly GossipBroadcast[] = [waiting("a", 10, 0, 1)]
+  let queue: readonly Broadcast[] = [waiting("a", 10, 0, 1)]
   for (let i = 1; i <= 4; i++) {
-    const taken = takeGossipBroadcastBatch(queue, 100, 4)
+    const taken = takeBroadcasts(queue, 100, 4)
     t.is(taken.messages.length, 1)
     t.is(taken.finished.length, i === 4 ? 1 : 0)
     queue = taken.queue
@@ -43,7 +43,7 @@ test("a broadcast about a node replaces an older one about it", (t) => {
   harness.receive({ kind: "suspect", node: "b", incarnation: 1, from: "c" }).receive(aliveAt("b", 2))
   t.deepEqual(
     harness.state.queue.map(({ bytes }) => [...bytes]),
-    [[...encodeGossipUdpMessage(aliveAt("b", 2))]],
+    [[...encodeMessage(aliveAt("b", 2))]],
   )
 })
 
@@ -270,13 +270,13 @@ test("a name that is too long for a node is dropped, even if it fits a packet", 
     { kind: "suspect", node: "b", incarnation: 1, from: long } as const,
     { kind: "dead", node: "b", incarnation: 1, from: long } as const,
   ]) {
-    const packet = encodeGossipPacket(encodeGossipUdpMessage(message), {
+    const packet = encodePacket(encodeMessage(message), {
       label: new Uint8Array(),
       shouldCompress: true,
       hasChecksum: false,
     })
-    t.true(packet.length < memberlistMessageLimits.packetBytes)
-    const decoded = decodeGossipPacket(packet, { label: new Uint8Array(), keys: [] })
+    t.true(packet.length < memberlistLimits.packetBytes)
+    const decoded = decodePacket(packet, { label: new Uint8Array(), keys: [] })
     if (!decoded.ok) return t.fail(decoded.error.kind)
     harness.put({ kind: "packet", messages: decoded.value.messages, from: peer("c") })
     t.deepEqual(

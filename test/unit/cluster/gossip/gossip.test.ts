@@ -1,12 +1,12 @@
 import test, { type ExecutionContext } from "ava"
 import dgram from "node:dgram"
 import net from "node:net"
-import { gossipActor, type GossipActorMessage } from "../../../../cluster/gossip.ts"
-import { type GossipConfig, parseGossipEndpoint, resolveGossipConfig } from "../../../../cluster/gossip-config.ts"
-import type { GossipCounters, GossipMemberList } from "../../../../cluster/messages.ts"
+import { gossipActor, type GossipMessage } from "../../../../cluster/gossip.ts"
+import { type GossipConfig, parsePeer, resolveGossipConfig } from "../../../../cluster/gossip-config.ts"
+import type { GossipCounters, Members } from "../../../../cluster/messages.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
-import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import { startActorSystem, type ActorSystem } from "../../../../supervision/system.ts"
 import { until } from "../../../support/gossip/processes.ts"
 
@@ -26,8 +26,8 @@ interface Line {
   readonly fields: Readonly<Record<string, unknown>>
 }
 interface Node {
-  readonly ref: ActorRef<GossipActorMessage>
-  readonly updates: GossipMemberList[]
+  readonly ref: ActorRef<GossipMessage>
+  readonly updates: Members[]
   port(): number
   names(): string[]
 }
@@ -39,14 +39,14 @@ function ring(t: ExecutionContext) {
     (message: string, fields: Readonly<Record<string, unknown>> = {}) =>
       void lines.push({ level, message, fields })
   const log = { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") }
-  const system = startActorSystem({ name: "test", environment: createRealActorEnvironment(), log })
+  const system = startActorSystem({ name: "test", environment: createRealEnvironment(), log })
   t.teardown(() => system.stop())
   let count = 0
 
   async function node(config: GossipConfig): Promise<Node> {
     const id = `${config.name}-${++count}`
-    const updates: GossipMemberList[] = []
-    const listener: Actor<null, null, GossipMemberList> = {
+    const updates: Members[] = []
+    const listener: Actor<null, null, Members> = {
       kind: "listener",
       start: () => null,
       receive(state, message) {
@@ -71,7 +71,7 @@ function ring(t: ExecutionContext) {
   }
 
   async function counters(of: Node): Promise<GossipCounters> {
-    const response = await system.ask<GossipActorMessage, GossipCounters>(
+    const response = await system.ask<GossipMessage, GossipCounters>(
       of.ref,
       (replyTo) => ({ kind: "counters", replyTo }),
       20_000,
@@ -107,7 +107,7 @@ for (const secretKey of ["MDEyMzQ1Njc4OWFiY2RlZg", undefined]) {
     join(system, c, b, a)
     await together([a, b, c])
 
-    const left = await system.ask<GossipActorMessage, { kind: "left" }>(
+    const left = await system.ask<GossipMessage, { kind: "left" }>(
       c.ref,
       (replyTo) => ({ kind: "leave", replyTo }),
       10_000,
@@ -249,7 +249,7 @@ test("an invalid configuration or a port in use crashes the actor with the reaso
 test("an address is parsed with or without a port", (t) => {
   t.deepEqual(
     ["192.0.2.1", "192.0.2.1:1", "2001:DB8::1", "[2001:db8::1]:65535", "::ffff:192.0.2.1"].map((text) =>
-      parseGossipEndpoint(text, 7946),
+      parsePeer(text, 7946),
     ),
     [
       { address: "192.0.2.1", port: 7946 },
@@ -260,5 +260,5 @@ test("an address is parsed with or without a port", (t) => {
     ],
   )
   for (const text of ["", "a", "192.0.2.1:0", "192.0.2.1:65536", "[::1]", "192.0.2.1:", "1.2.3:4", "[1.2.3]:4"])
-    t.is(parseGossipEndpoint(text, 7946), undefined, text)
+    t.is(parsePeer(text, 7946), undefined, text)
 })

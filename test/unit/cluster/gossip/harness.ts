@@ -1,20 +1,16 @@
 import { parseIp } from "../../../../protocols/ip.ts"
-import type {
-  GossipUdpMessage,
-  GossipPushPullMemberEntry,
-  GossipTcpMessage,
-} from "../../../../protocols/memberlist/message.ts"
-import { memberlistProtocolVersionBytes } from "../../../../protocols/memberlist/numbers.ts"
-import { decodeGossipPacket } from "../../../../protocols/memberlist/packet.ts"
-import { gossipSettingsByProfile, type GossipProtocolSettings } from "../../../../cluster/swim/settings.ts"
+import type { GossipUdpMessage, PushPullNode, GossipTcpMessage } from "../../../../protocols/memberlist/message.ts"
+import { memberlistVersionBytes } from "../../../../protocols/memberlist/numbers.ts"
+import { decodePacket } from "../../../../protocols/memberlist/packet.ts"
+import { swimProfiles, type SwimSettings } from "../../../../cluster/swim/settings.ts"
 import {
-  type GossipProtocolEffect,
-  type GossipProtocolEvent,
-  createGossipProtocolState,
-  type GossipMemberRecord,
-  type GossipProtocolState,
+  type SwimEffect,
+  type SwimEvent,
+  initialSwimState,
+  type SwimNode,
+  type SwimState,
 } from "../../../../cluster/swim/state.ts"
-import { stepGossipStateMachine } from "../../../../cluster/swim/step.ts"
+import { stepSwim } from "../../../../cluster/swim/step.ts"
 import { fixedRandom } from "../../../support/gossip/random.ts"
 
 const loopback = parseIp("10.0.0.1")
@@ -22,20 +18,20 @@ if (!loopback) throw new Error("an address")
 
 /** Drives one state machine step by step, and records its effects. */
 export class Harness {
-  state: GossipProtocolState
+  state: SwimState
   nowMs = 0
-  effects: readonly GossipProtocolEffect[] = []
+  effects: readonly SwimEffect[] = []
   readonly #random = fixedRandom(42)
 
-  constructor(settings: Partial<GossipProtocolSettings> = {}, overheadBytes = 0) {
+  constructor(settings: Partial<SwimSettings> = {}, overheadBytes = 0) {
     const advertise = { address: loopback as NonNullable<typeof loopback>, port: 7946 }
-    const config = { name: "self", advertise, settings: { ...gossipSettingsByProfile.lan, ...settings }, overheadBytes }
-    this.state = createGossipProtocolState(config)
+    const config = { name: "self", advertise, settings: { ...swimProfiles.lan, ...settings }, overheadBytes }
+    this.state = initialSwimState(config)
     this.put({ kind: "start" })
   }
 
-  put(event: GossipProtocolEvent): this {
-    ;[this.state, this.effects] = stepGossipStateMachine(this.state, event, this.nowMs, this.#random)
+  put(event: SwimEvent): this {
+    ;[this.state, this.effects] = stepSwim(this.state, event, this.nowMs, this.#random)
     return this
   }
   timer(timer: string): this {
@@ -60,24 +56,24 @@ export class Harness {
     this.state = { ...this.state, queue: [] }
     return this
   }
-  change(name: string, changes: Partial<GossipMemberRecord>): this {
+  change(name: string, changes: Partial<SwimNode>): this {
     const node = this.node(name)
     this.state = { ...this.state, nodes: new Map([...this.state.nodes, [name, { ...node, ...changes }]]) }
     return this
   }
 
-  node(name: string): GossipMemberRecord {
+  node(name: string): SwimNode {
     const node = this.state.nodes.get(name)
     if (!node) throw new Error(`no node ${name}`)
     return node
   }
-  of<K extends GossipProtocolEffect["kind"]>(kind: K): Extract<GossipProtocolEffect, { kind: K }>[] {
-    return this.effects.filter((effect): effect is Extract<GossipProtocolEffect, { kind: K }> => effect.kind === kind)
+  of<K extends SwimEffect["kind"]>(kind: K): Extract<SwimEffect, { kind: K }>[] {
+    return this.effects.filter((effect): effect is Extract<SwimEffect, { kind: K }> => effect.kind === kind)
   }
   /** Returns the sent messages, unwrapped, with their recipients. */
   sent(): { to: string; messages: readonly GossipUdpMessage[] }[] {
     return this.of("send").map(({ to, payload }) => {
-      const packet = decodeGossipPacket(payload, { label: new Uint8Array(), keys: [] })
+      const packet = decodePacket(payload, { label: new Uint8Array(), keys: [] })
       if (!packet.ok) throw new Error(packet.error.kind)
       return { to: `${to.address}:${to.port}`, messages: packet.value.messages }
     })
@@ -103,11 +99,11 @@ export function aliveAt(node: string, incarnation: number): GossipUdpMessage {
     addr: addrOf(node),
     port: 7946,
     meta: undefined,
-    vsn: memberlistProtocolVersionBytes,
+    vsn: memberlistVersionBytes,
   }
 }
 
-export function tableEntry(name: string, state = 0, incarnation = 1): GossipPushPullMemberEntry {
+export function tableEntry(name: string, state = 0, incarnation = 1): PushPullNode {
   return {
     name,
     addr: addrOf(name),
@@ -115,6 +111,6 @@ export function tableEntry(name: string, state = 0, incarnation = 1): GossipPush
     meta: undefined,
     incarnation,
     state,
-    vsn: memberlistProtocolVersionBytes,
+    vsn: memberlistVersionBytes,
   }
 }

@@ -1,6 +1,6 @@
 import test from "ava"
-import { maxGossipIncarnationNumber } from "../../../../cluster/swim/incarnations.ts"
-import type { GossipPushPullMemberEntry } from "../../../../protocols/memberlist/message.ts"
+import { maxIncarnation } from "../../../../cluster/swim/incarnations.ts"
+import type { PushPullNode } from "../../../../protocols/memberlist/message.ts"
 import { at, aliveAt, Harness, tableEntry } from "./harness.ts"
 
 const highest = 0xffff_ffff
@@ -10,7 +10,7 @@ const endpoint = (name: string) => {
   return { address, port: Number(port) }
 }
 /** Replies to the last opened stream. */
-function reply(harness: Harness, ...nodes: readonly GossipPushPullMemberEntry[]): Harness {
+function reply(harness: Harness, ...nodes: readonly PushPullNode[]): Harness {
   const exchange = harness.of("open").at(-1)?.exchange ?? "none is open"
   return harness.put({
     kind: "reply",
@@ -24,7 +24,7 @@ for (const kind of ["dead", "suspect"] as const) {
     const harness = new Harness().with("b", "c")
     for (const node of ["b", "self"]) {
       const before = harness.node(node)
-      for (const incarnation of [highest, maxGossipIncarnationNumber - 1, 5000]) {
+      for (const incarnation of [highest, maxIncarnation - 1, 5000]) {
         harness.receive({ kind, node, from: "c", incarnation })
         t.deepEqual(refusals(harness), ["incarnation-too-high"])
         t.deepEqual(harness.node(node), before)
@@ -72,8 +72,8 @@ test("a restarted node learns its previous incarnation when it joins", (t) => {
 })
 
 test("at the highest incarnation a node leaves, and rejoins at 1 once it is forgotten", (t) => {
-  const harness = new Harness().with("b").change("self", { incarnation: maxGossipIncarnationNumber })
-  harness.state = { ...harness.state, incarnation: maxGossipIncarnationNumber }
+  const harness = new Harness().with("b").change("self", { incarnation: maxIncarnation })
+  harness.state = { ...harness.state, incarnation: maxIncarnation }
   harness.put({ kind: "meta", meta: Uint8Array.of(1) })
   t.deepEqual(refusals(harness), ["incarnations-used-up"])
   t.is(harness.node("self").state, "left")
@@ -89,7 +89,7 @@ test("at the highest incarnation a node leaves, and rejoins at 1 once it is forg
 
 test("a node that rejoins at 1 keeps contacting missing peers", (t) => {
   const harness = new Harness().with("b").put({ kind: "peers", peers: [endpoint("b")] })
-  harness.state = { ...harness.state, incarnation: maxGossipIncarnationNumber }
+  harness.state = { ...harness.state, incarnation: maxIncarnation }
   harness.put({ kind: "meta", meta: Uint8Array.of(1) })
   harness.after(30_000).timer("join")
   const againMs = harness.timers()["join"] ?? Number.NaN

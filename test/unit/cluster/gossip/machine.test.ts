@@ -1,27 +1,23 @@
 import test from "ava"
-import {
-  decodeGossipUdpMessage,
-  type GossipUdpMessage,
-  type GossipPushPullMemberEntry,
-} from "../../../../protocols/memberlist/message.ts"
-import { memberlistProtocolVersionBytes } from "../../../../protocols/memberlist/numbers.ts"
+import { decodeMessage, type GossipUdpMessage, type PushPullNode } from "../../../../protocols/memberlist/message.ts"
+import { memberlistVersionBytes } from "../../../../protocols/memberlist/numbers.ts"
 import { parseIp } from "../../../../protocols/ip.ts"
 import {
-  countExpectedSuspicionConfirmations,
-  computeGossipPushPullIntervalMs,
-  computeGossipSuspicionTimeLeftMs,
-  computeGossipRetransmitLimit,
-  computeGossipSuspicionTimeoutRange,
+  countConfirmations,
+  computePushPullDelayMs,
+  suspicionLeftMs,
+  computeRetransmitLimit,
+  suspicionRange,
 } from "../../../../cluster/swim/formulas.ts"
-import { gossipSettingsByProfile } from "../../../../cluster/swim/settings.ts"
+import { swimProfiles } from "../../../../cluster/swim/settings.ts"
 import {
-  type GossipProtocolEffect,
-  type GossipProtocolEvent,
-  createGossipProtocolState,
-  type GossipMemberRecord,
-  type GossipProtocolState,
+  type SwimEffect,
+  type SwimEvent,
+  initialSwimState,
+  type SwimNode,
+  type SwimState,
 } from "../../../../cluster/swim/state.ts"
-import { stepGossipStateMachine } from "../../../../cluster/swim/step.ts"
+import { stepSwim } from "../../../../cluster/swim/step.ts"
 import { body, bytes, type Entry, hex, message, type Transition, vectors } from "../../../support/memberlist/vectors.ts"
 import { Harness } from "./harness.ts"
 import { fixedRandom } from "../../../support/gossip/random.ts"
@@ -30,16 +26,16 @@ const { formulas } = vectors.golden
 
 test("the suspicion timeout matches memberlist", (t) => {
   for (const { profile, n, minMs, maxMs } of formulas.suspicionTimeout) {
-    const settings = gossipSettingsByProfile[profile.toLowerCase() as keyof typeof gossipSettingsByProfile]
-    t.deepEqual(computeGossipSuspicionTimeoutRange(settings, n), { minMs, maxMs }, `${profile}, ${n} nodes`)
+    const settings = swimProfiles[profile.toLowerCase() as keyof typeof swimProfiles]
+    t.deepEqual(suspicionRange(settings, n), { minMs, maxMs }, `${profile}, ${n} nodes`)
   }
   for (const { confirmations, k, minMs, maxMs, elapsedMs, remainingMs } of formulas.remainingSuspicion)
-    t.is(computeGossipSuspicionTimeLeftMs(confirmations, k, { minMs, maxMs }, elapsedMs), remainingMs)
+    t.is(suspicionLeftMs(confirmations, k, { minMs, maxMs }, elapsedMs), remainingMs)
 })
 
 test("the number of confirmations matches memberlist, and is zero with up to three nodes", (t) => {
   t.deepEqual(
-    [1, 2, 3, 4, 5, 100].map((nodes) => countExpectedSuspicionConfirmations(gossipSettingsByProfile.lan, nodes)),
+    [1, 2, 3, 4, 5, 100].map((nodes) => countConfirmations(swimProfiles.lan, nodes)),
     [0, 0, 0, 2, 2, 2],
   )
 })
@@ -52,29 +48,29 @@ test("a suspicion of one interval uses that timeout and not the maximum", (t) =>
 
 test("the retransmit limit and the push/pull scale match memberlist", (t) => {
   for (const { mult, n, limit } of formulas.retransmitLimit)
-    t.is(computeGossipRetransmitLimit(mult, n), limit, `${mult}, ${n}`)
+    t.is(computeRetransmitLimit(mult, n), limit, `${mult}, ${n}`)
   for (const { intervalMs, n, scaledMs } of formulas.pushPullScale)
-    t.is(computeGossipPushPullIntervalMs(intervalMs, n), scaledMs, `${n}`)
+    t.is(computePushPullDelayMs(intervalMs, n), scaledMs, `${n}`)
 })
 
 const SELF = "self"
 const loopback = parseIp("127.0.0.1")
 if (!loopback) throw new Error("an address")
-const vsn = memberlistProtocolVersionBytes
+const vsn = memberlistVersionBytes
 
-function startState(port = 7946): GossipProtocolState {
+function startState(port = 7946): SwimState {
   const advertise = { address: loopback as NonNullable<typeof loopback>, port }
-  const fresh = createGossipProtocolState({
+  const fresh = initialSwimState({
     name: SELF,
     advertise,
-    settings: gossipSettingsByProfile.lan,
+    settings: swimProfiles.lan,
     overheadBytes: 0,
   })
-  return stepGossipStateMachine(fresh, { kind: "start" }, 0, fixedRandom(1))[0]
+  return stepSwim(fresh, { kind: "start" }, 0, fixedRandom(1))[0]
 }
 
 const from = { address: "127.0.0.9", port: 7946 }
-const packet = (incoming: GossipUdpMessage): GossipProtocolEvent => ({ kind: "packet", messages: [incoming], from })
+const packet = (incoming: GossipUdpMessage): SwimEvent => ({ kind: "packet", messages: [incoming], from })
 const aliveMessage = (node: string, incarnation: number, addr = bytes("7f000078")): GossipUdpMessage => ({
   kind: "alive",
   node,
@@ -84,18 +80,18 @@ const aliveMessage = (node: string, incarnation: number, addr = bytes("7f000078"
   meta: undefined,
   vsn,
 })
-const receive = (state: GossipProtocolState, incoming: GossipUdpMessage, nowMs = 0) =>
-  stepGossipStateMachine(state, packet(incoming), nowMs, fixedRandom(7))
+const receive = (state: SwimState, incoming: GossipUdpMessage, nowMs = 0) =>
+  stepSwim(state, packet(incoming), nowMs, fixedRandom(7))
 
 /** Builds a ring of self, p, q, r, s, and x in its recorded state. */
-function ringFor({ id, before, message: incoming }: Transition): GossipProtocolState {
+function ringFor({ id, before, message: incoming }: Transition): SwimState {
   const others = id.includes("ring-of-3") ? ["p"] : ["p", "q", "r", "s"]
   const aboutSelf = id.startsWith("self")
   let state = startState(aboutSelf ? ((incoming["Port"] as number | undefined) ?? before?.port) : 7946)
   for (const name of others) [state] = receive(state, aliveMessage(name, 1))
   if (aboutSelf && before) {
-    const self: GossipMemberRecord = {
-      ...(state.nodes.get(SELF) as GossipMemberRecord),
+    const self: SwimNode = {
+      ...(state.nodes.get(SELF) as SwimNode),
       addr: bytes(before.addr),
       port: before.port,
       incarnation: 5,
@@ -113,7 +109,7 @@ function ringFor({ id, before, message: incoming }: Transition): GossipProtocolS
   return { ...state, queue: [] }
 }
 
-function entry(state: GossipProtocolState, name: string): Entry | null {
+function entry(state: SwimState, name: string): Entry | null {
   const node = state.nodes.get(name)
   if (!node) return null
   const { addr, port, meta, incarnation } = node
@@ -128,20 +124,20 @@ function entry(state: GossipProtocolState, name: string): Entry | null {
   }
 }
 
-const memberEvents = (effects: readonly GossipProtocolEffect[]): string[] =>
+const memberEvents = (effects: readonly SwimEffect[]): string[] =>
   effects.flatMap((effect) => (effect.kind === "member-event" ? [`${effect.event}:${effect.node.name}`] : []))
-const queued = (state: GossipProtocolState): GossipUdpMessage[] =>
+const queued = (state: SwimState): GossipUdpMessage[] =>
   [...state.queue]
     .sort((a, b) => a.order - b.order)
     .flatMap((broadcast) => {
-      const decoded = decodeGossipUdpMessage(broadcast.bytes)
+      const decoded = decodeMessage(broadcast.bytes)
       return decoded.ok ? [decoded.value] : []
     })
 
 /** memberlist accepts these two or crashes on them. Troupe drops them, so that it never forwards them. */
 const refusedByUs = ["vsn/unknown/alive-no-vsn", "vsn/unknown/alive-3-byte-vsn"]
 
-let sequence: GossipProtocolState | undefined
+let sequence: SwimState | undefined
 const names = new Map<string, number>()
 for (const transition of vectors.stateMachine.transitions) {
   const { id, before, after, message: incoming, broadcasts, events, healthScoreAfter, confirmationsAfter } = transition
@@ -149,19 +145,19 @@ for (const transition of vectors.stateMachine.transitions) {
   names.set(id, times)
   // Each row of a sequence continues from the previous one, so they run in order while the tests are declared.
   const start = id.includes("/sequence/") ? (sequence ??= ringFor(transition)) : ringFor(transition)
-  const event: GossipProtocolEvent = incoming.pushPullEntry
+  const event: SwimEvent = incoming.pushPullEntry
     ? {
         kind: "request",
         exchange: "in/1",
         message: {
           kind: "push-pull",
           join: false,
-          nodes: [body(incoming.pushPullEntry) as unknown as GossipPushPullMemberEntry],
+          nodes: [body(incoming.pushPullEntry) as unknown as PushPullNode],
           userState: new Uint8Array(),
         },
       }
     : packet(message(incoming))
-  const [end, effects] = stepGossipStateMachine(start, event, 0, fixedRandom(7))
+  const [end, effects] = stepSwim(start, event, 0, fixedRandom(7))
   if (sequence && id.includes("/sequence/")) sequence = { ...end, queue: [] }
 
   test(`${id}${times > 1 ? ` (${times})` : ""}`, (t) => {
@@ -187,13 +183,13 @@ for (const { id, ok, remote } of vectors.stateMachine.protocolCheck) {
   test(`versions of a push/pull: ${id}`, (t) => {
     let state = startState()
     for (const name of ["p", "q"]) [state] = receive(state, aliveMessage(name, 1))
-    const unknownNode = { ...(body(remote) as unknown as GossipPushPullMemberEntry), addr: bytes("7f000001") }
-    const table: GossipProtocolEvent = {
+    const unknownNode = { ...(body(remote) as unknown as PushPullNode), addr: bytes("7f000001") }
+    const table: SwimEvent = {
       kind: "request",
       exchange: "in/1",
       message: { kind: "push-pull", join: true, nodes: [unknownNode], userState: new Uint8Array() },
     }
-    const [, effects] = stepGossipStateMachine(state, table, 0, fixedRandom(7))
+    const [, effects] = stepSwim(state, table, 0, fixedRandom(7))
     const refused = effects.some((effect) => effect.kind === "refused" && effect.reason === "incompatible-versions")
     t.is(!refused, ok)
     const answer = effects.find((effect) => effect.kind === "answer")

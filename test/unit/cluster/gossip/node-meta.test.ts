@@ -3,17 +3,17 @@ import test from "ava"
 import fc from "fast-check"
 import {
   hashIpAddress,
-  decodeGossipNodeMeta,
-  encodeGossipNodeMeta,
+  decodeNodeMeta,
+  encodeNodeMeta,
   hashInterfaceName,
-  type GossipNodeMeta,
+  type NodeMeta,
 } from "../../../../cluster/node-meta.ts"
 
 const mac = "02:00:00:00:00:0a"
 const eth0 = hashInterfaceName("eth0")
 const subnet = (prefix: string, name = eth0) => ({ interface: name, prefix })
 
-const examples: readonly (readonly [string, GossipNodeMeta])[] = [
+const examples: readonly (readonly [string, NodeMeta])[] = [
   ["no MACs yet", { version: 2, macs: [] }],
   ["MACs", { version: 2, macs: [mac, "ff:ff:ff:ff:ff:fe"] }],
   ["no subnets", { version: 2, macs: [mac], subnets: { list: [], complete: true } }],
@@ -56,36 +56,33 @@ const examples: readonly (readonly [string, GossipNodeMeta])[] = [
 ]
 
 for (const [name, nodeMeta] of examples)
-  test(`round trip: ${name}`, (t) => t.deepEqual(decodeGossipNodeMeta(encodeGossipNodeMeta(nodeMeta)), nodeMeta))
+  test(`round trip: ${name}`, (t) => t.deepEqual(decodeNodeMeta(encodeNodeMeta(nodeMeta)), nodeMeta))
 
 test("data that does not fit is omitted and flagged", (t) => {
   const list = Array.from({ length: 300 }, (_, i) => subnet(`10.${i >> 8}.${i & 255}.0/24`))
   const claims = Array.from({ length: 300 }, (_, i) => ({ address: i, epoch: 1 }))
-  const bytes = encodeGossipNodeMeta({ version: 2, macs: [mac], subnets: { list, complete: true }, claims })
+  const bytes = encodeNodeMeta({ version: 2, macs: [mac], subnets: { list, complete: true }, claims })
   t.true(bytes.length <= 512)
-  const nodeMeta = decodeGossipNodeMeta(bytes)
+  const nodeMeta = decodeNodeMeta(bytes)
   t.false(nodeMeta?.subnets?.complete)
   t.deepEqual(nodeMeta?.subnets?.list, list.slice(0, 29))
   t.deepEqual(nodeMeta?.claims, claims.slice(0, nodeMeta?.claims?.length))
   t.true((nodeMeta?.claims?.length ?? 0) >= 100)
-  const usual = decodeGossipNodeMeta(
-    encodeGossipNodeMeta({ version: 2, macs: [mac, mac], subnets: { list: list.slice(0, 4), complete: true }, claims }),
+  const usual = decodeNodeMeta(
+    encodeNodeMeta({ version: 2, macs: [mac, mac], subnets: { list: list.slice(0, 4), complete: true }, claims }),
   )
   const many = Array.from({ length: 300 }, (_, i) => ({ address: i, epoch: i + 1 }))
-  t.true(
-    (decodeGossipNodeMeta(encodeGossipNodeMeta({ version: 2, macs: [mac], claims: many }))?.claims?.length ?? 0) >= 80,
-  )
+  t.true((decodeNodeMeta(encodeNodeMeta({ version: 2, macs: [mac], claims: many }))?.claims?.length ?? 0) >= 80)
   t.true((usual?.claims?.length ?? 0) >= 150, String(usual?.claims?.length))
 })
 
 test("an unknown section is skipped, and a truncated one invalidates the node meta", (t) => {
-  const known = encodeGossipNodeMeta({ version: 2, macs: [mac], claims: [{ address: 7, epoch: 1 }] })
+  const known = encodeNodeMeta({ version: 2, macs: [mac], claims: [{ address: 7, epoch: 1 }] })
   const [head, sections] = [known.subarray(0, 10), known.subarray(10)]
   const mixed = Uint8Array.from([...head, 200, 0, 2, 1, 2, ...sections, 201, 0, 0])
-  t.deepEqual(decodeGossipNodeMeta(mixed), { version: 2, macs: [mac], claims: [{ address: 7, epoch: 1 }] })
-  for (let cut = 11; cut < known.length; cut++)
-    t.is(decodeGossipNodeMeta(known.subarray(0, cut)), undefined, String(cut))
-  t.deepEqual(decodeGossipNodeMeta(head), { version: 2, macs: [mac] })
+  t.deepEqual(decodeNodeMeta(mixed), { version: 2, macs: [mac], claims: [{ address: 7, epoch: 1 }] })
+  for (let cut = 11; cut < known.length; cut++) t.is(decodeNodeMeta(known.subarray(0, cut)), undefined, String(cut))
+  t.deepEqual(decodeNodeMeta(head), { version: 2, macs: [mac] })
 })
 
 test("decoding arbitrary bytes never throws", (t) => {
@@ -94,7 +91,7 @@ test("decoding arbitrary bytes never throws", (t) => {
     .map(([version, rest]) => Uint8Array.from([0x54, 0x72, version, ...rest]))
   t.notThrows(() =>
     fc.assert(
-      fc.property(bytes, (meta) => void decodeGossipNodeMeta(meta)),
+      fc.property(bytes, (meta) => void decodeNodeMeta(meta)),
       { numRuns: 5000 },
     ),
   )
@@ -123,7 +120,7 @@ test("any node meta that fits survives a round trip", (t) => {
       // Claims are grouped by epoch.
       const byEpoch = Map.groupBy(input.claims, ({ epoch }) => epoch)
       const want = { ...input, claims: [...byEpoch.values()].flat() }
-      t.deepEqual(decodeGossipNodeMeta(encodeGossipNodeMeta(input)), JSON.parse(JSON.stringify(want)))
+      t.deepEqual(decodeNodeMeta(encodeNodeMeta(input)), JSON.parse(JSON.stringify(want)))
     }),
   )
 })

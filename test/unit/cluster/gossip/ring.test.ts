@@ -1,6 +1,6 @@
 import test from "ava"
-import { computeGossipSuspicionTimeoutRange } from "../../../../cluster/swim/formulas.ts"
-import { gossipSettingsByProfile } from "../../../../cluster/swim/settings.ts"
+import { suspicionRange } from "../../../../cluster/swim/formulas.ts"
+import { swimProfiles } from "../../../../cluster/swim/settings.ts"
 import { Ring } from "./ring.ts"
 
 const seeds = Array.from({ length: 12 }, (_, i) => i + 1)
@@ -33,7 +33,7 @@ for (const size of [2, 3, 5, 10, 40]) {
   })
 
   test(`${size} nodes: all detect a failure within memberlist's bounds, and none earlier`, (t) => {
-    const { minMs } = computeGossipSuspicionTimeoutRange(gossipSettingsByProfile.lan, size)
+    const { minMs } = suspicionRange(swimProfiles.lan, size)
     for (const seed of seeds.slice(0, size > 20 ? 3 : seeds.length)) {
       const ring = formed(seed, size)
       ring.run(10_000 + seed * 137)

@@ -1,23 +1,23 @@
 import { parseIp } from "../../../../protocols/ip.ts"
-import { decodeGossipPacket, encodeGossipPacket } from "../../../../protocols/memberlist/packet.ts"
-import { gossipSettingsByProfile, type GossipProtocolSettings } from "../../../../cluster/swim/settings.ts"
+import { decodePacket, encodePacket } from "../../../../protocols/memberlist/packet.ts"
+import { swimProfiles, type SwimSettings } from "../../../../cluster/swim/settings.ts"
 import {
-  type GossipProtocolEffect,
+  type SwimEffect,
   type GossipIpAndPort,
-  type GossipProtocolEvent,
-  createGossipProtocolState,
-  listGossipMembers,
+  type SwimEvent,
+  initialSwimState,
+  listMembers,
   type RandomSource,
-  type GossipProtocolState,
+  type SwimState,
 } from "../../../../cluster/swim/state.ts"
-import { stepGossipStateMachine } from "../../../../cluster/swim/step.ts"
-import type { GossipMember } from "../../../../cluster/messages.ts"
+import { stepSwim } from "../../../../cluster/swim/step.ts"
+import type { Member } from "../../../../cluster/messages.ts"
 import { fixedRandom } from "../../../support/gossip/random.ts"
 
 interface Station {
   readonly name: string
   readonly endpoint: GossipIpAndPort
-  state: GossipProtocolState
+  state: SwimState
   up: boolean
   /** Incremented on each restart. Events for an earlier generation are dropped. */
   generation: number
@@ -43,12 +43,12 @@ export class Ring {
   datagrams = 0
   readonly stations = new Map<string, Station>()
   readonly #random: RandomSource
-  readonly #settings: GossipProtocolSettings
+  readonly #settings: SwimSettings
   #agenda: Due[] = []
   #order = 0
   #exchanges = 0
 
-  constructor(seed: number, settings: GossipProtocolSettings = gossipSettingsByProfile.lan) {
+  constructor(seed: number, settings: SwimSettings = swimProfiles.lan) {
     this.#random = fixedRandom(seed)
     this.#settings = settings
   }
@@ -58,7 +58,7 @@ export class Ring {
     const address = parseIp(`10.0.${host >> 8}.${host & 255}`)
     if (!address) throw new Error(`no such host: ${host}`)
     const endpoint = { address, port: 7946 }
-    const state = createGossipProtocolState({ name, advertise: endpoint, settings: this.#settings, overheadBytes: 29 })
+    const state = initialSwimState({ name, advertise: endpoint, settings: this.#settings, overheadBytes: 29 })
     const before = this.stations.get(name)
     const generation = (before?.generation ?? 0) + 1
     const station = { name, endpoint, state, up: true, generation, timers: new Map(), events: before?.events ?? [] }
@@ -82,8 +82,8 @@ export class Ring {
   }
 
   /** Returns a member's state as seen by another node. */
-  view(of: string, name: string): GossipMember["state"] | undefined {
-    return listGossipMembers(this.station(of).state).find((member) => member.name === name)?.state
+  view(of: string, name: string): Member["state"] | undefined {
+    return listMembers(this.station(of).state).find((member) => member.name === name)?.state
   }
 
   /** Returns true if every running node sees exactly the running nodes as alive members. */
@@ -91,9 +91,7 @@ export class Ring {
     const up = [...this.stations.values()].filter((station) => station.up && station.state.leaving === "no")
     const names = up.map(({ name }) => name).sort()
     return up.every(({ state }) => {
-      const members = listGossipMembers(state).filter(
-        (member) => member.state === "alive" || member.state === "suspect",
-      )
+      const members = listMembers(state).filter((member) => member.state === "alive" || member.state === "suspect")
       return (
         members.every((member) => member.state === "alive") && members.map(({ name }) => name).join() === names.join()
       )
@@ -115,13 +113,13 @@ export class Ring {
     return true
   }
 
-  #feed(station: Station, event: GossipProtocolEvent): void {
-    const [state, effects] = stepGossipStateMachine(station.state, event, this.nowMs, this.#random)
+  #feed(station: Station, event: SwimEvent): void {
+    const [state, effects] = stepSwim(station.state, event, this.nowMs, this.#random)
     station.state = state
     for (const effect of effects) this.#perform(station, effect)
   }
 
-  #perform(station: Station, effect: GossipProtocolEffect): void {
+  #perform(station: Station, effect: SwimEffect): void {
     switch (effect.kind) {
       case "set-timer": {
         const { timer, afterMs } = effect
@@ -155,24 +153,24 @@ export class Ring {
     }
   }
 
-  #send(station: Station, effect: Extract<GossipProtocolEffect, { kind: "send" }>): void {
+  #send(station: Station, effect: Extract<SwimEffect, { kind: "send" }>): void {
     this.datagrams++
     const to = this.#stationAt(effect.to)
     if (!to || this.#chance() < this.loss || this.deaf(station.name, to.name) || this.parted(station.name, to.name))
       return
-    const wire = encodeGossipPacket(effect.payload, {
+    const wire = encodePacket(effect.payload, {
       label: new Uint8Array(),
       shouldCompress: true,
       hasChecksum: effect.hasChecksum,
     })
     this.#at(this.#delayMs(), to, () => {
-      const packet = decodeGossipPacket(wire, { label: new Uint8Array(), keys: [] })
+      const packet = decodePacket(wire, { label: new Uint8Array(), keys: [] })
       if (!packet.ok || packet.value.errors.length > 0) throw new Error("an own packet does not decode")
       this.#feed(to, { kind: "packet", messages: packet.value.messages, from: station.endpoint })
     })
   }
 
-  #open(client: Station, { exchange, to, message, timeoutMs }: Extract<GossipProtocolEffect, { kind: "open" }>): void {
+  #open(client: Station, { exchange, to, message, timeoutMs }: Extract<SwimEffect, { kind: "open" }>): void {
     const fail = (afterMs: number, reason: string) =>
       void this.#at(afterMs, client, () => this.#feed(client, { kind: "no-reply", exchange, reason }))
     const server = this.#stationAt(to)
@@ -181,7 +179,7 @@ export class Ring {
     if (!server.up) return fail(1, "connection refused")
     this.#at(this.#delayMs(), server, () => {
       const id = `in/${++this.#exchanges}`
-      const [state, effects] = stepGossipStateMachine(
+      const [state, effects] = stepSwim(
         server.state,
         { kind: "request", exchange: id, message },
         this.nowMs,

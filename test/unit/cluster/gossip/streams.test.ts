@@ -1,10 +1,10 @@
 import test from "ava"
 import { randomBytes } from "node:crypto"
-import { inboundGossipStreamLimits } from "../../../../cluster/stream-eviction.ts"
-import { KnownGossipMemberAddresses } from "../../../../cluster/known-ring.ts"
-import type { GossipProtocolState } from "../../../../cluster/swim/state.ts"
-import { GossipEncryptionKeysByPeer } from "../../../../cluster/peer-keys.ts"
-import { GossipTcpConnectionManager } from "../../../../cluster/streams.ts"
+import { inboundStreamLimits } from "../../../../cluster/stream-eviction.ts"
+import { KnownMemberAddresses } from "../../../../cluster/known-ring.ts"
+import type { SwimState } from "../../../../cluster/swim/state.ts"
+import { PeerEncryptionKeys } from "../../../../cluster/peer-keys.ts"
+import { GossipStreams } from "../../../../cluster/streams.ts"
 import type { GossipTcpMessage } from "../../../../protocols/memberlist/message.ts"
 import { encodeStream } from "../../../support/memberlist/stream.ts"
 import type { TcpHandlers } from "../../../../supervision/environment.ts"
@@ -18,14 +18,14 @@ const member = "10.0.0.2"
 function server({ nodes, encrypted }: { nodes: number; encrypted: boolean }) {
   const requests: { exchange: string; message: GossipTcpMessage }[] = []
   const errors: Record<string, number> = {}
-  const ring = new KnownGossipMemberAddresses()
+  const ring = new KnownMemberAddresses()
   ring.update(machineWith(nodes), true)
-  const streams = new GossipTcpConnectionManager({
+  const streams = new GossipStreams({
     network: { openUdp: never, listenTcp: never, connectTcp: never },
     security: { keys: encrypted ? [key] : [], label },
     shouldCompress: false,
     sourceAddress: undefined,
-    peerKeys: new GossipEncryptionKeysByPeer([]),
+    peerKeys: new PeerEncryptionKeys([]),
     createEncryption: () => undefined,
     inboundTimeoutMs: 10_000,
     ring,
@@ -61,7 +61,7 @@ function server({ nodes, encrypted }: { nodes: number; encrypted: boolean }) {
   return { streams, requests, faults: errors, connect }
 }
 /** Builds a state that expects `count` members, one of them at a known address. */
-function machineWith(count: number): GossipProtocolState {
+function machineWith(count: number): SwimState {
   const others = Array.from({ length: count - 1 }, (_, i) => ({ address: `10.9.${i >> 8}.${i & 255}`, port: 7946 }))
   return new Harness().put({ kind: "peers", peers: [{ address: member, port: 7946 }, ...others] }).state
 }
@@ -103,7 +103,7 @@ test("incomplete encrypted frames share one budget and do not block members", (t
     return client
   })
   const open = clients.filter((client) => client.isOpen())
-  t.true(open.length * frameBytes <= inboundGossipStreamLimits.bytes, `${open.length} are open`)
+  t.true(open.length * frameBytes <= inboundStreamLimits.bytes, `${open.length} are open`)
   t.true((errors["streams-too-large"] ?? 0) >= 16)
   early.write(encoded(true).subarray(20))
   t.is(requests.length, 1)
@@ -121,10 +121,10 @@ test("the frame limit follows the size of the ring", (t) => {
 test("idle connections do not block new ones", (t) => {
   const { connect, requests, faults: errors } = server({ nodes: 3, encrypted: false })
   const idle = Array.from({ length: 1000 }, (_, i) => connect(`10.1.${i >> 8}.${i & 255}`))
-  t.is(idle.filter((client) => client.isOpen()).length, inboundGossipStreamLimits.streams)
+  t.is(idle.filter((client) => client.isOpen()).length, inboundStreamLimits.streams)
   connect("10.2.0.1").write(encoded(false))
   t.is(requests.length, 1)
-  t.is(errors["too-many-streams"], 1000 + 1 - inboundGossipStreamLimits.streams)
+  t.is(errors["too-many-streams"], 1000 + 1 - inboundStreamLimits.streams)
 })
 
 test("streams are limited per address, and its oldest is closed first", (t) => {
@@ -133,10 +133,10 @@ test("streams are limited per address, and its oldest is closed first", (t) => {
   const greedy = Array.from({ length: 100 }, () => connect("10.1.0.1"))
   t.deepEqual(
     greedy.map((client) => client.isOpen()),
-    greedy.map((_, i) => i >= 100 - inboundGossipStreamLimits.streamsPerAddress),
+    greedy.map((_, i) => i >= 100 - inboundStreamLimits.streamsPerAddress),
   )
   t.true(other.isOpen())
-  t.is(errors["streams-of-one-address"], 100 - inboundGossipStreamLimits.streamsPerAddress)
+  t.is(errors["streams-of-one-address"], 100 - inboundStreamLimits.streamsPerAddress)
 })
 
 test("unread responses count against the budget", (t) => {

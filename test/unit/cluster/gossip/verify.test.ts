@@ -1,17 +1,12 @@
 // Tests node meta and member verification with the real actor on simulated machines.
 import test from "ava"
 import { gossipActor } from "../../../../cluster/gossip.ts"
-import type {
-  GossipCommand,
-  GossipMember,
-  GossipMemberList,
-  GossipMemberPingResult,
-} from "../../../../cluster/messages.ts"
-import { decodeGossipNodeMeta, encodeGossipNodeMeta } from "../../../../cluster/node-meta.ts"
+import type { GossipCommand, Member, Members, VerifyResult } from "../../../../cluster/messages.ts"
+import { decodeNodeMeta, encodeNodeMeta } from "../../../../cluster/node-meta.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import type { Actor, Log } from "../../../../supervision/actor.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
-import { createSimulator } from "../../../../supervision/simulator/environment.ts"
+import { simulate } from "../../../../supervision/simulator/environment.ts"
 import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
 import { ip } from "../../../support/announcer/objects.ts"
 import { Harness } from "./harness.ts"
@@ -21,28 +16,28 @@ const mac = "02:00:00:00:00:0a"
 
 test("node meta round-trips, and foreign data in Meta is tolerated", (t) => {
   for (const macs of [[], [mac], [mac, "ff:ff:ff:ff:ff:fe"]])
-    t.deepEqual(decodeGossipNodeMeta(encodeGossipNodeMeta({ version: 1, macs })), { version: 1, macs })
-  t.true(encodeGossipNodeMeta({ version: 1, macs: Array<string>(200).fill(mac) }).length <= 512)
-  t.deepEqual(decodeGossipNodeMeta(Uint8Array.of(0x54, 0x72, 2)), { version: 2, macs: [] })
+    t.deepEqual(decodeNodeMeta(encodeNodeMeta({ version: 1, macs })), { version: 1, macs })
+  t.true(encodeNodeMeta({ version: 1, macs: Array<string>(200).fill(mac) }).length <= 512)
+  t.deepEqual(decodeNodeMeta(Uint8Array.of(0x54, 0x72, 2)), { version: 2, macs: [] })
   for (const other of [undefined, [], [0x54], [0x54, 0x72], [0x54, 0x72, 0], [0x54, 0x72, 1, 2, 3], [1, 2, 3]])
-    t.is(decodeGossipNodeMeta(other && Uint8Array.from(other)), undefined, String(other))
+    t.is(decodeNodeMeta(other && Uint8Array.from(other)), undefined, String(other))
 })
 
 interface Machine {
-  members: readonly GossipMember[]
-  readonly verified: GossipMemberPingResult[]
+  members: readonly Member[]
+  readonly verified: VerifyResult[]
   send(command: GossipCommand): void
   verify(name: string, timeoutMs: number, at?: Ip): void
 }
 
 function ring(seed: number, names: readonly string[]) {
-  const sim = createSimulator(seed)
+  const sim = simulate(seed)
   const addresses = names.map((_, i) => `10.0.0.${i + 1}`)
   const machines = new Map<string, Machine>()
   for (const [i, name] of names.entries()) {
     const address = addresses[i] ?? ""
     const system = startActorSystem({ name, environment: sim.environment(name, { addresses: [address] }), log: quiet })
-    const verified: GossipMemberPingResult[] = []
+    const verified: VerifyResult[] = []
     const machine: Machine = {
       members: [],
       verified,
@@ -52,16 +47,12 @@ function ring(seed: number, names: readonly string[]) {
           kind: "verify",
           name: other,
           timeoutMs,
-          replyTo: createActorRef<GossipMemberPingResult>("/owner"),
+          replyTo: createActorRef<VerifyResult>("/owner"),
           ...(at && { at: { address: at, port: 7946 } }),
         }),
     }
     machines.set(name, machine)
-    const owner: Actor<
-      null,
-      null,
-      GossipMemberList | GossipMemberPingResult | { kind: "started"; gossip: ActorRef<GossipCommand> }
-    > = {
+    const owner: Actor<null, null, Members | VerifyResult | { kind: "started"; gossip: ActorRef<GossipCommand> }> = {
       kind: "owner",
       start(_, context) {
         context.spawn({

@@ -1,12 +1,12 @@
 import test from "ava"
-import { SpeakerLivenessMonitor } from "../../../../cluster/liveness/segment.ts"
-import type { SpeakerLivenessMonitorConfig, RemoteSpeakerGossipMember } from "../../../../cluster/liveness/state.ts"
+import { SegmentLiveness } from "../../../../cluster/liveness/segment.ts"
+import type { SegmentConfig, SegmentMember } from "../../../../cluster/liveness/state.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { RecordingHost } from "../../../support/liveness/recording-host.ts"
 
 const address = ip("192.0.2.200")
 const mac = "02:00:00:00:00:ee"
-const member: RemoteSpeakerGossipMember = {
+const member: SegmentMember = {
   name: "other",
   address: ip("10.0.0.2"),
   port: 7946,
@@ -14,9 +14,9 @@ const member: RemoteSpeakerGossipMember = {
   state: "dead",
 }
 
-function start(change: Partial<SpeakerLivenessMonitorConfig>, ahead: readonly string[] = []) {
+function start(change: Partial<SegmentConfig>, ahead: readonly string[] = []) {
   const host = new RecordingHost()
-  const segment = new SpeakerLivenessMonitor(host, { session: 1, clockOffsetMs: 0 })
+  const segment = new SegmentLiveness(host, { session: 1, clockOffsetMs: 0 })
   const addresses = [{ ip: address, role: "own", ahead } as const]
   segment.update({
     self: "self",

@@ -1,13 +1,10 @@
 import test from "ava"
-import {
-  type MissedHeartbeatEvidence,
-  diagnoseNodeFailureFromHeartbeats,
-} from "../../../../cluster/liveness/silence.ts"
+import { type SilenceEvidence, classifySilence } from "../../../../cluster/liveness/silence.ts"
 
-const gone: MissedHeartbeatEvidence = { missedPings: 6, silentMs: 90, timeoutMs: 15, port: "no-answer", wasSeen: true }
+const gone: SilenceEvidence = { missedPings: 6, silentMs: 90, timeoutMs: 15, port: "no-answer", wasSeen: true }
 
 /** Each case lists the weakest evidence that suffices. */
-const cases: readonly (readonly [string, Partial<MissedHeartbeatEvidence>, string])[] = [
+const cases: readonly (readonly [string, Partial<SilenceEvidence>, string])[] = [
   ["a silent kernel", {}, "node-gone"],
   ["a silent kernel behind a slow link", { timeoutMs: 600, silentMs: 1700 }, "node-gone"],
   ["a port that accepts", { port: "accepts", silentMs: 400 }, "heartbeat-timeout"],
@@ -18,12 +15,12 @@ const cases: readonly (readonly [string, Partial<MissedHeartbeatEvidence>, strin
 for (const [title, change, cause] of cases)
   test(`${title} needs six missed pings and the full wait`, (t) => {
     const evidence = { ...gone, ...change }
-    t.is<unknown, string>(diagnoseNodeFailureFromHeartbeats(evidence), cause)
-    t.is(diagnoseNodeFailureFromHeartbeats({ ...evidence, silentMs: evidence.silentMs - 1 }), undefined)
-    t.is(diagnoseNodeFailureFromHeartbeats({ ...evidence, missedPings: 5 }), undefined)
+    t.is<unknown, string>(classifySilence(evidence), cause)
+    t.is(classifySilence({ ...evidence, silentMs: evidence.silentMs - 1 }), undefined)
+    t.is(classifySilence({ ...evidence, missedPings: 5 }), undefined)
   })
 
 test("a refused connection needs four missed pings and no wait", (t) => {
-  t.is(diagnoseNodeFailureFromHeartbeats({ ...gone, port: "refused", silentMs: 0, missedPings: 4 }), "process-dead")
-  t.is(diagnoseNodeFailureFromHeartbeats({ ...gone, port: "refused", missedPings: 3 }), undefined)
+  t.is(classifySilence({ ...gone, port: "refused", silentMs: 0, missedPings: 4 }), "process-dead")
+  t.is(classifySilence({ ...gone, port: "refused", missedPings: 3 }), undefined)
 })

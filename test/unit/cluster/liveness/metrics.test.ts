@@ -1,6 +1,6 @@
 import test from "ava"
 import type { SpeakerMetrics } from "../../../../actors/announcer/messages.ts"
-import { collectPrometheusMetrics } from "../../../../daemon/metrics/metrics.ts"
+import { scrape } from "../../../../daemon/metrics/metrics.ts"
 import { exportSpeakerMetrics } from "../../../../daemon/metrics/speaker.ts"
 
 const counts = {
@@ -15,7 +15,7 @@ const counts = {
 const metrics: SpeakerMetrics = {
   node: "alpha",
   announced: [],
-  handOvers: { confirmed: 8, timeout: 9 },
+  handovers: { confirmed: 8, timeout: 9 },
   layer2: { requestsReceived: {}, responsesSent: {}, gratuitousSent: {} },
   sessions: [],
   bfd: [],
@@ -24,12 +24,12 @@ const metrics: SpeakerMetrics = {
   isConfigurationLoaded: true,
   isConfigurationStale: false,
 }
-const handOvers = [
+const handovers = [
   'troupe_layer2_handovers_total{outcome="confirmed"} 8',
   'troupe_layer2_handovers_total{outcome="timeout"} 9',
 ]
 const lines = async (of: SpeakerMetrics): Promise<string[]> => {
-  const text = await collectPrometheusMetrics((to) => exportSpeakerMetrics(to, of))
+  const text = await scrape((to) => exportSpeakerMetrics(to, of))
   return text.split("\n").filter((line) => line.startsWith("troupe_layer2_"))
 }
 
@@ -37,7 +37,7 @@ test("liveness events are counted, and take-overs by reason", async (t) => {
   const takeovers = { "process-dead": 2, "node-gone": 1 }
   const wire = { counts: { ...counts, takeovers }, taken: ["192.0.2.10"], yielded: [] }
   t.deepEqual(await lines({ ...metrics, layer2: { ...metrics.layer2, liveness: wire } }), [
-    ...handOvers,
+    ...handovers,
     'troupe_layer2_takeovers_total{reason="process-dead"} 2',
     'troupe_layer2_takeovers_total{reason="node-gone"} 1',
     "troupe_layer2_yields_total 1",
@@ -53,12 +53,12 @@ test("liveness events are counted, and take-overs by reason", async (t) => {
 })
 
 test("without liveness, only hand-overs are counted", async (t) => {
-  t.deepEqual(await lines(metrics), handOvers)
+  t.deepEqual(await lines(metrics), handovers)
 })
 
 test("the metrics show whether and why this node is drained", async (t) => {
   const draining = async (fault?: SpeakerMetrics["ineligibleReason"]) => {
-    const text = await collectPrometheusMetrics((to) =>
+    const text = await scrape((to) =>
       exportSpeakerMetrics(to, fault === undefined ? metrics : { ...metrics, ineligibleReason: fault }),
     )
     return text.split("\n").filter((line) => line.startsWith("troupe_draining{") && line.endsWith(" 1"))

@@ -1,11 +1,8 @@
 // Tests whole speakers with a witness. In a layer 2 partition both sides announce and the split brain is detected. Nothing
 // else depends on the witness.
 import test from "ava"
-import {
-  selectIpsToWithdrawForSplitBrain,
-  type ReactionToSplitBrain,
-} from "../../../../actors/announcer/yield-to-witness.ts"
-import type { SplitBrainAddressConflict } from "../../../../cluster/witness/messages.ts"
+import { selectAddressesToYield, type SplitBrainAction } from "../../../../actors/announcer/yield-to-witness.ts"
+import type { WitnessConflict } from "../../../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { type Cluster, cluster, web } from "../../../support/liveness/cluster.ts"
 import { member, put, speaker } from "../../../support/speaker/harness.ts"
@@ -14,7 +11,7 @@ import { MemoryWitness } from "../../../support/witness/memory-store.ts"
 const seeds = [1, 2, 3]
 
 async function bySeed(
-  onSplit: ReactionToSplitBrain,
+  onSplit: SplitBrainAction,
   body: (it: Cluster, memory: MemoryWitness, seed: number) => Promise<void>,
 ) {
   for (const seed of seeds) {
@@ -183,7 +180,7 @@ test("settle: the older claim yields while gossip reaches the other node, and bo
   t.deepEqual(memory.holders(web), ["bravo", "charlie"], "a restarted witness actor gets the state again")
 })
 
-const conflict = (over: Partial<SplitBrainAddressConflict> = {}): SplitBrainAddressConflict => ({
+const conflict = (over: Partial<WitnessConflict> = {}): WitnessConflict => ({
   ip: web,
   node: "bravo",
   macs: [],
@@ -191,13 +188,7 @@ const conflict = (over: Partial<SplitBrainAddressConflict> = {}): SplitBrainAddr
   ownEpoch: 1,
   ...over,
 })
-const rows: readonly (readonly [
-  string,
-  SplitBrainAddressConflict,
-  ReactionToSplitBrain,
-  number | undefined,
-  boolean,
-])[] = [
+const rows: readonly (readonly [string, WitnessConflict, SplitBrainAction, number | undefined, boolean])[] = [
   ["report: never", conflict(), "report", 99_000, false],
   ["settle: the newer one has been reached by gossip all the while", conflict(), "settle", 20_000, true],
   ["settle: gossip might only not know yet", conflict(), "settle", 19_999, false],
@@ -210,16 +201,16 @@ const rows: readonly (readonly [
 for (const [name, input, onSplit, aliveMs, left] of rows) {
   test(`yielded addresses: ${name}`, (t) => {
     const about = { self: "charlie", onSplit, getAliveMs: () => aliveMs }
-    t.deepEqual([...selectIpsToWithdrawForSplitBrain(new Set(), [input], about)], left ? [web] : [])
+    t.deepEqual([...selectAddressesToYield(new Set(), [input], about)], left ? [web] : [])
   })
 }
 
 test("an address stays yielded while the other node's claim is valid", (t) => {
   const about = { self: "charlie", onSplit: "settle", getAliveMs: () => 0 } as const
   const { ownEpoch: _, ...watched } = conflict()
-  t.deepEqual([...selectIpsToWithdrawForSplitBrain(new Set([web]), [watched], about)], [web])
-  t.deepEqual([...selectIpsToWithdrawForSplitBrain(new Set(), [watched], about)], [])
-  t.deepEqual([...selectIpsToWithdrawForSplitBrain(new Set([web]), [], about)], [])
+  t.deepEqual([...selectAddressesToYield(new Set([web]), [watched], about)], [web])
+  t.deepEqual([...selectAddressesToYield(new Set(), [watched], about)], [])
+  t.deepEqual([...selectAddressesToYield(new Set([web]), [], about)], [])
   const cut = { ...about, getAliveMs: () => undefined }
-  t.deepEqual([...selectIpsToWithdrawForSplitBrain(new Set([web]), [watched], cut)], [], "nor when it is cut off since")
+  t.deepEqual([...selectAddressesToYield(new Set([web]), [watched], cut)], [], "nor when it is cut off since")
 })

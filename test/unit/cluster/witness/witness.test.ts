@@ -1,21 +1,17 @@
 // Tests the witness actor on virtual time: its claims, its conflicts, and that nothing blocks on it.
 import test from "ava"
-import { findOtherNodeAnnouncingSameIp } from "../../../../cluster/witness/claims.ts"
-import type {
-  AnnouncingNodeRecordInRedis,
-  SplitBrainDetectorCommand,
-  SplitBrainDetectorStatusReport,
-} from "../../../../cluster/witness/messages.ts"
-import { type SplitBrainDetectorMessage, splitBrainDetectorActor } from "../../../../cluster/witness/witness.ts"
+import { findConflictingClaim } from "../../../../cluster/witness/claims.ts"
+import type { WitnessClaim, WitnessCommand, WitnessReport } from "../../../../cluster/witness/messages.ts"
+import { type WitnessMessage, witnessActor } from "../../../../cluster/witness/witness.ts"
 import type { Actor, Log } from "../../../../supervision/actor.ts"
-import { createSimulator } from "../../../../supervision/simulator/environment.ts"
+import { simulate } from "../../../../supervision/simulator/environment.ts"
 import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
 import { MemoryWitness } from "../../../support/witness/memory-store.ts"
 
 const web = "192.0.2.10"
 
 async function witnesses(...names: readonly string[]) {
-  const sim = createSimulator(1)
+  const sim = simulate(1)
   const memory = new MemoryWitness(() => sim.nowMs())
   const lines: string[] = []
   const nodes = new Map(
@@ -23,13 +19,13 @@ async function witnesses(...names: readonly string[]) {
       const record = (message: string) => void lines.push(`${name}: ${message}`)
       const log: Log = { debug() {}, info: record, warn: record, error: record }
       const system = startActorSystem({ name, environment: sim.environment(name), log })
-      const reports: SplitBrainDetectorStatusReport[] = []
-      const owner: Actor<null, null, SplitBrainDetectorStatusReport | { readonly kind: "started" }> = {
+      const reports: WitnessReport[] = []
+      const owner: Actor<null, null, WitnessReport | { readonly kind: "started" }> = {
         kind: "owner",
         start(_, context) {
           context.spawn({
             id: "witness",
-            actor: splitBrainDetectorActor,
+            actor: witnessActor,
             config: { nodeName: name, store: memory.store() },
             started: () => ({ kind: "started" }),
           })
@@ -38,7 +34,7 @@ async function witnesses(...names: readonly string[]) {
         receive(state, message, context) {
           if (message.kind === "witness-report") reports.push(message)
           else
-            context.send(createActorRef<SplitBrainDetectorCommand>("/owner/witness"), {
+            context.send(createActorRef<WitnessCommand>("/owner/witness"), {
               kind: "subscribe",
               subscriber: context.self,
             })
@@ -46,8 +42,7 @@ async function witnesses(...names: readonly string[]) {
         },
       }
       system.spawn({ id: "owner", actor: owner, config: null })
-      const send = (message: SplitBrainDetectorMessage) =>
-        system.send(createActorRef<SplitBrainDetectorMessage>("/owner/witness"), message)
+      const send = (message: WitnessMessage) => system.send(createActorRef<WitnessMessage>("/owner/witness"), message)
       return [
         name,
         {
@@ -196,7 +191,7 @@ test("addresses beyond the claim limit are not claimed", async (t) => {
   t.like(node("alpha").last(), { up: true, claims: 4096, unclaimed: 904 })
 })
 
-const claim = (over: Partial<AnnouncingNodeRecordInRedis>): AnnouncingNodeRecordInRedis => ({
+const claim = (over: Partial<WitnessClaim>): WitnessClaim => ({
   node: "alpha",
   macs: [],
   epoch: 1,
@@ -206,7 +201,7 @@ const claim = (over: Partial<AnnouncingNodeRecordInRedis>): AnnouncingNodeRecord
 })
 test("a conflict needs both claims renewed for three seconds of overlap, and names the highest epoch", (t) => {
   const own = claim({})
-  const rows: readonly (readonly [Partial<AnnouncingNodeRecordInRedis>, boolean])[] = [
+  const rows: readonly (readonly [Partial<WitnessClaim>, boolean])[] = [
     [{ sinceMs: 7000 }, true],
     [{ sinceMs: 7001 }, false],
     [{ sinceMs: -90_000, renewedMs: 2999 }, false],
@@ -214,14 +209,10 @@ test("a conflict needs both claims renewed for three seconds of overlap, and nam
   ]
   for (const [over, split] of rows) {
     const other = claim({ node: "bravo", ...over })
-    t.is(findOtherNodeAnnouncingSameIp({ own, others: [other] }) !== undefined, split, JSON.stringify(over))
+    t.is(findConflictingClaim({ own, others: [other] }) !== undefined, split, JSON.stringify(over))
   }
   const [older, newer] = [claim({ node: "bravo", epoch: 2 }), claim({ node: "charlie", epoch: 3 })]
-  t.is(findOtherNodeAnnouncingSameIp({ own, others: [older, newer] }), newer)
-  t.is(findOtherNodeAnnouncingSameIp({ own, others: [] }), undefined)
-  t.is(
-    findOtherNodeAnnouncingSameIp({ others: [claim({ sinceMs: 9999 })] })?.node,
-    "alpha",
-    "an observer sees it at once",
-  )
+  t.is(findConflictingClaim({ own, others: [older, newer] }), newer)
+  t.is(findConflictingClaim({ own, others: [] }), undefined)
+  t.is(findConflictingClaim({ others: [claim({ sinceMs: 9999 })] })?.node, "alpha", "an observer sees it at once")
 })

@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import { validateTypesAgainstSchema, validateValueAgainstSchema } from "../../../../config/resources/check.ts"
+import { validateTypes, validateSchema } from "../../../../config/resources/check.ts"
 import {
   enumSchema,
   booleanSchema,
@@ -8,20 +8,20 @@ import {
   stringMapSchema,
   arraySchema,
   objectSchema,
-  type TypedOpenApiSchema,
+  type TypedSchema,
   stringSchema,
 } from "../../../../config/resources/schema.ts"
-import { specSchemasByKind } from "../../../../config/resources/specs.ts"
+import { specSchemas } from "../../../../config/resources/specs.ts"
 
-const against = (schema: TypedOpenApiSchema, value: unknown): readonly string[] => {
-  const read = validateValueAgainstSchema(schema, value, "spec")
+const against = (schema: TypedSchema, value: unknown): readonly string[] => {
+  const read = validateSchema(schema, value, "spec")
   return read.ok ? [] : read.error.map(({ message }) => message)
 }
 
 test("a valid pool is returned unchanged, and an invalid one gives each field and rule", (t) => {
-  const { IPAddressPool: pool } = specSchemasByKind
+  const { IPAddressPool: pool } = specSchemas
   const good = { addresses: ["192.168.1.0/24"], serviceAllocation: { priority: -1 } }
-  t.deepEqual(validateValueAgainstSchema(pool, good, "spec"), { ok: true, value: good })
+  t.deepEqual(validateSchema(pool, good, "spec"), { ok: true, value: good })
   t.deepEqual(against(pool, { addresses: ["192.168.1.0/24", 4], autoAssign: "yes" }), [
     "spec.addresses[1] must be a string",
     "spec.autoAssign must be true or false",
@@ -32,9 +32,9 @@ test("a valid pool is returned unchanged, and an invalid one gives each field an
 })
 
 test("null is absent", (t) => {
-  const { BGPPeer: peer } = specSchemasByKind
+  const { BGPPeer: peer } = specSchemas
   const selector = { matchLabels: { a: null, b: "c" }, matchExpressions: null }
-  t.deepEqual(validateValueAgainstSchema(peer, { myASN: 64512, peerPort: null, nodeSelectors: [selector] }, "spec"), {
+  t.deepEqual(validateSchema(peer, { myASN: 64512, peerPort: null, nodeSelectors: [selector] }, "spec"), {
     ok: true,
     value: { myASN: 64512, nodeSelectors: [{ matchLabels: { b: "c" } }] },
   })
@@ -42,7 +42,7 @@ test("null is absent", (t) => {
 })
 
 test("a BigInt becomes a number", (t) => {
-  t.deepEqual(validateValueAgainstSchema(integerSchema(), 10n ** 17n, "spec"), { ok: true, value: 10 ** 17 })
+  t.deepEqual(validateSchema(integerSchema(), 10n ** 17n, "spec"), { ok: true, value: 10 ** 17 })
 })
 
 for (const [schema, value, rule] of [
@@ -51,10 +51,10 @@ for (const [schema, value, rule] of [
   [integerSchema(), 1.5, "must be a whole number"],
   [arraySchema(stringSchema()), "a", "must be a list"],
   [stringMapSchema(), [], "must be an object"],
-] as const satisfies readonly (readonly [TypedOpenApiSchema, unknown, string])[])
+] as const satisfies readonly (readonly [TypedSchema, unknown, string])[])
   test(`a wrong type: ${rule}`, (t) => {
     t.deepEqual(against(schema, value), [`spec ${rule}`])
-    t.false(validateTypesAgainstSchema<unknown>(schema, value, "spec").ok)
+    t.false(validateTypes<unknown>(schema, value, "spec").ok)
   })
 
 for (const [schema, good, bad, rule] of [
@@ -68,11 +68,11 @@ for (const [schema, good, bad, rule] of [
   [enumSchema({ enum: ["internal", "external"] }), "internal", "any", "must be internal or external"],
   [arraySchema(stringSchema(), { minItems: 1 }), ["a"], [], "must have at least 1 items"],
   [arraySchema(stringSchema(), { maxItems: 1 }), ["a"], ["a", "b"], "must have at most 1 items"],
-] as const satisfies readonly (readonly [TypedOpenApiSchema, unknown, unknown, string])[])
+] as const satisfies readonly (readonly [TypedSchema, unknown, unknown, string])[])
   test(`an exceeded limit: ${rule}`, (t) => {
     t.deepEqual(against(schema, good), [])
     t.deepEqual(against(schema, bad), [`spec ${rule}`])
-    t.true(validateTypesAgainstSchema<unknown>(schema, bad, "spec").ok)
+    t.true(validateTypes<unknown>(schema, bad, "spec").ok)
   })
 
 test("validation never throws, and is idempotent", (t) => {
@@ -82,14 +82,10 @@ test("validation never throws, and is idempotent", (t) => {
     ["a"],
   )
   fc.assert(
-    fc.property(
-      fc.anything(),
-      fc.constantFrom<TypedOpenApiSchema>(field, ...Object.values(specSchemasByKind)),
-      (value, schema) => {
-        const read = validateValueAgainstSchema(schema, value, "spec")
-        if (read.ok) t.deepEqual(validateValueAgainstSchema(schema, read.value, "spec"), read)
-      },
-    ),
+    fc.property(fc.anything(), fc.constantFrom<TypedSchema>(field, ...Object.values(specSchemas)), (value, schema) => {
+      const read = validateSchema(schema, value, "spec")
+      if (read.ok) t.deepEqual(validateSchema(schema, read.value, "spec"), read)
+    }),
   )
   t.pass()
 })

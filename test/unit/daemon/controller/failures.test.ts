@@ -4,19 +4,19 @@ import path from "node:path"
 import test, { type ExecutionContext } from "ava"
 import type { AllocatorMessage, AllocatorMetrics } from "../../../../actors/allocator/messages.ts"
 import { controllerActor } from "../../../../actors/controller.ts"
-import { createInstrumentedKubernetesClient } from "../../../../kubernetes/client/cluster-api.ts"
-import { loadApiServerClient } from "../../../../kubernetes/client/load.ts"
-import { systemClock, type ApiClientClock } from "../../../../kubernetes/client/time.ts"
-import { startEmbeddedApiServer } from "../../../../api-server/index.ts"
-import { customResourceDefinitions } from "../../../../kubernetes/resources/definitions.ts"
-import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
+import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { loadApiClient } from "../../../../kubernetes/client/connection/load.ts"
+import { systemClock, type ApiClientClock } from "../../../../kubernetes/client/connection/time.ts"
+import { startEmbeddedApi } from "../../../../api-server/index.ts"
+import { crds } from "../../../../kubernetes/resources/definitions.ts"
+import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
 import { recordingLog, until } from "../../../support/supervision/harness.ts"
 import { addresses, duplicates, namespace, pool, service } from "../../../support/controller/processes.ts"
 
 /** Runs the controller's tree with the real client and the embedded API server, all in this process. */
 async function start(t: ExecutionContext, time: ApiClientClock = systemClock) {
-  const server = await startEmbeddedApiServer({ listen: [{}], definitions: customResourceDefinitions })
+  const server = await startEmbeddedApi({ listen: [{}], definitions: crds })
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
   server.objects.put(pool("p", "10.0.0.0/24"))
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-failures-"))
@@ -30,11 +30,11 @@ async function start(t: ExecutionContext, time: ApiClientClock = systemClock) {
       "current-context": "x",
     }),
   )
-  const cluster = await loadApiServerClient({ kubeconfig, time })
+  const cluster = await loadApiClient({ kubeconfig, time })
   if (!cluster.ok) throw new Error(cluster.error)
   const log = recordingLog()
-  const api = createInstrumentedKubernetesClient(cluster.value, { namespace, log, time })
-  const system = startActorSystem({ name: "test", environment: createRealActorEnvironment(), log })
+  const api = createClusterApi(cluster.value, { namespace, log, time })
+  const system = startActorSystem({ name: "test", environment: createRealEnvironment(), log })
   system.spawn({ id: "controller", actor: controllerActor, config: { api, namespace } })
   // Every address that each Service has had, by uid. An unchanged address appears once.
   const had = new Map<string, string[]>()

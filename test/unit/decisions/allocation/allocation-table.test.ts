@@ -1,14 +1,14 @@
 import test from "ava"
 import fc from "fast-check"
-import { IpAllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
-import { checkServiceMayUsePool } from "../../../../decisions/allocation/compatibility.ts"
+import { AllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
+import { checkPoolAccess } from "../../../../decisions/allocation/compatibility.ts"
 import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
 import { prefersDualStack, hasSameAddresses } from "../../../../decisions/allocation/families.ts"
 import { FreeAddressIndex } from "../../../../decisions/allocation/free-space.ts"
 import {
   parseRequestedAddresses,
   getRequestedPool,
-  getAddressSharingConstraints,
+  getSharingConstraints,
 } from "../../../../decisions/allocation/request.ts"
 import type { ParsedService } from "../../../../config/objects.ts"
 import { parseIp } from "../../../../protocols/ip.ts"
@@ -33,7 +33,7 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
 
 test("for any changes, the table matches the reference, valid addresses are kept, and one reconcile converges", (t) => {
   const run = (first: Parameters<typeof poolsOf>[0], sequence: readonly Step[]) => {
-    const table = new IpAllocationTable(poolsOf(first))
+    const table = new AllocationTable(poolsOf(first))
     const naive = new ReferenceTable(poolsOf(first))
     const services = new Map<string, ParsedService>()
     const reconcile = (facts: ParsedService) => {
@@ -72,7 +72,7 @@ test("for any changes, the table matches the reference, valid addresses are kept
       t.is(counted, BigInt(new Set(naive.entries.flatMap(({ addresses }) => addresses)).size))
     }
   }
-  const assertNoDuplicates = (table: IpAllocationTable) => {
+  const assertNoDuplicates = (table: AllocationTable) => {
     const held = serviceKeys.flatMap((key) => table.getAssignment(key) ?? [])
     for (const a of held)
       for (const b of held) {
@@ -91,7 +91,7 @@ const arbitraryStatus = fc.constantFrom(...statuses).map((text) => holding(...te
 
 test("for any status, one reconcile converges and a restart changes nothing", (t) => {
   const run = (specs: Parameters<typeof poolsOf>[0], others: readonly ParsedService[], one: ParsedService) => {
-    const table = new IpAllocationTable(poolsOf(specs))
+    const table = new AllocationTable(poolsOf(specs))
     for (const other of others) if (other.key !== one.key) decideAllocation(other, table)
     const first = decideAllocation(one, table).decision
     const written = asWritten(one, first)
@@ -104,8 +104,8 @@ test("for any status, one reconcile converges and a restart changes nothing", (t
     }
   }
   /** Returns a table in which all other Services are adopted. */
-  const restarted = (table: IpAllocationTable, except: string) => {
-    const next = new IpAllocationTable(table.pools)
+  const restarted = (table: AllocationTable, except: string) => {
+    const next = new AllocationTable(table.pools)
     for (const key of serviceKeys) {
       const held = key === except ? undefined : table.getAssignment(key)
       if (held !== undefined) next.adopt(held)
@@ -129,8 +129,8 @@ function keepable(facts: ParsedService, naive: ReferenceTable): boolean {
     addresses.length > 0 &&
     facts.type === "LoadBalancer" &&
     owner !== undefined &&
-    checkServiceMayUsePool(owner, facts) === undefined &&
-    addresses.every((ip) => naive.may(getAddressSharingConstraints(facts), ip)) &&
+    checkPoolAccess(owner, facts) === undefined &&
+    addresses.every((ip) => naive.may(getSharingConstraints(facts), ip)) &&
     (addresses.length === wanted || (wanted === 2 && prefersDualStack(facts))) &&
     (wanted === 2 || addresses[0]?.includes(":") === facts.clusterIPs[0]?.includes(":")) &&
     ["", owner.name].includes(getRequestedPool(facts)) &&

@@ -1,13 +1,13 @@
 import test from "ava"
 import fc from "fast-check"
-import { IpAllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
+import { AllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
 import {
-  addressAssignedConditionType,
-  needsAddressAssignedConditionUpdate,
-  findPoolSelectionReason,
+  addressConditionType,
+  needsConditionWrite,
+  findAssignmentRule,
 } from "../../../../decisions/allocation/condition.ts"
 import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
-import type { AddressAssignmentMethod } from "../../../../decisions/allocation/reasons.ts"
+import type { AssignmentMethod } from "../../../../decisions/allocation/reasons.ts"
 import type { ParsedService } from "../../../../config/objects.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { type PoolSpecs, poolsOf } from "../../../support/pools.ts"
@@ -121,14 +121,14 @@ const cases: Readonly<Record<string, Case>> = {
 
 for (const [name, { pools = both, before = [], facts, reported }] of Object.entries(cases))
   test(name, (t) => {
-    const table = new IpAllocationTable(poolsOf(pools))
+    const table = new AllocationTable(poolsOf(pools))
     for (const other of before) decideAllocation(other, table)
     const web = service("ns/web", facts)
     const { condition, ingress, pool } = decideAllocation(web, table).decision
     t.is(condition && `${condition.status} ${condition.reason}: ${condition.message}`, reported)
 
     // Further reconciles leave the written condition unchanged.
-    const written = condition && { conditions: { [addressAssignedConditionType]: condition } }
+    const written = condition && { conditions: { [addressConditionType]: condition } }
     const annotations = { ...web.annotations, ...(pool && { "metallb.io/ip-allocated-from-pool": pool }) }
     const again = decideAllocation({ ...web, ...holding(...ingress), annotations, ...written }, table).decision
     t.deepEqual(again.condition, condition)
@@ -136,7 +136,7 @@ for (const [name, { pools = both, before = [], facts, reported }] of Object.entr
   })
 
 test("the condition names the rule that chose the pool", (t) => {
-  const rules: Partial<Record<AddressAssignmentMethod, string>> = {
+  const rules: Partial<Record<AssignmentMethod, string>> = {
     "requested-addresses": "RequestedAddresses",
     "requested-pool": "RequestedPool",
     "pool-selects-service": "PinnedPool",
@@ -161,11 +161,11 @@ test("the condition names the rule that chose the pool", (t) => {
       ])
       const pools = poolsOf(Object.fromEntries(named) as PoolSpecs)
       const web = service("ns/web", { ...overrides, labels: labelled ? { a: "b" } : {} })
-      const { reasons, decision } = decideAllocation(web, new IpAllocationTable(pools))
+      const { reasons, decision } = decideAllocation(web, new AllocationTable(pools))
       const assigned = reasons.find((reason) => reason.kind === "assigned")
       if (assigned === undefined) return decision.condition?.status === "False"
       const pool = pools.get(assigned.pool)
-      return pool !== undefined && findPoolSelectionReason(web, pool) === rules[assigned.method]
+      return pool !== undefined && findAssignmentRule(web, pool) === rules[assigned.method]
     }),
   )
   t.pass()
@@ -174,12 +174,12 @@ test("the condition names the rule that chose the pool", (t) => {
 test("a missing condition causes a write only if the Service lacks an address", (t) => {
   const condition = { status: "True", reason: "AutomaticPool", message: "m" } as const
   const bare = service("ns/web")
-  t.false(needsAddressAssignedConditionUpdate(bare, condition, false))
-  t.true(needsAddressAssignedConditionUpdate(bare, condition, true))
-  t.true(needsAddressAssignedConditionUpdate(bare, { ...condition, status: "False" }, false))
-  t.false(needsAddressAssignedConditionUpdate(bare, undefined, false))
-  const reported = service("ns/web", { conditions: { [addressAssignedConditionType]: condition } })
-  t.false(needsAddressAssignedConditionUpdate(reported, condition, true))
-  t.true(needsAddressAssignedConditionUpdate(reported, undefined, false))
-  t.true(needsAddressAssignedConditionUpdate(reported, { ...condition, message: "other" }, false))
+  t.false(needsConditionWrite(bare, condition, false))
+  t.true(needsConditionWrite(bare, condition, true))
+  t.true(needsConditionWrite(bare, { ...condition, status: "False" }, false))
+  t.false(needsConditionWrite(bare, undefined, false))
+  const reported = service("ns/web", { conditions: { [addressConditionType]: condition } })
+  t.false(needsConditionWrite(reported, condition, true))
+  t.true(needsConditionWrite(reported, undefined, false))
+  t.true(needsConditionWrite(reported, { ...condition, message: "other" }, false))
 })

@@ -1,5 +1,5 @@
 import test from "ava"
-import { IpAllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
+import { AllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
 import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
 import { describeAllocationReason } from "../../../../decisions/allocation/reasons.ts"
 import type { ParsedService } from "../../../../config/objects.ts"
@@ -331,7 +331,7 @@ for (const [
   { pools = both, before = [], facts, ingress, annotations = {}, events = [], state },
 ] of Object.entries(cases))
   test(name, (t) => {
-    const table = new IpAllocationTable(poolsOf(pools))
+    const table = new AllocationTable(poolsOf(pools))
     for (const other of before) decideAllocation(other, table)
     const web = service("ns/web", facts)
     const { decision, reasons } = decideAllocation(web, table)
@@ -353,7 +353,7 @@ for (const [
   })
 
 test("the reasons name every pool that was considered", (t) => {
-  const table = new IpAllocationTable(
+  const table = new AllocationTable(
     poolsOf({
       full: ["10.0.0.0/32"],
       manual: { addresses: ["10.0.1.0/24"], autoAssign: false },
@@ -371,7 +371,7 @@ test("the reasons name every pool that was considered", (t) => {
 
 test("deciding again changes nothing", (t) => {
   for (const [name, { pools = both, before = [], facts }] of Object.entries(cases)) {
-    const table = new IpAllocationTable(poolsOf(pools))
+    const table = new AllocationTable(poolsOf(pools))
     for (const other of before) decideAllocation(other, table)
     const web = service("ns/web", facts)
     const first = decideAllocation(web, table).decision

@@ -1,6 +1,6 @@
 import test from "ava"
-import { type AddressSharingConstraints, PoolAllocator } from "../../../../decisions/allocation/pool-allocator.ts"
-import { describeAddressAllocationError } from "../../../../decisions/allocation/reasons.ts"
+import { type SharingConstraints, PoolAllocator } from "../../../../decisions/allocation/pool-allocator.ts"
+import { describeRefusal } from "../../../../decisions/allocation/reasons.ts"
 import type { IPAddressPoolSpec } from "../../../../config/objects.ts"
 import type { IpFamily, Ip } from "../../../../protocols/ip.ts"
 import { poolsOf } from "../../../support/pools.ts"
@@ -10,20 +10,20 @@ const allocatorFor = (spec: IPAddressPoolSpec): PoolAllocator => {
   if (pool === undefined) throw new Error("no pool")
   return new PoolAllocator(pool)
 }
-const terms = (key: string, more: Partial<AddressSharingConstraints> = {}): AddressSharingConstraints => ({
+const terms = (key: string, more: Partial<SharingConstraints> = {}): SharingConstraints => ({
   key,
   ports: ["TCP/80"],
   sharing: "",
   backend: "",
   ...more,
 })
-const take = (table: PoolAllocator, c: AddressSharingConstraints, ...families: IpFamily[]): string => {
+const take = (table: PoolAllocator, c: SharingConstraints, ...families: IpFamily[]): string => {
   const answer = table.take(c, families.length > 0 ? families : ["ipv4"])
-  return answer.ok ? answer.value.join(" ") : describeAddressAllocationError(answer.error)
+  return answer.ok ? answer.value.join(" ") : describeRefusal(answer.error)
 }
-const assign = (table: PoolAllocator, c: AddressSharingConstraints, ...addresses: string[]): string => {
+const assign = (table: PoolAllocator, c: SharingConstraints, ...addresses: string[]): string => {
   const answer = table.assign(c, addresses as Ip[])
-  return answer.ok ? answer.value.join(" ") : describeAddressAllocationError(answer.error)
+  return answer.ok ? answer.value.join(" ") : describeRefusal(answer.error)
 }
 
 test("the lowest free address of the first block is used, then the next block", (t) => {

@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import { MapOptimizedForFrequentDeletes } from "../../../../decisions/allocation/tombstone-map.ts"
+import { TombstoneMap } from "../../../../decisions/allocation/tombstone-map.ts"
 
 const key = fc.oneof(fc.constantFrom("a", "b"), fc.nat({ max: 300 }).map(String))
 const step = fc.oneof(
@@ -10,7 +10,7 @@ const step = fc.oneof(
 
 test("behaves like a Map for any sequence of operations", (t) => {
   const property = fc.property(fc.array(step, { maxLength: 1_000, size: "max" }), (steps) => {
-    const sticky = new MapOptimizedForFrequentDeletes<string, string>()
+    const sticky = new TombstoneMap<string, string>()
     const map = new Map<string, string>()
     for (const { key, ...what } of steps) {
       if (what.kind === "set") {
@@ -30,7 +30,7 @@ test("behaves like a Map for any sequence of operations", (t) => {
 })
 
 test("accepts new keys after all keys were deleted twice", (t) => {
-  const sticky = new MapOptimizedForFrequentDeletes<number, string>()
+  const sticky = new TombstoneMap<number, string>()
   for (const round of ["first", "second"]) {
     for (let i = 0; i < 10_000; i++) sticky.set(i, round)
     t.is([...sticky.values()].length, 10_000)

@@ -1,11 +1,7 @@
 import test from "ava"
-import {
-  type BgpAnnouncementReason,
-  decideBgpAnnouncement,
-  describeBgpAnnouncementReason,
-} from "../../../../decisions/announcement/bgp.ts"
-import type { ClusterStateSeenBySpeaker } from "../../../../decisions/announcement/cluster-view.ts"
-import { groupPeerRoutesByPathAttributes } from "../../../../actors/session/route-groups.ts"
+import { type BgpReason, decideBgp, describeBgpReason } from "../../../../decisions/announcement/bgp.ts"
+import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
+import { groupPeerRoutes } from "../../../../actors/session/route-groups.ts"
 import type { ServiceEndpoints, ParsedService } from "../../../../config/objects.ts"
 import type { BGPAdvertisement } from "../../../../config/snapshot.ts"
 import { bgp, endpoints, ip, node, pool, service, view } from "../../../support/announcer/objects.ts"
@@ -16,11 +12,11 @@ interface Case {
   readonly advertisements?: readonly BGPAdvertisement[]
   readonly blocks?: readonly string[]
   readonly endpoints?: ServiceEndpoints
-  readonly around?: Partial<ClusterStateSeenBySpeaker>
+  readonly around?: Partial<ClusterView>
 }
 
 function decide(input: Case) {
-  return decideBgpAnnouncement(
+  return decideBgp(
     service(input.service),
     (input.ips ?? ["192.0.2.10"]).map(ip),
     pool({ bgpAdvertisements: input.advertisements ?? [bgp()] }, ...(input.blocks ?? [])),
@@ -47,7 +43,7 @@ const exclude = { labels: { "node.kubernetes.io/exclude-from-external-load-balan
 const v4 = ["192.0.2.0/24"]
 const v6 = ["2001:db8::/64"]
 
-const table: readonly (readonly [string, Case, object, BgpAnnouncementReason["rule"]])[] = [
+const table: readonly (readonly [string, Case, object, BgpReason["rule"]])[] = [
   ["every node announces, an endpoint being anywhere", {}, host, "advertised"],
   ["no advertisement", { advertisements: [] }, withheld("notOwner"), "no-advertisement-covers-node"],
   [
@@ -204,16 +200,13 @@ for (const [name, input, decision, rule] of table) {
     const verdict = decide(input)
     t.deepEqual(verdict.decision as object, decision)
     t.is(verdict.reasons[0]?.rule, rule)
-    for (const reason of verdict.reasons) t.regex(describeBgpAnnouncementReason(reason), /^\S.*\S$/)
+    for (const reason of verdict.reasons) t.regex(describeBgpReason(reason), /^\S.*\S$/)
   })
 }
 
 test("a conflict names both advertisements and both values", (t) => {
   const [reason] = decide({ advertisements: [bgp({ name: "a", localPref: 100 }), bgp({ name: "b" })] }).reasons
-  t.is(
-    reason && describeBgpAnnouncementReason(reason),
-    "advertisements 'a' and 'b' have conflicting LOCAL_PREF (100 vs 0)",
-  )
+  t.is(reason && describeBgpReason(reason), "advertisements 'a' and 'b' have conflicting LOCAL_PREF (100 vs 0)")
 })
 
 const route = (prefix: string, over: Partial<BGPAdvertisement> = {}) => {
@@ -228,7 +221,7 @@ test("a session has the routes that name it and those for every peer", (t) => {
     route("192.0.2.3/32", { peers: ["c"] }),
   ]
   t.deepEqual(
-    groupPeerRoutesByPathAttributes("a", all).flatMap(({ prefixes }) => prefixes),
+    groupPeerRoutes("a", all).flatMap(({ prefixes }) => prefixes),
     ["192.0.2.1/32", "192.0.2.2/32"],
   )
 })
@@ -238,7 +231,7 @@ test("one prefix gives one route, with merged communities in numeric order and t
     route("192.0.2.0/24", { localPref: 50, communities: ["65000:100", "65000:20"] }),
     route("192.0.2.0/24", { localPref: 70, communities: ["65000:3", "65000:20", "65000:1:2"] }),
   ]
-  t.deepEqual(groupPeerRoutesByPathAttributes("a", all), [
+  t.deepEqual(groupPeerRoutes("a", all), [
     { localPref: 50, communities: ["65000:1:2", "65000:3", "65000:20", "65000:100"], prefixes: ["192.0.2.0/24"] },
   ])
 })
@@ -254,8 +247,8 @@ test("routes that differ only in prefix form one group, and groups and prefixes 
     { localPref: 0, communities: [], prefixes: ["192.0.2.2/32", "192.0.2.3/32"] },
     { localPref: 0, communities: ["65000:1"], prefixes: ["192.0.2.1/32", "192.0.2.9/32"] },
   ]
-  t.deepEqual(groupPeerRoutesByPathAttributes("a", all), groups)
-  t.deepEqual(groupPeerRoutesByPathAttributes("a", all.toReversed()), groups)
+  t.deepEqual(groupPeerRoutes("a", all), groups)
+  t.deepEqual(groupPeerRoutes("a", all.toReversed()), groups)
 })
 
 test("a route carries MED and prepend, which one of two overlapping advertisements may leave unset", (t) => {
@@ -263,7 +256,7 @@ test("a route carries MED and prepend, which one of two overlapping advertisemen
     advertisements: [bgp({ name: "a", med: 50 }), bgp({ name: "b", prepend: 2 }), bgp({ name: "c" })],
   })
   if (decision.kind !== "announce") return t.fail()
-  t.deepEqual(groupPeerRoutesByPathAttributes("p", decision.routes), [
+  t.deepEqual(groupPeerRoutes("p", decision.routes), [
     { localPref: 0, communities: [], med: 50, prepend: 2, prefixes: ["192.0.2.10/32"] },
   ])
 })
@@ -276,7 +269,7 @@ for (const [attribute, a, b, text] of [
   test(`two values of ${attribute} for one prefix block the route, and both are reported`, (t) => {
     const { decision, reasons } = decide({ advertisements: both })
     t.deepEqual(decision as unknown, withheld("conflictingAdvertisements"))
-    t.deepEqual(reasons.map(describeBgpAnnouncementReason), [text])
+    t.deepEqual(reasons.map(describeBgpReason), [text])
   })
   test(`two values of ${attribute} for different peers or prefixes do not conflict`, (t) => {
     const [first, second] = both
@@ -298,11 +291,11 @@ test("Services that share an address get the lowest MED and the shortest prepend
     { ...route("192.0.2.1/32"), communities: ["65000:1"] },
   ]
   const want = [{ localPref: 0, communities: ["65000:1"], med: 30, prepend: 1, prefixes: ["192.0.2.1/32"] }]
-  t.deepEqual(groupPeerRoutesByPathAttributes("a", all), want)
-  t.deepEqual(groupPeerRoutesByPathAttributes("a", all.toReversed()), want)
+  t.deepEqual(groupPeerRoutes("a", all), want)
+  t.deepEqual(groupPeerRoutes("a", all.toReversed()), want)
 })
 
 test("routes that differ in MED or prepend are groups of their own", (t) => {
   const all = [{ ...route("192.0.2.1/32"), med: 1 }, { ...route("192.0.2.2/32"), prepend: 1 }, route("192.0.2.3/32")]
-  t.is(groupPeerRoutesByPathAttributes("a", all).length, 3)
+  t.is(groupPeerRoutes("a", all).length, 3)
 })

@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import { rankElectionCandidates } from "../../../../decisions/announcement/election.ts"
+import { rankCandidates } from "../../../../decisions/announcement/election.ts"
 import { ip } from "../../../support/announcer/objects.ts"
 
 /** Nodes alpha, bravo, charlie; the first eight bytes of each digest. */
@@ -49,7 +49,7 @@ const vectors: readonly (readonly [string, readonly (readonly [string, string])[
 
 for (const [address, order] of vectors) {
   test(`${address}: ${order.map(([node]) => node).join(", ")}`, (t) => {
-    const ranked = rankElectionCandidates(["alpha", "bravo", "charlie"], ip(address), () => 0)
+    const ranked = rankCandidates(["alpha", "bravo", "charlie"], ip(address), () => 0)
     t.deepEqual(
       ranked.map(({ node, digest }) => [node, digest.slice(0, 16)]),
       order.map((row) => [...row]),
@@ -59,7 +59,7 @@ for (const [address, order] of vectors) {
 
 test("a score takes precedence over the digest", (t) => {
   const score = (node: string) => (node === "bravo" ? 0 : 50)
-  const ranked = rankElectionCandidates(["alpha", "bravo", "charlie"], ip("192.0.2.10"), score)
+  const ranked = rankCandidates(["alpha", "bravo", "charlie"], ip("192.0.2.10"), score)
   t.deepEqual(
     ranked.map(({ node, score }) => [node, score]),
     [
@@ -72,8 +72,8 @@ test("a score takes precedence over the digest", (t) => {
 
 test("an address is hashed in its canonical text", (t) => {
   t.deepEqual(
-    rankElectionCandidates(["alpha"], ip("2001:0DB8:0:0::5"), () => 0),
-    rankElectionCandidates(["alpha"], ip("2001:db8::5"), () => 0),
+    rankCandidates(["alpha"], ip("2001:0DB8:0:0::5"), () => 0),
+    rankCandidates(["alpha"], ip("2001:db8::5"), () => 0),
   )
 })
 
@@ -83,13 +83,13 @@ const address = fc.nat({ max: 255 }).map((last) => ip(`192.0.2.${last}`))
 test("the ranking is independent of the input order, and removing a loser moves nothing", (t) => {
   fc.assert(
     fc.property(names, address, fc.nat(), (nodes, vip, pick) => {
-      const order = rankElectionCandidates(nodes, vip, () => 0).map(({ node }) => node)
+      const order = rankCandidates(nodes, vip, () => 0).map(({ node }) => node)
       t.deepEqual(
-        rankElectionCandidates(nodes.toReversed(), vip, () => 0).map(({ node }) => node),
+        rankCandidates(nodes.toReversed(), vip, () => 0).map(({ node }) => node),
         order,
       )
       const loser = order[1 + (pick % Math.max(1, order.length - 1))]
-      const without = rankElectionCandidates(
+      const without = rankCandidates(
         nodes.filter((name) => name !== loser),
         vip,
         () => 0,
@@ -104,8 +104,8 @@ test("a further candidate moves the address only to itself", (t) => {
     fc.property(names, address, (nodes, vip) => {
       const [added, ...before] = nodes
       if (added === undefined || before.length === 0) return
-      const leader = rankElectionCandidates(before, vip, () => 0)[0]?.node
-      t.true([leader, added].includes(rankElectionCandidates(nodes, vip, () => 0)[0]?.node))
+      const leader = rankCandidates(before, vip, () => 0)[0]?.node
+      t.true([leader, added].includes(rankCandidates(nodes, vip, () => 0)[0]?.node))
     }),
   )
 })

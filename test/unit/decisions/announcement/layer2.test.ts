@@ -1,11 +1,8 @@
 import test from "ava"
 import fc from "fast-check"
-import type { ClusterStateSeenBySpeaker } from "../../../../decisions/announcement/cluster-view.ts"
-import {
-  describeLayer2AnnouncementReason,
-  type Layer2AnnouncementReason,
-} from "../../../../decisions/announcement/layer2-reasons.ts"
-import { decideLayer2Announcement, type Layer2AnnouncementDecision } from "../../../../decisions/announcement/layer2.ts"
+import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
+import { describeLayer2Reason, type Layer2Reason } from "../../../../decisions/announcement/layer2-reasons.ts"
+import { decideLayer2, type Layer2Decision } from "../../../../decisions/announcement/layer2.ts"
 import type { ServiceEndpoints, ParsedService } from "../../../../config/objects.ts"
 import type { L2Advertisement } from "../../../../config/snapshot.ts"
 import { endpoints, ip, l2, node, service, view } from "../../../support/announcer/objects.ts"
@@ -14,18 +11,12 @@ interface Case {
   readonly service?: Partial<ParsedService>
   readonly advertisements?: readonly L2Advertisement[]
   readonly endpoints?: ServiceEndpoints
-  readonly around?: Partial<ClusterStateSeenBySpeaker>
+  readonly around?: Partial<ClusterView>
 }
 
 /** 192.0.2.10 is led by charlie, then bravo, then alpha. This node is charlie unless the case says otherwise. */
 function decide({ service: facts = {}, advertisements = [l2()], endpoints: there, around = {} }: Case) {
-  return decideLayer2Announcement(
-    service(facts),
-    [ip("192.0.2.10")],
-    advertisements,
-    there ?? endpoints("alpha"),
-    view(around),
-  )
+  return decideLayer2(service(facts), [ip("192.0.2.10")], advertisements, there ?? endpoints("alpha"), view(around))
 }
 
 const withheld = (reason: string) => ({ kind: "withhold", reason })
@@ -39,7 +30,7 @@ const nodesWith = (name: string, over: Parameters<typeof node>[1]) =>
 const taint = (key: string, value = "", effect = "NoSchedule") => ({ taints: [{ key, value, effect }] })
 const exclude = "node.kubernetes.io/exclude-from-external-load-balancers"
 
-const table: readonly (readonly [string, Case, object, Layer2AnnouncementReason["rule"]])[] = [
+const table: readonly (readonly [string, Case, object, Layer2Reason["rule"]])[] = [
   ["the leader announces, an endpoint being anywhere", {}, everywhere, "election"],
   ["another leads", { around: { nodeName: "bravo" } }, withheld("notOwner"), "election"],
   ["no endpoints", { endpoints: endpoints() }, withheld("notOwner"), "no-endpoints"],
@@ -340,12 +331,12 @@ const table: readonly (readonly [string, Case, object, Layer2AnnouncementReason[
 for (const [name, input, decision, rule] of table) {
   test(name, (t) => {
     const verdict = decide(input)
-    t.deepEqual(verdict.decision, decision as Layer2AnnouncementDecision)
+    t.deepEqual(verdict.decision, decision as Layer2Decision)
     t.true(
       verdict.reasons.some((reason) => reason.rule === rule),
       JSON.stringify(verdict.reasons),
     )
-    for (const reason of verdict.reasons) t.regex(describeLayer2AnnouncementReason(reason), /^\S.*\S$/)
+    for (const reason of verdict.reasons) t.regex(describeLayer2Reason(reason), /^\S.*\S$/)
   })
 }
 
@@ -388,7 +379,7 @@ test("speakers with the same facts elect exactly one leader, or none without can
           l2({ name: `ad-${i}`, nodes: new Set(nodes), scores: new Map(Object.entries(scores)), serviceSelectors }),
         )
         const verdicts = alive.map((nodeName) =>
-          decideLayer2Announcement(
+          decideLayer2(
             service({ labels: { app: "web" }, externalTrafficPolicy: local ? "Local" : "Cluster" }),
             [ip(`192.0.2.${last}`)],
             advertisements,

@@ -1,20 +1,14 @@
 // Tests the leader and the reasons under each election policy.
 import test from "ava"
-import { decideLayer2Announcement } from "../../../../decisions/announcement/layer2.ts"
-import { computeOwnPositionInFailoverOrder } from "../../../../decisions/announcement/failover-rank.ts"
-import {
-  describeLayer2AnnouncementReason,
-  type Layer2AnnouncementReason,
-} from "../../../../decisions/announcement/layer2-reasons.ts"
-import { decideServiceAnnouncement } from "../../../../decisions/announcement/service.ts"
-import {
-  type GossipDataForLayer2Election,
-  buildGossipDataForLayer2Election,
-} from "../../../../decisions/announcement/policies.ts"
-import { emptyIpToNodeAssignment, type IpToNodeAssignment } from "../../../../decisions/announcement/spread.ts"
-import type { ClusterStateSeenBySpeaker } from "../../../../decisions/announcement/cluster-view.ts"
-import { hashIpAddress, hashInterfaceName, type GossipNodeMeta } from "../../../../cluster/node-meta.ts"
-import type { Layer2ElectionPolicy } from "../../../../config/election-policy.ts"
+import { decideLayer2 } from "../../../../decisions/announcement/layer2.ts"
+import { computeFailoverRank } from "../../../../decisions/announcement/failover-rank.ts"
+import { describeLayer2Reason, type Layer2Reason } from "../../../../decisions/announcement/layer2-reasons.ts"
+import { decideService } from "../../../../decisions/announcement/service.ts"
+import { type ElectionMeta, buildElectionMeta } from "../../../../decisions/announcement/policies.ts"
+import { emptySpreadAssignment, type SpreadAssignment } from "../../../../decisions/announcement/spread.ts"
+import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
+import { hashIpAddress, hashInterfaceName, type NodeMeta } from "../../../../cluster/node-meta.ts"
+import type { ElectionPolicy } from "../../../../config/election-policy.ts"
 import type { L2Advertisement } from "../../../../config/snapshot.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
@@ -24,12 +18,12 @@ import { endpoints, ip, l2, node, pool, service, snapshot, view } from "../../..
 const web = ip("192.0.2.10")
 const web6 = ip("2001:db8::5")
 
-type AdvertisedMeta = Partial<Pick<GossipNodeMeta, "subnets" | "claims">>
+type AdvertisedMeta = Partial<Pick<NodeMeta, "subnets" | "claims">>
 const on = (
   metas: Readonly<Record<string, AdvertisedMeta>>,
-  spread: IpToNodeAssignment = emptyIpToNodeAssignment,
-): GossipDataForLayer2Election =>
-  buildGossipDataForLayer2Election(
+  spread: SpreadAssignment = emptySpreadAssignment,
+): ElectionMeta =>
+  buildElectionMeta(
     new Map(
       ["alpha", "bravo", "charlie"].map(
         (name) => [name, { version: 2, macs: [], claims: [], ...metas[name] }] as const,
@@ -43,26 +37,26 @@ const subnets = (...of: readonly (readonly [string, string])[]): AdvertisedMeta 
 const claims = (epoch: number, address = web): AdvertisedMeta => ({
   claims: [{ address: hashIpAddress(address), epoch }],
 })
-const spread = (...order: readonly string[]): IpToNodeAssignment => ({
+const spread = (...order: readonly string[]): SpreadAssignment => ({
   orders: new Map([[web, order]]),
   shares: new Map([[order[0] ?? "", 3]]),
 })
-const withPolicies = (...election: readonly Layer2ElectionPolicy[]) => l2({ election })
+const withPolicies = (...election: readonly ElectionPolicy[]) => l2({ election })
 
 interface Case {
   readonly advertisements?: readonly L2Advertisement[]
-  readonly facts?: GossipDataForLayer2Election
-  readonly around?: Partial<ClusterStateSeenBySpeaker>
+  readonly facts?: ElectionMeta
+  readonly around?: Partial<ClusterView>
   readonly ips?: readonly [Ip, ...Ip[]]
 }
 
 function leader({ advertisements = [l2()], facts, around = {}, ips = [web] }: Case) {
   const surround = view(omitUndefined({ election: facts, ...around }))
-  const { reasons } = decideLayer2Announcement(service(), ips, advertisements, endpoints("alpha"), surround)
+  const { reasons } = decideLayer2(service(), ips, advertisements, endpoints("alpha"), surround)
   const election = reasons.find((reason) => reason.rule === "election")
   return {
     order: election?.candidates.map(({ node }) => node) ?? [],
-    texts: reasons.map(describeLayer2AnnouncementReason),
+    texts: reasons.map(describeLayer2Reason),
     reasons,
   }
 }
@@ -232,16 +226,16 @@ for (const [name, input, order, text] of table) {
 
 test("the reasons of a decision record the effect of each policy", (t) => {
   const { reasons } = leader({ advertisements: [withPolicies("sticky")], facts: on({ bravo: claims(4) }) })
-  const rules = reasons.map(({ rule }): Layer2AnnouncementReason["rule"] => rule)
+  const rules = reasons.map(({ rule }): Layer2Reason["rule"] => rule)
   t.deepEqual(rules, ["kept", "election"])
 })
 
 function standing(
-  election: GossipDataForLayer2Election,
+  election: ElectionMeta,
   speakers: readonly string[],
   nodeName: string,
-  around: Partial<ClusterStateSeenBySpeaker> = {},
-  policy: Layer2ElectionPolicy = "sticky",
+  around: Partial<ClusterView> = {},
+  policy: ElectionPolicy = "sticky",
 ) {
   const facts = service()
   const advertisements = [withPolicies(policy)]
@@ -254,9 +248,9 @@ function standing(
     election,
     ...around,
   })
-  const { decision } = decideServiceAnnouncement(facts, endpoints("alpha"), surround)
+  const { decision } = decideService(facts, endpoints("alpha"), surround)
   if (decision.kind !== "considered") throw new Error(decision.kind)
-  return computeOwnPositionInFailoverOrder(facts, decision, advertisements, endpoints("alpha"), surround)
+  return computeFailoverRank(facts, decision, advertisements, endpoints("alpha"), surround)
 }
 
 test("the failover order is the election order", (t) => {

@@ -1,24 +1,24 @@
 import test from "ava"
 import { compileConfiguration } from "../../../../config/compile.ts"
-import type { ValidatedAddressPool, ValidatedLoadBalancerConfig } from "../../../../config/snapshot.ts"
-import { decideServiceAnnouncement } from "../../../../decisions/announcement/service.ts"
+import type { Pool, ConfigSnapshot } from "../../../../config/snapshot.ts"
+import { decideService } from "../../../../decisions/announcement/service.ts"
 import { bgp, endpoints, ip, l2, node, pool, service, snapshot, view } from "../../../support/announcer/objects.ts"
 import { l2Named, nothing, poolNamed } from "../../../support/configuration.ts"
-import { findPoolForServiceAddresses } from "../../../../decisions/announcement/service-pool.ts"
-import { mayAddressBeAnnouncedByProtocol } from "../../../../diagnosis/text.ts"
+import { findServicePool } from "../../../../decisions/announcement/service-pool.ts"
+import { usesProtocol } from "../../../../diagnosis/text.ts"
 
 const names = ["alpha", "bravo", "charlie"]
 const pair = ["192.0.2.10", "2001:db8::5"]
-const twoPools = (four: Partial<ValidatedAddressPool>, six: Partial<ValidatedAddressPool>) =>
+const twoPools = (four: Partial<Pool>, six: Partial<Pool>) =>
   snapshot(pool({ name: "four", ...four }, "192.0.2.0/24"), pool({ name: "six", ...six }, "2001:db8::/64"))
 
-function decideOn(nodeName: string, configuration: ValidatedLoadBalancerConfig, addresses = pair) {
+function decideOn(nodeName: string, configuration: ConfigSnapshot, addresses = pair) {
   const facts = service({ ingress: addresses.map((address) => ({ ip: address })) })
-  const { decision } = decideServiceAnnouncement(facts, endpoints("alpha"), view({ nodeName, snapshot: configuration }))
+  const { decision } = decideService(facts, endpoints("alpha"), view({ nodeName, snapshot: configuration }))
   if (decision.kind !== "considered") throw new Error(decision.kind)
   return decision
 }
-const announcers = (configuration: ValidatedLoadBalancerConfig, addresses = pair) =>
+const announcers = (configuration: ConfigSnapshot, addresses = pair) =>
   names.filter((name) => decideOn(name, configuration, addresses).layer2.decision.kind === "announce")
 
 test("addresses from two pools each follow the BGPAdvertisements of their own pool", (t) => {
@@ -49,12 +49,12 @@ test("a node's address is announced by that node only", (t) => {
 })
 
 test("diagnose checks each address from two pools with the protocol of its pool", (t) => {
-  const combined = findPoolForServiceAddresses(
+  const combined = findServicePool(
     pair.map(ip),
     twoPools({ l2Advertisements: [l2()] }, { bgpAdvertisements: [bgp()] }),
     {},
   )
   const checked = (protocol: "layer2" | "bgp") =>
-    pair.filter((one) => combined && mayAddressBeAnnouncedByProtocol({ pool: combined }, one, protocol))
+    pair.filter((one) => combined && usesProtocol({ pool: combined }, one, protocol))
   t.deepEqual([checked("layer2"), checked("bgp")], [["192.0.2.10"], ["2001:db8::5"]])
 })

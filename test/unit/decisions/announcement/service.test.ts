@@ -1,10 +1,6 @@
 import test from "ava"
-import type { ClusterStateSeenBySpeaker } from "../../../../decisions/announcement/cluster-view.ts"
-import {
-  decideServiceAnnouncement,
-  describeBgpAndLayer2DecisionReason,
-  type ServiceAnnouncementReason,
-} from "../../../../decisions/announcement/service.ts"
+import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
+import { decideService, describeServiceReason, type ServiceReason } from "../../../../decisions/announcement/service.ts"
 import type { ParsedService } from "../../../../config/objects.ts"
 import { bgp, endpoints, l2, pool, service, snapshot, view } from "../../../support/announcer/objects.ts"
 
@@ -18,9 +14,9 @@ const spread = {
 const table: readonly (readonly [
   string,
   Partial<ParsedService> | undefined,
-  Partial<ClusterStateSeenBySpeaker>,
+  Partial<ClusterView>,
   object,
-  ServiceAnnouncementReason["rule"],
+  ServiceReason["rule"],
 ])[] = [
   ["deleted", undefined, {}, stopped("serviceDeleted"), "deleted"],
   ["deleted, and we have a class", undefined, { loadBalancerClass: "ours" }, stopped("serviceDeleted"), "deleted"],
@@ -50,18 +46,18 @@ const table: readonly (readonly [
 
 for (const [name, facts, around, decision, rule] of table) {
   test(name, (t) => {
-    const verdict = decideServiceAnnouncement(facts && service(facts), endpoints("alpha"), view(around))
+    const verdict = decideService(facts && service(facts), endpoints("alpha"), view(around))
     t.deepEqual(verdict.decision as object, decision)
     t.deepEqual(
       verdict.reasons.map(({ rule }) => rule),
       [rule],
     )
-    for (const reason of verdict.reasons) t.regex(describeBgpAndLayer2DecisionReason(reason), /^\S.*\S$/)
+    for (const reason of verdict.reasons) t.regex(describeServiceReason(reason), /^\S.*\S$/)
   })
 }
 
 test("both protocols are evaluated, in the order of the addresses in the status", (t) => {
-  const verdict = decideServiceAnnouncement(
+  const verdict = decideService(
     service(ingress("2001:DB8::5", "192.0.2.10")),
     endpoints("alpha"),
     view({ nodeName: "alpha" }),
@@ -75,7 +71,7 @@ test("both protocols are evaluated, in the order of the addresses in the status"
 })
 
 test("a Service with the speaker's class is managed", (t) => {
-  const verdict = decideServiceAnnouncement(
+  const verdict = decideService(
     service({ loadBalancerClass: "ours" }),
     endpoints("alpha"),
     view({ loadBalancerClass: "ours" }),
@@ -90,7 +86,7 @@ test("the first pool in name order that contains all addresses counts", (t) => {
       pool({ name: "b", bgpAdvertisements: [bgp()] }, "192.0.2.0/28", "192.0.2.16/28"),
     ),
   })
-  const verdict = decideServiceAnnouncement(service(ingress("192.0.2.10", "192.0.2.20")), endpoints("alpha"), around)
+  const verdict = decideService(service(ingress("192.0.2.10", "192.0.2.20")), endpoints("alpha"), around)
   if (verdict.decision.kind !== "considered") return t.fail(verdict.decision.kind)
   t.is(verdict.decision.pool, "b")
   t.deepEqual(verdict.decision.layer2.decision, { kind: "withhold", reason: "noMatchingAdvertisement" })

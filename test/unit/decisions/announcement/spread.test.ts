@@ -1,25 +1,22 @@
 // Tests the `spread` function. It must be balanced, deterministic and move few addresses.
 import test from "ava"
 import fc from "fast-check"
-import {
-  type IpAndNodesThatMayAnnounceIt,
-  spreadAddressesOverNodes,
-} from "../../../../decisions/announcement/spread.ts"
+import { type SpreadPolicyAddress, distributeAddresses } from "../../../../decisions/announcement/spread.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { ip } from "../../../support/announcer/objects.ts"
 
 const nodesUpTo = (count: number) => Array.from({ length: count }, (_, i) => `node-${String.fromCharCode(97 + i)}`)
 const addresses = (count: number, net = 0) =>
   Array.from({ length: count }, (_, i) => ip(`198.18.${net + (i >> 8)}.${i & 255}`))
-const entry = (address: Ip, allowed: readonly string[], able = allowed): IpAndNodesThatMayAnnounceIt => ({
+const entry = (address: Ip, allowed: readonly string[], able = allowed): SpreadPolicyAddress => ({
   ip: address,
   allowed,
   candidates: able,
 })
 
 /** Returns the holder of each address, which is the first available node in its order. */
-const holders = (entries: readonly IpAndNodesThatMayAnnounceIt[]): ReadonlyMap<Ip, string | undefined> => {
-  const { orders } = spreadAddressesOverNodes(entries)
+const holders = (entries: readonly SpreadPolicyAddress[]): ReadonlyMap<Ip, string | undefined> => {
+  const { orders } = distributeAddresses(entries)
   return new Map(entries.map(({ ip, candidates }) => [ip, orders.get(ip)?.find((node) => candidates.includes(node))]))
 }
 const loads = (held: ReadonlyMap<Ip, string | undefined>, nodes: readonly string[]): readonly number[] =>
@@ -56,7 +53,7 @@ test("a removed node moves only its own addresses, each to its second candidate"
       const nodes = nodesUpTo(n)
       const gone = nodes[pick % n] ?? ""
       const all = addresses(count)
-      const before = spreadAddressesOverNodes(all.map((address) => entry(address, nodes)))
+      const before = distributeAddresses(all.map((address) => entry(address, nodes)))
       const able = nodes.filter((node) => node !== gone)
       for (const [address, holder] of holders(all.map((each) => entry(each, nodes, able)))) {
         const [first, second] = before.orders.get(address) ?? []
@@ -96,7 +93,7 @@ test("addresses with few candidates go to the least loaded one, and do not move 
 test("the layout handles addresses without an eligible node, an available node or a successor", (t) => {
   const [a = "", b = ""] = nodesUpTo(2)
   const [one = ip("198.18.0.1"), two = ip("198.18.0.2"), three = ip("198.18.0.3")] = addresses(3)
-  const { orders, shares } = spreadAddressesOverNodes([entry(one, []), entry(two, [a, b], []), entry(three, [a])])
+  const { orders, shares } = distributeAddresses([entry(one, []), entry(two, [a, b], []), entry(three, [a])])
   t.deepEqual(orders.get(one), [])
   t.is(orders.get(two)?.length, 1)
   t.deepEqual(orders.get(three), [a])

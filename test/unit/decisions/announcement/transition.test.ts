@@ -1,9 +1,9 @@
 import test from "ava"
-import type { AnnouncementDecision } from "../../../../decisions/announcement/service.ts"
+import type { ServiceDecision } from "../../../../decisions/announcement/service.ts"
 import {
-  type ActiveServiceAnnouncement,
-  applyAnnouncementDecision,
-  type ServiceAnnouncedOrWithdrawnEvent,
+  type Announcement,
+  applyDecision,
+  type AnnouncementStep,
 } from "../../../../decisions/announcement/transition.ts"
 import type { WithdrawalReason } from "../../../../decisions/announcement/withdrawal.ts"
 import { ip } from "../../../support/announcer/objects.ts"
@@ -12,10 +12,7 @@ const route = (prefix: string) => ({ prefix, localPref: 0, communities: [], peer
 const routes = [route("192.0.2.10/32")]
 const everywhere = { interfaces: "all", interfacesMissing: false } as const
 const nowhere = { interfaces: ["eth7"], interfacesMissing: true } as const
-const held = (
-  protocols: Pick<ActiveServiceAnnouncement, "bgp" | "layer2">,
-  ...ips: readonly string[]
-): ActiveServiceAnnouncement => ({
+const held = (protocols: Pick<Announcement, "bgp" | "layer2">, ...ips: readonly string[]): Announcement => ({
   pool: "first",
   ips: (ips.length === 0 ? ["192.0.2.10"] : ips).map(ip),
   ...protocols,
@@ -23,11 +20,11 @@ const held = (
 
 interface Wanted {
   readonly bgp: WithdrawalReason | { readonly routes: typeof routes }
-  readonly layer2: WithdrawalReason | "undecided" | (ActiveServiceAnnouncement["layer2"] & {})
+  readonly layer2: WithdrawalReason | "undecided" | (Announcement["layer2"] & {})
   readonly ips?: readonly string[]
 }
 
-function considered({ bgp, layer2, ips = ["192.0.2.10"] }: Wanted): AnnouncementDecision {
+function considered({ bgp, layer2, ips = ["192.0.2.10"] }: Wanted): ServiceDecision {
   return {
     kind: "considered",
     pool: "first",
@@ -48,7 +45,7 @@ function considered({ bgp, layer2, ips = ["192.0.2.10"] }: Wanted): Announcement
   }
 }
 
-const summarize = (steps: readonly ServiceAnnouncedOrWithdrawnEvent[]) =>
+const summarize = (steps: readonly AnnouncementStep[]) =>
   steps.map((step) => {
     switch (step.kind) {
       case "announced":
@@ -63,10 +60,10 @@ const summarize = (steps: readonly ServiceAnnouncedOrWithdrawnEvent[]) =>
 const both = held({ bgp: { routes }, layer2: everywhere })
 const table: readonly (readonly [
   string,
-  ActiveServiceAnnouncement | undefined,
-  AnnouncementDecision,
+  Announcement | undefined,
+  ServiceDecision,
   readonly string[],
-  ActiveServiceAnnouncement | undefined,
+  Announcement | undefined,
 ])[] = [
   ["nothing to nothing", undefined, considered({ bgp: "notOwner", layer2: "notOwner" }), [], undefined],
   [
@@ -142,7 +139,7 @@ const table: readonly (readonly [
 
 for (const [name, before, decision, steps, after] of table) {
   test(name, (t) => {
-    const moved = applyAnnouncementDecision(before, decision)
+    const moved = applyDecision(before, decision)
     t.deepEqual(summarize(moved.steps), [...steps])
     t.deepEqual(moved.after, after)
   })
@@ -150,10 +147,7 @@ for (const [name, before, decision, steps, after] of table) {
 
 test("the same announcement is the same object", (t) => {
   t.is(
-    applyAnnouncementDecision(
-      both,
-      considered({ bgp: { routes: [route("192.0.2.10/32")] }, layer2: { ...everywhere } }),
-    ).after,
+    applyDecision(both, considered({ bgp: { routes: [route("192.0.2.10/32")] }, layer2: { ...everywhere } })).after,
     both,
   )
 })

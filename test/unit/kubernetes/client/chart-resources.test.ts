@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from "ava"
-import { HelmValuesToCustomResourcesSyncer } from "../../../../kubernetes/client/chart-resources.ts"
-import { getObjectAt, asString, asStringArray } from "../../../../kubernetes/client/json.ts"
+import { ChartResourceWatcher } from "../../../../kubernetes/client/writers/chart-resources.ts"
+import { getObjectAt, asString, asStringArray } from "../../../../kubernetes/client/connection/json.ts"
 import { pool } from "../../../support/cli/small-cluster.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { accelerated, memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
@@ -12,7 +12,7 @@ async function start(t: ExecutionContext) {
   const { server, client } = await embeddedCluster(t)
   const { objects } = server
   const { cluster } = await client()
-  const resources = new HelmValuesToCustomResourcesSyncer({
+  const resources = new ChartResourceWatcher({
     cluster,
     namespace: ours,
     secretName: "values",

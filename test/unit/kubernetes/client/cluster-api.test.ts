@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from "ava"
-import type { KubernetesResourcesToWatch } from "../../../../config/cluster-api.ts"
-import type { MetallbConfigResources } from "../../../../config/objects.ts"
-import { createInstrumentedKubernetesClient } from "../../../../kubernetes/client/cluster-api.ts"
+import type { WatchSelection } from "../../../../config/cluster-api.ts"
+import type { ConfigResources } from "../../../../config/objects.ts"
+import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import {
   connectTo,
   type FakeApi,
@@ -38,7 +38,7 @@ async function start(t: ExecutionContext, prepare: (api: FakeApi) => void = () =
   const time = accelerated(20)
   const cluster = await connectTo(fake, { time })
   const log = memoryLog()
-  const api = createInstrumentedKubernetesClient(cluster, { namespace: "metallb-system", log, time })
+  const api = createClusterApi(cluster, { namespace: "metallb-system", log, time })
   t.teardown(async () => {
     await api.stop()
     await until(() => fake.watches() === 0, "no watch open after stop")
@@ -46,9 +46,9 @@ async function start(t: ExecutionContext, prepare: (api: FakeApi) => void = () =
     await fake.close()
   })
   /** Starts a watch and records its notifications. */
-  const listen = (wanted: KubernetesResourcesToWatch) => {
+  const listen = (wanted: WatchSelection) => {
     const calls: string[] = []
-    const configurations: MetallbConfigResources[] = []
+    const configurations: ConfigResources[] = []
     const watch = api.watch(wanted, {
       service: (key, facts) =>
         calls.push(`${key} ${facts === undefined ? "gone" : facts.ingress.map(({ ip }) => ip).join()}`),

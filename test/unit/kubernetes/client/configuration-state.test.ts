@@ -1,8 +1,8 @@
 import test from "ava"
 import type { ConfigurationCondition } from "../../../../config/cluster-api.ts"
-import { summarizeConfigurationStateConditions } from "../../../../kubernetes/client/configuration-state.ts"
-import { asArray, getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
-import type { EmbeddedApiServer } from "../../../../api-server/index.ts"
+import { summarizeConditions } from "../../../../kubernetes/client/writers/configuration-state.ts"
+import { asArray, getObjectAt, asString } from "../../../../kubernetes/client/connection/json.ts"
+import type { EmbeddedApi } from "../../../../api-server/index.ts"
 import { custom, customPath, embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { until } from "../../../support/kubernetes/client/fake-api.ts"
 
@@ -12,11 +12,10 @@ const wrong: ConfigurationCondition = {
   reason: "ConfigurationError",
   message: "configuration error: missing local ASN",
 }
-const state = (server: EmbeddedApiServer, name: string) =>
+const state = (server: EmbeddedApi, name: string) =>
   server.objects.get("metallb.io/v1beta1", "ConfigurationState", name, ours)
-const verdict = (server: EmbeddedApiServer, name: string) =>
-  asString(getObjectAt(state(server, name), "status")["result"])
-const conditionIn = (server: EmbeddedApiServer, name: string) =>
+const verdict = (server: EmbeddedApi, name: string) => asString(getObjectAt(state(server, name), "status")["result"])
+const conditionIn = (server: EmbeddedApi, name: string) =>
   getObjectAt(asArray(getObjectAt(state(server, name), "status")["conditions"])[0])
 
 test("a speaker's ConfigurationState has its labels, its Pod as owner, its own field manager and the summary", async (t) => {
@@ -159,23 +158,13 @@ test("a webhook-only controller maintains the object and summarizes other condit
 
 test("the summary covers all conditions", (t) => {
   const { status, reason, message } = wrong
-  t.deepEqual(summarizeConfigurationStateConditions([]), { result: "Unknown", errorSummary: "" })
+  t.deepEqual(summarizeConditions([]), { result: "Unknown", errorSummary: "" })
+  t.deepEqual(summarizeConditions([{ status: "True" }, { status: "False", reason: "UnknownError", message: "no" }]), {
+    result: "Valid",
+    errorSummary: "",
+  })
   t.deepEqual(
-    summarizeConfigurationStateConditions([
-      { status: "True" },
-      { status: "False", reason: "UnknownError", message: "no" },
-    ]),
-    {
-      result: "Valid",
-      errorSummary: "",
-    },
-  )
-  t.deepEqual(
-    summarizeConfigurationStateConditions([
-      { status, reason, message },
-      { status: "True" },
-      { status, reason, message: "second" },
-    ]),
+    summarizeConditions([{ status, reason, message }, { status: "True" }, { status, reason, message: "second" }]),
     {
       result: "Invalid",
       errorSummary: `${message}\nsecond`,

@@ -1,6 +1,6 @@
 import test from "ava"
 import { inspect, isDeepStrictEqual } from "node:util"
-import type { MetallbConfigResources } from "../../../../config/objects.ts"
+import type { ConfigResources } from "../../../../config/objects.ts"
 import { SecretText } from "../../../../config/secret-text.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { until } from "../../../support/kubernetes/client/fake-api.ts"
@@ -26,9 +26,9 @@ test("the configuration includes BFD profiles, and passwords on request", async 
     metadata: { name: "fast", namespace: ours },
     spec: { receiveInterval: 50, transmitInterval: 50, echoMode: true },
   })
-  const delivered: MetallbConfigResources[] = []
-  const plain: MetallbConfigResources[] = []
-  const watch = (passwordSecrets: boolean, into: MetallbConfigResources[]) =>
+  const delivered: ConfigResources[] = []
+  const plain: ConfigResources[] = []
+  const watch = (passwordSecrets: boolean, into: ConfigResources[]) =>
     new Promise<void>((synced) =>
       api.watch({ configuration: true, passwordSecrets }, { configuration: (facts) => into.push(facts), synced }),
     )
@@ -90,7 +90,7 @@ test("forbidden Secrets delay the configuration, with a reason, until they are a
   const { api } = await client()
   server.chaos.applies = (_, path) => path.endsWith("/secrets")
   server.chaos.errorRate = 1
-  let facts: MetallbConfigResources | undefined
+  let facts: ConfigResources | undefined
   const lost: string[] = []
   api.watch(
     { configuration: true, passwordSecrets: true },

@@ -1,14 +1,14 @@
 import test, { type ExecutionContext } from "ava"
 import { writeFileSync } from "node:fs"
 import path from "node:path"
-import type { KubernetesResourcesToWatch } from "../../../../config/cluster-api.ts"
-import type { MetallbConfigResources, ParsedService } from "../../../../config/objects.ts"
-import { createInstrumentedKubernetesClient } from "../../../../kubernetes/client/cluster-api.ts"
-import { getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
-import { loadApiServerClient } from "../../../../kubernetes/client/load.ts"
-import { type EmbeddedApiServerOptions, startEmbeddedApiServer } from "../../../../api-server/index.ts"
+import type { WatchSelection } from "../../../../config/cluster-api.ts"
+import type { ConfigResources, ParsedService } from "../../../../config/objects.ts"
+import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { getObjectAt, asString } from "../../../../kubernetes/client/connection/json.ts"
+import { loadApiClient } from "../../../../kubernetes/client/connection/load.ts"
+import { type EmbeddedApiOptions, startEmbeddedApi } from "../../../../api-server/index.ts"
 import { convertersByCrdName } from "../../../../kubernetes/resources/convert.ts"
-import { customResourceDefinitions } from "../../../../kubernetes/resources/definitions.ts"
+import { crds } from "../../../../kubernetes/resources/definitions.ts"
 import {
   accelerated,
   kubeconfig,
@@ -18,10 +18,10 @@ import {
 } from "../../../support/kubernetes/client/fake-api.ts"
 
 /** Runs the real client against the embedded API server. */
-async function start(t: ExecutionContext, more: Partial<EmbeddedApiServerOptions> = {}) {
-  const server = await startEmbeddedApiServer({
+async function start(t: ExecutionContext, more: Partial<EmbeddedApiOptions> = {}) {
+  const server = await startEmbeddedApi({
     listen: [{}],
-    definitions: customResourceDefinitions,
+    definitions: crds,
     conversions: convertersByCrdName,
     ...more,
   })
@@ -29,10 +29,10 @@ async function start(t: ExecutionContext, more: Partial<EmbeddedApiServerOptions
   const file = path.join(temporaryDirectory(), "config")
   writeFileSync(file, kubeconfig(server.url))
   const time = accelerated(20)
-  const cluster = await loadApiServerClient({ kubeconfig: file, time })
+  const cluster = await loadApiClient({ kubeconfig: file, time })
   if (!cluster.ok) throw new Error(cluster.error)
   const log = memoryLog()
-  const api = createInstrumentedKubernetesClient(cluster.value, { namespace: "metallb-system", log, time })
+  const api = createClusterApi(cluster.value, { namespace: "metallb-system", log, time })
   t.teardown(async () => {
     await api.stop()
     await until(() => server.counts().watches === 0, "no watch open after stop")
@@ -40,8 +40,8 @@ async function start(t: ExecutionContext, more: Partial<EmbeddedApiServerOptions
     await server.close()
   })
   const services = new Map<string, ParsedService>()
-  let configuration: MetallbConfigResources | undefined
-  const watch = (wanted: KubernetesResourcesToWatch) =>
+  let configuration: ConfigResources | undefined
+  const watch = (wanted: WatchSelection) =>
     new Promise<void>((synced) => {
       api.watch(wanted, {
         service(key, facts) {

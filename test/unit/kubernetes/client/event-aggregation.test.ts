@@ -1,12 +1,12 @@
 // Of a burst of Events, the first hundred are recorded individually and the rest are aggregated.
 import test from "ava"
-import type { KubernetesNodeEvent, KubernetesServiceEvent } from "../../../../config/cluster-api.ts"
-import { createEventRecorder } from "../../../../kubernetes/client/events.ts"
-import { createEventAggregator } from "../../../../kubernetes/client/event-aggregator.ts"
-import type { ApiClientClock } from "../../../../kubernetes/client/time.ts"
+import type { NodeEvent, ServiceEvent } from "../../../../config/cluster-api.ts"
+import { createEventRecorder } from "../../../../kubernetes/client/writers/events.ts"
+import { createEventAggregator } from "../../../../kubernetes/client/writers/event-aggregator.ts"
+import type { ApiClientClock } from "../../../../kubernetes/client/connection/time.ts"
 import { connectTo, fakeApi, accelerated, until } from "../../../support/kubernetes/client/fake-api.ts"
 
-const event = (i: number, more: Partial<KubernetesServiceEvent> = {}): KubernetesServiceEvent => ({
+const event = (i: number, more: Partial<ServiceEvent> = {}): ServiceEvent => ({
   key: `shop/web-${i}`,
   uid: `u${i}`,
   type: "Normal",
@@ -31,7 +31,7 @@ function setUp() {
     },
     random: () => 0.5,
   }
-  const recorded: KubernetesNodeEvent[] = []
+  const recorded: NodeEvent[] = []
   const aggregator = createEventAggregator(time, (entry) => recorded.push(entry))
   return {
     aggregator,
@@ -42,7 +42,7 @@ function setUp() {
       timers = timers.filter(({ atMs }) => atMs > nowMs)
       for (const { run } of due) run()
     },
-    alone: (count: number, more: Partial<KubernetesServiceEvent> = {}, from = 0) =>
+    alone: (count: number, more: Partial<ServiceEvent> = {}, from = 0) =>
       Array.from({ length: count }, (_, i) => aggregator.shouldRecordSeparately(event(from + i, more))).filter(Boolean)
         .length,
   }

@@ -1,8 +1,8 @@
 import test, { type ExecutionContext } from "ava"
-import type { KubernetesServiceEvent } from "../../../../config/cluster-api.ts"
-import { createEventRecorder } from "../../../../kubernetes/client/events.ts"
-import { getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
-import type { ApiClientClock } from "../../../../kubernetes/client/time.ts"
+import type { ServiceEvent } from "../../../../config/cluster-api.ts"
+import { createEventRecorder } from "../../../../kubernetes/client/writers/events.ts"
+import { getObjectAt, asString } from "../../../../kubernetes/client/connection/json.ts"
+import type { ApiClientClock } from "../../../../kubernetes/client/connection/time.ts"
 import {
   connectTo,
   fakeApi,
@@ -12,7 +12,7 @@ import {
   until,
 } from "../../../support/kubernetes/client/fake-api.ts"
 
-const event = (more: Partial<KubernetesServiceEvent> = {}): KubernetesServiceEvent => ({
+const event = (more: Partial<ServiceEvent> = {}): ServiceEvent => ({
   key: "shop/web",
   uid: "u1",
   type: "Normal",

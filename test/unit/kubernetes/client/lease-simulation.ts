@@ -1,7 +1,7 @@
-import type { KubernetesApiRequest, ApiServerClient } from "../../../../kubernetes/client/cluster.ts"
-import { type ApiFailure, toApiServerUnreachableFailure } from "../../../../kubernetes/client/failure.ts"
-import { type JsonObject, getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
-import type { ApiClientClock } from "../../../../kubernetes/client/time.ts"
+import type { ApiRequest, ApiClient } from "../../../../kubernetes/client/connection/api-client.ts"
+import { type ApiFailure, toUnreachableFailure } from "../../../../kubernetes/client/connection/failure.ts"
+import { type JsonObject, getObjectAt, asString } from "../../../../kubernetes/client/connection/json.ts"
+import type { ApiClientClock } from "../../../../kubernetes/client/connection/time.ts"
 import { err, ok, type Result } from "../../../../common/result.ts"
 
 /**
@@ -59,7 +59,7 @@ export class LeaseSimulation {
   }
 
   /** Handles a request atomically, as the API server would. */
-  serve({ verb, body }: KubernetesApiRequest): Result<unknown, ApiFailure> {
+  serve({ verb, body }: ApiRequest): Result<unknown, ApiFailure> {
     const refused = (status: number, reason: string) =>
       err<ApiFailure>({ kind: "refused", status, reason, message: reason })
     if (verb === "get") return this.lease === undefined ? refused(404, "NotFound") : ok(this.lease)
@@ -130,7 +130,7 @@ export class Machine implements ApiClientClock {
     }
   }
 
-  readonly cluster: Pick<ApiServerClient, "request"> = {
+  readonly cluster: Pick<ApiClient, "request"> = {
     request: (request) =>
       new Promise((resolve) => {
         const simulation = this.#simulation
@@ -142,13 +142,11 @@ export class Machine implements ApiClientClock {
           cancel()
           resolve(result)
         }
-        const cancel = this.after(request.timeoutMs ?? 30_000, () =>
-          answer(err(toApiServerUnreachableFailure("no answer"))),
-        )
-        if (request.signal?.aborted) return answer(err(toApiServerUnreachableFailure("stopped")))
-        request.signal?.addEventListener("abort", () => answer(err(toApiServerUnreachableFailure("stopped"))))
+        const cancel = this.after(request.timeoutMs ?? 30_000, () => answer(err(toUnreachableFailure("no answer"))))
+        if (request.signal?.aborted) return answer(err(toUnreachableFailure("stopped")))
+        request.signal?.addEventListener("abort", () => answer(err(toUnreachableFailure("stopped"))))
         if (simulation.nowMs < this.cutOffUntilMs || goesWrong())
-          return void this.after(20, () => answer(err(toApiServerUnreachableFailure("refused"))))
+          return void this.after(20, () => answer(err(toUnreachableFailure("refused"))))
         // Some requests take effect after the client's timeout.
         const thereMs = goesWrong() ? 20_000 * simulation.random() : 100 * simulation.random()
         simulation.at(thereMs, () => {

@@ -1,14 +1,14 @@
 import test from "ava"
 import fc from "fast-check"
 import { err } from "../../../../common/result.ts"
-import { toApiServerUnreachableFailure } from "../../../../kubernetes/client/failure.ts"
-import { getObjectAt } from "../../../../kubernetes/client/json.ts"
+import { toUnreachableFailure } from "../../../../kubernetes/client/connection/failure.ts"
+import { getObjectAt } from "../../../../kubernetes/client/connection/json.ts"
 import {
-  type LeaseLeaderElector,
+  type Election,
   startLeaderElection,
-  type LeaderElectionOptions,
-} from "../../../../kubernetes/client/lease.ts"
-import { systemClock, type ApiClientClock } from "../../../../kubernetes/client/time.ts"
+  type ElectionOptions,
+} from "../../../../kubernetes/client/lease/election.ts"
+import { systemClock, type ApiClientClock } from "../../../../kubernetes/client/connection/time.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
 import { LeaseSimulation, type Machine } from "./lease-simulation.ts"
@@ -18,7 +18,7 @@ const lease = { namespace: ours, name: "troupe-controller" }
 interface Candidate {
   readonly id: string
   readonly machine: Machine
-  readonly election: LeaseLeaderElector
+  readonly election: Election
   /** According to the election's callbacks. */
   atWork: boolean
   crashed: boolean
@@ -243,7 +243,7 @@ test("a stopped election leaves no timer that keeps the process alive", async (t
     },
   }
   const options = { namespace: "ours", name: "controller", identity: "a" }
-  const started = await new Promise<LeaseLeaderElector>((resolve) => {
+  const started = await new Promise<Election>((resolve) => {
     const started = () => setImmediate(() => election.ok && resolve(election.value))
     const election = startLeaderElection(
       { request: async (request) => simulation.serve(request) },
@@ -259,7 +259,7 @@ test("a stopped election leaves no timer that keeps the process alive", async (t
 
 test("invalid options are rejected with a message", (t) => {
   const simulation = new LeaseSimulation(1)
-  const errorOf = (more: Partial<LeaderElectionOptions>) => {
+  const errorOf = (more: Partial<ElectionOptions>) => {
     const options = { ...lease, identity: "a", ...more }
     const result = startLeaderElection(
       simulation.machine().cluster,
@@ -313,7 +313,7 @@ for (const [action, answeredWrites] of [
     let stoppedMs = Number.NaN
     const slowThenDown: Machine["cluster"] = {
       async request(request) {
-        if (writesSentMs.length === answeredWrites) return err(toApiServerUnreachableFailure("refused"))
+        if (writesSentMs.length === answeredWrites) return err(toUnreachableFailure("refused"))
         const response = simulation.serve(request)
         if (request.verb === "get") return response
         writesSentMs.push(machine.monotonicMs())

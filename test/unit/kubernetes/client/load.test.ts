@@ -1,7 +1,7 @@
 import test from "ava"
 import { mkdirSync, writeFileSync } from "node:fs"
 import path from "node:path"
-import { loadApiServerClient } from "../../../../kubernetes/client/load.ts"
+import { loadApiClient } from "../../../../kubernetes/client/connection/load.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import {
   certificate,
@@ -26,14 +26,14 @@ const file = (name: string, text: string): string => {
 }
 const errorOf = async (text: string, context?: string): Promise<string> => {
   const at = file("config", text)
-  const loaded = await loadApiServerClient(omitUndefined({ kubeconfig: at, context }))
+  const loaded = await loadApiClient(omitUndefined({ kubeconfig: at, context }))
   return loaded.ok ? "no error" : loaded.error.replaceAll(at, "FILE")
 }
 
 test.serial("kubeconfig errors name the file and the cause", async (t) => {
-  const missing = await loadApiServerClient({ kubeconfig: "/nowhere/config" })
+  const missing = await loadApiClient({ kubeconfig: "/nowhere/config" })
   t.deepEqual(missing, { ok: false, error: "kubeconfig /nowhere/config does not exist" })
-  t.deepEqual(await loadApiServerClient({ kubeconfig: directory }), {
+  t.deepEqual(await loadApiClient({ kubeconfig: directory }), {
     ok: false,
     error: `kubeconfig ${directory} is a directory`,
   })
@@ -78,7 +78,7 @@ test.serial("a missing certificate file and a failing credential plugin are repo
 })
 
 test.serial("without any configuration, the error lists the searched locations", async (t) => {
-  const loaded = await loadApiServerClient()
+  const loaded = await loadApiClient()
   t.regex(
     loaded.ok ? "" : loaded.error,
     /^No kubeconfig found\. None was given, KUBECONFIG is not set, .*\.kube\/config does not exist, and this process is not in a Pod\.$/,
@@ -93,9 +93,9 @@ test.serial("KUBECONFIG skips missing files, and the first definition wins", asy
   const second = file("second", kubeconfig("https://10.0.0.2").replaceAll('"here"', '"second"'))
   process.env["KUBECONFIG"] = ["/nowhere", first, second].join(path.delimiter)
   t.teardown(() => delete process.env["KUBECONFIG"])
-  const loaded = await loadApiServerClient()
+  const loaded = await loadApiClient()
   t.like(loaded, { ok: true, value: { server: "https://10.0.0.1", context: "second" } })
-  const other = await loadApiServerClient({ context: "here" })
+  const other = await loadApiClient({ context: "here" })
   t.like(other, { ok: true, value: { server: "https://10.0.0.1", context: "here" } })
 })
 
@@ -108,7 +108,7 @@ async function inPod(host: string, port: string, files: Readonly<Record<string, 
   for (const [name, text] of Object.entries({ namespace: "metallb-system", ...files })) write(name, text)
   process.env["KUBERNETES_SERVICE_HOST"] = host
   process.env["KUBERNETES_SERVICE_PORT"] = port
-  const loaded = await loadApiServerClient({ root })
+  const loaded = await loadApiClient({ root })
   delete process.env["KUBERNETES_SERVICE_HOST"]
   if (!loaded.ok) throw new Error(loaded.error.replace(root, ""))
   return { cluster: loaded.value, write }
@@ -204,8 +204,8 @@ test.serial("a rotated token and CA are reloaded; otherwise connections are reus
 })
 
 test.serial("inline and file-based certificates and keys are used by both kubeconfig loaders", async (t) => {
-  const { loadKubeconfigWithStaticCredentials } = await import("../../../../kubernetes/client/plain-kubeconfig.ts")
-  const { loadAccessFromKubeconfig } = await import("../../../../kubernetes/client/kubeconfig.ts")
+  const { loadPlainLogin } = await import("../../../../kubernetes/client/connection/plain-kubeconfig.ts")
+  const { loadKubeconfigLogin } = await import("../../../../kubernetes/client/connection/kubeconfig.ts")
   file("client.crt", "a certificate")
   const at = file(
     "plain",
@@ -214,13 +214,13 @@ test.serial("inline and file-based certificates and keys are used by both kubeco
       user: { "client-certificate": "client.crt", "client-key-data": btoa("a key"), token: "a-token" },
     }),
   )
-  const plain = loadKubeconfigWithStaticCredentials(at, undefined)
-  const library = loadAccessFromKubeconfig([at], undefined)
+  const plain = loadPlainLogin(at, undefined)
+  const library = loadKubeconfigLogin([at], undefined)
   if (plain === undefined || !library.ok) throw new Error("it cannot be read")
   t.deepEqual(await plain.loadCredentials(), await library.value.loadCredentials())
   t.is(plain.server, library.value.server)
   t.is(plain.context, library.value.context)
   t.is(plain.namespace, library.value.namespace)
   const plugin = file("plugin", kubeconfig("https://10.0.0.1", { user: { exec: { command: "aws" } } }))
-  t.is(loadKubeconfigWithStaticCredentials(plugin, undefined), undefined)
+  t.is(loadPlainLogin(plugin, undefined), undefined)
 })

@@ -1,17 +1,13 @@
 import test from "ava"
 import fc from "fast-check"
-import {
-  parseKubernetesNamespace,
-  parseKubernetesNode,
-  getSpeakerPodNameAndIp,
-} from "../../../../kubernetes/client/parse/cluster.ts"
-import { parseEndpointSlice } from "../../../../kubernetes/client/parse/endpoints.ts"
-import { parseConfigurationResource } from "../../../../kubernetes/client/parse/resource.ts"
-import { parseKubernetesService } from "../../../../kubernetes/client/parse/service.ts"
-import { isObject } from "../../../../kubernetes/client/json.ts"
+import { parseNamespace, parseNode, parseSpeakerPod } from "../../../../kubernetes/client/watch/parse/cluster.ts"
+import { parseEndpointSlice } from "../../../../kubernetes/client/watch/parse/endpoints.ts"
+import { parseResource } from "../../../../kubernetes/client/watch/parse/resource.ts"
+import { parseService } from "../../../../kubernetes/client/watch/parse/service.ts"
+import { isObject } from "../../../../kubernetes/client/connection/json.ts"
 
 test("a Service is converted to facts", (t) => {
-  const facts = parseKubernetesService({
+  const facts = parseService({
     metadata: {
       name: "web",
       namespace: "shop",
@@ -80,7 +76,7 @@ test("a slice belongs to the Service its label names; absent conditions stay abs
 
 test("a Node's facts have its labels, internal addresses and network availability", (t) => {
   const node = (status: string) =>
-    parseKubernetesNode({
+    parseNode({
       metadata: { name: "n1", labels: { zone: "a" } },
       status: {
         addresses: [
@@ -103,7 +99,7 @@ test("a Node's facts have its labels, internal addresses and network availabilit
     externalIPs: ["203.0.113.1"],
   })
   t.false(node("False").networkUnavailable)
-  const tainted = (taints: unknown) => parseKubernetesNode({ metadata: { name: "n1" }, spec: { taints } }).taints
+  const tainted = (taints: unknown) => parseNode({ metadata: { name: "n1" }, spec: { taints } }).taints
   t.is(tainted([]), undefined)
   t.deepEqual(
     tainted([
@@ -117,7 +113,7 @@ test("a Node's facts have its labels, internal addresses and network availabilit
       { key: "troupe.dev/drain", value: "", effect: "NoSchedule" },
     ],
   )
-  t.is(getSpeakerPodNameAndIp({ metadata: { name: "speaker-x" }, status: { phase: "Pending" } }), undefined)
+  t.is(parseSpeakerPod({ metadata: { name: "speaker-x" }, status: { phase: "Pending" } }), undefined)
 })
 
 test("malformed objects never throw", (t) => {
@@ -141,15 +137,9 @@ test("malformed objects never throw", (t) => {
   fc.assert(
     fc.property(branch, (object) => {
       const value = isObject(object) ? object : {}
-      for (const translate of [
-        parseKubernetesService,
-        parseEndpointSlice,
-        parseKubernetesNode,
-        parseKubernetesNamespace,
-        getSpeakerPodNameAndIp,
-      ])
+      for (const translate of [parseService, parseEndpointSlice, parseNode, parseNamespace, parseSpeakerPod])
         translate(value)
-      parseConfigurationResource(value, "IPAddressPool")
+      parseResource(value, "IPAddressPool")
     }),
     { numRuns: 2000 },
   )

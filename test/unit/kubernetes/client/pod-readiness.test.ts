@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from "ava"
-import { createInstrumentedKubernetesClient } from "../../../../kubernetes/client/cluster-api.ts"
-import { systemClock, type ApiClientClock } from "../../../../kubernetes/client/time.ts"
+import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { systemClock, type ApiClientClock } from "../../../../kubernetes/client/connection/time.ts"
 import { connectTo, fakeApi, memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
 
 const pod = (name: string, app: string, ...conditions: readonly object[]) => ({
@@ -27,7 +27,7 @@ async function nodeWithPods(t: ExecutionContext, time: ApiClientClock) {
   fake.put("/api/v1/services", service("outside", "LoadBalancer", "web"))
   fake.put("/api/v1/services", { ...service("peers", "ClusterIP", "web"), spec: { publishNotReadyAddresses: true } })
   const cluster = await connectTo(fake)
-  const api = createInstrumentedKubernetesClient(cluster, { namespace: "metallb-system", log: memoryLog(), time })
+  const api = createClusterApi(cluster, { namespace: "metallb-system", log: memoryLog(), time })
   t.teardown(async () => {
     await api.stop()
     await cluster.close()

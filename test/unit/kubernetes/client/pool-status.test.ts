@@ -1,9 +1,9 @@
 import test, { type ExecutionContext } from "ava"
 import fc from "fast-check"
 import type { Socket } from "node:net"
-import { createInstrumentedKubernetesClient } from "../../../../kubernetes/client/cluster-api.ts"
-import { stringifyLosslessJson, tryParseLosslessJson } from "../../../../common/exact-json.ts"
-import { getObjectAt } from "../../../../kubernetes/client/json.ts"
+import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { stringifyExactJson, parseExactJson } from "../../../../common/exact-json.ts"
+import { getObjectAt } from "../../../../kubernetes/client/connection/json.ts"
 import { customPath, embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import {
   connectTo,
@@ -29,7 +29,7 @@ async function start(t: ExecutionContext) {
   const time = accelerated(50)
   const cluster = await connectTo(fake, { time })
   const log = memoryLog()
-  const api = createInstrumentedKubernetesClient(cluster, { namespace: ours, log, time })
+  const api = createClusterApi(cluster, { namespace: ours, log, time })
   t.teardown(async () => {
     await api.stop()
     await cluster.close()
@@ -136,14 +136,13 @@ test("integers survive a JSON round trip exactly", (t) => {
       fc.string(),
       (whole, real, text) => {
         const small = whole >= -(2n ** 53n) + 1n && whole <= 2n ** 53n - 1n
-        const back = tryParseLosslessJson(stringifyLosslessJson({ whole, text, list: [whole] }))
+        const back = parseExactJson(stringifyExactJson({ whole, text, list: [whole] }))
         const expected = small ? Number(whole) : whole
         t.deepEqual(back, { whole: expected, text, list: [expected] })
-        if (Number.isFinite(real) && !Number.isInteger(real))
-          t.is(tryParseLosslessJson(stringifyLosslessJson(real)), real)
+        if (Number.isFinite(real) && !Number.isInteger(real)) t.is(parseExactJson(stringifyExactJson(real)), real)
       },
     ),
   )
-  t.is(tryParseLosslessJson("{"), undefined)
-  t.is(tryParseLosslessJson("1e400"), Infinity)
+  t.is(parseExactJson("{"), undefined)
+  t.is(parseExactJson("1e400"), Infinity)
 })

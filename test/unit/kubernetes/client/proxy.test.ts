@@ -2,7 +2,7 @@ import { once } from "node:events"
 import http from "node:http"
 import type { AddressInfo } from "node:net"
 import test from "ava"
-import { findProxyInEnvironment } from "../../../../kubernetes/client/proxy.ts"
+import { findProxyInEnvironment } from "../../../../kubernetes/client/connection/proxy.ts"
 import { connectTo } from "../../../support/kubernetes/client/fake-api.ts"
 
 test("NO_PROXY follows kubectl's rules", (t) => {

@@ -4,7 +4,7 @@ import {
   type ReconcileResult,
   type ReconcilerOptions,
   startReconciler,
-} from "../../../../kubernetes/client/reconciler.ts"
+} from "../../../../kubernetes/client/writers/reconciler.ts"
 import { clock } from "../../../support/kubernetes/client/clock.ts"
 import { memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
 

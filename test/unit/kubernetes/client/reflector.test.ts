@@ -1,8 +1,8 @@
 import { gzipSync } from "node:zlib"
 import test, { type ExecutionContext } from "ava"
-import { serviceCollection } from "../../../../kubernetes/client/collections.ts"
-import { getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
-import { Reflector } from "../../../../kubernetes/client/reflector.ts"
+import { serviceCollection } from "../../../../kubernetes/client/connection/collections.ts"
+import { getObjectAt, asString } from "../../../../kubernetes/client/connection/json.ts"
+import { Reflector } from "../../../../kubernetes/client/watch/reflector.ts"
 import {
   connectTo,
   type FakeApi,

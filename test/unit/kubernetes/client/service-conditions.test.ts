@@ -2,7 +2,7 @@
 import test from "ava"
 import type { DesiredServiceConditions } from "../../../../config/cluster-api.ts"
 import type { ServiceCondition, ParsedService } from "../../../../config/objects.ts"
-import { isObject, type JsonObject, asArray, getObjectAt } from "../../../../kubernetes/client/json.ts"
+import { isObject, type JsonObject, asArray, getObjectAt } from "../../../../kubernetes/client/connection/json.ts"
 import { embeddedCluster } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { until } from "../../../support/kubernetes/client/fake-api.ts"
 
@@ -67,7 +67,7 @@ test("conditions are set and changed without affecting addresses or concurrent f
   t.is((await controller(["192.0.2.10"], assigned)).kind, "written")
   await until(() => facts()?.ingress.length === 1, "the address")
 
-  api.setDesiredServiceConditions(desired({ "default/web": [uid, split] }))
+  api.setServiceConditions(desired({ "default/web": [uid, split] }))
   await until(() => facts()?.conditions?.[type] !== undefined, "the condition")
   t.deepEqual(facts()?.conditions, { "troupe.dev/AddressAssigned": assigned, [type]: split })
   t.deepEqual(facts()?.ingress, [{ ip: "192.0.2.10" }])
@@ -76,20 +76,20 @@ test("conditions are set and changed without affecting addresses or concurrent f
 
   // A changed message is not a transition, and the controller's own write keeps the condition.
   const moved: ServiceCondition = { ...split, message: "two others have it" }
-  api.setDesiredServiceConditions(desired({ "default/web": [uid, moved] }))
+  api.setServiceConditions(desired({ "default/web": [uid, moved] }))
   await until(() => facts()?.conditions?.[type]?.message === moved.message, "the changed message")
   t.is(conditions().find((condition) => condition["type"] === type)?.["lastTransitionTime"], since)
   const kept: ServiceCondition = { ...assigned, reason: "KeptAddress" }
   t.is((await controller(["192.0.2.10"], kept)).kind, "written")
-  api.setDesiredServiceConditions(desired({ "default/web": [uid, healed] }))
+  api.setServiceConditions(desired({ "default/web": [uid, healed] }))
   await until(() => facts()?.conditions?.[type]?.status === "False", "the end")
   t.deepEqual(facts()?.conditions, { "troupe.dev/AddressAssigned": kept, [type]: healed })
 
   // Conditions that a set omits are kept, and unchanged ones are not written.
   const version = find()?.metadata.resourceVersion
   const { rounds, writes } = api.writeCounts()["services/status"]
-  api.setDesiredServiceConditions(desired({}))
-  api.setDesiredServiceConditions(desired({ "default/web": [uid, healed] }))
+  api.setServiceConditions(desired({}))
+  api.setServiceConditions(desired({ "default/web": [uid, healed] }))
   await until(() => api.writeCounts()["services/status"].rounds > rounds, "a reconcile")
   t.is(api.writeCounts()["services/status"].writes, writes)
   t.is(find()?.metadata.resourceVersion, version)
@@ -101,7 +101,7 @@ test("a deleted or recreated Service is not written", async (t) => {
   server.objects.delete("v1", "Service", "web", "default")
   createService()
   await until(() => facts()?.uid !== uid && facts() !== undefined, "the new one")
-  api.setDesiredServiceConditions(desired({ "default/web": [uid, split], "default/none": ["uid-none", split] }))
+  api.setServiceConditions(desired({ "default/web": [uid, split], "default/none": ["uid-none", split] }))
   const counts = () => api.writeCounts()["services/status"]
   await until(() => counts().rounds >= 2 && counts().active === 0, "a reconcile")
   t.like(counts(), { writes: 0, retries: 0, delayed: 0 })

@@ -1,13 +1,13 @@
 // Tests reports from a speaker to the controller, through an object that the speaker owns.
 import test from "ava"
-import type { ServiceProblemsReport, ReceivedServiceProblemsReport } from "../../../../config/cluster-api.ts"
-import { parseServiceProblemsReport } from "../../../../kubernetes/client/service-reports.ts"
-import { getObjectAt } from "../../../../kubernetes/client/json.ts"
+import type { ServiceReport, ReceivedServiceReport } from "../../../../config/cluster-api.ts"
+import { parseServiceReport } from "../../../../kubernetes/client/watch/parse/reports.ts"
+import { getObjectAt } from "../../../../kubernetes/client/connection/json.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { until } from "../../../support/kubernetes/client/fake-api.ts"
 
 const finding = { uid: "uid-1", reason: "GossipSplit", message: "two have it" } as const
-const report = (...keys: readonly string[]): ServiceProblemsReport => ({
+const report = (...keys: readonly string[]): ServiceReport => ({
   nodeName: "node-1",
   findings: keys.map((service) => ({ service, ...finding })),
 })
@@ -17,7 +17,7 @@ test("each report is delivered, and is owned by the speaker's Pod", async (t) =>
   pod("speaker-1")
   const speaker = await client("speaker-1")
   const controller = await client()
-  const received: ReceivedServiceProblemsReport[] = []
+  const received: ReceivedServiceReport[] = []
   controller.api.watch(
     { serviceReports: true },
     { synced() {}, serviceReports: (reports) => void received.push(...reports) },
@@ -41,11 +41,11 @@ test("a malformed report is ignored", (t) => {
   const service = { namespace: "shop", name: "web", ...finding }
   const object = (spec: object) => ({ apiVersion: "troupe.dev/v1beta1", kind: "ServiceReport", spec })
   const renewTime = "2026-01-02T03:04:05.000000Z"
-  t.is(parseServiceProblemsReport(object({ node: "node-1", renewTime, findings: [service] }))?.findings.length, 1)
+  t.is(parseServiceReport(object({ node: "node-1", renewTime, findings: [service] }))?.findings.length, 1)
   t.is(
-    parseServiceProblemsReport(object({ node: "node-1", renewTime, findings: [{ ...service, reason: "Because" }] })),
+    parseServiceReport(object({ node: "node-1", renewTime, findings: [{ ...service, reason: "Because" }] })),
     undefined,
   )
-  t.is(parseServiceProblemsReport(object({})), undefined)
-  t.is(parseServiceProblemsReport({}), undefined)
+  t.is(parseServiceReport(object({})), undefined)
+  t.is(parseServiceReport({}), undefined)
 })

@@ -1,19 +1,19 @@
 import test from "ava"
-import type { DesiredServiceStatusObjects } from "../../../../config/cluster-api.ts"
+import type { DesiredServiceStatuses } from "../../../../config/cluster-api.ts"
 import type { ServiceKey } from "../../../../config/objects.ts"
-import { asArray, getObjectAt } from "../../../../kubernetes/client/json.ts"
-import type { EmbeddedApiServer, KubeObject } from "../../../../api-server/index.ts"
+import { asArray, getObjectAt } from "../../../../kubernetes/client/connection/json.ts"
+import type { EmbeddedApi, KubeObject } from "../../../../api-server/index.ts"
 import { custom, customPath, embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { until } from "../../../support/kubernetes/client/fake-api.ts"
 
 const desired = (
-  kind: DesiredServiceStatusObjects["kind"],
+  kind: DesiredServiceStatuses["kind"],
   nodeName: string,
   services: Record<ServiceKey, readonly string[]>,
-): DesiredServiceStatusObjects => ({ kind, nodeName, services: new Map(Object.entries(services)) })
+): DesiredServiceStatuses => ({ kind, nodeName, services: new Map(Object.entries(services)) })
 
 /** Formats each object as `shop/web@node-1 eth0,eth1`, sorted. */
-const summarize = (server: EmbeddedApiServer, kind = "ServiceL2Status") => custom(server, kind).map(describe).sort()
+const summarize = (server: EmbeddedApi, kind = "ServiceL2Status") => custom(server, kind).map(describe).sort()
 
 function describe(object: KubeObject): string {
   const { node, serviceNamespace, serviceName, interfaces, peers } = getObjectAt(object, "status")
@@ -22,13 +22,13 @@ function describe(object: KubeObject): string {
   )
   return `${String(serviceNamespace)}/${String(serviceName)}@${String(node)} ${list.join()}`
 }
-const show = (server: EmbeddedApiServer, kind?: string) => summarize(server, kind).join("; ")
+const show = (server: EmbeddedApi, kind?: string) => summarize(server, kind).join("; ")
 
 test("layer 2: one object has labels, owner and a sorted status, is updated in place, and is deleted on withdrawal", async (t) => {
   const { server, client, pod } = await embeddedCluster(t)
   const own = pod("speaker-1")
   const { api } = await client("speaker-1")
-  api.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/web": ["eth1", "eth0"], "shop/all": [] }))
+  api.setServiceStatuses(desired("layer2", "node-1", { "shop/web": ["eth1", "eth0"], "shop/all": [] }))
   await until(() => show(server) === "shop/all@node-1 ; shop/web@node-1 eth0,eth1", "both")
   const web = custom(server, "ServiceL2Status").find((object) => describe(object).startsWith("shop/web"))
   t.regex(web?.metadata.name ?? "", /^l2-/)
@@ -42,14 +42,14 @@ test("layer 2: one object has labels, owner and a sorted status, is updated in p
   ])
 
   await until(() => api.writeCounts().servicel2statuses.writes === 2, "two rounds that wrote")
-  api.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/web": ["eth0", "eth1"], "shop/all": [] }))
-  api.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/web": ["eth1"], "shop/all": [] }))
+  api.setServiceStatuses(desired("layer2", "node-1", { "shop/web": ["eth0", "eth1"], "shop/all": [] }))
+  api.setServiceStatuses(desired("layer2", "node-1", { "shop/web": ["eth1"], "shop/all": [] }))
   await until(() => show(server) === "shop/all@node-1 ; shop/web@node-1 eth1", "changed")
   t.is(
     custom(server, "ServiceL2Status").find((object) => describe(object).startsWith("shop/web"))?.metadata.uid,
     web?.metadata.uid,
   )
-  api.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/all": [] }))
+  api.setServiceStatuses(desired("layer2", "node-1", { "shop/all": [] }))
   await until(() => show(server) === "shop/all@node-1 ", "given up")
   const idle = () => {
     const { depth, delayed, active } = api.writeCounts().servicel2statuses
@@ -62,14 +62,14 @@ test("layer 2: one object has labels, owner and a sorted status, is updated in p
 test("layer 2: only the new announcer deletes the previous announcer's object", async (t) => {
   const { server, client } = await embeddedCluster(t)
   const [entry, two] = [(await client()).api, (await client()).api]
-  entry.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/web": [], "shop/db": [] }))
+  entry.setServiceStatuses(desired("layer2", "node-1", { "shop/web": [], "shop/db": [] }))
   await until(() => show(server) === "shop/db@node-1 ; shop/web@node-1 ", "the first holder")
-  two.setDesiredServiceStatuses(desired("layer2", "node-2", {}))
-  two.setDesiredServiceStatuses(desired("layer2", "node-2", { "shop/web": [] }))
+  two.setServiceStatuses(desired("layer2", "node-2", {}))
+  two.setServiceStatuses(desired("layer2", "node-2", { "shop/web": [] }))
   entry.clearDesiredState()
   await until(() => summarize(server).includes("shop/web@node-2 "), "the second holder")
   await until(() => show(server) === "shop/db@node-1 ; shop/web@node-2 ", "the first one's leftover gone")
-  entry.setDesiredServiceStatuses(desired("layer2", "node-1", {}))
+  entry.setServiceStatuses(desired("layer2", "node-1", {}))
   await until(() => show(server) === "shop/web@node-2 ", "own leftovers removed, the other's kept")
   t.pass()
 })
@@ -78,11 +78,11 @@ test("BGP: each node writes its own object, and none without peers", async (t) =
   const { server, client } = await embeddedCluster(t)
   const [entry, two] = [(await client()).api, (await client()).api]
   const show = () => summarize(server, "ServiceBGPStatus").join("; ")
-  entry.setDesiredServiceStatuses(desired("bgp", "node-1", { "shop/web": ["tor-b", "tor-a"] }))
-  two.setDesiredServiceStatuses(desired("bgp", "node-2", { "shop/web": ["tor-a"], "shop/db": [] }))
+  entry.setServiceStatuses(desired("bgp", "node-1", { "shop/web": ["tor-b", "tor-a"] }))
+  two.setServiceStatuses(desired("bgp", "node-2", { "shop/web": ["tor-a"], "shop/db": [] }))
   await until(() => show() === "shop/web@node-1 tor-a,tor-b; shop/web@node-2 tor-a", "both nodes")
   t.regex(custom(server, "ServiceBGPStatus")[0]?.metadata.name ?? "", /^bgp-/)
-  entry.setDesiredServiceStatuses(desired("bgp", "node-1", { "shop/web": [] }))
+  entry.setServiceStatuses(desired("bgp", "node-1", { "shop/web": [] }))
   await until(() => show() === "shop/web@node-2 tor-a", "the first one's gone")
   t.pass()
 })
@@ -91,7 +91,7 @@ test("deleted or edited objects are restored, and unlabelled ones are ignored", 
   const { server, client, pod } = await embeddedCluster(t)
   const own = pod("speaker-1")
   const { api } = await client("speaker-1")
-  api.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/web": ["eth0"] }))
+  api.setServiceStatuses(desired("layer2", "node-1", { "shop/web": ["eth0"] }))
   const right = "shop/web@node-1 eth0"
   await until(() => show(server) === right, "written")
   const first = () => custom(server, "ServiceL2Status")[0]
@@ -137,7 +137,7 @@ test("an object with the wrong node is recreated, because the field is immutable
     status: { node: "node-9", serviceName: "web", serviceNamespace: "shop" },
   })
   const { api } = await client()
-  api.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/web": [] }))
+  api.setServiceStatuses(desired("layer2", "node-1", { "shop/web": [] }))
   await until(() => show(server) === "shop/web@node-1 ", "recreated")
   t.pass()
 })
@@ -147,13 +147,13 @@ test("a restarted speaker adopts existing objects and deletes stale ones", async
   pod("speaker-1")
   const next = pod("speaker-2")
   const { api: before } = await client("speaker-1")
-  before.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/web": [], "shop/old": [] }))
+  before.setServiceStatuses(desired("layer2", "node-1", { "shop/web": [], "shop/old": [] }))
   await until(() => summarize(server).length === 2 && !show(server).includes("undefined"), "the predecessor's")
   const uids = () => custom(server, "ServiceL2Status").map(({ metadata }) => metadata.uid)
   const known = uids()
   await before.stop()
   const { api } = await client("speaker-2")
-  api.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/web": [] }))
+  api.setServiceStatuses(desired("layer2", "node-1", { "shop/web": [] }))
   await until(() => show(server) === "shop/web@node-1 ", "adopted")
   t.true(known.includes(uids()[0]))
   const owners = () => asArray(getObjectAt(custom(server, "ServiceL2Status")[0], "metadata")["ownerReferences"])
@@ -172,7 +172,7 @@ test("200 Services converge despite failed requests, broken watches and foreign 
         .map((i) => [`shop/s${i}`, i % 3 === round % 3 ? ["eth0"] : []]),
     )
   for (let round = 0; round < 6; round++) {
-    api.setDesiredServiceStatuses(desired("layer2", "node-1", all(round)))
+    api.setServiceStatuses(desired("layer2", "node-1", all(round)))
     server.closeWatches()
     if (round % 2 === 0) server.compact()
     await new Promise((resolve) => setTimeout(resolve, 30))
@@ -196,31 +196,31 @@ test("200 Services converge despite failed requests, broken watches and foreign 
 test("two nodes that both consider themselves the announcer do not flood the API server", async (t) => {
   const { server, client } = await embeddedCluster(t)
   const [entry, two] = [(await client()).api, (await client()).api]
-  entry.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/web": [] }))
-  two.setDesiredServiceStatuses(desired("layer2", "node-2", { "shop/web": [] }))
+  entry.setServiceStatuses(desired("layer2", "node-1", { "shop/web": [] }))
+  two.setServiceStatuses(desired("layer2", "node-2", { "shop/web": [] }))
   const writes = () => entry.writeCounts().servicel2statuses.writes + two.writeCounts().servicel2statuses.writes
   await until(() => entry.writeCounts().servicel2statuses.writes >= 12, "a dispute")
   // Without backoff there would be hundreds of writes a second. The delays here are a twentieth of the real ones.
   const before = writes()
   await new Promise((resolve) => setTimeout(resolve, 1000))
   t.true(writes() - before < 60, `${writes() - before} writes in a second`)
-  two.setDesiredServiceStatuses(desired("layer2", "node-2", {}))
+  two.setServiceStatuses(desired("layer2", "node-2", {}))
   await until(() => show(server) === "shop/web@node-1 ", "the dispute over")
 })
 
 test("without the watch nothing is written twice, and deletions are found by direct reads", async (t) => {
   const { server, client } = await embeddedCluster(t)
   const { api } = await client()
-  api.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/first": [] }))
+  api.setServiceStatuses(desired("layer2", "node-1", { "shop/first": [] }))
   await until(() => show(server) === "shop/first@node-1 ", "the first one, so the list was read")
   server.chaos.applies = (method, path) => method === "GET" && path.endsWith("/servicel2statuses")
   server.chaos.errorRate = 1
   server.closeWatches()
-  api.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/first": [], "shop/web": ["eth0"] }))
+  api.setServiceStatuses(desired("layer2", "node-1", { "shop/first": [], "shop/web": ["eth0"] }))
   const both = "shop/first@node-1 ; shop/web@node-1 eth0"
   await until(() => show(server) === both, "written")
   for (const list of [["eth1"], ["eth2"], ["eth0"]])
-    api.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/first": [], "shop/web": list }))
+    api.setServiceStatuses(desired("layer2", "node-1", { "shop/first": [], "shop/web": list }))
   await until(() => api.writeCounts().servicel2statuses.active === 0 && show(server) === both, "as it was")
   const web = custom(server, "ServiceL2Status").find((object) => describe(object).startsWith("shop/web"))
   server.objects.delete("metallb.io/v1beta1", "ServiceL2Status", web?.metadata.name ?? "", ours)
@@ -237,7 +237,7 @@ test("reading the own Pod is retried on server errors, and skipped if the Pod do
   server.chaos.applies = (_, path) => path.endsWith("/pods/speaker-1")
   server.chaos.errorRate = 1
   const { api } = await client("speaker-1")
-  api.setDesiredServiceStatuses(desired("bgp", "node-1", { "shop/web": ["tor"] }))
+  api.setServiceStatuses(desired("bgp", "node-1", { "shop/web": ["tor"] }))
   await until(() => api.writeCounts().servicebgpstatuses.retries >= 3, "repeated retries")
   t.deepEqual(custom(server, "ServiceBGPStatus"), [])
   server.chaos.errorRate = 0
@@ -245,7 +245,7 @@ test("reading the own Pod is retried on server errors, and skipped if the Pod do
   t.is(asArray(getObjectAt(custom(server, "ServiceBGPStatus")[0], "metadata")["ownerReferences"]).length, 1)
 
   const { api: withoutPod } = await client("missing")
-  withoutPod.setDesiredServiceStatuses(desired("bgp", "node-2", { "shop/web": ["tor"], "shop/db": ["tor"] }))
+  withoutPod.setServiceStatuses(desired("bgp", "node-2", { "shop/web": ["tor"], "shop/db": ["tor"] }))
   await until(() => custom(server, "ServiceBGPStatus").length === 3, "written without an owner")
   t.is(log.lines.filter((line) => line.includes("Pod metallb-system/missing was not found")).length, 1)
 })

@@ -1,12 +1,12 @@
 import { writeFileSync } from "node:fs"
 import path from "node:path"
 import test from "ava"
-import type { DesiredBgpSessionStates, BgpSessionStatus } from "../../../../config/cluster-api.ts"
-import { getObjectAt } from "../../../../kubernetes/client/json.ts"
-import { type EmbeddedApiServer, startEmbeddedApiServer } from "../../../../api-server/index.ts"
-import { customResourceDefinitions } from "../../../../kubernetes/resources/definitions.ts"
-import { loadApiServerClient } from "../../../../kubernetes/client/load.ts"
-import { createInstrumentedKubernetesClient } from "../../../../kubernetes/client/cluster-api.ts"
+import type { DesiredSessionStates, SessionState } from "../../../../config/cluster-api.ts"
+import { getObjectAt } from "../../../../kubernetes/client/connection/json.ts"
+import { type EmbeddedApi, startEmbeddedApi } from "../../../../api-server/index.ts"
+import { crds } from "../../../../kubernetes/resources/definitions.ts"
+import { loadApiClient } from "../../../../kubernetes/client/connection/load.ts"
+import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import {
   accelerated,
@@ -18,19 +18,19 @@ import {
 
 const group = "troupe.dev/v1beta1"
 const kind = "BGPSessionState"
-const down: BgpSessionStatus = { peer: "10.0.0.1", bgpStatus: "Active", bfdStatus: "N/A", lastError: "refused" }
-const up: BgpSessionStatus = {
+const down: SessionState = { peer: "10.0.0.1", bgpStatus: "Active", bfdStatus: "N/A", lastError: "refused" }
+const up: SessionState = {
   peer: "10.0.0.1",
   bgpStatus: "Established",
   bfdStatus: "up",
   establishedSinceMs: Date.UTC(2026, 0, 2, 3, 4, 5),
 }
-const desired = (nodeName: string, sessions: Record<string, BgpSessionStatus>): DesiredBgpSessionStates => ({
+const desired = (nodeName: string, sessions: Record<string, SessionState>): DesiredSessionStates => ({
   nodeName,
   sessions: new Map(Object.entries(sessions)),
 })
-const objects = ({ objects }: EmbeddedApiServer) => objects.list(group, kind, ours)
-const summarize = (server: EmbeddedApiServer): string =>
+const objects = ({ objects }: EmbeddedApi) => objects.list(group, kind, ours)
+const summarize = (server: EmbeddedApi): string =>
   objects(server)
     .map((object) => `${object.metadata.name} ${String(getObjectAt(object, "status")["bgpStatus"])}`)
     .sort()
@@ -107,15 +107,15 @@ test("stale objects of removed peers are deleted after a restart", async (t) => 
 })
 
 test("a missing CRD is logged once, and writes start when it is installed", async (t) => {
-  const without = customResourceDefinitions.filter(({ spec }) => spec.names.kind !== kind)
-  const server = await startEmbeddedApiServer({ listen: [{}], definitions: without })
+  const without = crds.filter(({ spec }) => spec.names.kind !== kind)
+  const server = await startEmbeddedApi({ listen: [{}], definitions: without })
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: ours } })
   const file = path.join(temporaryDirectory(), "config")
   writeFileSync(file, kubeconfig(server.url))
   const [log, time] = [memoryLog(), accelerated(1000)]
-  const cluster = await loadApiServerClient({ kubeconfig: file, time })
+  const cluster = await loadApiClient({ kubeconfig: file, time })
   if (!cluster.ok) throw new Error(cluster.error)
-  const api = createInstrumentedKubernetesClient(cluster.value, { namespace: ours, log, time })
+  const api = createClusterApi(cluster.value, { namespace: ours, log, time })
   t.teardown(async () => {
     await api.stop()
     await cluster.value.close()
@@ -127,7 +127,7 @@ test("a missing CRD is logged once, and writes start when it is installed", asyn
   await until(() => api.writeCounts().bgpsessionstates.rounds >= 3, "repeated reconciles")
   t.is(warnings().length, 1)
   t.is(api.writeCounts().bgpsessionstates.retries, 0)
-  const definition = customResourceDefinitions.find(({ spec }) => spec.names.kind === kind)
+  const definition = crds.find(({ spec }) => spec.names.kind === kind)
   await send(server, "POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", definition, "application/json")
   await until(() => summarize(server) === "node-1.router Active", "written")
 })

@@ -4,9 +4,9 @@ import { once } from "node:events"
 import type { Http2ServerResponse } from "node:http2"
 import net, { type AddressInfo, type Socket } from "node:net"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
-import type { ApiServerClient } from "../../../../kubernetes/client/cluster.ts"
-import { createInstrumentedKubernetesClient } from "../../../../kubernetes/client/cluster-api.ts"
-import { systemClock, type ApiClientClock } from "../../../../kubernetes/client/time.ts"
+import type { ApiClient } from "../../../../kubernetes/client/connection/api-client.ts"
+import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { systemClock, type ApiClientClock } from "../../../../kubernetes/client/connection/time.ts"
 import { clock } from "../../../support/kubernetes/client/clock.ts"
 import {
   certificate,
@@ -25,10 +25,10 @@ const withoutHedging: ApiClientClock = {
 const trusting = (cert: string) => ({
   cluster: { "certificate-authority-data": Buffer.from(cert).toString("base64") },
 })
-const list = (cluster: ApiServerClient, signal?: AbortSignal) =>
+const list = (cluster: ApiClient, signal?: AbortSignal) =>
   cluster.request(omitUndefined({ verb: "list", path: "/api/v1/services", resource: "services", signal }))
 
-const watch = (cluster: ApiServerClient) =>
+const watch = (cluster: ApiClient) =>
   cluster.open({ verb: "watch", path: "/api/v1/services", resource: "services", query: { watch: true } })
 
 test("watches and requests at the same time share one connection", async (t) => {
@@ -261,7 +261,7 @@ test("a health check moves the watches off a dead connection, without a reported
   const fake = await fakeApi(pair)
   const gate = await gateBefore(fake)
   const cluster = await connectTo(gate, { ...trusting(pair.cert), time: withoutHedging })
-  const api = createInstrumentedKubernetesClient(cluster, { namespace: "metallb-system", log: memoryLog() })
+  const api = createClusterApi(cluster, { namespace: "metallb-system", log: memoryLog() })
   const events: unknown[] = []
   api.watch(
     { nodes: true },

@@ -1,6 +1,6 @@
 import test from "ava"
-import { createInstrumentedKubernetesClient } from "../../../../kubernetes/client/cluster-api.ts"
-import { endpointSliceCollection, serviceCollection } from "../../../../kubernetes/client/collections.ts"
+import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { endpointSliceCollection, serviceCollection } from "../../../../kubernetes/client/connection/collections.ts"
 import { connectTo, fakeApi, memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
 
 test("a speaker gets a Service and its endpoints only once it is a LoadBalancer, and then until they are deleted", async (t) => {
@@ -9,7 +9,7 @@ test("a speaker gets a Service and its endpoints only once it is a LoadBalancer,
   fake.put(serviceCollection.path, { metadata, spec: { type: "ClusterIP" } })
   fake.put(endpointSliceCollection.path, { metadata, endpoints: [{ addresses: ["10.0.0.1"] }] })
   const cluster = await connectTo(fake)
-  const api = createInstrumentedKubernetesClient(cluster, {
+  const api = createClusterApi(cluster, {
     namespace: "metallb-system",
     log: memoryLog(),
     isSpeaker: true,

@@ -1,9 +1,9 @@
 import test, { type ExecutionContext } from "ava"
-import type { ServiceStatusUpdateRequest } from "../../../../config/cluster-api.ts"
+import type { ServiceStatusWrite } from "../../../../config/cluster-api.ts"
 import type { ParsedService } from "../../../../config/objects.ts"
-import { createInstrumentedKubernetesClient } from "../../../../kubernetes/client/cluster-api.ts"
-import { getObjectAt } from "../../../../kubernetes/client/json.ts"
-import { withServiceStatus } from "../../../../kubernetes/client/status-write.ts"
+import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { getObjectAt } from "../../../../kubernetes/client/connection/json.ts"
+import { withServiceStatus } from "../../../../kubernetes/client/writers/status-write.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import {
   connectTo,
@@ -29,7 +29,7 @@ async function start(t: ExecutionContext, { watching = true } = {}) {
   fake.put(services, web)
   const time = accelerated(20)
   const cluster = await connectTo(fake, { time })
-  const api = createInstrumentedKubernetesClient(cluster, { namespace: "metallb-system", log: memoryLog(), time })
+  const api = createClusterApi(cluster, { namespace: "metallb-system", log: memoryLog(), time })
   t.teardown(async () => {
     await api.stop()
     await cluster.close()
@@ -41,7 +41,7 @@ async function start(t: ExecutionContext, { watching = true } = {}) {
       api.watch({ services: true }, { service: (_, facts) => (seen = facts), synced: resolve }),
     )
   }
-  const wanted = (more: Partial<ServiceStatusUpdateRequest> = {}): ServiceStatusUpdateRequest => ({
+  const wanted = (more: Partial<ServiceStatusWrite> = {}): ServiceStatusWrite => ({
     key: "shop/web",
     uid: "uid-web",
     resourceVersion: seen?.resourceVersion ?? "101",
@@ -144,7 +144,7 @@ test("the same address in another spelling is the same entry", (t) => {
 
 test("conditions are added and removed beside foreign ones, and lastTransitionTime follows the status", (t) => {
   const theirs = { type: "theirs", status: "True", reason: "Theirs", message: "", lastTransitionTime: "then" }
-  const write = (conditions: ServiceStatusUpdateRequest["conditions"]): ServiceStatusUpdateRequest =>
+  const write = (conditions: ServiceStatusWrite["conditions"]): ServiceStatusWrite =>
     omitUndefined({
       key: "shop/web",
       uid: "",
@@ -193,7 +193,7 @@ test("if the watch overtakes a write's response, the next write uses the watched
   t.is((await api.writeServiceStatus(wanted())).kind, "written")
   const condition = { status: "True", reason: "GossipSplit", message: "two have it" } as const
   const about = { uid: "uid-web", condition }
-  api.setDesiredServiceConditions({ type: "troupe.dev/SplitBrain", services: new Map([["shop/web", about]]) })
+  api.setServiceConditions({ type: "troupe.dev/SplitBrain", services: new Map([["shop/web", about]]) })
   await until(() => fake.requests.filter(isPut).length === 2, "the condition is written")
   const { metadata } = JSON.parse(fake.requests.findLast(isPut)?.body ?? "{}") as { metadata: object }
   t.like(metadata, { resourceVersion: facts()?.resourceVersion, annotations: { more: "yes" } })

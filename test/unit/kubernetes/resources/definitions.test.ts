@@ -1,7 +1,7 @@
 import test from "ava"
 import { readdirSync, readFileSync } from "node:fs"
 import { parse } from "yaml"
-import { customResourceDefinitions } from "../../../../kubernetes/resources/definitions.ts"
+import { crds } from "../../../../kubernetes/resources/definitions.ts"
 import { formatCrdYaml } from "../../../../kubernetes/resources/yaml.ts"
 
 const directory = new URL("../../../../deploy/crds/", import.meta.url)
@@ -9,9 +9,9 @@ const directory = new URL("../../../../deploy/crds/", import.meta.url)
 test("deploy/crds matches the schemas (`npm run generate`)", (t) => {
   t.deepEqual(
     readdirSync(directory).sort(),
-    customResourceDefinitions.map((definition) => `${definition.spec.names.plural}.yaml`),
+    crds.map((definition) => `${definition.spec.names.plural}.yaml`),
   )
-  for (const definition of customResourceDefinitions) {
+  for (const definition of crds) {
     const text = readFileSync(new URL(`${definition.spec.names.plural}.yaml`, directory), "utf8")
     t.is(text, formatCrdYaml(definition), definition.metadata.name)
     t.deepEqual(parse(text), definition, definition.metadata.name)
@@ -28,14 +28,14 @@ test("every schema is structural: a type at each level, no unions, and one store
     if (node["type"] === "array") walk(node["items"], `${path}[]`)
     if (node["additionalProperties"] !== undefined) walk(node["additionalProperties"], `${path}{}`)
   }
-  for (const { metadata, spec } of customResourceDefinitions) {
+  for (const { metadata, spec } of crds) {
     for (const version of spec.versions) walk(version.schema.openAPIV3Schema, `${metadata.name} ${version.name} `)
     t.is(spec.versions.filter((version) => version.storage).length, 1, metadata.name)
   }
 })
 
 test("names, versions and columns are MetalLB's", (t) => {
-  const summary = customResourceDefinitions.map(({ spec }) => [
+  const summary = crds.map(({ spec }) => [
     spec.names.kind,
     spec.names.plural,
     spec.versions.map(({ name, storage }) => (storage ? `${name}*` : name)).join(" "),

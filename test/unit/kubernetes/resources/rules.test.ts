@@ -1,17 +1,17 @@
 import test, { type ExecutionContext } from "ava"
-import { type EmbeddedApiServer, startEmbeddedApiServer } from "../../../../api-server/index.ts"
+import { type EmbeddedApi, startEmbeddedApi } from "../../../../api-server/index.ts"
 import { convertersByCrdName } from "../../../../kubernetes/resources/convert.ts"
-import { customResourceDefinitions } from "../../../../kubernetes/resources/definitions.ts"
+import { crds } from "../../../../kubernetes/resources/definitions.ts"
 
 /** Validation by the CRDs. Each row has a rule and its error message. */
 
 const namespace = "metallb-system"
-const kinds = new Map(customResourceDefinitions.map(({ spec }) => [spec.names.kind, spec.names.plural]))
+const kinds = new Map(crds.map(({ spec }) => [spec.names.kind, spec.names.plural]))
 
-async function serverOf(t: ExecutionContext): Promise<EmbeddedApiServer> {
-  const server = await startEmbeddedApiServer({
+async function serverOf(t: ExecutionContext): Promise<EmbeddedApi> {
+  const server = await startEmbeddedApi({
     listen: [{}],
-    definitions: customResourceDefinitions,
+    definitions: crds,
     conversions: convertersByCrdName,
   })
   t.teardown(() => server.close())
@@ -32,7 +32,7 @@ interface Answer {
 }
 
 async function send(
-  server: EmbeddedApiServer,
+  server: EmbeddedApi,
   method: string,
   kind: string,
   version: string,
@@ -285,7 +285,7 @@ test("the old version of a peer is served with a warning", async (t) => {
 })
 
 test("printer columns have the right paths, types and priorities", (t) => {
-  const ofMetallb = customResourceDefinitions.filter(({ spec }) => spec.group === "metallb.io")
+  const ofMetallb = crds.filter(({ spec }) => spec.group === "metallb.io")
   const columns = ofMetallb.flatMap(({ spec: { names, versions } }) =>
     versions.flatMap(({ name: version, additionalPrinterColumns = [] }) =>
       additionalPrinterColumns.map(({ name, jsonPath, type, priority = 0 }) =>
@@ -328,7 +328,7 @@ test("printer columns have the right paths, types and priorities", (t) => {
     "ServiceL2Status v1beta1 | Service Namespace | .status.serviceNamespace | string",
   ])
   t.is(ofMetallb.length, 9)
-  for (const { spec } of customResourceDefinitions) {
+  for (const { spec } of crds) {
     t.is(spec.scope, "Namespaced")
     for (const { subresources, served } of spec.versions)
       t.deepEqual([subresources, served], [{ status: {} }, true] as never)

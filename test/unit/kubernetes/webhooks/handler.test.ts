@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from "ava"
 import fc from "fast-check"
 import { type WebhookResponse, createWebhookHandler } from "../../../../kubernetes/webhooks/handler.ts"
-import { validatingWebhookRules } from "../../../../kubernetes/webhooks/rules.ts"
+import { webhookRules } from "../../../../kubernetes/webhooks/rules.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { connectTo, fakeApi, memoryLog, status } from "../../../support/kubernetes/client/fake-api.ts"
 
@@ -19,7 +19,7 @@ async function start(t: ExecutionContext) {
   return { server, log, answering, post }
 }
 
-const pathOf = (kind: string) => validatingWebhookRules.find((rule) => rule.kind === kind)?.path ?? ""
+const pathOf = (kind: string) => webhookRules.find((rule) => rule.kind === kind)?.path ?? ""
 const object = (kind: string, name: string, spec: object, version = "v1beta1", namespace = ours) => ({
   apiVersion: `metallb.io/${version}`,
   kind,
@@ -247,7 +247,7 @@ test("conversion converts all objects or none, and responds in the request's ver
 
 test("arbitrary requests get a response and never throw", async (t) => {
   const { answering, log } = await start(t)
-  const paths = [...validatingWebhookRules.map(({ path }) => path), "/convert"]
+  const paths = [...webhookRules.map(({ path }) => path), "/convert"]
   const review = fc.record({
     apiVersion: fc.constantFrom("admission.k8s.io/v1", "apiextensions.k8s.io/v1beta1"),
     kind: fc.constantFrom("AdmissionReview", "ConversionReview"),
@@ -259,7 +259,7 @@ test("arbitrary requests get a response and never throw", async (t) => {
         objects: fc.array(fc.object({ key: fc.constantFrom("apiVersion", "kind", "spec", "nodeSelectors") })),
         object: fc.record({
           apiVersion: fc.constantFrom("metallb.io/v1beta1", "metallb.io/v1beta2"),
-          kind: fc.constantFrom(...validatingWebhookRules.map(({ kind }) => kind)),
+          kind: fc.constantFrom(...webhookRules.map(({ kind }) => kind)),
           metadata: fc.oneof(fc.record({ name: fc.string(), namespace: fc.constantFrom(ours, 3) }), fc.jsonValue()),
           spec: fc.jsonValue(),
         }),

@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs"
 import test from "ava"
 import { parseAllDocuments } from "yaml"
-import { asArray, getObjectAt } from "../../../../kubernetes/client/json.ts"
-import { webhookCaInjectionTargets } from "../../../../kubernetes/certificates/inject.ts"
-import { validatingWebhookRules } from "../../../../kubernetes/webhooks/rules.ts"
+import { asArray, getObjectAt } from "../../../../kubernetes/client/connection/json.ts"
+import { caBundleTargets } from "../../../../kubernetes/certificates/inject.ts"
+import { webhookRules } from "../../../../kubernetes/webhooks/rules.ts"
 import { embeddedCluster } from "../../../support/kubernetes/client/embedded-cluster.ts"
 
 const file = new URL("../../../../deploy/webhooks.yaml", import.meta.url)
@@ -22,7 +22,7 @@ test("deploy/webhooks.yaml matches the served webhooks", (t) => {
       operations: rule?.["operations"],
     }
   })
-  const answered = validatingWebhookRules.map(({ name, path, version, resource, operations }) => ({
+  const answered = webhookRules.map(({ name, path, version, resource, operations }) => ({
     name,
     path,
     groups: ["metallb.io"],
@@ -31,7 +31,7 @@ test("deploy/webhooks.yaml matches the served webhooks", (t) => {
     operations: [...operations],
   }))
   t.deepEqual(declared, answered as unknown as typeof declared)
-  t.true(webhookCaInjectionTargets.some(({ name }) => name === getObjectAt(configuration, "metadata")["name"]))
+  t.true(caBundleTargets.some(({ name }) => name === getObjectAt(configuration, "metadata")["name"]))
 })
 
 test("an API server accepts the manifest", async (t) => {

@@ -1,16 +1,12 @@
 import test from "ava"
-import type { MetallbConfigResources, ParsedCustomResource } from "../../../../config/objects.ts"
-import {
-  precheckAdmissionRequest,
-  type WebhookValidationRequest,
-  validateAdmissionRequest,
-} from "../../../../kubernetes/webhooks/review.ts"
+import type { ConfigResources, ParsedResource } from "../../../../config/objects.ts"
+import { prepareReview, type ReviewRequest, reviewAdmission } from "../../../../kubernetes/webhooks/review.ts"
 import type { ConfigurationKind } from "../../../../config/validation-error.ts"
-import type { AdmissionOperation } from "../../../../kubernetes/webhooks/rules.ts"
+import type { Operation } from "../../../../kubernetes/webhooks/rules.ts"
 import { bgpNamed, communityNamed, l2Named, node, peerNamed, poolNamed } from "../../../support/configuration.ts"
 
 const installNamespace = "metallb-system"
-const operations: readonly AdmissionOperation[] = ["CREATE", "UPDATE", "DELETE"]
+const operations: readonly Operation[] = ["CREATE", "UPDATE", "DELETE"]
 const kinds: readonly ConfigurationKind[] = [
   "IPAddressPool",
   "L2Advertisement",
@@ -22,13 +18,13 @@ const kinds: readonly ConfigurationKind[] = [
 
 const request = (
   kind: ConfigurationKind,
-  operation: AdmissionOperation,
-  object: ParsedCustomResource<unknown>,
+  operation: Operation,
+  object: ParsedResource<unknown>,
   namespace = installNamespace,
-): WebhookValidationRequest => ({ kind, operation, namespace, object: object as ParsedCustomResource })
+): ReviewRequest => ({ kind, operation, namespace, object: object as ParsedResource })
 const plain = (name = "x") => poolNamed(name, { addresses: [] })
 
-const needed: Readonly<Record<ConfigurationKind, Readonly<Record<AdmissionOperation, readonly string[]>>>> = {
+const needed: Readonly<Record<ConfigurationKind, Readonly<Record<Operation, readonly string[]>>>> = {
   IPAddressPool: { CREATE: ["pools"], UPDATE: ["pools"], DELETE: [] },
   L2Advertisement: { CREATE: ["l2Advertisements", "pools"], UPDATE: ["l2Advertisements", "pools"], DELETE: [] },
   BGPAdvertisement: {
@@ -45,10 +41,10 @@ for (const kind of kinds) {
   for (const operation of operations) {
     test(`${operation} ${kind} reads the right kinds and handles another namespace`, (t) => {
       const wanted = needed[kind][operation]
-      const here = precheckAdmissionRequest(request(kind, operation, plain()), installNamespace)
+      const here = prepareReview(request(kind, operation, plain()), installNamespace)
       if (wanted.length > 0) t.deepEqual(here, { needed: [...wanted] } as typeof here)
       else t.deepEqual(here, { review: { decision: "allowed", warnings: [] } })
-      const elsewhere = precheckAdmissionRequest(request(kind, operation, plain(), "default"), installNamespace)
+      const elsewhere = prepareReview(request(kind, operation, plain(), "default"), installNamespace)
       if (operation === "CREATE") {
         const text = "resource must be created in metallb-system namespace"
         t.deepEqual(elsewhere, { review: { decision: "denied", text } })
@@ -65,8 +61,8 @@ const deprecated = "disable mp is deprecated and has no effect since it's the de
 type Row = readonly [
   what: string,
   kind: ConfigurationKind,
-  object: ParsedCustomResource<unknown>,
-  existing: Partial<MetallbConfigResources>,
+  object: ParsedResource<unknown>,
+  existing: Partial<ConfigResources>,
   denied: string | undefined,
 ]
 const rows: readonly Row[] = [
@@ -179,17 +175,14 @@ for (const [what, kind, object, existing, text] of rows) {
   for (const operation of ["CREATE", "UPDATE"] as const) {
     test(`${operation} ${kind}, ${what}: ${text === undefined ? "allowed" : "denied"}`, (t) => {
       const expected = text === undefined ? { decision: "allowed", warnings: [] } : { decision: "denied", text }
-      t.deepEqual(
-        validateAdmissionRequest(request(kind, operation, object), existing, installNamespace) as unknown,
-        expected,
-      )
+      t.deepEqual(reviewAdmission(request(kind, operation, object), existing, installNamespace) as unknown, expected)
     })
   }
 }
 
 test("up to ten errors are reported, with MetalLB's first", (t) => {
   const wrong = poolNamed("p", { addresses: Array.from({ length: 12 }, (_, i) => `bad${i}`) })
-  const denied = validateAdmissionRequest(request("IPAddressPool", "CREATE", wrong), { pools: [] }, installNamespace)
+  const denied = reviewAdmission(request("IPAddressPool", "CREATE", wrong), { pools: [] }, installNamespace)
   if (denied.decision !== "denied") return t.fail("allowed")
   const lines = denied.text.split("\n")
   t.is(lines.length, 11)
@@ -199,12 +192,12 @@ test("up to ten errors are reported, with MetalLB's first", (t) => {
 
 test("disableMP gives a warning only on creation, and never bypasses validation", (t) => {
   const marked = peerNamed("p", { ...peer, disableMP: true })
-  const answer = (operation: AdmissionOperation, object: ParsedCustomResource<unknown>) =>
-    validateAdmissionRequest(request("BGPPeer", operation, object), {}, installNamespace)
+  const answer = (operation: Operation, object: ParsedResource<unknown>) =>
+    reviewAdmission(request("BGPPeer", operation, object), {}, installNamespace)
   t.deepEqual(answer("CREATE", marked), { decision: "allowed", warnings: [deprecated] })
   t.deepEqual(answer("UPDATE", marked), { decision: "allowed", warnings: [] })
   t.is(answer("CREATE", peerNamed("p", { ...peer, myASN: 0, disableMP: true })).decision, "denied")
-  t.like(precheckAdmissionRequest(request("BGPPeer", "CREATE", marked, "default"), installNamespace), {
+  t.like(prepareReview(request("BGPPeer", "CREATE", marked, "default"), installNamespace), {
     review: { decision: "denied" },
   })
 })
@@ -212,7 +205,7 @@ test("disableMP gives a warning only on creation, and never bypasses validation"
 test("only an unused BFD profile can be deleted", (t) => {
   const existing = { peers: [peerNamed("p", peer), peerNamed("q", { ...peer, bfdProfile: "fast" })] }
   const gone = (name: string) =>
-    validateAdmissionRequest(request("BFDProfile", "DELETE", plain(name)), existing, installNamespace)
+    reviewAdmission(request("BFDProfile", "DELETE", plain(name)), existing, installNamespace)
   t.deepEqual(gone("fast"), { decision: "denied", text: "failed to delete BFDProfile fast, used by BGPPeer q" })
   t.deepEqual(gone("slow"), { decision: "allowed", warnings: [] })
 })
@@ -222,19 +215,16 @@ test("two BGPPeers with one address get a warning, and are denied in the FRR mod
   const existing = { peers: [peerNamed("a", spec)], nodes: [node("n1")] }
   const create = (more: object) => request("BGPPeer", "CREATE", peerNamed("b", { ...spec, ...more }))
   t.regex(
-    JSON.stringify(validateAdmissionRequest(create({}), existing, installNamespace)),
+    JSON.stringify(reviewAdmission(create({}), existing, installNamespace)),
     /"allowed".*BGPPeers a and b both connect to 192.0.2.1/,
   )
   for (const more of [{ vrf: "red" }, { nodeSelectors: [{ matchLabels: { rack: "2" } }] }])
-    t.deepEqual(validateAdmissionRequest(create(more), existing, installNamespace), {
+    t.deepEqual(reviewAdmission(create(more), existing, installNamespace), {
       decision: "allowed",
       warnings: [],
     })
   const peerAddress = "192.0.2.2"
   for (const mode of ["frr", "frr-k8s"] as const)
     for (const more of [{}, { peerAddress, myASN: 3 }, { peerAddress, routerID: "1.1.1.1" }])
-      t.regex(
-        JSON.stringify(validateAdmissionRequest(create(more), existing, installNamespace, mode)),
-        /"denied".*FRR mode/,
-      )
+      t.regex(JSON.stringify(reviewAdmission(create(more), existing, installNamespace, mode)), /"denied".*FRR mode/)
 })

@@ -1,9 +1,9 @@
 import { X509Certificate } from "node:crypto"
 import test, { type ExecutionContext } from "ava"
-import type { CertificateWithKey } from "../../../../kubernetes/certificates/certificates.ts"
-import { issueWebhookCertificates } from "../../../../kubernetes/certificates/issue.ts"
-import { startCertificateRotation } from "../../../../kubernetes/certificates/rotation.ts"
-import { getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
+import type { KeyPair } from "../../../../kubernetes/certificates/certificates.ts"
+import { issueCertificates } from "../../../../kubernetes/certificates/issue.ts"
+import { rotateCertificates } from "../../../../kubernetes/certificates/rotation.ts"
+import { getObjectAt, asString } from "../../../../kubernetes/client/connection/json.ts"
 import {
   connectTo,
   fakeApi,
@@ -36,9 +36,9 @@ async function start(t: ExecutionContext, { configured = true } = {}) {
   t.teardown(() => Promise.all(started.map((rotation) => rotation.stop())))
   const rotate = async (clock = time) => {
     const { cluster } = await client()
-    const served: CertificateWithKey[] = []
-    const serve = (pair: CertificateWithKey) => void served.push(pair)
-    const rotation = startCertificateRotation({
+    const served: KeyPair[] = []
+    const serve = (pair: KeyPair) => void served.push(pair)
+    const rotation = rotateCertificates({
       cluster,
       namespace: ours,
       secretName,
@@ -105,7 +105,7 @@ test("MetalLB's empty Secret is filled, and its other keys stay", async (t) => {
 
 test("valid certificates are used without a write", async (t) => {
   const { server, rotate, secret, log } = await start(t)
-  const { ca, server: own } = await issueWebhookCertificates(dnsName, Date.now())
+  const { ca, server: own } = await issueCertificates(dnsName, Date.now())
   const encoded = (text: string) => Buffer.from(text).toString("base64")
   server.objects.create({
     apiVersion: "v1",
@@ -187,11 +187,11 @@ test("rejected writes are retried and logged without keys, and only stored certi
   const time = accelerated(50)
   const cluster = await connectTo(fake, { time })
   const log = memoryLog()
-  const served: CertificateWithKey[] = []
+  const served: KeyPair[] = []
   const secretPath = `/api/v1/namespaces/${ours}/secrets`
   fake.intercept(({ url }) => url.pathname === `${secretPath}/${secretName}`, status(404, "NotFound", "no such Secret"))
   fake.intercept(({ method }) => method === "POST", status(403, "Forbidden", "may not create Secrets"))
-  const rotation = startCertificateRotation({
+  const rotation = rotateCertificates({
     cluster,
     namespace: ours,
     secretName,

@@ -1,5 +1,5 @@
 import test from "ava"
-import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../../../protocols/arp/claim.ts"
+import { buildArpRequestFrame, decodeArpClaim } from "../../../../protocols/arp/claim.ts"
 import { buildGratuitousArpFrames } from "../../../../protocols/arp/gratuitous.ts"
 import { respondToArp } from "../../../../protocols/arp/respond.ts"
 import { formatMac } from "../../../../protocols/ethernet/mac.ts"
@@ -23,7 +23,7 @@ const rows: readonly [name: string, frame: Uint8Array, expected: string][] = [
 
 for (const [name, frame, expected] of rows) {
   test(`claims: ${name}`, (t) => {
-    const claim = decodeArpIpMacBinding(frame)
+    const claim = decodeArpClaim(frame)
     const summary = claim.ok
       ? `${claim.value.ip} ${formatMac(claim.value.mac)} ${claim.value.gratuitous ? "gratuitous" : "solicited"}`
       : claim.error.kind
@@ -33,7 +33,7 @@ for (const [name, frame, expected] of rows) {
 
 test("a unicast reply to an announcement is not gratuitous", (t) => {
   const answer = respondToArp(buildGratuitousArpFrames(a, vip)[0], b, new Map([[vip, "on-this-interface"]]))
-  const claim = decodeArpIpMacBinding(answer.decision === "reply" ? answer.frame : new Uint8Array())
+  const claim = decodeArpClaim(answer.decision === "reply" ? answer.frame : new Uint8Array())
   t.deepEqual(claim.ok && { ...claim.value, mac: formatMac(claim.value.mac) }, {
     ip: vip,
     mac: "02:00:00:00:00:0b",
@@ -50,7 +50,7 @@ test("the owner of an address replies to the sender of the request", (t) => {
         new Map([[vip, "on-this-interface"]]),
       )
       t.is(answer.decision, "reply")
-      const claim = decodeArpIpMacBinding(answer.decision === "reply" ? answer.frame : new Uint8Array())
+      const claim = decodeArpClaim(answer.decision === "reply" ? answer.frame : new Uint8Array())
       t.is(claim.ok && claim.value.ip, vip)
     }
   }

@@ -1,14 +1,14 @@
 import test from "ava"
 import fc from "fast-check"
 import {
-  type ArpDecodeError,
+  type ArpError,
   type ArpPacket,
   buildArpFrame,
   decodeArp,
   encodeArp,
   arpOperations,
 } from "../../../../protocols/arp/packet.ts"
-import { decodeEthernetFrame, encodeEthernetFrame, etherTypes } from "../../../../protocols/ethernet/frame.ts"
+import { decodeFrame, encodeFrame, etherTypes } from "../../../../protocols/ethernet/frame.ts"
 import { broadcastMac, formatMac, isGroupMac, parseMac } from "../../../../protocols/ethernet/mac.ts"
 import { type Ip, ipFromBytes } from "../../../../protocols/ip.ts"
 import { bytes, captured, ip, mac } from "../../../support/arp/frames.ts"
@@ -62,7 +62,7 @@ const table: readonly { name: string; hex: string; destination: Uint8Array; sour
 
 for (const { name, hex, destination, source, packet } of table) {
   test(`a captured ${name} round-trips`, (t) => {
-    const frame = decodeEthernetFrame(bytes(hex))
+    const frame = decodeFrame(bytes(hex))
     if (!frame.ok) return t.fail(frame.error.kind)
     t.deepEqual([frame.value.destination, frame.value.source], [destination, source])
     t.is(frame.value.etherType, etherTypes.arp)
@@ -80,10 +80,10 @@ test("every truncation is rejected", (t) => {
     const error = { kind: "truncated", need: 28, actual: length }
     t.deepEqual(decodeArp(payload.subarray(0, length)), { ok: false, error } as never)
   }
-  for (let length = 0; length < 14; length++) t.false(decodeEthernetFrame(payload.subarray(0, length)).ok)
+  for (let length = 0; length < 14; length++) t.false(decodeFrame(payload.subarray(0, length)).ok)
 })
 
-const wrong: readonly [name: string, at: number, value: number, error: ArpDecodeError][] = [
+const wrong: readonly [name: string, at: number, value: number, error: ArpError][] = [
   ["hardware type", 1, 6, { kind: "hardware-type", actual: 6 }],
   ["protocol type", 2, 0x86, { kind: "protocol-type", actual: 0x8600 }],
   ["hardware length", 4, 8, { kind: "address-lengths", hardware: 8, protocol: 4 }],
@@ -114,7 +114,7 @@ test("encoding and decoding round-trip", (t) => {
 test("decoding arbitrary bytes never throws", (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 80 }), (any) => {
-      const frame = decodeEthernetFrame(any)
+      const frame = decodeFrame(any)
       if (frame.ok) decodeArp(frame.value.payload)
       decodeArp(any)
     }),
@@ -124,8 +124,8 @@ test("decoding arbitrary bytes never throws", (t) => {
 
 test("a long frame keeps its length, a short one is padded", (t) => {
   const frame = { destination: a, source: b, etherType: 0x1234 }
-  t.is(encodeEthernetFrame({ ...frame, payload: new Uint8Array(100) }).length, 114)
-  t.is(encodeEthernetFrame({ ...frame, payload: new Uint8Array(1) }).length, 60)
+  t.is(encodeFrame({ ...frame, payload: new Uint8Array(100) }).length, 114)
+  t.is(encodeFrame({ ...frame, payload: new Uint8Array(1) }).length, 60)
 })
 
 test("MAC addresses are parsed and formatted", (t) => {

@@ -2,15 +2,15 @@ import test from "ava"
 import fc from "fast-check"
 import { buildGratuitousArpFrames } from "../../../../protocols/arp/gratuitous.ts"
 import { buildArpFrame, decodeArp, arpOperations } from "../../../../protocols/arp/packet.ts"
-import { type ArpReplyDecision, respondToArp } from "../../../../protocols/arp/respond.ts"
-import type { AnnouncedServiceIpLookup } from "../../../../protocols/ethernet/answers.ts"
-import { decodeEthernetFrame } from "../../../../protocols/ethernet/frame.ts"
+import { type ArpVerdict, respondToArp } from "../../../../protocols/arp/respond.ts"
+import type { ResponderTable } from "../../../../protocols/ethernet/answers.ts"
+import { decodeFrame } from "../../../../protocols/ethernet/frame.ts"
 import { broadcastMac } from "../../../../protocols/ethernet/mac.ts"
 import { bytes, captured, ip, mac } from "../../../support/arp/frames.ts"
 
 const clientMac = mac("02:00:00:00:00:0a")
 const ours = mac("02:00:00:00:00:0c")
-const answers: AnnouncedServiceIpLookup = new Map([
+const answers: ResponderTable = new Map([
   [ip("10.9.0.2"), "on-this-interface"],
   [ip("10.9.0.3"), "on-other-interface"],
 ])
@@ -24,9 +24,9 @@ const request = (targetIp: string, change: { to?: Uint8Array; operation?: number
     targetIp: ip(targetIp),
   })
 
-function replyIn(verdict: ArpReplyDecision) {
+function replyIn(verdict: ArpVerdict) {
   if (verdict.decision !== "reply") throw new Error(`dropped: ${verdict.reason}`)
-  const frame = decodeEthernetFrame(verdict.frame)
+  const frame = decodeFrame(verdict.frame)
   if (!frame.ok) throw new Error("no frame")
   const packet = decodeArp(frame.value.payload)
   if (!packet.ok) throw new Error("no packet")
@@ -77,7 +77,7 @@ function lying(byte: number): Uint8Array {
   return frame
 }
 const another = mac("02:00:00:00:00:dd")
-const drops: readonly [name: string, frame: Uint8Array, verdict: ArpReplyDecision][] = [
+const drops: readonly [name: string, frame: Uint8Array, verdict: ArpVerdict][] = [
   [
     "a reply",
     request("10.9.0.2", { operation: arpOperations.reply }),

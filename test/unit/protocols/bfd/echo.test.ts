@@ -1,10 +1,10 @@
 import test from "ava"
 import fc from "fast-check"
-import { type BfdEchoAddresses, encodeBfdEchoFrame, decodeBfdFrame } from "../../../../protocols/bfd/echo.ts"
+import { type EchoPath, encodeEcho, decodeBfdFrame } from "../../../../protocols/bfd/echo.ts"
 import { encodeBfdPacket } from "../../../../protocols/bfd/packet.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 
-const path: BfdEchoAddresses = {
+const path: EchoPath = {
   ownMac: Uint8Array.of(2, 0, 0, 0, 0, 0xa),
   neighborMac: Uint8Array.of(2, 0, 0, 0, 0, 0xb),
   own: "192.0.2.2" as Ip,
@@ -21,7 +21,7 @@ function sumOf(bytes: Uint8Array, from = 0): number {
 }
 
 test("RFC 5881 §4: an Echo packet goes to the own address via the neighbor's MAC, with TTL 255, port 3785 and valid checksums", (t) => {
-  const frame = encodeBfdEchoFrame(path, echo)
+  const frame = encodeEcho(path, echo)
   t.deepEqual(frame.subarray(0, 6), path.neighborMac)
   t.deepEqual(frame.subarray(6, 12), path.ownMac)
   const ip = frame.subarray(14, 34)
@@ -35,14 +35,14 @@ test("RFC 5881 §4: an Echo packet goes to the own address via the neighbor's MA
 })
 
 test("an Echo packet is recognized when it returns, forwarded once", (t) => {
-  const frame = encodeBfdEchoFrame(path, echo)
+  const frame = encodeEcho(path, echo)
   frame[22] = 254
   t.deepEqual(decodeBfdFrame(frame), { kind: "echo", address: path.own, ...echo })
 })
 
 test("a foreign payload, differing source and destination, truncation, IPv6 and TCP are not own Echo packets", (t) => {
   const bend = (at: number, value: number): Uint8Array => {
-    const frame = encodeBfdEchoFrame(path, echo)
+    const frame = encodeEcho(path, echo)
     frame[at] = value
     return frame
   }
@@ -51,7 +51,7 @@ test("a foreign payload, differing source and destination, truncation, IPv6 and 
   t.is(decodeBfdFrame(bend(12, 0x86)), undefined)
   t.is(decodeBfdFrame(bend(23, 6)), undefined)
   t.is(decodeBfdFrame(bend(14, 0x4f)), undefined)
-  const frame = encodeBfdEchoFrame(path, echo)
+  const frame = encodeEcho(path, echo)
   for (let length = 0; length < frame.length; length++) t.is(decodeBfdFrame(frame.subarray(0, length)), undefined)
 })
 
@@ -70,7 +70,7 @@ test("the peer's MAC is learned only from control packets that were not forwarde
     requiredMinRxUs: 50_000,
     requiredMinEchoRxUs: 0,
   })
-  const frame = Uint8Array.from([...encodeBfdEchoFrame(path, echo).subarray(0, 42), ...control])
+  const frame = Uint8Array.from([...encodeEcho(path, echo).subarray(0, 42), ...control])
   new DataView(frame.buffer).setUint16(36, 3784)
   t.deepEqual(decodeBfdFrame(frame), { kind: "control", from: path.own, mac: path.ownMac })
   frame[22] = 254
@@ -79,7 +79,7 @@ test("the peer's MAC is learned only from control packets that were not forwarde
 
 test("decoding arbitrary bytes never throws", (t) => {
   const nearly = fc.uint8Array({ minLength: 42, maxLength: 120 }).map((bytes) => {
-    bytes.set(encodeBfdEchoFrame(path, echo).subarray(0, 38))
+    bytes.set(encodeEcho(path, echo).subarray(0, 38))
     bytes[14] = 0x40 | ((bytes[41] ?? 0) & 0x0f)
     return bytes
   })

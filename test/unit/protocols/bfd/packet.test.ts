@@ -5,7 +5,7 @@ import {
   decodeBfdPacket,
   encodeBfdPacket,
   type BfdPacket,
-  bfdControlPacketLength,
+  packetLength,
 } from "../../../../protocols/bfd/packet.ts"
 
 const down: BfdPacket = {
@@ -75,10 +75,10 @@ for (const [name, packet, hex] of rows) {
 
 test("every truncation is rejected", (t) => {
   const bytes = encodeBfdPacket(down)
-  for (let length = 0; length < bfdControlPacketLength; length++) {
+  for (let length = 0; length < packetLength; length++) {
     t.deepEqual(decodeBfdPacket(bytes.subarray(0, length)), {
       ok: false,
-      error: { kind: "truncated", need: bfdControlPacketLength, actual: length },
+      error: { kind: "truncated", need: packetLength, actual: length },
     })
   }
 })
@@ -110,10 +110,10 @@ test("trailing bytes are ignored", (t) => {
 })
 
 test("decoding never throws, and a decoded packet encodes to the same bytes", (t) => {
-  const sound = fc.uint8Array({ minLength: bfdControlPacketLength, maxLength: 64 }).map((bytes) => {
+  const sound = fc.uint8Array({ minLength: packetLength, maxLength: 64 }).map((bytes) => {
     bytes[0] = 0x20 | ((bytes[0] ?? 0) & 0x1f)
     bytes[1] = (bytes[1] ?? 0) & 0xfa
-    bytes[3] = bfdControlPacketLength
+    bytes[3] = packetLength
     return bytes
   })
   const nearly = fc.oneof(fc.uint8Array({ maxLength: 64 }), sound)
@@ -123,7 +123,7 @@ test("decoding never throws, and a decoded packet encodes to the same bytes", (t
       const packet = decodeBfdPacket(bytes)
       if (!packet.ok) return
       decoded++
-      t.deepEqual(encodeBfdPacket(packet.value).subarray(4), bytes.slice(4, bfdControlPacketLength))
+      t.deepEqual(encodeBfdPacket(packet.value).subarray(4), bytes.slice(4, packetLength))
       t.deepEqual(decodeBfdPacket(encodeBfdPacket(packet.value)), packet)
     }),
     { numRuns: 2000 },

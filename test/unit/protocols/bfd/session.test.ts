@@ -1,12 +1,12 @@
 import test from "ava"
 import fc from "fast-check"
-import type { BfdPacket, BfdSessionState } from "../../../../protocols/bfd/packet.ts"
+import type { BfdPacket, BfdState } from "../../../../protocols/bfd/packet.ts"
 import {
-  type BfdFsmEffect,
-  type BfdFsmEvent,
-  computeBfdAdminDownDurationMs,
+  type BfdEffect,
+  type BfdEvent,
+  adminDownLingerMs,
   createBfdSession,
-  stepBfdStateMachine,
+  stepBfd,
 } from "../../../../protocols/bfd/session.ts"
 import type { BfdSession, BfdSettings } from "../../../../protocols/bfd/state.ts"
 import { computeDetectionTimeUs } from "../../../../protocols/bfd/timing.ts"
@@ -17,7 +17,7 @@ const full = 2 ** 32 - 1
 const ours = 11
 const theirs = 22
 
-const packet = (state: BfdSessionState, more: Partial<BfdPacket> = {}): BfdPacket => ({
+const packet = (state: BfdState, more: Partial<BfdPacket> = {}): BfdPacket => ({
   diagnostic: 0,
   state,
   poll: false,
@@ -32,14 +32,14 @@ const packet = (state: BfdSessionState, more: Partial<BfdPacket> = {}): BfdPacke
   requiredMinEchoRxUs: 0,
   ...more,
 })
-const receive = (state: BfdSessionState, more: Partial<BfdPacket> = {}): BfdFsmEvent => ({
+const receive = (state: BfdState, more: Partial<BfdPacket> = {}): BfdEvent => ({
   kind: "received",
   packet: packet(state, more),
 })
-const expire = (timer: "transmit" | "detect" | "echo" | "echo-detect"): BfdFsmEvent => ({ kind: "timer", timer })
+const expire = (timer: "transmit" | "detect" | "echo" | "echo-detect"): BfdEvent => ({ kind: "timer", timer })
 
 /** Formats an effect as one readable line. */
-function brief(effect: BfdFsmEffect): string {
+function brief(effect: BfdEffect): string {
   switch (effect.kind) {
     case "send": {
       const { state, poll, final, diagnostic, desiredMinTxUs, requiredMinRxUs, yourDiscriminator } = effect.packet
@@ -58,18 +58,18 @@ function brief(effect: BfdFsmEffect): string {
 }
 
 /** Applies the events, and returns the final state with the effects of the last event. */
-function run(from: BfdSession, ...events: readonly BfdFsmEvent[]): { session: BfdSession; did: string[] } {
+function run(from: BfdSession, ...events: readonly BfdEvent[]): { session: BfdSession; did: string[] } {
   let session = from
   let did: string[] = []
   for (const event of events) {
-    const [next, effects] = stepBfdStateMachine(session, event, full)
+    const [next, effects] = stepBfd(session, event, full)
     session = next
     did = effects.map(brief)
   }
   return { session, did }
 }
 
-const enable: BfdFsmEvent = { kind: "enable" }
+const enable: BfdEvent = { kind: "enable" }
 const started = (more: Partial<BfdSettings> = {}): BfdSession =>
   run(createBfdSession({ ...settings, ...more }, ours), enable).session
 /** Returns a session that is Up and has finished its Poll Sequence. */
@@ -105,7 +105,7 @@ test("§6.2: the three-way handshake completes on the side whose packet arrives 
   ])
 })
 
-const cells: readonly (readonly [from: BfdSessionState, heard: BfdSessionState, to: BfdSessionState])[] = [
+const cells: readonly (readonly [from: BfdState, heard: BfdState, to: BfdState])[] = [
   ["admin-down", "admin-down", "admin-down"],
   ["admin-down", "down", "admin-down"],
   ["admin-down", "init", "admin-down"],
@@ -123,7 +123,7 @@ const cells: readonly (readonly [from: BfdSessionState, heard: BfdSessionState, 
   ["up", "init", "up"],
   ["up", "up", "up"],
 ]
-const startOf: Readonly<Record<BfdSessionState, () => BfdSession>> = {
+const startOf: Readonly<Record<BfdState, () => BfdSession>> = {
   "admin-down": () => createBfdSession(settings, ours),
   down: () => started(),
   init: () => run(started(), receive("down")).session,
@@ -163,7 +163,7 @@ test("§6.8.4: the detection time uses the larger of the peer's TX interval and 
 test("§6.8.7: the transmit interval is the larger of both, reduced by up to 25 % of jitter", (t) => {
   const slow = up({}, { requiredMinRxUs: 90_000 })
   const afterMs = (random: number, session: BfdSession): number => {
-    const timer = stepBfdStateMachine(session, expire("transmit"), random)[1].find(({ kind }) => kind === "set-timer")
+    const timer = stepBfd(session, expire("transmit"), random)[1].find(({ kind }) => kind === "set-timer")
     return timer?.kind === "set-timer" ? timer.afterMs : Number.NaN
   }
   t.is(afterMs(0, slow), 67.5)
@@ -231,7 +231,7 @@ test("§6.8.3: a shorter TX interval applies at once, and a shorter RX interval 
 })
 
 test("§6.5: a change during a Poll Sequence starts another", (t) => {
-  const change = (requiredMinRxUs: number): BfdFsmEvent => ({
+  const change = (requiredMinRxUs: number): BfdEvent => ({
     kind: "settings",
     settings: { ...settings, requiredMinRxUs },
   })
@@ -248,8 +248,8 @@ test("unchanged settings send nothing, and a new multiplier is sent immediately 
 })
 
 test("§6.8.16: AdminDown is sent immediately with diagnostic 7, and for the peer's detection time", (t) => {
-  t.is(computeBfdAdminDownDurationMs(up()), 150)
-  t.is(computeBfdAdminDownDurationMs(started()), 0)
+  t.is(adminDownLingerMs(up()), 150)
+  t.is(adminDownLingerMs(started()), 0)
   const { did, session } = run(up(), { kind: "disable" })
   t.deepEqual(did, [
     "up -> admin-down",
@@ -291,7 +291,7 @@ test("after echo mode is re-enabled, an Echo packet must return before their abs
   const offer = { requiredMinEchoRxUs: 20_000 }
   const active = up({ echoIntervalUs: 20_000 }, offer)
   const proven = run(active, { kind: "echo-received", sequence: active.echo.sequence }).session
-  const on: BfdFsmEvent = { kind: "settings", settings: { ...settings, echoIntervalUs: 20_000 } }
+  const on: BfdEvent = { kind: "settings", settings: { ...settings, echoIntervalUs: 20_000 } }
   const again = run(proven, { kind: "settings", settings }, on)
   t.true(again.session.echo.isActive)
   t.deepEqual(
@@ -304,7 +304,7 @@ test("after echo mode is re-enabled, an Echo packet must return before their abs
 test("for any events, one transmit timer runs unless the RFC forbids packets, and the values stay in range", (t) => {
   const anyPacket = fc
     .record({
-      state: fc.constantFrom<BfdSessionState>("admin-down", "down", "init", "up"),
+      state: fc.constantFrom<BfdState>("admin-down", "down", "init", "up"),
       poll: fc.boolean(),
       final: fc.boolean(),
       demand: fc.boolean(),
@@ -316,7 +316,7 @@ test("for any events, one transmit timer runs unless the RFC forbids packets, an
     .map((fields) => receive(fields.state, fields))
   const anyEvent = fc.oneof(
     anyPacket,
-    fc.constantFrom<BfdFsmEvent>(
+    fc.constantFrom<BfdEvent>(
       enable,
       { kind: "disable" },
       expire("transmit"),
@@ -331,7 +331,7 @@ test("for any events, one transmit timer runs unless the RFC forbids packets, an
         passive: fc.boolean(),
       })
       .map(
-        ({ desired, required, passive }): BfdFsmEvent => ({
+        ({ desired, required, passive }): BfdEvent => ({
           kind: "settings",
           settings: {
             ...settings,
@@ -342,7 +342,7 @@ test("for any events, one transmit timer runs unless the RFC forbids packets, an
           },
         }),
       ),
-    fc.nat(5).map((sequence): BfdFsmEvent => ({ kind: "echo-received", sequence })),
+    fc.nat(5).map((sequence): BfdEvent => ({ kind: "echo-received", sequence })),
   )
   fc.assert(
     fc.property(fc.array(anyEvent, { maxLength: 40 }), fc.nat(full), (events, random) => {
@@ -351,7 +351,7 @@ test("for any events, one transmit timer runs unless the RFC forbids packets, an
       for (const event of events) {
         // A timer that does not run does not expire.
         if (event.kind === "timer" && !running.delete(event.timer)) continue
-        const [next, effects] = stepBfdStateMachine(session, event, random)
+        const [next, effects] = stepBfd(session, event, random)
         for (const effect of effects) {
           if (effect.kind === "set-timer") running.add(effect.timer)
           if (effect.kind === "cancel-timer") running.delete(effect.timer)

@@ -1,13 +1,13 @@
 import test from "ava"
 import fc from "fast-check"
-import { selectBestPaths, type BestPathCandidate } from "../../../../protocols/bgp/best-path.ts"
-import type { ImportedBgpRoute } from "../../../../protocols/bgp/rib-in.ts"
+import { selectBestPaths, type PathCandidate } from "../../../../protocols/bgp/best-path.ts"
+import type { ReceivedRoute } from "../../../../protocols/bgp/rib-in.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix } from "../../../../protocols/prefix.ts"
 
 const prefix = parsePrefix("10.0.0.0/8")
 if (prefix === undefined) throw new Error("no prefix")
-const base: ImportedBgpRoute = {
+const base: ReceivedRoute = {
   prefix,
   nextHop: "192.0.2.2" as Ip,
   asPath: [{ type: "sequence", asns: [64513] }],
@@ -15,18 +15,14 @@ const base: ImportedBgpRoute = {
   med: 0,
   localPref: 100,
 }
-const by = (
-  peer: string,
-  route: Partial<ImportedBgpRoute> = {},
-  more: Partial<BestPathCandidate> = {},
-): BestPathCandidate => ({
+const by = (peer: string, route: Partial<ReceivedRoute> = {}, more: Partial<PathCandidate> = {}): PathCandidate => ({
   route: { ...base, ...route },
   peer,
   isExternal: true,
   peerRouterId: "192.0.2.9" as Ip,
   ...more,
 })
-const through = (...asns: number[]): ImportedBgpRoute["asPath"] => [{ type: "sequence", asns }]
+const through = (...asns: number[]): ReceivedRoute["asPath"] => [{ type: "sequence", asns }]
 
 for (const [rule, candidates, want] of [
   ["no peer has it", [], []],
@@ -51,7 +47,7 @@ for (const [rule, candidates, want] of [
     ["b", "a"],
   ],
   ["and by name", [by("z"), by("y")], ["y", "z"]],
-] as const satisfies readonly (readonly [string, readonly BestPathCandidate[], readonly string[]])[])
+] as const satisfies readonly (readonly [string, readonly PathCandidate[], readonly string[]])[])
   test(rule, (t) => {
     const names: readonly string[] = selectBestPaths(candidates).map(({ peer }) => peer)
     t.deepEqual(names, want)
@@ -75,7 +71,7 @@ test("the result does not depend on the order of the paths", (t) => {
       ([all, other]) => {
         const made = (list: typeof all) =>
           selectBestPaths(
-            list.map(({ peer, route, isExternal }) => by(peer, route as Partial<ImportedBgpRoute>, { isExternal })),
+            list.map(({ peer, route, isExternal }) => by(peer, route as Partial<ReceivedRoute>, { isExternal })),
           )
         const names = (list: typeof all) => made(list).map(({ peer }) => peer)
         t.deepEqual(names(all), names(other))

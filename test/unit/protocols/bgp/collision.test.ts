@@ -1,14 +1,11 @@
 import test from "ava"
-import {
-  resolveBgpConnectionCollision,
-  type BgpConnectionToKeepOnCollision,
-} from "../../../../protocols/bgp/collision.ts"
+import { resolveCollision, type CollisionResolution } from "../../../../protocols/bgp/collision.ts"
 import type { NegotiatedBgpParameters } from "../../../../protocols/bgp/negotiation.ts"
-import { createBgpSession, type BgpSession, type BgpFsmState } from "../../../../protocols/bgp/session.ts"
+import { createBgpSession, type BgpSession, type FsmState } from "../../../../protocols/bgp/session.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 
 const config = { myASN: 64512, peerASN: 64513, holdSeconds: 90, retry: { firstMs: 1000, maxMs: 120_000 } } as const
-const session = (state: BgpFsmState, ours = "10.0.0.1", theirs = "10.0.0.2", peerASN = 64513): BgpSession => {
+const session = (state: FsmState, ours = "10.0.0.1", theirs = "10.0.0.2", peerASN = 64513): BgpSession => {
   const negotiated = { peerIdentifier: theirs as Ip, peerASN } as NegotiatedBgpParameters
   const open = state === "open-confirm" || state === "established"
   return {
@@ -20,16 +17,9 @@ const session = (state: BgpFsmState, ours = "10.0.0.1", theirs = "10.0.0.2", pee
   }
 }
 
-const states: readonly BgpFsmState[] = ["idle", "connect", "active", "open-sent", "open-confirm", "established"]
+const states: readonly FsmState[] = ["idle", "connect", "active", "open-sent", "open-confirm", "established"]
 const table: Readonly<
-  Record<
-    BgpFsmState,
-    readonly [
-      sent: BgpConnectionToKeepOnCollision,
-      confirm: BgpConnectionToKeepOnCollision,
-      established: BgpConnectionToKeepOnCollision,
-    ]
-  >
+  Record<FsmState, readonly [sent: CollisionResolution, confirm: CollisionResolution, established: CollisionResolution]>
 > = {
   idle: ["second", "second", "second"],
   active: ["second", "second", "second"],
@@ -42,7 +32,7 @@ const table: Readonly<
 for (const state of states)
   test(`a collision while the first connection is in ${state}`, (t) => {
     const results = (["open-sent", "open-confirm", "established"] as const).map((second) =>
-      resolveBgpConnectionCollision(session(state), session(second), false),
+      resolveCollision(session(state), session(second), false),
     )
     t.deepEqual(results, [...table[state]])
   })
@@ -59,11 +49,11 @@ for (const [ours, theirs, peerASN, want] of [
 ] as const)
   test(`both in OpenConfirm: local ${ours}, remote ${theirs} in AS ${peerASN}`, (t) => {
     const both = session("open-confirm", ours, theirs, peerASN)
-    t.is(resolveBgpConnectionCollision(both, both, false), want)
+    t.is(resolveCollision(both, both, false), want)
   })
 
 test("if the peer opened both connections, the later one wins unless the first is established", (t) => {
   for (const state of ["open-sent", "open-confirm"] as const)
-    t.is(resolveBgpConnectionCollision(session(state), session("open-sent"), true), "second")
-  t.is(resolveBgpConnectionCollision(session("established"), session("open-sent"), true), "first")
+    t.is(resolveCollision(session(state), session("open-sent"), true), "second")
+  t.is(resolveCollision(session("established"), session("open-sent"), true), "first")
 })

@@ -1,8 +1,8 @@
 import test from "ava"
 import fc from "fast-check"
 import { describeCapability } from "../../../../protocols/bgp/capability-text.ts"
-import { splitBgpMessages } from "../../../../protocols/bgp/framing.ts"
-import { validateOpenAndNegotiate } from "../../../../protocols/bgp/negotiation.ts"
+import { takeFrames } from "../../../../protocols/bgp/framing.ts"
+import { acceptOpen } from "../../../../protocols/bgp/negotiation.ts"
 import { describeNotification } from "../../../../protocols/bgp/notification.ts"
 import {
   decodeBgpMessage,
@@ -11,13 +11,8 @@ import {
   maxBgpMessageLength,
   type ReceivedBgpMessage,
 } from "../../../../protocols/bgp/packet.ts"
-import {
-  type BgpFsmEvent,
-  createBgpSession,
-  type BgpSession,
-  stepBgpStateMachine,
-} from "../../../../protocols/bgp/session.ts"
-import { extractPrefixesFromBgpUpdate } from "../../../../protocols/bgp/update.ts"
+import { type BgpEvent, createBgpSession, type BgpSession, stepBgp } from "../../../../protocols/bgp/session.ts"
+import { extractRoutes } from "../../../../protocols/bgp/update.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { captured, hex, metallb, recorded, toHex } from "./goldens.ts"
 import { Mutations } from "./mutations.ts"
@@ -37,13 +32,13 @@ const ours = { myASN: 64512, peerASN: "external", holdSeconds: 90, identifier: "
 function usable(message: ReceivedBgpMessage): boolean {
   switch (message.kind) {
     case "open": {
-      const verdict = validateOpenAndNegotiate(message, ours)
+      const verdict = acceptOpen(message, ours)
       return message.capabilities.every((one) => printable(describeCapability(one))) && typeof verdict.ok === "boolean"
     }
     case "notification":
       return printable(describeNotification(message))
     case "update": {
-      const { announced, withdrawn } = extractPrefixesFromBgpUpdate(message)
+      const { announced, withdrawn } = extractRoutes(message)
       return [...announced, ...withdrawn].every(({ text }) => text.includes("/"))
     }
     case "keepalive":
@@ -125,8 +120,8 @@ test(`${runs / 10} mutated messages as a chunked stream leave the session in a v
   const connection = { open: false }
   let maxBuffered = 0
   const states = new Set<string>()
-  const feed = (event: BgpFsmEvent): void => {
-    const [next, effects] = stepBgpStateMachine(session, event, mutations.below(2 ** 32))
+  const feed = (event: BgpEvent): void => {
+    const [next, effects] = stepBgp(session, event, mutations.below(2 ** 32))
     session = next
     states.add(next.state)
     if (effects.some(({ kind }) => kind === "close")) [rest, connection.open] = [new Uint8Array(0), false]
@@ -143,7 +138,7 @@ test(`${runs / 10} mutated messages as a chunked stream leave the session in a v
     connection.open = true
     for (let at = 0; connection.open && at < message.length; ) {
       const size = 1 + mutations.below(message.length)
-      const frames = splitBgpMessages(rest, message.subarray(at, at + size))
+      const frames = takeFrames(rest, message.subarray(at, at + size))
       at += size
       rest = frames.rest
       for (const frame of frames.messages) {
@@ -159,7 +154,7 @@ test(`${runs / 10} mutated messages as a chunked stream leave the session in a v
   t.true(states.has("established") && states.has("idle"), [...states].join())
 })
 
-function eventOf(message: ReceivedBgpMessage): BgpFsmEvent {
+function eventOf(message: ReceivedBgpMessage): BgpEvent {
   switch (message.kind) {
     case "open":
       return { kind: "open", open: message }

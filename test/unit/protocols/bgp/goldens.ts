@@ -1,5 +1,5 @@
-import { buildEndOfRib, type BgpUpdateMessage } from "../../../../protocols/bgp/update.ts"
-import type { OutgoingBgpMessage } from "../../../../protocols/bgp/packet.ts"
+import { buildEndOfRib, type UpdateMessage } from "../../../../protocols/bgp/update.ts"
+import type { OutgoingMessage } from "../../../../protocols/bgp/packet.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { type Prefix, parsePrefix } from "../../../../protocols/prefix.ts"
 
@@ -17,11 +17,11 @@ const marker = "ff".repeat(16)
 interface Golden {
   readonly name: string
   readonly fourOctet: boolean
-  readonly message: OutgoingBgpMessage
+  readonly message: OutgoingMessage
   readonly hex: string
 }
 
-const update = (parts: Partial<BgpUpdateMessage>): BgpUpdateMessage => ({
+const update = (parts: Partial<UpdateMessage>): UpdateMessage => ({
   kind: "update",
   withdrawn: [],
   attributes: {},
@@ -253,7 +253,7 @@ const ipv6Routes = [prefix("2001:db8:7::/48"), prefix("2001:db8:8::1/128")]
  */
 export const captured: readonly {
   readonly name: string
-  readonly message: OutgoingBgpMessage
+  readonly message: OutgoingMessage
   readonly hex: string
 }[] = [
   {

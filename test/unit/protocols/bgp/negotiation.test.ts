@@ -1,22 +1,18 @@
 import test from "ava"
-import { validateOpenAndNegotiate, type NegotiatedBgpParameters } from "../../../../protocols/bgp/negotiation.ts"
-import { type OfferedBgpCapabilities, buildOpenMessage } from "../../../../protocols/bgp/open.ts"
+import { acceptOpen, type NegotiatedBgpParameters } from "../../../../protocols/bgp/negotiation.ts"
+import { type CapabilityOffer, buildOpenMessage } from "../../../../protocols/bgp/open.ts"
 import { decodeBgpMessage, encodeBgpMessage } from "../../../../protocols/bgp/packet.ts"
+import { describeNotification, toHardReset, createNotification } from "../../../../protocols/bgp/notification.ts"
 import {
-  describeNotification,
-  wrapInHardResetNotification,
-  createNotification,
-} from "../../../../protocols/bgp/notification.ts"
-import {
-  type BgpFsmEvent,
+  type BgpEvent,
   createBgpSession,
   type BgpSession,
-  type ConfiguredBgpCapabilities,
-  stepBgpStateMachine,
+  type LocalCapabilities,
+  stepBgp,
 } from "../../../../protocols/bgp/session.ts"
 import { ip } from "./goldens.ts"
 
-const everything: OfferedBgpCapabilities = {
+const everything: CapabilityOffer = {
   families: ["ipv4", "ipv6"],
   extendedNextHop: true,
   routeRefresh: true,
@@ -25,14 +21,14 @@ const everything: OfferedBgpCapabilities = {
 }
 
 /** Negotiates two offers through encoded OPENs. */
-function agreed(ours: OfferedBgpCapabilities, theirs: OfferedBgpCapabilities): NegotiatedBgpParameters {
+function agreed(ours: CapabilityOffer, theirs: CapabilityOffer): NegotiatedBgpParameters {
   const context = { fourOctet: true }
   const decoded = decodeBgpMessage(
     encodeBgpMessage(buildOpenMessage(64513, 90, ip("192.0.2.2"), theirs), context),
     context,
   )
   if (!decoded.ok || decoded.value.kind !== "open") throw new Error("our own OPEN does not decode")
-  const verdict = validateOpenAndNegotiate(decoded.value, {
+  const verdict = acceptOpen(decoded.value, {
     myASN: 64512,
     peerASN: 64513,
     holdSeconds: 90,
@@ -70,10 +66,10 @@ test("RFC 4760 §8: a peer that lists no family supports IPv4, and one that list
   t.deepEqual(agreed({ families: ["ipv4"] }, { families: ["ipv6"] }).families, [])
 })
 
-const offer: ConfiguredBgpCapabilities = { families: ["ipv4"], routeRefresh: true, gracefulRestart: { seconds: 120 } }
+const offer: LocalCapabilities = { families: ["ipv4"], routeRefresh: true, gracefulRestart: { seconds: 120 } }
 const full = 2 ** 32 - 1
 const peerOpen = buildOpenMessage(64513, 90, ip("192.0.2.2"), everything)
-const up: readonly BgpFsmEvent[] = [
+const up: readonly BgpEvent[] = [
   { kind: "start" },
   { kind: "tcp-opened", local: ip("192.0.2.1") },
   { kind: "open", open: peerOpen },
@@ -81,17 +77,17 @@ const up: readonly BgpFsmEvent[] = [
 ]
 const established = (): BgpSession =>
   up.reduce<BgpSession>(
-    (session, event) => stepBgpStateMachine(session, event, full)[0],
+    (session, event) => stepBgp(session, event, full)[0],
     createBgpSession({ myASN: 64512, peerASN: 64513, holdSeconds: 90, retry: { firstMs: 1, maxMs: 1 }, offer }),
   )
 
-const refresh = (afi: number, safi: number, subtype: number): BgpFsmEvent => ({
+const refresh = (afi: number, safi: number, subtype: number): BgpEvent => ({
   kind: "route-refresh",
   refresh: { kind: "route-refresh", afi, safi, subtype },
 })
 
 test("RFC 2918 §4: a ROUTE-REFRESH applies only to a negotiated family", (t) => {
-  const effects = (event: BgpFsmEvent) => stepBgpStateMachine(established(), event, full)[1]
+  const effects = (event: BgpEvent) => stepBgp(established(), event, full)[1]
   t.deepEqual(effects(refresh(1, 1, 0)), [{ kind: "refresh", family: "ipv4" }])
   t.deepEqual(effects(refresh(2, 1, 0)), [])
   t.deepEqual(effects(refresh(1, 2, 0)), [])
@@ -102,11 +98,7 @@ test("RFC 2918 §4: a ROUTE-REFRESH applies only to a negotiated family", (t) =>
 
 test("RFC 8538 §3: a final shutdown is a Hard Reset, and a configuration change keeps the routes", (t) => {
   const sent = (code: number, subcode: number): string => {
-    const [effect] = stepBgpStateMachine(
-      established(),
-      { kind: "stop", notification: createNotification(code, subcode) },
-      full,
-    )[1]
+    const [effect] = stepBgp(established(), { kind: "stop", notification: createNotification(code, subcode) }, full)[1]
     return effect?.kind === "send" && effect.message.kind === "notification" ? describeNotification(effect.message) : ""
   }
   t.is(sent(6, 2), "Cease/Hard Reset (Cease/Administrative Shutdown)")
@@ -115,16 +107,16 @@ test("RFC 8538 §3: a final shutdown is a Hard Reset, and a configuration change
 })
 
 test("RFC 8538 §3.1: the NOTIFICATION inside a Hard Reset is shown if it is valid", (t) => {
-  t.is(describeNotification(wrapInHardResetNotification(createNotification(6, 9))), "Cease/Hard Reset")
+  t.is(describeNotification(toHardReset(createNotification(6, 9))), "Cease/Hard Reset")
   t.is(describeNotification(createNotification(6, 9)), "Cease/Hard Reset")
   t.is(describeNotification(createNotification(6, 9, Uint8Array.of(4, 0))), "Cease/Hard Reset (Hold Timer Expired)")
 })
 
 test("a session over IPv6 requires a fallback BGP Identifier", (t) => {
   const config = { myASN: 64512, peerASN: 64513, holdSeconds: 90, retry: { firstMs: 1, maxMs: 1 } }
-  const identifier = (event: BgpFsmEvent, more = {}): unknown => {
-    const [connecting] = stepBgpStateMachine(createBgpSession({ ...config, ...more }), { kind: "start" }, full)
-    const [effect] = stepBgpStateMachine(connecting, event, full)[1]
+  const identifier = (event: BgpEvent, more = {}): unknown => {
+    const [connecting] = stepBgp(createBgpSession({ ...config, ...more }), { kind: "start" }, full)
+    const [effect] = stepBgp(connecting, event, full)[1]
     return effect?.kind === "send" && effect.message.kind === "open" ? effect.message.identifier : effect?.kind
   }
   const local = ip("2001:db8::1")

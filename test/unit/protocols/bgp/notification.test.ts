@@ -1,9 +1,5 @@
 import test from "ava"
-import {
-  createCeaseNotification,
-  describeNotification,
-  createNotification,
-} from "../../../../protocols/bgp/notification.ts"
+import { createCease, describeNotification, createNotification } from "../../../../protocols/bgp/notification.ts"
 import { hex } from "./goldens.ts"
 
 const rows: readonly [code: number, subcode: number, data: string, words: string][] = [
@@ -29,13 +25,13 @@ for (const [code, subcode, data, text] of rows) {
 }
 
 test("RFC 9003 §2: a Shutdown Communication is truncated to 255 octets at a character boundary", (t) => {
-  const { data } = createCeaseNotification(2, "ü".repeat(200))
+  const { data } = createCease(2, "ü".repeat(200))
   t.is(data[0], 254)
   t.is(data.length, 255)
-  t.true(describeNotification(createCeaseNotification(2, "ü".repeat(200))).includes("üü"))
+  t.true(describeNotification(createCease(2, "ü".repeat(200))).includes("üü"))
 })
 
 test("RFC 8203 §2: only shutdown and reset carry a Shutdown Communication", (t) => {
-  t.is(createCeaseNotification(3, "bye").data.length, 0)
-  t.deepEqual(createCeaseNotification(4, "bye").data, hex("03627965"))
+  t.is(createCease(3, "bye").data.length, 0)
+  t.deepEqual(createCease(4, "bye").data, hex("03627965"))
 })

@@ -1,17 +1,13 @@
 import test from "ava"
 import fc from "fast-check"
-import {
-  getMaxPathAttributesLength,
-  packPrefixesIntoBgpUpdates,
-  packWithdrawalsIntoBgpUpdates,
-} from "../../../../protocols/bgp/pack.ts"
+import { getMaxAttributesLength, packUpdates, packWithdrawals } from "../../../../protocols/bgp/pack.ts"
 import {
   decodeBgpMessage,
   encodeBgpMessage,
-  maxExtendedBgpMessageBytes,
+  maxExtendedMessageLength,
   maxBgpMessageLength,
 } from "../../../../protocols/bgp/packet.ts"
-import { extractPrefixesFromBgpUpdate } from "../../../../protocols/bgp/update.ts"
+import { extractRoutes } from "../../../../protocols/bgp/update.ts"
 import { ipFromNumber } from "../../../../protocols/ip.ts"
 import { type Prefix, toEnclosingPrefix } from "../../../../protocols/prefix.ts"
 import { hex, ip, prefix, toHex } from "./goldens.ts"
@@ -23,12 +19,12 @@ const hosts = (count: number): Prefix[] =>
 
 test("packing is equivalent to encoding one UPDATE", (t) => {
   const nlri = [prefix("0.0.0.0/0"), prefix("10.0.0.0/9"), prefix("198.51.100.0/24"), prefix("198.51.100.7/32")]
-  const [packed] = packPrefixesIntoBgpUpdates([{ attributes, prefixes: nlri }], context)
+  const [packed] = packUpdates([{ attributes, prefixes: nlri }], context)
   t.is(
     toHex(packed?.bytes ?? hex("")),
     toHex(encodeBgpMessage({ kind: "update", withdrawn: [], attributes, nlri }, context)),
   )
-  const [withdrawn] = packWithdrawalsIntoBgpUpdates(nlri)
+  const [withdrawn] = packWithdrawals(nlri)
   t.is(
     toHex(withdrawn?.bytes ?? hex("")),
     toHex(encodeBgpMessage({ kind: "update", withdrawn: nlri, attributes: {}, nlri: [] }, context)),
@@ -36,7 +32,7 @@ test("packing is equivalent to encoding one UPDATE", (t) => {
 })
 
 test("10,000 host routes with one set of attributes take 13 UPDATEs, all but the last one full", (t) => {
-  const packed = [...packPrefixesIntoBgpUpdates([{ attributes, prefixes: hosts(10_000) }], context)]
+  const packed = [...packUpdates([{ attributes, prefixes: hosts(10_000) }], context)]
   t.is(packed.length, 13)
   t.true(packed.slice(0, -1).every(({ bytes }) => bytes.length > maxBgpMessageLength - 5))
 })
@@ -53,14 +49,14 @@ test("every prefix is advertised once, in valid messages of at most 4096 octets"
           ...(communities > 0 ? { communities: Array.from({ length: communities }, (_, i) => i) } : {}),
         }
         const advertised: string[] = []
-        for (const { bytes } of packPrefixesIntoBgpUpdates([{ attributes: set, prefixes }], context)) {
+        for (const { bytes } of packUpdates([{ attributes: set, prefixes }], context)) {
           const decoded = decodeBgpMessage(bytes, context)
           if (bytes.length > maxBgpMessageLength || !decoded.ok || decoded.value.kind !== "update") return false
           if (decoded.value.errors.length > 0) return false
           advertised.push(...decoded.value.nlri.map(({ text }) => text))
         }
         const withdrawn: string[] = []
-        for (const { bytes } of packWithdrawalsIntoBgpUpdates(prefixes)) {
+        for (const { bytes } of packWithdrawals(prefixes)) {
           const decoded = decodeBgpMessage(bytes, context)
           if (bytes.length > maxBgpMessageLength || !decoded.ok || decoded.value.kind !== "update") return false
           withdrawn.push(...decoded.value.withdrawn.map(({ text }) => text))
@@ -75,21 +71,17 @@ test("every prefix is advertised once, in valid messages of at most 4096 octets"
 })
 
 test("attributes at the limit leave room for one IPv6 host route with both next hops", (t) => {
-  for (const limit of [maxBgpMessageLength, maxExtendedBgpMessageBytes]) {
+  for (const limit of [maxBgpMessageLength, maxExtendedMessageLength]) {
     const padding = {
       flags: 0xc0,
       code: 99,
-      value: new Uint8Array(getMaxPathAttributesLength(limit) - 13 - 4).fill(0xa5),
+      value: new Uint8Array(getMaxAttributesLength(limit) - 13 - 4).fill(0xa5),
     }
     const { origin, asPath } = attributes
     const mp = { family: "ipv6", nextHop: ip("2001:db8::1"), linkLocal: ip("fe80::1") } as const
     const prefixes = [prefix("2001:db8::7/128"), prefix("2001:db8::8/128")]
     const packed = [
-      ...packPrefixesIntoBgpUpdates(
-        [{ attributes: { origin, asPath, unknown: [padding] }, mp, prefixes }],
-        context,
-        limit,
-      ),
+      ...packUpdates([{ attributes: { origin, asPath, unknown: [padding] }, mp, prefixes }], context, limit),
     ]
     // One octet less: the short form of the length is enough for one route.
     t.deepEqual(
@@ -106,7 +98,7 @@ test("IPv6: packing is equivalent to encoding one UPDATE, and the routes come fi
   const { origin, asPath } = attributes
   const nlri = [prefix("::/0"), prefix("2001:db8::/33"), prefix("2001:db8:0:1::/64"), prefix("2001:db8::7/128")]
   for (const hops of [{ nextHop: ip("2001:db8::1") }, { nextHop: ip("2001:db8::1"), linkLocal: ip("fe80::1") }]) {
-    const [packed] = packPrefixesIntoBgpUpdates(
+    const [packed] = packUpdates(
       [{ attributes: { origin, asPath }, mp: { family: "ipv6", ...hops }, prefixes: nlri }],
       context,
     )
@@ -115,7 +107,7 @@ test("IPv6: packing is equivalent to encoding one UPDATE, and the routes come fi
     t.is(toHex(packed?.bytes ?? hex("")), toHex(encodeBgpMessage(update, context)))
     t.is(packed?.bytes[24], 14)
   }
-  const [withdrawn] = packWithdrawalsIntoBgpUpdates(nlri)
+  const [withdrawn] = packWithdrawals(nlri)
   const update = {
     kind: "update",
     withdrawn: [],
@@ -132,15 +124,15 @@ test("every IPv6 prefix is advertised and withdrawn once, in valid messages with
       fc.array(fc.tuple(fc.bigInt({ min: 0n, max: 2n ** 128n - 1n }), fc.integer({ min: 0, max: 128 })), {
         maxLength: 600,
       }),
-      fc.constantFrom(maxBgpMessageLength, maxExtendedBgpMessageBytes),
+      fc.constantFrom(maxBgpMessageLength, maxExtendedMessageLength),
       (raw, limit) => {
         const prefixes = raw
           .map(([number, length]) => toEnclosingPrefix(ipFromNumber(number, "ipv6"), length > 128 ? 128 : length))
           .filter(({ family }) => family === "ipv6")
         const mp = { family: "ipv6", nextHop: ip("2001:db8::1") } as const
         const messages = [
-          ...packPrefixesIntoBgpUpdates([{ attributes: { origin, asPath }, mp, prefixes }], context, limit),
-          ...packWithdrawalsIntoBgpUpdates(prefixes, limit),
+          ...packUpdates([{ attributes: { origin, asPath }, mp, prefixes }], context, limit),
+          ...packWithdrawals(prefixes, limit),
         ]
         const announced: string[] = []
         const withdrawn: string[] = []
@@ -148,7 +140,7 @@ test("every IPv6 prefix is advertised and withdrawn once, in valid messages with
           const decoded = decodeBgpMessage(bytes, context)
           if (bytes.length > limit || !decoded.ok || decoded.value.kind !== "update") return false
           if (decoded.value.errors.length > 0) return false
-          const routes = extractPrefixesFromBgpUpdate(decoded.value)
+          const routes = extractRoutes(decoded.value)
           announced.push(...routes.announced.map(({ text }) => text))
           withdrawn.push(...routes.withdrawn.map(({ text }) => text))
         }

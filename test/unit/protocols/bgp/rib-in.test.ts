@@ -4,12 +4,12 @@ import { matchesPrefixFilter, parsePrefixFilter, type PrefixFilter } from "../..
 import { decodeBgpMessage } from "../../../../protocols/bgp/packet.ts"
 import {
   createAdjRibIn,
-  type BgpSessionParametersForRouteImport,
-  applyUpdateToAdjRibIn,
-  type RouteRejectionReason,
-  routeRejectionReasons,
+  type ImportContext,
+  importUpdate,
+  type ImportRejection,
+  importRejections,
 } from "../../../../protocols/bgp/rib-in.ts"
-import type { ReceivedBgpUpdate } from "../../../../protocols/bgp/update.ts"
+import type { ReceivedUpdate } from "../../../../protocols/bgp/update.ts"
 import type { PathAttributes } from "../../../../protocols/bgp/attributes.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix, type Prefix } from "../../../../protocols/prefix.ts"
@@ -24,7 +24,7 @@ const prefix = (text: string): Prefix => {
   if (parsed === undefined) throw new Error(text)
   return parsed
 }
-const context: BgpSessionParametersForRouteImport = {
+const context: ImportContext = {
   myASN: 64512,
   peerASN: 64513,
   local: "192.0.2.1" as Ip,
@@ -37,7 +37,7 @@ const plain: PathAttributes = {
   asPath: [{ type: "sequence", asns: [64513] }],
   nextHop: "192.0.2.2" as Ip,
 }
-const update = (nlri: readonly string[], more: Partial<ReceivedBgpUpdate> = {}): ReceivedBgpUpdate => ({
+const update = (nlri: readonly string[], more: Partial<ReceivedUpdate> = {}): ReceivedUpdate => ({
   kind: "update",
   withdrawn: [],
   attributes: plain,
@@ -84,7 +84,7 @@ for (const [text, error] of [
 
 test("UPDATEs add, replace and withdraw routes", (t) => {
   const rib = createAdjRibIn()
-  t.true(applyUpdateToAdjRibIn(rib, update(["10.0.0.0/8", "0.0.0.0/0"]), everything, context).hasChanged)
+  t.true(importUpdate(rib, update(["10.0.0.0/8", "0.0.0.0/0"]), everything, context).hasChanged)
   t.deepEqual(rib.routes.get("10.0.0.0/8"), {
     prefix: prefix("10.0.0.0/8"),
     nextHop: "192.0.2.2" as Ip,
@@ -93,28 +93,28 @@ test("UPDATEs add, replace and withdraw routes", (t) => {
     med: 0,
     localPref: 100,
   })
-  applyUpdateToAdjRibIn(
+  importUpdate(
     rib,
     update(["10.0.0.0/8"], { attributes: { ...plain, multiExitDisc: 7, localPref: 500 } }),
     everything,
     context,
   )
   t.like(rib.routes.get("10.0.0.0/8"), { med: 7, localPref: 100 }, "LOCAL_PREF of an external peer is ignored")
-  t.true(applyUpdateToAdjRibIn(rib, update([], { withdrawn: [prefix("10.0.0.0/8")] }), everything, context).hasChanged)
+  t.true(importUpdate(rib, update([], { withdrawn: [prefix("10.0.0.0/8")] }), everything, context).hasChanged)
   t.deepEqual([...rib.routes.keys()], ["0.0.0.0/0"])
-  t.false(applyUpdateToAdjRibIn(rib, update([], { withdrawn: [prefix("10.0.0.0/8")] }), everything, context).hasChanged)
+  t.false(importUpdate(rib, update([], { withdrawn: [prefix("10.0.0.0/8")] }), everything, context).hasChanged)
 })
 
 test("an internal peer's LOCAL_PREF counts; without one it is 100", (t) => {
   const rib = createAdjRibIn()
   const internal = { ...context, peerASN: 64512 }
-  applyUpdateToAdjRibIn(
+  importUpdate(
     rib,
     update(["10.0.0.0/8"], { attributes: { ...plain, asPath: [], localPref: 5 } }),
     everything,
     internal,
   )
-  applyUpdateToAdjRibIn(rib, update(["10.0.0.0/9"], { attributes: { ...plain, asPath: [] } }), everything, internal)
+  importUpdate(rib, update(["10.0.0.0/9"], { attributes: { ...plain, asPath: [] } }), everything, internal)
   t.deepEqual(
     [...rib.routes.values()].map(({ localPref }) => localPref),
     [5, 100],
@@ -130,14 +130,14 @@ test("an IPv6 route is stored with its link-local next hop, and withdrawn", (t) 
     nlri: [prefix("2001:db8:7::/48"), prefix("::/0")],
   } as const
   const { nextHop: _, ...rest } = plain
-  applyUpdateToAdjRibIn(rib, update([], { attributes: { ...rest, mpReach } }), everything, context)
+  importUpdate(rib, update([], { attributes: { ...rest, mpReach } }), everything, context)
   t.like(rib.routes.get("::/0"), { nextHop: "2001:db8::2", linkLocal: "fe80::2" })
   const mpUnreach = { family: "ipv6", withdrawn: [prefix("::/0")] } as const
-  applyUpdateToAdjRibIn(rib, update([], { attributes: { mpUnreach } }), everything, context)
+  importUpdate(rib, update([], { attributes: { mpUnreach } }), everything, context)
   t.deepEqual([...rib.routes.keys()], ["2001:db8:7::/48"])
 })
 
-const v6 = (nextHop: string, ...nlri: string[]): Partial<ReceivedBgpUpdate> => ({
+const v6 = (nextHop: string, ...nlri: string[]): Partial<ReceivedUpdate> => ({
   attributes: {
     origin: "igp",
     asPath: [],
@@ -157,26 +157,26 @@ for (const [reason, input, change] of [
   ["next-hop", update(["10.0.0.0/8"], { attributes: { ...plain, nextHop: "224.0.0.5" as Ip } }), {}],
   ["next-hop", update([], v6("::ffff:192.0.2.2".slice(7), "2001:db8:7::/48")), {}],
   ["maximum", update(["10.0.0.0/8"]), { policy: { ...everything, maximum: 0 } }],
-] as const satisfies readonly (readonly [RouteRejectionReason, ReceivedBgpUpdate, object])[])
+] as const satisfies readonly (readonly [ImportRejection, ReceivedUpdate, object])[])
   test(`rejected, ${reason}: ${JSON.stringify([...input.nlri, ...(input.attributes.mpReach?.nlri ?? [])].map(({ text }) => text))} by ${input.attributes.nextHop ?? input.attributes.mpReach?.nextHop}`, (t) => {
     const rib = createAdjRibIn()
     const { policy = everything, context: around = context } = change as {
       policy?: typeof everything
-      context?: BgpSessionParametersForRouteImport
+      context?: ImportContext
     }
-    t.false(applyUpdateToAdjRibIn(rib, input, policy, around).hasChanged)
+    t.false(importUpdate(rib, input, policy, around).hasChanged)
     t.is(rib.routes.size, 0)
     t.deepEqual(
-      routeRejectionReasons.filter((one) => rib.rejected[one] > 0),
+      importRejections.filter((one) => rib.rejected[one] > 0),
       [reason],
     )
   })
 
 test("a route that is no longer accepted is removed", (t) => {
   const rib = createAdjRibIn()
-  applyUpdateToAdjRibIn(rib, update(["10.0.0.0/8"]), everything, context)
+  importUpdate(rib, update(["10.0.0.0/8"]), everything, context)
   t.true(
-    applyUpdateToAdjRibIn(rib, update(["10.0.0.0/8"], { attributes: { ...plain, asPath: loop } }), everything, context)
+    importUpdate(rib, update(["10.0.0.0/8"], { attributes: { ...plain, asPath: loop } }), everything, context)
       .hasChanged,
   )
   t.is(rib.routes.size, 0)
@@ -186,38 +186,38 @@ test("an IPv4 route with an IPv6 next hop is accepted only if that was negotiate
   const mpReach = { family: "ipv4", nextHop: "fe80::2" as Ip, nlri: [prefix("10.0.0.0/8")] } as const
   const input = update([], { attributes: { origin: "igp", asPath: [], mpReach } })
   const rib = createAdjRibIn()
-  applyUpdateToAdjRibIn(rib, input, everything, context)
+  importUpdate(rib, input, everything, context)
   t.is(rib.rejected["next-hop"], 1)
-  applyUpdateToAdjRibIn(rib, input, everything, { ...context, extendedNextHop: true })
+  importUpdate(rib, input, everything, { ...context, extendedNextHop: true })
   t.is(rib.routes.get("10.0.0.0/8")?.nextHop, "fe80::2" as Ip)
 })
 
 test("at the prefix limit, new routes are dropped, existing ones can change, and withdrawals free capacity", (t) => {
   const rib = createAdjRibIn()
   const policy = { ...everything, maximum: 2 }
-  t.deepEqual(applyUpdateToAdjRibIn(rib, update(["10.0.0.0/8", "11.0.0.0/8"]), policy, context), { hasChanged: true })
-  t.deepEqual(applyUpdateToAdjRibIn(rib, update(["12.0.0.0/8"]), policy, context), {
+  t.deepEqual(importUpdate(rib, update(["10.0.0.0/8", "11.0.0.0/8"]), policy, context), { hasChanged: true })
+  t.deepEqual(importUpdate(rib, update(["12.0.0.0/8"]), policy, context), {
     hasChanged: false,
     exceeded: "ipv4",
   })
   t.true(rib.isOverLimit)
   t.true(
-    applyUpdateToAdjRibIn(rib, update(["11.0.0.0/8"], { attributes: { ...plain, multiExitDisc: 3 } }), policy, context)
+    importUpdate(rib, update(["11.0.0.0/8"], { attributes: { ...plain, multiExitDisc: 3 } }), policy, context)
       .hasChanged,
   )
-  applyUpdateToAdjRibIn(rib, update(["13.0.0.0/8"], { withdrawn: [prefix("10.0.0.0/8")] }), policy, context)
+  importUpdate(rib, update(["13.0.0.0/8"], { withdrawn: [prefix("10.0.0.0/8")] }), policy, context)
   t.deepEqual([...rib.routes.keys()], ["11.0.0.0/8", "13.0.0.0/8"])
 })
 
 test("a malformed UPDATE withdraws its routes (RFC 7606)", (t) => {
   const rib = createAdjRibIn()
-  applyUpdateToAdjRibIn(rib, update(["10.0.0.0/8"]), everything, context)
+  importUpdate(rib, update(["10.0.0.0/8"]), everything, context)
   // ORIGIN 7, AS_PATH empty, NEXT_HOP, 10.0.0.0/8.
   const body = [0, 0, 0, 14, 0x40, 1, 1, 7, 0x40, 2, 0, 0x40, 3, 4, 192, 0, 2, 2, 8, 10]
   const message = Uint8Array.from([...Array.from({ length: 16 }, () => 255), 0, 19 + body.length, 2, ...body])
   const decoded = decodeBgpMessage(message, { fourOctet: true })
   if (!decoded.ok || decoded.value.kind !== "update") return t.fail()
-  t.true(applyUpdateToAdjRibIn(rib, decoded.value, everything, context).hasChanged)
+  t.true(importUpdate(rib, decoded.value, everything, context).hasChanged)
   t.is(rib.routes.size, 0)
   t.is(rib.rejected.malformed, 1)
 })
@@ -231,8 +231,7 @@ test("no UPDATE bypasses the prefix limit or the filter", (t) => {
   fc.assert(
     fc.property(fc.array(fc.tuple(some, some), { maxLength: 8 }), (updates) => {
       const rib = createAdjRibIn()
-      for (const [nlri, withdrawn] of updates)
-        applyUpdateToAdjRibIn(rib, { ...update([]), nlri, withdrawn }, policy, context)
+      for (const [nlri, withdrawn] of updates) importUpdate(rib, { ...update([]), nlri, withdrawn }, policy, context)
       return (
         rib.routes.size <= 5 &&
         rib.routes.values().every((route) => policy.accept.some((a) => matchesPrefixFilter(a, route.prefix)))

@@ -1,18 +1,18 @@
 import test from "ava"
 import fc from "fast-check"
 import { decodeBgpMessage, maxBgpMessageLength } from "../../../../protocols/bgp/packet.ts"
-import { extractPrefixesFromBgpUpdate } from "../../../../protocols/bgp/update.ts"
+import { extractRoutes } from "../../../../protocols/bgp/update.ts"
 import {
   type AdjRibOutDiff,
   diffAdjRibOut,
-  type OutgoingRoutesWithSameAttributes,
-  buildBgpUpdates,
-  type BgpUpdateEncodingParameters,
+  type RibOutGroup,
+  buildUpdates,
+  type RibOutContext,
   type AdjRibOutSnapshot,
 } from "../../../../protocols/bgp/rib-out.ts"
 import { ip, toHex } from "./goldens.ts"
 
-const ebgp: BgpUpdateEncodingParameters = {
+const ebgp: RibOutContext = {
   myASN: 64512,
   peerASN: 64513,
   fourOctet: true,
@@ -22,25 +22,17 @@ const ebgp: BgpUpdateEncodingParameters = {
     ipv6: { kind: "unreachable", reason: "the peer does not support IPv6 unicast" },
   },
 }
-const ibgp: BgpUpdateEncodingParameters = { ...ebgp, peerASN: 64512 }
-const route = (
-  prefix: string,
-  localPref = 0,
-  communities: readonly string[] = [],
-): OutgoingRoutesWithSameAttributes => ({
+const ibgp: RibOutContext = { ...ebgp, peerASN: 64512 }
+const route = (prefix: string, localPref = 0, communities: readonly string[] = []): RibOutGroup => ({
   localPref,
   communities,
   prefixes: [prefix],
 })
 
 /** Returns the UPDATEs for these routes given the peer's routes in `sent`, and updates `sent`. */
-function send(
-  routes: readonly OutgoingRoutesWithSameAttributes[],
-  sent: Map<string, string>,
-  context: BgpUpdateEncodingParameters,
-): string[] {
+function send(routes: readonly RibOutGroup[], sent: Map<string, string>, context: RibOutContext): string[] {
   const summary: string[] = []
-  for (const update of buildBgpUpdates(diffAdjRibOut(routes, sent, context), context)) {
+  for (const update of buildUpdates(diffAdjRibOut(routes, sent, context), context)) {
     for (const { text } of update.prefixes) {
       if (update.key === undefined) sent.delete(text)
       else sent.set(text, update.key)
@@ -48,7 +40,7 @@ function send(
     const decoded = decodeBgpMessage(update.bytes, context)
     if (!decoded.ok || decoded.value.kind !== "update") throw new Error("our own UPDATE does not decode")
     const { attributes } = decoded.value
-    const { announced, withdrawn } = extractPrefixesFromBgpUpdate(decoded.value)
+    const { announced, withdrawn } = extractRoutes(decoded.value)
     summary.push(
       [...withdrawn.map(({ text }) => `-${text}`), ...announced.map(({ text }) => `+${text}`)].join(" ") +
         (attributes.localPref === undefined ? "" : ` pref ${attributes.localPref}`) +
@@ -59,8 +51,8 @@ function send(
 }
 
 test("MetalLB's routes encode to its golden bytes", (t) => {
-  const bytes = (context: BgpUpdateEncodingParameters, ...routes: OutgoingRoutesWithSameAttributes[]): string[] =>
-    [...buildBgpUpdates(diffAdjRibOut(routes, new Map(), context), context)].map((update) => toHex(update.bytes))
+  const bytes = (context: RibOutContext, ...routes: RibOutGroup[]): string[] =>
+    [...buildUpdates(diffAdjRibOut(routes, new Map(), context), context)].map((update) => toHex(update.bytes))
   const marker = "ff".repeat(16)
   t.deepEqual(bytes(ebgp, route("198.51.100.7/32", 100, ["65535:65281"])), [
     `${marker}0037020000001b4001010040020602010000fc00400304c0000201c00804ffffff0120c6336407`,
@@ -80,7 +72,7 @@ test("RFC 4271 §5.1.5: LOCAL_PREF always goes to internal peers, even if 0, and
 
 test("RFC 6793 §4.2.2: a large AS number to an old peer is AS_TRANS with AS4_PATH", (t) => {
   const context = { ...ebgp, myASN: 4200000000, fourOctet: false }
-  const [update] = buildBgpUpdates(diffAdjRibOut([route("10.0.0.0/24")], new Map(), context), context)
+  const [update] = buildUpdates(diffAdjRibOut([route("10.0.0.0/24")], new Map(), context), context)
   t.true(toHex(update?.bytes ?? new Uint8Array(0)).includes("400204 02015ba0".replace(" ", "")))
   t.true(toHex(update?.bytes ?? new Uint8Array(0)).includes("c011060201fa56ea00"))
 })
@@ -147,12 +139,10 @@ test("an invalid route is rejected with a reason and withdrawn, and other routes
 
 test("comparing whole groups gives the same result as comparing each prefix", (t) => {
   const someGroup = (communities: readonly string[]) =>
-    fc
-      .uniqueArray(fc.integer({ min: 1, max: 30 }), { maxLength: 12 })
-      .map((hosts): OutgoingRoutesWithSameAttributes => {
-        const prefixes = hosts.map((host) => (host % 5 === 0 ? `2001:db8::${host}/128` : `10.0.0.${host}/32`))
-        return { localPref: 0, communities, prefixes: host9(hosts) ? prefixes : prefixes.sort() }
-      })
+    fc.uniqueArray(fc.integer({ min: 1, max: 30 }), { maxLength: 12 }).map((hosts): RibOutGroup => {
+      const prefixes = hosts.map((host) => (host % 5 === 0 ? `2001:db8::${host}/128` : `10.0.0.${host}/32`))
+      return { localPref: 0, communities, prefixes: host9(hosts) ? prefixes : prefixes.sort() }
+    })
   // Sometimes leave them unsorted.
   const host9 = (hosts: readonly number[]): boolean => hosts[0] === 9
   const someSet = fc.tuple(someGroup(["1:1"]), someGroup(["1:2"]), someGroup([]))
@@ -160,7 +150,7 @@ test("comparing whole groups gives the same result as comparing each prefix", (t
   fc.assert(
     fc.property(
       fc.array(someSet, { minLength: 2, maxLength: 6 }),
-      fc.constantFrom<BgpUpdateEncodingParameters["nextHops"]["ipv6"]>(ebgp.nextHops.ipv6, { kind: "family-disabled" }),
+      fc.constantFrom<RibOutContext["nextHops"]["ipv6"]>(ebgp.nextHops.ipv6, { kind: "family-disabled" }),
       (sets, ipv6) => {
         const context = { ...ebgp, nextHops: { ...ebgp.nextHops, ipv6 } }
         const sent = new Map<string, string>()
@@ -190,7 +180,7 @@ test("comparing whole groups gives the same result as comparing each prefix", (t
 
 test("the single-group fast path matches the table for unsorted, duplicate and empty prefixes", (t) => {
   const someHosts = fc.array(fc.integer({ min: 1, max: 12 }), { maxLength: 12 })
-  const group = (hosts: readonly number[], sort: boolean): OutgoingRoutesWithSameAttributes => {
+  const group = (hosts: readonly number[], sort: boolean): RibOutGroup => {
     const prefixes = hosts.map((host) => (host === 7 ? "no prefix" : `10.0.0.${host}/32`))
     return { localPref: 1, communities: ["1:1"], prefixes: sort ? [...new Set(prefixes)].sort() : prefixes }
   }

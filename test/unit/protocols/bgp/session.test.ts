@@ -1,22 +1,22 @@
 import test from "ava"
 import fc from "fast-check"
-import { toBgpErrorResult, createNotification } from "../../../../protocols/bgp/notification.ts"
+import { toProtocolFailure, createNotification } from "../../../../protocols/bgp/notification.ts"
 import { buildOpenMessage } from "../../../../protocols/bgp/open.ts"
 import {
-  type BgpFsmEffect,
-  type BgpFsmEvent,
+  type BgpEffect,
+  type BgpEvent,
   createBgpSession,
-  openMessageTimeoutMs,
+  openWaitMs,
   type BgpSession,
-  type BgpSessionConfig,
-  bgpUptimeToResetBackoffMs,
-  type BgpFsmState,
-  stepBgpStateMachine,
+  type SessionConfig,
+  stableSessionMs,
+  type FsmState,
+  stepBgp,
 } from "../../../../protocols/bgp/session.ts"
-import { describeBgpSessionDownReason } from "../../../../protocols/bgp/down-reason.ts"
+import { describeDownReason } from "../../../../protocols/bgp/down-reason.ts"
 import { hex, ip } from "./goldens.ts"
 
-const config: BgpSessionConfig = {
+const config: SessionConfig = {
   myASN: 64512,
   peerASN: 64513,
   holdSeconds: 90,
@@ -25,11 +25,11 @@ const config: BgpSessionConfig = {
 /** With this random value, the jitter is zero. */
 const full = 2 ** 32 - 1
 const peerOpen = buildOpenMessage(64513, 30, ip("192.0.2.2"))
-const opened: BgpFsmEvent = { kind: "tcp-opened", local: ip("192.0.2.1") }
+const opened: BgpEvent = { kind: "tcp-opened", local: ip("192.0.2.1") }
 const admin = createNotification(6, 2)
 
 /** Formats an effect as one readable line. */
-function brief(effect: BgpFsmEffect): string {
+function brief(effect: BgpEffect): string {
   switch (effect.kind) {
     case "send":
       return effect.message.kind === "notification"
@@ -38,7 +38,7 @@ function brief(effect: BgpFsmEffect): string {
     case "set-timer":
       return `${effect.timer} in ${effect.afterMs}`
     case "state-changed":
-      return effect.to + (effect.reason === undefined ? "" : `: ${describeBgpSessionDownReason(effect.reason)}`)
+      return effect.to + (effect.reason === undefined ? "" : `: ${describeDownReason(effect.reason)}`)
     case "refresh":
       return `refresh ${effect.family}`
     case "connect":
@@ -49,17 +49,17 @@ function brief(effect: BgpFsmEffect): string {
 }
 
 function run(
-  events: readonly BgpFsmEvent[],
+  events: readonly BgpEvent[],
   from: BgpSession = createBgpSession(config),
   random = full,
 ): [BgpSession, string[]] {
   let session = from
-  let effects: readonly BgpFsmEffect[] = []
-  for (const event of events) [session, effects] = stepBgpStateMachine(session, event, random)
+  let effects: readonly BgpEffect[] = []
+  for (const event of events) [session, effects] = stepBgp(session, event, random)
   return [session, effects.map(brief)]
 }
 
-const upTo: Readonly<Record<BgpFsmState, readonly BgpFsmEvent[]>> = {
+const upTo: Readonly<Record<FsmState, readonly BgpEvent[]>> = {
   idle: [],
   connect: [{ kind: "start" }],
   active: [{ kind: "start" }, { kind: "tcp-closed", error: "refused" }],
@@ -67,11 +67,11 @@ const upTo: Readonly<Record<BgpFsmState, readonly BgpFsmEvent[]>> = {
   "open-confirm": [{ kind: "start" }, opened, { kind: "open", open: peerOpen }],
   established: [{ kind: "start" }, opened, { kind: "open", open: peerOpen }, { kind: "keepalive" }],
 }
-const inState = (state: BgpFsmState): BgpSession => run(upTo[state])[0]
-const bad = toBgpErrorResult(3, 10, "prefix length 99 exceeds the maximum of 32").error
+const inState = (state: FsmState): BgpSession => run(upTo[state])[0]
+const bad = toProtocolFailure(3, 10, "prefix length 99 exceeds the maximum of 32").error
 
 /** The rows of RFC 4271 §8.2.2: state, event, next state and effects. Other combinations have no effect (see the test below). */
-const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState, effects: string[]][] = [
+const cells: readonly [state: FsmState, event: BgpEvent, next: FsmState, effects: string[]][] = [
   ["idle", { kind: "start" }, "connect", ["connect", "connect"]],
   [
     "idle",
@@ -84,7 +84,7 @@ const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState
     ],
   ],
 
-  ["connect", opened, "open-sent", ["send OPEN", `hold in ${openMessageTimeoutMs}`, "open-sent"]],
+  ["connect", opened, "open-sent", ["send OPEN", `hold in ${openWaitMs}`, "open-sent"]],
   [
     "connect",
     { kind: "tcp-closed", error: "refused" },
@@ -103,7 +103,7 @@ const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState
   ],
 
   ["active", { kind: "retry-timer" }, "connect", ["connect", "connect"]],
-  ["active", opened, "open-sent", ["send OPEN", `hold in ${openMessageTimeoutMs}`, "open-sent"]],
+  ["active", opened, "open-sent", ["send OPEN", `hold in ${openWaitMs}`, "open-sent"]],
   [
     "active",
     { kind: "stop", notification: admin },
@@ -188,7 +188,7 @@ const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState
   ],
   [
     "open-sent",
-    { kind: "protocol-error", error: toBgpErrorResult(1, 1, "the BGP header has an invalid marker").error },
+    { kind: "protocol-error", error: toProtocolFailure(1, 1, "the BGP header has an invalid marker").error },
     "idle",
     [
       "send NOTIFICATION 1/1",
@@ -214,7 +214,7 @@ const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState
     "open-confirm",
     { kind: "keepalive" },
     "established",
-    ["hold in 30000", `backoff-reset in ${bgpUptimeToResetBackoffMs}`, "established"],
+    ["hold in 30000", `backoff-reset in ${stableSessionMs}`, "established"],
   ],
   ["open-confirm", { kind: "keepalive-timer" }, "open-confirm", ["send KEEPALIVE", "keepalive in 10000"]],
   [
@@ -371,7 +371,7 @@ for (const [state, event, next, effects] of cells) {
   })
 }
 
-const everyEvent: readonly BgpFsmEvent[] = [
+const everyEvent: readonly BgpEvent[] = [
   { kind: "start" },
   { kind: "stop", notification: admin },
   { kind: "retry-timer" },
@@ -389,7 +389,7 @@ const everyEvent: readonly BgpFsmEvent[] = [
 ]
 test("every other pair of state and event has no effect", (t) => {
   const decided = new Set(cells.map(([state, event]) => `${state} ${event.kind}`))
-  for (const state of Object.keys(upTo) as BgpFsmState[]) {
+  for (const state of Object.keys(upTo) as FsmState[]) {
     for (const event of everyEvent) {
       if (decided.has(`${state} ${event.kind}`)) continue
       const [session, effects] = run([event], inState(state))
@@ -401,7 +401,7 @@ test("every other pair of state and event has no effect", (t) => {
 const openChecks: readonly [
   name: string,
   open: typeof peerOpen,
-  ours: Partial<BgpSessionConfig>,
+  ours: Partial<SessionConfig>,
   code: string,
   because: string,
 ][] = [
@@ -473,17 +473,14 @@ test("RFC 4271 §4.4: with a hold time of 0 there is no KEEPALIVE and no hold ti
   const start = createBgpSession({ ...config, holdSeconds: 0 })
   const [session, effects] = run(upTo["open-confirm"], start)
   t.deepEqual(effects, ["send KEEPALIVE", "cancel-timers", "open-confirm"])
-  t.deepEqual(run([{ kind: "keepalive" }], session)[1], [
-    `backoff-reset in ${bgpUptimeToResetBackoffMs}`,
-    "established",
-  ])
+  t.deepEqual(run([{ kind: "keepalive" }], session)[1], [`backoff-reset in ${stableSessionMs}`, "established"])
 })
 
 test("the OPEN carries the configured router id, else the local address", (t) => {
-  const [, first] = stepBgpStateMachine(run([{ kind: "start" }])[0], opened, full)
+  const [, first] = stepBgp(run([{ kind: "start" }])[0], opened, full)
   t.deepEqual(first[0], { kind: "send", message: buildOpenMessage(64512, 90, ip("192.0.2.1")) })
   const configured = createBgpSession({ ...config, routerId: ip("10.9.8.7") })
-  const [, second] = stepBgpStateMachine(run([{ kind: "start" }], configured)[0], opened, full)
+  const [, second] = stepBgp(run([{ kind: "start" }], configured)[0], opened, full)
   t.deepEqual(second[0], { kind: "send", message: buildOpenMessage(64512, 90, ip("10.9.8.7")) })
 })
 
@@ -491,8 +488,8 @@ test("failed attempts back off 0, 1, 2, 4 … 120 s, with at most 25 % of jitter
   const waits = (random: number): number[] => {
     let [session] = run([{ kind: "start" }])
     return Array.from({ length: 10 }, () => {
-      const [next, effects] = stepBgpStateMachine(session, { kind: "tcp-closed", error: "refused" }, random)
-      ;[session] = stepBgpStateMachine(next, { kind: "retry-timer" }, random)
+      const [next, effects] = stepBgp(session, { kind: "tcp-closed", error: "refused" }, random)
+      ;[session] = stepBgp(next, { kind: "retry-timer" }, random)
       const retry = effects.find((effect) => effect.kind === "set-timer")
       return retry?.kind === "set-timer" ? retry.afterMs / 1000 : -1
     })
@@ -502,8 +499,8 @@ test("failed attempts back off 0, 1, 2, 4 … 120 s, with at most 25 % of jitter
 })
 
 test("a stable session reconnects at once, and a flapping one backs off", (t) => {
-  const lost: BgpFsmEvent = { kind: "tcp-closed", error: "ECONNRESET" }
-  const again: readonly BgpFsmEvent[] = [{ kind: "retry-timer" }, ...upTo.established.slice(1)]
+  const lost: BgpEvent = { kind: "tcp-closed", error: "ECONNRESET" }
+  const again: readonly BgpEvent[] = [{ kind: "retry-timer" }, ...upTo.established.slice(1)]
   const [flapped] = run([lost, ...again, lost, ...again], inState("established"))
   t.true(run([lost], flapped)[1].includes("retry in 2000"))
   t.true(run([{ kind: "backoff-reset-timer" }, lost], flapped)[1].includes("retry in 0"))
@@ -532,7 +529,7 @@ test("for any events, there is at most one connection, none leaks, and the sessi
             if (!retry) continue
             retry = false
           }
-          const [next, effects] = stepBgpStateMachine(session, event, random)
+          const [next, effects] = stepBgp(session, event, random)
           for (const effect of effects) {
             if (effect.kind === "connect") connections++
             if (effect.kind === "close") connections = 0

@@ -1,6 +1,6 @@
 import test from "ava"
 import { decodeBgpMessage } from "../../../../protocols/bgp/packet.ts"
-import { extractPrefixesFromBgpUpdate } from "../../../../protocols/bgp/update.ts"
+import { extractRoutes } from "../../../../protocols/bgp/update.ts"
 import { hex } from "./goldens.ts"
 
 /** Builds an UPDATE from attributes and NLRI in hex, and adds the lengths. */
@@ -112,7 +112,7 @@ test("RFC 7606 §3 (d): an IPv6 route without ORIGIN or AS_PATH is withdrawn; it
       decoded.value.errors.map(({ code }) => code),
       [...codes],
     )
-    const { announced, withdrawn } = extractPrefixesFromBgpUpdate(decoded.value)
+    const { announced, withdrawn } = extractRoutes(decoded.value)
     const prefixes = codes.length === 0 ? announced : withdrawn
     t.deepEqual(
       prefixes.map(({ text }) => text),

@@ -1,11 +1,7 @@
 import test from "ava"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
-import { decodeGossipPacket } from "../../../../protocols/memberlist/packet.ts"
-import {
-  formatGossipErrorReply,
-  type GossipStreamDirection,
-  GossipStreamDecoder,
-} from "../../../../protocols/memberlist/stream.ts"
+import { decodePacket } from "../../../../protocols/memberlist/packet.ts"
+import { formatErrorReply, type StreamDirection, StreamDecoder } from "../../../../protocols/memberlist/stream.ts"
 import { encodeStream } from "../../../support/memberlist/stream.ts"
 import { bytes, leaves, vectors } from "../../../support/memberlist/vectors.ts"
 
@@ -14,10 +10,10 @@ function readStream(
   wire: Uint8Array,
   keys: Uint8Array[],
   label: Uint8Array,
-  direction: GossipStreamDirection,
+  direction: StreamDirection,
   chunk: number,
 ) {
-  const decoder = new GossipStreamDecoder({ keys, label }, direction)
+  const decoder = new StreamDecoder({ keys, label }, direction)
   for (let at = 0; at < wire.length; at += chunk) {
     const result = decoder.push(wire.slice(at, at + chunk))
     if (result) return result
@@ -32,7 +28,7 @@ for (const { id, key, label, packets, streams } of vectors.captured.scenarios) {
   test(`captured ${id}: every packet decodes`, (t) => {
     t.true(packets.length > 0)
     for (const { hex: wire, decoded } of packets) {
-      const packet = decodeGossipPacket(bytes(wire), { keys, label: labelBytes })
+      const packet = decodePacket(bytes(wire), { keys, label: labelBytes })
       t.deepEqual(packet, { ok: true, value: { messages: leaves(decoded.message), errors: [] } })
     }
   })
@@ -68,7 +64,7 @@ test("a stream is rejected with a reason if only one side uses encryption", (t) 
   ] as const
   for (const [outcome, kind] of outcomes) {
     t.is(outcome?.ok === false ? outcome.error.kind : "accepted", kind)
-    if (outcome?.ok === false) t.is(typeof formatGossipErrorReply(outcome.error), "string")
+    if (outcome?.ok === false) t.is(typeof formatErrorReply(outcome.error), "string")
   }
 })
 
@@ -89,7 +85,7 @@ test("only the side that opened a stream must send a label", (t) => {
 })
 
 test("a frame above 20 MiB is rejected before it arrives", (t) => {
-  const decoder = new GossipStreamDecoder({ keys: [new Uint8Array(16)], label: new Uint8Array() }, "request")
+  const decoder = new StreamDecoder({ keys: [new Uint8Array(16)], label: new Uint8Array() }, "request")
   const result = decoder.push(bytes("0a01400001"))
   t.is(result?.ok === false ? result.error.kind : "", "too-long")
 })
@@ -106,7 +102,7 @@ const endless = {
 } as const
 for (const [what, [head, piece]] of Object.entries(endless)) {
   test(`${what}, in small chunks, is rejected before it costs the receiver more than the sender`, (t) => {
-    const decoder = new GossipStreamDecoder({ keys: [], label: new Uint8Array() }, "request")
+    const decoder = new StreamDecoder({ keys: [], label: new Uint8Array() }, "request")
     let result = decoder.push(bytes(head.replaceAll(" ", "")))
     const chunk = bytes(piece.repeat(100))
     let pushed = 0

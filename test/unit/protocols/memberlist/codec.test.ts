@@ -1,26 +1,26 @@
 import test from "ava"
 import fc from "fast-check"
 import { createHash } from "node:crypto"
-import { decryptGossip, encryptGossip, deriveLegacyGossipKey } from "../../../../protocols/memberlist/encryption.ts"
+import { decrypt, encrypt, deriveMetallbKey } from "../../../../protocols/memberlist/encryption.ts"
 import { lzwCompress, lzwDecompress } from "../../../../protocols/memberlist/lzw.ts"
 import {
-  decodeGossipUdpMessage,
+  decodeMessage,
   decodeGossipTcpMessage,
-  encodeGossipUdpMessage,
+  encodeMessage,
   encodeGossipTcpMessage,
   type GossipUdpMessage,
 } from "../../../../protocols/memberlist/message.ts"
 import { memberlistMessageType } from "../../../../protocols/memberlist/numbers.ts"
-import { decodeGossipPacket, encodeGossipPacket } from "../../../../protocols/memberlist/packet.ts"
+import { decodePacket, encodePacket } from "../../../../protocols/memberlist/packet.ts"
 import {
-  verifyAndStripGossipChecksum,
-  decodeGossipCompoundMessage,
-  decompressGossipMessage,
-  prependGossipChecksum,
-  encodeGossipCompoundMessage,
-  compressGossipMessage,
-  encodeGossipHeaderWithClusterName,
-  readGossipClusterLabelHeaderLength,
+  decodeWithChecksum,
+  decodeCompound,
+  decodeCompressed,
+  encodeWithChecksum,
+  encodeCompound,
+  encodeCompressed,
+  encodeLabel,
+  readLabelHeaderLength,
 } from "../../../../protocols/memberlist/wrapping.ts"
 import { body, bytes, hex, message, vectors } from "../../../support/memberlist/vectors.ts"
 
@@ -34,8 +34,8 @@ for (const { id, hex: wire, fields } of golden.messages) {
       t.deepEqual(decodeGossipTcpMessage(bytes(wire)), { ok: true, value })
       t.is(hex(encodeGossipTcpMessage(value)), wire)
     } else {
-      t.deepEqual(decodeGossipUdpMessage(bytes(wire)), { ok: true, value })
-      t.is(hex(encodeGossipUdpMessage(value)), wire)
+      t.deepEqual(decodeMessage(bytes(wire)), { ok: true, value })
+      t.is(hex(encodeMessage(value)), wire)
     }
   })
 
@@ -48,7 +48,7 @@ for (const { id, hex: wire, fields } of golden.messages) {
   })
 }
 const decodeStreamOr = (wire: Uint8Array, stream: boolean) =>
-  stream ? decodeGossipTcpMessage(wire) : decodeGossipUdpMessage(wire)
+  stream ? decodeGossipTcpMessage(wire) : decodeMessage(wire)
 
 for (const { id, hex: wire, fields } of golden.streams) {
   test(`stream ${id} round-trips, and its truncation is detected`, (t) => {
@@ -69,7 +69,7 @@ test("both forms of a count above 127 are read", (t) => {
 
 for (const { id, hex: wire, fields } of golden.compound) {
   test(`compound ${id}`, (t) => {
-    const decoded = decodeGossipCompoundMessage(bytes(wire))
+    const decoded = decodeCompound(bytes(wire))
     t.true(decoded.ok)
     if (!decoded.ok) return
     t.is(decoded.value.truncated, fields.truncated)
@@ -78,14 +78,14 @@ for (const { id, hex: wire, fields } of golden.compound) {
       fields.parts.map((part) => part.hex),
     )
     for (const part of fields.parts)
-      t.deepEqual(decodeGossipUdpMessage(bytes(part.hex)), { ok: true, value: message(part.decoded) })
-    if (fields.truncated === 0) t.is(hex(encodeGossipCompoundMessage(decoded.value.parts)), wire)
+      t.deepEqual(decodeMessage(bytes(part.hex)), { ok: true, value: message(part.decoded) })
+    if (fields.truncated === 0) t.is(hex(encodeCompound(decoded.value.parts)), wire)
   })
 }
 
 test("a compound without its count or lengths is rejected", (t) => {
   for (const wire of ["07", "0702", "07020001", "0702000100"])
-    t.deepEqual(decodeGossipCompoundMessage(bytes(wire)), {
+    t.deepEqual(decodeCompound(bytes(wire)), {
       ok: false,
       error: { kind: "compound-truncated", actual: wire.length / 2 },
     })
@@ -161,10 +161,10 @@ test("lzw: a code that is not yet defined is rejected", (t) => {
 
 for (const { id, hex: wire, plain, smaller } of golden.compressMessages) {
   test(`compressed message ${id} round-trips`, (t) => {
-    t.is(hex(compressGossipMessage(bytes(plain))), wire)
-    const back = decompressGossipMessage(bytes(wire), 1 << 20)
+    t.is(hex(encodeCompressed(bytes(plain))), wire)
+    const back = decodeCompressed(bytes(wire), 1 << 20)
     t.is(back.ok ? hex(back.value) : back.error.kind, plain)
-    const packet = encodeGossipPacket(bytes(plain), {
+    const packet = encodePacket(bytes(plain), {
       label: new Uint8Array(),
       shouldCompress: true,
       hasChecksum: false,
@@ -174,11 +174,11 @@ for (const { id, hex: wire, plain, smaller } of golden.compressMessages) {
 }
 
 test("a compressed message that inflates to nothing, or by another algorithm, is rejected", (t) => {
-  t.deepEqual(decompressGossipMessage(bytes("0982a4416c676f00a3427566a3000302"), 100), {
+  t.deepEqual(decodeCompressed(bytes("0982a4416c676f00a3427566a3000302"), 100), {
     ok: false,
     error: { kind: "inflates-to-nothing" },
   })
-  t.deepEqual(decompressGossipMessage(bytes("0981a4416c676f01"), 100), {
+  t.deepEqual(decodeCompressed(bytes("0981a4416c676f01"), 100), {
     ok: false,
     error: { kind: "unknown-compression", algorithm: 1 },
   })
@@ -186,45 +186,45 @@ test("a compressed message that inflates to nothing, or by another algorithm, is
 
 for (const { id, hex: wire, inner, crc32 } of golden.crc) {
   test(`crc ${id}`, (t) => {
-    const checked = prependGossipChecksum(bytes(inner))
+    const checked = encodeWithChecksum(bytes(inner))
     t.is(hex(checked), wire ?? `0c${crc32}${inner}`)
-    t.deepEqual(verifyAndStripGossipChecksum(checked), { ok: true, value: bytes(inner) })
+    t.deepEqual(decodeWithChecksum(checked), { ok: true, value: bytes(inner) })
     checked[checked.length - 1] = (checked.at(-1) ?? 0) ^ 1
-    const corrupted = verifyAndStripGossipChecksum(checked)
+    const corrupted = decodeWithChecksum(checked)
     t.is(corrupted.ok ? "" : corrupted.error.kind, "bad-checksum")
   })
 }
 
 for (const { id, hex: wire, inner, label, error } of golden.label) {
   test(`label ${id}`, (t) => {
-    const header = readGossipClusterLabelHeaderLength(bytes(wire))
+    const header = readLabelHeaderLength(bytes(wire))
     if (error) return void t.deepEqual(header, { ok: false, error: { kind: "bad-label-header" } })
     const text = Buffer.from(label ?? "")
     t.deepEqual(header, { ok: true, value: 2 + text.length })
-    t.is(hex(encodeGossipHeaderWithClusterName(text)), wire.slice(0, 2 * (2 + text.length)))
-    if (inner !== undefined) t.is(wire, hex(encodeGossipHeaderWithClusterName(text)) + inner)
-    const rejected = decodeGossipPacket(bytes(wire), plainSecurity)
+    t.is(hex(encodeLabel(text)), wire.slice(0, 2 * (2 + text.length)))
+    if (inner !== undefined) t.is(wire, hex(encodeLabel(text)) + inner)
+    const rejected = decodePacket(bytes(wire), plainSecurity)
     t.deepEqual(rejected, { ok: false, error: { kind: "wrong-label" } })
   })
 }
 
 for (const { id, aad, key, nonce, plain, out, frame, version } of golden.encryption) {
   test(`encryption ${id} round-trips`, (t) => {
-    t.is(hex(encryptGossip(bytes(plain), { key: bytes(key), nonce: bytes(nonce), version }, bytes(aad))), out)
+    t.is(hex(encrypt(bytes(plain), { key: bytes(key), nonce: bytes(nonce), version }, bytes(aad))), out)
     const other = new Uint8Array(32)
-    const opened = decryptGossip(bytes(out), [other, bytes(key)], bytes(aad))
+    const opened = decrypt(bytes(out), [other, bytes(key)], bytes(aad))
     t.is(opened.ok ? hex(opened.value) : opened.error.kind, plain)
     if (frame) t.is(frame, `${aad.slice(0, 10)}${out}`)
-    t.deepEqual(decryptGossip(bytes(out), [other], bytes(aad)), { ok: false, error: { kind: "no-key-fits" } })
-    t.deepEqual(decryptGossip(bytes(out), [bytes(key)], bytes(`${aad}00`)), {
+    t.deepEqual(decrypt(bytes(out), [other], bytes(aad)), { ok: false, error: { kind: "no-key-fits" } })
+    t.deepEqual(decrypt(bytes(out), [bytes(key)], bytes(`${aad}00`)), {
       ok: false,
       error: { kind: "no-key-fits" },
     })
-    const cut = decryptGossip(bytes(out).slice(0, 28), [bytes(key)], bytes(aad))
+    const cut = decrypt(bytes(out).slice(0, 28), [bytes(key)], bytes(aad))
     t.deepEqual(cut, { ok: false, error: { kind: "ciphertext-too-short", actual: 28 } })
     const unknown = bytes(out)
     unknown[0] = 2
-    t.deepEqual(decryptGossip(unknown, [bytes(key)], bytes(aad)), {
+    t.deepEqual(decrypt(unknown, [bytes(key)], bytes(aad)), {
       ok: false,
       error: { kind: "unknown-encryption-version", version: 2 },
     })
@@ -234,8 +234,8 @@ for (const { id, aad, key, nonce, plain, out, frame, version } of golden.encrypt
 for (const row of golden.metallbKeys) {
   test(`MetalLB's key from ${row.secretHex.length / 2} bytes of secret`, (t) => {
     const { secretHex, ...keys } = row
-    t.is(hex(deriveLegacyGossipKey(bytes(secretHex))), keys["keyAes256_v0.14_and_later"])
-    t.is(hex(deriveLegacyGossipKey(bytes(secretHex), 16)), keys["keyAes128_v0.13_and_earlier"])
+    t.is(hex(deriveMetallbKey(bytes(secretHex))), keys["keyAes256_v0.14_and_later"])
+    t.is(hex(deriveMetallbKey(bytes(secretHex), 16)), keys["keyAes128_v0.13_and_earlier"])
   })
 }
 
@@ -243,7 +243,7 @@ for (const { id, body: wire, accepted, fields } of vectors.decoderLeniency) {
   test(`leniency: ${id} is ${accepted ? "accepted" : "rejected"}`, (t) => {
     const indirect = id.startsWith("indirect-")
     const type = indirect ? memberlistMessageType.indirectPing : memberlistMessageType.alive
-    const decoded = decodeGossipUdpMessage(Uint8Array.of(type, ...bytes(wire)))
+    const decoded = decodeMessage(Uint8Array.of(type, ...bytes(wire)))
     t.is(decoded.ok, accepted)
     if (!decoded.ok || !fields) return
     if (indirect) t.like(decoded.value, body(fields))
@@ -252,7 +252,7 @@ for (const { id, body: wire, accepted, fields } of vectors.decoderLeniency) {
 }
 
 test("arbitrary bytes give a packet or an error", (t) => {
-  const key = deriveLegacyGossipKey(Buffer.from("secret"))
+  const key = deriveMetallbKey(Buffer.from("secret"))
   const known = golden.messages.map((row) => bytes(row.hex))
   const corrupted = fc
     .tuple(fc.constantFrom(...known), fc.nat(), fc.nat(255), fc.nat())
@@ -266,13 +266,9 @@ test("arbitrary bytes give a packet or an error", (t) => {
     .map(([type, rest]) => Uint8Array.of(type, ...rest))
   fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 600 }), headed, corrupted), (wire) => {
-      for (const input of [
-        wire,
-        compressGossipMessage(wire),
-        prependGossipChecksum(encodeGossipCompoundMessage([wire, wire])),
-      ]) {
+      for (const input of [wire, encodeCompressed(wire), encodeWithChecksum(encodeCompound([wire, wire]))]) {
         for (const security of [plainSecurity, { label: new Uint8Array(), keys: [key], acceptsPlaintext: true }]) {
-          const result = decodeGossipPacket(input, security)
+          const result = decodePacket(input, security)
           if (!result.ok && typeof result.error.kind !== "string") return false
         }
       }
@@ -285,18 +281,16 @@ test("arbitrary bytes give a packet or an error", (t) => {
 })
 
 test("the parts of a packet share one decompression limit", (t) => {
-  const bomb = compressGossipMessage(
-    Buffer.concat([Uint8Array.of(memberlistMessageType.user), new Uint8Array(700_000)]),
-  )
-  const result = decodeGossipPacket(encodeGossipCompoundMessage([bomb, bomb]), plainSecurity)
+  const bomb = encodeCompressed(Buffer.concat([Uint8Array.of(memberlistMessageType.user), new Uint8Array(700_000)]))
+  const result = decodePacket(encodeCompound([bomb, bomb]), plainSecurity)
   t.is(result.ok ? result.value.messages.length : 0, 1)
   t.deepEqual(result.ok ? result.value.errors : [], [{ kind: "inflates-too-far", limit: (1 << 20) - 700_001 }])
 })
 
 test("the nesting depth is limited", (t) => {
   let wire = bytes(golden.messages[0]?.hex ?? "")
-  for (let i = 0; i < 20; i++) wire = encodeGossipCompoundMessage([wire, wire].slice(i % 2))
-  const result = decodeGossipPacket(wire, plainSecurity)
+  for (let i = 0; i < 20; i++) wire = encodeCompound([wire, wire].slice(i % 2))
+  const result = decodePacket(wire, plainSecurity)
   t.deepEqual(result, { ok: false, error: { kind: "nested-too-deep" } })
 })
 
@@ -340,15 +334,15 @@ test("every message round-trips with arbitrary field values", (t) => {
       fc.boolean(),
       fc.boolean(),
       (messages, shouldCompress, hasChecksum) => {
-        const key = deriveLegacyGossipKey(Buffer.from("secret"))
+        const key = deriveMetallbKey(Buffer.from("secret"))
         const wrapping = {
           label: Buffer.from("blue"),
           shouldCompress,
           hasChecksum,
           encryption: { key, nonce: new Uint8Array(12) },
         }
-        const wire = encodeGossipPacket(encodeGossipCompoundMessage(messages.map(encodeGossipUdpMessage)), wrapping)
-        const back = decodeGossipPacket(wire, { label: wrapping.label, keys: [key] })
+        const wire = encodePacket(encodeCompound(messages.map(encodeMessage)), wrapping)
+        const back = decodePacket(wire, { label: wrapping.label, keys: [key] })
         t.deepEqual(back, { ok: true, value: { messages, errors: [] } })
       },
     ),

@@ -1,9 +1,9 @@
 import test from "ava"
 import { formatMac } from "../../../../protocols/ethernet/mac.ts"
-import { buildUnsolicitedAdvertisementFrame } from "../../../../protocols/ndp/advertisement.ts"
-import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../../../protocols/ndp/claim.ts"
+import { buildUnsolicitedFrame } from "../../../../protocols/ndp/advertisement.ts"
+import { decodeNdpClaim, buildSolicitationFrame } from "../../../../protocols/ndp/claim.ts"
 import { respondToNdp } from "../../../../protocols/ndp/respond.ts"
-import { decodeNeighborSolicitation } from "../../../../protocols/ndp/solicitation.ts"
+import { decodeSolicitation } from "../../../../protocols/ndp/solicitation.ts"
 import { bytes, ip, mac } from "../../../support/arp/frames.ts"
 import { captured } from "./frames.ts"
 
@@ -13,14 +13,14 @@ const vip = ip("fd00:9::abcd")
 const linkLocal = ip("fe80::ff:fe00:a")
 
 function summarize(frame: Uint8Array): string {
-  const claim = decodeNdpIpMacBinding(frame)
+  const claim = decodeNdpClaim(frame)
   if (!claim.ok) return claim.error.kind
   return `${claim.value.ip} ${formatMac(claim.value.mac)} ${claim.value.gratuitous ? "gratuitous" : "solicited"}`
 }
 
 test("a kernel's advertisement and an own announcement are decoded", (t) => {
   t.is(summarize(bytes(captured.advertisement)), "fd00:9::2 02:00:00:00:00:0b solicited")
-  t.is(summarize(buildUnsolicitedAdvertisementFrame(a, vip)), "fd00:9::abcd 02:00:00:00:00:0a gratuitous")
+  t.is(summarize(buildUnsolicitedFrame(a, vip)), "fd00:9::abcd 02:00:00:00:00:0a gratuitous")
 })
 
 test("other message types and damaged advertisements are rejected with a reason", (t) => {
@@ -44,8 +44,8 @@ test("without the link-layer option, the frame's source MAC is used", (t) => {
 
 test("multicast and unicast solicitations are valid and are answered", (t) => {
   for (const to of [undefined, b]) {
-    const frame = buildNeighborSolicitationFrame({ mac: a, senderIp: linkLocal, target: vip, to })
-    const decoded = decodeNeighborSolicitation(frame.subarray(14))
+    const frame = buildSolicitationFrame({ mac: a, senderIp: linkLocal, target: vip, to })
+    const decoded = decodeSolicitation(frame.subarray(14))
     t.like(decoded.ok ? decoded.value : decoded.error, { source: linkLocal, target: vip })
     const answer = respondToNdp(frame, b, new Map([[vip, "on-this-interface"]]))
     t.is(answer.decision, "reply")

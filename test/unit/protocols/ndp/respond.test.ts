@@ -1,14 +1,14 @@
 import test from "ava"
 import fc from "fast-check"
-import type { AnnouncedServiceIpLookup } from "../../../../protocols/ethernet/answers.ts"
-import { buildUnsolicitedAdvertisementFrame } from "../../../../protocols/ndp/advertisement.ts"
+import type { ResponderTable } from "../../../../protocols/ethernet/answers.ts"
+import { buildUnsolicitedFrame } from "../../../../protocols/ndp/advertisement.ts"
 import { computeIcmpv6Checksum } from "../../../../protocols/ndp/checksum.ts"
-import { type NdpReplyDecision, respondToNdp } from "../../../../protocols/ndp/respond.ts"
+import { type NdpVerdict, respondToNdp } from "../../../../protocols/ndp/respond.ts"
 import { bytes, ip, mac } from "../../../support/arp/frames.ts"
 import { captured } from "./frames.ts"
 
 const ours = mac("02:00:00:00:00:0b")
-const answers = (entries: Record<string, "on-this-interface" | "on-other-interface">): AnnouncedServiceIpLookup =>
+const answers = (entries: Record<string, "on-this-interface" | "on-other-interface">): ResponderTable =>
   new Map(Object.entries(entries).map(([text, where]) => [ip(text), where]))
 
 test("a captured solicitation gets the same reply bytes as from a Linux host", (t) => {
@@ -21,11 +21,11 @@ test("a captured solicitation gets the same reply bytes as from a Linux host", (
 test("duplicate address detection is answered to all nodes (RFC 4861 §7.2.4)", (t) => {
   const verdict = respondToNdp(bytes(captured.duplicateDetection), ours, answers({ "fd00:9::1": "on-this-interface" }))
   if (verdict.decision !== "reply") return t.fail(verdict.reason)
-  t.deepEqual(verdict.frame, buildUnsolicitedAdvertisementFrame(ours, ip("fd00:9::1")))
+  t.deepEqual(verdict.frame, buildUnsolicitedFrame(ours, ip("fd00:9::1")))
 })
 
 test("an unsolicited advertisement has the Override flag and no Solicited flag", (t) => {
-  const frame = buildUnsolicitedAdvertisementFrame(ours, ip("fd00:9::1"))
+  const frame = buildUnsolicitedFrame(ours, ip("fd00:9::1"))
   t.deepEqual(frame.subarray(0, 12), Uint8Array.from([...mac("33:33:00:00:00:01"), ...ours]))
   t.is(frame[21], 255)
   t.deepEqual(frame.subarray(38, 54), bytes("ff02 0000 0000 0000 0000 0000 0000 0001"))
@@ -74,8 +74,8 @@ const drops: readonly [
   name: string,
   frame: Uint8Array,
   mac: Uint8Array,
-  answers: AnnouncedServiceIpLookup,
-  verdict: NdpReplyDecision,
+  answers: ResponderTable,
+  verdict: NdpVerdict,
 ][] = [
   [
     "an address that is not announced",

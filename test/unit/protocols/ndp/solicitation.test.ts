@@ -3,16 +3,16 @@ import fc from "fast-check"
 import { computeIcmpv6Checksum } from "../../../../protocols/ndp/checksum.ts"
 import { toMulticastMac, getSolicitedNodeGroup } from "../../../../protocols/ndp/groups.ts"
 import {
-  decodeNeighborSolicitation,
-  type NeighborSolicitation,
-  type NdpDecodeError,
+  decodeSolicitation,
+  type Solicitation,
+  type SolicitationError,
 } from "../../../../protocols/ndp/solicitation.ts"
 import { bytes, ip, mac } from "../../../support/arp/frames.ts"
 import { captured } from "./frames.ts"
 
 const packetIn = (hex: string): Uint8Array => bytes(hex).slice(14)
 
-const table: readonly [name: keyof typeof captured, solicitation: NeighborSolicitation][] = [
+const table: readonly [name: keyof typeof captured, solicitation: Solicitation][] = [
   [
     "duplicateDetection",
     {
@@ -42,21 +42,20 @@ const table: readonly [name: keyof typeof captured, solicitation: NeighborSolici
   ],
 ]
 for (const [name, value] of table) {
-  test(`captured: ${name}`, (t) =>
-    t.deepEqual(decodeNeighborSolicitation(packetIn(captured[name])), { ok: true, value }))
+  test(`captured: ${name}`, (t) => t.deepEqual(decodeSolicitation(packetIn(captured[name])), { ok: true, value }))
 }
 
 test("every truncation is rejected", (t) => {
   const packet = packetIn(captured.solicitation)
   for (let length = 0; length < packet.length; length++) {
-    const decoded = decodeNeighborSolicitation(packet.subarray(0, length))
+    const decoded = decodeSolicitation(packet.subarray(0, length))
     t.is(decoded.ok ? "read" : decoded.error.kind, "truncated")
   }
 })
 
 test("bytes after the IPv6 packet are ignored as padding", (t) => {
   const packet = packetIn(captured.solicitation)
-  t.deepEqual(decodeNeighborSolicitation(Uint8Array.from([...packet, 1, 2, 3])), decodeNeighborSolicitation(packet))
+  t.deepEqual(decodeSolicitation(Uint8Array.from([...packet, 1, 2, 3])), decodeSolicitation(packet))
 })
 
 /** The captured solicitation with other bytes and the checksum to match. */
@@ -72,7 +71,7 @@ function changed(changes: Readonly<Record<number, number>>, hex = captured.solic
 }
 
 const mappedTarget = { 48: 0, 49: 0, 50: 0, 51: 0, 58: 0xff, 59: 0xff, 60: 10, 61: 9, 62: 0, 63: 1 }
-const wrong: readonly [name: string, packet: Uint8Array, error: NdpDecodeError][] = [
+const wrong: readonly [name: string, packet: Uint8Array, error: SolicitationError][] = [
   ["version", changed({ 0: 0x40 }), { kind: "ip-version", actual: 4 }],
   ["next header", changed({ 6: 17 }), { kind: "next-header", actual: 17 }],
   ["hop limit: it came through a router", changed({ 7: 254 }), { kind: "hop-limit", actual: 254 }],
@@ -96,15 +95,14 @@ const wrong: readonly [name: string, packet: Uint8Array, error: NdpDecodeError][
   ],
 ]
 for (const [name, packet, error] of wrong) {
-  test(`rejected, RFC 4861 §7.1.1: ${name}`, (t) =>
-    t.deepEqual(decodeNeighborSolicitation(packet), { ok: false, error }))
+  test(`rejected, RFC 4861 §7.1.1: ${name}`, (t) => t.deepEqual(decodeSolicitation(packet), { ok: false, error }))
 }
 
 test("any single flipped bit in the message is rejected", (t) => {
   for (let at = 42; at < 72; at++) {
     const packet = packetIn(captured.solicitation)
     packet[at] = (packet[at] ?? 0) ^ 0x10
-    const decoded = decodeNeighborSolicitation(packet)
+    const decoded = decodeSolicitation(packet)
     t.is(decoded.ok ? "read" : decoded.error.kind, "checksum")
   }
 })
@@ -116,7 +114,7 @@ test("arbitrary bytes give a solicitation or an error", (t) => {
     .map((changes) => changed(Object.fromEntries(changes)))
   fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 120 }), damaged), (packet) => {
-      decodeNeighborSolicitation(packet)
+      decodeSolicitation(packet)
     }),
   )
   t.pass()

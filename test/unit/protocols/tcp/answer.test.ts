@@ -1,11 +1,11 @@
 import test from "ava"
 import fc from "fast-check"
 import { computeInternetChecksum } from "../../../../protocols/checksum.ts"
-import { encodeEthernetFrame, etherTypes } from "../../../../protocols/ethernet/frame.ts"
+import { encodeFrame, etherTypes } from "../../../../protocols/ethernet/frame.ts"
 import { type Ip, ipFromBytes, ipToBytes } from "../../../../protocols/ip.ts"
-import { decodeTcpOrIcmpProbeResponse } from "../../../../protocols/tcp/answer.ts"
+import { decodeProbeResponse } from "../../../../protocols/tcp/answer.ts"
 import { type TcpSegment, buildTcpFrame } from "../../../../protocols/tcp/packet.ts"
-import { classifyPortProbeResponse } from "../../../../actors/probe/handshakes.ts"
+import { classifyResponse } from "../../../../actors/probe/handshakes.ts"
 
 const [us, them] = [Uint8Array.of(2, 0, 0, 0, 0, 1), Uint8Array.of(2, 0, 0, 0, 0, 2)]
 const port = fc.nat({ max: 65_535 })
@@ -49,7 +49,7 @@ test("a segment round-trips with valid checksums", (t) => {
   fc.assert(
     fc.property(segments, (segment) => {
       const frame = buildTcpFrame(them, us, segment)
-      const answer = decodeTcpOrIcmpProbeResponse(frame)
+      const answer = decodeProbeResponse(frame)
       t.deepEqual(answer, { ok: true, value: { kind: "segment", segment, mac: us } })
       const [source, destination] = [ipToBytes(segment.source), ipToBytes(segment.destination)]
       const headerLength = source.length === 4 ? 20 : 40
@@ -62,22 +62,19 @@ test("a segment round-trips with valid checksums", (t) => {
 
 test("arbitrary bytes never throw, and a truncated frame is an error", (t) => {
   fc.assert(
-    fc.property(
-      fc.uint8Array({ maxLength: 120 }),
-      (bytes) => typeof decodeTcpOrIcmpProbeResponse(bytes).ok === "boolean",
-    ),
+    fc.property(fc.uint8Array({ maxLength: 120 }), (bytes) => typeof decodeProbeResponse(bytes).ok === "boolean"),
   )
   const etherType = fc.constantFrom(etherTypes.ipv4, etherTypes.ipv6)
   fc.assert(
     fc.property(etherType, fc.uint8Array({ maxLength: 120 }), (type, payload) => {
       payload[0] = type === etherTypes.ipv4 ? 0x45 : 0x60
-      const frame = encodeEthernetFrame({ destination: us, source: them, etherType: type, payload })
-      return typeof decodeTcpOrIcmpProbeResponse(frame).ok === "boolean"
+      const frame = encodeFrame({ destination: us, source: them, etherType: type, payload })
+      return typeof decodeProbeResponse(frame).ok === "boolean"
     }),
   )
   const whole = buildTcpFrame(them, us, syn())
   for (let length = 0; length < 54; length++)
-    t.false(decodeTcpOrIcmpProbeResponse(whole.subarray(0, length)).ok, `${length} bytes`)
+    t.false(decodeProbeResponse(whole.subarray(0, length)).ok, `${length} bytes`)
 })
 
 /** Builds a router's ICMP error (RFC 792, RFC 4443 §3.1). */
@@ -100,8 +97,8 @@ test("responses are matched to their probe, and others are ignored", (t) => {
     destinationPort: 61_440,
   }
   const outcome = (frame: Uint8Array, of = request) => {
-    const answer = decodeTcpOrIcmpProbeResponse(frame)
-    return answer.ok ? classifyPortProbeResponse(of, answer.value) : answer.error
+    const answer = decodeProbeResponse(frame)
+    return answer.ok ? classifyResponse(of, answer.value) : answer.error
   }
   // The sequence number wraps around.
   const answer = { ...back, acknowledgement: 0, ack: true }

@@ -1,6 +1,6 @@
 // Stops a system while its thread loads native code, each time a little later.
 import type { Actor } from "../../../../supervision/actor.ts"
-import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import { startActorSystem } from "../../../../supervision/system.ts"
 
 const silent = () => {}
@@ -17,7 +17,7 @@ const top: Actor<{ readonly loading: SharedArrayBuffer }, undefined, never> = {
 for (let i = 0; i < 40; i++) {
   const loading = new SharedArrayBuffer(4)
   const log = { debug: silent, info: silent, warn: silent, error: silent }
-  const system = startActorSystem({ name: "early", environment: createRealActorEnvironment(), log })
+  const system = startActorSystem({ name: "early", environment: createRealEnvironment(), log })
   system.spawn({ id: "top", actor: top, config: { loading } })
   while (Atomics.load(new Int32Array(loading), 0) === 0) await new Promise((resolve) => setTimeout(resolve, 1))
   const endMs = performance.now() + i * 0.5

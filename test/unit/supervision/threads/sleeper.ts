@@ -1,8 +1,8 @@
-import { createSocketPollEventLoop } from "../../../../io/poll-loop.ts"
+import { createPollLoop } from "../../../../io/poll-loop.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
-import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
-import { runActorInThisThread } from "../../../../supervision/thread.ts"
+import { serveThread } from "../../../../supervision/thread.ts"
 
 export type SleeperMessage =
   | { readonly kind: "after"; readonly ms: number; readonly replyTo: ActorRef<number> }
@@ -22,10 +22,10 @@ const sleeper: Actor<undefined, undefined, SleeperMessage> = {
 }
 
 const silent = () => {}
-runActorInThisThread(sleeper, {
+serveThread(sleeper, {
   environment() {
-    const loop = createSocketPollEventLoop()
-    return createRealActorEnvironment({ timers: loop.timers, immediate: loop.immediate })
+    const loop = createPollLoop()
+    return createRealEnvironment({ timers: loop.timers, immediate: loop.immediate })
   },
   log: () => ({ debug: silent, info: silent, warn: silent, error: silent }),
 })

@@ -1,5 +1,5 @@
 import type { Actor } from "../../../../supervision/actor.ts"
-import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
 import type { BoundUdpSocket } from "../../../../supervision/environment.ts"
@@ -8,7 +8,7 @@ import type { WorkerMessage } from "./worker.ts"
 const silent = () => {}
 const system = startActorSystem({
   name: "whole",
-  environment: createRealActorEnvironment(),
+  environment: createRealEnvironment(),
   log: { debug: silent, info: silent, warn: silent, error: silent },
 })
 

@@ -1,7 +1,7 @@
 import type { Actor } from "../../../../supervision/actor.ts"
-import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
-import { runActorInThisThread } from "../../../../supervision/thread.ts"
+import { serveThread } from "../../../../supervision/thread.ts"
 
 export interface WorkerConfig {
   readonly failStart?: boolean
@@ -96,7 +96,7 @@ const root: Actor<WorkerConfig, { sum: number; slow: boolean }, WorkerMessage> =
 }
 
 const silent = () => {}
-runActorInThisThread(root, {
-  environment: () => createRealActorEnvironment(),
+serveThread(root, {
+  environment: () => createRealEnvironment(),
   log: () => ({ debug: silent, info: silent, warn: silent, error: silent }),
 })

@@ -1,11 +1,11 @@
 import test from "ava"
-import type { ServiceDashboardViewModel } from "../../../../ui/model/view-model.ts"
+import type { ServiceModel } from "../../../../ui/model/view-model.ts"
 
 // Stubs the browser globals that the page's modules use when they load.
 const place = { hash: "" }
 Object.assign(globalThis, { location: place, sessionStorage: { getItem: () => null } })
 const { formatPoolSize } = await import("../../../../ui/web/page/pools.ts")
-const { createServiceListArrowKeyHandler } = await import("../../../../ui/web/page/services.ts")
+const { handleArrowKeys } = await import("../../../../ui/web/page/services.ts")
 
 test("the displayed size of a pool is accurate", (t) => {
   t.is(formatPoolSize(254), "254")
@@ -14,10 +14,8 @@ test("the displayed size of a pool is accurate", (t) => {
 })
 
 test("the arrow keys move through the search results and keep the search", (t) => {
-  const found = ["a", "b"].map(
-    (name): ServiceDashboardViewModel => ({ key: `default/${name}`, addresses: [], layer2: [], bgp: [] }),
-  )
-  const press = createServiceListArrowKeyHandler(found, "default/a", "is:problem")
+  const found = ["a", "b"].map((name): ServiceModel => ({ key: `default/${name}`, addresses: [], layer2: [], bgp: [] }))
+  const press = handleArrowKeys(found, "default/a", "is:problem")
   press({ key: "ArrowDown", preventDefault: () => undefined } as KeyboardEvent)
   t.is(place.hash, "#/services/default/b?is%3Aproblem")
 })

@@ -1,24 +1,20 @@
 // The layer 2 thread, wired as in the speaker.
-import {
-  type Layer2Config,
-  type Layer2ActorMessage,
-  layer2SupervisorActor,
-} from "../../../../../actors/layer2/layer2.ts"
-import type { Layer2ThreadState } from "../../../../../actors/layer2/state.ts"
+import { type Layer2Config, type Layer2Message, layer2Actor } from "../../../../../actors/layer2/layer2.ts"
+import type { Layer2State } from "../../../../../actors/layer2/state.ts"
 import { createPacketSocketApi } from "../../../../../io/packet-port.ts"
-import { createSocketPollEventLoop } from "../../../../../io/poll-loop.ts"
-import { createRealActorEnvironment } from "../../../../../supervision/real-environment.ts"
-import { runActorInThisThread } from "../../../../../supervision/thread.ts"
+import { createPollLoop } from "../../../../../io/poll-loop.ts"
+import { createRealEnvironment } from "../../../../../supervision/real-environment.ts"
+import { serveThread } from "../../../../../supervision/thread.ts"
 import { log } from "./log.ts"
 
 export interface ThreadConfig extends Layer2Config {
   readonly descriptors: SharedArrayBuffer
 }
 
-runActorInThisThread<ThreadConfig, Layer2ThreadState, Layer2ActorMessage>(layer2SupervisorActor, {
+serveThread<ThreadConfig, Layer2State, Layer2Message>(layer2Actor, {
   environment({ descriptors }) {
-    const loop = createSocketPollEventLoop(descriptors)
-    return createRealActorEnvironment({
+    const loop = createPollLoop(descriptors)
+    return createRealEnvironment({
       timers: loop.timers,
       immediate: loop.immediate,
       packets: createPacketSocketApi(loop),

@@ -2,10 +2,10 @@
 // and replies are JSON lines.
 import { readdirSync } from "node:fs"
 import { createInterface } from "node:readline"
-import type { Layer2Command, Layer2StatusReport } from "../../../../../actors/layer2/messages.ts"
-import { createSharedListOfOpenFileDescriptors } from "../../../../../io/descriptors.ts"
-import type { Actor, ActorContext, ThreadEntryPoint } from "../../../../../supervision/actor.ts"
-import { createRealActorEnvironment } from "../../../../../supervision/real-environment.ts"
+import type { Layer2Command, Layer2Report } from "../../../../../actors/layer2/messages.ts"
+import { createDescriptorTable } from "../../../../../io/descriptors.ts"
+import type { Actor, ActorContext, ThreadEntry } from "../../../../../supervision/actor.ts"
+import { createRealEnvironment } from "../../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../../supervision/reference.ts"
 import { createActorRef, startActorSystem } from "../../../../../supervision/system.ts"
 import type { ThreadConfig } from "./layer2-thread.ts"
@@ -22,7 +22,7 @@ export type SpeakerCommand =
 type SpeakerMessage =
   | { readonly kind: "table"; readonly entries: readonly Layer2Entry[] }
   | { readonly kind: "up" }
-  | Layer2StatusReport
+  | Layer2Report
 
 interface SpeakerState {
   readonly layer2: ActorRef<Layer2Command>
@@ -33,7 +33,7 @@ function publishTable({ layer2, entries }: SpeakerState, context: ActorContext<S
   if (entries !== undefined) context.send(layer2, fullTable(entries))
 }
 
-const speaker: Actor<ThreadEntryPoint<Layer2Command>, SpeakerState, SpeakerMessage> = {
+const speaker: Actor<ThreadEntry<Layer2Command>, SpeakerState, SpeakerMessage> = {
   kind: "speaker",
   start: (entry, context) => ({
     layer2: context.spawnThread({ id: "layer2", entry, started: () => ({ kind: "up" }) }),
@@ -64,15 +64,15 @@ const speaker: Actor<ThreadEntryPoint<Layer2Command>, SpeakerState, SpeakerMessa
 const more = JSON.parse(process.argv[2] ?? "{}") as Partial<ThreadConfig>
 const config: ThreadConfig = {
   excludeInterfaces: "^(lo|skip.*)$",
-  descriptors: createSharedListOfOpenFileDescriptors(),
+  descriptors: createDescriptorTable(),
   ...more,
 }
-const entry: ThreadEntryPoint<Layer2Command> = {
+const entry: ThreadEntry<Layer2Command> = {
   kind: "module",
   url: new URL("./layer2-thread.ts", import.meta.url).href,
   config,
 }
-const system = startActorSystem({ name: "test", environment: createRealActorEnvironment(), log })
+const system = startActorSystem({ name: "test", environment: createRealEnvironment(), log })
 system.spawn({ id: "speaker", actor: speaker, config: entry })
 
 async function perform(command: SpeakerCommand): Promise<void> {

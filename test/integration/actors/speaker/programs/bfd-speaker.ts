@@ -7,9 +7,9 @@ import { type SpeakerMessage, speakerActor } from "../../../../../actors/speaker
 import type { BGPPeerSpec, BFDProfileSpec } from "../../../../../config/objects.ts"
 import type { BfdThreadConfig } from "../../../../../daemon/threads/bfd.ts"
 import type { BgpThreadConfig } from "../../../../../daemon/threads/bgp.ts"
-import { createSharedListOfOpenFileDescriptors } from "../../../../../io/descriptors.ts"
+import { createDescriptorTable } from "../../../../../io/descriptors.ts"
 import type { Actor, Log } from "../../../../../supervision/actor.ts"
-import { createRealActorEnvironment } from "../../../../../supervision/real-environment.ts"
+import { createRealEnvironment } from "../../../../../supervision/real-environment.ts"
 import { startActorSystem } from "../../../../../supervision/system.ts"
 import { endpoints, ip, node, service } from "../../../../support/announcer/objects.ts"
 import { bgpNamed, nothing, peerNamed, poolNamed } from "../../../../support/configuration.ts"
@@ -44,8 +44,8 @@ const thread = (file: string, config: unknown) =>
   ({ kind: "module", url: new URL(`../../../../../daemon/threads/${file}`, import.meta.url).href, config }) as const
 
 const bgp: BgpThreadConfig = { logLevel: "error", retry: { firstMs: 100, maxMs: 500 } }
-const bfd: BfdThreadConfig = { logLevel: "error", descriptors: createSharedListOfOpenFileDescriptors() }
-const system = startActorSystem({ name: "speaker", environment: createRealActorEnvironment(), log })
+const bfd: BfdThreadConfig = { logLevel: "error", descriptors: createDescriptorTable() }
+const system = startActorSystem({ name: "speaker", environment: createRealEnvironment(), log })
 const cluster = new MemoryClusterApi()
 
 function configure({ peer, profile }: PeerCommand): void {

@@ -1,0 +1,361 @@
+import { isDeepStrictEqual } from "node:util"
+import type { CancelFunction, NetworkInterface } from "../../common/host-network.ts"
+import type { ReachabilityResult } from "../../cluster/liveness/reachability.ts"
+import { type HeartbeatStatus, SegmentLiveness } from "../../cluster/liveness/segment.ts"
+import type {
+  ElectionOverrides,
+  AddressClaim,
+  SegmentConfig,
+  LivenessEvent,
+  LivenessCounts,
+  SegmentMember,
+  MonitoredNodes,
+  SegmentEnvironment,
+} from "../../cluster/liveness/state.ts"
+import { decodeHeartbeats, encodeHeartbeats } from "../../protocols/heartbeat/frame.ts"
+import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
+import type { Ip } from "../../protocols/ip.ts"
+import type { Actor, ActorContext } from "../../supervision/actor.ts"
+import type { ActorRef } from "../../supervision/reference.ts"
+import { logLivenessEvent } from "./log-event.ts"
+import type { Layer2Event } from "./messages.ts"
+import type { LinkActivity } from "./link-activity.ts"
+import type { SharedLayer2Resources } from "./node-resources.ts"
+import { LivenessSockets } from "./liveness-sockets.ts"
+
+export interface LivenessActorConfig {
+  readonly parent: ActorRef<LivenessOutput>
+  readonly reporter: ActorRef<LivenessActorReport>
+  readonly activity: LinkActivity
+  readonly resources: SharedLayer2Resources
+  /** Returns true for the MAC of any interface of this node. */
+  readonly isOwnMac: (mac: string) => boolean
+}
+
+/** Messages from a failure detection actor to the root actor of the layer 2 thread. */
+export type LivenessActorReport = Layer2Event | LivenessCountsReport | InterfaceNodesReport
+
+/** Messages from a failure detection actor to its parent, the actor that answers ARP and NDP on the same interface. */
+export type LivenessOutput =
+  /** Lists the addresses that failover has moved to or from this node. */
+  | { readonly kind: "overrides"; readonly observedGeneration: number; readonly state: ElectionOverrides }
+  | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly mode: "burst" | "once" }
+
+/** The counters and the state of failure detection on one interface. */
+export interface LivenessCountsReport {
+  readonly kind: "liveness-counted"
+  readonly name: string
+  /** The numbers of address takeovers, conflicts, heartbeat pings and similar events since the previous report. */
+  readonly counts: LivenessCounts
+  readonly overrides: ElectionOverrides
+  readonly reachability: ReachabilityResult
+  readonly heartbeats: HeartbeatStatus
+  /** The number of invalid frames since the previous report, by reason. */
+  readonly dropped: ReadonlyMap<string, number>
+}
+
+/** Lists the nodes that this node monitors with heartbeats on one interface. Each report replaces the previous one. */
+export interface InterfaceNodesReport {
+  readonly kind: "interface-nodes"
+  readonly name: string
+  readonly nodes: MonitoredNodes
+}
+
+/** A message that carries the desired settings for detecting failed nodes on one network interface. */
+interface LivenessDesiredState {
+  readonly kind: "desired"
+  /** The sequence number of this message. The receiver acknowledges the message by repeating the number in its reply. */
+  readonly generation: number
+  readonly link: NetworkInterface
+  readonly arp: boolean
+  readonly ndp: boolean
+  readonly desired: SegmentConfig
+  /** The addresses to remove. Present only in an incremental update, where `desired.addresses` lists only changed addresses. */
+  readonly removed?: readonly Ip[]
+  /** The address takeovers and hand-overs that are already in progress. A restarted failure detector resumes them. */
+  readonly adopt: ElectionOverrides
+}
+
+export type LivenessMessage =
+  | LivenessDesiredState
+  /** Makes the failure detector send its counters and status to the root actor of the layer 2 thread. */
+  | { readonly kind: "report-counters" }
+  /** Makes the failure detector report its pending address takeovers and hand-overs, and write its queued log entries. */
+  | { readonly kind: "flush" }
+  | { readonly kind: "failed"; readonly error: Error }
+
+/** Timeout of a connection to a peer's gossip port. */
+export const portProbeTimeoutMs = 900
+const urgentReportMs = 200
+const routineReportMs = 10_000
+/** The maximum number of address ownership events to log in one batch, so that logging does not delay announcements. */
+const eventBatchSize = 64
+
+/** Detects failed nodes on one network interface. It gives the detection logic access to the sockets and the clock. */
+class LivenessState implements SegmentEnvironment {
+  readonly #config: LivenessActorConfig
+  readonly #context: ActorContext<LivenessMessage>
+  readonly #segment: SegmentLiveness
+  #current: LivenessDesiredState | undefined
+  #sockets: LivenessSockets | undefined
+  #timer: { readonly dueMs: number; readonly cancel: CancelFunction } | undefined
+  /** The number of pending TCP probes of other speakers' gossip ports. The Node.js event loop must run while any is pending. */
+  #connections = 0
+  readonly #events: LivenessEvent[] = []
+  readonly #announcements = { burst: [] as Ip[], once: [] as Ip[] }
+  #dropped = new Map<string, number>()
+  #nodes: MonitoredNodes = { responsive: [], silent: [] }
+  #countDueMs = Infinity
+  #hasAnsweringChanged = false
+  #isFlushQueued = false
+  #isStopped = false
+
+  constructor(config: LivenessActorConfig, context: ActorContext<LivenessMessage>) {
+    this.#config = config
+    this.#context = context
+    const { clock, random } = context.environment
+    this.#segment = new SegmentLiveness(this, {
+      session: random.u32(),
+      clockOffsetMs: clock.wallMs() - clock.monotonicMs(),
+    })
+  }
+
+  update(next: LivenessDesiredState): void {
+    const toSocketKey = (state?: LivenessDesiredState) =>
+      [state?.link.index, state?.desired.mac, state?.arp, state?.ndp].join()
+    const before = this.#current
+    this.#current = next
+    if (this.#sockets?.isOpen === true && toSocketKey(before) === toSocketKey(next)) this.#sockets.link = next.link
+    else this.#openSockets(next)
+    this.#segment.update(next.desired, next.removed, next.adopt)
+    this.#publishAnswering()
+    this.#schedule()
+  }
+
+  /**
+   * Sends the queued output in order of urgency:
+   * 1. changes to the set of addresses that this node answers for;
+   * 2. gratuitous ARP and NDP announcements;
+   * 3. log lines and Kubernetes Events.
+   */
+  flush(): void {
+    this.#isFlushQueued = false
+    const hasNews = this.#hasAnsweringChanged || this.#events.length + this.#announcements.burst.length > 0
+    this.#countWithin(hasNews ? urgentReportMs : routineReportMs)
+    if (this.#hasAnsweringChanged) this.#publishAnswering()
+    for (const mode of ["burst", "once"] as const) {
+      const ips = this.#announcements[mode].splice(0)
+      if (ips.length > 0) this.#context.send(this.#config.parent, { kind: "announce", ips, mode })
+    }
+    for (const event of this.#events.splice(0, eventBatchSize)) this.#log(event)
+    if (this.#events.length > 0) this.#scheduleFlush()
+  }
+
+  count(): void {
+    this.#countDueMs = Infinity
+    const name = this.#current?.link.name
+    if (name === undefined) return
+    const { answering: overrides, reachability, heartbeats } = this.#segment
+    const [counts, dropped] = [this.#segment.takeCounts(), this.#dropped]
+    this.#dropped = new Map()
+    this.#context.send(this.#config.reporter, {
+      kind: "liveness-counted",
+      name,
+      counts,
+      overrides,
+      reachability,
+      heartbeats,
+      dropped,
+    })
+    if (counts.probesSent + counts.conflicts + counts.contests > 0) this.#countWithin(routineReportMs)
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#timer?.cancel()
+    this.#sockets?.close()
+    for (const event of this.#events.splice(0)) this.#log(event)
+    this.onNodesChange({ responsive: [], silent: [] })
+    this.count()
+  }
+
+  nowMs(): number {
+    return this.#context.environment.clock.monotonicMs()
+  }
+
+  send(messages: readonly Heartbeat[], mac: string | undefined): void {
+    const { keys } = this.#config.resources
+    if (keys.length > 0) this.#sockets?.sendHeartbeat(encodeHeartbeats(messages, mac, keys))
+  }
+
+  probePort({ name, address, port }: SegmentMember): void {
+    this.#connections++
+    const connection = this.#context.environment.network.connectTcp(
+      { address, port, timeoutMs: portProbeTimeoutMs },
+      {
+        opened: () => {
+          connection.destroy()
+          this.#segment.onPortProbe(name, "accepts")
+        },
+        data: () => undefined,
+        closed: (error) => {
+          this.#connections--
+          if (error?.code === "ECONNREFUSED") this.#segment.onPortProbe(name, "refused")
+        },
+      },
+    )
+  }
+
+  resolve(ip: Ip, mac: string | undefined): ReturnType<SegmentEnvironment["resolve"]> {
+    if (!this.#config.resources.trySend("request", this.#current?.desired.mac ?? "")) return "limited"
+    return this.#sockets?.resolve(ip, mac) === true ? "sent" : "failed"
+  }
+
+  testLink(nodeAddress: Ip): void {
+    for (const ip of new Set([...this.#config.activity.neighbors, nodeAddress])) this.resolve(ip, undefined)
+  }
+
+  receivedMs(): number {
+    return this.#config.activity.receivedMs
+  }
+
+  reserveCheckMs(): number {
+    return this.#config.resources.reserveCheckMs()
+  }
+
+  isOnLink(ip: Ip): boolean {
+    return this.#config.resources.isOnLink(ip, this.#current?.link.name ?? "")
+  }
+
+  isNeighbor(ip: Ip): boolean {
+    return this.#config.resources.isNeighbor(ip, this.#current?.link.name ?? "")
+  }
+
+  announce(ip: Ip, mode: "burst" | "once"): void {
+    this.#announcements[mode].push(ip)
+    this.#scheduleFlush()
+  }
+
+  onAnsweringChange(): void {
+    this.#hasAnsweringChanged = true
+    this.#scheduleFlush()
+  }
+
+  onNodesChange(nodes: MonitoredNodes): void {
+    const name = this.#current?.link.name
+    if (name === undefined || isDeepStrictEqual(nodes, this.#nodes)) return
+    this.#nodes = nodes
+    this.#context.send(this.#config.reporter, { kind: "interface-nodes", name, nodes })
+    this.#countWithin(urgentReportMs)
+  }
+
+  report(event: LivenessEvent): void {
+    this.#events.push(event)
+    this.#scheduleFlush()
+  }
+
+  countDrop(reason: string): void {
+    this.#dropped.set(reason, (this.#dropped.get(reason) ?? 0) + 1)
+    // Schedule a report of the dropped-frame counters, normally after a short delay.
+    // Use the long delay if the dropped frame is a heartbeat that failed authentication.
+    // Another cluster on the same network may send those constantly, which would cause constant reports.
+    this.#countWithin(reason === "unauthenticated-heartbeat" ? routineReportMs : urgentReportMs)
+  }
+
+  #openSockets(desired: LivenessDesiredState): void {
+    const { environment, log } = this.#context
+    this.#sockets?.close()
+    this.#sockets = new LivenessSockets(desired, environment.packets, log, {
+      // Handle received ARP and NDP announcements (claims) and heartbeats directly, bypassing the actor's message queue.
+      onClaim: (claim) => this.#runSupervised(() => this.#onClaim(claim)),
+      onHeartbeat: (frame) => this.#runSupervised(() => this.#onHeartbeat(frame)),
+      onBatchEnd: () => this.#schedule(),
+      onDrop: (reason) => this.countDrop(reason),
+    })
+  }
+
+  #onClaim(claim: AddressClaim): void {
+    this.#config.activity.receivedMs = this.nowMs()
+    if (!this.#config.isOwnMac(claim.mac)) this.#segment.onClaim(claim)
+  }
+
+  #onHeartbeat(frame: Uint8Array): void {
+    const { keys } = this.#config.resources
+    const decoded = decodeHeartbeats(frame, keys)
+    if (decoded.ok) for (const message of decoded.value) this.#segment.onHeartbeat(message)
+    else if (decoded.error !== "other-protocol" && keys.length > 0) this.countDrop(`${decoded.error}-heartbeat`)
+  }
+
+  #schedule(): void {
+    const { dueMs } = this.#segment
+    if (dueMs === this.#timer?.dueMs || this.#isStopped) return
+    this.#timer?.cancel()
+    this.#timer = undefined
+    if (dueMs === Infinity) return
+    // Add a microsecond, so that rounding cannot make the timer fire too early.
+    const cancel = this.#context.environment.timers.after(Math.max(0, dueMs - this.nowMs()) + 0.001, () => {
+      this.#timer = undefined
+      this.#runSupervised(() => {
+        this.#segment.tick()
+        this.#schedule()
+      })
+      return this.#connections === 0 ? "settled" : undefined
+    })
+    this.#timer = { dueMs, cancel }
+  }
+
+  /** Runs a socket or timer callback. If it throws, the actor crashes, so that its supervisor restarts it. */
+  #runSupervised(work: () => void): void {
+    try {
+      work()
+    } catch (error) {
+      const { self } = this.#context
+      this.#context.send(self, { kind: "failed", error: error instanceof Error ? error : new Error(String(error)) })
+    }
+  }
+
+  #scheduleFlush(): void {
+    if (this.#isFlushQueued) return
+    this.#isFlushQueued = true
+    this.#context.send(this.#context.self, { kind: "flush" })
+  }
+
+  #countWithin(delayMs: number): void {
+    if (this.#isStopped || this.nowMs() + delayMs >= this.#countDueMs) return
+    this.#countDueMs = this.nowMs() + delayMs
+    this.#context.timers.set("count", delayMs, { kind: "report-counters" })
+  }
+
+  #publishAnswering(): void {
+    this.#hasAnsweringChanged = false
+    const observedGeneration = this.#current?.generation ?? 0
+    this.#context.send(this.#config.parent, {
+      kind: "overrides",
+      observedGeneration,
+      state: this.#segment.answering,
+    })
+  }
+
+  #log(event: LivenessEvent): void {
+    if (this.#current === undefined) return
+    const [{ name }, { mac }] = [this.#current.link, this.#current.desired]
+    logLivenessEvent(event, { interface: name, ownMAC: mac }, this.#context.log)
+    if (event.kind === "paused") return
+    const atMs = this.#context.environment.clock.wallMs()
+    this.#context.send(this.#config.reporter, { kind: "layer2-event", atMs, interface: name, mac, event })
+  }
+}
+
+/** The actor that detects failed nodes on one interface. It runs the logic in `cluster/liveness`. */
+export const livenessActor: Actor<LivenessActorConfig, LivenessState, LivenessMessage> = {
+  kind: "watch",
+  start: (config, context) => new LivenessState(config, context),
+  receive(watch, message) {
+    if (message.kind === "failed") throw message.error
+    if (message.kind === "desired") watch.update(message)
+    else if (message.kind === "report-counters") watch.count()
+    else watch.flush()
+    return watch
+  },
+  stop: (watch) => watch.stop(),
+}

@@ -1,0 +1,24 @@
+import type { Duplex } from "node:stream"
+import type { Result } from "../../../common/result.ts"
+import type { ApiFailure } from "./failure.ts"
+import type { Credentials } from "./http.ts"
+import type { ApiClientClock } from "./time.ts"
+
+/** An API server and its credentials, from a kubeconfig or the Pod's ServiceAccount. */
+export interface ClusterLogin {
+  readonly server: string
+  readonly context: string
+  /** The namespace of the kubeconfig context, or of this Pod. */
+  readonly namespace: string | undefined
+  /** Called for each request, because tokens and certificates rotate. Rejects if they cannot be loaded. */
+  loadCredentials(): Promise<Credentials>
+  /** Formats an error of `loadCredentials` without secrets. */
+  describeFailure(thrown: unknown): string
+  forward(time: ApiClientClock, podPort: PodPort): Promise<Result<Duplex, ApiFailure>>
+}
+
+export interface PodPort {
+  readonly namespace: string
+  readonly pod: string
+  readonly port: number
+}

@@ -1,0 +1,60 @@
+import { type KubeConfig, PortForward } from "@kubernetes/client-node"
+import { Duplex, PassThrough } from "node:stream"
+import { err, ok, type Result } from "../../../common/result.ts"
+import { type ApiFailure, toUnreachableFailure } from "./failure.ts"
+import { asString, getObjectAt } from "./json.ts"
+import type { PodPort } from "./login.ts"
+import { type ApiClientClock, waitWithTimeout } from "./time.ts"
+
+const openWithinMs = 10_000
+
+/** Opens a TCP connection to a Pod's loopback address through the API server. Closing the stream closes the connection. */
+export async function forwardPort(
+  config: KubeConfig,
+  time: ApiClientClock,
+  podPort: PodPort,
+): Promise<Result<Duplex, ApiFailure>> {
+  const { namespace, pod, port } = podPort
+  const fail = (reason: string) => err(toUnreachableFailure(`port ${port} of Pod ${namespace}/${pod}: ${reason}`))
+  const input = new PassThrough()
+  const output = new PassThrough()
+  const errors = new PassThrough()
+  let firstError: string | undefined
+  errors.on("data", (text: Buffer) => {
+    firstError ??= String(text).trim().slice(0, 500)
+    output.destroy(new Error(firstError))
+  })
+  // Without a listener, a stream error that occurs before the caller starts reading would crash the process.
+  output.on("error", () => undefined)
+  const opening = new PortForward(config).portForward(namespace, pod, [port], output, errors, input).then(
+    (socket) => ok(typeof socket === "function" ? socket() : socket),
+    // The client library rejects with a WebSocket error event. Its message contains the HTTP status, but no credentials.
+    (thrown: unknown) =>
+      getMessage(thrown).endsWith(" 403")
+        ? err(
+            toUnreachableFailure(
+              `you may not forward ports to Pods in namespace ${namespace} (missing permission: create pods/portforward)`,
+            ),
+          )
+        : fail(getMessage(thrown)),
+  )
+  const opened = await waitWithTimeout(time, openWithinMs, opening)
+  if (opened === undefined) {
+    void opening.then((late) => late.ok && late.value?.close())
+    return fail(`the API server did not answer the port-forward request within ${openWithinMs / 1000} s`)
+  }
+  if (!opened.ok) return opened
+  const socket = opened.value
+  if (!socket) return fail("the port-forward request did not open a connection")
+  if (firstError !== undefined) {
+    socket.close()
+    return fail(firstError)
+  }
+  socket.addEventListener("close", () => output.end(), { once: true })
+  const stream = Duplex.from({ writable: input, readable: output })
+  stream.once("close", () => socket.close())
+  return ok(stream)
+}
+
+const getMessage = (thrown: unknown): string =>
+  asString(getObjectAt(thrown)["message"]) || "the port-forward request was refused"

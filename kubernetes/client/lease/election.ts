@@ -1,0 +1,314 @@
+import { isDeepStrictEqual } from "node:util"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { err, ok, type Result } from "../../../common/result.ts"
+import type { ApiClient } from "../connection/api-client.ts"
+import { type ApiFailure, isNotFound } from "../connection/failure.ts"
+import { type JsonObject, getObjectAt } from "../connection/json.ts"
+import { buildClaimedLeaseSpec, type LeaseRecord, parseLeaseRecord, buildReleasedLeaseSpec } from "./record.ts"
+import type { ClientLog } from "../connection/log.ts"
+import { formatMicroTimestamp, sleep, systemClock, type ApiClientClock } from "../connection/time.ts"
+
+/**
+ * Options for leader election, which works as in client-go.
+ * The defaults are safe even if one node's clock runs 20% faster than another's.
+ */
+export interface ElectionOptions {
+  readonly namespace: string
+  readonly name: string
+  /** The holder identity of this candidate. It must be unique for each process start. */
+  readonly identity: string
+  /** How long the Lease must go without renewal before another candidate takes over as leader. Default 15 s. */
+  readonly leaseDurationMs?: number
+  /** A leader steps down this long after it sent its last successful renewal of the Lease. Default 10 s. */
+  readonly renewDeadlineMs?: number
+  /** The interval between attempts to acquire or renew the Lease. Default 2 s. */
+  readonly retryPeriodMs?: number
+}
+
+export interface ElectionHandlers {
+  /** Called when this process becomes the leader. `term` is a counter that increases each time a new leader is elected. */
+  started(term: number): void
+  /**
+   * Called when this process stops being the leader. The election waits for the returned promise before it releases the Lease or
+   * tries to acquire it again.
+   */
+  stopped(reason: string): void | Promise<void>
+}
+
+interface Observed {
+  readonly lease: JsonObject
+  readonly record: LeaseRecord
+  /** The time on the monotonic clock at which this process first saw this version of the Lease. */
+  readonly sinceMs: number
+}
+
+type Attempt =
+  | { readonly kind: "held"; readonly term: number; readonly fromMs: number }
+  | { readonly kind: "other"; readonly holder: string }
+  | { readonly kind: "failed"; readonly error: ApiFailure }
+
+/** Starts a leader election. Returns an error if an option is invalid. */
+export function startLeaderElection(
+  cluster: Pick<ApiClient, "request">,
+  options: ElectionOptions,
+  handlers: ElectionHandlers,
+  log: ClientLog,
+  time: ApiClientClock = systemClock,
+): Result<Election, string> {
+  const complete = { leaseDurationMs: 15_000, renewDeadlineMs: 10_000, retryPeriodMs: 2_000, ...options }
+  const error = validate(complete)
+  return error === undefined ? ok(new Election(cluster, complete, handlers, log, time)) : err(error)
+}
+
+/** Takes part in the leader election for one Lease. It tries to become or remain the leader until `stop` is called. */
+export class Election {
+  readonly #cluster: Pick<ApiClient, "request">
+  readonly #options: Required<ElectionOptions>
+  readonly #on: ElectionHandlers
+  readonly #log: ClientLog
+  readonly #time: ApiClientClock
+  /** The Lease's `namespace/name`, for messages. */
+  readonly #key: string
+  readonly #stopping = new AbortController()
+  readonly #finished: Promise<void>
+  #observed: Observed | undefined
+  #isLeader = false
+  #deadlineMs = 0
+  /** Set when this process stops leading. Resolves when the `stopped` handler has finished. */
+  #draining: Promise<void> | undefined
+  #isDrained = false
+  #lastLoggedError = ""
+  #forbiddenSinceMs: number | undefined
+
+  constructor(
+    cluster: Pick<ApiClient, "request">,
+    options: Required<ElectionOptions>,
+    on: ElectionHandlers,
+    log: ClientLog,
+    time: ApiClientClock,
+  ) {
+    this.#cluster = cluster
+    this.#options = options
+    this.#on = on
+    this.#log = log
+    this.#time = time
+    this.#key = `${options.namespace}/${options.name}`
+    this.#finished = this.#run()
+  }
+
+  /**
+   * Returns true if this process is the leader. Call it before each write. It compares the renew deadline with the clock, so it
+   * is correct even right after the process was paused.
+   */
+  isLeader(): boolean {
+    return this.#isLeader && this.#time.monotonicMs() < this.#deadlineMs
+  }
+
+  /** Returns the identity of the Lease's holder as last observed, or an empty string if there is none. */
+  getHolder(): string {
+    return this.#observed?.record.holder ?? ""
+  }
+
+  /**
+   * Returns true if RBAC has denied access to the Lease for at least `renewDeadlineMs`. Shorter denials are ignored, because
+   * they also occur while an API server starts.
+   */
+  isForbidden(): boolean {
+    const sinceMs = this.#forbiddenSinceMs
+    return sinceMs !== undefined && this.#time.monotonicMs() - sinceMs >= this.#options.renewDeadlineMs
+  }
+
+  /** Gives up leadership, waits for the `stopped` handler, and releases the Lease for immediate takeover. */
+  async stop(): Promise<void> {
+    this.#stopping.abort()
+    if (this.#isLeader) this.#stepDown("stopped")
+    await this.#finished
+  }
+
+  async #run(): Promise<void> {
+    while (!this.#stopping.signal.aborted) {
+      const held = await this.#acquire()
+      if (held === undefined) return
+      this.#deadlineMs = held.fromMs + this.#options.renewDeadlineMs
+      this.#isLeader = true
+      void this.#notify(
+        () => this.#on.started(held.term),
+        "internal error: the controller became the leader but failed to start its work",
+      )
+      await this.#renew()
+      await this.#draining
+      this.#draining = undefined
+      this.#isDrained = false
+    }
+  }
+
+  /** Keeps trying to acquire the Lease until this process holds it. Returns undefined if `stop` is called first. */
+  async #acquire(): Promise<Extract<Attempt, { kind: "held" }> | undefined> {
+    const { renewDeadlineMs, retryPeriodMs } = this.#options
+    const { signal } = this.#stopping
+    while (!signal.aborted) {
+      const attempt = await this.#tryAcquireOrRenew(false)
+      if (signal.aborted) {
+        if (attempt.kind === "held") await this.#release()
+        return undefined
+      }
+      this.#record(attempt)
+      if (attempt.kind === "held" && this.#time.monotonicMs() < attempt.fromMs + renewDeadlineMs) return attempt
+      await sleep(this.#time, retryPeriodMs * (1 + 1.2 * this.#time.random()), signal)
+    }
+    return undefined
+  }
+
+  /** Keeps renewing the Lease until leadership is lost or, during shutdown, until the `stopped` handler has finished. */
+  async #renew(): Promise<void> {
+    const { renewDeadlineMs } = this.#options
+    const lost = new AbortController()
+    const lose = (reason = `could not renew the lease ${this.#key} for ${renewDeadlineMs / 1000} s`) => {
+      lost.abort()
+      this.#stepDown(reason)
+    }
+    const startDeadline = () => this.#time.after(this.#deadlineMs - this.#time.monotonicMs(), () => lose())
+    let cancelDeadline = startDeadline()
+    while (!lost.signal.aborted) {
+      await this.#waitForRenewal(lost.signal)
+      if (lost.signal.aborted) break
+      if (this.#isDrained) {
+        await this.#release()
+        break
+      }
+      const attempt = await this.#tryAcquireOrRenew(true, lost.signal)
+      if (this.#time.monotonicMs() >= this.#deadlineMs) {
+        lose()
+        break
+      }
+      this.#record(attempt)
+      if (attempt.kind === "other") lose(`the lease ${this.#key} is held by ${attempt.holder || "nobody"}`)
+      else if (attempt.kind === "held") {
+        this.#deadlineMs = attempt.fromMs + renewDeadlineMs
+        cancelDeadline()
+        cancelDeadline = startDeadline()
+      }
+    }
+    cancelDeadline()
+  }
+
+  /** Waits until the Lease is due for renewal. Returns early if leadership is lost or the process shuts down. */
+  async #waitForRenewal(lost: AbortSignal): Promise<void> {
+    const drained = new AbortController()
+    void this.#draining?.then(() => drained.abort())
+    // Choose the event that cuts short the wait for the next Lease renewal. Normally, that is the start of shutdown.
+    // If shutdown has already begun, it is the end of the leader's work, so that the Lease is then released at once.
+    const early = this.#draining === undefined ? this.#stopping.signal : drained.signal
+    await sleep(this.#time, this.#options.retryPeriodMs, AbortSignal.any([lost, early]))
+  }
+
+  #stepDown(reason: string): void {
+    this.#isLeader = false
+    const failure = "internal error: the controller is no longer the leader but failed to stop its work"
+    this.#draining ??= this.#notify(() => this.#on.stopped(reason), failure).then(() => {
+      this.#isDrained = true
+    })
+  }
+
+  async #notify(handler: () => void | Promise<void>, failureMessage: string): Promise<void> {
+    try {
+      await handler()
+    } catch (error) {
+      this.#log.error(failureMessage, { error })
+    }
+  }
+
+  /**
+   * Processes the result of an attempt to acquire or renew the Lease. It tracks how long RBAC has been denying access, and logs
+   * each new error once.
+   */
+  #record(attempt: Attempt): void {
+    const error = attempt.kind === "failed" ? attempt.error : undefined
+    if (error?.kind === "refused" && error.status === 403) this.#forbiddenSinceMs ??= this.#time.monotonicMs()
+    else this.#forbiddenSinceMs = undefined
+    if (attempt.kind === "held") this.#lastLoggedError = ""
+    if (error === undefined || error.message === this.#lastLoggedError) return
+    this.#lastLoggedError = error.message
+    this.#log.warn(`cannot ${this.#isLeader ? "renew" : "read or take"} the lease ${this.#key}`, {
+      reason: error.message,
+    })
+  }
+
+  async #tryAcquireOrRenew(isRenewal: boolean, signal?: AbortSignal): Promise<Attempt> {
+    const { identity } = this.#options
+    // The leader renews the Lease without reading it first. If another client has changed the Lease, the update fails with a
+    // conflict.
+    if (isRenewal && this.getHolder() === identity) {
+      const renewed = await this.#claim(this.#observed, signal)
+      if (renewed.kind === "held") return renewed
+    }
+    const current = await this.#request("get", undefined, signal)
+    if (!current.ok) {
+      const { error } = current
+      return isNotFound(error) ? this.#claim(undefined, signal) : { kind: "failed", error }
+    }
+    const { record, sinceMs } = current.value
+    const isHeld = record.holder !== "" && this.#time.monotonicMs() < sinceMs + record.durationMs
+    // Do not take a Lease that another candidate holds.
+    // A renewal also fails if the Lease has changed hands and is free again.
+    if (record.holder !== identity && (isHeld || isRenewal)) return { kind: "other", holder: record.holder }
+    return this.#claim(current.value, signal)
+  }
+
+  /** Writes this process's identity into the Lease as its holder. Creates the Lease if `current` is undefined. */
+  async #claim(current: Observed | undefined, signal: AbortSignal | undefined): Promise<Attempt> {
+    const { namespace, name, identity, leaseDurationMs } = this.#options
+    const fromMs = this.#time.monotonicMs()
+    const wallMs = this.#time.wallMs()
+    const isSameTerm = this.#isLeader || this.#draining !== undefined
+    const previous = current ?? this.#observed
+    const term = previous === undefined ? 0 : previous.record.term + (isSameTerm ? 0 : 1)
+    const acquireTime = isSameTerm ? previous?.record.spec["acquireTime"] : formatMicroTimestamp(wallMs)
+    const spec = buildClaimedLeaseSpec({ identity, durationMs: leaseDurationMs, wallMs, term, acquireTime })
+    const body = current
+      ? { ...current.lease, spec: { ...current.record.spec, ...spec } }
+      : { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata: { name, namespace }, spec }
+    const written = await this.#request(current ? "update" : "create", body, signal)
+    return written.ok ? { kind: "held", term, fromMs } : { kind: "failed", error: written.error }
+  }
+
+  /** Releases the Lease if this process holds it. A failed release is not retried, because the Lease expires anyway. */
+  async #release(): Promise<void> {
+    if (this.#observed?.record.holder !== this.#options.identity) return
+    const { lease, record } = this.#observed
+    await this.#request("update", { ...lease, spec: buildReleasedLeaseSpec(record.spec, this.#time.wallMs()) })
+  }
+
+  /**
+   * Sends an API request for the Lease, and remembers the Lease in the response. The timeout is short enough that the leader can
+   * retry once before its renew deadline.
+   */
+  async #request(
+    verb: "get" | "create" | "update",
+    body: unknown,
+    signal?: AbortSignal,
+  ): Promise<Result<Observed, ApiFailure>> {
+    const { namespace, name, renewDeadlineMs } = this.#options
+    const path = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases${verb === "create" ? "" : `/${name}`}`
+    const response = await this.#cluster.request(
+      omitUndefined({ verb, path, resource: "leases", body, signal, timeoutMs: renewDeadlineMs / 2 }),
+    )
+    if (!response.ok) return response
+    const lease = getObjectAt(response.value)
+    const record = parseLeaseRecord(lease)
+    const previous = this.#observed
+    const isUnchanged = previous !== undefined && isDeepStrictEqual(previous.record.spec, record.spec)
+    this.#observed = { lease, record, sinceMs: isUnchanged ? previous.sinceMs : this.#time.monotonicMs() }
+    return ok(this.#observed)
+  }
+}
+
+function validate(options: Required<ElectionOptions>): string | undefined {
+  const { namespace, name, identity, leaseDurationMs, renewDeadlineMs, retryPeriodMs } = options
+  if (namespace === "" || name === "") return "the leader election Lease needs a namespace and a name"
+  if (identity === "") return "the leader election identity must not be empty"
+  if (!(retryPeriodMs > 0)) return "the leader election retryPeriod must be greater than zero"
+  if (!(renewDeadlineMs > retryPeriodMs * 1.2)) return "the leader election renewDeadline must exceed retryPeriod × 1.2"
+  if (!(leaseDurationMs > renewDeadlineMs)) return "the leader election leaseDuration must exceed renewDeadline"
+  return undefined
+}

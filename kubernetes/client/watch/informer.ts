@@ -1,0 +1,115 @@
+import type { ApiClient } from "../connection/api-client.ts"
+import type { Collection } from "../connection/collections.ts"
+import type { JsonObject } from "../connection/json.ts"
+import type { ClientLog } from "../connection/log.ts"
+import { Reflector } from "./reflector.ts"
+import type { ApiClientClock } from "../connection/time.ts"
+
+/** A cached collection with one watch and many listeners, like client-go's shared informer. */
+export interface Informer<T> {
+  readonly values: ReadonlyMap<string, T>
+  /** True once the first list of the collection is complete. */
+  readonly isListed: boolean
+  readonly connection: InformerConnection
+  /** True if the last request found that the CRD is not installed. */
+  readonly isCrdMissing: boolean
+  /** Lists the collection again, and resolves when the cache has been updated. */
+  relist(): Promise<void>
+  /** Adds a listener. It cannot be removed, and lives as long as the informer. */
+  listen(listener: InformerListener<T>): void
+  stop(): Promise<void>
+}
+
+export type InformerConnection =
+  | { readonly kind: "connecting" | "connected" }
+  | { readonly kind: "lost"; readonly reason: string }
+
+export interface InformerListener<T> {
+  changed?(key: string, value: T | undefined): void
+  listed?(): void
+  connection?(): void
+}
+
+export interface InformerOptions<T> {
+  readonly cluster: ApiClient
+  readonly collection: Collection
+  readonly keep: (object: JsonObject, previous: T | undefined) => T | undefined
+  readonly log: ClientLog
+  readonly time: ApiClientClock
+}
+
+/** Starts to list and watch a collection. Logs changes of the connection state. */
+export function startInformer<T>({ cluster, collection, keep, log, time }: InformerOptions<T>): Informer<T> {
+  const listeners: InformerListener<T>[] = []
+  let isListed = false
+  let isCrdMissing = false
+  let hasWarnedOfCrd = false
+  let hasWarnedOfWatch = false
+  let connection: InformerConnection = { kind: "connecting" }
+  const { resource, kind, apiVersion, installedBy } = collection
+
+  const reflector: Reflector<T> = new Reflector({
+    cluster,
+    collection,
+    keep,
+    time,
+    on: {
+      changed: (key, value) => notifyAll((listener) => listener.changed?.(key, value)),
+      listed() {
+        isCrdMissing = false
+        if (isListed) return
+        isListed = true
+        notifyAll((listener) => listener.listed?.())
+      },
+      missing() {
+        isCrdMissing = true
+        if (hasWarnedOfCrd) return
+        hasWarnedOfCrd = true
+        const install = installedBy === undefined ? "Apply the manifests in deploy/crds" : `Install ${installedBy}`
+        log.warn(`The cluster has no CRD for ${kind} (${apiVersion}). ${install}.`, { resource })
+      },
+      unwatchable(reason) {
+        if (hasWarnedOfWatch) return
+        hasWarnedOfWatch = true
+        log.warn(`RBAC does not allow watching ${resource}, so they are polled once a minute`, { reason })
+      },
+      connected() {
+        if (connection.kind === "connected") return
+        if (connection.kind === "lost") log.info(`watching ${resource} again`)
+        connection = { kind: "connected" }
+        notifyAll((listener) => listener.connection?.())
+      },
+      disconnected(reason) {
+        if (connection.kind === "lost" && connection.reason === reason) return
+        connection = { kind: "lost", reason }
+        log.warn(`cannot watch ${resource}, so the cached objects may be out of date`, { reason })
+        notifyAll((listener) => listener.connection?.())
+      },
+    },
+  })
+
+  function notifyAll(notify: (listener: InformerListener<T>) => void): void {
+    for (const listener of listeners) notify(listener)
+  }
+
+  return {
+    values: reflector.values,
+    get isListed() {
+      return isListed
+    },
+    get connection() {
+      return connection
+    },
+    get isCrdMissing() {
+      return isCrdMissing
+    },
+    listen(listener) {
+      listeners.push(listener)
+    },
+    relist: () => reflector.relist(),
+    stop: () => reflector.stop(),
+  }
+}
+
+/** Starts an informer that ends when the `ClusterApi` is stopped. */
+export type StartInformer = <T>(collection: Collection, keep: (object: JsonObject) => T | undefined) => Informer<T>

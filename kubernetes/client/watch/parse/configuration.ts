@@ -1,0 +1,74 @@
+import type {
+  ConfigResources,
+  ParsedNamespace,
+  ParsedNode,
+  ParsedResource,
+  ParsedSecret,
+} from "../../../../config/objects.ts"
+import type { ConfigurationKind } from "../../../../config/validation-error.ts"
+import { omitUndefined } from "../../../../common/omit-undefined.ts"
+import { type Collection, metallbCollection } from "../../connection/collections.ts"
+import type { Informer } from "../informer.ts"
+import type { JsonObject } from "../../connection/json.ts"
+import type { ClientLog } from "../../connection/log.ts"
+import { parseResource } from "./resource.ts"
+
+/** Returns the API collections of MetalLB's configuration resources. The keys match the fields of `ConfigResources`. */
+export const configurationCollections = (namespace: string) =>
+  ({
+    pools: metallbCollection(namespace, "ipaddresspools", "IPAddressPool"),
+    l2Advertisements: metallbCollection(namespace, "l2advertisements", "L2Advertisement"),
+    bgpAdvertisements: metallbCollection(namespace, "bgpadvertisements", "BGPAdvertisement"),
+    peers: metallbCollection(namespace, "bgppeers", "BGPPeer", "v1beta2"),
+    communities: metallbCollection(namespace, "communities", "Community"),
+    bfdProfiles: metallbCollection(namespace, "bfdprofiles", "BFDProfile"),
+  }) satisfies Record<
+    Exclude<keyof ConfigResources, "nodes" | "namespaces" | "passwordSecrets">,
+    Collection<ConfigurationKind>
+  >
+
+type Resources = ReturnType<typeof configurationCollections>
+/** An informer for each kind of configuration resource, such as IPAddressPool. */
+export type ResourceInformers = { readonly [K in keyof Resources]: Informer<ParsedResource> }
+
+/**
+ * Returns a function that parses a custom resource for the informer cache. If an object violates the schema, the function logs
+ * the errors and returns the last valid version.
+ */
+export function createResourceParser({ kind }: Collection<ConfigurationKind>, log: ClientLog) {
+  return (object: JsonObject, previous: ParsedResource | undefined): ParsedResource | undefined => {
+    const parsed = parseResource(object, kind)
+    if (parsed.ok) return parsed.value
+    for (const { message } of parsed.error.slice(0, 10))
+      log.error(
+        previous
+          ? `${kind} ${parsed.name}: ${message}. The last valid version of this resource stays active`
+          : `${kind} ${parsed.name}: ${message}. This resource is ignored`,
+      )
+    return previous
+  }
+}
+
+/** Collects the cached objects into one configuration. `secrets` is undefined if Secrets are not watched. */
+export function collectResources(
+  resources: ResourceInformers,
+  nodes: Informer<ParsedNode>,
+  namespaces: Informer<ParsedNamespace>,
+  secrets: Informer<ParsedSecret> | undefined,
+): ConfigResources {
+  return omitUndefined({
+    pools: listResources(resources.pools),
+    l2Advertisements: listResources(resources.l2Advertisements),
+    bgpAdvertisements: listResources(resources.bgpAdvertisements),
+    peers: listResources(resources.peers),
+    communities: listResources(resources.communities),
+    bfdProfiles: listResources(resources.bfdProfiles),
+    passwordSecrets: secrets && [...secrets.values.values()],
+    nodes: [...nodes.values.values()],
+    namespaces: [...namespaces.values.values()],
+  })
+}
+
+/** Returns an informer's cached resources. The cast is safe, because each spec was validated against its schema. */
+const listResources = <Spec>(informer: Informer<ParsedResource>) =>
+  [...informer.values.values()] as ParsedResource<unknown>[] as ParsedResource<Spec>[]

@@ -1,0 +1,36 @@
+import { omitUndefined } from "../../../../common/omit-undefined.ts"
+import type { EndpointSliceEntry, ServiceKey } from "../../../../config/objects.ts"
+import { type JsonObject, getObjectAt, asString, asStringArray, asObjectArray } from "../../connection/json.ts"
+
+/** The fields that Troupe uses from an EndpointSlice. */
+export interface ParsedEndpointSlice {
+  readonly service: ServiceKey
+  readonly endpoints: readonly EndpointSliceEntry[]
+}
+
+/** Extracts the fields that Troupe uses from an EndpointSlice. Returns undefined if it lacks the service-name label. */
+export function parseEndpointSlice(slice: JsonObject): ParsedEndpointSlice | undefined {
+  const metadata = getObjectAt(slice, "metadata")
+  const service = asString(getObjectAt(metadata, "labels")["kubernetes.io/service-name"])
+  if (service === "") return undefined
+  const tcpPorts = readTcpPorts(slice)
+  return {
+    service: `${asString(metadata["namespace"])}/${service}`,
+    endpoints: asObjectArray(slice["endpoints"]).map((endpoint) => {
+      const { ready, serving } = getObjectAt(endpoint, "conditions")
+      return omitUndefined<EndpointSliceEntry>({
+        addresses: asStringArray(endpoint["addresses"]),
+        nodeName: asString(endpoint["nodeName"]) || undefined,
+        tcpPorts: tcpPorts.length > 0 ? tcpPorts : undefined,
+        ready: typeof ready === "boolean" ? ready : undefined,
+        serving: typeof serving === "boolean" ? serving : undefined,
+      })
+    }),
+  }
+}
+
+/** Returns the slice's numbered TCP ports. The protocol defaults to TCP. */
+const readTcpPorts = (slice: JsonObject): readonly number[] =>
+  asObjectArray(slice["ports"])
+    .filter(({ protocol = "TCP" }) => protocol === "TCP")
+    .flatMap(({ port }) => (typeof port === "number" ? [port] : []))

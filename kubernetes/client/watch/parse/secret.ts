@@ -1,0 +1,25 @@
+import { setLruEntry } from "../../../../common/collections.ts"
+import type { ParsedSecret } from "../../../../config/objects.ts"
+import { SecretText } from "../../../../config/secret-text.ts"
+import { type JsonObject, getObjectAt, asString } from "../../connection/json.ts"
+import { getName } from "../../connection/metadata.ts"
+
+const maxCachedPasswords = 1000
+
+/** Creates a parser that extracts the name, type and BGP password from a Kubernetes Secret. */
+export function createSecretParser(): (secret: JsonObject) => ParsedSecret {
+  const last = new Map<string, SecretText>()
+  return (secret) => {
+    const name = getName(secret)
+    const type = asString(secret["type"])
+    if (type !== "kubernetes.io/basic-auth") return { name, type }
+    const encoded = getObjectAt(secret, "data")["password"]
+    if (encoded === undefined) return { name, type }
+    const text = Buffer.from(asString(encoded), "base64").toString()
+    const before = last.get(name)
+    // Reuse the object of an unchanged password. A new object would count as a new password and reset the BGP sessions.
+    const password = before?.equals(text) ? before : new SecretText(text)
+    setLruEntry(last, name, password, maxCachedPasswords)
+    return { name, type, password }
+  }
+}

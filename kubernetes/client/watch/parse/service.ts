@@ -1,0 +1,80 @@
+import { omitUndefined } from "../../../../common/omit-undefined.ts"
+import type { ServiceCondition, ParsedService } from "../../../../config/objects.ts"
+import {
+  type JsonObject,
+  asArray,
+  asNumber,
+  getObjectAt,
+  asStringMap,
+  asString,
+  asStringArray,
+  asObjectArray,
+} from "../../connection/json.ts"
+
+/** Extracts the fields that Troupe uses from a Service. Missing or malformed fields become empty values. */
+export function parseService(service: JsonObject): ParsedService {
+  const metadata = getObjectAt(service, "metadata")
+  const spec = getObjectAt(service, "spec")
+  const namespace = asString(metadata["namespace"])
+  const name = asString(metadata["name"])
+  const clusterIPs = asStringArray(spec["clusterIPs"])
+  const clusterIP = asString(spec["clusterIP"])
+  const externalIPs = asStringArray(spec["externalIPs"])
+  const conditions = readConditions(service)
+  return omitUndefined({
+    key: `${namespace}/${name}`,
+    namespace,
+    name,
+    uid: asString(metadata["uid"]),
+    resourceVersion: asString(metadata["resourceVersion"]),
+    labels: asStringMap(metadata["labels"]),
+    annotations: asStringMap(metadata["annotations"]),
+    type: asString(spec["type"]),
+    loadBalancerClass: asString(spec["loadBalancerClass"]) || undefined,
+    loadBalancerIP: asString(spec["loadBalancerIP"]) || undefined,
+    clusterIPs: clusterIPs.length > 0 || clusterIP === "" ? clusterIPs : [clusterIP],
+    externalIPs: externalIPs.length > 0 ? externalIPs : undefined,
+    ipFamilies: asStringArray(spec["ipFamilies"]),
+    ipFamilyPolicy: asString(spec["ipFamilyPolicy"]),
+    externalTrafficPolicy: asString(spec["externalTrafficPolicy"]),
+    selector: asStringMap(spec["selector"]),
+    ports: asObjectArray(spec["ports"]).map((port) => ({
+      protocol: asString(port["protocol"]) || "TCP",
+      port: asNumber(port["port"]),
+    })),
+    ingress: asObjectArray(getObjectAt(service, "status", "loadBalancer")["ingress"]).map((entry) => ({
+      ip: asString(entry["ip"]),
+    })),
+    foreignStatusWriter: findForeignStatusWriter(metadata) || undefined,
+    conditions: Object.keys(conditions).length > 0 ? conditions : undefined,
+  })
+}
+
+/**
+ * The field manager names of Troupe and of MetalLB (`controller`). Any other manager of a Service's load balancer status
+ * indicates a competing load balancer.
+ */
+const ownManagers = new Set(["troupe", "controller"])
+
+const findForeignStatusWriter = ({ managedFields }: JsonObject): string | undefined =>
+  asArray(managedFields)
+    .filter((entry) => "f:ingress" in getObjectAt(entry, "fieldsV1", "f:status", "f:loadBalancer"))
+    .map((entry) => asString(getObjectAt(entry)["manager"]))
+    .find((manager) => !ownManagers.has(manager))
+
+function readConditions(service: JsonObject): Readonly<Record<string, ServiceCondition>> {
+  const found = asObjectArray(getObjectAt(service, "status")["conditions"])
+  return Object.fromEntries(
+    found.flatMap(({ type, status, reason, message }) =>
+      typeof type === "string" && (status === "True" || status === "False" || status === "Unknown")
+        ? [[type, { status, reason: asString(reason), message: asString(message) }] as const]
+        : [],
+    ),
+  )
+}
+
+/** The fields of a Service that are needed to remove the Pods of a dead node from its endpoints. */
+export interface FencedService {
+  readonly service: ParsedService
+  readonly publishNotReadyAddresses: boolean
+}

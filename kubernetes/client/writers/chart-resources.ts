@@ -1,0 +1,265 @@
+import { formatTimestamp } from "../../../common/timestamp.ts"
+import { apiGroup } from "../../../common/api-group.ts"
+import { err, ok, type Result } from "../../../common/result.ts"
+import { compileConfiguration } from "../../../config/compile.ts"
+import type { ConfigResources } from "../../../config/objects.ts"
+import type { ConfigurationKind } from "../../../config/validation-error.ts"
+import type { ApiRequest, ApiClient } from "../connection/api-client.ts"
+import { type Collection, secretCollection, selectByName } from "../connection/collections.ts"
+import { configurationCollections } from "../watch/parse/configuration.ts"
+import { parseResource } from "../watch/parse/resource.ts"
+import type { ApiFailure } from "../connection/failure.ts"
+import { type Informer, startInformer } from "../watch/informer.ts"
+import { type JsonObject, getObjectAt, parseJson, asString, getListItems } from "../connection/json.ts"
+import type { ClientLog } from "../connection/log.ts"
+import { getUid, getResourceVersion, getName } from "../connection/metadata.ts"
+import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
+import { type ApiClientClock } from "../connection/time.ts"
+
+interface SyncerOptions {
+  readonly cluster: ApiClient
+  readonly namespace: string
+  /**
+   * The name of the Secret that holds the pools, advertisements and peers from the Helm values.
+   * Its data key is `resources.json`.
+   */
+  readonly secretName: string
+  /** Returns true while this controller is the leader. Only the leader writes resources. */
+  readonly isLeader: () => boolean
+  readonly log: ClientLog
+  readonly time: ApiClientClock
+}
+
+interface Resource {
+  readonly collection: Collection<ConfigurationKind>
+  readonly name: string
+  readonly object: JsonObject
+}
+
+/** Configuration resources, keyed by kind and name with a space between them, such as `IPAddressPool default`. */
+type Resources = ReadonlyMap<string, Resource>
+
+/** The annotation that marks a custom resource as generated from the Helm values. */
+const generatedAnnotation = `chart.${apiGroup}/generated-as`
+const resyncMs = 20_000
+const leaderPollMs = 1_000
+
+/**
+ * Creates, updates and deletes the pools, advertisements and peers that the Helm values list.
+ * It never changes other resources. Helm cannot create custom resources in the release that installs their CRDs.
+ */
+export class ChartResourceWatcher {
+  readonly #options: SyncerOptions
+  readonly #collections: ReturnType<typeof configurationCollections>
+  /** Watches the Secret in which the Helm chart stores the pools, advertisements and peers to create. */
+  readonly #secret: Informer<JsonObject>
+  readonly #reconciler: Reconciler
+  /**
+   * Stores two resourceVersions for each custom resource that was written from the Helm values: its own, and that of
+   * the Secret that holds those values. While both stay the same, the resource is not written again.
+   */
+  readonly #writtenVersions = new Map<string, string>()
+  #lastReport = ""
+
+  constructor(options: SyncerOptions) {
+    const { cluster, namespace, secretName, log, time } = options
+    this.#options = options
+    this.#collections = configurationCollections(namespace)
+    const reconcile = (_key: string, signal: AbortSignal) => this.#reconcile(signal)
+    this.#reconciler = startReconciler({
+      description: "resources from the Helm values",
+      workers: 1,
+      reconcile,
+      log,
+      time,
+    })
+    const collection = selectByName(secretCollection(namespace), secretName)
+    this.#secret = startInformer({ cluster, collection, keep: (secret) => secret, log, time })
+    this.#secret.listen({ changed: () => this.#reconciler.enqueue(secretName) })
+  }
+
+  async stop(): Promise<void> {
+    await this.#secret.stop()
+    await this.#reconciler.stop()
+  }
+
+  async #reconcile(signal: AbortSignal): Promise<ReconcileResult> {
+    const [secret] = this.#secret.values.values()
+    if (secret === undefined) return { kind: "done", hasWritten: false }
+    if (!this.#options.isLeader()) return { kind: "done", hasWritten: false, requeueAfterMs: leaderPollMs }
+    const problems = await this.#sync(secret, signal)
+    if (!problems.ok) return toReconcileResult(problems.error)
+    await this.#report(secret, problems.value, signal)
+    return { kind: "done", hasWritten: false, requeueAfterMs: resyncMs }
+  }
+
+  /**
+   * Makes the cluster's custom resources match the list in `secret`.
+   * Returns the problems that the user must fix, or an API error to retry.
+   */
+  async #sync(secret: JsonObject, signal: AbortSignal): Promise<Result<readonly string[], ApiFailure>> {
+    const listed = this.#parse(secret)
+    if (listed === undefined)
+      return ok([
+        `The Helm chart's Secret ${this.#options.secretName} has no valid list of custom resources under the key resources.json. Nothing was changed.`,
+      ])
+    const existing = await this.#list(signal)
+    if (!existing.ok) return existing
+    const foreign = new Map([...existing.value].filter(([, resource]) => !this.#isGenerated(resource)))
+    const desired = new Map([...listed].filter(([id]) => !foreign.has(id)))
+    const errors = this.#validate(desired, foreign)
+    if (errors.length > 0)
+      return ok(["The custom resources in the Helm values are invalid. Nothing was changed.", ...errors])
+
+    // Write the new resources before deleting the old ones, so that renaming an advertisement does not interrupt announcements. A
+    // renamed IPAddressPool is rejected at first, because it overlaps the old pool until that pool is deleted.
+    let rejections = await this.#write(secret, desired, existing.value, signal)
+    if (!rejections.ok) return rejections
+    for (const [id, resource] of existing.value) {
+      if (desired.has(id) || foreign.has(id)) continue
+      const deleted = await this.#send("delete", resource, { preconditions: { uid: getUid(resource.object) } }, signal)
+      if (!deleted.ok) return deleted
+      this.#writtenVersions.delete(id)
+    }
+    const rejected = rejections.value
+    const retried = new Map([...desired].filter(([id]) => rejected.has(id)))
+    rejections = await this.#write(secret, retried, existing.value, signal)
+    if (!rejections.ok) return rejections
+    const conflicts = [...listed.keys()].filter((id) => foreign.has(id))
+    return ok([
+      ...conflicts.map((id) => `${id} already exists and was not created from Helm values. It stays unchanged.`),
+      ...[...rejections.value].map(([id, message]) => `${id} was rejected: ${message}`),
+    ])
+  }
+
+  #isGenerated({ name, object }: Resource): boolean {
+    // Check the annotation that marks a custom resource as created from the Helm values.
+    // Its value must include the resource's own name. Otherwise, a user's copy of such a resource would also match,
+    // and the controller would delete the copy.
+    return getObjectAt(object, "metadata", "annotations")[generatedAnnotation] === `${this.#options.secretName}/${name}`
+  }
+
+  #parse(secret: JsonObject): Resources | undefined {
+    const { secretName } = this.#options
+    const items = parseJson(Buffer.from(asString(getObjectAt(secret, "data")["resources.json"]), "base64").toString())
+    if (!Array.isArray(items)) return undefined
+    const resources = new Map<string, Resource>()
+    for (const item of items) {
+      const { kind, name, labels, annotations, spec } = getObjectAt(item)
+      const collection = Object.values(this.#collections).find((candidate) => candidate.kind === kind)
+      if (collection === undefined || typeof name !== "string") return undefined
+      const metadata = {
+        name,
+        labels: getObjectAt(labels),
+        annotations: { ...getObjectAt(annotations), [generatedAnnotation]: `${secretName}/${name}` },
+        ownerReferences: [{ apiVersion: "v1", kind: "Secret", name: secretName, uid: getUid(secret) }],
+      }
+      const object = { apiVersion: collection.apiVersion, kind, metadata, spec: getObjectAt(spec) }
+      resources.set(`${collection.kind} ${name}`, { collection, name, object })
+    }
+    return resources
+  }
+
+  async #list(signal: AbortSignal): Promise<Result<Resources, ApiFailure>> {
+    const resources = new Map<string, Resource>()
+    for (const collection of Object.values(this.#collections)) {
+      const { path, resource, kind } = collection
+      const response = await this.#options.cluster.request({ verb: "list", path, resource, signal })
+      if (!response.ok) return response
+      for (const object of getListItems(response.value)) {
+        const name = getName(object)
+        resources.set(`${kind} ${name}`, { collection, name, object })
+      }
+    }
+    return ok(resources)
+  }
+
+  /**
+   * Validates the configuration that would result from the Helm values. This happens before any write, so that a typo in the
+   * values cannot delete a working IPAddressPool.
+   */
+  #validate(desired: Resources, foreign: Resources): readonly string[] {
+    const errors: string[] = []
+    const lists = Object.entries(this.#collections).map(([list, { kind }]) => [
+      list,
+      [...foreign, ...desired].flatMap(([id, { collection, object }]) => {
+        if (collection.kind !== kind) return []
+        const parsed = parseResource(object, kind)
+        if (!parsed.ok && desired.has(id)) errors.push(...parsed.error.map(({ message }) => `${id}: ${message}`))
+        return parsed.ok ? [parsed.value] : []
+      }),
+    ])
+    const compiled = compileConfiguration({
+      ...Object.fromEntries(lists),
+      nodes: [],
+      namespaces: [],
+    } as ConfigResources)
+    for (const { object, other, text, isTransient } of compiled.ok ? [] : compiled.error)
+      if (isTransient !== true && [object.name, other].some((name) => desired.has(`${object.kind} ${name}`)))
+        errors.push(`${object.kind} ${object.name}: ${text}`)
+    return errors
+  }
+
+  /**
+   * Creates or updates the `desired` custom resources in the API server.
+   * Returns an error message for each rejected resource.
+   */
+  async #write(
+    secret: JsonObject,
+    desired: Resources,
+    existing: Resources,
+    signal: AbortSignal,
+  ): Promise<Result<ReadonlyMap<string, string>, ApiFailure>> {
+    const rejections = new Map<string, string>()
+    const formatVersions = (object: unknown) => `${getResourceVersion(secret)} ${getResourceVersion(object)}`
+    for (const [id, resource] of desired) {
+      const current = existing.get(id)?.object
+      if (this.#writtenVersions.get(id) === formatVersions(current)) continue
+      const { resourceVersion, finalizers } = getObjectAt(current, "metadata")
+      const metadata = { ...getObjectAt(resource.object, "metadata"), resourceVersion, finalizers }
+      const verb = current ? "update" : "create"
+      const response = await this.#send(verb, resource, { ...resource.object, metadata }, signal)
+      if (response.ok) this.#writtenVersions.set(id, formatVersions(response.value))
+      else if (isRejection(response.error)) rejections.set(id, response.error.message)
+      else return err(response.error)
+    }
+    return ok(rejections)
+  }
+
+  #send(verb: ApiRequest["verb"], { collection, name }: Resource, body: JsonObject, signal: AbortSignal) {
+    const path = verb === "create" ? collection.path : `${collection.path}/${name}`
+    return this.#options.cluster.request({ verb, path, resource: collection.resource, body, signal })
+  }
+
+  /** Logs the problems with the Helm values, and records them as an Event on the chart's Secret. */
+  async #report(secret: JsonObject, problems: readonly string[], signal: AbortSignal): Promise<void> {
+    const { cluster, namespace, secretName, log, time } = this.#options
+    const isApplied = problems.length === 0
+    const message = isApplied
+      ? "All IPAddressPools, advertisements and other configuration resources in the Helm values are applied to the cluster."
+      : problems.slice(0, 10).join("\n")
+    const report = `${getResourceVersion(secret)} ${message}`
+    if (report === this.#lastReport) return
+    if (isApplied) log.info("applied the custom resources defined in the Helm values")
+    else log.error("failed to apply the custom resources defined in the Helm values", { error: message })
+    const now = formatTimestamp(time.wallMs())
+    const body = {
+      apiVersion: "v1",
+      kind: "Event",
+      metadata: { generateName: `${secretName}-` },
+      involvedObject: { apiVersion: "v1", kind: "Secret", namespace, name: secretName, uid: getUid(secret) },
+      type: isApplied ? "Normal" : "Warning",
+      reason: isApplied ? "Applied" : "ApplyFailed",
+      message,
+      source: { component: "metallb-controller" },
+      firstTimestamp: now,
+      lastTimestamp: now,
+    }
+    const path = `/api/v1/namespaces/${namespace}/events`
+    if ((await cluster.request({ verb: "create", path, resource: "events", body, signal })).ok)
+      this.#lastReport = report
+  }
+}
+
+const isRejection = (failure: ApiFailure): boolean =>
+  failure.kind === "refused" && [400, 403, 422].includes(failure.status)

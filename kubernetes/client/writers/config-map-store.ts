@@ -1,0 +1,70 @@
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { err, ok } from "../../../common/result.ts"
+import type { ConfigMapStore, StoredConfigMap } from "../../../config/config-map-store.ts"
+import type { ApiRequest, ApiClient } from "../connection/api-client.ts"
+import { type Collection, configMapCollection, selectByName } from "../connection/collections.ts"
+import { startInformer } from "../watch/informer.ts"
+import { type JsonObject, getObjectAt, asStringMap, getListItems } from "../connection/json.ts"
+import type { ClientLog } from "../connection/log.ts"
+import { getResourceVersion } from "../connection/metadata.ts"
+import { systemClock } from "../connection/time.ts"
+
+const timeoutMs = 4_000
+const [labelName, labelValue] = ["app.kubernetes.io/managed-by", "troupe-controller"]
+
+/** Returns the API collection of the ConfigMaps that are labeled `app.kubernetes.io/managed-by=troupe-controller`. */
+export const controllerConfigMaps = (namespace: string): Collection => ({
+  ...configMapCollection(namespace),
+  labelSelector: `${labelName}=${labelValue}`,
+})
+
+const toStored = (object: unknown): StoredConfigMap => ({
+  resourceVersion: getResourceVersion(object),
+  data: asStringMap(getObjectAt(object)["data"]),
+})
+
+/**
+ * Returns a store that reads and writes the ConfigMap `namespace/name`. The store creates the ConfigMap by server-side apply,
+ * because RBAC's `resourceNames` can restrict a `patch` request to one name, but not a `create` request.
+ */
+export function openConfigMapStore(
+  cluster: ApiClient,
+  namespace: string,
+  name: string,
+  log: ClientLog,
+): ConfigMapStore {
+  const collection = selectByName(configMapCollection(namespace), name)
+  const { path, resource, apiVersion, kind, fieldSelector } = collection
+
+  async function write(request: Pick<ApiRequest, "query" | "contentType" | "body">) {
+    const response = await cluster.request({ verb: "patch", path: `${path}/${name}`, resource, timeoutMs, ...request })
+    if (response.ok) return ok(toStored(response.value).resourceVersion)
+    return err(response.error.kind === "refused" && response.error.status === 409 ? "conflict" : response.error.message)
+  }
+
+  return {
+    async read() {
+      const response = await cluster.request({ verb: "list", path, resource, query: { fieldSelector }, timeoutMs })
+      return response.ok ? ok(getListItems(response.value).map(toStored)[0]) : err(response.error.message)
+    },
+    apply(data, resourceVersion) {
+      const labels = { [labelName]: labelValue }
+      return write({
+        query: { fieldManager: labelValue, force: true },
+        contentType: "application/apply-patch+yaml",
+        body: {
+          apiVersion,
+          kind,
+          metadata: omitUndefined<JsonObject>({ name, namespace, labels, resourceVersion }),
+          data,
+        },
+      })
+    },
+    patch: (data) => write({ contentType: "application/merge-patch+json", body: { data } }),
+    watch(onChange) {
+      const informer = startInformer({ cluster, collection, keep: toStored, log, time: systemClock })
+      informer.listen({ changed: (_, stored) => onChange(stored) })
+      return informer
+    },
+  }
+}

@@ -1,0 +1,153 @@
+import { formatTimestamp } from "../../../common/timestamp.ts"
+import type { ServiceStatusWrite, WriteOutcome } from "../../../config/cluster-api.ts"
+import type { ServiceCondition, ServiceKey } from "../../../config/objects.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { parseIp } from "../../../protocols/ip.ts"
+import type { ApiClient } from "../connection/api-client.ts"
+import type { ApiFailure } from "../connection/failure.ts"
+import { isObject, type JsonObject, asArray, getObjectAt, asString, asObjectArray } from "../connection/json.ts"
+import { isVersionAtLeast, getUid, getResourceVersion } from "../connection/metadata.ts"
+import { type ApiClientClock } from "../connection/time.ts"
+
+/**
+ * Writes a Service's addresses and annotations with one PUT on `services/status`, because RBAC does not let the controller update
+ * `services`. The PUT fails if the Service has changed since the addresses were chosen.
+ */
+export function createStatusWriter(
+  cluster: ApiClient,
+  time: ApiClientClock,
+  getCached: (key: string) => JsonObject | undefined,
+) {
+  // The Services as returned by our own writes. Each is kept until the watch delivers the same or a newer version.
+  const written = new Map<string, JsonObject>()
+
+  async function write(desired: ServiceStatusWrite): Promise<WriteOutcome> {
+    const current = await read(desired)
+    if ("kind" in current) return current
+    if (getUid(current.object) !== desired.uid) return { kind: "gone" }
+    if (getResourceVersion(current.object) !== desired.resourceVersion) return { kind: "conflict" }
+    return put(desired.key, withServiceStatus(current.object, desired, time.wallMs()))
+  }
+
+  async function put(key: ServiceKey, body: JsonObject): Promise<WriteOutcome> {
+    const response = await cluster.request({
+      verb: "update",
+      path: `${getServicePath(key)}/status`,
+      resource: "services/status",
+      body,
+    })
+    if (!response.ok) return toWriteOutcome(response.error)
+    if (!isObject(response.value)) return { kind: "failed", message: "the API server's response is not a Service" }
+    // Remember the updated Service, unless the watch has already delivered this version or a newer one.
+    const cached = getCached(key)
+    if (
+      cached !== undefined &&
+      getUid(cached) === getUid(response.value) &&
+      !isVersionAtLeast(getResourceVersion(cached), getResourceVersion(response.value))
+    )
+      written.set(key, response.value)
+    return { kind: "written", resourceVersion: getResourceVersion(response.value) }
+  }
+
+  /** Returns the newest known version of a Service: the cached one or, if the cache lags, the response to our last write. */
+  const getNewest = (key: ServiceKey): JsonObject | undefined => written.get(key) ?? getCached(key)
+
+  async function read({
+    key,
+    resourceVersion,
+  }: ServiceStatusWrite): Promise<{ readonly object: JsonObject } | WriteOutcome> {
+    const candidates = [written.get(key), getCached(key)].filter((object) => object !== undefined)
+    const match = candidates.find((object) => getResourceVersion(object) === resourceVersion) ?? candidates.at(-1)
+    if (match !== undefined) return { object: match }
+    const fetched = await cluster.request({ verb: "get", path: getServicePath(key), resource: "services" })
+    return fetched.ok ? { object: getObjectAt(fetched.value) } : toWriteOutcome(fetched.error)
+  }
+
+  return {
+    write,
+    getNewest,
+    /** Updates only the status conditions of a Service. Pass the Service as returned by `getNewest`. */
+    writeConditions: (key: ServiceKey, service: JsonObject, conditions: Conditions): Promise<WriteOutcome> =>
+      put(key, withStatusFields(service, { conditions: withConditions(service, conditions, time.wallMs()) })),
+    /** Handles a watch event. `object` is undefined if the Service was deleted. */
+    observe(key: string, object: JsonObject | undefined): void {
+      const own = written.get(key)
+      if (own === undefined) return
+      // Forget the result of our last write once the watch has delivered that version or a newer one.
+      if (
+        object === undefined ||
+        getUid(object) !== getUid(own) ||
+        isVersionAtLeast(getResourceVersion(object), getResourceVersion(own))
+      )
+        written.delete(key)
+    },
+  }
+}
+
+export type StatusWriter = ReturnType<typeof createStatusWriter>
+type Conditions = NonNullable<ServiceStatusWrite["conditions"]>
+
+function getServicePath(key: ServiceKey): string {
+  const [namespace = "", name = ""] = key.split("/")
+  return `/api/v1/namespaces/${namespace}/services/${name}`
+}
+
+const withStatusFields = (service: JsonObject, change: JsonObject): JsonObject => ({
+  ...service,
+  apiVersion: "v1",
+  kind: "Service",
+  status: { ...getObjectAt(service, "status"), ...change },
+})
+
+/** Returns the Service with the desired status. Ingress entries that stay keep their other fields, such as `ipMode`. */
+export function withServiceStatus(service: JsonObject, desired: ServiceStatusWrite, wallMs: number): JsonObject {
+  const { ingress, annotations, conditions } = desired
+  const canonicalize = (ip: string) => parseIp(ip) ?? ip
+  const entries = asObjectArray(getObjectAt(service, "status", "loadBalancer")["ingress"])
+  const next = ingress.map(
+    (ip) => entries.find((entry) => canonicalize(asString(entry["ip"])) === canonicalize(ip)) ?? { ip },
+  )
+  const metadata = {
+    ...getObjectAt(service, "metadata"),
+    // Undefined values are omitted from the JSON, which removes the annotation.
+    annotations: { ...getObjectAt(service, "metadata", "annotations"), ...annotations },
+  }
+  return withStatusFields(
+    { ...service, metadata },
+    omitUndefined({
+      loadBalancer: next.length > 0 ? { ingress: next } : {},
+      conditions: conditions && withConditions(service, conditions, wallMs),
+    }),
+  )
+}
+
+function withConditions(service: JsonObject, desired: Conditions, wallMs: number): readonly unknown[] {
+  const present = asArray(getObjectAt(service, "status")["conditions"])
+  const others = present.filter((entry) => !(isObject(entry) && Object.hasOwn(desired, asString(entry["type"]))))
+  const own = Object.entries(desired).flatMap(([type, condition]) => {
+    if (condition === undefined) return []
+    const before = present.filter(isObject).find((entry) => entry["type"] === type)
+    return [buildCondition(before, type, condition, wallMs)]
+  })
+  return [...others, ...own]
+}
+
+/** Builds a `metav1.Condition`. `lastTransitionTime` changes only with `status`. */
+function buildCondition(
+  before: JsonObject | undefined,
+  type: string,
+  condition: ServiceCondition,
+  wallMs: number,
+): JsonObject {
+  const isUnchanged = before?.["status"] === condition.status && asString(before["lastTransitionTime"]) !== ""
+  const lastTransitionTime = isUnchanged ? before["lastTransitionTime"] : formatTimestamp(wallMs)
+  return { ...before, type, ...condition, lastTransitionTime }
+}
+
+function toWriteOutcome(error: ApiFailure): WriteOutcome {
+  if (error.kind === "unreachable") return { kind: "failed", message: error.message }
+  if (error.status === 409) return { kind: "conflict" }
+  if (error.status === 404) return { kind: "gone" }
+  const { message, retryAfterMs } = error
+  return omitUndefined({ kind: "failed", message, retryAfterMs })
+}
