@@ -62,7 +62,7 @@ export class HistoryFileWriter implements HistoryFiles {
       const handle = await fs.open(file)
       try {
         const { size } = await handle.stat()
-        // A history file starts with a snapshot of all Services, which can exceed the file's size limit.
+        // A history file starts with the active entries of all Services, which can exceed the file's size limit.
         // So read up to eight times that limit.
         const length = Math.min(size, 8 * this.#maxBytes, maxReadBytes)
         const { buffer, bytesRead } = await handle.read(Buffer.alloc(length), 0, length, size - length)

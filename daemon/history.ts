@@ -142,7 +142,6 @@ function parseQuery(query: URLSearchParams, self: string): (HistoryQuery & { rea
     // Return only the events about the requested subjects. An empty list selects all events. If the request names this
     // node, select all events, because every event in this daemon's history concerns this node.
     subjects: subjects.includes(self) ? [] : subjects,
-    facts: query.get("facts") === "true",
     waitMs: waitSeconds * 1000,
     sinceMs: since !== undefined ? Number(since) : undefined,
     after,

@@ -4,7 +4,7 @@ import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import { parseIp, type Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { AllocationInputs, PoolRequestRecord, HistoryCommand } from "../history/messages.ts"
+import type { HistoryCommand } from "../history/messages.ts"
 import {
   type AllocationRequest,
   type PoolResponse,
@@ -186,7 +186,6 @@ async function decideAndApply(
   context: Self,
 ): Promise<Reconciled> {
   const steps = reconcileAllocation(observed.effective, pools.definitions, hints)
-  const exchanges: PoolRequestRecord[] = []
   let current = state
   let step = steps.next()
   while (step.done !== true) {
@@ -199,11 +198,9 @@ async function decideAndApply(
       return [current, toResult("retry", current, undefined, mayHaveReleased(state, current))]
     }
     current = handled.state
-    exchanges.push({ request: step.value, response: handled.response })
     step = steps.next(handled.response)
   }
-  const inputs = { service: observed.effective, pools: pools.definitions, hints, exchanges }
-  const hasPendingWrite = applyVerdict(current, observed, step.value, inputs, findOverwriter(state, observed), context)
+  const hasPendingWrite = applyVerdict(current, observed, step.value, findOverwriter(state, observed), context)
   return [{ ...current, hasPendingWrite }, toResult("done", current, step.value, mayHaveReleased(state, current))]
 }
 
@@ -281,7 +278,6 @@ function applyVerdict(
   state: ServiceState,
   observed: ObservedService,
   { decision, reasons }: AllocationVerdict,
-  inputs: AllocationInputs,
   overwrittenBy: string | undefined,
   context: Self,
 ): boolean {
@@ -303,7 +299,7 @@ function applyVerdict(
       })
     if (history !== undefined) {
       const atMs = context.environment.clock.wallMs()
-      const decided = { atMs, service: key, before, decision, reasons, overwrittenBy, inputs }
+      const decided = { atMs, service: key, before, decision, reasons, overwrittenBy }
       context.send(history, omitUndefined<HistoryCommand>({ kind: "addresses-decided", ...decided }))
     }
   }

@@ -327,7 +327,7 @@ export function onServiceDecided(
   if (config.history !== undefined && announcement !== before) {
     const atMs = context.environment.clock.wallMs()
     const { verdict } = message
-    const changed = { atMs, service: key, before, after: announcement, verdict, inputs: input }
+    const changed = { atMs, service: key, before, after: announcement, verdict, nodeName: input.view.nodeName }
     context.send(config.history, { kind: "announcement-changed", ...changed })
   }
   updateCachedService(cache, key, record, { decided: outcome })

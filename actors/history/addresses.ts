@@ -11,7 +11,7 @@ export function buildAddressEntry({
   decision,
   reasons,
   overwrittenBy,
-}: Omit<AllocationDecidedMessage, "kind" | "inputs">): HistoryEntry | undefined {
+}: AllocationDecidedMessage): HistoryEntry | undefined {
   const { state, ingress, condition } = decision
   const text = condition && [condition.message, ...describeRetention(reasons)].join("; ")
   const common = { atMs, service, reason: text, overwrittenBy }

@@ -28,21 +28,21 @@ interface Change {
 }
 
 /** Builds the history entry for a started or ended announcement. Returns undefined if the announced addresses are unchanged. */
-export function buildAnnounceEntry(
+function buildAnnounceEntry(
   { protocol, before, after }: Change,
-  { atMs, service, verdict, inputs }: Pick<AnnouncementChanged, "atMs" | "service" | "verdict" | "inputs">,
+  { atMs, service, verdict, nodeName }: Omit<AnnouncementChanged, "before" | "after">,
 ): HistoryEntry | undefined {
   if (before?.join() === after?.join()) return undefined
   const common = { atMs, service, protocol, reason: describeReasons(verdict, protocol) }
   if (after !== undefined) return { ...common, type: "announcement-started", ips: after }
   const { decision } = verdict
   const isLayer2 = protocol === "layer2" && decision.kind === "considered"
-  const to = isLayer2 ? findSuccessor(decision.layer2, inputs.view.nodeName) : undefined
+  const to = isLayer2 ? findSuccessor(decision.layer2, nodeName) : undefined
   return omitUndefined({ ...common, type: "announcement-ended", ips: before ?? [], to })
 }
 
 /** Returns one line that explains why a node does or does not announce a Service with `protocol`. */
-export function describeReasons(
+function describeReasons(
   { decision, reasons: serviceReasons }: ServiceVerdict,
   protocol: AnnouncementProtocol,
 ): string {

@@ -1,12 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type HistoryEntry, parseHistoryEntry, mentionsAny } from "./entry.ts"
-import {
-  createReplayStartMarker,
-  type ClusterObjectSnapshot,
-  isClusterObjectSnapshot,
-  isSnapshotLine,
-} from "./snapshots.ts"
 import type { HistoryMetrics, HistoryPage, HistoryQuery } from "./messages.ts"
 
 /** Returns the size limit of a history of up to `maxEntries` entries. The budget is 400 characters per entry. */
@@ -22,9 +16,7 @@ export class HistoryBuffer {
   /** The number of lines that have been dropped from the buffer because it was full. */
   #dropped = 0
   #characters = 0
-  /** The number of lines in the event history that are snapshots of cluster objects, such as Nodes, rather than events. */
-  #snapshotCount = 0
-  /** The total number of events added to the history. Input data for `troupe history replay` is not counted. */
+  /** The total number of events added to the history. */
   #written = 0
   /**
    * The events that describe the current state, such as the start of an ongoing BGP announcement.
@@ -43,36 +35,31 @@ export class HistoryBuffer {
   }
 
   /** Adds a history entry and returns its JSON line, or undefined if it only repeats state that is already recorded. */
-  add(entry: HistoryEntry | ClusterObjectSnapshot): string | undefined {
+  add(entry: HistoryEntry): string | undefined {
     const line = JSON.stringify(entry)
     const position = this.#dropped + this.#lines.length
-    // The key that identifies what the event is about, such as `bgp default/web`.
     const subject = getSubject(entry)
-    // The daemon has restarted, which ended its BGP sessions and announcements, so stop tracking their entries as
-    // ongoing. Address assignments and snapshots of cluster objects (`fact` entries) outlive a restart, so keep
-    // tracking those.
-    if (entry.type === "started") this.#deactivate(/^(?!address |fact )/)
-    if (entry.type === "fact" && entry.subject === "everything" && entry.value === undefined) this.#deactivate(/^fact /)
+    // A restart ends the daemon's sessions and announcements. Only address assignments outlive it.
+    if (entry.type === "started")
+      for (const key of this.#active.keys()) if (!key.startsWith("address ")) this.#active.delete(key)
     if (subject !== undefined) {
       const known = this.#active.get(subject)
-      if (isActive(entry)) {
-        if (known !== undefined && isDuplicate(JSON.parse(known.line) as HistoryEntry | ClusterObjectSnapshot, entry))
-          return undefined
+      if (!endings.has(entry.type)) {
+        if (known !== undefined && isDuplicate(JSON.parse(known.line) as HistoryEntry, entry)) return undefined
         this.#active.set(subject, { line, atMs: entry.atMs, position })
       } else this.#active.delete(subject)
     }
     this.#lines.push(line)
     this.#atMs.push(entry.atMs)
     this.#characters += line.length
-    if (entry.type === "fact") this.#snapshotCount++
-    else this.#written++
-    while (this.counts.entries > this.#maxEntries || this.#characters > computeBudgetChars(this.#maxEntries))
+    this.#written++
+    while (this.#lines.length > this.#maxEntries || this.#characters > computeBudgetChars(this.#maxEntries))
       this.#drop(Math.ceil(this.#lines.length / 10))
     return line
   }
 
   /** Returns the history entries that match a query as JSON lines, oldest first, with the cursor for the next query. */
-  read({ subjects, facts: includesSnapshots = false, sinceMs = 0, after }: HistoryQuery): HistoryPage {
+  read({ subjects, sinceMs = 0, after }: HistoryQuery): HistoryPage {
     const total = this.#dropped + this.#lines.length
     const [instanceId, position, atMs] = (after ?? "").split(".")
     // Resume at the position where the previous page of events ended, unless the daemon has restarted since then.
@@ -81,8 +68,7 @@ export class HistoryBuffer {
     const laterThanMs =
       instanceId === this.#instanceId || after === undefined ? sinceMs : Math.max(sinceMs, Number(atMs))
     const isWanted = (line: string, at: number): boolean =>
-      at > laterThanMs &&
-      (isSnapshotLine(line) ? includesSnapshots : subjects.length === 0 || lineMentionsAny(line, subjects))
+      at > laterThanMs && (subjects.length === 0 || lineMentionsAny(line, subjects))
     const olderActive = [...this.#active.values()]
       .filter(({ position: at }) => at < this.#dropped && at >= from)
       .toSorted((a, b) => a.position - b.position)
@@ -90,9 +76,8 @@ export class HistoryBuffer {
     const first = Math.max(0, from - this.#dropped)
     const lines = this.#lines.slice(first).filter((line, i) => isWanted(line, this.#atMs[first + i] ?? 0))
     const [oldestMs] = this.#atMs
-    const between = includesSnapshots && olderActive.length > 0 ? [createReplayStartMarker(oldestMs ?? 0)] : []
     return omitUndefined({
-      lines: [...olderActive, ...between, ...lines],
+      lines: [...olderActive, ...lines],
       next: `${this.#instanceId}.${total}.${this.#atMs.at(-1) ?? 0}`,
       completeSinceMs: this.#dropped > 0 ? oldestMs : undefined,
     })
@@ -103,51 +88,28 @@ export class HistoryBuffer {
    * Oldest first.
    */
   listActiveLines(): readonly string[] {
-    const lines = [...this.#active.values()].toSorted((a, b) => a.position - b.position).map(({ line }) => line)
-    return lines.filter((line) => !isSnapshotLine(line))
+    return [...this.#active.values()].toSorted((a, b) => a.position - b.position).map(({ line }) => line)
   }
 
   get counts(): Omit<HistoryMetrics, "lost"> {
     return {
-      entries: this.#lines.length - this.#snapshotCount,
+      entries: this.#lines.length,
       characters: this.#characters,
       written: this.#written,
     }
   }
 
   #drop(count: number): void {
-    for (const line of this.#lines.splice(0, count)) {
-      this.#characters -= line.length
-      if (isSnapshotLine(line)) this.#snapshotCount--
-    }
+    for (const line of this.#lines.splice(0, count)) this.#characters -= line.length
     this.#atMs.splice(0, count)
     this.#dropped += count
-    this.#dropIdleServices()
-  }
-
-  /**
-   * Lets the event history drop its copies of Services that have no address and are not announced.
-   * Otherwise, those copies would stay even after the Services are deleted.
-   */
-  #dropIdleServices(): void {
-    const listSubjects = (service: string) => ["address", "bgp", "layer2"].map((kind) => `${kind} ${service}`)
-    for (const subject of this.#active.keys()) {
-      const [, service] = /^fact service (.+)/.exec(subject) ?? []
-      if (service !== undefined && !listSubjects(service).some((key) => this.#active.has(key)))
-        this.#active.delete(subject)
-    }
-  }
-
-  #deactivate(pattern: RegExp): void {
-    for (const subject of this.#active.keys()) if (pattern.test(subject)) this.#active.delete(subject)
   }
 }
 
 /** Parses a line of a history file. Returns undefined for an invalid line, such as one cut off by a killed process. */
-function parseLine(line: string): HistoryEntry | ClusterObjectSnapshot | undefined {
+function parseLine(line: string): HistoryEntry | undefined {
   try {
-    const value: unknown = JSON.parse(line)
-    return isClusterObjectSnapshot(value) ? value : parseHistoryEntry(value)
+    return parseHistoryEntry(JSON.parse(line))
   } catch {
     return undefined
   }
@@ -161,10 +123,8 @@ const lineMentionsAny = (line: string, names: readonly string[]): boolean =>
  * Returns a key for the state that a history entry describes, such as `session router-1`. A later entry with the same key
  * supersedes the earlier one. Returns undefined for an entry that describes no lasting state.
  */
-function getSubject(entry: HistoryEntry | ClusterObjectSnapshot): string | undefined {
+function getSubject(entry: HistoryEntry): string | undefined {
   switch (entry.type) {
-    case "fact":
-      return entry.subject === "everything" ? undefined : `fact ${entry.subject}`
     case "address-assigned":
     case "address-kept":
     case "address-released":
@@ -203,10 +163,8 @@ const endings: ReadonlySet<string> = new Set<HistoryEntry["type"]>([
   "path-down",
   "configuration-adopted",
 ])
-const isActive = (entry: HistoryEntry | ClusterObjectSnapshot): boolean =>
-  entry.type === "fact" ? entry.value !== undefined : !endings.has(entry.type)
 
 /** Returns true if two events differ only in their timestamp. */
-const isDuplicate = (a: HistoryEntry | ClusterObjectSnapshot, b: HistoryEntry | ClusterObjectSnapshot): boolean =>
+const isDuplicate = (a: HistoryEntry, b: HistoryEntry): boolean =>
   // An event about an overwritten Service status is never a duplicate, because each overwrite must be recorded.
   !("overwrittenBy" in b) && isDeepStrictEqual({ ...a, atMs: 0 }, { ...b, atMs: 0 })

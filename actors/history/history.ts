@@ -1,16 +1,13 @@
 import { truncateText } from "../../common/plain-text.ts"
-import type { Pool } from "../../config/snapshot.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { createActorRef } from "../../supervision/system.ts"
-import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { BfdSessionReport } from "../bfd/messages.ts"
 import type { BgpSessionReport } from "../session/messages.ts"
 import { buildAddressEntry } from "./addresses.ts"
 import { buildAnnounceEntries } from "./announcements.ts"
 import type { HistoryEntry } from "./entry.ts"
 import { HistoryBuffer, computeBudgetChars } from "./entry-list.ts"
-import { snapshotAllocation, snapshotAnnouncement, type ClusterObjectSnapshot, createTombstone } from "./snapshots.ts"
 import type { HistoryCommand, HistoryPage, ReadHistoryRequest } from "./messages.ts"
 import { buildBfdEntries, buildSessionEntries } from "./sessions.ts"
 import { buildLayer2Entry } from "./layer2.ts"
@@ -64,10 +61,6 @@ interface EntriesState {
   readonly entries: HistoryBuffer
   readonly sessions: readonly BgpSessionReport[]
   readonly paths: readonly BfdSessionReport[]
-  /** The cluster state that was last written to the history. It is kept so that only changes are written. */
-  readonly view?: ClusterView
-  /** The address pools that were last written to the history. */
-  readonly pools?: ReadonlyMap<string, Pool>
   /** The length of the current history file. */
   readonly fileCharacters: number
   /** The length beyond which the history file is rotated. */
@@ -95,27 +88,21 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
     switch (message.kind) {
       case "entry":
         return write(state, [message.entry], context)
-      case "addresses-decided": {
-        const { atMs, service, inputs } = message
-        const snapshots = snapshotAllocation(atMs, service, inputs, state.pools)
-        return write({ ...state, pools: inputs.pools }, [...snapshots, buildAddressEntry(message)], context)
-      }
+      case "addresses-decided":
+        return write(state, [buildAddressEntry(message)], context)
       case "service-deleted": {
         const { atMs, service, ips } = message
         const reason = "the Service was deleted or changed its load-balancer class"
         const entry = { atMs, type: "address-released", service, ips, reason } as const
-        return write(state, [createTombstone(atMs, `service ${service}`), entry], context)
+        return write(state, [entry], context)
       }
       case "configuration-checked": {
         const { atMs, condition } = message
         const type = condition.status === "True" ? "configuration-adopted" : "configuration-refused"
         return write(state, [{ atMs, type, reason: condition.message }], context)
       }
-      case "announcement-changed": {
-        const { atMs, service, inputs } = message
-        const snapshots = snapshotAnnouncement(atMs, service, inputs, state.view)
-        return write({ ...state, view: inputs.view }, [...snapshots, ...buildAnnounceEntries(message)], context)
-      }
+      case "announcement-changed":
+        return write(state, buildAnnounceEntries(message), context)
       case "layer2-event":
         return write(state, [buildLayer2Entry(message)], context)
       case "bgp-report": {
@@ -147,7 +134,7 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
 
 function write(
   state: EntriesState,
-  entries: readonly (HistoryEntry | ClusterObjectSnapshot | undefined)[],
+  entries: readonly (HistoryEntry | undefined)[],
   context: ActorContext<Message>,
 ): EntriesState {
   const lines = entries.flatMap((entry) => (entry && state.entries.add(truncateReason(entry))) ?? [])
@@ -156,10 +143,8 @@ function write(
   return state.waiting.size > 0 ? replyToWaiting(next, [...state.waiting.keys()], context, "if-not-empty") : next
 }
 
-const truncateReason = (entry: HistoryEntry | ClusterObjectSnapshot): HistoryEntry | ClusterObjectSnapshot =>
-  entry.type === "fact" || entry.reason === undefined
-    ? entry
-    : { ...entry, reason: truncateText(entry.reason, maxReasonLength) }
+const truncateReason = (entry: HistoryEntry): HistoryEntry =>
+  entry.reason === undefined ? entry : { ...entry, reason: truncateText(entry.reason, maxReasonLength) }
 
 /**
  * Appends lines to the history file, and rotates the file if it is full. The new file starts with a copy of the entries that
@@ -174,11 +159,8 @@ function persist(state: EntriesState, lines: readonly string[]): EntriesState {
   else files.append(written)
   const characters = countCharacters(written)
   if (!isFull) return { ...state, fileCharacters: state.fileCharacters + characters }
-  // Clear the cache of already recorded nodes and address pools, so that the new event history file gets its own copy
-  // of them.
-  const { view: _, pools: __, ...others } = state
   return {
-    ...others,
+    ...state,
     fileCharacters: characters,
     rotateAtCharacters: computeRotationThreshold(state.config, characters),
   }

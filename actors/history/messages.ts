@@ -1,18 +1,14 @@
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
-import type { ParsedService, ServiceKey } from "../../config/objects.ts"
-import type { Pool } from "../../config/snapshot.ts"
+import type { ServiceKey } from "../../config/objects.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { AllocationRequest, PoolResponse } from "../../decisions/allocation/allocation-table.ts"
 import type { AllocationOutcome } from "../../decisions/allocation/outcome.ts"
 import type { ServiceVerdict } from "../../decisions/announcement/service.ts"
 import type { Announcement } from "../../decisions/announcement/transition.ts"
-import type { ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import type { BfdReport } from "../bfd/messages.ts"
 import type { Layer2Event } from "../layer2/messages.ts"
 import type { BgpReport } from "../session/messages.ts"
 import type { HistoryEntry } from "./entry.ts"
 import type { AllocationReason } from "../../decisions/allocation/reasons.ts"
-import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
 
 /**
  * Messages to the history actor. Senders pass raw data and do not wait for a reply. The history actor formats the data, so a
@@ -50,22 +46,6 @@ export interface AllocationDecidedMessage {
   readonly before: readonly string[]
   readonly decision: Pick<AllocationOutcome, "state" | "ingress" | "condition">
   readonly reasons: readonly AllocationReason[]
-  readonly inputs: AllocationInputs
-}
-
-/** The inputs of an allocation decision. */
-export interface AllocationInputs {
-  readonly service: ParsedService
-  readonly pools: ReadonlyMap<string, Pool>
-  readonly hints: AllocationHints
-  /** The requests that the allocator sent to address pools while deciding on this Service, in order, with their responses. */
-  readonly exchanges: readonly PoolRequestRecord[]
-}
-
-/** An allocation request to an address pool and the pool's response, as recorded in the history. */
-export interface PoolRequestRecord {
-  readonly request: AllocationRequest
-  readonly response: PoolResponse
 }
 
 /** Notifies the history actor that this node's announcement of a Service has changed. */
@@ -76,7 +56,7 @@ export interface AnnouncementChanged {
   readonly before: Announcement | undefined
   readonly after: Announcement | undefined
   readonly verdict: ServiceVerdict
-  readonly inputs: ElectionInput
+  readonly nodeName: string
 }
 
 /** A request to the history actor for one page of entries. */
@@ -92,17 +72,15 @@ export interface ReadHistoryRequest {
 export interface HistoryQuery {
   /** Selects the history entries that mention any of these addresses, Services, nodes or peers. An empty list selects all. */
   readonly subjects: readonly string[]
-  /** If true, the result includes snapshots of Nodes, pools and Services ("facts") in addition to the events. */
-  readonly facts?: boolean
   /** Selects entries after this time, in Unix milliseconds. */
   readonly sinceMs?: number
   /** Selects entries after this cursor, the `next` of a previous page. */
   readonly after?: string
 }
 
-/** One page of the result of an `HistoryQuery`. */
+/** One page of the result of a `HistoryQuery`. */
 export interface HistoryPage {
-  /** JSON lines, oldest first. Each is an `HistoryEntry` or a `ClusterObjectSnapshot`. */
+  /** JSON lines, oldest first. Each is a `HistoryEntry`. */
   readonly lines: readonly string[]
   /** The cursor for the next query. */
   readonly next: string

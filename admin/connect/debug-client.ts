@@ -125,8 +125,6 @@ export async function fetchCapture(endpoint: DebugEndpoint, id: string, address:
 export interface HistoryFetchOptions {
   /** Selects the history entries that mention any of these addresses, Services, nodes or BGPPeers. An empty list selects all. */
   readonly subjects: readonly string[]
-  /** If true, also fetches the cluster objects on which the daemon based each allocation and announcement. */
-  readonly includesSnapshots?: boolean
   readonly sinceMs?: number
   /** Fetches only the entries after an earlier response. Pass the `next` token of that response. */
   readonly after?: string
@@ -138,11 +136,10 @@ export interface HistoryFetchOptions {
 /** Reads a daemon's history. */
 export async function fetchHistory(
   endpoint: DebugEndpoint,
-  { subjects, includesSnapshots = false, sinceMs, after, waitSeconds = 0, signal }: HistoryFetchOptions,
+  { subjects, sinceMs, after, waitSeconds = 0, signal }: HistoryFetchOptions,
 ): Promise<FetchedHistory & { readonly history: History }> {
   const query = new URLSearchParams()
   for (const name of subjects) query.append("subject", name)
-  if (includesSnapshots) query.set("facts", "true")
   if (sinceMs !== undefined) query.set("since", String(Math.max(0, Math.floor(sinceMs))))
   if (after !== undefined) query.set("after", after)
   if (waitSeconds > 0) query.set("wait", String(waitSeconds))

@@ -29,8 +29,7 @@ const debugPaths = {
   "readyz.txt": "/readyz",
   "actors.json": "/debug/actors",
   "status.json": "/debug/status",
-  // `facts=true` adds the inputs of each allocation and announcement decision, which `troupe history replay` needs.
-  "history.json": "/debug/history?facts=true",
+  "history.json": "/debug/history",
   "metrics.txt": "/metrics",
 } as const
 

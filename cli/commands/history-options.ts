@@ -2,9 +2,9 @@ import { parseCommandTarget } from "../../admin/connect/target.ts"
 import type { TroupeCommand } from "../command.ts"
 import { addDaemonOptions, outputOption, addServiceOptions, daemonSelectionHelp } from "../connect-options.ts"
 
-/** Adds `troupe history` and `troupe history replay`. */
+/** Adds `troupe history`. */
 export function addHistoryCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  const history = addServiceOptions(addDaemonOptions(program.command("history [target...]")))
+  addServiceOptions(addDaemonOptions(program.command("history [target...]")))
     .description("Show past address assignments, failovers and BGP session changes")
     .option("--since <duration>", "Only entries newer than a duration (90s, 15m, 7d) or a time (see --at)", "24h")
     .option(
@@ -28,18 +28,5 @@ Exit code: 0 every daemon responded; 1 a daemon did not.`)
           options,
         ),
       ),
-    )
-  addDaemonOptions(history.command("replay [files...]"))
-    .description("Recompute past address assignments and announcements, and show those whose result differs now")
-    .addOption(outputOption())
-    .notes(`
-The daemons record the inputs of each decision. This command recomputes from them which address a Service gets and which node
-announces it. It uses the recorded state of the pools.
-
-FILES come from --history-dir, or are the history.json files of troupe collect. Without files, queries the daemons.
-
-Exit code: 0 all decisions match; 2 some differ; 1 a daemon did not respond, or no decision was recorded.`)
-    .action(async (files: readonly string[], _: unknown, command: TroupeCommand) =>
-      exit(await (await import("./history-replay.ts")).runHistoryReplayCommand(files, command.optsWithGlobals())),
     )
 }

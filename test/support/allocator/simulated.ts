@@ -1,6 +1,5 @@
 import assert from "node:assert/strict"
 import type { ExecutionContext } from "ava"
-import { replayDecisions } from "../../../actors/history/replay.ts"
 import type { ParsedService } from "../../../config/objects.ts"
 import { simulate } from "../../../supervision/simulator/environment.ts"
 import { disk } from "../history/disk.ts"
@@ -13,7 +12,7 @@ import { createActorRef } from "../../../supervision/system.ts"
 
 /**
  * Starts a controller with retention and probes on virtual time. Services are in the namespace `ns`. After the test it
- * checks that no address was assigned twice and that the history replays.
+ * checks that no address was assigned twice.
  */
 export async function startSimulatedController(t: ExecutionContext, pools: PoolSpecs, durationMs = 3_600_000) {
   const simulator = simulate(1)
@@ -35,7 +34,6 @@ export async function startSimulatedController(t: ExecutionContext, pools: PoolS
   t.teardown(async () => {
     await settle(system.stop())
     assert.deepEqual(running.duplicates, [])
-    assert.deepEqual(replayDecisions(history.recorded()).differences, [])
   })
   await advance()
   return {

@@ -1,10 +1,9 @@
 import type { HistoryEntry } from "../../../actors/history/entry.ts"
-import type { ClusterObjectSnapshot } from "../../../actors/history/snapshots.ts"
 import type { HistoryFiles } from "../../../actors/history/history.ts"
 
-export interface Disk {
+interface Disk {
   readonly files: HistoryFiles
-  readonly recorded: () => readonly (HistoryEntry | ClusterObjectSnapshot)[]
+  readonly recorded: () => readonly HistoryEntry[]
 }
 
 /** In-memory history files that keep every line across restarts. */
@@ -18,6 +17,6 @@ export function disk(): Disk {
       flush: async () => undefined,
       lost: 0,
     },
-    recorded: () => lines.map((line) => JSON.parse(line) as HistoryEntry | ClusterObjectSnapshot),
+    recorded: () => lines.map((line) => JSON.parse(line) as HistoryEntry),
   }
 }

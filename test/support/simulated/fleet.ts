@@ -1,7 +1,6 @@
 import type { PacketSocketApi, PacketSocketHandlers } from "../../../common/host-network.ts"
 import { rankCandidates } from "../../../decisions/announcement/election.ts"
 import { distributeAddresses } from "../../../decisions/announcement/spread.ts"
-import type { HistoryFiles } from "../../../actors/history/history.ts"
 import type { ParsedNode } from "../../../config/objects.ts"
 import { buildArpRequestFrame } from "../../../protocols/arp/claim.ts"
 import { getIpFamily, type Ip } from "../../../protocols/ip.ts"
@@ -70,8 +69,7 @@ export class Fleet {
   /** Set during the test's own request, whose reply is not put on the wire. */
   #pendingRequest: { answered: boolean } | undefined
 
-  /** `history`: as in `cluster`. */
-  constructor(scenario: Scenario, history?: (host: string) => HistoryFiles) {
+  constructor(scenario: Scenario) {
     this.scenario = scenario
     const { seed, hosts, loss, addresses, plainHosts, policy } = scenario
     this.it = cluster(seed, {
@@ -80,7 +78,6 @@ export class Fleet {
       addresses,
       plainHosts,
       ...(policy && { policy }),
-      ...(history && { history }),
       ipv6: addresses.some((address) => getIpFamily(address) === "ipv6"),
       environmentOf: (host, environment) => this.#watched(host, environment),
     })

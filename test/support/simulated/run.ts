@@ -1,4 +1,3 @@
-import type { HistoryFiles } from "../../../actors/history/history.ts"
 import { Fleet } from "./fleet.ts"
 import { bounds, Invariants, type Observed, type Violation } from "./invariants.ts"
 import { settledMs, type Scenario, type TimedFault } from "./scenario.ts"
@@ -21,12 +20,9 @@ interface FaultStep {
   readonly part: "begin" | "end"
 }
 
-/**
- * Runs the scenario and checks the invariants continuously. Stops at the first violation. `history` returns each host's
- * history files.
- */
-export async function runScenario(scenario: Scenario, history?: (host: string) => HistoryFiles): Promise<Outcome> {
-  const fleet = new Fleet(scenario, history)
+/** Runs the scenario and checks the invariants continuously. Stops at the first violation. */
+export async function runScenario(scenario: Scenario): Promise<Outcome> {
+  const fleet = new Fleet(scenario)
   const invariants = new Invariants(fleet)
   const { sim } = fleet.it
   const everyMs = scenario.hosts > 12 ? 20 : 10

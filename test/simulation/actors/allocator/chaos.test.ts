@@ -1,5 +1,4 @@
 import test from "ava"
-import { replayDecisions } from "../../../../actors/history/replay.ts"
 import type { ActorTreeNode } from "../../../../supervision/introspection.ts"
 import { dualStack, service } from "../../../support/service.ts"
 import type { Random } from "../../../../supervision/environment.ts"
@@ -112,7 +111,7 @@ for (let seed = 1; seed <= SEEDS; seed++)
     async (t) => {
       const simulator = simulate(seed)
       const environment = simulator.environment("controller")
-      const { files: history, recorded } = disk()
+      const history = disk().files
       const retention = { durationMs: seed % 2 === 0 ? 0 : 3_600_000, store: new MemoryConfigMap() }
       const running = startController(pools, { environment, history, retention })
       const { api, addresses, system, duplicates, metrics } = running
@@ -135,9 +134,6 @@ for (let seed = 1; seed <= SEEDS; seed++)
       for (const [key, all] of statuses)
         for (const [i, now] of all.entries()) t.true(now.startsWith(all[i - 1] ?? ""), `${key}: ${all.join(" → ")}`)
       t.true(kills.size > 5)
-      const { same, differences, unknown } = replayDecisions(recorded())
-      t.deepEqual([differences, unknown], [[], 0], "decided again, it comes out differently")
-      t.true(same > 20, `${same} decisions`)
       await simulator.settle(system.stop(), { withinMs: 60_000 })
     },
   )

@@ -33,24 +33,6 @@ test("a full list drops the oldest entries but keeps ongoing announcements", (t)
   t.is(completeSinceMs, 21)
 })
 
-test("facts of deleted Services are dropped even without a final decision", (t) => {
-  const list = new HistoryBuffer(10, "a")
-  const fact = (atMs: number, service: string, endpoints: number) =>
-    list.add({ atMs, type: "fact", subject: `service ${service}`, value: { endpoints } })
-  fact(1, "default/web", 1)
-  list.add(announcementStart(1, "default/web", "192.0.2.1"))
-  for (let i = 2; i <= 1000; i++) {
-    fact(i, `default/job-${i}`, 1)
-    list.add(announcementStart(i, `default/job-${i}`, "192.0.2.2"))
-    // The last endpoint is deleted first, so the Service is no longer announced when it is deleted.
-    fact(i, `default/job-${i}`, 0)
-    list.add(ended(i, `default/job-${i}`, "192.0.2.2"))
-  }
-  const { lines } = list.read({ ...all, facts: true })
-  t.true(lines.length < 30, `${lines.length} lines`)
-  t.true(lines.some((line) => line.includes('"service default/web"')))
-})
-
 test("repeated entries are dropped after an actor restart, but recorded after a process restart", (t) => {
   const list = new HistoryBuffer(10, "a")
   t.truthy(list.add(announcementStart(1, "default/web", "192.0.2.1")))

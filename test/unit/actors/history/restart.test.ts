@@ -10,7 +10,6 @@ import { pollUntil } from "../../../../lab/wait.ts"
 import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { startActorSystem } from "../../../../supervision/system.ts"
-import { service } from "../../../support/announcer/objects.ts"
 
 const silent = { debug: () => undefined, info: () => undefined, warn: () => undefined, error: () => undefined }
 
@@ -105,22 +104,19 @@ test.serial("files are rotated, and the newest contains the active entries", asy
 test.serial("files stay small with many Services, and the newest contains their addresses", async (t) => {
   const folder = directory(t)
   const one = startProcess(t, `${folder}/controller.jsonl`)
-  const pools = new Map()
   const decide = (i: number, atMs: number) => {
     const [name, address] = [`web-${i}`, `10.0.${i >> 8}.${i & 255}`]
-    const facts = service({ key: `default/${name}`, name, labels: { team: "x".repeat(500) }, ingress: [] })
     const condition = { status: "True", reason: "Assigned", message: `assigned at ${atMs}` } as const
     one.system.send(historyRef, {
       kind: "addresses-decided",
       atMs,
-      service: facts.key,
+      service: `default/${name}`,
       before: [],
       decision: { state: "assigned", ingress: [address], condition },
-      inputs: { service: facts, pools, hints: {}, exchanges: [] },
       reasons: [],
     })
   }
-  for (let round = 1; round <= 4; round++) for (let i = 0; i < 600; i++) decide(i, round)
+  for (let round = 1; round <= 12; round++) for (let i = 0; i < 600; i++) decide(i, round)
   await one.end()
   const sizes = fs.readdirSync(folder).map((name) => fs.statSync(`${folder}/${name}`).size)
   t.is(sizes.length, 2)
