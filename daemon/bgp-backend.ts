@@ -1,5 +1,6 @@
 import { hostname } from "node:os"
 import path from "node:path"
+import type { SpeakerFlags } from "./flags/daemon.ts"
 import { frrActor } from "../actors/frr/frr.ts"
 import type { BgpCommand } from "../actors/session/messages.ts"
 import type { SpeakerConfig } from "../actors/speaker.ts"
@@ -8,7 +9,6 @@ import type { Actor, ThreadEntry } from "../supervision/actor.ts"
 import { systemClock } from "../kubernetes/client/connection/time.ts"
 import type { Log } from "../supervision/actor.ts"
 import { UserError } from "../common/user-error.ts"
-import type { FlagValues } from "./flags/parse.ts"
 import { type FrrSidecarClient, createFrrSidecarClient } from "./frr/files-host.ts"
 import { getFrrReloaderPaths } from "./frr/reloader-files.ts"
 import { queryFrr } from "./frr/vty.ts"
@@ -28,7 +28,7 @@ export type BgpBackend =
  * Selects the backend from `METALLB_BGP_TYPE` and the related flags.
  * @throws {UserError} with MetalLB's message if they are invalid.
  */
-export function selectBgpBackend(type = "native", flags: FlagValues, ownNamespace: string): BgpBackend {
+export function selectBgpBackend(type = "native", flags: SpeakerFlags, ownNamespace: string): BgpBackend {
   // The result is not needed here. The call validates the debounce flag, which must be valid with every BGP backend.
   readDebounceMs(flags)
   const frrNamespace = flags.text("frrk8s-namespace")
@@ -65,7 +65,7 @@ export const createFrrEntry = (frrBackend: FrrHost): ThreadEntry<BgpCommand> => 
 /** The default debounce time of FRR reloads. It batches a burst of configuration changes, as a reload takes a second or more. */
 const defaultDebounceMs = 100
 
-function readDebounceMs(flags: FlagValues): number {
+function readDebounceMs(flags: SpeakerFlags): number {
   const text = flags.text("bgp-debounce-timeout")
   if (text !== "" && !/^0*[1-9]\d{0,8}$/.test(text))
     throw new UserError("invalid BGP debounce timeout value, must be a positive integer value")
@@ -83,7 +83,7 @@ const frrLevels: Readonly<Record<LogLevel, string>> = {
 }
 
 /** Creates the client for the FRR sidecar. MetalLB's environment variables override the default paths of FRR's files. */
-export function connectFrrSidecar(flags: FlagValues, logLevel: LogLevel, log: Log): FrrSidecarClient {
+export function connectFrrSidecar(flags: SpeakerFlags, logLevel: LogLevel, log: Log): FrrSidecarClient {
   const { FRR_CONFIG_FILE, FRR_RELOADER_PID_FILE, FRR_LOGGING_LEVEL, FRR_VTY_DIRECTORY } = process.env
   const configuration = FRR_CONFIG_FILE || "/etc/frr_reloader/frr.conf"
   const files = getFrrReloaderPaths(path.dirname(configuration))

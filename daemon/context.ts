@@ -1,4 +1,5 @@
 import fs from "node:fs"
+import type { SharedFlags } from "./flags/daemon.ts"
 import pkg from "../package.json" with { type: "json" }
 import type { Log } from "../supervision/actor.ts"
 import { UserError } from "../common/user-error.ts"
@@ -14,8 +15,8 @@ import type { SpeakerConfig } from "../actors/speaker.ts"
 import type { Environment } from "../supervision/environment.ts"
 
 /** The parsed flags, the logger and the HTTP ports. The controller and the speaker both set these up first. */
-export interface DaemonContext {
-  readonly flags: FlagValues
+export interface DaemonContext<Flags = SharedFlags> {
+  readonly flags: Flags
   readonly log: Log
   readonly logLevel: LogLevel
   /** TLS settings of the metrics and webhook ports. */
@@ -36,11 +37,11 @@ export interface DaemonContext {
 }
 
 /** The role, description and flags of the controller or the speaker. They are available before its main code is loaded. */
-export interface DaemonDefinition {
+export interface DaemonDefinition<F extends Flag> {
   readonly role: "controller" | "speaker"
   /** The first line of the output of `--help`. */
   readonly description: string
-  readonly flags: readonly Flag[]
+  readonly flags: readonly F[]
   readonly healthHost: string
 }
 
@@ -51,17 +52,18 @@ const namespaceFile = "/var/run/secrets/kubernetes.io/serviceaccount/namespace"
  * `--help`.
  * @throws {UserError} if a flag is invalid.
  */
-export function initializeDaemon(
-  { role, description, flags: definitions, healthHost }: DaemonDefinition,
+export function initializeDaemon<F extends Flag>(
+  { role, description, flags: definitions, healthHost }: DaemonDefinition<F>,
   args: readonly string[],
-): DaemonContext | undefined {
+): DaemonContext<FlagValues<F> & SharedFlags> | undefined {
   if (args.some((arg) => /^--?(h|help)$/.test(arg))) {
     console.log(`${description}\n\nFlags (-x and --x are the same):\n${formatFlagHelp(definitions)}`)
     return undefined
   }
   const parsed = parseFlags(definitions, args, process.env)
   if (!parsed.ok) throw new UserError(`${role}: ${parsed.error}. Run troupe ${role} --help to list the flags.`)
-  const flags = parsed.value
+  // Each daemon's list includes the shared flags.
+  const flags = parsed.value as FlagValues<F> & SharedFlags
   const logLevel = flags.text("log-level")
   if (!isLogLevel(logLevel)) {
     throw new UserError(`failed to initialize logging: failed to parse log level: ${logLevel}`)
@@ -101,7 +103,7 @@ function openHealthPort(
   }
 }
 
-function readTlsSettings(flags: FlagValues, log: Log): TlsSettings {
+function readTlsSettings(flags: SharedFlags, log: Log): TlsSettings {
   const names = ["tls-cipher-suites", "tls-curve-preferences", "tls-min-version"] as const
   const settings = parseTlsSettings(flags.text(names[0]), flags.text(names[1]), flags.text(names[2]))
   if (!settings.ok) throw new UserError(`failed to parse TLS configuration: ${settings.error}`)

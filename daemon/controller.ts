@@ -1,3 +1,4 @@
+import type { ControllerFlags } from "./flags/daemon.ts"
 import type {
   AllocatorMessage,
   AllocatorMetrics,
@@ -51,7 +52,7 @@ const standByWithinMs = 20_000
  * Runs the controller until it stops, and returns the exit code.
  * @throws {UserError} if a flag or the kubeconfig is invalid.
  */
-export async function runController(context: DaemonContext): Promise<number> {
+export async function runController(context: DaemonContext<ControllerFlags>): Promise<number> {
   const { flags, log, namespace } = context
   const mode = readWebhookMode(flags)
   const deadNodes = readDeadNodeOptions(flags)

@@ -1,15 +1,15 @@
+import type { ControllerFlags } from "./flags/daemon.ts"
 import type { DeadNodesConfig } from "../actors/dead-nodes/dead-nodes.ts"
 import type { DeadNodesStatus } from "../actors/dead-nodes/messages.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import { UserError } from "../common/user-error.ts"
-import type { FlagValues } from "./flags/parse.ts"
 import { type MetricsExporter, toSingleSample } from "./metrics/exporter.ts"
 
 /**
  * Parses the `--dead-node-*` flags.
  * @throws {UserError} if one is invalid.
  */
-export function readDeadNodeOptions(flags: FlagValues): Pick<DeadNodesConfig, "shouldFence" | "limits"> {
+export function readDeadNodeOptions(flags: ControllerFlags): Pick<DeadNodesConfig, "shouldFence" | "limits"> {
   const mode = flags.text("dead-node-endpoints")
   if (mode !== "report" && mode !== "fence")
     throw new UserError(

@@ -1,3 +1,4 @@
+import type { ControllerFlags } from "./flags/daemon.ts"
 import type { ApiClient } from "../kubernetes/client/connection/api-client.ts"
 import { ensureMemberlistSecret } from "../kubernetes/client/writers/memberlist-secret.ts"
 import type { DaemonContext } from "./context.ts"
@@ -7,7 +8,7 @@ const retryMs = 10_000
 /** Creates the Secret named by `--ml-secret-name` if it is missing. Failures are logged and retried in the background. */
 export function ensureGossipKey(
   cluster: ApiClient,
-  { flags, namespace, log }: Pick<DaemonContext, "flags" | "namespace" | "log">,
+  { flags, namespace, log }: Pick<DaemonContext<ControllerFlags>, "flags" | "namespace" | "log">,
 ): { readonly stop: () => void } {
   const name = flags.text("ml-secret-name")
   const deployment = flags.text("deployment")

@@ -1,4 +1,5 @@
 import fs from "node:fs"
+import type { SpeakerFlags } from "./flags/daemon.ts"
 import type { Keyring } from "../cluster/messages.ts"
 import type { ApiClient } from "../kubernetes/client/connection/api-client.ts"
 import { secretCollection } from "../kubernetes/client/connection/collections.ts"
@@ -33,7 +34,7 @@ export interface GossipSecret {
  */
 export function loadGossipSecret(
   cluster: ApiClient,
-  { flags, namespace, log }: Pick<DaemonContext, "flags" | "namespace" | "log">,
+  { flags, namespace, log }: Pick<DaemonContext<SpeakerFlags>, "flags" | "namespace" | "log">,
 ): GossipSecret | undefined {
   const directory = flags.text("ml-secret-key-path")
   if (directory === "") return undefined

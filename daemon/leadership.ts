@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto"
 import os from "node:os"
+import type { ControllerFlags } from "./flags/daemon.ts"
 import type { ClusterApi } from "../config/cluster-api.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import type { ApiClient } from "../kubernetes/client/connection/api-client.ts"
@@ -44,7 +45,7 @@ interface LeadershipHandlers {
  */
 export function createLeadership(
   cluster: ApiClient,
-  { flags, namespace, log }: Pick<DaemonContext, "flags" | "namespace" | "log">,
+  { flags, namespace, log }: Pick<DaemonContext<ControllerFlags>, "flags" | "namespace" | "log">,
 ): Leadership {
   const isElectionEnabled = flags.boolean("leader-elect")
   const leaseDurationMs = parseLeaseDurationMs(flags.text("leader-elect-lease-duration"))

@@ -1,5 +1,5 @@
+import type { SharedFlags } from "./flags/daemon.ts"
 import type { Log } from "../supervision/actor.ts"
-import type { FlagValues } from "./flags/parse.ts"
 
 /** The cause of a shutdown. */
 export interface ShutdownCause {
@@ -12,7 +12,7 @@ export interface ShutdownCause {
 const shutdownTimeoutMs = 15_000
 
 /** Resolves on the first termination signal. Further signals are ignored for 15 s, to protect the graceful shutdown. */
-export function waitForSignal(log: Log, flags: Pick<FlagValues, "boolean">): Promise<ShutdownCause> {
+export function waitForSignal(log: Log, flags: Pick<SharedFlags, "boolean">): Promise<ShutdownCause> {
   return new Promise((resolve) => {
     let firstMs: number | undefined
     for (const signal of ["SIGINT", "SIGQUIT", "SIGTERM"] as const) {

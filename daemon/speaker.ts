@@ -1,3 +1,4 @@
+import type { SpeakerFlags } from "./flags/daemon.ts"
 import { minPacketsPerSecond } from "../actors/layer2/node-resources.ts"
 import { compileInterfacePattern, type InterfacePattern } from "../actors/layer2/selection.ts"
 import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
@@ -19,7 +20,6 @@ import { createActorRef, startActorSystem } from "../supervision/system.ts"
 import type { FrrHost } from "../config/frr-host.ts"
 import { systemClock } from "../kubernetes/client/connection/time.ts"
 import { UserError } from "../common/user-error.ts"
-import type { FlagValues } from "./flags/parse.ts"
 import type { ProbeThreadConfig } from "./threads/probe.ts"
 import type { BfdThreadConfig } from "./threads/bfd.ts"
 import type { BgpThreadConfig } from "./threads/bgp.ts"
@@ -68,7 +68,7 @@ const stepDowns = { layer2: createStepDownCounter(), bfd: createStepDownCounter(
  * Runs the speaker until it stops, and returns the exit code.
  * @throws {UserError} if a flag or the kubeconfig is invalid.
  */
-export async function runSpeaker(context: DaemonContext): Promise<number> {
+export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<number> {
   const { flags, log, namespace } = context
   const nodeName = flags.text("node-name")
   if (nodeName === "") throw new UserError("must specify --node-name or METALLB_NODE_NAME")
@@ -256,7 +256,7 @@ const kubeletPort = 10_250
  * Returns the TCP ports to probe to check that another node is alive.
  * A closed port works too, because a TCP reset is an answer.
  */
-const getProbePorts = (flags: FlagValues, gossipPort = 7946) => ({
+const getProbePorts = (flags: SpeakerFlags, gossipPort = 7946) => ({
   /** The TCP port that this speaker probes periodically to check that another node is up. */
   routine: flags.number("health-probe-port") || 17_472,
   /** Extra TCP ports to try when a node does not answer. */
@@ -299,7 +299,7 @@ function configureBgpThreads(
 }
 
 function configureThreads(
-  flags: FlagValues,
+  flags: SpeakerFlags,
   logLevel: LogLevel,
 ): Omit<SpeakerConfig["threads"], "gossip" | "bgp" | "bfd"> {
   const excludeInterfaces = readExcludedInterfaces()
@@ -327,7 +327,11 @@ function configureThreads(
 }
 
 /** Reads and validates a flag that holds a regular expression for interface names. An empty value matches no interface. */
-function readInterfacePattern(flags: FlagValues, flag: string, field: InterfacePattern): string {
+function readInterfacePattern(
+  flags: SpeakerFlags,
+  flag: "layer2-promiscuous" | "layer2-allmulti",
+  field: InterfacePattern,
+): string {
   const pattern = flags.text(flag)
   const compiled = compileInterfacePattern(field, pattern)
   if (!compiled.ok) throw new UserError(`${flag}: ${compiled.error.message}`)
@@ -335,7 +339,7 @@ function readInterfacePattern(flags: FlagValues, flag: string, field: InterfaceP
 }
 
 /** Builds the gossip thread's configuration from the flags. Returns undefined if gossip is disabled. */
-function configureGossip(flags: FlagValues, nodeName: string, logLevel: LogLevel): GossipThreadConfig | undefined {
+function configureGossip(flags: SpeakerFlags, nodeName: string, logLevel: LogLevel): GossipThreadConfig | undefined {
   const bindAddress = flags.text("ml-bindaddr")
   if (bindAddress === "" || flags.text("ml-labels") === "") return undefined
   const port = flags.text("ml-bindport")

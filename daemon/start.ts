@@ -3,14 +3,15 @@ import { exitCode } from "../common/exit-code.ts"
 import { printError } from "../common/output.ts"
 import { type DaemonContext, initializeDaemon, type DaemonDefinition } from "./context.ts"
 import { logFatalError } from "./fatal.ts"
+import type { Flag, FlagValues } from "./flags/parse.ts"
 
-export interface DaemonProgram extends DaemonDefinition {
+export interface DaemonProgram<F extends Flag> extends DaemonDefinition<F> {
   /** Runs until shutdown, and returns the exit code. */
-  readonly run: (context: DaemonContext) => Promise<number>
+  readonly run: (context: DaemonContext<FlagValues<F>>) => Promise<number>
 }
 
 /** Runs the controller or the speaker, and then exits the process. The health port opens before most code is loaded. */
-export async function startDaemon(program: DaemonProgram, args: readonly string[]): Promise<never> {
+export async function startDaemon<F extends Flag>(program: DaemonProgram<F>, args: readonly string[]): Promise<never> {
   try {
     // Exit without waiting for open handles to close, because the Pod's termination grace period is short.
     process.exit(await logFatalError(runDaemon(program, args)))
@@ -21,7 +22,10 @@ export async function startDaemon(program: DaemonProgram, args: readonly string[
   }
 }
 
-async function runDaemon({ run, ...daemon }: DaemonProgram, args: readonly string[]): Promise<number> {
+async function runDaemon<F extends Flag>(
+  { run, ...daemon }: DaemonProgram<F>,
+  args: readonly string[],
+): Promise<number> {
   const context = initializeDaemon(daemon, args)
   if (context === undefined) return exitCode.ok
   const { ports, log, flags } = context

@@ -1,11 +1,11 @@
 import { setTimeout } from "node:timers/promises"
+import type { ControllerFlags } from "./flags/daemon.ts"
 import type { KeyPair } from "../kubernetes/certificates/certificates.ts"
 import { rotateCertificates } from "../kubernetes/certificates/rotation.ts"
 import type { ApiClient } from "../kubernetes/client/connection/api-client.ts"
 import { createWebhookHandler } from "../kubernetes/webhooks/handler.ts"
 import type { Log } from "../supervision/actor.ts"
 import { UserError } from "../common/user-error.ts"
-import type { FlagValues } from "./flags/parse.ts"
 import type { DaemonContext } from "./context.ts"
 import { watchCertificateFiles } from "./http/certificate-files.ts"
 import type { MetricsExporter } from "./metrics/exporter.ts"
@@ -21,7 +21,7 @@ export type WebhookMode = "enabled" | "disabled" | "onlywebhook"
  * Parses `--webhook-mode`.
  * @throws {UserError} if it is invalid.
  */
-export function readWebhookMode(flags: FlagValues): WebhookMode {
+export function readWebhookMode(flags: ControllerFlags): WebhookMode {
   const mode = flags.text("webhook-mode")
   if (mode !== "enabled" && mode !== "disabled" && mode !== "onlywebhook") {
     throw new UserError(`invalid webhookmode value ${JSON.stringify(mode)}: must be enabled, disabled or onlywebhook`)
@@ -56,7 +56,7 @@ const bodyBudgetBytes = 2 * bodyLimitBytes
 export function startWebhooks(
   mode: WebhookMode,
   cluster: ApiClient,
-  context: Pick<DaemonContext, "flags" | "namespace" | "tls" | "ports" | "log">,
+  context: Pick<DaemonContext<ControllerFlags>, "flags" | "namespace" | "tls" | "ports" | "log">,
 ): WebhookServer | undefined {
   const { flags, namespace, log } = context
   if (mode === "disabled") {
@@ -101,7 +101,7 @@ export function startWebhooks(
 
 function startRotation(
   cluster: ApiClient,
-  flags: FlagValues,
+  flags: ControllerFlags,
   namespace: string,
   use: (pair: KeyPair) => void,
   log: Log,
@@ -119,7 +119,7 @@ function startRotation(
 
 /** Returns a function that sets the webhook server's certificate. The first call also opens the webhook port. */
 function createWebhookPort(
-  { flags, tls: settings, ports, log }: Pick<DaemonContext, "flags" | "tls" | "ports" | "log">,
+  { flags, tls: settings, ports, log }: Pick<DaemonContext<ControllerFlags>, "flags" | "tls" | "ports" | "log">,
   { handler, refuse }: InstrumentedWebhooks,
 ): (pair: KeyPair) => void {
   const bodies = { limitBytes: bodyLimitBytes, budgetBytes: bodyBudgetBytes, refuse }

@@ -1,7 +1,7 @@
-import { defineFlags, type FlagDefinition } from "./parse.ts"
+import { defineFlags, type FlagValues } from "./parse.ts"
 
 /** MetalLB's flags, with the same names and defaults, so that its manifests can start Troupe's daemons. */
-const shared: readonly FlagDefinition[] = [
+const shared = defineFlags([
   {
     name: "kubeconfig",
     help: "Path of a kubeconfig file. If empty, $KUBECONFIG is used, or else the Pod's service account.",
@@ -63,11 +63,9 @@ const shared: readonly FlagDefinition[] = [
     name: "tls-curve-preferences",
     help: "TLS key exchange groups as comma-separated IANA numbers, such as 29,23 for X25519 and P-256.",
   },
-]
+])
 
-/** The flags of `troupe controller`. */
-export const controllerFlags = defineFlags([
-  ...shared,
+const controllerOnly = defineFlags([
   {
     name: "ml-secret-name",
     env: "METALLB_ML_SECRET_NAME",
@@ -141,9 +139,7 @@ export const controllerFlags = defineFlags([
   },
 ])
 
-/** The flags of `troupe speaker`. */
-export const speakerFlags = defineFlags([
-  ...shared,
+const speakerOnly = defineFlags([
   { name: "node-name", env: "METALLB_NODE_NAME", help: "Name of this node. Required." },
   {
     name: "host",
@@ -252,3 +248,10 @@ export const speakerFlags = defineFlags([
     help: "Pass BGP password Secrets to frr-k8s by reference, without reading them. The Secrets must be in the namespace of frr-k8s.",
   },
 ])
+
+export const controllerFlags = [...shared, ...controllerOnly] as const
+export const speakerFlags = [...shared, ...speakerOnly] as const
+
+export type SharedFlags = FlagValues<(typeof shared)[number]>
+export type ControllerFlags = FlagValues<(typeof controllerFlags)[number]>
+export type SpeakerFlags = FlagValues<(typeof speakerFlags)[number]>

@@ -13,35 +13,40 @@ export interface Flag {
   readonly help: string
 }
 
-/** A flag whose type is inferred from its default value. A flag without a default is a string flag that defaults to "". */
-export type FlagDefinition = Omit<Flag, "kind" | "default"> & {
-  readonly default?: string | number | boolean
-}
+/** A flag whose kind follows from its default. A flag without a default is text, and defaults to "". */
+type FlagDefinition = Omit<Flag, "kind" | "default"> & { readonly default?: string | number | boolean }
 
-/** Completes the flag definitions: infers each flag's type from its default value, and converts the default to a string. */
-export const defineFlags = (definitions: readonly FlagDefinition[]): readonly Flag[] =>
-  definitions.map(({ default: value = "", ...flag }) => ({
-    ...flag,
-    kind: typeof value === "number" ? "number" : typeof value === "boolean" ? "boolean" : "text",
-    default: String(value),
-  }))
+type Defined<D extends FlagDefinition> = D extends unknown
+  ? Flag & { readonly name: D["name"]; readonly kind: KindOf<D> }
+  : never
+type KindOf<D> = D extends { default: number } ? "number" : D extends { default: boolean } ? "boolean" : "text"
 
-/** The parsed command-line flags. Each getter throws if no flag with the given name exists. */
-export interface FlagValues {
-  readonly text: (name: string) => string
-  readonly number: (name: string) => number
-  readonly boolean: (name: string) => boolean
+/** Completes the definitions. The result's type keeps each name and kind, so that a misspelled name does not compile. */
+export const defineFlags = <const D extends FlagDefinition>(definitions: readonly D[]) =>
+  definitions.map(
+    ({ default: value = "", ...flag }: FlagDefinition): Flag => ({
+      ...flag,
+      kind: typeof value === "number" ? "number" : typeof value === "boolean" ? "boolean" : "text",
+      default: String(value),
+    }),
+  ) as readonly Flag[] as readonly Defined<D>[]
+
+/** The parsed values of the flags `F`. */
+export interface FlagValues<F extends Flag> {
+  readonly text: (name: (F & { kind: "text" })["name"]) => string
+  readonly number: (name: (F & { kind: "number" })["name"]) => number
+  readonly boolean: (name: (F & { kind: "boolean" })["name"]) => boolean
 }
 
 /**
  * Parses Go's flag syntax: `-x` equals `--x`, and a value follows `=` or is the next argument. A boolean takes a value only after
  * `=`. The error names the flag.
  */
-export function parseFlags(
-  flags: readonly Flag[],
+export function parseFlags<F extends Flag>(
+  flags: readonly F[],
   args: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
-): Result<FlagValues, string> {
+): Result<FlagValues<F>, string> {
   const byName = new Map(flags.flatMap((flag) => [flag.name, flag.alias ?? flag.name].map((name) => [name, flag])))
   const provided = new Map<string, string>()
   for (let i = 0; i < args.length; i++) {

@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs"
+import type { SpeakerFlags } from "../flags/daemon.ts"
 import type { SplitBrainAction } from "../../actors/announcer/yield-to-witness.ts"
 import type { WitnessStore } from "../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
-import type { FlagValues } from "../flags/parse.ts"
 import { parseRedisUrl } from "./address.ts"
 
 /** The values of `--witness-split`, which selects what a speaker does when two nodes announce the same address. */
@@ -17,7 +17,7 @@ const redisPasswordEnvVariable = "TROUPE_WITNESS_PASSWORD"
  * @throws {UserError} if a flag is invalid.
  */
 export function openWitness(
-  flags: Pick<FlagValues, "text">,
+  flags: Pick<SpeakerFlags, "text">,
   env: Readonly<Record<string, string | undefined>>,
 ): { readonly store: WitnessStore; readonly onSplit: SplitBrainAction } | undefined {
   const text = flags.text("witness")
@@ -73,7 +73,10 @@ function openLazily(displayUrl: string, open: () => Promise<WitnessStore>): Witn
 }
 
 /** Reads the file that a flag names. Returns undefined if the flag is empty. */
-function readFlagFile(flags: Pick<FlagValues, "text">, flag: string): string | undefined {
+function readFlagFile(
+  flags: Pick<SpeakerFlags, "text">,
+  flag: "witness-password-file" | "witness-ca-file",
+): string | undefined {
   const file = flags.text(flag)
   if (file === "") return undefined
   try {

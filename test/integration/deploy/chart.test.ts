@@ -5,7 +5,7 @@ import { parse } from "yaml"
 import { metallbComponents, findDaemonContainer } from "../../../cli/migrate/installed.ts"
 import { getEffectiveValue, predictSettings, readSettings } from "../../../cli/migrate/settings.ts"
 import { speakerFlags, controllerFlags } from "../../../daemon/flags/daemon.ts"
-import { parseFlags } from "../../../daemon/flags/parse.ts"
+import { type Flag, parseFlags } from "../../../daemon/flags/parse.ts"
 import { asArray, getObjectAt, asString, asStringArray } from "../../../kubernetes/client/connection/json.ts"
 import { helmProgram } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
@@ -204,7 +204,7 @@ for (const [title, values] of all) {
     for (const object of await render({ values })) {
       for (const { name, args, env } of containersOf(object)) {
         const set = asArray(env).map((one) => [asString(getObjectAt(one)["name"]), asString(getObjectAt(one)["value"])])
-        const flags = name === "speaker" ? speakerFlags : controllerFlags
+        const flags: readonly Flag[] = name === "speaker" ? speakerFlags : controllerFlags
         const parsed = parseFlags(flags, asStringArray(args), Object.fromEntries(set) as Record<string, string>)
         t.true(parsed.ok, parsed.ok ? "" : parsed.error)
         const known = flags.map((flag) => flag.env)

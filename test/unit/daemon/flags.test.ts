@@ -61,3 +61,14 @@ test("the help names every flag, its default and its environment variable, in 80
     t.regex(help, /--port number\n\s+HTTPS port of \/metrics\. 0 disables it\. \(default 9120\)/)
   }
 })
+
+test("only a daemon's own flags compile, each with its kind", (t) => {
+  const parsed = parse([])
+  if (!parsed.ok) return t.fail(parsed.error)
+  // @ts-expect-error The name is misspelled.
+  t.throws(() => parsed.value.number("prot"))
+  // @ts-expect-error The flag is the controller's.
+  t.throws(() => parsed.value.number("webhook-port"))
+  // @ts-expect-error The flag is a number.
+  t.is(parsed.value.text("port"), "9120")
+})
