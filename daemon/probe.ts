@@ -29,13 +29,14 @@ const probeNames = Object.keys({
 } satisfies Record<ProbeName, 0>) as readonly ProbeName[]
 const isProbeName = (name: string): name is ProbeName => probeNames.some((known) => known === name)
 
-type Outcome = "answered" | "late" | "malformed" | "too-many" | "unknown-service"
+const outcomes = ["answered", "late", "malformed", "too-many", "unknown-service"] as const
+type Outcome = (typeof outcomes)[number]
 
 /** Serves `POST /debug/probe?service=NAMESPACE/NAME&probes=PROBE,PROBE`. All clients share one rate limit. */
 export class ProbeEndpoint {
   readonly #runProbes: RunProbes
   readonly #nowMs: () => number
-  readonly #counts = new Map<Outcome, number>()
+  readonly #counts = new Map(outcomes.map((outcome) => [outcome, 0]))
   readonly #admitted = new RateWindow()
 
   constructor(runProbes: RunProbes, nowMs: () => number = () => performance.now()) {

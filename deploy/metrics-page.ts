@@ -68,7 +68,7 @@ Metrics of an optional feature can be absent while it is off.
 
 ## Controller
 
-Only the leader exports the metrics of pools, addresses and Services.
+Only the leader exports the metrics of the configuration, pools, addresses and Services.
 
 ${formatTable(collectRows(exportController))}
 

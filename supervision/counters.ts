@@ -27,16 +27,19 @@ export function addCounters(a: ThreadCounters, b: ThreadCounters): ThreadCounter
   }
 }
 
-/** The reason that a message was not delivered. */
-export type DeadLetterReason =
-  | "no-such-actor"
+export const deadLetterReasons = [
+  "no-such-actor",
   /** The recipient has exited or restarted since the reference to it was created. */
-  | "stale"
-  | "stopped"
-  | "mailbox-full"
+  "stale",
+  "stopped",
+  "mailbox-full",
   /** Too many messages to the recipient's thread are still unacknowledged. */
-  | "thread-busy"
+  "thread-busy",
   /** The message contains a value that cannot cross threads, such as a function. */
-  | "not-cloneable"
+  "not-cloneable",
   /** A reply arrived after the request for it (`ask`) had timed out. */
-  | "late-reply"
+  "late-reply",
+] as const
+
+/** The reason that a message was not delivered. */
+export type DeadLetterReason = (typeof deadLetterReasons)[number]

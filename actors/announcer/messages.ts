@@ -173,6 +173,10 @@ export interface SpeakerMetrics extends PeersStatus {
     readonly protocol: AnnouncementProtocol
     readonly ip: string
   }[]
+  /** The addresses that no node announces, as far as this speaker can tell. Absent without a valid configuration. */
+  readonly unannounced?: readonly { readonly service: ServiceKey; readonly ip: string }[]
+  /** The other speakers that are down, and a few that are up. */
+  readonly members?: readonly { readonly name: string; readonly isUp: boolean }[]
   /** The reason why this node may not announce. Absent if it is eligible. */
   readonly ineligibleReason?: IneligibleReason
   /** The number of layer 2 address hand-overs that the new announcing node confirmed, and the number that timed out. */

@@ -24,6 +24,7 @@ import type {
   WitnessStatus,
 } from "./messages.ts"
 import { collectAnnouncements } from "./cache.ts"
+import { listUnannounced, sampleMembers } from "./outages.ts"
 import type { AnnouncerState } from "./state.ts"
 
 /** Builds the speaker's status, with one page of the Services that `query` selects. */
@@ -177,6 +178,8 @@ export function collectSpeakerMetrics(state: AnnouncerState, bgp: PeersStatus): 
   return omitUndefined({
     node: config.nodeName,
     announced,
+    unannounced: state.view && listUnannounced(cache, state.view),
+    members: sampleMembers(state.members, config.nodeName),
     ineligibleReason: findOwnIneligibleReason(state),
     handovers: { ...drain.handoverCounts },
     layer2: omitUndefined({ requestsReceived, responsesSent, gratuitousSent, dropped, liveness }),

@@ -60,6 +60,16 @@ type HttpRejectionReason =
   | "body-late"
   | RequestQueueRejection
 
+const rejectionReasons: readonly HttpRejectionReason[] = [
+  "connections",
+  "connections-of-source",
+  "headers",
+  "bodies",
+  "body-late",
+  "pipelining",
+  "requests",
+]
+
 /** Builds a plain-text response with a trailing newline. */
 export const textResponse = (body: string, status = 200): HandlerResponse => ({ status, body: `${body}\n` })
 /** Builds a JSON response. */
@@ -101,7 +111,7 @@ export async function serveHttp(
   listenAddress: HttpListenAddress,
   handlers: readonly HttpHandler[],
 ): Promise<Result<HttpServer, string>> {
-  const refused = new Map<HttpRejectionReason, number>()
+  const refused = new Map(rejectionReasons.map((reason) => [reason, 0]))
   const refuse = (reason: HttpRejectionReason) => void refused.set(reason, (refused.get(reason) ?? 0) + 1)
   const connections = new ConnectionLimiter(connectionLimits, refuse)
   const rules = "bodies" in listenAddress ? listenAddress.bodies : undefined

@@ -20,15 +20,14 @@ export const listControllerQueues = (metrics: LeaderMetrics): readonly WorkQueue
   { name: "ipaddresspool", counts: metrics.allocator.configuring, workers: 1, isUnqueued: true },
 ]
 
-/** Exports `metallb_k8s_client_*`. All are zero in a standby or webhook-only controller. */
+/** Exports `metallb_k8s_client_*`. A standby or webhook-only controller loads no configuration, and reports none. */
 export function exportControllerClient(exporter: MetricsExporter, active: LeaderMetrics | undefined): void {
   // As in MetalLB, a failed status write increments both the update counter and the error counter.
   const failedWrites = active?.writer.writing.results.error ?? 0
   exportClientMetrics(exporter, {
     updates: (active?.allocator.updates ?? 0) + failedWrites,
     updateErrors: (active?.allocator.updateErrors ?? 0) + failedWrites,
-    isLoaded: active?.allocator.configuration.loaded ?? false,
-    isStale: active?.allocator.configuration.stale ?? false,
+    configuration: active?.allocator.configuration,
   })
 }
 

@@ -16,6 +16,14 @@ export type MetricSamples = Iterable<readonly [labels: readonly string[], value:
 /** Returns the sample of a metric without labels. A boolean becomes 1 or 0. */
 export const toSingleSample = (value: number | boolean): MetricSamples => [[[], Number(value)]]
 
-/** Returns one sample per entry of `counts`, for a metric with one label. The entry's key becomes the label value. */
-export const toSamplesByKey = <Key extends string>(counts: Readonly<Partial<Record<Key, number>>>): MetricSamples =>
-  Object.entries<number | undefined>(counts).map(([key, count = 0]) => [[key], count])
+/**
+ * Returns one sample per entry of `counts`, for a metric with one label. Each of `keys` has a sample even without an entry,
+ * because Prometheus sees no increase in a series that begins at 1.
+ */
+export const toSamplesByKey = <Key extends string>(
+  counts: Readonly<Partial<Record<Key, number>>>,
+  keys: readonly NoInfer<Key>[] = [],
+): MetricSamples =>
+  Object.entries<number | undefined>({ ...Object.fromEntries(keys.map((key) => [key, 0])), ...counts }).map(
+    ([key, count = 0]) => [[key], count],
+  )

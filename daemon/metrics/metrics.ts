@@ -1,5 +1,6 @@
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import type { EventCounts } from "../../kubernetes/client/writers/events.ts"
+import { deadLetterReasons } from "../../supervision/counters.ts"
 import type { ActorSystem } from "../../supervision/system.ts"
 import { type MetricsExporter, toSingleSample, toSamplesByKey } from "./exporter.ts"
 import { exportRequestMetrics } from "./request.ts"
@@ -25,8 +26,7 @@ export function exportClientMetrics(
   client: {
     readonly updates: number
     readonly updateErrors: number
-    readonly isLoaded: boolean
-    readonly isStale: boolean
+    readonly configuration: { readonly loaded: boolean; readonly stale: boolean } | undefined
   },
 ): void {
   exporter.counter(
@@ -41,17 +41,18 @@ export function exportClientMetrics(
     [],
     toSingleSample(client.updateErrors),
   )
+  if (client.configuration === undefined) return
   exporter.gauge(
     "metallb_k8s_client_config_loaded_bool",
     "1 if the MetalLB configuration was successfully loaded at least once",
     [],
-    toSingleSample(client.isLoaded),
+    toSingleSample(client.configuration.loaded),
   )
   exporter.gauge(
     "metallb_k8s_client_config_stale_bool",
     "1 if running on a stale configuration, because the latest config failed to load",
     [],
-    toSingleSample(client.isStale),
+    toSingleSample(client.configuration.stale),
   )
 }
 
@@ -84,7 +85,7 @@ export function exportCommonMetrics(
     "troupe_dead_letters_total",
     "Messages between actors that could not be delivered, by reason",
     ["reason"],
-    toSamplesByKey(system.deadLetters()),
+    toSamplesByKey(system.deadLetters(), deadLetterReasons),
   )
   exportRequestMetrics(exporter, new URL(cluster.server).host, cluster.counters())
 }

@@ -1,5 +1,7 @@
 import type { ElectionPoliciesStatus, SpeakerMetrics } from "../../actors/announcer/messages.ts"
 import type { LivenessReport } from "../../actors/layer2/messages.ts"
+import type { BfdDropReason } from "../../actors/bfd/demultiplex.ts"
+import { failureCauses } from "../../protocols/heartbeat/message.ts"
 import { exportBfdMetrics } from "./bfd.ts"
 import { exportBgpMetrics } from "./bgp.ts"
 import { apiGroup } from "../../common/api-group.ts"
@@ -10,10 +12,46 @@ import { exportWitnessMetrics } from "./witness.ts"
 import type { WorkQueueMetrics } from "./work.ts"
 
 const drainCauses = ["drain-command", "drain-taint", "out-of-service", "leaving"] as const
+const frameDropReasons = [
+  "malformed",
+  "own-frame",
+  "group-sender",
+  "no-source-ll",
+  "packet-limit",
+  "malformed-claim",
+  "group-claim",
+  "malformed-heartbeat",
+  "unauthenticated-heartbeat",
+]
+const bfdDropReasons: readonly BfdDropReason[] = [
+  "truncated",
+  "bad-version",
+  "bad-length",
+  "zero-multiplier",
+  "multipoint",
+  "zero-discriminator",
+  "unknown-session",
+  "authenticated",
+  "ttl",
+  "no-session",
+]
 
 /** Exports the speaker's metrics. Metrics that also exist in MetalLB have the same names and labels. */
 export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: SpeakerMetrics): void {
-  const { node, announced, layer2, sessions } = metrics
+  const { node, announced, layer2, sessions, members = [], unannounced = [] } = metrics
+  exporter.gauge("troupe_speaker_info", "Always 1. Names the node of this speaker", ["node"], [[[node], 1]])
+  exporter.gauge(
+    "troupe_member_up",
+    "0 for each node whose speaker has a Pod but does not answer in gossip. 1 for up to three other speakers that answer",
+    ["member"],
+    members.map(({ name, isUp }) => [[name], Number(isUp)]),
+  )
+  exporter.gauge(
+    "troupe_unannounced_address",
+    "1 for each Service address that no node qualifies to announce, according to this speaker",
+    ["service", "ip"],
+    unannounced.map(({ service, ip }) => [[service, ip], 1]),
+  )
   exporter.gauge(
     "metallb_speaker_announced",
     "Services being announced from this node. The metric shows the desired state, not whether the Services are reachable",
@@ -42,7 +80,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
     "troupe_layer2_frames_dropped_total",
     "Invalid ARP and NDP frames that were dropped, by reason",
     ["reason"],
-    toSamplesByKey(layer2.dropped ?? {}),
+    toSamplesByKey(layer2.dropped ?? {}, frameDropReasons),
   )
   exporter.gauge(
     "troupe_draining",
@@ -67,13 +105,12 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
     "troupe_bfd_packets_dropped_total",
     "Dropped BFD packets, by reason",
     ["reason"],
-    toSamplesByKey(metrics.bfdDropped ?? {}),
+    toSamplesByKey(metrics.bfdDropped ?? {}, metrics.bfd.length === 0 ? [] : bfdDropReasons),
   )
   exportClientMetrics(exporter, {
     updates: metrics.updates,
     updateErrors: metrics.updateErrors,
-    isLoaded: metrics.isConfigurationLoaded,
-    isStale: metrics.isConfigurationStale,
+    configuration: { loaded: metrics.isConfigurationLoaded, stale: metrics.isConfigurationStale },
   })
 }
 
@@ -111,7 +148,7 @@ function exportLivenessMetrics(exporter: MetricsExporter, { counts, taken, yield
     "troupe_layer2_takeovers_total",
     "Fast failovers in which this node took over a layer 2 address from a failed node. The reason label tells how the other node failed",
     ["reason"],
-    toSamplesByKey(counts.takeovers),
+    toSamplesByKey(counts.takeovers, failureCauses),
   )
   const counters = [
     [

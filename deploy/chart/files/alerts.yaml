@@ -1,11 +1,20 @@
 # Alerts of Troupe, as a rule file for Prometheus. The chart puts the same rules into a PrometheusRule.
 # docs/alerts.md has a section for each alert: what it means, the first command to run, the usual causes.
 # The chart writes the label of the cluster into each `by (…)` and `on (…)`, so every aggregation here has one, if only `by ()`.
+# Texts name a Pod by the label `node`, which the scrape job adds (docs/monitoring.md).
 groups:
   - name: troupe
     rules:
+      # The speakers' own verdict needs no controller. The comparison with the controller's list finds more, but it holds only
+      # while every speaker is scraped.
       - alert: TroupeAddressNotAnnounced
-        expr: troupe_assigned_address unless on (ip) metallb_speaker_announced
+        expr: >-
+          group by (service, ip) (
+            troupe_unannounced_address
+            or troupe_assigned_address and on () troupe_speaker_info unless on () (
+              label_replace(troupe_member_up, "node", "$1", "member", "(.*)") unless on (node) troupe_speaker_info
+            )
+          ) unless on (ip) metallb_speaker_announced
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -13,8 +22,61 @@ groups:
           description: >-
             Service {{ $labels.service }} has the address {{ $labels.ip }}, and no node announces the address: clients cannot
             reach the Service. `troupe explain service {{ $labels.service }}` shows the reason for each node.
+      - alert: TroupeNoSpeakers
+        expr: group by () (troupe_assigned_address) unless on () troupe_speaker_info
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: No speaker reports to Prometheus
+          description: >-
+            Services have addresses, and either no speaker runs or Prometheus scrapes none. Without speakers, clients cannot
+            reach any Service. `troupe status` shows whether they run.
+      - alert: TroupeSpeakerDown
+        expr: >-
+          group by (node) (label_replace(troupe_member_up == 0, "node", "$1", "member", "(.*)"))
+          unless on (node) troupe_speaker_info
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The speaker on {{ $labels.node }} is down
+          description: >-
+            The other speakers do not hear from {{ $labels.node }}, and Prometheus gets no metrics from it. Other nodes announce
+            its addresses where they can. `kubectl -n metallb-system get pods -o wide` shows the state of its Pod.
+      - alert: TroupeSpeakerCutOff
+        expr: >-
+          count by () (
+            group by (node) (label_replace(troupe_member_up == 0, "node", "$1", "member", "(.*)"))
+            and on (node) troupe_speaker_info
+          )
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} speakers run, but others do not hear them"
+          description: >-
+            Port 7946 may be blocked between some nodes, or the speakers have different gossip keys or no valid configuration.
+            `troupe status` shows which members each speaker sees.
+      - alert: TroupeSpeakerNotScraped
+        expr: >-
+          min by (node) (label_replace(troupe_member_up, "node", "$1", "member", "(.*)")) == 1
+          unless on (node) troupe_speaker_info
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Prometheus gets no metrics from the speaker on {{ $labels.node }}
+          description: >-
+            The speaker answers the other speakers, so clients are probably not affected. Its BGP sessions and addresses are not
+            monitored. Prometheus' page of targets shows the error.
+      - alert: TroupeNoMetrics
+        expr: group by () (last_over_time(troupe_actors[6h])) unless on () troupe_actors or absent(troupe_actors)
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus gets no metrics from Troupe
+          description: >-
+            Either no controller and no speaker runs, or all scrapes fail. No other alert of Troupe can fire.
+            `troupe status` shows whether the Pods run, and Prometheus' page of targets shows the errors.
       - alert: TroupeAddressAnnouncedTwice
-        expr: count by (ip) (metallb_speaker_announced{protocol="layer2"}) > 1
+        expr: count by (ip) (group by (ip, node) (metallb_speaker_announced{protocol="layer2"})) > 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -26,7 +88,7 @@ groups:
         expr: increase(troupe_layer2_conflicts_total[5m]) > 0
         labels: {severity: critical}
         annotations:
-          summary: Another host claims a service address on the network of {{ $labels.instance }}
+          summary: Another host claims a service address on the network of {{ or $labels.node $labels.instance }}
           description: >-
             A host that is not a node of this cluster answers ARP or NDP for a service address. `kubectl get events -A
             --field-selector reason=addressConflict` names the address and the MAC address of that host.
@@ -34,34 +96,38 @@ groups:
         expr: increase(troupe_layer2_split_brains_total[5m]) > 0 or troupe_witness_conflicts > 0
         labels: {severity: critical}
         annotations:
-          summary: Two nodes claimed the same address, seen by {{ $labels.instance }}
+          summary: Two nodes claimed the same address, seen by {{ or $labels.node $labels.instance }}
           description: >-
             Two nodes of this cluster claimed the same service address, because they do not reach each other.
             `kubectl get events -A --field-selector reason=splitBrain` names both nodes and the address.
       - alert: TroupeControllerLeaders
-        expr: sum by () (troupe_leader) != 1
+        expr: (sum by () (max by (instance) (troupe_leader)) or 0 * group by () (troupe_actors)) != 1
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} controllers assign addresses, instead of one"
           description: >-
-            With 0 no new Service gets an address. With 2 or more the same address may be given twice.
-            `kubectl -n metallb-system get lease,pods` shows which controller holds the Lease.
+            With 0 no new Service gets an address, unless the leader runs and is only not scraped. With 2 or more the
+            same address may be given twice. `kubectl -n metallb-system get lease,pods` shows who holds the Lease.
+      # Only the leader reports Services and pools. The second line of this rule, and of the pools' rules, keeps a firing alert
+      # from resolving while there is no leader.
       - alert: TroupeServicesWaiting
-        expr: troupe_services{state="waiting"} > 0
+        expr: >-
+          troupe_services{state="waiting"} > 0
+          or on () (max without (alertstate) (ALERTS{alertname="TroupeServicesWaiting", alertstate="firing"}) unless on () troupe_leader == 1)
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} Services wait for an address"
+          summary: Services wait for an address
           description: >-
-            The controller cannot give these Services an address, for example because the pool is full.
+            The controller cannot give some Services an address, for example because the pool is full.
             `troupe explain service NAMESPACE/NAME` shows the reason for each pool.
       - alert: TroupePrefixesNotSent
         expr: metallb_bgp_pending_prefixes_total > metallb_bgp_announced_prefixes_total and metallb_bgp_session_up == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} did not send all routes to {{ $labels.peer }}"
+          summary: "{{ or $labels.node $labels.instance }} did not send all routes to {{ $labels.peer }}"
           description: >-
             The BGP session is up, and the router lacks some routes. Usually the router did not agree to the address family.
             `troupe status bgp NAME --routes`, with the name of the BGPPeer, shows why a route was not sent.
@@ -69,7 +135,7 @@ groups:
         expr: increase(troupe_bgp_session_downs_total[15m]) > 3
         labels: {severity: warning}
         annotations:
-          summary: The BGP session from {{ $labels.instance }} to {{ $labels.peer }} is flapping
+          summary: The BGP session from {{ or $labels.node $labels.instance }} to {{ $labels.peer }} is flapping
           description: >-
             The session was lost more than three times in 15 minutes. `troupe status bgp` shows the last error.
       - alert: TroupeBFDSessionDown
@@ -77,7 +143,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: The BFD session from {{ $labels.instance }} to {{ $labels.peer }} is down
+          summary: The BFD session from {{ or $labels.node $labels.instance }} to {{ $labels.peer }} is down
           description: >-
             Packets between the node and the router are lost, or the router has no BFD session with this node.
             `troupe status bgp` shows BFD's diagnostic.
@@ -85,7 +151,7 @@ groups:
         expr: increase(troupe_layer2_pauses_total[10m]) > 3
         labels: {severity: warning}
         annotations:
-          summary: The speaker at {{ $labels.instance }} gets too little CPU
+          summary: The speaker on {{ or $labels.node $labels.instance }} gets too little CPU
           description: >-
             The speaker was stalled several times in the last 10 minutes, because the node is overloaded or the Pod has a CPU
             limit. If a pause lasts longer than 0.4 s, another node takes over. `kubectl top node` shows the load.
@@ -93,16 +159,16 @@ groups:
         expr: increase(troupe_actor_restarts_total[10m]) > 3
         labels: {severity: warning}
         annotations:
-          summary: Parts of {{ $labels.instance }} crash repeatedly
+          summary: Actors of {{ or $labels.pod "a Pod" }} on {{ or $labels.node $labels.instance }} crash repeatedly
           description: >-
-            An actor (a part of the process with a task of its own) crashed and was restarted more than three times in 10
-            minutes. The error is in the log of the Pod. `troupe collect` puts all that a bug report needs into one archive.
+            Actors crashed and were restarted more than three times in 10 minutes. The error is in the log of the Pod.
+            `troupe collect` puts all that a bug report needs into one archive.
       - alert: TroupeImportedRoutesUnreachable
         expr: troupe_kernel_routes_unreachable > 0 or troupe_kernel_changes_failed > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Routes that {{ $labels.instance }} learned from a router cannot be used
+          summary: Routes that {{ or $labels.node $labels.instance }} learned from a router cannot be used
           description: >-
             The next hop of these routes is unreachable, or the kernel rejected the routes. Replies to clients may take
             another path. The log of the speaker has the error: look for `imported routes`.
@@ -111,7 +177,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not reach the witness"
+          summary: "{{ or $labels.node $labels.instance }} does not reach the witness"
           description: >-
             The Redis server named by `--witness` does not answer. Addresses are announced as before, but a split brain across a
             network partition is not detected. The log of the speaker has the error.
@@ -124,18 +190,20 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }} works with an old configuration"
-          description: "The present configuration is invalid, and {{ $labels.pod }} keeps the last valid one. The log of the Pod names each object, field and rule."
+          summary: "{{ or $labels.pod \"A Pod\" }} on {{ or $labels.node $labels.instance }} works with an old configuration"
+          description: "The present configuration is invalid, and the Pod keeps the last valid one. Its log names each object, field and rule."
       - alert: MetalLBConfigNotLoaded
         expr: metallb_k8s_client_config_loaded_bool == 0
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }} has no configuration"
-          description: "{{ $labels.pod }} has found no valid configuration since it started. The log of the Pod names each object, field and rule."
+          summary: "{{ or $labels.pod \"A Pod\" }} on {{ or $labels.node $labels.instance }} has no configuration"
+          description: "The Pod has found no valid configuration since it started. Its log names each object, field and rule."
       - alert: MetalLBAddressPoolExhausted
-        expr: metallb_allocator_addresses_in_use_total >= metallb_allocator_addresses_total
+        expr: >-
+          metallb_allocator_addresses_in_use_total >= metallb_allocator_addresses_total
+          or on (pool) (max without (alertstate) (ALERTS{alertname="MetalLBAddressPoolExhausted", alertstate="firing"}) unless on () troupe_leader == 1)
         for: 1m
         labels:
           severity: critical
@@ -144,7 +212,9 @@ groups:
           description: "All addresses of pool {{ $labels.pool }} are in use. The next Service that needs one gets none."
       # The chart repeats this one for each threshold of its values.
       - alert: MetalLBAddressPoolUsage75Percent
-        expr: 100 * metallb_allocator_addresses_in_use_total / metallb_allocator_addresses_total > 75
+        expr: >-
+          100 * metallb_allocator_addresses_in_use_total / metallb_allocator_addresses_total > 75
+          or on (pool) (max without (alertstate) (ALERTS{alertname="MetalLBAddressPoolUsage75Percent", alertstate="firing"}) unless on () troupe_leader == 1)
         for: 1m
         labels:
           severity: warning
@@ -152,7 +222,9 @@ groups:
           summary: "Pool {{ $labels.pool }} is more than 75% full"
           description: "More than 75% of the addresses of pool {{ $labels.pool }} are in use."
       - alert: MetalLBAddressPoolUsage85Percent
-        expr: 100 * metallb_allocator_addresses_in_use_total / metallb_allocator_addresses_total > 85
+        expr: >-
+          100 * metallb_allocator_addresses_in_use_total / metallb_allocator_addresses_total > 85
+          or on (pool) (max without (alertstate) (ALERTS{alertname="MetalLBAddressPoolUsage85Percent", alertstate="firing"}) unless on () troupe_leader == 1)
         for: 1m
         labels:
           severity: warning
@@ -160,7 +232,9 @@ groups:
           summary: "Pool {{ $labels.pool }} is more than 85% full"
           description: "More than 85% of the addresses of pool {{ $labels.pool }} are in use."
       - alert: MetalLBAddressPoolUsage95Percent
-        expr: 100 * metallb_allocator_addresses_in_use_total / metallb_allocator_addresses_total > 95
+        expr: >-
+          100 * metallb_allocator_addresses_in_use_total / metallb_allocator_addresses_total > 95
+          or on (pool) (max without (alertstate) (ALERTS{alertname="MetalLBAddressPoolUsage95Percent", alertstate="firing"}) unless on () troupe_leader == 1)
         for: 1m
         labels:
           severity: critical
@@ -173,5 +247,5 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.pod }} has no BGP session with {{ $labels.peer }}"
-          description: "The router {{ $labels.peer }} sends no traffic to the node of {{ $labels.pod }}. `troupe status bgp` shows the reason."
+          summary: "{{ or $labels.node $labels.instance }} has no BGP session with {{ $labels.peer }}"
+          description: "The router {{ $labels.peer }} sends no traffic to {{ or $labels.node $labels.instance }}. `troupe status bgp` shows the reason."

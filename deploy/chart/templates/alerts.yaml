@@ -2,6 +2,7 @@
 {{- if .enabled }}
 {{- $values := . }}
 {{- $keys := dict "MetalLBStaleConfig" "staleConfig" "MetalLBConfigNotLoaded" "configNotLoaded" "MetalLBAddressPoolExhausted" "addressPoolExhausted" "MetalLBAddressPoolUsage75Percent" "addressPoolUsage" "MetalLBBGPSessionDown" "bgpSessionDown" }}
+{{- $isUnwanted := dict "TroupeNoSpeakers" (not $.Values.speaker.enabled) "TroupeControllerLeaders" (not $.Values.controller.enabled) }}
 {{- $groups := list }}
 {{- range $group := ($.Files.Get "files/alerts.yaml" | fromYaml).groups }}
 {{- $rules := list }}
@@ -19,7 +20,7 @@
 {{- end }}
 {{- if not $key }}
 {{- /* The other thresholds of the file are replaced by those of the values. */}}
-{{- if not (hasPrefix "MetalLBAddressPoolUsage" $rule.alert) }}
+{{- if not (or (hasPrefix "MetalLBAddressPoolUsage" $rule.alert) (index $isUnwanted $rule.alert)) }}
 {{- $rules = append $rules (merge (dict "expr" $expression) $rule) }}
 {{- end }}
 {{- else if $settings.enabled }}

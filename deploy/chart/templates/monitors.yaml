@@ -185,12 +185,14 @@ honorLabels: true
 {{- /* Prometheus' operator wants a unit. */}}
 interval: {{ . | toString | regexMatch "^[0-9]+$" | ternary (printf "%ss" (toString .)) . }}
 {{- end }}
-{{- range $field := list "metricRelabelings" "relabelings" }}
-{{- with index $.monitor $field }}
-{{ $field }}:
+{{- with .monitor.metricRelabelings }}
+metricRelabelings:
   {{- toYaml . | nindent 2 }}
 {{- end }}
-{{- end }}
+{{- /* Alerts name a Pod's node by this label. */}}
+{{- $node := dict "action" "replace" "sourceLabels" (list "__meta_kubernetes_pod_node_name") "targetLabel" "node" }}
+relabelings:
+  {{- toYaml (prepend (.monitor.relabelings | default list) $node) | nindent 2 }}
 {{- with .tlsConfig }}
 tlsConfig:
   {{- toYaml . | nindent 2 }}

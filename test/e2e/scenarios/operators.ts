@@ -155,7 +155,7 @@ export const operatorScenarios: readonly Scenario[] = [
       t.is((await metrics(await tokenOf("speaker"))).status, 403)
       const { status, text } = await metrics(await tokenOf(subject.name))
       t.is(status, 200)
-      t.regex(text, /^metallb_k8s_client_config_loaded_bool \d$/m)
+      t.regex(text, /^metallb_k8s_client_updates_total \d+$/m)
       await ok("delete clusterrole,clusterrolebinding troupe-test-metrics-reader")
       await ok(["delete", "serviceaccount", subject.name, "-n", installNamespace])
     },

@@ -128,11 +128,10 @@ test.serial("curl and openssl verify a webhook-only controller with the CA in th
     `controller_runtime_webhook_requests_total{${webhook},code="200"} 2`,
     `controller_runtime_webhook_requests_in_flight{${webhook}} 0`,
     `controller_runtime_webhook_latency_seconds_count{${webhook}} 2`,
-    "metallb_k8s_client_config_loaded_bool 0",
   ])
     t.true(metrics.includes(`${line}\n`), line)
   t.regex(metrics, /^controller_runtime_reconcile_total\{controller="cert-rotator",result="requeue_after"\} [1-9]/m)
-  t.notRegex(metrics, /metallb_allocator/, "it assigns nothing")
+  t.notRegex(metrics, /metallb_allocator|config_loaded/, "it assigns nothing, and loads no configuration")
   t.false(daemon.log().includes("PRIVATE"))
   daemon.child.kill("SIGTERM")
   await setTimeout(500)

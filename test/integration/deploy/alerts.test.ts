@@ -46,12 +46,12 @@ test("each family of MetalLB's alerts has its settings", async (t) => {
   t.is(named("MetalLBConfigNotLoaded"), undefined)
   t.is(named("MetalLBBGPSessionDown"), undefined)
   t.is(
-    named("MetalLBAddressPoolExhausted")?.expr,
+    named("MetalLBAddressPoolExhausted")?.expr.split(" or ")[0],
     'metallb_allocator_addresses_in_use_total{pool!~"test-.*"} >= metallb_allocator_addresses_total',
   )
   const usage = set.filter(({ alert }) => alert.startsWith("MetalLBAddressPoolUsage"))
   t.deepEqual(
-    usage.map(({ alert, expr }) => [alert, expr]),
+    usage.map(({ alert, expr }) => [alert, expr.split(" or ")[0]]),
     [
       [
         "MetalLBAddressPoolUsage50Percent",
@@ -59,8 +59,15 @@ test("each family of MetalLB's alerts has its settings", async (t) => {
       ],
     ],
   )
+  t.regex(usage[0]?.expr ?? "", /alertname="MetalLBAddressPoolUsage50Percent"/)
   t.deepEqual(usage[0]?.labels, labels)
   t.truthy(named("Ours"))
+})
+
+test("a daemon that is switched off is not missed", async (t) => {
+  const values = { speaker: { enabled: false }, prometheus: { prometheusRule: { enabled: true } } }
+  const text = JSON.stringify(await render({ values }))
+  t.deepEqual([text.includes("TroupeNoSpeakers"), text.includes("TroupeControllerLeaders")], [false, true])
 })
 
 test("the cluster's label goes into every aggregation and match", async (t) => {

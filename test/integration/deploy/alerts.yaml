@@ -7,6 +7,7 @@ tests:
     input_series:
       - {series: 'troupe_assigned_address{service="default/web", ip="192.0.2.1"}', values: "1x10"}
       - {series: 'troupe_assigned_address{service="default/dns", ip="192.0.2.2"}', values: "1x10"}
+      - {series: 'troupe_speaker_info{node="a"}', values: "1x10"}
       - {series: 'metallb_speaker_announced{service="default/dns", ip="192.0.2.2", node="a", protocol="layer2"}', values: "1x10"}
     alert_rule_test:
       - {eval_time: 0m, alertname: TroupeAddressNotAnnounced}
@@ -19,12 +20,127 @@ tests:
               description: >-
                 Service default/web has the address 192.0.2.1, and no node announces the address: clients cannot
                 reach the Service. `troupe explain service default/web` shows the reason for each node.
-  - name: layer 2 has one node for an address, BGP has several
+  - name: a speaker that is not scraped gives one warning, and hides no outage
+    interval: 1m
+    input_series:
+      - {series: 'troupe_actors', values: "9x20"}
+      - {series: 'troupe_leader', values: "1x20"}
+      - {series: 'troupe_speaker_info{node="a"}', values: "1x20"}
+      - {series: 'troupe_member_up{node="a", member="b"}', values: "1x20"}
+      - {series: 'troupe_assigned_address{service="default/web", ip="192.0.2.1"}', values: "1x20"}
+      - {series: 'troupe_assigned_address{service="default/dns", ip="192.0.2.2"}', values: "1x20"}
+      - {series: 'troupe_unannounced_address{service="default/dns", ip="192.0.2.2"}', values: "_x10 1x10"}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 9m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeSpeakerNotScraped", alertstate="firing", node="b", severity="warning"}', value: 1}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 15m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeSpeakerNotScraped", alertstate="firing", node="b", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="TroupeAddressNotAnnounced", alertstate="firing", service="default/dns", ip="192.0.2.2", severity="critical"}', value: 1}
+  - name: a speaker that restarts raises nothing, and one that stays away is down
+    interval: 1m
+    input_series:
+      - {series: 'troupe_actors', values: "9x20"}
+      - {series: 'troupe_leader', values: "1x20"}
+      - {series: 'troupe_speaker_info{node="a"}', values: "1x20"}
+      - {series: 'troupe_member_up{node="a", member="b"}', values: "0x3 1x3 0x13"}
+      - {series: 'troupe_speaker_info{node="b"}', values: "_x4 1x3 stale"}
+      - {series: 'troupe_assigned_address{service="default/web", ip="192.0.2.1"}', values: "1x20"}
+      - {series: 'metallb_speaker_announced{ip="192.0.2.1", node="b"}', values: "_x4 1x3 stale"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 3m}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 15m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeSpeakerDown", alertstate="firing", node="b", severity="warning"}', value: 1}
+  - name: speakers that run and do not hear each other are not down
+    interval: 1m
+    input_series:
+      - {series: 'troupe_actors', values: "9x20"}
+      - {series: 'troupe_leader', values: "1x20"}
+      - {series: 'troupe_speaker_info{node="a"}', values: "1x20"}
+      - {series: 'troupe_speaker_info{node="b"}', values: "1x20"}
+      - {series: 'troupe_member_up{node="a", member="b"}', values: "0x20"}
+      - {series: 'troupe_member_up{node="b", member="a"}', values: "0x20"}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 10m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeSpeakerCutOff", alertstate="firing", severity="warning"}', value: 1}
+  - name: without speakers there is one page, not one for each address
+    interval: 1m
+    input_series:
+      - {series: 'troupe_actors', values: "9x20"}
+      - {series: 'troupe_leader', values: "1x20"}
+      - {series: 'troupe_assigned_address{service="default/web", ip="192.0.2.1"}', values: "1x20"}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 10m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeNoSpeakers", alertstate="firing", severity="critical"}', value: 1}
+  - name: without any metrics there is one page
+    interval: 1m
+    input_series:
+      - {series: 'troupe_actors', values: "9x2 stale"}
+      - {series: 'troupe_leader', values: "1x2 stale"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 10m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeNoMetrics", alertstate="firing", severity="critical"}', value: 1}
+  - name: without a controller true alerts stay, until a new one reports
+    interval: 1m
+    input_series:
+      - {series: 'troupe_actors', values: "9x40"}
+      - {series: 'troupe_speaker_info{node="a"}', values: "1x40"}
+      - {series: 'troupe_unannounced_address{service="default/dns", ip="192.0.2.2"}', values: "1x30 stale"}
+      - {series: 'troupe_leader', values: "1x14 stale _x14 1x10"}
+      - {series: 'troupe_services{pod="one", state="waiting"}', values: "1x14 stale"}
+      - {series: 'metallb_allocator_addresses_in_use_total{pod="one", pool="a"}', values: "8x14 stale"}
+      - {series: 'metallb_allocator_addresses_total{pod="one", pool="a"}', values: "10x14 stale"}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 14m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeServicesWaiting", alertstate="firing", pod="one", state="waiting", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="TroupeAddressNotAnnounced", alertstate="firing", service="default/dns", ip="192.0.2.2", severity="critical"}', value: 1}
+          - {labels: 'ALERTS{alertname="MetalLBAddressPoolUsage75Percent", alertstate="firing", pod="one", pool="a", severity="warning"}', value: 1}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 28m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeServicesWaiting", alertstate="firing", pod="one", state="waiting", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="TroupeAddressNotAnnounced", alertstate="firing", service="default/dns", ip="192.0.2.2", severity="critical"}', value: 1}
+          - {labels: 'ALERTS{alertname="MetalLBAddressPoolUsage75Percent", alertstate="firing", pod="one", pool="a", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="TroupeControllerLeaders", alertstate="firing", severity="critical"}', value: 1}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 33m}
+  - name: texts name the node, or else the target
+    interval: 1m
+    input_series:
+      - {series: 'metallb_bgp_session_up{instance="192.0.2.11:9120", node="a", peer="192.0.2.1:179"}', values: "0x5"}
+      - {series: 'metallb_bgp_session_up{instance="192.0.2.12:9120", peer="192.0.2.1:179"}', values: "0x5"}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: MetalLBBGPSessionDown
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: "192.0.2.11:9120", node: a, peer: "192.0.2.1:179"}
+            exp_annotations:
+              summary: a has no BGP session with 192.0.2.1:179
+              description: The router 192.0.2.1:179 sends no traffic to a. `troupe status bgp` shows the reason.
+          - exp_labels: {severity: critical, instance: "192.0.2.12:9120", peer: "192.0.2.1:179"}
+            exp_annotations:
+              summary: 192.0.2.12:9120 has no BGP session with 192.0.2.1:179
+              description: The router 192.0.2.1:179 sends no traffic to 192.0.2.12:9120. `troupe status bgp` shows the reason.
+  - name: layer 2 has one node for an address, even if Services share it, and BGP has several
     interval: 1m
     input_series:
       - {series: 'metallb_speaker_announced{ip="192.0.2.1", node="a", protocol="layer2"}', values: "1x10"}
       - {series: 'metallb_speaker_announced{ip="192.0.2.1", node="b", protocol="layer2"}', values: "1x10"}
-      - {series: 'metallb_speaker_announced{ip="192.0.2.2", node="a", protocol="layer2"}', values: "1x10"}
+      - {series: 'metallb_speaker_announced{ip="192.0.2.2", node="a", protocol="layer2", service="default/tcp"}', values: "1x10"}
+      - {series: 'metallb_speaker_announced{ip="192.0.2.2", node="a", protocol="layer2", service="default/udp"}', values: "1x10"}
       - {series: 'metallb_speaker_announced{ip="192.0.2.3", node="a", protocol="bgp"}', values: "1x10"}
       - {series: 'metallb_speaker_announced{ip="192.0.2.3", node="b", protocol="bgp"}', values: "1x10"}
     promql_expr_test:
@@ -64,6 +180,8 @@ tests:
   - name: a lasting condition alerts, and a brief one does not
     interval: 1m
     input_series:
+      - {series: 'troupe_actors', values: "9x20"}
+      - {series: 'troupe_leader', values: "1x20"}
       - {series: 'troupe_services{state="waiting", instance="a"}', values: "2x20"}
       - {series: 'troupe_services{state="waiting", instance="b"}', values: "2x5 0x15"}
       - {series: 'troupe_services{state="assigned", instance="a"}', values: "2x20"}
@@ -94,6 +212,8 @@ tests:
   - name: a repeated event alerts, and a single one does not
     interval: 1m
     input_series:
+      - {series: 'troupe_actors', values: "9x20"}
+      - {series: 'troupe_leader', values: "1x20"}
       - {series: 'troupe_bgp_session_downs_total{peer="a"}', values: "0+1x20"}
       - {series: 'troupe_bgp_session_downs_total{peer="b"}', values: "0x5 1x15"}
       - {series: 'troupe_layer2_pauses_total{instance="a"}', values: "0+1x20"}
@@ -110,6 +230,8 @@ tests:
   - name: MetalLB's alerts
     interval: 1m
     input_series:
+      - {series: 'troupe_actors', values: "9x20"}
+      - {series: 'troupe_leader', values: "1x20"}
       - {series: 'metallb_k8s_client_config_stale_bool{pod="a"}', values: "1x10"}
       - {series: 'metallb_k8s_client_config_stale_bool{pod="b"}', values: "0x10"}
       - {series: 'metallb_k8s_client_config_loaded_bool{pod="a"}', values: "1x10"}

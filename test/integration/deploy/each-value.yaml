@@ -815,8 +815,8 @@
 - beside: {prometheus: {podMonitor: {enabled: true}, rbacPrometheus: false}}
   values: {prometheus: {podMonitor: {relabelings: [{action: drop}]}}}
   changes:
-    - "PodMonitor metallb-controller: spec.podMetricsEndpoints[0].relabelings[0].action drop new"
-    - "PodMonitor metallb-speaker: spec.podMetricsEndpoints[0].relabelings[0].action drop new"
+    - "PodMonitor metallb-controller: spec.podMetricsEndpoints[0].relabelings[1].action drop new"
+    - "PodMonitor metallb-speaker: spec.podMetricsEndpoints[0].relabelings[1].action drop new"
 - beside: {prometheus: {podMonitor: {enabled: true}, rbacPrometheus: false}}
   values: {prometheus: {podMonitor: {tlsConfig: {insecureSkipVerify: false}}}}
   changes:
@@ -872,8 +872,8 @@
 - beside: {prometheus: {serviceMonitor: {enabled: true}, rbacPrometheus: false}}
   values: {prometheus: {serviceMonitor: {relabelings: [{action: drop}]}}}
   changes:
-    - "ServiceMonitor metallb-controller-monitor: spec.endpoints[0].relabelings[0].action drop new"
-    - "ServiceMonitor metallb-speaker-monitor: spec.endpoints[0].relabelings[0].action drop new"
+    - "ServiceMonitor metallb-controller-monitor: spec.endpoints[0].relabelings[1].action drop new"
+    - "ServiceMonitor metallb-speaker-monitor: spec.endpoints[0].relabelings[1].action drop new"
 - values: {networkpolicies: {enabled: true}}
   changes:
     - "new: NetworkPolicy controller"

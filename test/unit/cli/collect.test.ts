@@ -321,7 +321,7 @@ requires(linux).serial(
     )
     t.is(ran.code, 0, ran.error)
     const files = await unpacked(fs.readFileSync(path.join(directory, "here.tar.gz")))
-    t.regex(files.get("daemons/one/metrics.txt") ?? "", /^metallb_k8s_client_config_loaded_bool /m)
+    t.regex(files.get("daemons/one/metrics.txt") ?? "", /^metallb_k8s_client_updates_total /m)
     const errors = files.get("errors.txt") ?? ""
     t.regex(errors, /^the cluster: nothing listens at http:\/\/127\.0\.0\.1:\d+ \(connection refused\)$/m)
     t.regex(files.get("local/interface-settings.txt") ?? "", /^lo\.arp_ignore = \d+$/m)

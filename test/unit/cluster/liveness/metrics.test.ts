@@ -2,6 +2,7 @@ import test from "ava"
 import type { SpeakerMetrics } from "../../../../actors/announcer/messages.ts"
 import { scrape } from "../../../../daemon/metrics/metrics.ts"
 import { exportSpeakerMetrics } from "../../../../daemon/metrics/speaker.ts"
+import { failureCauses } from "../../../../protocols/heartbeat/message.ts"
 
 const counts = {
   yields: 1,
@@ -30,16 +31,16 @@ const handovers = [
 ]
 const lines = async (of: SpeakerMetrics): Promise<string[]> => {
   const text = await scrape((to) => exportSpeakerMetrics(to, of))
-  return text.split("\n").filter((line) => line.startsWith("troupe_layer2_"))
+  return text.split("\n").filter((line) => /^troupe_layer2_(?!frames)/.test(line))
 }
 
 test("liveness events are counted, and take-overs by reason", async (t) => {
-  const takeovers = { "process-dead": 2, "node-gone": 1 }
+  const takeovers: Readonly<Record<string, number>> = { "process-dead": 2, "node-gone": 1 }
   const wire = { counts: { ...counts, takeovers }, taken: ["192.0.2.10"], yielded: [] }
   t.deepEqual(await lines({ ...metrics, layer2: { ...metrics.layer2, liveness: wire } }), [
     ...handovers,
-    'troupe_layer2_takeovers_total{reason="process-dead"} 2',
-    'troupe_layer2_takeovers_total{reason="node-gone"} 1',
+    // Prometheus sees no increase in a series that begins at 1.
+    ...failureCauses.map((cause) => `troupe_layer2_takeovers_total{reason="${cause}"} ${takeovers[cause] ?? 0}`),
     "troupe_layer2_yields_total 1",
     "troupe_layer2_contests_total 2",
     "troupe_layer2_conflicts_total 3",

@@ -140,10 +140,9 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
   const master = 'leader_election_master_status{name="troupe-controller"}'
   await until(async () => (await scrapeOf(two)).get(master) === 0)
   const standby = await scrapeOf(two)
-  for (const name of ["updates_total", "update_errors_total", "config_loaded_bool", "config_stale_bool"])
-    t.is(standby.get(`metallb_k8s_client_${name}`), 0, name)
+  for (const name of ["updates_total", "update_errors_total"]) t.is(standby.get(`metallb_k8s_client_${name}`), 0, name)
   t.deepEqual(
-    [...standby.keys()].filter((key) => key.startsWith("metallb_allocator_")),
+    [...standby.keys()].filter((key) => /^metallb_(allocator|k8s_client_config)_/.test(key)),
     [],
   )
 
