@@ -1,3 +1,4 @@
+import { noLog } from "../common/log.ts"
 import { UserError } from "../common/user-error.ts"
 import {
   type AddressRecords,
@@ -14,7 +15,6 @@ import type { ApiClient } from "../kubernetes/client/connection/api-client.ts"
 import { serviceCollection } from "../kubernetes/client/connection/collections.ts"
 import { openConfigMapStore } from "../kubernetes/client/writers/config-map-store.ts"
 import { parseService } from "../kubernetes/client/watch/parse/service.ts"
-import { noLog } from "../kubernetes/client/connection/log.ts"
 import type { Ip } from "../protocols/ip.ts"
 import { listCollection } from "./manifests/cluster.ts"
 

@@ -1,4 +1,4 @@
-import type { Log } from "../supervision/actor.ts"
+import type { Log } from "../common/log.ts"
 
 const PERIOD_MS = 60_000
 /** The maximum number of distinct error reasons. It is only a safeguard, because the reasons come from a fixed list. */

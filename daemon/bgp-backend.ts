@@ -1,13 +1,13 @@
 import { hostname } from "node:os"
 import path from "node:path"
+import type { Log } from "../common/log.ts"
 import type { SpeakerFlags } from "./flags/daemon.ts"
 import { frrActor } from "../actors/frr/frr.ts"
 import type { BgpCommand } from "../actors/session/messages.ts"
 import type { SpeakerConfig } from "../actors/speaker.ts"
 import type { FrrHost } from "../config/frr-host.ts"
 import type { Actor, ThreadEntry } from "../supervision/actor.ts"
-import { systemClock } from "../kubernetes/client/connection/time.ts"
-import type { Log } from "../supervision/actor.ts"
+import { systemTime } from "../kubernetes/client/connection/time.ts"
 import { UserError } from "../common/user-error.ts"
 import { type FrrSidecarClient, createFrrSidecarClient } from "./frr/files-host.ts"
 import { getFrrReloaderPaths } from "./frr/reloader-files.ts"
@@ -95,6 +95,6 @@ export function connectFrrSidecar(flags: SpeakerFlags, logLevel: LogLevel, log: 
     debounceMs: readDebounceMs(flags),
     query: (command) => queryFrr(sockets, "bgpd", command),
     log,
-    time: systemClock,
+    time: systemTime,
   })
 }

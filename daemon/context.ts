@@ -1,7 +1,7 @@
 import fs from "node:fs"
+import type { Log } from "../common/log.ts"
 import type { SharedFlags } from "./flags/daemon.ts"
 import pkg from "../package.json" with { type: "json" }
-import type { Log } from "../supervision/actor.ts"
 import { UserError } from "../common/user-error.ts"
 import { type Flag, type FlagValues, formatFlagHelp, parseFlags } from "./flags/parse.ts"
 import { type TlsSettings, parseTlsSettings } from "./flags/tls.ts"

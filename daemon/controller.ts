@@ -10,7 +10,7 @@ import { deadNodesActor } from "../actors/dead-nodes/dead-nodes.ts"
 import type { DeadNodesCommand, DeadNodesStatus } from "../actors/dead-nodes/messages.ts"
 import { createAccessCheck } from "../kubernetes/client/connection/access.ts"
 import { ChartResourceWatcher } from "../kubernetes/client/writers/chart-resources.ts"
-import { systemClock } from "../kubernetes/client/connection/time.ts"
+import { systemTime } from "../kubernetes/client/connection/time.ts"
 import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { createRealEnvironment } from "../supervision/real-environment.ts"
 import { createActorRef, startActorSystem } from "../supervision/system.ts"
@@ -126,7 +126,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
           secretName,
           isLeader: leadership.isLeading,
           log,
-          time: systemClock,
+          time: systemTime,
         })
   const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
   const writer = createActorRef<StatusWriterMessage>("/controller/writer")

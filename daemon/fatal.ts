@@ -1,4 +1,4 @@
-import type { Log } from "../supervision/actor.ts"
+import type { Log } from "../common/log.ts"
 import { UserError } from "../common/user-error.ts"
 
 let log: Log | undefined

@@ -1,7 +1,7 @@
 import fs from "node:fs/promises"
 import path from "node:path"
+import type { Log } from "../common/log.ts"
 import type { HistoryFiles } from "../actors/history/history.ts"
-import type { Log } from "../supervision/actor.ts"
 import { describeSystemError } from "../common/output.ts"
 
 /** The size limit of the write queue. New history entries are dropped while it is exceeded. */

@@ -1,5 +1,5 @@
 import type { Keyring } from "../cluster/messages.ts"
-import type { ApiClientClock } from "../kubernetes/client/connection/time.ts"
+import type { Time } from "../kubernetes/client/connection/time.ts"
 
 /**
  * The delay before a speaker starts to encrypt with a new gossip key. By then every speaker has that key, even a speaker that
@@ -14,7 +14,7 @@ type RotationStep = "installed" | "primary" | "complete"
 
 /** Rotates the gossip key in memberlist's three steps: install the new key, make it the primary key, remove the old key. */
 export class KeyRotation {
-  readonly #time: Pick<ApiClientClock, "after">
+  readonly #time: Pick<Time, "after">
   readonly #onChange: (keyring: Keyring, step: RotationStep) => void
   #target: Uint8Array
   #keyring: Keyring
@@ -22,7 +22,7 @@ export class KeyRotation {
 
   constructor(
     initial: Uint8Array,
-    time: Pick<ApiClientClock, "after">,
+    time: Pick<Time, "after">,
     onChange: (keyring: Keyring, step: RotationStep) => void,
   ) {
     this.#target = initial

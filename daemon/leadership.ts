@@ -1,13 +1,14 @@
 import { randomBytes } from "node:crypto"
 import os from "node:os"
+import { computeBackoffMs } from "../common/backoff.ts"
+import type { Log } from "../common/log.ts"
 import type { ControllerFlags } from "./flags/daemon.ts"
 import type { ClusterApi } from "../config/cluster-api.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import type { ApiClient } from "../kubernetes/client/connection/api-client.ts"
 import { type Election, startLeaderElection } from "../kubernetes/client/lease/election.ts"
 import { checkLeasePermission } from "../kubernetes/client/lease/access.ts"
-import { sleep, systemClock } from "../kubernetes/client/connection/time.ts"
-import type { Log } from "../supervision/actor.ts"
+import { sleep, systemTime } from "../kubernetes/client/connection/time.ts"
 import { UserError } from "../common/user-error.ts"
 import type { DaemonContext } from "./context.ts"
 
@@ -175,7 +176,7 @@ async function checkLeaseAccess(cluster: ApiClient, namespace: string, signal: A
         op: "leaderElection",
         reason: response.error,
       })
-    await sleep(systemClock, accessRetryMs, signal)
+    await sleep(systemTime, accessRetryMs, signal)
   }
 }
 
@@ -183,8 +184,8 @@ async function checkLeaseAccess(cluster: ApiClient, namespace: string, signal: A
 async function waitForLeaseAccess(cluster: ApiClient, namespace: string, signal: AbortSignal, log: Log) {
   // Never give up, because a denial can be temporary.
   // Without leader election, two controllers could assign the same address.
-  for (let waitMs = accessRetryMs; !signal.aborted; waitMs = Math.min(2 * waitMs, maxAccessRetryMs)) {
-    await sleep(systemClock, waitMs, signal)
+  for (let retry = 0; !signal.aborted; retry++) {
+    await sleep(systemTime, computeBackoffMs({ minMs: accessRetryMs, maxMs: maxAccessRetryMs }, retry), signal)
     if (!signal.aborted && (await checkLeaseAccess(cluster, namespace, signal, log)).isAllowed) return !signal.aborted
   }
   return false

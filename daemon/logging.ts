@@ -1,6 +1,6 @@
 import fs from "node:fs"
+import type { Log } from "../common/log.ts"
 import { escapeControlCharacters, truncateText } from "../common/plain-text.ts"
-import type { Log } from "../supervision/actor.ts"
 import { findLogCaller } from "./log-caller.ts"
 
 /** The rank of each log level. A message is logged if its rank is at least that of the configured level. */

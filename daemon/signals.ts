@@ -1,5 +1,5 @@
+import type { Log } from "../common/log.ts"
 import type { SharedFlags } from "./flags/daemon.ts"
-import type { Log } from "../supervision/actor.ts"
 
 /** The cause of a shutdown. */
 export interface ShutdownCause {

@@ -18,7 +18,7 @@ import { createRealEnvironment } from "../supervision/real-environment.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import { createActorRef, startActorSystem } from "../supervision/system.ts"
 import type { FrrHost } from "../config/frr-host.ts"
-import { systemClock } from "../kubernetes/client/connection/time.ts"
+import { systemTime } from "../kubernetes/client/connection/time.ts"
 import { UserError } from "../common/user-error.ts"
 import type { ProbeThreadConfig } from "./threads/probe.ts"
 import type { BfdThreadConfig } from "./threads/bfd.ts"
@@ -159,7 +159,7 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
     hasJoinedGossip ||= gossipStatus === "off" || (gossipStatus !== "unknown" && gossipStatus.settled)
     return reply
   }
-  const frrReadiness = frr && createFrrReadiness(systemClock)
+  const frrReadiness = frr && createFrrReadiness(systemTime)
   const queryDrainStatus = () => querySpeaker<DrainStatus>((replyTo) => ({ kind: "drain-status", replyTo }))
   const probeEndpoint = new ProbeEndpoint((service, probeNames, targets) =>
     querySpeaker<ProbeReply>(

@@ -1,3 +1,5 @@
+import type { Backoff } from "../common/backoff.ts"
+import type { Log } from "../common/log.ts"
 import type { ActorRef } from "./reference.ts"
 import type { Environment } from "./environment.ts"
 import type { Result } from "../common/result.ts"
@@ -23,7 +25,7 @@ export interface SupervisionPolicy {
   /** The restart limit. The supervisor itself crashes if there are more restarts than this within the window. */
   readonly intensity: { readonly restarts: number; readonly withinMs: number }
   /** The restart delay doubles from `minMs` up to `maxMs`, and varies randomly by the fraction `jitter`. */
-  readonly backoff: { readonly minMs: number; readonly maxMs: number; readonly jitter: number }
+  readonly backoff: Backoff
 }
 
 /** When a child is restarted: always (`permanent`), only after a crash (`transient`), or never (`temporary`). */
@@ -116,17 +118,4 @@ export interface ActorContext<Message> {
     every(name: string, periodMs: number, message: Message): void
     cancel(name: string): void
   }
-}
-
-/** The severity of a log message, which is also the name of the logger's method for it. */
-export type LogSeverity = Exclude<keyof Log, "isDebugEnabled">
-
-/** A structured logger. */
-export interface Log {
-  /** False if debug logging is disabled, so that callers can skip building debug messages. */
-  readonly isDebugEnabled?: boolean
-  debug(message: string, fields?: Readonly<Record<string, unknown>>): void
-  info(message: string, fields?: Readonly<Record<string, unknown>>): void
-  warn(message: string, fields?: Readonly<Record<string, unknown>>): void
-  error(message: string, fields?: Readonly<Record<string, unknown>>): void
 }

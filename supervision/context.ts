@@ -1,5 +1,6 @@
+import type { Log } from "../common/log.ts"
 import type { CancelFunction } from "../common/host-network.ts"
-import type { ChildSpec, ActorContext, Exit, Log, ThreadSpec, AskResult } from "./actor.ts"
+import type { ChildSpec, ActorContext, Exit, ThreadSpec, AskResult } from "./actor.ts"
 import type { ActorInstance } from "./cell.ts"
 import { NamedTimers } from "./named-timers.ts"
 import type { ActorRef } from "./reference.ts"

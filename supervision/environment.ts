@@ -1,3 +1,4 @@
+import type { Clock } from "../common/clock.ts"
 import type {
   CancelFunction,
   DatagramSocketApi,
@@ -33,13 +34,6 @@ export interface Environment {
    * determines the order in which actors run.
    */
   readonly shouldInterleave?: boolean
-}
-
-interface Clock {
-  /** Returns monotonic time in fractional milliseconds, from an arbitrary origin. */
-  monotonicMs(): number
-  /** Returns Unix time in milliseconds. Use it for timestamps, never for durations. */
-  wallMs(): number
 }
 
 interface Timers {

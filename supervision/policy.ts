@@ -1,3 +1,4 @@
+import { computeBackoffMs } from "../common/backoff.ts"
 import type { Exit, RestartType, SupervisionPolicy } from "./actor.ts"
 import type { Random } from "./environment.ts"
 
@@ -66,7 +67,7 @@ export function onExit(
   effects.push({
     kind: "start",
     ids: starting,
-    afterMs: computeBackoffMs(policy.backoff, failures, random),
+    afterMs: computeBackoffMs(policy.backoff, failures, random.u32() / 2 ** 32),
     // The caller must store this count in the child's `failures`, so that the back-off grows with each restart.
     failures: failures + 1,
   })
@@ -87,14 +88,4 @@ function listAffected({ policy: { strategy }, children }: Supervisor, id: string
 function wasStable(child: SupervisedChild, policy: SupervisionPolicy, nowMs: number): boolean {
   const quietMs = Math.max(policy.intensity.withinMs, policy.backoff.maxMs)
   return child.readySinceMs !== undefined && nowMs - child.readySinceMs >= quietMs
-}
-
-function computeBackoffMs(
-  backoff: SupervisionPolicy["backoff"],
-  failures: number,
-  random: Pick<Random, "u32">,
-): number {
-  const baseMs = Math.min(backoff.maxMs, backoff.minMs * 2 ** failures)
-  const deviation = (random.u32() / 2 ** 32) * 2 - 1
-  return Math.max(0, baseMs * (1 + backoff.jitter * deviation))
 }

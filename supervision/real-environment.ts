@@ -1,4 +1,5 @@
 import { randomFillSync } from "node:crypto"
+import { systemClock } from "../common/clock.ts"
 import type { CancelFunction, DatagramSocketApi, PacketSocketApi } from "../common/host-network.ts"
 import { connectTcp, listenTcp } from "./real-tcp.ts"
 import { openUdp } from "./real-udp.ts"
@@ -13,7 +14,7 @@ export type EnvironmentOverrides = Partial<Omit<Environment, "network">> & {
 /** Creates an environment that uses the system clock, secure random numbers and Node's sockets. */
 export function createRealEnvironment(overrides: EnvironmentOverrides = {}): Environment {
   return {
-    clock: { monotonicMs: () => performance.now(), wallMs: () => Date.now() },
+    clock: systemClock,
     timers: { after: startTimer },
     immediate: scheduleImmediate,
     random: createSecureRandom(),

@@ -1,6 +1,7 @@
 import type { Ref } from "nact"
+import type { Log } from "../common/log.ts"
 import type { CancelFunction } from "../common/host-network.ts"
-import type { ChildSpec, Exit, Log, AskResult } from "./actor.ts"
+import type { ChildSpec, Exit, AskResult } from "./actor.ts"
 import type { SystemCounters, ActorTreeNode } from "./introspection.ts"
 import type { DeadLetterReason } from "./counters.ts"
 import { type DeadLetter, ActorRuntime } from "./kernel.ts"

@@ -1,5 +1,6 @@
 import { isMainThread, parentPort, workerData } from "node:worker_threads"
-import type { Actor, Log } from "./actor.ts"
+import type { Log } from "../common/log.ts"
+import type { Actor } from "./actor.ts"
 import { ActorInstance, type ResolvedChildSpec } from "./cell.ts"
 import { ChildSupervisor } from "./family.ts"
 import { ActorRuntime } from "./kernel.ts"

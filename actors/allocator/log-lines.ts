@@ -1,4 +1,4 @@
-import type { LogSeverity } from "../../supervision/actor.ts"
+import type { LogSeverity } from "../../common/log.ts"
 import { type AllocationReason, describeRefusal, describeAllocationReason } from "../../decisions/allocation/reasons.ts"
 import type { PendingEvent } from "../../decisions/allocation/outcome.ts"
 

@@ -1,3 +1,4 @@
+import { computeBackoffMs } from "../../common/backoff.ts"
 import { formatDuration } from "../../common/duration.ts"
 import { formatAddressRecords, parseAddressRecords, retentionConfigMap } from "../../config/address-records.ts"
 import type { ConfigMapStore, StoredConfigMap } from "../../config/config-map-store.ts"
@@ -91,7 +92,7 @@ export class RetentionStore {
   }
 
   #computeDelayMs(): number {
-    if (this.#failures > 0) return Math.min(idleMs, 100 * 2 ** this.#failures)
+    if (this.#failures > 0) return computeBackoffMs({ minMs: 100, maxMs: idleMs }, this.#failures)
     if (this.#isStale) return 0
     if (!this.#canWrite || this.#savedRevision === this.#table.revision) return idleMs
     return batchMs + this.#storedText.length / bytesPerMs

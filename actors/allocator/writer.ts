@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
+import { computeBackoffMs } from "../../common/backoff.ts"
 import type { ClusterApi, WriteOutcome } from "../../config/cluster-api.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
@@ -12,7 +13,7 @@ import type { StatusWriterMessage } from "./messages.ts"
 
 /** Maximum number of concurrent status writes. */
 const maxInFlight = 16
-const backoffMs = { min: 200, max: 30_000 }
+const backoff = { minMs: 200, maxMs: 30_000, jitter: 0.2 }
 /**
  * A failed write may still have changed a Service's `status.loadBalancer.ingress`.
  * So the controller remembers up to this many recent values, any of which may be current.
@@ -239,16 +240,12 @@ function onWriteCompleted(
     state.entries.set(key, { ...nextEntry, phase: "delayed" })
   }
   if (outcome.kind === "written") return
-  const delayMs = addJitter(Math.min(backoffMs.max, backoffMs.min * 2 ** entry.failures), context)
+  const delayMs = computeBackoffMs(backoff, entry.failures, context.environment.random.u32() / 2 ** 32)
   const minDelayMs = outcome.kind === "failed" ? (outcome.retryAfterMs ?? 0) : 0
   context.timers.set(`retry ${key}`, Math.max(minDelayMs, delayMs), { kind: "retry", key })
 }
 
 /** Returns true if the status was written or the Service no longer exists. */
 const isSuccess = ({ kind }: WriteOutcome) => kind === "written" || kind === "gone"
-
-/** Returns a delay with a jitter of ±20%. */
-const addJitter = (ms: number, context: ActorContext<Message>) =>
-  ms * (0.8 + (0.4 * context.environment.random.u32()) / 2 ** 32)
 
 const withoutNext = ({ next: _next, ...entry }: Entry): Entry => entry

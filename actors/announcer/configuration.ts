@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
+import type { Log } from "../../common/log.ts"
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import { compileConfiguration } from "../../config/compile.ts"
 import { type BgpMode, findModeWarnings } from "../../config/modes.ts"
@@ -6,7 +7,6 @@ import type { ConfigResources, ServiceKey } from "../../config/objects.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
-import type { Log } from "../../supervision/actor.ts"
 import type { Announcements } from "./cache.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 

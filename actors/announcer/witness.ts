@@ -1,6 +1,6 @@
+import type { Log } from "../../common/log.ts"
 import type { Member } from "../../cluster/messages.ts"
 import type { WitnessCommand, WitnessReport } from "../../cluster/witness/messages.ts"
-import type { Log } from "../../supervision/actor.ts"
 import { selectAddressesToYield, type SplitBrainAction, yieldDelayMs } from "./yield-to-witness.ts"
 import type { Layer2TableState } from "./layer2-table.ts"
 

@@ -1,9 +1,9 @@
+import type { Log } from "../../common/log.ts"
 import type { DatagramBindOptions, DatagramMetadata, DatagramSocket, IpAndPort } from "../../common/host-network.ts"
 import { bfdPorts } from "../../protocols/bfd/iana.ts"
 import { decodeBfdPacket, type BfdPacket } from "../../protocols/bfd/packet.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
-import type { Log } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { Environment } from "../../supervision/environment.ts"
 import {

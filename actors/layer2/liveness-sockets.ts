@@ -1,3 +1,4 @@
+import type { Log } from "../../common/log.ts"
 import type { NetworkInterface, PacketSocketFilter, PacketSocket, PacketSocketApi } from "../../common/host-network.ts"
 import type { AddressClaim } from "../../cluster/liveness/state.ts"
 import { buildArpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
@@ -6,7 +7,6 @@ import { getIpFamily, type Ip, isIpv6LinkLocal, parseIp } from "../../protocols/
 import { decodeNdpClaim, buildSolicitationFrame } from "../../protocols/ndp/claim.ts"
 import { allNodesMulticast, toMulticastMac } from "../../protocols/ndp/groups.ts"
 import { toEnclosingPrefix, prefixContains } from "../../protocols/prefix.ts"
-import type { Log } from "../../supervision/actor.ts"
 
 export interface LivenessSocketHandlers {
   onClaim(claim: AddressClaim): void

@@ -1,5 +1,5 @@
+import type { Log } from "../../common/log.ts"
 import type { LivenessEvent } from "../../cluster/liveness/state.ts"
-import type { Log } from "../../supervision/actor.ts"
 
 /** Logs a change of an address's owner, or a conflict over an address. `logFields` identifies the interface and its MAC. */
 export function logLivenessEvent(event: LivenessEvent, logFields: Readonly<Record<string, string>>, log: Log): void {

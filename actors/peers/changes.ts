@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import type { Log } from "../../supervision/actor.ts"
+import type { Log } from "../../common/log.ts"
 import type { PeerList } from "../session/messages.ts"
 
 export type PeerChange =

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
+import type { Log } from "../../common/log.ts"
 import { type ClusterApi, maxServiceFindings, type ServiceFinding } from "../../config/cluster-api.ts"
-import type { Log } from "../../supervision/actor.ts"
 
 /** The Service problems that this speaker last reported to the controller in its ServiceReport object. */
 export interface LastServiceReport {

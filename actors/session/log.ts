@@ -1,8 +1,8 @@
+import type { Log } from "../../common/log.ts"
 import type { BgpEffect } from "../../protocols/bgp/session.ts"
 import type { RefusedRoute } from "../../protocols/bgp/rib-out.ts"
 import { describeNotification } from "../../protocols/bgp/notification.ts"
 import { describeDownReason } from "../../protocols/bgp/down-reason.ts"
-import type { Log } from "../../supervision/actor.ts"
 import type { DesiredBgpPeer } from "./messages.ts"
 
 /** Returns MetalLB's log fields for a peer. */

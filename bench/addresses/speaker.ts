@@ -1,5 +1,6 @@
 // Runs a speaker with many Services: `node speaker.ts NODE ADDRESSES`. It has the daemon's gossip and layer 2 threads, and an
 // in-memory Kubernetes API. NODE is node-1, node-2 or node-3 of a lab. It exits when standard input ends.
+import type { Log } from "../../common/log.ts"
 import type { Layer2ThreadConfig } from "../../daemon/threads/layer2.ts"
 import type { GossipThreadConfig } from "../../daemon/threads/gossip.ts"
 import { speakerActor } from "../../actors/speaker.ts"
@@ -7,7 +8,7 @@ import type { BgpCommand } from "../../actors/session/messages.ts"
 import { nodeMetaVersion } from "../../cluster/node-meta.ts"
 import { createDescriptorTable } from "../../io/descriptors.ts"
 import { createLabLayout } from "../../lab/layout.ts"
-import type { Actor, Log } from "../../supervision/actor.ts"
+import type { Actor } from "../../supervision/actor.ts"
 import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import { startActorSystem } from "../../supervision/system.ts"
 import { ip, node } from "../../test/support/announcer/objects.ts"

@@ -2,9 +2,10 @@
 // thread parses JSON continuously. It prints the responder's process ID.
 import { spawn } from "node:child_process"
 import { once } from "node:events"
+import type { Log } from "../../common/log.ts"
 import type { Layer2Command } from "../../actors/layer2/messages.ts"
 import { createDescriptorTable } from "../../io/descriptors.ts"
-import type { Actor, Log } from "../../supervision/actor.ts"
+import type { Actor } from "../../supervision/actor.ts"
 import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { startActorSystem } from "../../supervision/system.ts"

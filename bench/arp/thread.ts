@@ -1,9 +1,9 @@
 // The layer 2 thread, wired as in the speaker.
+import type { Log } from "../../common/log.ts"
 import { type Layer2Config, type Layer2Message, layer2Actor } from "../../actors/layer2/layer2.ts"
 import type { Layer2State } from "../../actors/layer2/state.ts"
 import { createPacketSocketApi } from "../../io/packet-port.ts"
 import { createPollLoop } from "../../io/poll-loop.ts"
-import type { Log } from "../../supervision/actor.ts"
 import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import { serveThread } from "../../supervision/thread.ts"
 

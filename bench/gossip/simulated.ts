@@ -1,13 +1,12 @@
+import { noLog } from "../../common/log.ts"
 import { gossipActor } from "../../cluster/gossip.ts"
 import type { GossipConfig } from "../../cluster/gossip-config.ts"
 import type { GossipCommand } from "../../cluster/messages.ts"
-import type { Log } from "../../supervision/actor.ts"
 import { simulate } from "../../supervision/simulator/environment.ts"
 import { createActorRef, startActorSystem } from "../../supervision/system.ts"
 import type { Environment } from "../../supervision/environment.ts"
 import type { RingMeasurement } from "./ring.ts"
 
-const silent: Log = { debug() {}, info() {}, warn() {}, error() {} }
 /** The Ethernet, IP and UDP headers, which a loopback interface counts in addition to the payload. */
 const udpHeaderBytes = 42
 /** The approximate number of packets without data in a TCP connection, and the header size of each. */
@@ -25,7 +24,7 @@ export async function simulatedRing(size: number, seconds: number): Promise<Ring
   const address = (i: number) => `10.${i >> 16}.${(i >> 8) & 255}.${(i & 255) + 1}`
   for (let i = 0; i < size; i++) {
     const environment = counting(sim.environment(`node-${i}`, { addresses: [address(i)] }), count)
-    const system = startActorSystem({ name: `node-${i}`, environment, log: silent })
+    const system = startActorSystem({ name: `node-${i}`, environment, log: noLog })
     const config: GossipConfig = {
       name: `node-${i}`,
       bindAddress: address(i),

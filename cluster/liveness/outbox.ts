@@ -1,3 +1,4 @@
+import { TokenBucket } from "../../common/token-bucket.ts"
 import { countHeartbeatsPerFrame } from "../../protocols/heartbeat/frame.ts"
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import { heartbeatBurstFrames, heartbeatFramesPerSecond } from "./settings.ts"
@@ -8,35 +9,33 @@ interface Queued {
   readonly mac: string | undefined
 }
 
-const frameIntervalMs = 1000 / heartbeatFramesPerSecond
 const maxQueued = 1024
 
 /** Limits the rate of heartbeat frames on one interface with a token bucket. Heartbeats over the limit wait in a queue. */
 export class HeartbeatOutbox {
   readonly #host: Pick<SegmentEnvironment, "nowMs" | "send" | "countDrop">
   readonly #queues = { high: new Map<string, Queued>(), normal: new Map<string, Queued>() }
-  /** The time at which the token bucket that limits heartbeats was empty. Tokens accumulate from this time on. */
-  #emptyMs: number
+  readonly #bucket: TokenBucket
 
   constructor(host: Pick<SegmentEnvironment, "nowMs" | "send" | "countDrop">) {
     this.#host = host
     // Start with an empty token bucket, so that repeated restarts cannot exceed the heartbeat rate limit.
-    this.#emptyMs = host.nowMs()
+    this.#bucket = new TokenBucket(heartbeatBurstFrames, 1000 / heartbeatFramesPerSecond, host.nowMs())
   }
 
   /** The time at which `flush` must send the next queued heartbeat. Infinity if nothing is queued. */
   get dueMs(): number {
-    return this.#queues.high.size + this.#queues.normal.size === 0 ? Infinity : this.#emptyMs + frameIntervalMs
+    return this.#queues.high.size + this.#queues.normal.size === 0 ? Infinity : this.#bucket.readyMs()
   }
 
   /** The earliest time at which a low-priority ping can be sent without delaying the regular heartbeats. */
   get spareMs(): number {
-    return this.#emptyMs + (heartbeatBurstFrames - 1) * frameIntervalMs
+    return this.#bucket.readyMs(heartbeatBurstFrames - 1)
   }
 
   /** Sends a heartbeat to `mac`, or broadcasts it. Above the rate limit it is queued, or dropped if the queue is full. */
   send(message: Heartbeat, mac: string | undefined, priority: "high" | "normal"): void {
-    if (this.dueMs === Infinity && this.#takeToken()) return this.#host.send([message], mac)
+    if (this.dueMs === Infinity && this.#bucket.take(this.#host.nowMs())) return this.#host.send([message], mac)
     const queue = this.#queues[priority]
     // Queue only the newest heartbeat of each kind for each recipient.
     const key = `${message.kind} ${message.to || message.suspects[0]?.name} ${message.session}`
@@ -48,7 +47,7 @@ export class HeartbeatOutbox {
 
   /** Sends queued heartbeats until the rate limit is reached. */
   flush(): void {
-    while (this.dueMs < Infinity && this.#takeToken()) {
+    while (this.dueMs < Infinity && this.#bucket.take(this.#host.nowMs())) {
       const waiting = Object.values(this.#queues).flatMap((queue) =>
         Array.from(queue, ([key, queued]) => ({ queue, key, ...queued })),
       )
@@ -62,12 +61,5 @@ export class HeartbeatOutbox {
         others.length === 0 ? mac : undefined,
       )
     }
-  }
-
-  #takeToken(): boolean {
-    const nowMs = this.#host.nowMs()
-    if (nowMs < this.#emptyMs + frameIntervalMs) return false
-    this.#emptyMs = Math.max(this.#emptyMs, nowMs - heartbeatBurstFrames * frameIntervalMs) + frameIntervalMs
-    return true
   }
 }

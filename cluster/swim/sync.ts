@@ -1,3 +1,4 @@
+import { computeBackoffMs } from "../../common/backoff.ts"
 import type { PushPull, PushPullNode, GossipTcpMessage } from "../../protocols/memberlist/message.ts"
 import { nodeState } from "../../protocols/memberlist/numbers.ts"
 import { computePushPullDelayMs } from "./formulas.ts"
@@ -154,6 +155,7 @@ export function setPeers(context: StepContext, peers: readonly GossipIpAndPort[]
 const RETRY_MS = 1000
 /** The interval at which MetalLB's speakers try again to join the speakers that are missing from their gossip member list. */
 const ROUND_MS = 60_000
+const joinBackoff = { minMs: RETRY_MS, maxMs: ROUND_MS, jitter: 0.2 }
 
 export function runJoinRound(context: StepContext): void {
   const { draft } = context
@@ -197,8 +199,8 @@ function advanceRound(context: StepContext, round: JoinRound): void {
   const { expected, errors } = round
   context.effects.push({ kind: "join-ended", expected, joined, errors })
   draft.failedRounds = joined < expected ? draft.failedRounds + 1 : 0
-  const retryMs = Math.min(ROUND_MS, RETRY_MS * 2 ** Math.min(10, draft.failedRounds - 1))
-  const delayMs = draft.failedRounds > 0 ? retryMs * (0.8 + (0.4 * random.u32()) / 2 ** 32) : ROUND_MS
+  const delayMs =
+    draft.failedRounds > 0 ? computeBackoffMs(joinBackoff, draft.failedRounds - 1, random.u32() / 2 ** 32) : ROUND_MS
   setTimer(context, "join", delayMs)
 }
 

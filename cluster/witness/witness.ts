@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
+import { computeBackoffMs } from "../../common/backoff.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -216,9 +217,9 @@ const isKnown = (conflicts: readonly WitnessConflict[], ip: string): boolean =>
 function onFailure(state: WitnessState, reason: string, context: Self): WitnessState {
   const { config } = state
   const failuresInARow = Math.min(30, state.failuresInARow + 1)
-  const pauseMs = Math.min(maxBackoffMs, renewEveryMs * 2 ** (failuresInARow - 1))
-  const jitter = 0.75 + context.environment.random.u32() / 2 ** 32 / 2
-  context.timers.set("due", pauseMs * jitter, { kind: "due" })
+  const backoff = { minMs: renewEveryMs, maxMs: maxBackoffMs, jitter: 0.25 }
+  const pauseMs = computeBackoffMs(backoff, failuresInARow - 1, context.environment.random.u32() / 2 ** 32)
+  context.timers.set("due", pauseMs, { kind: "due" })
   if (state.up !== false) {
     const fields = { op: "witness", witness: config.store.displayUrl, error: reason }
     context.log.warn(

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from "node:util"
+import type { Log } from "../../common/log.ts"
 import type { FrrHost, FrrStatus, FrrSession } from "../../config/frr-host.ts"
-import type { ApiClientClock } from "../../kubernetes/client/connection/time.ts"
+import type { Time } from "../../kubernetes/client/connection/time.ts"
 import { type FrrConfiguration, formatNeighborId, listRouterPrefixes } from "../../protocols/frr/configuration.ts"
 import { renderFrrConf } from "../../protocols/frr/text.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Result } from "../../common/result.ts"
-import type { Log } from "../../supervision/actor.ts"
 import { showBgpNeighborsCommand, parseFrrNeighbors } from "./neighbors.ts"
 import {
   readOptionalFile,
@@ -26,7 +26,7 @@ export interface FrrSidecarOptions {
   /** Runs a command on bgpd's VTY socket. */
   readonly query: (command: string) => Promise<Result<string, string>>
   readonly log: Log
-  readonly time: ApiClientClock
+  readonly time: Time
 }
 
 /** The BGP backend that configures FRR in a sidecar container of the speaker's Pod. */

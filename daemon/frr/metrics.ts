@@ -1,3 +1,4 @@
+import type { Log } from "../../common/log.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseFrrSessionState } from "../../config/frr-host.ts"
 import {
@@ -9,7 +10,6 @@ import {
   asString,
 } from "../../kubernetes/client/connection/json.ts"
 import type { Result } from "../../common/result.ts"
-import type { Log } from "../../supervision/actor.ts"
 import { exportBfdMetrics, type BfdSessionCounters } from "../metrics/bfd.ts"
 import { exportBgpSessionMetrics } from "../metrics/bgp.ts"
 import type { MetricsExporter } from "../metrics/exporter.ts"

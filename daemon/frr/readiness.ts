@@ -1,5 +1,5 @@
 import type { BgpSessionReport } from "../../actors/session/messages.ts"
-import type { ApiClientClock } from "../../kubernetes/client/connection/time.ts"
+import type { Time } from "../../kubernetes/client/connection/time.ts"
 
 /** The minimum time before the speaker reports ready. It gives FRR time to load the BGP peers that the speaker has configured. */
 const minWaitMs = 1_000
@@ -10,7 +10,7 @@ const maxWaitMs = 30_000
  * Delays readiness until FRR's sessions are established, so that a rolling update never leaves the router without
  * routes. `getWaitReason` returns the reason to wait. Once ready, the speaker stays ready.
  */
-export function createFrrReadiness(time: Pick<ApiClientClock, "monotonicMs">) {
+export function createFrrReadiness(time: Pick<Time, "monotonicMs">) {
   let fromMs: number | undefined
   let isReady = false
   return {

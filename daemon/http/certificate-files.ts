@@ -1,9 +1,9 @@
 import fs from "node:fs"
 import { createSecureContext } from "node:tls"
+import type { Log } from "../../common/log.ts"
 import { SecretText } from "../../config/secret-text.ts"
 import type { KeyPair } from "../../kubernetes/certificates/certificates.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { Log } from "../../supervision/actor.ts"
 
 /** Reads `tls.crt` and `tls.key`. The error names the file and never quotes its content. */
 export function readCertificateFiles(directory: string): Result<KeyPair, string> {

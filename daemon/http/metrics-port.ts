@@ -1,10 +1,10 @@
 import { X509Certificate } from "node:crypto"
-import { sleep, systemClock, type ApiClientClock } from "../../kubernetes/client/connection/time.ts"
+import type { Log } from "../../common/log.ts"
+import { sleep, systemTime, type Time } from "../../kubernetes/client/connection/time.ts"
 import type { AccessCheck } from "../../kubernetes/client/connection/access.ts"
 import { dayMs, type KeyPair } from "../../kubernetes/certificates/certificates.ts"
 import { spawnIssueSelfSigned } from "../../kubernetes/certificates/subprocess.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { Log } from "../../supervision/actor.ts"
 import type { TlsSettings } from "../flags/tls.ts"
 import { type CertificateWatcher, watchCertificateFiles, readCertificateFiles } from "./certificate-files.ts"
 import { type HandlerResponse, type HttpHandler, type HttpServer, serveHttp, textResponse } from "./serve.ts"
@@ -20,7 +20,7 @@ export interface MetricsPort {
   /** Handlers that need no authorization. */
   readonly others?: readonly HttpHandler[]
   readonly log: Log
-  readonly time?: ApiClientClock
+  readonly time?: Time
 }
 
 /** Serves `/metrics` in Prometheus' text format. Concurrent requests share one scrape. */
@@ -37,7 +37,7 @@ export function createMetricsHandler(renderMetrics: () => Promise<string>): Http
 export async function startMetricsServer({
   certDirectory,
   settings,
-  time = systemClock,
+  time = systemTime,
   ...port
 }: MetricsPort): Promise<Result<HttpServer, string>> {
   const pair = certDirectory === "" ? await issueSelfSigned(time) : readCertificateFiles(certDirectory)
@@ -66,12 +66,7 @@ export async function startMetricsServer({
 const validityCheckMs = 60_000
 
 /** Replaces the certificate when it is not yet valid or about to expire, for example after the clock was corrected. */
-function renewSelfSigned(
-  first: KeyPair,
-  onRenewed: (pair: KeyPair) => void,
-  log: Log,
-  time: ApiClientClock,
-): CertificateWatcher {
+function renewSelfSigned(first: KeyPair, onRenewed: (pair: KeyPair) => void, log: Log, time: Time): CertificateWatcher {
   const stopped = new AbortController()
   async function run(): Promise<void> {
     let certificate = new X509Certificate(first.cert)
@@ -89,7 +84,7 @@ function renewSelfSigned(
   return { stop: async () => stopped.abort() }
 }
 
-async function issueSelfSigned(time: ApiClientClock): Promise<Result<KeyPair, string>> {
+async function issueSelfSigned(time: Time): Promise<Result<KeyPair, string>> {
   try {
     return ok(await spawnIssueSelfSigned(time.wallMs()))
   } catch (error) {

@@ -1,5 +1,5 @@
+import type { Log } from "../../common/log.ts"
 import { err, type Result } from "../../common/result.ts"
-import type { Log } from "../../supervision/actor.ts"
 import { formatListenError } from "./http-server.ts"
 import type { MetricsExporter } from "../metrics/exporter.ts"
 import type { HttpServer } from "./serve.ts"

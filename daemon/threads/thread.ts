@@ -1,5 +1,5 @@
 import path from "node:path"
-import type { Log } from "../../supervision/actor.ts"
+import type { Log } from "../../common/log.ts"
 import { createJsonLogger, type LogLevel } from "../logging.ts"
 
 /** Configuration that every worker thread gets, because workers do not parse flags. */

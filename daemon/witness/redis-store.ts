@@ -1,4 +1,5 @@
 import type { Redis, RedisOptions } from "ioredis"
+import { computeBackoffMs } from "../../common/backoff.ts"
 import type {
   ClaimingNode,
   WitnessResponse,
@@ -18,7 +19,7 @@ const addressesPerScript = 64
 const counterTtlMs = 30 * 24 * 3600 * 1000
 const connectWithinMs = 2000
 const commandWithinMs = 1500
-const reconnectMs = { first: 200, max: 10_000 }
+const reconnectBackoff = { minMs: 200, maxMs: 10_000 }
 
 /**
  * Creates the Redis client for split-brain detection. The ioredis package is loaded on demand.
@@ -36,7 +37,7 @@ export async function openRedisStore({ displayUrl, prefix, ...connection }: Witn
     commandTimeout: commandWithinMs,
     disableClientInfo: true,
     protocol: 2,
-    retryStrategy: (times: number) => Math.min(reconnectMs.max, reconnectMs.first * 2 ** Math.min(10, times - 1)),
+    retryStrategy: (times: number) => computeBackoffMs(reconnectBackoff, times - 1),
     // Reconnect if the Redis primary has become a read-only replica. A new connection may reach the new primary.
     reconnectOnError: ({ message }: Error) => message.startsWith("READONLY"),
   } satisfies RedisOptions

@@ -1,7 +1,7 @@
+import type { Log } from "../../common/log.ts"
 import type { ApiClient } from "../client/connection/api-client.ts"
 import { secretCollection, selectByName } from "../client/connection/collections.ts"
 import { startInformer } from "../client/watch/informer.ts"
-import type { ClientLog } from "../client/connection/log.ts"
 import { getResourceVersion } from "../client/connection/metadata.ts"
 import {
   toReconcileResult,
@@ -9,7 +9,7 @@ import {
   type ReconcilerCounts,
   startReconciler,
 } from "../client/writers/reconciler.ts"
-import { systemClock, type ApiClientClock } from "../client/connection/time.ts"
+import { systemTime, type Time } from "../client/connection/time.ts"
 import type { KeyPair } from "./certificates.ts"
 import { injectCaBundle, type CaBundleTarget, caBundleTargets } from "./inject.ts"
 import { ensureCertificates } from "./secret.ts"
@@ -23,8 +23,8 @@ export interface RotationOptions {
   readonly dnsName: string
   /** Called with the first server certificate and with each replacement. */
   readonly serve: (pair: KeyPair) => void
-  readonly log: ClientLog
-  readonly time?: ApiClientClock
+  readonly log: Log
+  readonly time?: Time
 }
 
 export interface CertificateRotator {
@@ -40,7 +40,7 @@ const queueKey = "certificates"
  * twelve hours, and when the Secret or an object with such a field changes.
  */
 export function rotateCertificates(options: RotationOptions): CertificateRotator {
-  const { cluster, namespace, secretName, dnsName, serve, log, time = systemClock } = options
+  const { cluster, namespace, secretName, dnsName, serve, log, time = systemTime } = options
   const secret = { cluster, namespace, name: secretName, dnsName, log }
   let served: KeyPair | undefined
   const lastOutcomes = new Map<CaBundleTarget, string>()

@@ -1,9 +1,9 @@
+import type { Log } from "../../common/log.ts"
 import { SecretText } from "../../config/secret-text.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ApiClient } from "../client/connection/api-client.ts"
 import { type ApiFailure, isNotFound } from "../client/connection/failure.ts"
 import { isObject, type JsonObject, getObjectAt, asString } from "../client/connection/json.ts"
-import type { ClientLog } from "../client/connection/log.ts"
 import { type Certificates, type CertificateFileName, secretFiles } from "./certificates.ts"
 import { spawnIssueCertificates, spawnIssueServer } from "./subprocess.ts"
 import { describeRenewalReason, checkCertificates, type CertificatePems } from "./verdict.ts"
@@ -15,7 +15,7 @@ export interface CertificateSecret {
   readonly name: string
   /** The DNS name of the server certificate. */
   readonly dnsName: string
-  readonly log: ClientLog
+  readonly log: Log
 }
 
 export interface StoredCertificates {

@@ -1,3 +1,4 @@
+import type { Log } from "../../common/log.ts"
 import type { ClusterApi } from "../../config/cluster-api.ts"
 import type { FrrHost } from "../../config/frr-host.ts"
 import type { ApiClient } from "./connection/api-client.ts"
@@ -7,7 +8,6 @@ import { createConfigStateWriter } from "./writers/configuration-state.ts"
 import { type EventCounts, createEventRecorder } from "./writers/events.ts"
 import { createFrrK8sBackend } from "./writers/frr-k8s.ts"
 import { getObjectAt, asString } from "./connection/json.ts"
-import type { ClientLog } from "./connection/log.ts"
 import { createPodOwnerLookup } from "./writers/own-pod.ts"
 import { createReadinessWriter } from "./writers/pod-readiness.ts"
 import { createPoolStatusWriter } from "./writers/pool-status.ts"
@@ -17,7 +17,7 @@ import { ServiceStatusWriter } from "./writers/service-statuses.ts"
 import { createSessionStateWriter } from "./writers/session-states.ts"
 import { createSilentNodeWriter } from "./writers/silent-node-reports.ts"
 import { createStatusWriter } from "./writers/status-write.ts"
-import { systemClock, type ApiClientClock } from "./connection/time.ts"
+import { systemTime, type Time } from "./connection/time.ts"
 import type { WriterContext } from "./writers/writer.ts"
 
 export interface ClusterApiOptions {
@@ -29,8 +29,8 @@ export interface ClusterApiOptions {
   readonly readExtras?: (text: string) => void
   /** True for a speaker, which never updates Services and caches only LoadBalancer Services and their endpoints. */
   readonly isSpeaker?: boolean
-  readonly log: ClientLog
-  readonly time?: ApiClientClock
+  readonly log: Log
+  readonly time?: Time
 }
 
 export interface KubernetesClusterApi extends ClusterApi {
@@ -60,7 +60,7 @@ type WrittenResource =
 
 /** Creates the client through which Troupe watches and writes Kubernetes objects. */
 export function createClusterApi(cluster: ApiClient, options: ClusterApiOptions): KubernetesClusterApi {
-  const { namespace, podName, readExtras, isSpeaker = false, log, time = systemClock } = options
+  const { namespace, podName, readExtras, isSpeaker = false, log, time = systemTime } = options
   // Each collection has a single watch, which runs from its first use until the client stops.
   // A component that restarts and subscribes again gets the cached objects.
   const watches: SharedClusterWatches = new SharedClusterWatches({

@@ -1,7 +1,7 @@
+import type { Log } from "../../common/log.ts"
 import type { BgpMode } from "../../config/modes.ts"
 import type { ApiClient } from "../client/connection/api-client.ts"
 import { stringifyExactJson, parseExactJson } from "../../common/exact-json.ts"
-import type { ClientLog } from "../client/connection/log.ts"
 import {
   type AdmissionRequest,
   readAdmissionReview,
@@ -35,7 +35,7 @@ export interface WebhookOptions {
   readonly namespace: string
   /** The BGP backend whose validation rules apply. Default `native`. */
   readonly mode?: BgpMode
-  readonly log: ClientLog
+  readonly log: Log
 }
 
 export interface WebhookHandler {

@@ -1,3 +1,4 @@
+import { computeBackoffMs } from "../../common/backoff.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type IpFamily, getIpFamily, type Ip } from "../ip.ts"
 import { afiSafiToFamily } from "./family.ts"
@@ -435,7 +436,8 @@ function stopWith(session: BgpSession, message: BgpNotification | undefined, fir
 /** Returns the reconnect delay. With MetalLB's settings, it is 0, 1, 2, 4 … 120 seconds. */
 function computeRetryMs({ config, failures }: BgpSession, random: number): number {
   if (failures === 0) return 0
-  return applyJitter(Math.min(config.retry.maxMs, config.retry.firstMs * 2 ** Math.min(failures - 1, 30)), random)
+  const { firstMs, maxMs } = config.retry
+  return applyJitter(computeBackoffMs({ minMs: firstMs, maxMs }, failures - 1), random)
 }
 
 /** Multiplies by a random factor between 0.75 and 1 (RFC 4271 §10). */

@@ -1,3 +1,4 @@
+import { noLog } from "../../common/log.ts"
 import { listCollectionsToRead } from "../../admin/manifests/cluster.ts"
 import { toObjectKey, type ObjectSet } from "../../admin/manifests/objects.ts"
 import { listStatusCollections } from "../../admin/manifests/reported-status.ts"
@@ -5,8 +6,7 @@ import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts
 import { metallbCollection, silentNodeCollection } from "../../kubernetes/client/connection/collections.ts"
 import { type Informer, startInformer } from "../../kubernetes/client/watch/informer.ts"
 import type { JsonObject } from "../../kubernetes/client/connection/json.ts"
-import { noLog } from "../../kubernetes/client/connection/log.ts"
-import { systemClock } from "../../kubernetes/client/connection/time.ts"
+import { systemTime } from "../../kubernetes/client/connection/time.ts"
 import { setOrDelete } from "../../common/collections.ts"
 
 /** The objects of a cluster, kept up to date by watches. */
@@ -36,7 +36,7 @@ export function watchObjects(
   const feeds = [...essential, ...useful, ...reports].map((collection) => {
     const { apiVersion, kind } = collection
     const keep = (object: JsonObject): JsonObject => ({ ...object, apiVersion, kind })
-    const feed = startInformer({ cluster, collection, keep, log: noLog, time: systemClock })
+    const feed = startInformer({ cluster, collection, keep, log: noLog, time: systemTime })
     feed.listen({
       changed(key, object) {
         const id = toObjectSetKey(kind, key)

@@ -3,7 +3,7 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { ApiClient } from "./api-client.ts"
 import type { ApiFailure } from "./failure.ts"
 import { isObject, type JsonObject, getObjectAt, asString, asStringArray } from "./json.ts"
-import { systemClock, type ApiClientClock } from "./time.ts"
+import { systemTime, type Time } from "./time.ts"
 
 /** The result of an authorization check. `text` is safe to send to the client. */
 type AccessResult =
@@ -15,7 +15,7 @@ type AccessResult =
 /** Specifies who is authorized: either every user whom RBAC allows to `get` a URL path such as `/metrics`, or one named user. */
 export type AccessOptions = {
   readonly cluster: ApiClient
-  readonly time?: ApiClientClock
+  readonly time?: Time
 } & (
   | { readonly nonResourceURL: string }
   /** Authorizes only this user, and only with a token that was issued for this audience. */
@@ -50,7 +50,7 @@ const timeoutMs = 5_000
  * Creates an authorizer that uses TokenReview and SubjectAccessReview. It caches an approval for a minute and a denial for ten
  * seconds. A flood of invalid tokens can delay new clients, but not previously authorized ones.
  */
-export function createAccessCheck({ cluster, time = systemClock, ...rule }: AccessOptions): AccessCheck {
+export function createAccessCheck({ cluster, time = systemTime, ...rule }: AccessOptions): AccessCheck {
   const cache = new Map<string, { readonly access: AccessResult; readonly untilMs: number }>()
   const inFlight = new Map<string, Promise<AccessResult>>()
   let newClientReviews = 0

@@ -8,7 +8,7 @@ import type { HttpResponse, HttpRequest } from "./exchange.ts"
 import { createConnectionPool } from "./http.ts"
 import { parseJson } from "./json.ts"
 import type { ClusterLogin, PodPort } from "./login.ts"
-import type { ApiClientClock } from "./time.ts"
+import type { Time } from "./time.ts"
 import { httpMethodsByVerb, type Verb } from "./verbs.ts"
 
 /** An authenticated client for one API server. */
@@ -51,7 +51,7 @@ export interface ApiRequest {
 const maxBodyBytes = 256 * 1024 * 1024
 
 /** Creates a client, which connects on its first request. */
-export function createApiClient(login: ClusterLogin, time: ApiClientClock): ApiClient {
+export function createApiClient(login: ClusterLogin, time: Time): ApiClient {
   const { server, context, namespace } = login
   const connections = createConnectionPool(time)
   const counters = createRequestCounters()

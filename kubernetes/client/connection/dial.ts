@@ -3,7 +3,7 @@ import { setImmediate } from "node:timers/promises"
 import tls, { type TLSSocket } from "node:tls"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { ClientTls } from "./exchange.ts"
-import { sleep, type ApiClientClock } from "./time.ts"
+import { sleep, type Time } from "./time.ts"
 
 const timeoutMs = 30_000
 /**
@@ -21,12 +21,7 @@ const handshakeRetriesMs = [1_000, 2_000, 4_000, 8_000]
  * Opens a TLS connection to an API server. Staggered attempts run side by side, and the first handshake wins (as in RFC 8305 §5).
  * Rejects with the system's error when all started attempts have failed, after 30 s, or when `signal` aborts.
  */
-export async function dialTls(
-  server: URL,
-  options: ClientTls,
-  time: ApiClientClock,
-  signal: AbortSignal,
-): Promise<TLSSocket> {
+export async function dialTls(server: URL, options: ClientTls, time: Time, signal: AbortSignal): Promise<TLSSocket> {
   signal.throwIfAborted()
   const host = server.hostname.replace(/^\[(.*)\]$/, "$1")
   const pending = new Set<TLSSocket>()
@@ -77,7 +72,7 @@ export async function dialTls(
  * Calls `run` after each successive delay in `pausesMs`. Returns a function that cancels the remaining calls.
  * Pending I/O is handled before each call, so that an I/O callback can still cancel a call that is already due.
  */
-function repeat(pausesMs: readonly number[], run: () => void, time: ApiClientClock): () => void {
+function repeat(pausesMs: readonly number[], run: () => void, time: Time): () => void {
   const cancelled = new AbortController()
   void (async () => {
     for (const pauseMs of pausesMs) {

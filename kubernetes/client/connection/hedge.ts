@@ -1,4 +1,4 @@
-import type { ApiClientClock } from "./time.ts"
+import type { Time } from "./time.ts"
 
 const delayMs = 300
 const maxAttempts = 10
@@ -9,7 +9,7 @@ const maxAttempts = 10
  */
 export async function sendHedged<T>(
   send: (signal: AbortSignal) => Promise<T>,
-  time: ApiClientClock,
+  time: Time,
   signal: AbortSignal,
 ): Promise<T> {
   const finished = new AbortController()

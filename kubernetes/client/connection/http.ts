@@ -3,7 +3,7 @@ import https from "node:https"
 import { isDeepStrictEqual } from "node:util"
 import type { HttpResponse, HttpRequest, ClientTls } from "./exchange.ts"
 import { SharedConnection } from "./shared-connection.ts"
-import type { ApiClientClock } from "./time.ts"
+import type { Time } from "./time.ts"
 
 /** Authentication headers and TLS options of a request. */
 export interface Credentials {
@@ -32,7 +32,7 @@ const idleMs = 30_000
  * Creates a pool of HTTP connections to one API server. The connections are replaced when the TLS options change. The pool uses
  * Node's built-in HTTP clients, because third-party clients need 30 MB or more of memory.
  */
-export function createConnectionPool(time: ApiClientClock): ConnectionPool {
+export function createConnectionPool(time: Time): ConnectionPool {
   let transport: Transport | undefined
 
   function getTransport(url: string, tls: ClientTls): Transport {

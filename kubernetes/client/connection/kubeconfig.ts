@@ -10,7 +10,7 @@ import type { Credentials } from "./http.ts"
 import { describeKubeconfig } from "./default-config.ts"
 import type { ClusterLogin, PodPort } from "./login.ts"
 import { forwardPort } from "./port-forward.ts"
-import type { ApiClientClock } from "./time.ts"
+import type { Time } from "./time.ts"
 import { findProxyInEnvironment } from "./proxy.ts"
 
 /** Loads the API server's URL and credentials from kubeconfig files, merged as kubectl does. `contextName` selects a context. */
@@ -41,7 +41,7 @@ export function loadKubeconfigLogin(
 /** Opens a port-forward connection, and authenticates with the ServiceAccount of the Pod in which this process runs. */
 export function forwardFromPod(
   filesystemRoot: string,
-  clock: ApiClientClock,
+  clock: Time,
   podPort: PodPort,
 ): ReturnType<ClusterLogin["forward"]> {
   const config = new KubeConfig()

@@ -3,7 +3,7 @@ import { type ApiClient, createApiClient } from "./api-client.ts"
 import type { ClusterLogin } from "./login.ts"
 import { loadPlainLogin } from "./plain-kubeconfig.ts"
 import { loadServiceAccountLogin } from "./service-account.ts"
-import { systemClock, type ApiClientClock, waitWithTimeout } from "./time.ts"
+import { systemTime, type Time, waitWithTimeout } from "./time.ts"
 import { getHomeKubeconfigPath, findDefaultKubeconfig, describeKubeconfig } from "./default-config.ts"
 import { findProxyInEnvironment } from "./proxy.ts"
 
@@ -12,7 +12,7 @@ export interface LoadOptions {
   readonly kubeconfig?: string
   /** The kubeconfig context to use. It defaults to the current context. */
   readonly context?: string
-  readonly time?: ApiClientClock
+  readonly time?: Time
   /** Path prefix of the ServiceAccount files, for tests. */
   readonly root?: string
 }
@@ -22,7 +22,7 @@ const credentialTimeoutMs = 120_000
 
 /** Finds the API server and loads credentials, without connecting. An error names the file, context or plugin at fault. */
 export async function loadApiClient(options: LoadOptions = {}): Promise<Result<ApiClient, string>> {
-  const time = options.time ?? systemClock
+  const time = options.time ?? systemTime
   const found = await findLogin(options)
   if (!found.ok) return found
   const { login, from } = found.value

@@ -4,14 +4,14 @@ import { err, ok, type Result } from "../../../common/result.ts"
 import { type ApiFailure, toUnreachableFailure } from "./failure.ts"
 import { asString, getObjectAt } from "./json.ts"
 import type { PodPort } from "./login.ts"
-import { type ApiClientClock, waitWithTimeout } from "./time.ts"
+import { type Time, waitWithTimeout } from "./time.ts"
 
 const openWithinMs = 10_000
 
 /** Opens a TCP connection to a Pod's loopback address through the API server. Closing the stream closes the connection. */
 export async function forwardPort(
   config: KubeConfig,
-  time: ApiClientClock,
+  time: Time,
   podPort: PodPort,
 ): Promise<Result<Duplex, ApiFailure>> {
   const { namespace, pod, port } = podPort

@@ -3,7 +3,7 @@ import { setImmediate } from "node:timers/promises"
 import type { TLSSocket } from "node:tls"
 import { dialTls } from "./dial.ts"
 import type { HttpResponse, HttpRequest, ClientTls } from "./exchange.ts"
-import { sleep, type ApiClientClock } from "./time.ts"
+import { sleep, type Time } from "./time.ts"
 
 /** The time that the API server gets to answer an HTTP/2 PING, on top of two network round trips. */
 const healthTimeoutMs = 200
@@ -25,7 +25,7 @@ const connectionWindowBytes = 1024 * streamWindowBytes
 export class SharedConnection {
   readonly #server: URL
   readonly #tls: ClientTls
-  readonly #time: ApiClientClock
+  readonly #time: Time
   /** The HTTP/2 session for new requests. The promise resolves to undefined if the server does not support HTTP/2. */
   #current: Promise<Session | undefined> | undefined
   readonly #closed = new AbortController()
@@ -36,7 +36,7 @@ export class SharedConnection {
   /** All open HTTP/2 sessions: the current one, and older ones that still have pending requests. */
   readonly #sessions = new Set<Session>()
 
-  constructor(server: URL, tls: ClientTls, time: ApiClientClock) {
+  constructor(server: URL, tls: ClientTls, time: Time) {
     this.#server = server
     this.#tls = tls
     this.#time = time
@@ -141,13 +141,13 @@ class Session {
   readonly socket: TLSSocket
   /** The round-trip time that the last health check measured. */
   roundTripMs = 0
-  readonly #time: ApiClientClock
+  readonly #time: Time
   readonly #requests = new Set<ClientHttp2Stream>()
   #unansweredPings = 0
   #pendingProbe: AbortSignal | undefined
   #stopPings = () => {}
 
-  constructor(origin: string, socket: TLSSocket, time: ApiClientClock) {
+  constructor(origin: string, socket: TLSSocket, time: Time) {
     // Fail the open requests before Node's own `close` listener runs. That listener would treat a truncated response as complete.
     socket.once("close", () => {
       for (const stream of this.#requests) if (!stream.closed) stream.destroy(createResetError())

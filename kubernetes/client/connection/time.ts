@@ -1,9 +1,8 @@
-/** Clocks, timers and randomness, which tests can replace. */
-export interface ApiClientClock {
-  /** Milliseconds since 1970, for Kubernetes timestamps. */
-  wallMs(): number
-  /** Milliseconds on a monotonic clock. */
-  monotonicMs(): number
+import type { Backoff } from "../../../common/backoff.ts"
+import { type Clock, systemClock } from "../../../common/clock.ts"
+
+/** The client's clock, timers and randomness, which tests can replace. */
+export interface Time extends Clock {
   /** Calls `run` after the delay. Returns a function that cancels the timer. */
   after(delayMs: number, run: () => void): () => void
   /** Returns a uniformly distributed number in [0, 1). */
@@ -11,9 +10,8 @@ export interface ApiClientClock {
 }
 
 /** The system's clocks, timers and random numbers. */
-export const systemClock: ApiClientClock = {
-  wallMs: Date.now,
-  monotonicMs: () => performance.now(),
+export const systemTime: Time = {
+  ...systemClock,
   after(delayMs, run) {
     const timer = setTimeout(run, delayMs)
     return () => clearTimeout(timer)
@@ -22,7 +20,7 @@ export const systemClock: ApiClientClock = {
 }
 
 /** Resolves after the delay, or at once when the signal aborts. */
-export function sleep(time: ApiClientClock, delayMs: number, signal: AbortSignal): Promise<void> {
+export function sleep(time: Time, delayMs: number, signal: AbortSignal): Promise<void> {
   if (signal.aborted) return Promise.resolve()
   return new Promise((resolve) => {
     const finish = () => {
@@ -36,20 +34,14 @@ export function sleep(time: ApiClientClock, delayMs: number, signal: AbortSignal
 }
 
 /** Waits for `work`, and returns undefined if it takes longer than `timeoutMs`. The work is not cancelled. */
-export async function waitWithTimeout<T>(
-  time: ApiClientClock,
-  timeoutMs: number,
-  work: Promise<T>,
-): Promise<T | undefined> {
+export async function waitWithTimeout<T>(time: Time, timeoutMs: number, work: Promise<T>): Promise<T | undefined> {
   const timeout = Promise.withResolvers<undefined>()
   const cancel = time.after(timeoutMs, () => timeout.resolve(undefined))
   return Promise.race([work, timeout.promise]).finally(cancel)
 }
 
-/** Returns the delay before a retry. It is 0.25 s for retry 0 and doubles each time up to `capMs`, with ±20% jitter. */
-export function computeBackoffMs(retryIndex: number, random: number, capMs = 30_000): number {
-  return Math.min(250 * 2 ** retryIndex, capMs) * (0.8 + 0.4 * random)
-}
+/** The delays between retries of a request. */
+export const apiBackoff: Backoff = { minMs: 250, maxMs: 30_000, jitter: 0.2 }
 
 /** Formats Unix milliseconds as `metav1.MicroTime`. */
 export const formatMicroTimestamp = (wallMs: number): string => new Date(wallMs).toISOString().replace("Z", "000Z")

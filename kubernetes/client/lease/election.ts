@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from "node:util"
+import type { Log } from "../../../common/log.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../../common/result.ts"
 import type { ApiClient } from "../connection/api-client.ts"
 import { type ApiFailure, isNotFound } from "../connection/failure.ts"
 import { type JsonObject, getObjectAt } from "../connection/json.ts"
 import { buildClaimedLeaseSpec, type LeaseRecord, parseLeaseRecord, buildReleasedLeaseSpec } from "./record.ts"
-import type { ClientLog } from "../connection/log.ts"
-import { formatMicroTimestamp, sleep, systemClock, type ApiClientClock } from "../connection/time.ts"
+import { formatMicroTimestamp, sleep, systemTime, type Time } from "../connection/time.ts"
 
 /**
  * Options for leader election, which works as in client-go.
@@ -52,8 +52,8 @@ export function startLeaderElection(
   cluster: Pick<ApiClient, "request">,
   options: ElectionOptions,
   handlers: ElectionHandlers,
-  log: ClientLog,
-  time: ApiClientClock = systemClock,
+  log: Log,
+  time: Time = systemTime,
 ): Result<Election, string> {
   const complete = { leaseDurationMs: 15_000, renewDeadlineMs: 10_000, retryPeriodMs: 2_000, ...options }
   const error = validate(complete)
@@ -65,8 +65,8 @@ export class Election {
   readonly #cluster: Pick<ApiClient, "request">
   readonly #options: Required<ElectionOptions>
   readonly #on: ElectionHandlers
-  readonly #log: ClientLog
-  readonly #time: ApiClientClock
+  readonly #log: Log
+  readonly #time: Time
   /** The Lease's `namespace/name`, for messages. */
   readonly #key: string
   readonly #stopping = new AbortController()
@@ -84,8 +84,8 @@ export class Election {
     cluster: Pick<ApiClient, "request">,
     options: Required<ElectionOptions>,
     on: ElectionHandlers,
-    log: ClientLog,
-    time: ApiClientClock,
+    log: Log,
+    time: Time,
   ) {
     this.#cluster = cluster
     this.#options = options

@@ -2,7 +2,7 @@ import type { ClusterHandlers } from "../../../config/cluster-api.ts"
 import type { ServiceKey } from "../../../config/objects.ts"
 import type { ParsedEndpointSlice } from "./parse/endpoints.ts"
 import type { InformerConnection, Informer } from "./informer.ts"
-import type { ApiClientClock } from "../connection/time.ts"
+import type { Time } from "../connection/time.ts"
 
 /**
  * A change feed for one group of watched Kubernetes objects. A subscriber first gets the current state, and then every change.
@@ -126,7 +126,7 @@ const burstMs = 25
 export function createDebouncedFeed(
   informers: readonly Informer<unknown>[],
   createDeliveryCallback: () => Deliver,
-  clock: ApiClientClock,
+  clock: Time,
 ): ClusterChangeFeed {
   let latest: Deliver | undefined
   let cancel: (() => void) | undefined

@@ -1,14 +1,14 @@
+import type { Log } from "../../../common/log.ts"
 import { configMapCollection, selectByName } from "../connection/collections.ts"
 import { getObjectAt, asString } from "../connection/json.ts"
 import type { StartInformer } from "./informer.ts"
-import type { ClientLog } from "../connection/log.ts"
 
 /**
  * Watches MetalLB's ConfigMap `bgpextras`, which holds raw FRR configuration, and passes its text to `onText`. Without
  * `onText`, logs that the ConfigMap has no effect.
  */
 export function watchBgpExtras(
-  context: { namespace: string; startInformer: StartInformer; log: ClientLog },
+  context: { namespace: string; startInformer: StartInformer; log: Log },
   onText: ((text: string) => void) | undefined,
 ): void {
   const { namespace, log } = context

@@ -1,9 +1,9 @@
+import type { Log } from "../../../common/log.ts"
 import type { ApiClient } from "../connection/api-client.ts"
 import type { Collection } from "../connection/collections.ts"
 import type { JsonObject } from "../connection/json.ts"
-import type { ClientLog } from "../connection/log.ts"
 import { Reflector } from "./reflector.ts"
-import type { ApiClientClock } from "../connection/time.ts"
+import type { Time } from "../connection/time.ts"
 
 /** A cached collection with one watch and many listeners, like client-go's shared informer. */
 export interface Informer<T> {
@@ -34,8 +34,8 @@ export interface InformerOptions<T> {
   readonly cluster: ApiClient
   readonly collection: Collection
   readonly keep: (object: JsonObject, previous: T | undefined) => T | undefined
-  readonly log: ClientLog
-  readonly time: ApiClientClock
+  readonly log: Log
+  readonly time: Time
 }
 
 /** Starts to list and watch a collection. Logs changes of the connection state. */

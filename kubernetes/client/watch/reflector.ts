@@ -1,3 +1,4 @@
+import { computeBackoffMs } from "../../../common/backoff.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { ApiRequest, ApiClient } from "../connection/api-client.ts"
 import type { Collection } from "../connection/collections.ts"
@@ -7,7 +8,7 @@ import type { ApiFailure } from "../connection/failure.ts"
 import { isObject, type JsonObject, asNumber, getObjectAt, parseJson, asString } from "../connection/json.ts"
 import { readLines } from "./lines.ts"
 import { isFailoverError } from "../connection/shared-connection.ts"
-import { computeBackoffMs, sleep, type ApiClientClock } from "../connection/time.ts"
+import { apiBackoff, sleep, type Time } from "../connection/time.ts"
 
 export interface ReflectorEvents<T> {
   /** An object was added, changed or deleted. `value` is undefined if it was deleted. */
@@ -28,7 +29,7 @@ export interface ReflectorOptions<T> {
   /** Converts an object to the cached value. Returns undefined to ignore the object. */
   readonly keep: (object: JsonObject, previous: T | undefined) => T | undefined
   readonly on: ReflectorEvents<T>
-  readonly time: ApiClientClock
+  readonly time: Time
 }
 
 /** The result of one list or watch. */
@@ -57,7 +58,7 @@ export class Reflector<T> {
   readonly #cluster: ApiClient
   readonly #collection: Collection
   readonly #on: ReflectorEvents<T>
-  readonly #time: ApiClientClock
+  readonly #time: Time
   readonly #cache: ObjectCache<T>
   readonly #stopped = new AbortController()
   readonly #finished: Promise<void>
@@ -145,7 +146,7 @@ export class Reflector<T> {
   }
 
   #backOff(minMs = 0): Promise<void> {
-    const delayMs = Math.max(minMs, computeBackoffMs(this.#failures++, this.#time.random()))
+    const delayMs = Math.max(minMs, computeBackoffMs(apiBackoff, this.#failures++, this.#time.random()))
     return sleep(this.#time, delayMs, this.#stopped.signal)
   }
 
@@ -258,7 +259,7 @@ export class Reflector<T> {
         this.#on.disconnected(`${this.#collection.resource}: the resourceVersion went back from ${from} to ${current}`)
         return this.relist()
       }
-      await sleep(this.#time, computeBackoffMs(failures, this.#time.random()), signal)
+      await sleep(this.#time, computeBackoffMs(apiBackoff, failures, this.#time.random()), signal)
     }
   }
 

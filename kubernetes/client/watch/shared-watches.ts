@@ -1,3 +1,4 @@
+import type { Log } from "../../../common/log.ts"
 import type { ClusterHandlers, WatchSelection } from "../../../config/cluster-api.ts"
 import type { ApiClient } from "../connection/api-client.ts"
 import {
@@ -13,7 +14,6 @@ import {
 } from "../connection/collections.ts"
 import { type Informer, type InformerOptions, startInformer } from "./informer.ts"
 import { type JsonObject, getObjectAt } from "../connection/json.ts"
-import type { ClientLog } from "../connection/log.ts"
 import { getCacheKey } from "./object-cache.ts"
 import { parseNamespace, parseNode, parseSpeakerPod } from "./parse/cluster.ts"
 import {
@@ -27,7 +27,7 @@ import { createSecretParser } from "./parse/secret.ts"
 import { type FencedService, parseService } from "./parse/service.ts"
 import { watchBgpExtras } from "./extras.ts"
 import { parseServiceReport, parseSilentNodeReport } from "./parse/reports.ts"
-import type { ApiClientClock } from "../connection/time.ts"
+import type { Time } from "../connection/time.ts"
 import { createEndpointsFeed, createObjectFeed, type ClusterChangeFeed, createDebouncedFeed } from "./change-feeds.ts"
 import { subscribeToFeeds } from "./watch.ts"
 
@@ -46,8 +46,8 @@ export interface SharedWatchOptions {
   readonly onServiceChange: (key: string, object: JsonObject | undefined) => void
   /** Receives each listed or watched IPAddressPool with its status, so that a wrong status can be corrected. */
   readonly onPool: (pool: JsonObject) => void
-  readonly log: ClientLog
-  readonly time: ApiClientClock
+  readonly log: Log
+  readonly time: Time
 }
 
 interface CachedService extends FencedService {

@@ -1,5 +1,5 @@
+import type { Log } from "../../../common/log.ts"
 import type { ClusterHandlers } from "../../../config/cluster-api.ts"
-import type { ClientLog } from "../connection/log.ts"
 import type { Deliver, ClusterChangeFeed } from "./change-feeds.ts"
 
 /**
@@ -10,7 +10,7 @@ export function subscribeToFeeds(
   feeds: readonly ClusterChangeFeed[],
   handlers: ClusterHandlers,
   server: string,
-  log: ClientLog,
+  log: Log,
 ): { stop(): void } {
   let isSynced = false
   let isStopped = false

@@ -1,3 +1,4 @@
+import type { Log } from "../../../common/log.ts"
 import { formatTimestamp } from "../../../common/timestamp.ts"
 import { apiGroup } from "../../../common/api-group.ts"
 import { err, ok, type Result } from "../../../common/result.ts"
@@ -11,10 +12,9 @@ import { parseResource } from "../watch/parse/resource.ts"
 import type { ApiFailure } from "../connection/failure.ts"
 import { type Informer, startInformer } from "../watch/informer.ts"
 import { type JsonObject, getObjectAt, parseJson, asString, getListItems } from "../connection/json.ts"
-import type { ClientLog } from "../connection/log.ts"
 import { getUid, getResourceVersion, getName } from "../connection/metadata.ts"
 import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
-import { type ApiClientClock } from "../connection/time.ts"
+import { type Time } from "../connection/time.ts"
 
 interface SyncerOptions {
   readonly cluster: ApiClient
@@ -26,8 +26,8 @@ interface SyncerOptions {
   readonly secretName: string
   /** Returns true while this controller is the leader. Only the leader writes resources. */
   readonly isLeader: () => boolean
-  readonly log: ClientLog
-  readonly time: ApiClientClock
+  readonly log: Log
+  readonly time: Time
 }
 
 interface Resource {

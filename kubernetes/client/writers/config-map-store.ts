@@ -1,3 +1,4 @@
+import type { Log } from "../../../common/log.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { err, ok } from "../../../common/result.ts"
 import type { ConfigMapStore, StoredConfigMap } from "../../../config/config-map-store.ts"
@@ -5,9 +6,8 @@ import type { ApiRequest, ApiClient } from "../connection/api-client.ts"
 import { type Collection, configMapCollection, selectByName } from "../connection/collections.ts"
 import { startInformer } from "../watch/informer.ts"
 import { type JsonObject, getObjectAt, asStringMap, getListItems } from "../connection/json.ts"
-import type { ClientLog } from "../connection/log.ts"
 import { getResourceVersion } from "../connection/metadata.ts"
-import { systemClock } from "../connection/time.ts"
+import { systemTime } from "../connection/time.ts"
 
 const timeoutMs = 4_000
 const [labelName, labelValue] = ["app.kubernetes.io/managed-by", "troupe-controller"]
@@ -27,12 +27,7 @@ const toStored = (object: unknown): StoredConfigMap => ({
  * Returns a store that reads and writes the ConfigMap `namespace/name`. The store creates the ConfigMap by server-side apply,
  * because RBAC's `resourceNames` can restrict a `patch` request to one name, but not a `create` request.
  */
-export function openConfigMapStore(
-  cluster: ApiClient,
-  namespace: string,
-  name: string,
-  log: ClientLog,
-): ConfigMapStore {
+export function openConfigMapStore(cluster: ApiClient, namespace: string, name: string, log: Log): ConfigMapStore {
   const collection = selectByName(configMapCollection(namespace), name)
   const { path, resource, apiVersion, kind, fieldSelector } = collection
 
@@ -62,7 +57,7 @@ export function openConfigMapStore(
     },
     patch: (data) => write({ contentType: "application/merge-patch+json", body: { data } }),
     watch(onChange) {
-      const informer = startInformer({ cluster, collection, keep: toStored, log, time: systemClock })
+      const informer = startInformer({ cluster, collection, keep: toStored, log, time: systemTime })
       informer.listen({ changed: (_, stored) => onChange(stored) })
       return informer
     },

@@ -1,5 +1,6 @@
+import { TokenBucket } from "../../../common/token-bucket.ts"
 import type { NodeEvent, ServiceEvent } from "../../../config/cluster-api.ts"
-import type { ApiClientClock } from "../connection/time.ts"
+import type { Time } from "../connection/time.ts"
 
 /** Aggregates bursts of Service Events, as after a node failure, into one Event of the Node. */
 export interface EventAggregator {
@@ -11,24 +12,9 @@ export interface EventAggregator {
   stop(): void
 }
 
-/** The state of a token bucket. */
-export interface TokenBucket {
-  tokens: number
-  refilledMs: number
-}
-
-/** Refills a bucket with one token per `refillMs` up to `burst`, and takes one. Returns false if it is empty. */
-export function takeToken(bucket: TokenBucket, nowMs: number, burst: number, refillMs: number): boolean {
-  const gained = Math.floor((nowMs - bucket.refilledMs) / refillMs)
-  bucket.tokens = Math.min(burst, bucket.tokens + gained)
-  bucket.refilledMs += gained * refillMs
-  if (bucket.tokens === 0) return false
-  bucket.tokens--
-  return true
-}
-
 /** The Events with the same component, node, type and reason. */
-interface EventGroup extends TokenBucket {
+interface EventGroup {
+  readonly bucket: TokenBucket
   /** The number of Events that are waiting to be combined into the next summary Event. */
   count: number
   first: ServiceEvent | undefined
@@ -42,7 +28,7 @@ const summaryDelayMs = 1000
 const maxGroups = 64
 
 /** Creates an aggregator that groups Events by component, node, type and reason. */
-export function createEventAggregator(time: ApiClientClock, record: (event: NodeEvent) => void): EventAggregator {
+export function createEventAggregator(time: Time, record: (event: NodeEvent) => void): EventAggregator {
   const groups = new Map<string, EventGroup>()
 
   function getGroup({ component, summaryNode, type, reason }: ServiceEvent): EventGroup {
@@ -50,8 +36,7 @@ export function createEventAggregator(time: ApiClientClock, record: (event: Node
     const known = groups.get(identity)
     if (known !== undefined) return known
     const fresh: EventGroup = {
-      tokens: burst,
-      refilledMs: time.monotonicMs(),
+      bucket: new TokenBucket(burst, refillMs),
       count: 0,
       first: undefined,
       cancel: undefined,
@@ -83,7 +68,7 @@ export function createEventAggregator(time: ApiClientClock, record: (event: Node
     shouldRecordSeparately(event) {
       if (event.summaryNode === undefined) return true
       const group = getGroup(event)
-      if (takeToken(group, time.monotonicMs(), burst, refillMs)) return true
+      if (group.bucket.take(time.monotonicMs())) return true
       group.count++
       group.first ??= event
       group.cancel ??= time.after(summaryDelayMs, () => summarize(group))

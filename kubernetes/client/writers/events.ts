@@ -1,3 +1,5 @@
+import { TokenBucket } from "../../../common/token-bucket.ts"
+import { computeBackoffMs } from "../../../common/backoff.ts"
 import { formatTimestamp } from "../../../common/timestamp.ts"
 import { randomBytes } from "node:crypto"
 import { setLruEntry } from "../../../common/collections.ts"
@@ -6,8 +8,8 @@ import { escapeControlCharacters } from "../../../common/plain-text.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { ApiClient } from "../connection/api-client.ts"
 import type { JsonObject } from "../connection/json.ts"
-import { createEventAggregator, takeToken, type TokenBucket } from "./event-aggregator.ts"
-import { computeBackoffMs, sleep, type ApiClientClock } from "../connection/time.ts"
+import { createEventAggregator } from "./event-aggregator.ts"
+import { apiBackoff, sleep, type Time } from "../connection/time.ts"
 
 /** Records Kubernetes Events in the background, like client-go. It counts repeated Events and applies rate limits. */
 export interface EventRecorder {
@@ -73,7 +75,7 @@ const messageLimit = 1024
 const nodeEventNamespace = "default"
 const attempts = 6
 
-export function createEventRecorder(cluster: ApiClient, time: ApiClientClock): EventRecorder {
+export function createEventRecorder(cluster: ApiClient, time: Time): EventRecorder {
   const seriesByIdentity = new Map<string, EventSeries>()
   const buckets = new Map<string, TokenBucket>()
   // Events are sent through several parallel queues ("lanes"), each of which sends one Event at a time. All Events of one object
@@ -125,10 +127,9 @@ export function createEventRecorder(cluster: ApiClient, time: ApiClientClock): E
   }
 
   function takeObjectToken(object: string): boolean {
-    const nowMs = time.monotonicMs()
-    const bucket = buckets.get(object) ?? { tokens: burst, refilledMs: nowMs }
+    const bucket = buckets.get(object) ?? new TokenBucket(burst, refillMs)
     setLruEntry(buckets, object, bucket, rememberedEvents)
-    return takeToken(bucket, nowMs, burst, refillMs)
+    return bucket.take(time.monotonicMs())
   }
 
   function selectLane(key: string): Lane {
@@ -170,7 +171,7 @@ export function createEventRecorder(cluster: ApiClient, time: ApiClientClock): E
         if (error.status < 500 && error.status !== 429) return false
       }
       const retryAfterMs = error.kind === "refused" ? (error.retryAfterMs ?? 0) : 0
-      await sleep(time, Math.max(retryAfterMs, computeBackoffMs(attempt, time.random())), stopped.signal)
+      await sleep(time, Math.max(retryAfterMs, computeBackoffMs(apiBackoff, attempt, time.random())), stopped.signal)
     }
     return false
   }

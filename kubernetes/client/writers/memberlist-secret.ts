@@ -1,11 +1,12 @@
 import { randomBytes } from "node:crypto"
+import { computeBackoffMs } from "../../../common/backoff.ts"
 import { err, ok, type Result } from "../../../common/result.ts"
 import type { ApiRequest, ApiClient } from "../connection/api-client.ts"
 import { secretCollection } from "../connection/collections.ts"
 import type { ApiFailure } from "../connection/failure.ts"
 import { getListItems } from "../connection/json.ts"
 import { getUid } from "../connection/metadata.ts"
-import { computeBackoffMs, sleep, systemClock, type ApiClientClock } from "../connection/time.ts"
+import { apiBackoff, sleep, systemTime, type Time } from "../connection/time.ts"
 
 export interface MemberlistSecret {
   readonly namespace: string
@@ -24,7 +25,7 @@ const isPermanent = (error: ApiFailure) => error.kind === "refused" && error.sta
 export async function ensureMemberlistSecret(
   cluster: Pick<ApiClient, "request">,
   { namespace, name, deployment }: MemberlistSecret,
-  time: ApiClientClock = systemClock,
+  time: Time = systemTime,
 ): Promise<Result<"present" | "created", string>> {
   const { path, resource } = secretCollection(namespace)
 
@@ -73,7 +74,7 @@ export async function ensureMemberlistSecret(
       const response = await cluster.request(request)
       if (response.ok || isPermanent(response.error) || attempt === attempts - 1) return response
       const retryAfterMs = response.error.kind === "refused" ? (response.error.retryAfterMs ?? 0) : 0
-      const waitMs = Math.max(retryAfterMs, computeBackoffMs(attempt, time.random()))
+      const waitMs = Math.max(retryAfterMs, computeBackoffMs(apiBackoff, attempt, time.random()))
       await sleep(time, waitMs, new AbortController().signal)
     }
   }

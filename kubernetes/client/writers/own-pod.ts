@@ -1,7 +1,7 @@
+import type { Log } from "../../../common/log.ts"
 import { ok, type Result } from "../../../common/result.ts"
 import type { ApiClient } from "../connection/api-client.ts"
 import { type ApiFailure, isNotFound } from "../connection/failure.ts"
-import type { ClientLog } from "../connection/log.ts"
 import { type OwnerReference, getUid } from "../connection/metadata.ts"
 
 type OwnerResult = Result<OwnerReference | undefined, ApiFailure>
@@ -14,7 +14,7 @@ export function createPodOwnerLookup(
   cluster: ApiClient,
   namespace: string,
   podName: string | undefined,
-  log: ClientLog,
+  log: Log,
 ): PodOwnerLookup {
   if (podName === undefined || podName === "") return async () => ok(undefined)
   let known: Promise<OwnerResult> | undefined

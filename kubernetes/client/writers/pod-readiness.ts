@@ -1,14 +1,14 @@
+import type { Log } from "../../../common/log.ts"
 import { formatTimestamp } from "../../../common/timestamp.ts"
 import { matchesSelector } from "../../../config/selector.ts"
 import type { ApiClient } from "../connection/api-client.ts"
 import { setEndpointReadiness } from "./endpoint-readiness.ts"
 import { isNotFound } from "../connection/failure.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString, getListItems, asObjectArray } from "../connection/json.ts"
-import type { ClientLog } from "../connection/log.ts"
 import type { ParsedService } from "../../../config/objects.ts"
 import type { FencedService } from "../watch/parse/service.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
-import { sleep, type ApiClientClock } from "../connection/time.ts"
+import { sleep, type Time } from "../connection/time.ts"
 
 /** The reason in the Ready condition of a Pod that Troupe has marked as not ready, because its node is dead. */
 export const deadNodeReason = "TroupeNodeIsDead"
@@ -30,8 +30,8 @@ type Change = (pod: JsonObject) => JsonObject | undefined
 export function createReadinessWriter(
   cluster: ApiClient,
   getCachedServices: () => ReadonlyMap<string, FencedService>,
-  log: ClientLog,
-  time: ApiClientClock,
+  log: Log,
+  time: Time,
 ) {
   const reconciler = startReconciler({ description: "readiness of Pods", workers: 2, reconcile, log, time })
   const desiredByNode = new Map<string, "not-ready" | "restored">()

@@ -1,19 +1,19 @@
+import type { Log } from "../../../common/log.ts"
 import { setLruEntry } from "../../../common/collections.ts"
 import type { PoolStatus } from "../../../config/cluster-api.ts"
 import type { ApiClient } from "../connection/api-client.ts"
 import { metallbCollection } from "../connection/collections.ts"
 import { isNotFound } from "../connection/failure.ts"
 import { type JsonObject, getObjectAt } from "../connection/json.ts"
-import type { ClientLog } from "../connection/log.ts"
 import { getName } from "../connection/metadata.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
-import type { ApiClientClock } from "../connection/time.ts"
+import type { Time } from "../connection/time.ts"
 
 const counters = ["assignedIPv4", "assignedIPv6", "availableIPv4", "availableIPv6"] as const
 const maxPools = 10_000
 
 /** Reconciles the counters in the status of IPAddressPools. Uses PUT, because MetalLB's role does not allow a patch. */
-export function createPoolStatusWriter(cluster: ApiClient, namespace: string, log: ClientLog, time: ApiClientClock) {
+export function createPoolStatusWriter(cluster: ApiClient, namespace: string, log: Log, time: Time) {
   const desiredByPool = new Map<string, PoolStatus>()
   const { path, resource } = metallbCollection(namespace, "ipaddresspools", "IPAddressPool")
   const reconciler = startReconciler({ description: "IPAddressPool statuses", workers: 2, reconcile, log, time })

@@ -1,9 +1,10 @@
+import { computeBackoffMs } from "../../../common/backoff.ts"
+import type { Log } from "../../../common/log.ts"
 import { setLruEntry } from "../../../common/collections.ts"
 import { type WorkQueueCounts, createWorkQueueMeter, type WorkResult } from "../../../common/work-meter.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { ApiFailure } from "../connection/failure.ts"
-import type { ClientLog } from "../connection/log.ts"
-import { computeBackoffMs, type ApiClientClock } from "../connection/time.ts"
+import { apiBackoff, type Time } from "../connection/time.ts"
 
 /**
  * A deduplicating work queue with workers, as in controller-runtime. A key is retried with exponential back-off if its reconcile
@@ -52,8 +53,8 @@ export interface ReconcilerOptions {
   readonly description: string
   readonly workers: number
   readonly reconcile: (key: string, signal: AbortSignal) => Promise<ReconcileResult>
-  readonly log: ClientLog
-  readonly time: ApiClientClock
+  readonly log: Log
+  readonly time: Time
 }
 
 /** The retry delays of one key in the work queue. */
@@ -178,15 +179,15 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
           backOff.restored = nowMs - backOff.lastRestoredMs > quietMs ? 1 : backOff.restored + 1
           backOff.lastRestoredMs = nowMs
           const beyond = backOff.restored - freeRestores
-          if (beyond > 0) backOff.undoneUntilMs = nowMs + computeBackoffMs(beyond, time.random())
+          if (beyond > 0) backOff.undoneUntilMs = nowMs + computeBackoffMs(apiBackoff, beyond, time.random())
         }
       }
       if (result.requeueAfterMs !== undefined) requeueAfter(key, result.requeueAfterMs)
     } else {
       counts.retries++
       if (!isRepair) changedKeys.add(key)
-      const capMs = result.kind === "failed" && result.isPermanent ? maxPermanentBackoffMs : undefined
-      const waitMs = computeBackoffMs(backOff.failures++, time.random(), capMs)
+      const maxMs = result.kind === "failed" && result.isPermanent ? maxPermanentBackoffMs : apiBackoff.maxMs
+      const waitMs = computeBackoffMs({ ...apiBackoff, maxMs }, backOff.failures++, time.random())
       const minDelayMs = result.kind === "failed" ? (result.retryAfterMs ?? 0) : 0
       backOff.failedUntilMs = nowMs + Math.max(waitMs, minDelayMs)
       if (result.kind === "failed") logFailure(key, result.reason)

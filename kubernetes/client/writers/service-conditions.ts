@@ -1,19 +1,19 @@
 import { isDeepStrictEqual } from "node:util"
+import type { Log } from "../../../common/log.ts"
 import type { DesiredServiceConditions, WriteOutcome } from "../../../config/cluster-api.ts"
 import type { ServiceCondition } from "../../../config/objects.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { getObjectAt, asObjectArray } from "../connection/json.ts"
-import type { ClientLog } from "../connection/log.ts"
 import { getUid } from "../connection/metadata.ts"
 import { type ReconcileResult, startReconciler } from "./reconciler.ts"
 import type { StatusWriter } from "./status-write.ts"
-import type { ApiClientClock } from "../connection/time.ts"
+import type { Time } from "../connection/time.ts"
 
 /**
  * Creates a reconciler that writes entries of `status.conditions` on Services. It skips a Service that is not in the cache, or
  * that was recreated with a new UID.
  */
-export function createConditionWriter(writer: StatusWriter, log: ClientLog, time: ApiClientClock) {
+export function createConditionWriter(writer: StatusWriter, log: Log, time: Time) {
   const reconciler = startReconciler({ description: "Service conditions", workers: 1, reconcile, log, time })
   /** The desired status conditions of Services, by condition type and then by Service. */
   const desired = new Map<string, DesiredServiceConditions["services"]>()

@@ -7,17 +7,13 @@ import type { ApiClient } from "../connection/api-client.ts"
 import type { ApiFailure } from "../connection/failure.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString, asObjectArray } from "../connection/json.ts"
 import { isVersionAtLeast, getUid, getResourceVersion } from "../connection/metadata.ts"
-import { type ApiClientClock } from "../connection/time.ts"
+import { type Time } from "../connection/time.ts"
 
 /**
  * Writes a Service's addresses and annotations with one PUT on `services/status`, because RBAC does not let the controller update
  * `services`. The PUT fails if the Service has changed since the addresses were chosen.
  */
-export function createStatusWriter(
-  cluster: ApiClient,
-  time: ApiClientClock,
-  getCached: (key: string) => JsonObject | undefined,
-) {
+export function createStatusWriter(cluster: ApiClient, time: Time, getCached: (key: string) => JsonObject | undefined) {
   // The Services as returned by our own writes. Each is kept until the watch delivers the same or a newer version.
   const written = new Map<string, JsonObject>()
 

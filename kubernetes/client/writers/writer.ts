@@ -1,3 +1,4 @@
+import type { Log } from "../../../common/log.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { ok, type Result } from "../../../common/result.ts"
 import type { ApiRequest, ApiClient } from "../connection/api-client.ts"
@@ -5,11 +6,10 @@ import type { Collection } from "../connection/collections.ts"
 import { type ApiFailure, isNotFound } from "../connection/failure.ts"
 import type { StartInformer } from "../watch/informer.ts"
 import { asStringMap, getObjectAt, type JsonObject } from "../connection/json.ts"
-import type { ClientLog } from "../connection/log.ts"
 import { getResourceVersion, withOwnerReference } from "../connection/metadata.ts"
 import type { PodOwnerLookup } from "./own-pod.ts"
 import { type ReconcileResult, toReconcileResult } from "./reconciler.ts"
-import type { ApiClientClock } from "../connection/time.ts"
+import type { Time } from "../connection/time.ts"
 
 /** The dependencies of a reconciler that writes the Kubernetes objects of one kind. */
 export interface WriterContext {
@@ -17,8 +17,8 @@ export interface WriterContext {
   readonly namespace: string
   readonly getOwnPod: PodOwnerLookup
   readonly startInformer: StartInformer
-  readonly log: ClientLog
-  readonly time: ApiClientClock
+  readonly log: Log
+  readonly time: Time
 }
 
 export const mergePatch = "application/merge-patch+json"

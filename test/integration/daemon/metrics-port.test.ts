@@ -10,7 +10,7 @@ import { startMetricsServer } from "../../../daemon/http/metrics-port.ts"
 import { textResponse } from "../../../daemon/http/serve.ts"
 import { issueSelfSigned } from "../../../kubernetes/certificates/issue.ts"
 import { createAccessCheck } from "../../../kubernetes/client/connection/access.ts"
-import { systemClock } from "../../../kubernetes/client/connection/time.ts"
+import { systemTime } from "../../../kubernetes/client/connection/time.ts"
 import { connectTo, memoryLog, until } from "../../support/kubernetes/client/fake-api.ts"
 import { requires } from "../../support/requires.ts"
 
@@ -64,7 +64,7 @@ async function reviewer(t: ExecutionContext) {
   const { port } = server.address() as AddressInfo
   let nowMs = 0
   const cluster = await connectTo({ url: `http://127.0.0.1:${port}` })
-  const time = { ...systemClock, monotonicMs: () => nowMs }
+  const time = { ...systemTime, monotonicMs: () => nowMs }
   const access = createAccessCheck({ cluster, nonResourceURL: "/metrics", time })
   t.teardown(async () => {
     await cluster.close()

@@ -1,3 +1,4 @@
+import type { Log } from "../../../common/log.ts"
 import {
   type BfdCommand,
   type BfdReport,
@@ -8,7 +9,7 @@ import type { BfdPathStates } from "../../../actors/session/messages.ts"
 import type { BfdThreadConfig } from "../../../daemon/threads/bfd.ts"
 import { getThreadModule } from "../../../daemon/threads/thread.ts"
 import { createDescriptorTable } from "../../../io/descriptors.ts"
-import type { Actor, Log } from "../../../supervision/actor.ts"
+import type { Actor } from "../../../supervision/actor.ts"
 import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { startActorSystem, type ActorSystem } from "../../../supervision/system.ts"

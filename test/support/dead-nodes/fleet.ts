@@ -1,9 +1,10 @@
+import { noLog } from "../../../common/log.ts"
 import { deadNodesActor } from "../../../actors/dead-nodes/dead-nodes.ts"
 import type { Layer2Command, NodeHeartbeatReport } from "../../../actors/layer2/messages.ts"
 import { nodeWatchActor } from "../../../actors/node-watch/node-watch.ts"
 import type { GossipCommand } from "../../../cluster/messages.ts"
 import type { ClusterApi, SilentNodeReport } from "../../../config/cluster-api.ts"
-import type { Actor, Log } from "../../../supervision/actor.ts"
+import type { Actor } from "../../../supervision/actor.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { simulate } from "../../../supervision/simulator/environment.ts"
 import { startActorSystem } from "../../../supervision/system.ts"
@@ -11,7 +12,6 @@ import { ip, node as parsedNode } from "../announcer/objects.ts"
 import { memoryLog } from "../kubernetes/client/fake-api.ts"
 import { MemoryClusterApi } from "../memory-cluster-api.ts"
 
-const silentLog: Log = { debug() {}, info() {}, warn() {}, error() {} }
 const unreachable = { key: "node.kubernetes.io/unreachable", value: "", effect: "NoSchedule" }
 const leaseEveryMs = 10_000
 const graceMs = 40_000
@@ -122,7 +122,7 @@ export async function fleet(
 
   function startSpeaker(name: string): void {
     const environment = simulator.environment(name, { addresses: [`10.0.0.${names.indexOf(name) + 1}`] })
-    const system = startActorSystem({ name: `${name}-${now()}`, environment, log: silentLog })
+    const system = startActorSystem({ name: `${name}-${now()}`, environment, log: noLog })
     const ring = system.spawn({ id: "gossip", actor: gossip(name), config: null })
     const wire = system.spawn({ id: "layer2", actor: layer2(name), config: null })
     const ports = { routine: 17_472, others: [7946, 10_250] }

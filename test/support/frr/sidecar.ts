@@ -3,7 +3,7 @@ import { existsSync } from "node:fs"
 import { type FrrSidecarClient, createFrrSidecarClient } from "../../../daemon/frr/files-host.ts"
 import { type FrrReloaderPaths, getFrrReloaderPaths } from "../../../daemon/frr/reloader-files.ts"
 import { queryFrr } from "../../../daemon/frr/vty.ts"
-import { systemClock } from "../../../kubernetes/client/connection/time.ts"
+import { systemTime } from "../../../kubernetes/client/connection/time.ts"
 import { defineFrrReloader } from "../../../lab/frr.ts"
 import { memoryLog } from "../kubernetes/client/fake-api.ts"
 import { until } from "../session/system.ts"
@@ -36,7 +36,7 @@ export async function startFrrSidecar(site: Site): Promise<FrrSidecar> {
     debounceMs: 100,
     query: (query) => queryFrr(site.frrDirectory, "bgpd", query),
     log,
-    time: systemClock,
+    time: systemTime,
   })
   return {
     host,

@@ -3,10 +3,11 @@
  * command per line (`peers ADDRESS…`, `leave`, `counters`) and prints JSON lines.
  */
 import { createInterface } from "node:readline"
+import type { Log } from "../../../common/log.ts"
 import type { GossipConfig } from "../../../cluster/gossip-config.ts"
 import { gossipActor } from "../../../cluster/gossip.ts"
 import type { GossipCommand, GossipCounters, Members } from "../../../cluster/messages.ts"
-import type { Actor, Log } from "../../../supervision/actor.ts"
+import type { Actor } from "../../../supervision/actor.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import { startActorSystem } from "../../../supervision/system.ts"

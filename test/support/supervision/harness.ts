@@ -1,5 +1,6 @@
+import type { Log } from "../../../common/log.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import type { Actor, ActorContext, Log, SupervisionPolicy } from "../../../supervision/actor.ts"
+import type { Actor, ActorContext, SupervisionPolicy } from "../../../supervision/actor.ts"
 import type { ActorTreeNode } from "../../../supervision/introspection.ts"
 import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import { type Simulator, simulate } from "../../../supervision/simulator/environment.ts"

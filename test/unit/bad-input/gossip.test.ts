@@ -1,10 +1,11 @@
 // Tests a ring among hostile or misconfigured neighbors. Their packets are dropped and counted, and the ring keeps working.
 import test from "ava"
+import type { Log } from "../../../common/log.ts"
 import { gossipActor } from "../../../cluster/gossip.ts"
 import type { GossipConfig } from "../../../cluster/gossip-config.ts"
 import type { GossipCommand, GossipCounters, Member, Members } from "../../../cluster/messages.ts"
 import { encodeMessage } from "../../../protocols/memberlist/message.ts"
-import type { Actor, Log } from "../../../supervision/actor.ts"
+import type { Actor } from "../../../supervision/actor.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { simulate } from "../../../supervision/simulator/environment.ts"
 import { createActorRef, startActorSystem } from "../../../supervision/system.ts"

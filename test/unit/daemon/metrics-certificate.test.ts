@@ -3,7 +3,7 @@ import tls from "node:tls"
 import test from "ava"
 import { startMetricsServer } from "../../../daemon/http/metrics-port.ts"
 import { createAccessCheck } from "../../../kubernetes/client/connection/access.ts"
-import { systemClock, type ApiClientClock } from "../../../kubernetes/client/connection/time.ts"
+import { systemTime, type Time } from "../../../kubernetes/client/connection/time.ts"
 import { connectTo, memoryLog, until } from "../../support/kubernetes/client/fake-api.ts"
 
 const host = "127.0.0.1"
@@ -11,7 +11,7 @@ const host = "127.0.0.1"
 for (const year of [1971, 2099])
   test(`a metrics certificate made in ${year} is renewed when the clock is corrected`, async (t) => {
     let wallMs = Date.UTC(year)
-    const time: ApiClientClock = { ...systemClock, wallMs: () => wallMs, after: (_, run) => systemClock.after(20, run) }
+    const time: Time = { ...systemTime, wallMs: () => wallMs, after: (_, run) => systemTime.after(20, run) }
     const access = createAccessCheck({
       cluster: await connectTo({ url: `http://${host}:1` }),
       nonResourceURL: "/metrics",

@@ -1,3 +1,4 @@
+import type { Log } from "../../../../common/log.ts"
 import type {
   ConfigResources,
   ParsedNamespace,
@@ -10,7 +11,6 @@ import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { type Collection, metallbCollection } from "../../connection/collections.ts"
 import type { Informer } from "../informer.ts"
 import type { JsonObject } from "../../connection/json.ts"
-import type { ClientLog } from "../../connection/log.ts"
 import { parseResource } from "./resource.ts"
 
 /** Returns the API collections of MetalLB's configuration resources. The keys match the fields of `ConfigResources`. */
@@ -35,7 +35,7 @@ export type ResourceInformers = { readonly [K in keyof Resources]: Informer<Pars
  * Returns a function that parses a custom resource for the informer cache. If an object violates the schema, the function logs
  * the errors and returns the last valid version.
  */
-export function createResourceParser({ kind }: Collection<ConfigurationKind>, log: ClientLog) {
+export function createResourceParser({ kind }: Collection<ConfigurationKind>, log: Log) {
   return (object: JsonObject, previous: ParsedResource | undefined): ParsedResource | undefined => {
     const parsed = parseResource(object, kind)
     if (parsed.ok) return parsed.value

@@ -1,13 +1,13 @@
 import test from "ava"
+import { noLog } from "../../../../common/log.ts"
 import { gossipActor, type GossipMessage } from "../../../../cluster/gossip.ts"
 import type { Member, Members } from "../../../../cluster/messages.ts"
-import type { Actor, Log } from "../../../../supervision/actor.ts"
+import type { Actor } from "../../../../supervision/actor.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { simulate, type Simulator } from "../../../../supervision/simulator/environment.ts"
 import { startActorSystem, type ActorSystem } from "../../../../supervision/system.ts"
 
 /** Runs rings of the real gossip actor on simulated machines, with sockets, timers and crashes. */
-const quiet: Log = { debug() {}, info() {}, warn() {}, error() {} }
 
 interface Machine {
   readonly name: string
@@ -67,7 +67,7 @@ function ring(seed: number, size: number, loss = 0): Ring {
   const machines: Machine[] = []
   const boot = (machine: Machine): void => {
     const environment = simulator.environment(machine.name, { addresses: [machine.address] })
-    machine.system = startActorSystem({ name: machine.name, environment, log: quiet })
+    machine.system = startActorSystem({ name: machine.name, environment, log: noLog })
     machine.system.spawn({
       id: "owner",
       actor: owner(

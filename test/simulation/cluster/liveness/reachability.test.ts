@@ -1,15 +1,14 @@
 // The Reachable condition of a Service whose ARP replies are dropped.
 import test from "ava"
+import { noLog } from "../../../../common/log.ts"
 import { reachableCondition } from "../../../../decisions/service-conditions.ts"
 import { serviceConditionsActor } from "../../../../actors/service-conditions/service-conditions.ts"
-import type { Log } from "../../../../supervision/actor.ts"
 import { decodeArpClaim } from "../../../../protocols/arp/claim.ts"
 import { startActorSystem } from "../../../../supervision/system.ts"
 import type { Environment } from "../../../../supervision/environment.ts"
 import { ip } from "../../../support/announcer/objects.ts"
 import { type Cluster, cluster as speakers, type Options } from "../../../support/liveness/cluster.ts"
 
-const silent: Log = { debug() {}, info() {}, warn() {}, error() {} }
 const key = "default/web-0"
 
 /** Simulates a switch port that passes only packets for the host's own address, while `guards` returns true. */
@@ -41,7 +40,7 @@ function cluster(seed: number, options?: Options) {
     ...options,
   })
   const environment = it.sim.environment("controller", { addresses: ["10.0.0.200"] })
-  const system = startActorSystem({ name: "controller", environment, log: silent })
+  const system = startActorSystem({ name: "controller", environment, log: noLog })
   system.spawn({ id: "service-conditions", actor: serviceConditionsActor, config: { api: it.api } })
   return { ...it, guard: (on: boolean) => void (guarded = on) }
 }

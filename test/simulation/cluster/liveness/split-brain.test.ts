@@ -1,21 +1,19 @@
 // The SplitBrain condition of a Service, with whole speakers and the controller's condition actor.
 import test from "ava"
+import { noLog } from "../../../../common/log.ts"
 import { serviceConditionsActor } from "../../../../actors/service-conditions/service-conditions.ts"
 import { splitBrainCondition } from "../../../../decisions/service-conditions.ts"
 import { reportTtlMs } from "../../../../config/cluster-api.ts"
 import type { ServiceCondition } from "../../../../config/objects.ts"
-import type { Log } from "../../../../supervision/actor.ts"
 import { startActorSystem } from "../../../../supervision/system.ts"
 import { MemoryWitness } from "../../../support/witness/memory-store.ts"
 import { ip } from "../../../support/announcer/objects.ts"
 import { type Cluster, cluster as speakers, type Options, web } from "../../../support/liveness/cluster.ts"
 
-const silent: Log = { debug() {}, info() {}, warn() {}, error() {} }
-
 function cluster(seed: number, options?: Options): Cluster {
   const it = speakers(seed, options)
   const environment = it.sim.environment("controller", { addresses: ["10.0.0.200"] })
-  const system = startActorSystem({ name: "controller", environment, log: silent })
+  const system = startActorSystem({ name: "controller", environment, log: noLog })
   system.spawn({ id: "service-conditions", actor: serviceConditionsActor, config: { api: it.api } })
   return it
 }
@@ -118,7 +116,7 @@ test("a stale report keeps an existing condition for a while, but creates none",
   const uid = it.api.services.get(key)?.uid ?? ""
   it.api.reportServices({ nodeName: "delta", findings: [{ service: key, uid, reason: "GossipSplit", message }] })
   const environment = it.sim.environment("controller", { addresses: ["10.0.0.200"] })
-  const system = startActorSystem({ name: "controller", environment, log: silent })
+  const system = startActorSystem({ name: "controller", environment, log: noLog })
   system.spawn({ id: "service-conditions", actor: serviceConditionsActor, config: { api: it.api } })
   await it.sim.runFor(10_000)
   t.is(condition(it), undefined)

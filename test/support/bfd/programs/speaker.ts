@@ -1,10 +1,11 @@
 // Runs the BFD thread under a parent that resends its state after a restart. Commands, logs and reports are JSON lines.
 import { readdirSync } from "node:fs"
 import { createInterface } from "node:readline"
+import type { Log } from "../../../../common/log.ts"
 import type { BfdCommand, BfdReport, DesiredBfdSession } from "../../../../actors/bfd/messages.ts"
 import type { BfdThreadConfig } from "../../../../daemon/threads/bfd.ts"
 import { createDescriptorTable } from "../../../../io/descriptors.ts"
-import type { Actor, ActorContext, Log, ThreadEntry } from "../../../../supervision/actor.ts"
+import type { Actor, ActorContext, ThreadEntry } from "../../../../supervision/actor.ts"
 import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"

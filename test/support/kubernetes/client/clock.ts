@@ -1,10 +1,10 @@
-import type { ApiClientClock } from "../../../../kubernetes/client/connection/time.ts"
+import type { Time } from "../../../../kubernetes/client/connection/time.ts"
 
 /** Creates a manually advanced clock. */
 export function clock() {
   let nowMs = 0
   const timers = new Set<{ atMs: number; run: () => void }>()
-  const time: ApiClientClock = {
+  const time: Time = {
     wallMs: () => nowMs,
     monotonicMs: () => nowMs,
     random: () => 0.5,

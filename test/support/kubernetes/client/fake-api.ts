@@ -4,10 +4,10 @@ import { createSecureServer } from "node:http2"
 import type { AddressInfo, Socket } from "node:net"
 import { tmpdir } from "node:os"
 import path from "node:path"
+import type { Log } from "../../../../common/log.ts"
 import type { ApiClient } from "../../../../kubernetes/client/connection/api-client.ts"
 import { loadApiClient } from "../../../../kubernetes/client/connection/load.ts"
-import type { ClientLog } from "../../../../kubernetes/client/connection/log.ts"
-import { systemClock, type ApiClientClock } from "../../../../kubernetes/client/connection/time.ts"
+import { systemTime, type Time } from "../../../../kubernetes/client/connection/time.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 
 /** A scriptable API server, for failures that a correct one does not produce. */
@@ -241,7 +241,7 @@ export function kubeconfig(server: string, more: { cluster?: object; user?: obje
 
 export async function connectTo(
   api: { readonly url: string },
-  options: { time?: ApiClientClock; cluster?: object; user?: object } = {},
+  options: { time?: Time; cluster?: object; user?: object } = {},
 ): Promise<ApiClient> {
   const file = path.join(temporaryDirectory(), "config")
   writeFileSync(file, kubeconfig(api.url, options))
@@ -253,13 +253,13 @@ export async function connectTo(
 const requestTimeoutsMs = [30_000, 60_000]
 
 /** Speeds up timers by `factor`. Request timeouts keep their full length, so that a busy machine causes no failure. */
-export const accelerated = (factor: number): ApiClientClock => ({
-  ...systemClock,
-  monotonicMs: () => systemClock.monotonicMs() * factor,
-  after: (delayMs, run) => systemClock.after(requestTimeoutsMs.includes(delayMs) ? delayMs : delayMs / factor, run),
+export const accelerated = (factor: number): Time => ({
+  ...systemTime,
+  monotonicMs: () => systemTime.monotonicMs() * factor,
+  after: (delayMs, run) => systemTime.after(requestTimeoutsMs.includes(delayMs) ? delayMs : delayMs / factor, run),
 })
 
-export function memoryLog(): ClientLog & { readonly lines: string[] } {
+export function memoryLog(): Log & { readonly lines: string[] } {
   const lines: string[] = []
   const line =
     (level: string) =>

@@ -2,6 +2,7 @@ import fs from "node:fs"
 import os from "node:os"
 import path from "node:path"
 import test, { type ExecutionContext } from "ava"
+import { noLog } from "../../../../common/log.ts"
 import type { HistoryEntry } from "../../../../actors/history/entry.ts"
 import { historyActor, historyMailbox, historyRef } from "../../../../actors/history/history.ts"
 import type { HistoryCommand, HistoryMetrics, HistoryPage } from "../../../../actors/history/messages.ts"
@@ -10,8 +11,6 @@ import { pollUntil } from "../../../../lab/wait.ts"
 import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { startActorSystem } from "../../../../supervision/system.ts"
-
-const silent = { debug: () => undefined, info: () => undefined, warn: () => undefined, error: () => undefined }
 
 function directory(t: ExecutionContext): string {
   const made = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-history-"))
@@ -24,8 +23,8 @@ const answerWithinMs = 60_000
 
 /** Starts the history of one process. */
 function startProcess(t: ExecutionContext, file: string, maxEntries = 1000) {
-  const system = startActorSystem({ name: "history", environment: createRealEnvironment(), log: silent })
-  const files = new HistoryFileWriter(file, maxEntries * 400, silent)
+  const system = startActorSystem({ name: "history", environment: createRealEnvironment(), log: noLog })
+  const files = new HistoryFileWriter(file, maxEntries * 400, noLog)
   t.teardown(async () => {
     await system.stop()
     // Otherwise a file may be written while the directory is being removed.
@@ -143,7 +142,7 @@ test("repeated restarts in a large cluster lose neither active nor recent entrie
 
 test("all initial lines of a new file are written, regardless of their number", async (t) => {
   const file = `${directory(t)}/controller.jsonl`
-  const files = new HistoryFileWriter(file, 1000, silent)
+  const files = new HistoryFileWriter(file, 1000, noLog)
   files.append(["old"])
   files.rotate(Array.from({ length: 100_000 }, (_, i) => `${i} ${"x".repeat(50)}`))
   await files.flush()

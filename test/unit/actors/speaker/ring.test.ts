@@ -1,10 +1,11 @@
 import test from "ava"
+import { noLog } from "../../../../common/log.ts"
 import type { Layer2Command } from "../../../../actors/layer2/messages.ts"
 import { type SpeakerMessage, speakerActor } from "../../../../actors/speaker.ts"
 import { gossipActor } from "../../../../cluster/gossip.ts"
 import type { GossipCommand } from "../../../../cluster/messages.ts"
 import { KeyRotation } from "../../../../daemon/keyring.ts"
-import type { Actor, Log, ThreadEntry } from "../../../../supervision/actor.ts"
+import type { Actor, ThreadEntry } from "../../../../supervision/actor.ts"
 import { type Simulator, simulate } from "../../../../supervision/simulator/environment.ts"
 import { createActorRef, startActorSystem, type ActorSystem } from "../../../../supervision/system.ts"
 import { node } from "../../../support/announcer/objects.ts"
@@ -17,7 +18,6 @@ import { isVersionCheck, tablesAfter } from "../../../support/speaker/tables.ts"
 const hosts = ["alpha", "bravo", "charlie"]
 // The leaders are charlie, charlie, bravo and alpha. The standbys are bravo, bravo, alpha and charlie.
 const addresses = ["192.0.2.10", "192.0.2.11", "192.0.2.12", "192.0.2.13"]
-const silent: Log = { debug() {}, info() {}, warn() {}, error() {} }
 const addressOf = (host: string) => `10.0.0.${hosts.indexOf(host) + 1}`
 
 interface Ring {
@@ -76,7 +76,7 @@ function ring(seed: number): Ring {
     systems,
     start(host, secretKey = "hush") {
       const environment = sim.environment(host, { addresses: [addressOf(host)] })
-      const system = startActorSystem({ name: host, environment, log: silent })
+      const system = startActorSystem({ name: host, environment, log: noLog })
       systems.set(host, system)
       system.spawn({
         id: "speaker",

@@ -1,17 +1,17 @@
 // Tests node meta and member verification with the real actor on simulated machines.
 import test from "ava"
+import { noLog } from "../../../../common/log.ts"
 import { gossipActor } from "../../../../cluster/gossip.ts"
 import type { GossipCommand, Member, Members, VerifyResult } from "../../../../cluster/messages.ts"
 import { decodeNodeMeta, encodeNodeMeta } from "../../../../cluster/node-meta.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
-import type { Actor, Log } from "../../../../supervision/actor.ts"
+import type { Actor } from "../../../../supervision/actor.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
 import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
 import { ip } from "../../../support/announcer/objects.ts"
 import { Harness } from "./harness.ts"
 
-const quiet: Log = { debug() {}, info() {}, warn() {}, error() {} }
 const mac = "02:00:00:00:00:0a"
 
 test("node meta round-trips, and foreign data in Meta is tolerated", (t) => {
@@ -36,7 +36,7 @@ function ring(seed: number, names: readonly string[]) {
   const machines = new Map<string, Machine>()
   for (const [i, name] of names.entries()) {
     const address = addresses[i] ?? ""
-    const system = startActorSystem({ name, environment: sim.environment(name, { addresses: [address] }), log: quiet })
+    const system = startActorSystem({ name, environment: sim.environment(name, { addresses: [address] }), log: noLog })
     const verified: VerifyResult[] = []
     const machine: Machine = {
       members: [],

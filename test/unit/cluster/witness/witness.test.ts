@@ -1,9 +1,10 @@
 // Tests the witness actor on virtual time: its claims, its conflicts, and that nothing blocks on it.
 import test from "ava"
+import type { Log } from "../../../../common/log.ts"
 import { findConflictingClaim } from "../../../../cluster/witness/claims.ts"
 import type { WitnessClaim, WitnessCommand, WitnessReport } from "../../../../cluster/witness/messages.ts"
 import { type WitnessMessage, witnessActor } from "../../../../cluster/witness/witness.ts"
-import type { Actor, Log } from "../../../../supervision/actor.ts"
+import type { Actor } from "../../../../supervision/actor.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
 import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
 import { MemoryWitness } from "../../../support/witness/memory-store.ts"

@@ -6,7 +6,7 @@ import type { AllocatorMessage, AllocatorMetrics } from "../../../../actors/allo
 import { controllerActor } from "../../../../actors/controller.ts"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { loadApiClient } from "../../../../kubernetes/client/connection/load.ts"
-import { systemClock, type ApiClientClock } from "../../../../kubernetes/client/connection/time.ts"
+import { systemTime, type Time } from "../../../../kubernetes/client/connection/time.ts"
 import { startEmbeddedApi } from "../../../../api-server/index.ts"
 import { crds } from "../../../../kubernetes/resources/definitions.ts"
 import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
@@ -15,7 +15,7 @@ import { recordingLog, until } from "../../../support/supervision/harness.ts"
 import { addresses, duplicates, namespace, pool, service } from "../../../support/controller/processes.ts"
 
 /** Runs the controller's tree with the real client and the embedded API server, all in this process. */
-async function start(t: ExecutionContext, time: ApiClientClock = systemClock) {
+async function start(t: ExecutionContext, time: Time = systemTime) {
   const server = await startEmbeddedApi({ listen: [{}], definitions: crds })
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
   server.objects.put(pool("p", "10.0.0.0/24"))
@@ -135,9 +135,9 @@ test("Retry-After is respected", async (t) => {
 
 test.serial("a write without a response is retried and applied once", async (t) => {
   const requestTimeoutMs = 30_000
-  const time: ApiClientClock = {
-    ...systemClock,
-    after: (ms, run) => systemClock.after(ms === requestTimeoutMs ? 500 : ms, run),
+  const time: Time = {
+    ...systemTime,
+    after: (ms, run) => systemTime.after(ms === requestTimeoutMs ? 500 : ms, run),
   }
   const { server, had, failures } = await start(t, time)
   let first = true

@@ -3,7 +3,7 @@ import test from "ava"
 import type { NodeEvent, ServiceEvent } from "../../../../config/cluster-api.ts"
 import { createEventRecorder } from "../../../../kubernetes/client/writers/events.ts"
 import { createEventAggregator } from "../../../../kubernetes/client/writers/event-aggregator.ts"
-import type { ApiClientClock } from "../../../../kubernetes/client/connection/time.ts"
+import type { Time } from "../../../../kubernetes/client/connection/time.ts"
 import { connectTo, fakeApi, accelerated, until } from "../../../support/kubernetes/client/fake-api.ts"
 
 const event = (i: number, more: Partial<ServiceEvent> = {}): ServiceEvent => ({
@@ -21,7 +21,7 @@ const event = (i: number, more: Partial<ServiceEvent> = {}): ServiceEvent => ({
 function setUp() {
   let nowMs = 0
   let timers: { readonly atMs: number; readonly run: () => void }[] = []
-  const time: ApiClientClock = {
+  const time: Time = {
     wallMs: () => nowMs,
     monotonicMs: () => nowMs,
     after(delayMs, run) {

@@ -2,7 +2,7 @@ import test, { type ExecutionContext } from "ava"
 import type { ServiceEvent } from "../../../../config/cluster-api.ts"
 import { createEventRecorder } from "../../../../kubernetes/client/writers/events.ts"
 import { getObjectAt, asString } from "../../../../kubernetes/client/connection/json.ts"
-import type { ApiClientClock } from "../../../../kubernetes/client/connection/time.ts"
+import type { Time } from "../../../../kubernetes/client/connection/time.ts"
 import {
   connectTo,
   fakeApi,
@@ -27,7 +27,7 @@ async function start(t: ExecutionContext) {
   const fake = await fakeApi()
   let offsetMs = 0
   const quick = accelerated(100)
-  const time: ApiClientClock = {
+  const time: Time = {
     ...quick,
     wallMs: () => Date.UTC(2026, 0, 2, 3, 4, 5, 678) + offsetMs,
     monotonicMs: () => offsetMs,

@@ -1,7 +1,7 @@
 import type { ApiRequest, ApiClient } from "../../../../kubernetes/client/connection/api-client.ts"
 import { type ApiFailure, toUnreachableFailure } from "../../../../kubernetes/client/connection/failure.ts"
 import { type JsonObject, getObjectAt, asString } from "../../../../kubernetes/client/connection/json.ts"
-import type { ApiClientClock } from "../../../../kubernetes/client/connection/time.ts"
+import type { Time } from "../../../../kubernetes/client/connection/time.ts"
 import { err, ok, type Result } from "../../../../common/result.ts"
 
 /**
@@ -75,7 +75,7 @@ export class LeaseSimulation {
   }
 }
 
-export class Machine implements ApiClientClock {
+export class Machine implements Time {
   paused = false
   /** All requests of this machine are dropped until this simulation time. */
   cutOffUntilMs = 0

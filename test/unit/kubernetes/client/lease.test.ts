@@ -8,7 +8,7 @@ import {
   startLeaderElection,
   type ElectionOptions,
 } from "../../../../kubernetes/client/lease/election.ts"
-import { systemClock, type ApiClientClock } from "../../../../kubernetes/client/connection/time.ts"
+import { systemTime, type Time } from "../../../../kubernetes/client/connection/time.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
 import { LeaseSimulation, type Machine } from "./lease-simulation.ts"
@@ -227,12 +227,12 @@ test("an overwritten or deleted Lease ends leadership with a reason", async (t) 
 test("a stopped election leaves no timer that keeps the process alive", async (t) => {
   const simulation = new LeaseSimulation(5)
   const pending = new Set<object>()
-  const time: ApiClientClock = {
-    ...systemClock,
+  const time: Time = {
+    ...systemTime,
     after(delayMs, run) {
       const timer = {}
       pending.add(timer)
-      const cancel = systemClock.after(delayMs, () => {
+      const cancel = systemTime.after(delayMs, () => {
         pending.delete(timer)
         run()
       })

@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from "ava"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
-import { systemClock, type ApiClientClock } from "../../../../kubernetes/client/connection/time.ts"
+import { systemTime, type Time } from "../../../../kubernetes/client/connection/time.ts"
 import { connectTo, fakeApi, memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
 
 const pod = (name: string, app: string, ...conditions: readonly object[]) => ({
@@ -13,7 +13,7 @@ const service = (name: string, type: string, app: string) => ({
 })
 
 /** A node with four Pods. `web-1` is behind a Service of type LoadBalancer. */
-async function nodeWithPods(t: ExecutionContext, time: ApiClientClock) {
+async function nodeWithPods(t: ExecutionContext, time: Time) {
   const fake = await fakeApi()
   const isReady = { type: "Ready", status: "True" }
   for (const [name, app] of [
@@ -43,7 +43,7 @@ async function nodeWithPods(t: ExecutionContext, time: ApiClientClock) {
 }
 
 test("a dead node's Pods behind a LoadBalancer Service are fenced first, and all are restored", async (t) => {
-  const { fake, api, writes, podsOf } = await nodeWithPods(t, systemClock)
+  const { fake, api, writes, podsOf } = await nodeWithPods(t, systemTime)
   api.setDesiredPodReadiness("node-1", "not-ready")
   await until(() => writes().length === 3, "three Pods are not ready")
   t.is(podsOf(writes())[0], "web-1")
@@ -60,12 +60,12 @@ test("a dead node's Pods behind a LoadBalancer Service are fenced first, and all
 
 test("other Pods are fenced later, even after another controller's write, and not at all if the node recovers", async (t) => {
   const pauses: (() => void)[] = []
-  const after: ApiClientClock["after"] = (delayMs, run) => {
-    if (delayMs !== 250) return systemClock.after(delayMs, run)
+  const after: Time["after"] = (delayMs, run) => {
+    if (delayMs !== 250) return systemTime.after(delayMs, run)
     pauses.push(run)
     return () => undefined
   }
-  const { fake, api, writes, podsOf } = await nodeWithPods(t, { ...systemClock, after })
+  const { fake, api, writes, podsOf } = await nodeWithPods(t, { ...systemTime, after })
   fake.put("/api/v1/pods", pod("web-1", "web", { type: "Ready", status: "False", reason: "TroupeNodeIsDead" }))
   api.setDesiredPodReadiness("node-1", "not-ready")
   await until(() => pauses.length > 0 || writes().length > 0, "the Pods are read")
@@ -76,7 +76,7 @@ test("other Pods are fenced later, even after another controller's write, and no
 })
 
 test("a dead node's endpoints are updated without kube-controller-manager, except with publishNotReadyAddresses", async (t) => {
-  const { fake, api, writes } = await nodeWithPods(t, systemClock)
+  const { fake, api, writes } = await nodeWithPods(t, systemTime)
   const slices = "/apis/discovery.k8s.io/v1/namespaces/shop/endpointslices"
   const patches = () => writes().filter(({ url }) => url.pathname.startsWith(slices))
   for (const [count, isReady] of [
@@ -99,7 +99,7 @@ test("a dead node's endpoints are updated without kube-controller-manager, excep
 })
 
 test("a report of a silent node is repeated while the first write hangs", async (t) => {
-  const { fake, api } = await nodeWithPods(t, systemClock)
+  const { fake, api } = await nodeWithPods(t, systemTime)
   fake.intercept(
     ({ method }) => method === "PATCH",
     () => {},

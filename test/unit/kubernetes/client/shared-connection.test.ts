@@ -6,7 +6,7 @@ import net, { type AddressInfo, type Socket } from "node:net"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import type { ApiClient } from "../../../../kubernetes/client/connection/api-client.ts"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
-import { systemClock, type ApiClientClock } from "../../../../kubernetes/client/connection/time.ts"
+import { systemTime, type Time } from "../../../../kubernetes/client/connection/time.ts"
 import { clock } from "../../../support/kubernetes/client/clock.ts"
 import {
   certificate,
@@ -18,9 +18,9 @@ import {
 } from "../../../support/kubernetes/client/fake-api.ts"
 
 /** Never starts a second attempt to connect, so that a busy machine does not change the number of connections. */
-const withoutHedging: ApiClientClock = {
-  ...systemClock,
-  after: (ms, run) => (ms >= 1_000 && ms !== 9_000 ? () => {} : systemClock.after(ms, run)),
+const withoutHedging: Time = {
+  ...systemTime,
+  after: (ms, run) => (ms >= 1_000 && ms !== 9_000 ? () => {} : systemTime.after(ms, run)),
 }
 const trusting = (cert: string) => ({
   cluster: { "certificate-authority-data": Buffer.from(cert).toString("base64") },

@@ -1,5 +1,5 @@
 import { writeSync } from "node:fs"
-import type { Log } from "../../../../../supervision/actor.ts"
+import type { Log } from "../../../../../common/log.ts"
 
 /** Writes one JSON line to standard output synchronously, because a worker's stream would wait for the main thread. */
 export const print = (line: Readonly<Record<string, unknown>>): void => {

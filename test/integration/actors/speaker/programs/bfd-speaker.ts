@@ -1,6 +1,7 @@
 // Runs a speaker with the daemon's BGP and BFD threads and one Service. Each input line configures its single peer. It prints
 // the state of both sessions on every change.
 import { createInterface } from "node:readline"
+import type { Log } from "../../../../../common/log.ts"
 import type { SpeakerStatus } from "../../../../../actors/announcer/messages.ts"
 import type { Layer2Command } from "../../../../../actors/layer2/messages.ts"
 import { type SpeakerMessage, speakerActor } from "../../../../../actors/speaker.ts"
@@ -8,7 +9,7 @@ import type { BGPPeerSpec, BFDProfileSpec } from "../../../../../config/objects.
 import type { BfdThreadConfig } from "../../../../../daemon/threads/bfd.ts"
 import type { BgpThreadConfig } from "../../../../../daemon/threads/bgp.ts"
 import { createDescriptorTable } from "../../../../../io/descriptors.ts"
-import type { Actor, Log } from "../../../../../supervision/actor.ts"
+import type { Actor } from "../../../../../supervision/actor.ts"
 import { createRealEnvironment } from "../../../../../supervision/real-environment.ts"
 import { startActorSystem } from "../../../../../supervision/system.ts"
 import { endpoints, ip, node, service } from "../../../../support/announcer/objects.ts"

@@ -1,10 +1,14 @@
 /** A structured logger. */
-export interface ClientLog {
+export interface Log {
+  /** False if debug logging is disabled, so that callers can skip building debug messages. */
+  readonly isDebugEnabled?: boolean
   debug(message: string, fields?: Readonly<Record<string, unknown>>): void
   info(message: string, fields?: Readonly<Record<string, unknown>>): void
   warn(message: string, fields?: Readonly<Record<string, unknown>>): void
   error(message: string, fields?: Readonly<Record<string, unknown>>): void
 }
 
+export type LogSeverity = Exclude<keyof Log, "isDebugEnabled">
+
 /** Discards all messages. */
-export const noLog: ClientLog = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} }
+export const noLog: Log = { debug() {}, info() {}, warn() {}, error() {} }
