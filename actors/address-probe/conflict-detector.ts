@@ -1,14 +1,16 @@
 import type { NetworkInterface } from "../../common/host-network.ts"
 import type { AddressProbeResult } from "../../config/address-probes.ts"
-import { buildArpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
+import { buildArpRequestFrame } from "../../protocols/arp/claim.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
-import { decodeNdpClaim, buildSolicitationFrame } from "../../protocols/ndp/claim.ts"
+import { buildSolicitationFrame } from "../../protocols/ndp/claim.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Actor } from "../../supervision/actor.ts"
 import type { Environment } from "../../supervision/environment.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { compileInterfacePattern, decideInterfaceUse } from "../layer2/selection.ts"
+import { sleepInProbe } from "../probe/context.ts"
+import { openClaimSocket } from "../probe/resolver.ts"
 
 /** The configuration of the thread that checks by ARP or NDP whether an address is already in use. */
 export interface ConflictDetectorConfig {
@@ -27,7 +29,10 @@ export interface DetectConflictRequest {
 const intervalMs = 340
 const maxInterfaces = 3
 
-/** Detects address conflicts as in RFC 5227 §2.1.1 and RFC 4862 §5.4, with fewer probes and shorter waits. */
+/**
+ * Detects address conflicts as in RFC 5227 §2.1.1 and RFC 4862 §5.4, with fewer probes and shorter waits. It does not share
+ * the rate limit of `troupe diagnose`, whose queue can be longer than the controller waits.
+ */
 export const conflictDetectorActor: Actor<ConflictDetectorConfig, ConflictDetectorConfig, DetectConflictRequest> = {
   kind: "conflict-detector",
   start: (config) => config,
@@ -73,23 +78,15 @@ async function probe(
   link: NetworkInterface,
   address: Ip,
   isRetry: boolean,
-  { packets, timers }: Environment,
+  environment: Environment,
 ): Promise<AddressProbeResult> {
-  const isIpv4 = getIpFamily(address) === "ipv4"
   let result: AddressProbeResult = { kind: "free" }
-  const socket = packets.open(
-    { interfaceIndex: link.index, frames: isIpv4 ? "arp-claim" : "neighbor-advertisement" },
-    {
-      frame(bytes) {
-        const claim = isIpv4 ? decodeArpClaim(bytes) : decodeNdpClaim(bytes)
-        if (claim.ok && claim.value.ip === address) result = { kind: "conflict", mac: formatMac(claim.value.mac) }
-      },
-      error: () => undefined,
-    },
-  )
+  const socket = openClaimSocket(environment, link, getIpFamily(address), ({ ip, mac }) => {
+    if (ip === address) result = { kind: "conflict", mac: formatMac(mac) }
+  })
   if (!socket.ok) return { kind: "failed" }
   const sent = socket.value.send(buildProbeFrame(link, address, isRetry))
-  await new Promise<void>((resolve) => void timers.after(intervalMs, resolve))
+  await sleepInProbe(environment, intervalMs)
   socket.value.close()
   return sent.ok ? result : { kind: "failed" }
 }

@@ -1,7 +1,8 @@
-import type { NetworkError, PacketSocket } from "../../common/host-network.ts"
+import type { NetworkError, NetworkInterface, PacketSocket } from "../../common/host-network.ts"
 import { buildArpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
+import type { NeighborClaim } from "../../protocols/ethernet/claim.ts"
 import { formatMac, parseMac } from "../../protocols/ethernet/mac.ts"
-import { getIpFamily, type Ip, ipFromBytes, parseIp } from "../../protocols/ip.ts"
+import { getIpFamily, type Ip, type IpFamily, ipFromBytes, parseIp } from "../../protocols/ip.ts"
 import { decodeNdpClaim, buildSolicitationFrame } from "../../protocols/ndp/claim.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Environment } from "../../supervision/environment.ts"
@@ -73,32 +74,38 @@ export class NeighborResolver {
 /** Opens a packet socket for ARP or NDP on one link. The caller must close the resolver. */
 export function openNeighborResolver(
   link: ProbeLink,
-  family: "ipv4" | "ipv6",
+  family: IpFamily,
   context: ProbeContext,
 ): Result<NeighborResolver, NetworkError> {
   const { environment } = context
   const replies: NeighborReply[] = []
-  const [frames, decode] =
-    family === "ipv4" ? (["arp-claim", decodeArpClaim] as const) : (["neighbor-advertisement", decodeNdpClaim] as const)
-  const opened = environment.packets.open(
-    { interfaceIndex: link.index, frames },
+  const opened = openClaimSocket(environment, link, family, ({ ip, mac, gratuitous }, frame) => {
+    // Gratuitous packets are not replies to a probe.
+    if (gratuitous || replies.length >= maxReplies) return
+    const to = readReplyDestination(frame, family)
+    replies.push({ ip, mac: formatMac(mac), to, atMs: environment.clock.monotonicMs() })
+  })
+  return opened.ok ? { ok: true, value: new NeighborResolver(link, context, opened.value, replies) } : opened
+}
+
+/** Opens a socket that receives the link's ARP replies and announcements, or its Neighbor Advertisements. */
+export function openClaimSocket(
+  { packets }: Environment,
+  link: NetworkInterface,
+  family: IpFamily,
+  onClaim: (claim: NeighborClaim, frame: Uint8Array) => void,
+): Result<PacketSocket, NetworkError> {
+  const isIpv4 = family === "ipv4"
+  return packets.open(
+    { interfaceIndex: link.index, frames: isIpv4 ? "arp-claim" : "neighbor-advertisement" },
     {
       frame(bytes) {
-        const claim = decode(bytes)
-        // Gratuitous packets are not replies to a probe.
-        if (!claim.ok || claim.value.gratuitous || replies.length >= maxReplies) return
-        const { ip, mac } = claim.value
-        replies.push({
-          ip,
-          mac: formatMac(mac),
-          to: readReplyDestination(bytes, family),
-          atMs: environment.clock.monotonicMs(),
-        })
+        const claim = isIpv4 ? decodeArpClaim(bytes) : decodeNdpClaim(bytes)
+        if (claim.ok) onClaim(claim.value, bytes)
       },
       error: () => undefined,
     },
   )
-  return opened.ok ? { ok: true, value: new NeighborResolver(link, context, opened.value, replies) } : opened
 }
 
 const resolveTimeoutMs = 200
@@ -123,7 +130,7 @@ export async function resolveMac(link: ProbeLink, target: Ip, context: ProbeCont
 }
 
 /** Returns the IP address that an ARP or NDP reply is addressed to. The frame must already be validated (RFC 826 for ARP). */
-const readReplyDestination = (frame: Uint8Array, family: "ipv4" | "ipv6"): Ip =>
+const readReplyDestination = (frame: Uint8Array, family: IpFamily): Ip =>
   ipFromBytes(frame.subarray(38, family === "ipv4" ? 42 : 54)) as Ip
 
 const linkLocal = "fe80::1" as Ip

@@ -1,5 +1,4 @@
 import type { Log } from "../../../common/log.ts"
-import { type HistoryFiles, historyActor, historyMailbox, historyRef } from "../../../actors/history/history.ts"
 import { layer2Actor, type Layer2Config, type Layer2Message } from "../../../actors/layer2/layer2.ts"
 import type { Layer2Command } from "../../../actors/layer2/messages.ts"
 import type { DrainStatus } from "../../../actors/announcer/drain-messages.ts"
@@ -67,8 +66,6 @@ export interface Options {
   readonly keyOf?: (host: string) => string
   /** Returns each speaker's witness, which uses the simulation's clock. */
   readonly witness?: (nowMs: () => number) => SpeakerConfig["witness"]
-  /** Returns the host's history files. Omit to record no history. */
-  readonly history?: (host: string) => HistoryFiles
 }
 
 export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [web], ...options }: Options = {}) {
@@ -131,19 +128,6 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
       actor,
       config: options.layer2 ?? {},
     }
-    const files = options.history?.(host)
-    if (files !== undefined) {
-      system.spawn({
-        id: "history",
-        actor: historyActor,
-        config: { maxEntries: 10_000, files },
-        mailbox: historyMailbox,
-      })
-      system.send(historyRef, {
-        kind: "entry",
-        entry: { atMs: environment.clock.wallMs(), type: "started", version: "1" },
-      })
-    }
     system.spawn({
       id: "speaker",
       actor: speakerActor,
@@ -153,7 +137,6 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
         memberlistLabels: "component=speaker",
         witness,
         nodeWatch: options.nodeWatch && { routine: 17_472, others: [7946, 10_250] },
-        history: files && historyRef,
         threads: {
           ...(options.gossip === false ? {} : { gossip }),
           layer2,
