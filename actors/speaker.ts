@@ -14,7 +14,7 @@ import { announcerActor } from "./announcer/announcer.ts"
 import type { DrainStatus, ShutdownPlan } from "./announcer/drain-messages.ts"
 import type { SplitBrainAction } from "./announcer/yield-to-witness.ts"
 import type { HandoverReply, Layer2Address, Layer2Command, Layer2Settings, Layer2Table } from "./layer2/messages.ts"
-import type { AnnouncerCommand, SpeakerMetrics, SpeakerStatus, StatusQuery } from "./announcer/messages.ts"
+import type { AnnouncerCommand, SavedHealth, SpeakerMetrics, SpeakerStatus, StatusQuery } from "./announcer/messages.ts"
 import { apiActor } from "./api.ts"
 import type { BfdCommand } from "./bfd/messages.ts"
 import type { PeeringThreadName, ThreadDemand, PeersCommand, PeersStatus } from "./peers/messages.ts"
@@ -30,7 +30,13 @@ import type { BgpCommand, PeerList, PeersUpdate, PrefixRoutes, RoutesReport } fr
 export interface SpeakerConfig
   extends Pick<
     AnnouncerConfig,
-    "nodeName" | "loadBalancerClass" | "ignoreExcludeLoadBalancer" | "livenessConfig" | "history"
+    | "nodeName"
+    | "loadBalancerClass"
+    | "ignoreExcludeLoadBalancer"
+    | "livenessConfig"
+    | "history"
+    | "lastResortTaints"
+    | "healthChecks"
   > {
   readonly api: ClusterApi
   readonly threads: {
@@ -84,6 +90,7 @@ type Message =
   | { readonly kind: "api-exited" }
   | { readonly kind: "accepted"; readonly snapshot: ConfigSnapshot }
   | Layer2Table
+  | SavedHealth
   | PeersUpdate
 
 interface SpeakerState {
@@ -107,6 +114,7 @@ interface SpeakerState {
   readonly lastPeers: DesiredStateReplica<PeerList, string, PrefixRoutes>
   /** The gossip encryption keys from the latest key rotation, if any. They are sent again when the gossip thread restarts. */
   readonly keyring?: Keyring
+  readonly lastHealth?: SavedHealth
   /** True if `troupe drain` drained this node. The root actor keeps this flag, so that it survives a restart of a child actor. */
   readonly isDrained: boolean
 }
@@ -202,6 +210,8 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         mode: config.frr?.mode,
         loadBalancerClass,
         ignoreExcludeLoadBalancer,
+        lastResortTaints: config.lastResortTaints,
+        healthChecks: config.healthChecks,
         livenessConfig: config.livenessConfig,
       }),
       // The message queue must be large enough for all Kubernetes objects at startup. A dropped object is not sent
@@ -262,6 +272,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         return state
       case "announcer-started":
         if (state.isDrained) context.send(state.announcer, { kind: "drain", isDrained: true })
+        if (state.lastHealth !== undefined) context.send(state.announcer, state.lastHealth)
         if (state.lastValid !== undefined) {
           context.send(state.announcer, { kind: "last-valid", snapshot: state.lastValid })
         }
@@ -277,6 +288,8 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         return state
       case "accepted":
         return { ...state, lastValid: message.snapshot }
+      case "node-health":
+        return { ...state, lastHealth: message }
       case "table":
         state.lastTable.apply(message.update, context)
         return state

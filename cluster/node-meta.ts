@@ -5,15 +5,17 @@ import { getAddressBits, parsePrefix, toEnclosingPrefix } from "../protocols/pre
 
 /** The type code of each section of a node's gossip metadata. */
 const types = {
-  /** The type code of the metadata section with two flags: "drained" and "layer 2 failure detection is off". */
   flags: 1,
-  /** The type code of the metadata section that lists the subnets of the node's interfaces. */
   subnets: 3,
-  /** The type code of the metadata section that lists the node's `sticky` Service addresses (no failback). */
   claims: 4,
-  /** The type code of the metadata section that lists the node's failed interfaces and unreachable subnets. */
   downLinks: 5,
+  lastResort: 6,
+  missingInterfaces: 7,
 } as const
+/** The index of a reason is its code on the wire, so add new ones at the end. */
+const lastResortReasons = ["not-ready", "warming-up", "kube-proxy-down"] as const
+/** Why a speaker reports its own node as last resort (`decisions/announcement/last-resort.ts`). */
+export type ReportedLastResort = (typeof lastResortReasons)[number]
 const flags = { drained: 1, isLivenessOff: 2 } as const
 /** Each section of the gossip metadata starts with a type byte and a two-byte big-endian length. */
 const headBytes = 3
@@ -26,11 +28,11 @@ const maxSubnetBytes = 180
 const maxDown = { interfaces: 16, subnets: 8 } as const
 const ipv6From = 64
 
-type Sections = Pick<NodeMeta, "subnets" | "claims" | "drained" | "isLivenessOff" | "downLinks">
+type Sections = Omit<NodeMeta, "version" | "macs">
 
 /** Encodes the optional sections of a node's gossip metadata. Omits list entries that do not fit into `budgetBytes`. */
 function encodeMetaSections(
-  { subnets, claims, drained, isLivenessOff, downLinks }: Sections,
+  { subnets, claims, drained, isLivenessOff, downLinks, lastResort, missingInterfaces }: Sections,
   budgetBytes: number,
 ): readonly number[] {
   const bytes: number[] = []
@@ -38,12 +40,15 @@ function encodeMetaSections(
     void bytes.push(type, content.length >> 8, content.length & 255, ...content)
   const flagBits = (drained === true ? flags.drained : 0) | (isLivenessOff === true ? flags.isLivenessOff : 0)
   if (flagBits !== 0) add(types.flags, [flagBits])
+  if (lastResort !== undefined) add(types.lastResort, [lastResortReasons.indexOf(lastResort)])
+  if (missingInterfaces !== undefined)
+    add(types.missingInterfaces, encodeTags(missingInterfaces.slice(0, maxDown.interfaces)))
   if (downLinks !== undefined) {
     const tags = downLinks.interfaces.slice(0, maxDown.interfaces)
     const prefixes = downLinks.subnets.slice(0, maxDown.subnets).flatMap((subnet) => encodeSubnet(subnet) ?? [])
     // Write the number of failed interfaces, a two-byte hash of each name, and then the unreachable subnets.
     // A subnet list starts with a flag byte, where 1 means "not truncated".
-    add(types.downLinks, [tags.length, ...tags.flatMap((tag) => [tag >> 8, tag & 255]), 1, ...prefixes])
+    add(types.downLinks, [tags.length, ...encodeTags(tags), 1, ...prefixes])
   }
   if (subnets !== undefined) {
     // The first byte is 1 if the list of subnets is complete, and 0 if it is truncated.
@@ -51,7 +56,7 @@ function encodeMetaSections(
     for (const subnet of subnets.list) {
       const encoded = encodeSubnet(subnet)
       if (encoded === undefined) continue
-      if (content.length + encoded.length > Math.min(maxSubnetBytes, budgetBytes - headBytes)) {
+      if (content.length + encoded.length > Math.min(maxSubnetBytes, budgetBytes - bytes.length - headBytes)) {
         content[0] = 0
         break
       }
@@ -78,6 +83,11 @@ function decodeMetaSections(bytes: Uint8Array): Sections | undefined {
       const [flagBits = 0] = content
       if ((flagBits & flags.drained) !== 0) sections = { ...sections, drained: true }
       if ((flagBits & flags.isLivenessOff) !== 0) sections = { ...sections, isLivenessOff: true }
+    } else if (bytes[at] === types.lastResort) {
+      // A newer speaker's reason must still count, or the speakers would elect different nodes.
+      sections = { ...sections, lastResort: lastResortReasons[content[0] ?? 0] ?? "not-ready" }
+    } else if (bytes[at] === types.missingInterfaces) {
+      sections = { ...sections, missingInterfaces: decodeTags(content) }
     } else if (bytes[at] === types.subnets) {
       const subnets = decodeSubnets(content)
       if (subnets === undefined) return undefined
@@ -97,11 +107,14 @@ function decodeMetaSections(bytes: Uint8Array): Sections | undefined {
   return sections
 }
 
+const encodeTags = (tags: readonly number[]): number[] => tags.flatMap((tag) => [tag >> 8, tag & 255])
+const decodeTags = (bytes: Uint8Array): number[] =>
+  Array.from({ length: bytes.length >> 1 }, (_, i) => ((bytes[2 * i] ?? 0) << 8) | (bytes[2 * i + 1] ?? 0))
+
 function decodeDownLinks(bytes: Uint8Array): DownLinks | undefined {
   const [length = 0] = bytes
   const subnets = decodeSubnets(bytes.subarray(1 + 2 * length))?.list
-  const interfaces = Array.from({ length }, (_, i) => ((bytes[1 + 2 * i] ?? 0) << 8) | (bytes[2 + 2 * i] ?? 0))
-  return subnets && { interfaces, subnets }
+  return subnets && { interfaces: decodeTags(bytes.subarray(1, 1 + 2 * length)), subnets }
 }
 
 /**
@@ -212,6 +225,9 @@ export interface NodeMeta {
   readonly isLivenessOff?: true
   /** The node's links that are down. Absent if all links that affect an election are up. */
   readonly downLinks?: DownLinks
+  readonly lastResort?: ReportedLastResort
+  /** The interfaces of the L2Advertisements for which the node has no usable interface, from `hashInterfaceName`. */
+  readonly missingInterfaces?: readonly number[]
 }
 
 /** The links of a node that are administratively down or have no carrier. */
@@ -258,8 +274,10 @@ export interface NodeMetaClaim {
 export const minPoliciesMetaVersion = 2
 /** A speaker supports node drains if its gossip metadata has at least this version. */
 export const minDrainMetaVersion = 2
+/** The first version whose speakers rank last-resort nodes last. */
+export const minLastResortVersion = 3
 /** The version of node metadata that this speaker publishes. */
-export const nodeMetaVersion = 2
+export const nodeMetaVersion = 3
 const prefix = [0x54, 0x72] as const
 const headerBytes = 3
 /** The size limit of a node's gossip metadata (the Meta field), as in memberlist. */

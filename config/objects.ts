@@ -73,12 +73,18 @@ export interface ParsedNode {
   readonly labels: Readonly<Record<string, string>>
   /** True if the Node's condition NetworkUnavailable is True. */
   readonly networkUnavailable: boolean
+  /** The reason and message of the condition Ready, if its status is False. */
+  readonly notReady?: string
+  readonly departure?: NodeDeparture
   readonly internalIPs: readonly Ip[]
   /** Addresses of type ExternalIP. Absent if there are none. */
   readonly externalIPs?: readonly Ip[]
   /** The Node's `spec.taints`, sorted by key and effect. Absent if there are none. */
   readonly taints?: readonly Taint[]
 }
+
+/** How a Node says that it is about to stop serving. */
+export type NodeDeparture = "shutting-down" | "maintenance" | "deleting"
 
 /** One entry of a Node's `spec.taints`. */
 export interface Taint {

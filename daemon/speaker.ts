@@ -1,4 +1,5 @@
 import type { SpeakerFlags } from "./flags/daemon.ts"
+import { uptime } from "node:os"
 import { minPacketsPerSecond } from "../actors/layer2/node-resources.ts"
 import { compileInterfacePattern, type InterfacePattern } from "../actors/layer2/selection.ts"
 import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
@@ -9,6 +10,7 @@ import { type SpeakerConfig, type SpeakerMessage, speakerActor } from "../actors
 import type { GossipCounters } from "../cluster/messages.ts"
 import { resolveGossipConfig } from "../cluster/gossip-config.ts"
 import { nodeMetaVersion } from "../cluster/node-meta.ts"
+import { parseTaintKeys } from "../decisions/announcement/last-resort.ts"
 import { createDescriptorTable } from "../io/descriptors.ts"
 import { disableParallelGc } from "../io/priority.ts"
 import { createAccessCheck } from "../kubernetes/client/connection/access.ts"
@@ -128,6 +130,8 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
     frr: backend.kind === "native" ? undefined : { mode: backend.kind, secrets: backend.secrets },
     loadBalancerClass: flags.text("lb-class") || undefined,
     ignoreExcludeLoadBalancer: flags.boolean("ignore-exclude-lb"),
+    lastResortTaints: parseTaintKeys(flags.text("last-resort-taints")),
+    healthChecks: context.simulation ? undefined : { hasJustBooted: uptime() < flags.number("boot-window-seconds") },
     livenessConfig: {
       liveness: flags.boolean("layer2-liveness"),
       conflictPolicy: parseConflictPolicy(flags.text("layer2-conflicts")),

@@ -171,6 +171,8 @@ function getSpeakerArguments(layout: LabLayout, host: Host, flags: readonly stri
     `--pod-name=${objects.buildSpeakerPod(host, true, 0).metadata.name}`,
     `--ml-bindaddr=${host.address}`,
     `--ml-labels=${objects.speakerSelector}`,
+    // The host's uptime says nothing about a lab node.
+    "--boot-window-seconds=0",
     ...flags,
     ...getCommonArguments(layout, host.name),
   ]

@@ -30,6 +30,7 @@ import {
   withContestedAddresses,
   withMembership,
 } from "./members.ts"
+import { checkOwnNode, onHealthCheck, restoreHealth } from "./node-health.ts"
 import { type AnnouncerState, createAnnouncerState } from "./state.ts"
 import { collectSpeakerMetrics, buildSpeakerStatus } from "./status.ts"
 import { gossipUpdateDebounceMs } from "./sticky-claims.ts"
@@ -160,7 +161,11 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Actor
     case "node":
       cache.updates++
       state.cache = withNode(cache, message.name, message.node)
-      return
+      return checkOwnNode(state, context)
+    case "health-check":
+      return onHealthCheck(state, message, context)
+    case "node-health":
+      return restoreHealth(state, message.health, context)
     case "configuration":
       cache.updates++
       state.configuration = storePending(state.configuration, message.resources)
@@ -280,6 +285,7 @@ function onSynced(
   for (const key of state.cache.records.keys())
     if (!listed.services.has(key)) onServiceChanged(state, key, undefined, context)
   state.cache = pruneDeleted(state.cache, listed)
+  checkOwnNode(state, context)
   // If the speaker Pods are not watched, this actor never receives their IP addresses. Continue with an empty list.
   if (state.members.speakerAddresses === undefined) onSpeakerPods(state, [], context)
   configure(state, context)
@@ -326,6 +332,8 @@ function joinWhenReady(state: AnnouncerState, context: ActorContext<AnnouncerMes
   if (config.gossip === undefined || speakerAddresses === undefined || speakerAddresses === joined) return
   if (joined === undefined && !canDecide(state)) return
   state.members = { ...members, joined: speakerAddresses }
+  // The others must not see a last-resort node without its reason.
+  publishNodeMeta(state, context)
   context.send(config.gossip, { kind: "peers", addresses: speakerAddresses })
   if (membership.received !== undefined && !membership.hasDiscoveryEnded) scheduleAcceptMembers(state, context)
 }

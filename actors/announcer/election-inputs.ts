@@ -125,9 +125,11 @@ function buildSpreadEntry(
     const maxScore = Math.max(...scores)
     return among.filter((_, i) => scores[i] === maxScore)
   }
+  const eligible = nodes.filter((node) => findExclusion(node, context, speakers) === undefined)
+  const usual = eligible.filter((node) => context.preferred.getLastResort?.(node) === undefined)
   return {
     ip: context.ips[0],
     allowed: selectPreferred(nodes.filter((node) => findMetallbExclusion(node, context) === undefined)),
-    candidates: selectPreferred(nodes.filter((node) => findExclusion(node, context, speakers) === undefined)),
+    candidates: selectPreferred(usual.length > 0 ? usual : eligible),
   }
 }

@@ -17,16 +17,17 @@ import type { Ip } from "../../protocols/ip.ts"
 import { findDrainedNodes } from "./drain.ts"
 import { collectElectionMeta, updateSpreadAssignment } from "./election-inputs.ts"
 import { buildDecisionInput, isManagedService, listAdvertisedPrefixes, updateCachedService } from "./cache.ts"
+import { collectLastResort } from "./last-resort.ts"
 import { collectDownLinks, decideLiveness, isLiveMember } from "./members.ts"
 import { type DecisionResult, serviceAnnouncerActor } from "./service.ts"
 import type { AnnouncerState } from "./state.ts"
 import type { AnnouncerMessage } from "./wiring.ts"
 
-/** Collects the nodes, speakers and configuration that announcement decisions use. Undefined without a valid configuration. */
+/** Collects the nodes, speakers and configuration that announcement decisions use. Undefined while one is unknown. */
 function buildView(state: AnnouncerState): ClusterView | undefined {
   const { config, configuration, cache, members, layer2, drain, spreadPolicy } = state
   const { snapshot } = configuration
-  if (snapshot === undefined) return undefined
+  if (snapshot === undefined || !state.health.isKnown) return undefined
   const { drained, withoutDrainSupport } = findDrainedNodes(drain, members, config.nodeName)
   // True if any node is being drained. Otherwise it does not matter which speakers support `troupe drain`.
   const isRelevant = drained !== undefined || cache.nodes.values().some(hasDrainingTaint)
@@ -48,6 +49,7 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
     hasFailoverRanks: isLivenessOn || undefined,
     election: collectElectionMeta(config, snapshot, members, spreadPolicy),
     downLinks: isLivenessOn ? collectDownLinks(members) : undefined,
+    ...collectLastResort(state, snapshot),
     drained,
     withoutDrainSupport: isRelevant ? withoutDrainSupport : undefined,
     leaving: drain.isLeaving || undefined,

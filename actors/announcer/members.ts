@@ -210,5 +210,7 @@ function mergeNodeMeta(member: Member, before: NodeMeta | undefined): NodeMeta |
   if (nodeMeta === undefined) return isLiveMember(member) ? undefined : before
   const subnets = nodeMeta.subnets ?? before?.subnets
   const claims = nodeMeta.claims ?? before?.claims
-  return omitUndefined({ ...nodeMeta, subnets, claims })
+  // A speaker that has not reported its subnets does not know its interfaces yet.
+  const { missingInterfaces } = (nodeMeta.subnets === undefined && before) || nodeMeta
+  return omitUndefined({ ...nodeMeta, subnets, claims, missingInterfaces })
 }

@@ -8,11 +8,13 @@ import type { SavedDesiredState } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { ApiMessage } from "../api.ts"
 import type { PeersStatus } from "../peers/messages.ts"
+import type { NodeHealth } from "./node-health.ts"
 import type { ServiceDetails } from "./service-details.ts"
 import type { DrainStatus, ShutdownPlan } from "./drain-messages.ts"
 import type { Layer2Address, Layer2Event, Layer2Settings, Layer2Report, LivenessReport } from "../layer2/messages.ts"
 import type { SplitBrainAction } from "./yield-to-witness.ts"
 import type { ServiceVerdict } from "../../decisions/announcement/service.ts"
+import type { LastResortReason } from "../../decisions/announcement/last-resort.ts"
 import type { IneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { AnnouncementProtocol } from "../../decisions/announcement/transition.ts"
 import type { WithdrawalReason } from "../../decisions/announcement/withdrawal.ts"
@@ -26,6 +28,7 @@ export type AnnouncerCommand =
   | Layer2Report
   | Layer2Event
   | WitnessReport
+  | SavedHealth
   /** The named thread has started or restarted, and needs its full state. */
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
   /** The actor that manages BGP peers, or the one that writes statuses, has (re)started and needs all of its data again. */
@@ -56,6 +59,12 @@ export type AnnouncerCommand =
     }
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<SpeakerMetrics>; readonly bgp: PeersStatus }
 
+/** The result of the node's health checks. `/speaker` keeps it for a restarted announcer. */
+export interface SavedHealth {
+  readonly kind: "node-health"
+  readonly health: NodeHealth
+}
+
 /** A query that selects the Services in a speaker's status. The default is the first page of all Services. */
 export interface StatusQuery {
   /** Selects a single Service. The response then explains the layer 2 election for every node, even in a large cluster. */
@@ -73,6 +82,8 @@ export interface SpeakerStatus extends PeersStatus {
   readonly synced: boolean
   /** The reason why this node may not announce, such as a drain. Absent if it is eligible. */
   readonly ineligibleReason?: IneligibleReason
+  /** Why this node announces only what no other node can. Absent if it ranks as usual. */
+  readonly lastResort?: LastResortReason
   /** The last reported state of the connection to the API server. */
   readonly connection?: { readonly connected: boolean; readonly reason: string }
   readonly configuration: ConfigurationStatus
@@ -179,6 +190,7 @@ export interface SpeakerMetrics extends PeersStatus {
   readonly members?: readonly { readonly name: string; readonly isUp: boolean }[]
   /** The reason why this node may not announce. Absent if it is eligible. */
   readonly ineligibleReason?: IneligibleReason
+  readonly lastResort?: LastResortReason
   /** The number of layer 2 address hand-overs that the new announcing node confirmed, and the number that timed out. */
   readonly handovers: { readonly confirmed: number; readonly timeout: number }
   readonly layer2: Pick<Layer2Report, "requestsReceived" | "responsesSent" | "gratuitousSent" | "dropped" | "liveness">

@@ -107,7 +107,10 @@ function publishRoutes(state: AnnouncerState, view: ClusterView, context: ActorC
     peers: view.snapshot.peers,
     configured: configuration.peerNames,
     labels: view.nodes.get(view.nodeName)?.labels ?? {},
-    isDrained: ineligibleReason !== undefined && allowsHandover(ineligibleReason),
+    // A node that shuts down will not forward during a graceful restart, so its routes must end with its sessions.
+    isDrained:
+      (ineligibleReason !== undefined && allowsHandover(ineligibleReason)) ||
+      view.nodes.get(view.nodeName)?.departure === "shutting-down",
   })
   if (update !== undefined) context.send(config.peers, { kind: "advertise", update })
 }

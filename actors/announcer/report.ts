@@ -3,6 +3,7 @@ import type { ServiceKey } from "../../config/objects.ts"
 import type { ReportedService, Layer2NetworkState } from "../reports/messages.ts"
 import { createBgpNodeCounter, type BgpNodeCounter } from "./bgp-nodes.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import { describeLastResort, findLastResort } from "../../decisions/announcement/last-resort.ts"
 import { describeIneligible, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { AnnouncerCache } from "./cache.ts"
 import type { Layer2TableState } from "./layer2-table.ts"
@@ -48,6 +49,7 @@ export function collectNetworkState(
   const { byName } = members
   const { report } = layer2
   const ineligibleReason = view && findIneligibleReason(view, view.nodeName)
+  const lastResort = view && findLastResort(view, view.nodeName)
   return omitUndefined({
     kind: "network-state",
     liveMembers: new Set([...byName.values()].flatMap(({ name, state }) => (state === "dead" ? [] : [name]))),
@@ -59,6 +61,6 @@ export function collectNetworkState(
     handoverReason:
       ineligibleReason !== undefined && ineligibleReason !== "leaving"
         ? describeIneligible(ineligibleReason)
-        : undefined,
+        : lastResort && describeLastResort(lastResort),
   })
 }

@@ -11,6 +11,7 @@ import { initialSpreadState, type SpreadPolicyState } from "./election-inputs.ts
 import { type AnnouncerCache, createAnnouncerCache } from "./cache.ts"
 import { type Layer2TableState, createLayer2TableState } from "./layer2-table.ts"
 import { type KnownMembers, initialMembers } from "./members.ts"
+import { type NodeHealth, startHealthChecks } from "./node-health.ts"
 import { createPendingDecisions, type PendingDecisions } from "./pending.ts"
 import { initialStickyClaims, type StickyClaims } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
@@ -29,6 +30,7 @@ export interface AnnouncerState {
   sticky: StickyClaims
   splitBrain: WitnessSyncState
   drain: DrainState
+  health: NodeHealth
   /**
    * The nodes, speakers and configuration from which this node decides what to announce. Undefined without a valid
    * configuration.
@@ -44,11 +46,9 @@ export interface AnnouncerState {
   networkState: Layer2NetworkState | undefined
 }
 
-export function createAnnouncerState(
-  config: AnnouncerConfig,
-  { self, environment: { clock } }: ActorContext<AnnouncerMessage>,
-): AnnouncerState {
-  const getNowMs = () => clock.monotonicMs()
+export function createAnnouncerState(config: AnnouncerConfig, context: ActorContext<AnnouncerMessage>): AnnouncerState {
+  const { self, environment } = context
+  const getNowMs = () => environment.clock.monotonicMs()
   return {
     config,
     cache: createAnnouncerCache(),
@@ -58,6 +58,7 @@ export function createAnnouncerState(
     sticky: initialStickyClaims,
     splitBrain: initialWitnessSyncState,
     drain: createDrainState(),
+    health: startHealthChecks(config, context),
     view: undefined,
     spreadPolicy: initialSpreadState,
     pending: createPendingDecisions(getNowMs),

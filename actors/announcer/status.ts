@@ -4,6 +4,7 @@ import type { PeersStatus } from "../peers/messages.ts"
 import { type BgpDecision, describeBgpReason } from "../../decisions/announcement/bgp.ts"
 import { describeLayer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
 import { type Layer2Decision, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
+import { findLastResort, type LastResortReason } from "../../decisions/announcement/last-resort.ts"
 import { type IneligibleReason, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import { decideService, describeServiceReason, type ServiceVerdict } from "../../decisions/announcement/service.ts"
 import {
@@ -34,6 +35,7 @@ export function buildSpeakerStatus(state: AnnouncerState, bgp: PeersStatus, quer
     node: config.nodeName,
     synced: cache.isSynced,
     ineligibleReason: findOwnIneligibleReason(state),
+    lastResort: findOwnLastResort(state),
     connection: cache.connection,
     configuration: {
       loaded: configuration.snapshot !== undefined,
@@ -92,6 +94,9 @@ function buildServicePage(
 
 const findOwnIneligibleReason = ({ view, config }: AnnouncerState): IneligibleReason | undefined =>
   view && findIneligibleReason(view, config.nodeName)
+
+const findOwnLastResort = ({ view, config: { nodeName } }: AnnouncerState): LastResortReason | undefined =>
+  view && (findLastResort(view, nodeName) ?? (view.missingInterfaces?.has(nodeName) ? "no-interface" : undefined))
 
 function buildLivenessStatus({ config, members, layer2 }: AnnouncerState): LivenessStatus | undefined {
   const liveness = decideLiveness(config, members)
@@ -181,6 +186,7 @@ export function collectSpeakerMetrics(state: AnnouncerState, bgp: PeersStatus): 
     unannounced: state.view && listUnannounced(cache, state.view),
     members: sampleMembers(state.members, config.nodeName),
     ineligibleReason: findOwnIneligibleReason(state),
+    lastResort: findOwnLastResort(state),
     handovers: { ...drain.handoverCounts },
     layer2: omitUndefined({ requestsReceived, responsesSent, gratuitousSent, dropped, liveness }),
     policies: buildPoliciesStatus(state),

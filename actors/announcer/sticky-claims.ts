@@ -179,16 +179,21 @@ export function buildOwnNodeMeta(
   isNodeDrained: boolean,
   clusterState: ClusterView | undefined,
 ): NodeMeta | undefined {
-  if (config.gossip === undefined || config.livenessConfig === undefined || layer2Status?.macs === undefined)
-    return undefined
+  if (config.gossip === undefined || config.livenessConfig === undefined) return undefined
+  const lastResort = clusterState?.lastResort?.get(config.nodeName)
+  const missingInterfaces = clusterState?.missingInterfaces?.get(config.nodeName)
   // After a restart, wait for the gossip member list, which may still hold this node's old metadata.
   // Publishing earlier would erase this node's sticky (no failback) addresses from that metadata.
-  if (protectedIps === undefined && members.membership.received === undefined) return undefined
+  const isEarly = protectedIps === undefined && members.membership.received === undefined
+  // A last-resort node cannot wait, because it must say so when it joins.
+  if ((isEarly || layer2Status?.macs === undefined) && (lastResort ?? missingInterfaces) === undefined) return undefined
   return omitUndefined({
     version: nodeMetaVersion,
-    macs: layer2Status.macs,
-    subnets: layer2Status.subnets,
-    downLinks: clusterState && layer2Status.down && selectDownLinks(layer2Status.down, clusterState),
+    macs: layer2Status?.macs ?? [],
+    subnets: layer2Status?.subnets,
+    lastResort,
+    missingInterfaces,
+    downLinks: clusterState && layer2Status?.down && selectDownLinks(layer2Status.down, clusterState),
     claims: getOwnClaims(protectedIps, config.nodeName, members),
     drained: isNodeDrained || undefined,
     isLivenessOff: !config.livenessConfig.liveness || undefined,

@@ -9,7 +9,8 @@ import type { Layer2Command, Layer2Table } from "../layer2/messages.ts"
 import type { PeersCommand } from "../peers/messages.ts"
 import type { ReportsCommand } from "../reports/messages.ts"
 import type { WitnessConnection } from "./yield-to-witness.ts"
-import type { AnnouncerCommand } from "./messages.ts"
+import type { AnnouncerCommand, SavedHealth } from "./messages.ts"
+import type { NodeHealthMessage } from "./node-health.ts"
 import type { DecisionResult } from "./service.ts"
 
 /** The announcer actor's settings and its references to other actors. The announcer decides what this node announces. */
@@ -27,11 +28,16 @@ export interface AnnouncerConfig {
    * The actor that keeps a backup of the accepted configuration and the layer 2 address table, for recovery after a
    * crash.
    */
-  readonly stateHolder: ActorRef<{ readonly kind: "accepted"; readonly snapshot: ConfigSnapshot } | Layer2Table>
+  readonly stateHolder: ActorRef<
+    { readonly kind: "accepted"; readonly snapshot: ConfigSnapshot } | Layer2Table | SavedHealth
+  >
   /** The BGP backend. Absent for native BGP. */
   readonly mode?: "frr" | "frr-k8s"
   readonly loadBalancerClass?: string
   readonly ignoreExcludeLoadBalancer?: boolean
+  readonly lastResortTaints?: readonly string[]
+  /** If set, kube-proxy is checked, and a node that has just booted warms up (`node-health.ts`). */
+  readonly healthChecks?: { readonly hasJustBooted: boolean }
   /** The settings for using Redis to detect that two nodes announce the same address. Absent unless `--witness` is set. */
   readonly witness?: WitnessConnection
   /**
@@ -42,7 +48,7 @@ export interface AnnouncerConfig {
 }
 
 /** All messages of the announcer, including those from its children and timers. */
-export type AnnouncerMessage = AnnouncerCommand | DecisionResult | ResyncRequest | InternalMessage
+export type AnnouncerMessage = AnnouncerCommand | DecisionResult | ResyncRequest | NodeHealthMessage | InternalMessage
 type InternalMessage =
   | { readonly kind: "service-started"; readonly key: ServiceKey }
   /** A timer message: kube-proxy has had time to sync a Service's new endpoints, so layer 2 elections can now use them. */

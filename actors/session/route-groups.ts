@@ -1,6 +1,6 @@
 import { lowerBound, setOrDelete } from "../../common/collections.ts"
 import type { RouteGroup } from "./messages.ts"
-import type { AdvertisedRoute } from "../../decisions/announcement/route.ts"
+import { type AdvertisedRoute, compareCommunities } from "../../decisions/announcement/route.ts"
 
 type Attributes = Omit<RouteGroup, "prefixes">
 
@@ -82,10 +82,3 @@ function mergeAttributes(first: Attributes, second: Attributes): Attributes {
 
 const pickLowest = (a: number | undefined, b: number | undefined): number | undefined =>
   a === undefined || b === undefined ? (a ?? b) : Math.min(a, b)
-
-/** Compares two communities, such as `65000:1`, numerically and field by field. */
-function compareCommunities(a: string, b: string): number {
-  const [left, right] = [a.split(":").map(Number), b.split(":").map(Number)]
-  const different = left.findIndex((part, i) => part !== right[i])
-  return different < 0 ? 0 : (left[different] ?? 0) - (right[different] ?? 0)
-}

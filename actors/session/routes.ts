@@ -1,3 +1,4 @@
+import { gracefulShutdown } from "../../decisions/announcement/route.ts"
 import type { NegotiatedBgpParameters } from "../../protocols/bgp/negotiation.ts"
 import { maxExtendedMessageLength, maxBgpMessageLength } from "../../protocols/bgp/packet.ts"
 import type { RibOutContext } from "../../protocols/bgp/rib-out.ts"
@@ -29,9 +30,6 @@ export const buildRibOutContext = (
     negotiated,
   }),
 })
-
-/** The GRACEFUL_SHUTDOWN community (RFC 8326 §3). */
-const gracefulShutdown = "65535:0"
 
 /** Gives routes the lowest preference: LOCAL_PREF 0 for iBGP, and the GRACEFUL_SHUTDOWN community for eBGP. */
 export const tagGracefulShutdown = (group: RouteGroup): RouteGroup => ({

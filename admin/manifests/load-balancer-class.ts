@@ -5,6 +5,7 @@ import {
   getObjectAt,
   asStringArray,
 } from "../../kubernetes/client/connection/json.ts"
+import { defaultLastResortTaints, parseTaintKeys } from "../../decisions/announcement/last-resort.ts"
 import { readPodFlag } from "../connect/pods.ts"
 
 /** Returns the controller's `--lb-class` from its Pod or Deployment, or an empty string if it has none or is not found. */
@@ -23,6 +24,14 @@ export const ignoresExcludeLabel = (objects: Iterable<JsonObject>, installNamesp
       /^--?ignore-exclude-lb(=(1|t|true))?$/i.test(word),
     ),
   )
+
+/** Returns the speakers' `--last-resort-taints`, or the default. */
+export function findLastResortTaints(objects: Iterable<JsonObject>, installNamespace: string): readonly string[] {
+  const [text] = listDaemonContainers(objects, installNamespace, "speaker").flatMap(
+    (container) => readPodFlag(container, "last-resort-taints") ?? [],
+  )
+  return text === undefined ? defaultLastResortTaints : parseTaintKeys(text)
+}
 
 function listDaemonContainers(
   objects: Iterable<JsonObject>,

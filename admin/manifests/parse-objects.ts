@@ -18,7 +18,7 @@ import { createSecretParser } from "../../kubernetes/client/watch/parse/secret.t
 import { parseService } from "../../kubernetes/client/watch/parse/service.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString } from "../../kubernetes/client/connection/json.ts"
 import { convertBGPPeer } from "../../kubernetes/resources/convert.ts"
-import { ignoresExcludeLabel } from "./load-balancer-class.ts"
+import { findLastResortTaints, ignoresExcludeLabel } from "./load-balancer-class.ts"
 import { getObjectId, isMetalLBResource, type ObjectId, type ObjectSet } from "./objects.ts"
 
 /** A snapshot of the cluster data that determines which addresses Services get and which nodes announce them. */
@@ -34,6 +34,7 @@ export interface ParsedCluster {
   readonly speakers: ReadonlySet<string> | "off"
   /** True if the speakers run with `--ignore-exclude-lb`. */
   readonly ignoresExcludeLabel: boolean
+  readonly lastResortTaints: readonly string[]
   /** Resources that fail schema validation, and are ignored. */
   readonly unreadable: readonly { readonly id: ObjectId; readonly text: string }[]
 }
@@ -78,6 +79,7 @@ export function parseClusterObjects(
     }),
     speakers: speakers.size === 0 ? "off" : speakers,
     ignoresExcludeLabel: ignoresExcludeLabel(objects.values(), installNamespace),
+    lastResortTaints: findLastResortTaints(objects.values(), installNamespace),
     unreadable,
   }
 }

@@ -19,7 +19,7 @@ import type { LiveSpeakerState } from "./live-state.ts"
 import { listCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
 
 /** The configuration that each node's speaker should be running, compiled from the resources. Used to predict announcements. */
-export interface ActiveConfiguration extends Pick<ParsedCluster, "ignoresExcludeLabel"> {
+export interface ActiveConfiguration extends Pick<ParsedCluster, "ignoresExcludeLabel" | "lastResortTaints"> {
   readonly snapshots: ReadonlyMap<string, ConfigSnapshot>
   /** Returns the other Services that share an IP address, and therefore a layer 2 election, with this Service. */
   readonly listSharers: (service: ParsedService) => readonly ServiceWithEndpoints[]
@@ -58,6 +58,7 @@ export function compileActiveConfig(
   return omitUndefined({
     snapshots,
     ignoresExcludeLabel: parsedObjects.ignoresExcludeLabel,
+    lastResortTaints: parsedObjects.lastResortTaints,
     listSharers: createSharerLookup(parsedObjects),
     clusterWide: everywhere.ok ? everywhere.value : (before?.clusterWide ?? validSubset?.snapshot),
     errors: everywhere.ok ? [] : everywhere.error,
@@ -131,7 +132,7 @@ export function predictAnnouncements(
   clusterState: SpeakerContext,
   electsOnEveryNode = false,
 ): ServiceAnnouncers {
-  const { snapshots, listSharers, ignoresExcludeLabel } = configurations
+  const { snapshots, listSharers } = configurations
   const verdicts = new Map<string, ServiceVerdict>()
   const bgp: ServiceAnnouncers["bgp"][number][] = []
   let leader: string | undefined
@@ -144,7 +145,7 @@ export function predictAnnouncements(
     })
   const decideOn = (nodeName: string, snapshot: ConfigSnapshot, shouldElect: boolean) =>
     clusterState.live?.getVerdict(nodeName, service.key) ??
-    decide(buildClusterView(nodeName, snapshot, clusterState, shouldElect, ignoresExcludeLabel))
+    decide(buildClusterView(nodeName, snapshot, clusterState, shouldElect, configurations))
   for (const node of speakers) {
     const snapshot = snapshots.get(node)
     if (snapshot === undefined) continue
@@ -188,7 +189,7 @@ function buildClusterView(
   snapshot: ConfigSnapshot,
   clusterState: SpeakerContext,
   shouldElect: boolean,
-  ignoreExcludeLoadBalancer: boolean,
+  { ignoresExcludeLabel, lastResortTaints }: ActiveConfiguration,
 ): ClusterView {
   const { nodes, loadBalancerClass, live } = clusterState
   const speakers = live?.speakers ?? clusterState.speakers
@@ -198,7 +199,8 @@ function buildClusterView(
     nodes,
     speakers: shouldElect ? speakers : "unknown",
     loadBalancerClass: loadBalancerClass || undefined,
-    ignoreExcludeLoadBalancer,
+    ignoreExcludeLoadBalancer: ignoresExcludeLabel,
+    lastResortTaints,
   })
 }
 

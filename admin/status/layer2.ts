@@ -1,5 +1,6 @@
 import type { HeartbeatStatus } from "../../cluster/liveness/segment.ts"
 import type { ElectionPoliciesStatus, SpeakerStatus, WitnessStatus } from "../../actors/announcer/messages.ts"
+import { describeLastResort } from "../../decisions/announcement/last-resort.ts"
 import { describeIneligible } from "../../decisions/announcement/node-eligibility.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import { listCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
@@ -71,6 +72,7 @@ export function describeSpeaker(status: SpeakerStatus): string {
     ...(status.ineligibleReason === undefined
       ? []
       : [["announces", `no: ${describeIneligible(status.ineligibleReason)}`]]),
+    ...(status.lastResort === undefined ? [] : [["last resort", describeLastResort(status.lastResort)]]),
     ["configuration", [configured, ...configuration.errors].join("; ")],
     ["gossip", describeGossip(gossip)],
     ["liveness", liveness === undefined ? "disabled" : [liveness.state, liveness.reason].filter(Boolean).join(": ")],

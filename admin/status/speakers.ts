@@ -1,5 +1,6 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import { toSingleLine } from "../../common/plain-text.ts"
+import { describeLastResort } from "../../decisions/announcement/last-resort.ts"
 import { describeIneligible } from "../../decisions/announcement/node-eligibility.ts"
 import type { CheckSummary } from "../../diagnosis/summary.ts"
 import { pluralize, toSentence } from "../../diagnosis/text.ts"
@@ -33,9 +34,10 @@ export function formatSpeakerTable(statuses: readonly SpeakerStatus[]): string {
       String(aliveMembers),
     ]
   })
-  const notes = statuses.flatMap(({ node, ineligibleReason }) =>
-    ineligibleReason === undefined ? [] : `${node} announces nothing: ${describeIneligible(ineligibleReason)}`,
-  )
+  const notes = statuses.flatMap(({ node, ineligibleReason, lastResort }) => {
+    if (ineligibleReason !== undefined) return `${node} announces nothing: ${describeIneligible(ineligibleReason)}`
+    return lastResort === undefined ? [] : `${node} is the last resort: ${describeLastResort(lastResort)}`
+  })
   return [
     formatTable([["NODE", "L2 SERVICES", "BGP SERVICES", "BGP SESSIONS", "GOSSIP MEMBERS"], ...rows]),
     ...notes,

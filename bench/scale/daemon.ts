@@ -73,7 +73,9 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
     coldIn === undefined ? executable : uncachedCopy(executable, path.join(coldIn, netns)),
     ...first,
     `--namespace=${systemNamespace}`,
-    ...(role === "speaker" ? [`--node-name=${netns}`, `--pod-name=pod-${node}`] : ["--webhook-mode=disabled"]),
+    ...(role === "speaker"
+      ? [`--node-name=${netns}`, `--pod-name=pod-${node}`, "--boot-window-seconds=0"]
+      : ["--webhook-mode=disabled"]),
     // Several controllers run side by side, and a standby would use less than a leader.
     ...(role === "controller" && program.isTroupe ? ["--leader-elect=false"] : []),
     ...(gossip ? [`--ml-bindaddr=${nodeAddress(node)}`, `--ml-labels=ring=${program.name}`] : []),

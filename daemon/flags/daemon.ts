@@ -1,4 +1,5 @@
 import { defineFlags, type FlagValues } from "./parse.ts"
+import { defaultLastResortTaints } from "../../decisions/announcement/last-resort.ts"
 
 /** MetalLB's flags, with the same names and defaults, so that its manifests can start Troupe's daemons. */
 const shared = defineFlags([
@@ -231,6 +232,16 @@ const speakerOnly = defineFlags([
     name: "ignore-exclude-lb",
     default: false,
     help: "Also announce from nodes that have the label node.kubernetes.io/exclude-from-external-load-balancers.",
+  },
+  {
+    name: "last-resort-taints",
+    default: defaultLastResortTaints.join(),
+    help: "Comma-separated taint keys. A node with one of them announces a Service only if no other node can. Add node.kubernetes.io/unschedulable to include cordoned nodes. Use the same list on all nodes.",
+  },
+  {
+    name: "boot-window-seconds",
+    default: 600,
+    help: "If the speaker starts within this time after the node has booted, the node announces a Service only if no other node can, until it reaches a Pod on another node or for at most 90 s. 0 turns this off.",
   },
   {
     name: "bgp-debounce-timeout",

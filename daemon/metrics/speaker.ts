@@ -88,6 +88,12 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
     ["cause"],
     drainCauses.map((cause) => [[cause], Number(metrics.ineligibleReason === cause)]),
   )
+  exporter.gauge(
+    "troupe_last_resort",
+    "1 while this node announces a Service only if no other node can, by reason. Absent otherwise",
+    ["reason"],
+    metrics.lastResort === undefined ? [] : [[[metrics.lastResort], 1]],
+  )
   exporter.counter(
     "troupe_layer2_handovers_total",
     "Layer 2 addresses handed over to another node, by outcome. The outcome is confirmed if the other node announced the address before the deadline, and timeout otherwise",

@@ -4,7 +4,8 @@ import { selectorsAllow } from "../../config/selector.ts"
 import type { BGPAdvertisement, Pool } from "../../config/snapshot.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { toEnclosingPrefix } from "../../protocols/prefix.ts"
-import type { AdvertisedRoute } from "./route.ts"
+import { describeLastResort, findLastResort, type LastResortReason } from "./last-resort.ts"
+import { type AdvertisedRoute, toLastResortRoute } from "./route.ts"
 import type { Verdict } from "../verdict.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { hasLocalTrafficPolicy, isEndpointReady, listEndpointNodes, listServingEndpoints } from "./endpoints.ts"
@@ -35,6 +36,7 @@ export type BgpReason =
   | { readonly rule: "no-local-endpoints" }
   | { readonly rule: "only-terminating-endpoints"; readonly readyOn: string }
   | { readonly rule: "no-endpoints" }
+  | { readonly rule: "last-resort"; readonly reason: LastResortReason }
   | { readonly rule: "advertised"; readonly advertisement: string; readonly prefixes: readonly string[] }
 
 interface LocalPref {
@@ -98,13 +100,20 @@ export function decideBgp(
       .filter((ip) => (advertisement.family ?? getIpFamily(ip)) === getIpFamily(ip))
       .map((ip) => buildRoute(ip, advertisement)),
   }))
-  return {
-    decision: { kind: "announce", routes: perAdvertisement.flatMap(({ routes }) => routes) },
-    reasons: perAdvertisement.map(({ advertisement, routes }) => ({
+  const routes = perAdvertisement.flatMap(({ routes }) => routes)
+  const reasons = perAdvertisement.map(
+    ({ advertisement, routes }): BgpReason => ({
       rule: "advertised",
       advertisement: advertisement.name,
       prefixes: routes.map(({ prefix }) => prefix),
-    })),
+    }),
+  )
+  const lastResort = findLastResort(view, me)
+  if (lastResort === undefined) return { decision: { kind: "announce", routes }, reasons }
+  // The routes stay, because only the router knows whether another node has a session.
+  return {
+    decision: { kind: "announce", routes: routes.map(toLastResortRoute) },
+    reasons: [...reasons, { rule: "last-resort", reason: lastResort }],
   }
 }
 
@@ -216,6 +225,8 @@ export function describeBgpReason(reason: BgpReason): string {
       return `externalTrafficPolicy is Local and all endpoints on this node are terminating. ${reason.readyOn} is preferred because it has a ready endpoint`
     case "no-endpoints":
       return "the Service has no ready endpoint"
+    case "last-resort":
+      return `with the lowest preference, because ${describeLastResort(reason.reason)}`
     case "advertised":
       return `${reason.prefixes.join(", ")} through ${reason.advertisement}`
   }

@@ -7,6 +7,7 @@ import { isLinkDown } from "./down-links.ts"
 import { mergeInterfaces } from "./interfaces.ts"
 import type { ElectionPrecedence } from "./election.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, type LocalEndpoints } from "./endpoints.ts"
+import { findLayer2LastResort } from "./last-resort.ts"
 import { describeIneligible, isDrainReason, type IneligibleReason, findIneligibleReason } from "./node-eligibility.ts"
 import {
   describeSubnetMismatch,
@@ -38,11 +39,8 @@ export interface ElectionContext {
   readonly advertisements: readonly L2Advertisement[]
   /** The endpoints per node. Undefined unless `externalTrafficPolicy` is Local. */
   readonly local: LocalEndpoints | undefined
-  /**
-   * Makes the election prefer nodes with local endpoints (`externalTrafficPolicy: Local`).
-   * If Services share the address, a node that serves more of them ranks higher.
-   */
-  readonly preferred: Pick<ElectionPrecedence, "local">
+  /** The criteria that rank before the election policies: local endpoints, and last-resort nodes. */
+  readonly preferred: Pick<ElectionPrecedence, "local" | "getLastResort">
   /** The node whose own IP address is also an address of the Service. No other node may announce the Service. */
   readonly owner: string | undefined
   readonly policies: ActivePolicies | undefined
@@ -90,7 +88,7 @@ export function buildElectionContext(
     owner: view.mixedRing === true ? undefined : owners[0],
     advertisements,
     local,
-    preferred,
+    preferred: { ...preferred, getLastResort: (node) => findLayer2LastResort(view, node, advertisements) },
     policies,
     view,
   }

@@ -1,4 +1,4 @@
-import type { DownLinks } from "../../cluster/node-meta.ts"
+import type { DownLinks, ReportedLastResort } from "../../cluster/node-meta.ts"
 import type { ParsedNode } from "../../config/objects.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import type { ElectionMeta } from "./policies.ts"
@@ -24,6 +24,14 @@ export interface ClusterView {
    * Absent if all links are up, or while a MetalLB speaker runs: MetalLB elects nodes regardless of their links.
    */
   readonly downLinks?: ReadonlyMap<string, DownLinks>
+  /** The nodes whose speaker reports them as last resort, including this one. Absent if there are none. */
+  readonly lastResort?: ReadonlyMap<string, ReportedLastResort>
+  /** The taint keys that make a node the last resort. Default: `defaultLastResortTaints`. */
+  readonly lastResortTaints?: readonly string[]
+  /** `NodeMeta.missingInterfaces` by node. Absent if no node misses an interface. */
+  readonly missingInterfaces?: ReadonlyMap<string, readonly number[]>
+  /** True if a live speaker, such as MetalLB's, does not rank last-resort nodes last. Then no speaker does. */
+  readonly ignoresLastResort?: boolean
   /** Nodes that no BGPPeer selects. Absent if there are none, or if there is no BGPPeer. */
   readonly nodesWithoutPeer?: ReadonlySet<string>
   /** The interfaces that exist on this node and appear in an L2Advertisement. Absent until the layer 2 thread first reports. */

@@ -1,6 +1,7 @@
 import { hash } from "node:crypto"
 import type { Ip } from "../../protocols/ip.ts"
 import type { LocalEndpoints } from "./endpoints.ts"
+import type { LastResortReason } from "./last-resort.ts"
 
 /** A node that is a candidate in a layer 2 election, with the values by which it is ranked. */
 export interface RankedCandidate {
@@ -12,6 +13,7 @@ export interface RankedCandidate {
   readonly unserved?: number
   /** The number of Services with `externalTrafficPolicy: Local` that have only terminating endpoints on the node. Absent means 0. */
   readonly terminating?: number
+  readonly lastResort?: LastResortReason
   /**
    * Set if the node wants to keep the address, under the `sticky` election policy.
    * The node that took the address last has the highest number and wins.
@@ -28,6 +30,7 @@ export interface RankedCandidate {
 /** The criteria that Troupe adds to MetalLB's layer 2 election. They take precedence over MetalLB's own ranking of nodes. */
 export interface ElectionPrecedence {
   readonly local?: LocalEndpoints
+  readonly getLastResort?: (node: string) => LastResortReason | undefined
   /** The nodes that claim to be announcing the address, each with its claim's sequence number. The newest claim wins. */
   readonly claims?: ReadonlyMap<string, number>
   readonly spread?: readonly string[]
@@ -56,7 +59,7 @@ export function toRankedCandidate(
   score: number,
   preferences: ElectionPrecedence,
 ): RankedCandidate {
-  const { local, claims, spread } = preferences
+  const { local, getLastResort, claims, spread } = preferences
   const ranked: { -readonly [Field in keyof RankedCandidate]: RankedCandidate[Field] } = {
     node,
     score,
@@ -67,6 +70,8 @@ export function toRankedCandidate(
     if (serving < local.services) ranked.unserved = local.services - serving
     if (ready < serving) ranked.terminating = serving - ready
   }
+  const lastResort = getLastResort?.(node)
+  if (lastResort !== undefined) ranked.lastResort = lastResort
   const claim = claims?.get(node)
   if (claim !== undefined) ranked.claim = claim
   if (spread?.includes(node) === true) ranked.place = spread.indexOf(node)
@@ -75,18 +80,15 @@ export function toRankedCandidate(
 
 /** Compares two nodes in a layer 2 election, so that the better node sorts first. */
 export const compareRanked = (a: RankedCandidate, b: RankedCandidate): number =>
-  // Prefer the node that drops traffic for fewer Services.
+  // Without an interface, a node serves nobody. Other last-resort nodes may well serve more than a node without an endpoint.
+  Number(a.lastResort === "no-interface") - Number(b.lastResort === "no-interface") ||
   // With `externalTrafficPolicy: Local`, a node without an endpoint drops the traffic.
   (a.unserved ?? 0) - (b.unserved ?? 0) ||
   (a.terminating ?? 0) - (b.terminating ?? 0) ||
-  // Prefer the node that took over the address last, so that a recovered node does not take the address back.
-  // This applies only under the `sticky` election policy.
+  Number(a.lastResort !== undefined) - Number(b.lastResort !== undefined) ||
   (b.claim ?? 0) - (a.claim ?? 0) ||
-  // Prefer the node that keeps the number of addresses per node even (the `spread` election policy).
   (a.place ?? Number.MAX_SAFE_INTEGER) - (b.place ?? Number.MAX_SAFE_INTEGER) ||
-  // Prefer the node with the higher sum of L2Advertisement preference weights.
   b.score - a.score ||
-  // Break ties by the hash of the node name and the address.
   (a.digest < b.digest ? -1 : 1)
 
 /** Returns MetalLB's election hash: the SHA-256 of `<node>#<ip>` in hexadecimal. */

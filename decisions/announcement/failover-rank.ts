@@ -117,7 +117,12 @@ export function computeFailoverRank(
     ...listAhead(orderWithoutClaim, me, speakers).filter((node) => !inElection.includes(node) && !speakers.has(node)),
   ]
   const { drained, ...undrained } = view
-  const orderWithoutDrains = drained === undefined ? orderWithoutClaim : rank(withoutOwnClaim, listEligible(undrained))
+  // Another node may not regard itself as the last resort yet, or any more.
+  const getLastResort = (node: string) => (node === me ? preferred.getLastResort?.(me) : undefined)
+  const orderWithoutDrains =
+    drained === undefined && election.candidates.every(({ lastResort }) => lastResort === undefined)
+      ? orderWithoutClaim
+      : rank({ ...withoutOwnClaim, getLastResort }, listEligible(undrained))
   const aheadWithStaleGossip = listAhead(orderWithoutDrains, me, speakers).filter((node) => !ahead.includes(node))
   const listCovering = (name: string) => advertisements.filter(({ nodes }) => nodes.has(name))
   const limited = ahead.flatMap((name) => {

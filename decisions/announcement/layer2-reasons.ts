@@ -1,6 +1,7 @@
 import type { Ip } from "../../protocols/ip.ts"
 import { describeExclusion, type ExclusionReason } from "./candidates.ts"
 import type { RankedCandidate } from "./election.ts"
+import { describeLastResort } from "./last-resort.ts"
 import { describePolicy, type PolicyReason } from "./policies.ts"
 
 /** One reason why a node does or does not answer ARP and NDP for a Service. */
@@ -67,8 +68,10 @@ export function describeLayer2Reason(reason: Layer2Reason): string {
   }
 }
 
-function describeRanked({ node, unserved, terminating, claim, place, score, digest }: RankedCandidate): string {
+function describeRanked(candidate: RankedCandidate): string {
+  const { node, unserved, terminating, lastResort, claim, place, score, digest } = candidate
   const criteria = [
+    lastResort !== undefined && `last resort because ${describeLastResort(lastResort)}`,
     unserved !== undefined &&
       (unserved === 1
         ? "one Service that uses this address has no endpoint on the node"

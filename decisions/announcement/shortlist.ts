@@ -60,11 +60,13 @@ export function buildShortlist(input: ElectionInput): ElectionShortlist | undefi
   const considered = speakers === "off" ? nodes.keys() : (speakerNodes ?? speakers.union(nodes))
   for (const node of context.local?.isRequired === true ? context.local.byNode.keys() : considered) {
     const ranked = rankNode(context, node)
-    if (!isBefore(ranked, candidates[maxLiveSpeakersAhead]) || !hasSpeaker(node, input.view)) continue
+    const usual = toUsualRank(ranked)
+    if (!isBefore(usual, candidates[maxLiveSpeakersAhead]) || !hasSpeaker(node, input.view)) continue
     const reason = findLiveExclusion(node, context)
-    if (reason === "drain-command") insert(drained, ranked, maxDeadSpeakersAhead)
-    else if (reason !== undefined) continue
-    else if (speakers === "off" || speakers.has(node)) insert(candidates, ranked, maxLiveSpeakersAhead + 1)
+    if (reason === "drain-command" || (reason === undefined && usual !== ranked))
+      insert(drained, usual, maxDeadSpeakersAhead)
+    if (reason !== undefined) continue
+    if (speakers === "off" || speakers.has(node)) insert(candidates, ranked, maxLiveSpeakersAhead + 1)
     else insert(dead, ranked, maxDeadSpeakersAhead)
   }
   const cutoff = candidates[maxLiveSpeakersAhead]
@@ -82,7 +84,7 @@ export function buildShortlist(input: ElectionInput): ElectionShortlist | undefi
  */
 export function entersShortlist(node: string, topRankedNodes: ElectionShortlist, input: ElectionInput): boolean {
   const context = buildContext(input)
-  if (context === undefined || !isBefore(rankNode(context, node), topRankedNodes.cutoff)) return false
+  if (context === undefined || !isBefore(toUsualRank(rankNode(context, node)), topRankedNodes.cutoff)) return false
   const reason = findLiveExclusion(node, context)
   // A drained node still matters to the election: speakers that have not yet learned of the drain may elect it.
   return reason === undefined || reason === "drain-command"
@@ -105,6 +107,13 @@ function buildContext({ service, endpoints, view, shared }: ElectionInput): Elec
 /** Computes the values that rank a node in a layer 2 election: its local endpoints, preference score and hash. */
 const rankNode = ({ ips, advertisements, preferred }: ElectionContext, node: string): RankedCandidate =>
   toRankedCandidate(node, ips[0], computePreferenceScore(node, advertisements), preferred)
+
+/** Returns a node's rank when it is not the last resort. The shortlist keeps such a node, to explain why it lost. */
+function toUsualRank(ranked: RankedCandidate): RankedCandidate {
+  if (ranked.lastResort === undefined) return ranked
+  const { lastResort: _, ...usual } = ranked
+  return usual
+}
 
 const isBefore = (ranked: RankedCandidate, cutoff: RankedCandidate | undefined): boolean =>
   cutoff === undefined || compareRanked(ranked, cutoff) < 0

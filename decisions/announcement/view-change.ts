@@ -4,6 +4,7 @@ import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { hasLocalTrafficPolicy } from "./endpoints.ts"
+import { findLastResort } from "./last-resort.ts"
 import { findIneligibleReason } from "./node-eligibility.ts"
 import type { NodeSubnets } from "./policies.ts"
 import { type ElectionInput, entersShortlist, hasSpeaker, type ElectionShortlist } from "./shortlist.ts"
@@ -98,6 +99,8 @@ const getClusterWideInputs = (view: ClusterView) => ({
   nodes: undefined,
   drained: view.drained?.has(view.nodeName) === true,
   speakerNodes: undefined,
+  lastResort: undefined,
+  missingInterfaces: undefined,
   nodesWithoutPeer: undefined,
   speakers: typeof view.speakers === "string" ? view.speakers : undefined,
   election: view.election?.kind,
@@ -120,6 +123,8 @@ function createNodeReader(view: ClusterView) {
       nodes.has(node),
       hasSpeaker(node, view),
       nodesWithoutPeer?.has(node) === true,
+      findLastResort(view, node),
+      view.missingInterfaces?.get(node),
       layer2.map((advertisement) => advertisement.nodes.has(node) && (advertisement.scores.get(node) ?? 0)),
       bgp.map((advertisement) => advertisement.nodes.has(node)),
       election?.kind === "on" && formatSubnets(election.subnets.get(node)),

@@ -160,6 +160,8 @@ speaker:
     enabled: true
   # Announces also from nodes with the label node.kubernetes.io/exclude-from-external-load-balancers.
   ignoreExcludeLB: false
+  # A node with one of these taints announces a Service only if no other node can. For cordons, add node.kubernetes.io/unschedulable.
+  lastResortTaints: [ToBeDeletedByClusterAutoscaler]
   layer2:
     # Another node takes over in a fraction of a second when the announcing node fails. Needs gossip.
     liveness: true

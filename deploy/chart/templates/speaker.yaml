@@ -72,6 +72,9 @@ spec:
             {{- if $speaker.ignoreExcludeLB }}
             - --ignore-exclude-lb
             {{- end }}
+            {{- if ne (join "," $speaker.lastResortTaints) "ToBeDeletedByClusterAutoscaler" }}
+            - --last-resort-taints={{ join "," $speaker.lastResortTaints }}
+            {{- end }}
             {{- if not $speaker.layer2.liveness }}
             - --layer2-liveness=false
             {{- end }}

@@ -93,6 +93,7 @@ async function speakerHost(
         `--kubeconfig=${await cluster.kubeconfigOf("speaker", relay.url)}`,
         `--node-name=${nodeName}`,
         `--pod-name=${name}`,
+        "--boot-window-seconds=0",
         ...flags,
       ),
   }

@@ -382,6 +382,9 @@
 - values: {speaker: {ignoreExcludeLB: true}}
   changes:
     - "DaemonSet metallb-speaker: pod.containers[speaker].args --ignore-exclude-lb new"
+- values: {speaker: {lastResortTaints: [a, b]}}
+  changes:
+    - "DaemonSet metallb-speaker: pod.containers[speaker].args --last-resort-taints=a,b new"
 - values: {speaker: {layer2: {liveness: false}}}
   changes:
     - "DaemonSet metallb-speaker: pod.containers[speaker].args --layer2-liveness=false new"

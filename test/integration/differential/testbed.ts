@@ -61,6 +61,7 @@ export class Testbed {
       `--kubeconfig=${directory}/kubeconfig`,
       `--namespace=${installNamespace}`,
       "--node-name=n1",
+      "--boot-window-seconds=0",
       "--port=0",
     ]
     const { command, args } = buildTroupeCommand("speaker", ...flags, "--log-level=warn")

@@ -62,6 +62,10 @@ export interface Options {
   /** Returns the second interface of the host with this number, counted from 1. */
   readonly secondInterface?: (host: number) => SimulatedInterface
   readonly layer2?: Layer2Config
+  /** The interfaces that the L2Advertisement names. */
+  readonly interfaces?: readonly string[]
+  /** Returns further settings of the host's speaker. */
+  readonly speakerOf?: (host: string) => Partial<SpeakerConfig>
   /** Returns the host's gossip key. Hosts with different keys form separate rings. */
   readonly keyOf?: (host: string) => string
   /** Returns each speaker's witness, which uses the simulation's clock. */
@@ -82,7 +86,11 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     ...(options.extra?.[host] ?? []),
   ]
   const annotations = options.policy === undefined ? {} : { "troupe.dev/election-policy": options.policy }
-  const l2Advertisements = plain.l2Advertisements.map((each) => ({ ...each, annotations }))
+  const l2Advertisements = plain.l2Advertisements.map((each) => ({
+    ...each,
+    annotations,
+    spec: omitUndefined({ ...each.spec, interfaces: options.interfaces }),
+  }))
   const pools = [poolNamed("first", { addresses: ["192.0.2.0/24", ...(options.ipv6 === true ? [pool6] : [])] })]
   api.configure({ ...plain, pools, l2Advertisements })
   const witness = options.witness?.(() => sim.nowMs())
@@ -135,6 +143,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
         nodeName: host,
         api,
         memberlistLabels: "component=speaker",
+        ...options.speakerOf?.(host),
         witness,
         nodeWatch: options.nodeWatch && { routine: 17_472, others: [7946, 10_250] },
         threads: {

@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
-import type { ParsedNamespace, ParsedNode, ParsedSpeakerPod, Taint } from "../../../../config/objects.ts"
+import type { NodeDeparture, ParsedNamespace, ParsedNode, ParsedSpeakerPod, Taint } from "../../../../config/objects.ts"
 import { parseIp } from "../../../../protocols/ip.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString, asObjectArray } from "../../connection/json.ts"
 import { getName } from "../../connection/metadata.ts"
@@ -14,16 +14,35 @@ export function parseNode(node: JsonObject): ParsedNode {
     )
   const externalIPs = getAddresses("ExternalIP")
   const taints = readTaints(getObjectAt(node, "spec"))
+  const conditions = asObjectArray(status["conditions"])
+  const trueTypes = new Set(conditions.flatMap(({ type, status }) => (status === "True" ? [type] : [])))
+  const ready = conditions.find(({ type, status }) => type === "Ready" && status === "False")
+  const notReady = ready && [ready["reason"], ready["message"]].map(asString).filter(Boolean).join(": ")
   return omitUndefined({
     name: asString(metadata["name"]),
     labels: asStringMap(metadata["labels"]),
-    networkUnavailable: asObjectArray(status["conditions"]).some(
-      ({ type, status }) => type === "NetworkUnavailable" && status === "True",
-    ),
+    networkUnavailable: trueTypes.has("NetworkUnavailable"),
+    notReady,
+    departure: findDeparture(metadata, trueTypes, notReady),
     internalIPs: getAddresses("InternalIP"),
     externalIPs: externalIPs.length > 0 ? externalIPs : undefined,
     taints: taints.length > 0 ? taints : undefined,
   })
+}
+
+/** The lifecycle conditions of KEP-5683, other than that for a shutdown. */
+const maintenanceTypes = ["DrainInProgress", "Drained", "MaintenanceInProgress"]
+
+function findDeparture(
+  metadata: JsonObject,
+  trueTypes: ReadonlySet<unknown>,
+  notReady = "",
+): NodeDeparture | undefined {
+  // Before KEP-5683, kubelet reports a graceful shutdown only in this message.
+  if (notReady.includes("node is shutting down") || trueTypes.has("GracefulNodeShutdownInProgress"))
+    return "shutting-down"
+  if (asString(metadata["deletionTimestamp"]) !== "") return "deleting"
+  return maintenanceTypes.some((type) => trueTypes.has(type)) ? "maintenance" : undefined
 }
 
 /** Returns the taints sorted and without `timeAdded`. */

@@ -1,0 +1,56 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import { hashInterfaceName, minLastResortVersion, type NodeMeta } from "../../cluster/node-meta.ts"
+import type { ConfigSnapshot } from "../../config/snapshot.ts"
+import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
+import type { Layer2Report } from "../layer2/messages.ts"
+import { isLiveMember } from "./members.ts"
+import { findHealthProblem } from "./node-health.ts"
+import type { AnnouncerState } from "./state.ts"
+
+type LastResortView = Pick<ClusterView, "lastResort" | "lastResortTaints" | "missingInterfaces" | "ignoresLastResort">
+
+/** Collects what the speakers report about their own nodes. A dead speaker's report stays, so that it ranks as it did. */
+export function collectLastResort(state: AnnouncerState, snapshot: ConfigSnapshot): LastResortView {
+  const { config, members, layer2, health } = state
+  const others = [...members.byName.values()].filter(({ name }) => name !== config.nodeName)
+  const own = omitUndefined<Partial<NodeMeta>>({
+    lastResort: findHealthProblem(health),
+    missingInterfaces: layer2.report && listMissingInterfaces(config.nodeName, snapshot, layer2.report),
+  })
+  const collect = <Value>(read: (meta: Partial<NodeMeta>) => Value | undefined) => {
+    const byNode = new Map<string, Value>()
+    for (const { name, nodeMeta } of [...others, { name: config.nodeName, nodeMeta: own }]) {
+      const value = nodeMeta && read(nodeMeta)
+      if (value !== undefined) byNode.set(name, value)
+    }
+    return byNode.size === 0 ? undefined : byNode
+  }
+  return omitUndefined({
+    lastResort: collect((meta) => meta.lastResort),
+    lastResortTaints: config.lastResortTaints,
+    missingInterfaces: collect((meta) => meta.missingInterfaces),
+    ignoresLastResort:
+      others.some((member) => isLiveMember(member) && (member.nodeMeta?.version ?? 0) < minLastResortVersion) ||
+      undefined,
+  })
+}
+
+/** As many interfaces as gossip carries. This node must not rank itself by more than the others know. */
+const maxMissing = 16
+
+/** Lists the interfaces of the L2Advertisements for which this node cannot answer. Links that are all down are `downLinks`. */
+function listMissingInterfaces(node: string, { pools }: ConfigSnapshot, report: Layer2Report): number[] | undefined {
+  const isAbsent = (name: string) => !report.interfaces.includes(name) || report.masters?.has(name) === true
+  const isUnusable = (name: string) => isAbsent(name) || report.down?.interfaces.includes(name) === true
+  const names = new Set(
+    pools
+      .values()
+      .flatMap(({ l2Advertisements }) => l2Advertisements)
+      .flatMap(({ nodes, interfaces }) =>
+        interfaces !== "all" && nodes.has(node) && interfaces.every(isUnusable) && interfaces.some(isAbsent)
+          ? interfaces
+          : [],
+      ),
+  )
+  return names.size === 0 ? undefined : [...names].sort().slice(0, maxMissing).map(hashInterfaceName)
+}
