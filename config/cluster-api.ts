@@ -1,3 +1,4 @@
+import type { BlockedFamily, SessionFailure } from "../protocols/bgp/failure.ts"
 import type {
   ConfigResources,
   ServiceEndpoints,
@@ -276,4 +277,6 @@ export interface SessionState {
   /** When the session was established, in Unix milliseconds. Absent unless it is established now. */
   readonly establishedSinceMs?: number
   readonly lastError?: string
+  readonly failure?: SessionFailure
+  readonly blockedFamilies?: readonly BlockedFamily[]
 }

@@ -1,4 +1,5 @@
 import type { FrrConfiguration } from "../protocols/frr/configuration.ts"
+import type { FailureNotification } from "../protocols/bgp/failure.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 
 /** Access to a speaker's FRR, through frr-k8s resources or through files shared with a sidecar. */
@@ -34,6 +35,8 @@ export interface FrrSession {
   readonly bfd?: "up" | "down" | "init" | "admin-down"
   /** FRR's reason for the last reset. */
   readonly lastError?: string
+  /** The NOTIFICATION that caused the last reset, if one did. */
+  readonly notification?: FailureNotification
   /** The number of prefixes sent to the neighbor. Absent if the backend does not provide it. */
   readonly prefixesSent?: number
   readonly messages?: { readonly sent: FrrMessageCounts; readonly received: FrrMessageCounts }

@@ -136,7 +136,12 @@ export const diagnosisCauses = [
   "bgp-refused-by-router",
   "bgp-not-agreed",
   "bgp-hold-timer",
+  "bgp-prefix-limit",
+  "bgp-bfd-down",
+  "bgp-protocol-error",
+  "bgp-source-address-missing",
   "bgp-session-down",
+  "bgp-family-missing",
   // The following causes explain why ARP, NDP or routing fails to deliver traffic to the announcing node.
   "interface-down",
   "interface-is-port",

@@ -2,7 +2,8 @@ import type { AllocationVerdict } from "../decisions/allocation/outcome.ts"
 import type { ServiceVerdict } from "../decisions/announcement/service.ts"
 import type { EndpointSliceEntry, ParsedNode, ParsedService } from "../config/objects.ts"
 import type { Pool } from "../config/snapshot.ts"
-import type { IpFamily, Ip } from "../protocols/ip.ts"
+import type { BlockedFamily } from "../protocols/bgp/failure.ts"
+import type { Ip } from "../protocols/ip.ts"
 import type { Observations, ServicePort, ObservedBgpSession } from "./observations.ts"
 
 /** The state and probe results from which one Service is diagnosed. */
@@ -68,7 +69,7 @@ export interface ServiceAnnouncers {
 }
 
 /** One BGP session of a node. Some fields are optional, because they are unknown if the source is a BGPSessionState object. */
-export type NodeSession = { readonly node: string; readonly families?: readonly IpFamily[] } & Pick<
+export type NodeSession = { readonly node: string; readonly blockedFamilies?: readonly BlockedFamily[] } & Pick<
   ObservedBgpSession,
   "peer" | "address" | "state"
 > &

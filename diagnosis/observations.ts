@@ -1,5 +1,7 @@
 /** Defines the JSON response of a speaker's `POST /debug/probe?service=NAMESPACE/NAME&probes=PROBE,PROBE`. */
 
+import type { SessionFailure } from "../protocols/bgp/failure.ts"
+
 /** The results of the diagnostic probes that one speaker ran concurrently for one request. */
 export interface Observations {
   readonly service: string
@@ -309,6 +311,7 @@ export interface ObservedBgpSession {
   readonly authentication: "none" | "md5" | "ao"
   readonly vrf?: string
   readonly lastError?: string
+  readonly failure?: SessionFailure
   /** The results of test connections to the peer. They are present only while the session is down. */
   readonly attempts?: BgpPortProbeResults
 }

@@ -1,91 +1,188 @@
-import { ceaseSubcode, errorCode, notificationNames, openSubcode } from "../protocols/bgp/iana.ts"
+import type { FailureNotification, SessionFailure } from "../protocols/bgp/failure.ts"
+import { ceaseSubcode, errorCode, openSubcode } from "../protocols/bgp/iana.ts"
 import type { DiagnosisCause } from "./diagnosis.ts"
 import type { FailureSummary } from "./summary-line.ts"
 import { describeUnreachable } from "./text.ts"
 
-/** The cause of a failed BGP session. `reason` is a statement such as "the hold timer expired", or empty if unknown. */
-export interface SessionCause<Known extends DiagnosisCause = DiagnosisCause> {
-  readonly cause: Known
+/** The cause of a failed BGP session. */
+export interface SessionCause {
+  readonly cause: DiagnosisCause
   readonly certainty?: "probable"
+  /** A statement such as "the hold timer expired". Empty if unknown. */
   readonly reason: string
+  /** The remedy, if the cause has a single one. */
+  readonly remedy?: string
 }
-
-/** The causes of a BGP session failure that can be derived from its last error alone, without a test connection. */
-export type SessionErrorCause = Extract<
-  DiagnosisCause,
-  | "bgp-wrong-as"
-  | "bgp-shut-down-by-router"
-  | "bgp-refused-by-router"
-  | "bgp-not-agreed"
-  | "bgp-hold-timer"
-  | "bgp-port-closed"
-  | "bgp-session-down"
->
 
 interface FailedSession {
   /** The name of the BGPPeer. */
   readonly peer: string
   readonly address: string
   readonly port?: number
-  readonly lastError?: string
+  readonly failure?: SessionFailure
 }
 
-/** Builds the summary line for a Service whose BGP session is down. The cause is derived from the session's last error. */
+/** Builds the summary line for a Service whose BGP session is down. */
 export const summarizeSessionDown = (
   service: string,
   addresses: readonly string[],
   session: FailedSession,
 ): FailureSummary => ({
   effect: describeUnreachable(service, addresses),
-  reason: describeSessionDown(session, classifyNotification(session) ?? classifyLastAttempt(session)),
+  reason: describeSessionDown(session, classifyFailure(session)),
 })
 
 /** Formats the clause "the BGP session to PEER is down", followed by the cause if it is known. */
-export const describeSessionDown = (
+export function describeSessionDown(
   { peer, address }: Pick<FailedSession, "peer" | "address">,
   { reason, certainty }: SessionCause,
-): string => {
-  const down = `the BGP session to ${address === "" || address === peer ? peer : `${peer} (${address})`} is down`
+  place = "",
+): string {
+  const down = `the BGP session to ${address === "" || address === peer ? peer : `${peer} (${address})`} is down${place}`
   if (reason === "") return down
   return certainty === "probable" ? `${down}, probably because ${reason}` : `${down}, because ${reason}`
 }
 
-const getSubcodeName = (code: number, subcode: number): string => notificationNames[code]?.subcodes[subcode] ?? ""
-
-/** Returns why a BGP session is down, judging by the NOTIFICATION in its last error, or undefined if none is recognized. */
-export function classifyNotification({
-  lastError = "",
-}: Pick<FailedSession, "lastError">): SessionCause<SessionErrorCause> | undefined {
-  const hasSubcode = (code: number, ...subcodes: readonly number[]): boolean =>
-    subcodes.some((subcode) => lastError.includes(getSubcodeName(code, subcode)))
-  const { open, cease, holdTimer } = errorCode
-  if (hasSubcode(open, openSubcode.badPeerAs))
-    return { cause: "bgp-wrong-as", reason: "the AS numbers of the BGPPeer and the router do not match" }
-  if (hasSubcode(cease, ceaseSubcode.administrativeShutdown, ceaseSubcode.administrativeReset))
-    return { cause: "bgp-shut-down-by-router", reason: "the router has shut down the session" }
-  if (hasSubcode(cease, ceaseSubcode.peerDeconfigured, ceaseSubcode.connectionRejected))
-    return { cause: "bgp-refused-by-router", reason: "the router rejects the node as a neighbor" }
-  if (
-    hasSubcode(open, openSubcode.badIdentifier, openSubcode.unacceptableHoldTime, openSubcode.unsupportedCapability) ||
-    hasSubcode(open, openSubcode.unsupportedVersion, openSubcode.unsupportedParameter)
-  )
-    return { cause: "bgp-not-agreed", reason: "the router or the speaker rejected the other's OPEN message" }
-  if (lastError.includes(notificationNames[holdTimer]?.name ?? "-"))
-    return { cause: "bgp-hold-timer", reason: "the hold timer expired" }
-  return undefined
-}
-
-/** Determines why a BGP session is down from the error of its last connection attempt. */
-export function classifyLastAttempt({
-  port = 179,
-  lastError = "",
-}: Pick<FailedSession, "port" | "lastError">): SessionCause<SessionErrorCause> {
-  if (/refused/i.test(lastError)) return { cause: "bgp-port-closed", reason: `connections to port ${port} are refused` }
-  if (/closed the connection|reset/i.test(lastError))
+/** Finds why a session is down. The latest attempt decides, unless an earlier NOTIFICATION explains why it was rejected. */
+export function classifyFailure({ port = 179, failure }: Pick<FailedSession, "port" | "failure">): SessionCause {
+  const { kind = "other", notification } = failure ?? {}
+  const notified = notification && classifyNotification(notification)
+  if (kind === "notification" && notified !== undefined) return notified
+  // Routers reject connections for minutes after an error, and for good after a shutdown. The cause may be gone by now,
+  // except for an error in OPEN, which recurs until a setting changes.
+  if (notified !== undefined && (kind === "refused" || kind === "closed") && lastingCauses.has(notified.cause))
+    return notification?.code === errorCode.open ? notified : { ...notified, certainty: "probable" }
+  if (kind === "refused") return { cause: "bgp-port-closed", reason: `connections to port ${port} are refused` }
+  if (kind === "closed")
     return {
       cause: "bgp-refused-by-router",
       certainty: "probable",
       reason: "the router closes or resets the speaker's TCP connection",
     }
+  if (kind === "no-source-address")
+    return {
+      cause: "bgp-source-address-missing",
+      reason: "the node does not have the session's source address",
+      remedy:
+        "Remove sourceAddress from the BGPPeer, or use nodeSelectors to limit it to the node that has the address",
+    }
   return { cause: "bgp-session-down", certainty: "probable", reason: "" }
+}
+
+const lastingCauses: ReadonlySet<DiagnosisCause> = new Set([
+  "bgp-wrong-as",
+  "bgp-not-agreed",
+  "bgp-shut-down-by-router",
+  "bgp-refused-by-router",
+  "bgp-prefix-limit",
+  "bgp-protocol-error",
+] as const)
+
+type Row = readonly [cause: DiagnosisCause, reason: string, remedy?: string]
+
+const readLog = "Check the router's log"
+
+/** Explains every NOTIFICATION, also one with an unknown code. */
+export function classifyNotification(notification: FailureNotification): SessionCause {
+  const [cause, reason, remedy] = explainCode(notification)
+  return remedy === undefined ? { cause, reason } : { cause, reason, remedy }
+}
+
+function explainCode({ direction, code, subcode }: FailureNotification): Row {
+  const [sender, other] = direction === "sent" ? ["the speaker", "the router"] : ["the router", "the speaker"]
+  const capture = `${readLog}, and capture the session's packets to see the message`
+  switch (code) {
+    case errorCode.open:
+      return explainOpenError(subcode, direction === "sent", `${sender} rejects`)
+    case errorCode.holdTimer:
+      return ["bgp-hold-timer", "the hold timer expired"]
+    case errorCode.cease:
+      return explainCease(subcode, sender)
+    case errorCode.update:
+      return [
+        "bgp-protocol-error",
+        `${sender} rejects an UPDATE from ${other}`,
+        `${readLog} for the attribute, and compare it with the BGPAdvertisements`,
+      ]
+    case errorCode.header:
+      return [
+        "bgp-protocol-error",
+        `${sender} received data that is not a BGP message`,
+        "Check that peerAddress and peerPort lead to a BGP router, with no proxy in between",
+      ]
+    default:
+      return ["bgp-protocol-error", `${sender} reports a protocol error (code ${code}, subcode ${subcode})`, capture]
+  }
+}
+
+function explainOpenError(subcode: number, isSent: boolean, rejects: string): Row {
+  const rows: Readonly<Record<number, Row>> = {
+    [openSubcode.badPeerAs]: [
+      "bgp-wrong-as",
+      "the AS numbers of the BGPPeer and the router do not match",
+      isSent ? "Set peerASN to the router's own AS number" : "Set myASN to the AS number that the router expects",
+    ],
+    [openSubcode.badIdentifier]: [
+      "bgp-not-agreed",
+      `${rejects} the other's router ID`,
+      "Give each node and router its own ID. A routerID in the BGPPeer applies to all its nodes",
+    ],
+    [openSubcode.unacceptableHoldTime]: [
+      "bgp-not-agreed",
+      `${rejects} the other's hold time`,
+      "Set holdTime to at least the router's minimum, and to 3 s or more on both sides",
+    ],
+    [openSubcode.unsupportedCapability]: [
+      "bgp-not-agreed",
+      `${rejects} the other's capabilities`,
+      "Enable a common address family on the router, and turn off the capabilities that it requires",
+    ],
+    [openSubcode.roleMismatch]: [
+      "bgp-not-agreed",
+      `${rejects} the other's BGP role`,
+      "Turn off the strict mode of BGP roles for the nodes on the router",
+    ],
+  }
+  return (
+    rows[subcode] ?? [
+      "bgp-not-agreed",
+      `${rejects} the other's OPEN message`,
+      "Compare the BGPPeer with the router's configuration",
+    ]
+  )
+}
+
+function explainCease(subcode: number, sender: string): Row {
+  const rows: Readonly<Record<number, Row>> = {
+    [ceaseSubcode.maximumPrefixes]: [
+      "bgp-prefix-limit",
+      `${sender} received more prefixes than its limit`,
+      "Raise the prefix limit and clear the session, or send fewer prefixes with aggregationLength",
+    ],
+    [ceaseSubcode.administrativeShutdown]: [
+      "bgp-shut-down-by-router",
+      `${sender} has shut down the session`,
+      "Check that BGP runs on the router, and enable the node's neighbor entry",
+    ],
+    [ceaseSubcode.peerDeconfigured]: ["bgp-refused-by-router", `${sender} has removed its neighbor entry`],
+    [ceaseSubcode.connectionRejected]: ["bgp-refused-by-router", `${sender} rejects the connection`],
+    [ceaseSubcode.collision]: ["bgp-refused-by-router", `${sender} already has another connection for this session`],
+    [ceaseSubcode.outOfResources]: [
+      "bgp-shut-down-by-router",
+      `${sender} is out of resources`,
+      "Check the router's memory and the size of its routing table",
+    ],
+    [ceaseSubcode.bfdDown]: [
+      "bgp-bfd-down",
+      "BFD lost the path",
+      "Check the link, and that UDP ports 3784 and 4784 are open. On a loaded network, raise the BFDProfile's intervals",
+    ],
+  }
+  return (
+    rows[subcode] ?? [
+      "bgp-session-down",
+      `${sender} has reset the session`,
+      `${readLog} if the session does not return`,
+    ]
+  )
 }

@@ -61,9 +61,11 @@ export function buildFrrSessionReports(
     const {
       bfd,
       messages,
+      notification,
       prefixesSent = wanted.filter((candidate) => status.announced.has(candidate)).length,
     } = findFrrSession(peer, status) ?? {}
-    return omitUndefined({
+    const disabled = (["ipv4", "ipv6"] as const).filter((family) => !listSessionFamilies(session).includes(family))
+    return omitUndefined<BgpSessionReport>({
       name,
       address,
       port,
@@ -72,6 +74,12 @@ export function buildFrrSessionReports(
       state,
       sinceMs,
       lastError,
+      // FRR does not report how its latest attempt ended.
+      failure: state === "established" ? undefined : notification && { kind: "other", notification },
+      blockedFamilies:
+        state === "established" && disabled.length > 0
+          ? disabled.map((family) => ({ family, reason: "disabled" as const }))
+          : undefined,
       prefixesDesired: wanted.length,
       prefixesSent: state === "established" ? prefixesSent : 0,
       updatesSent: messages?.sent.updates ?? 0,

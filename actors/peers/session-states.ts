@@ -35,7 +35,7 @@ export function buildSessionStates(
   const byName = new Map(reports.map((report) => [report.name, report]))
   return new Map(
     peers.map(({ name, session: { address, vrf } }) => {
-      const { state = "idle", sinceMs, lastError, bfd: reportedBfd } = byName.get(name) ?? {}
+      const { state = "idle", sinceMs, lastError, failure, blockedFamilies, bfd: reportedBfd } = byName.get(name) ?? {}
       const path = bfdSessions?.get(name)
       const bfdState =
         reportedBfd ??
@@ -47,6 +47,8 @@ export function buildSessionStates(
         bfdStatus: bfdState !== undefined ? bfdStatuses[bfdState] : path === undefined ? "N/A" : "down",
         establishedSinceMs: state === "established" ? sinceMs : undefined,
         lastError,
+        failure,
+        blockedFamilies,
       })
       return [name, status] as const
     }),

@@ -277,7 +277,13 @@ function onExited(state: BgpState, name: string, exit: Exit, context: BgpContext
   const peers = new Map(state.peers).set(name, { ...known, isAlive: false, crashReason })
   const next = syncKernelRoutes({ ...state, peers }, context)
   if (entry.report === undefined) return next
-  const { lastError: _, negotiated: _negotiated, ...report } = entry.report
+  const {
+    lastError: _,
+    failure: _failure,
+    blockedFamilies: _blocked,
+    negotiated: _negotiated,
+    ...report
+  } = entry.report
   const { local: _local, ...transport } = report.transport
   const sinceMs = context.environment.clock.wallMs()
   return onSessionReport(next, { ...report, state: "idle", sinceMs, prefixesSent: 0, transport }, context)

@@ -155,7 +155,9 @@ function createConnection(
       stopSendHold()
       stopLinger()
       if (!ignoresInput)
-        deliverLastEvents([omitUndefined({ kind: "tcp-closed", error: error && explain(error, isConnected) })])
+        deliverLastEvents([
+          omitUndefined({ kind: "tcp-closed", error: error && explain(error, isConnected), errno: error?.code }),
+        ])
       handlers.onClosed()
     },
   })

@@ -1,5 +1,6 @@
 import type { FrrPeerSettings, PeerSession } from "../../config/snapshot.ts"
 import type { AdvertisedRoute } from "../../decisions/announcement/route.ts"
+import type { BlockedFamily, SessionFailure } from "../../protocols/bgp/failure.ts"
 import type { ImportRejection } from "../../protocols/bgp/rib-in.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
 import type { StateUpdate } from "../../supervision/desired-state.ts"
@@ -148,6 +149,10 @@ export interface BgpSessionReport {
   readonly passwordChangedMs?: number
   /** Human-readable reason for the last failure. */
   readonly lastError?: string
+  /** Absent while the session is established, and before its first attempt has ended. */
+  readonly failure?: SessionFailure
+  /** Absent if the session carries both families, or is down. */
+  readonly blockedFamilies?: readonly BlockedFamily[]
   readonly prefixesDesired: number
   readonly prefixesSent: number
   readonly updatesSent: number

@@ -1,6 +1,7 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type BgpEffect, type BgpEvent, stepBgp } from "../../protocols/bgp/session.ts"
 import { describeDownReason, type SessionDownReason } from "../../protocols/bgp/down-reason.ts"
+import { recordFailure } from "../../protocols/bgp/failure.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
 import { setDesiredRoutes, type AdjRibOut, createAdjRibOut, sendUpdateBatch, markRefresh } from "./adj-rib-out.ts"
 import { type BgpConnection, type BgpConnectionHandlers, openConnection } from "./connection.ts"
@@ -115,10 +116,11 @@ function onStateChanged(
 function withLastError(state: PeerState, reason: SessionDownReason | undefined): PeerState {
   if (reason === undefined) return state
   const text = describeDownReason(reason)
-  if (reason.kind !== "connect-failed" && reason.kind !== "connection-lost")
-    return { ...state, lastError: text, cause: text }
+  const failure = recordFailure(state.failure, reason, state.sinceMs)
+  if (failure === undefined || failure.kind === "notification")
+    return omitUndefined({ ...state, failure, lastError: text, cause: failure && text })
   // Add the original cause to a TCP error, because many routers refuse connections for a while after a NOTIFICATION.
-  return { ...state, lastError: state.cause === undefined ? text : `${text}; before that: ${state.cause}` }
+  return { ...state, failure, lastError: state.cause === undefined ? text : `${text}; before that: ${state.cause}` }
 }
 
 function establish(state: PeerState, context: PeerContext): PeerState {
@@ -133,7 +135,7 @@ function establish(state: PeerState, context: PeerContext): PeerState {
     context.timers.set("next-hops", nextHopCheckMs, { kind: "next-hops" })
   const ribOut = createAdjRibOut(routeContext, negotiated.endOfRib ? negotiated.families : [])
   const importing = createImportState(desired.session, local, negotiated, state.rejected)
-  return advertiseRoutes(omitUndefined({ ...state, cause: undefined, ribOut, importing }), context)
+  return advertiseRoutes(omitUndefined({ ...state, cause: undefined, failure: undefined, ribOut, importing }), context)
 }
 
 /** The interval at which the interface's addresses are read again, if one of them has to serve as a BGP next hop. */

@@ -1,3 +1,4 @@
+import type { SessionFailure } from "../../protocols/bgp/failure.ts"
 import type { BgpNotification } from "../../protocols/bgp/notification.ts"
 import type { RejectionCounts } from "../../protocols/bgp/rib-in.ts"
 import type { BgpEvent, BgpSession, BgpTimer } from "../../protocols/bgp/session.ts"
@@ -101,12 +102,10 @@ export interface PeerState {
   readonly lostMs?: number
   readonly passwordChangedMs?: number
   readonly lastError?: string
+  readonly failure?: SessionFailure
   /** Why this speaker cannot listen for the peer's connections. It is reported only while the session is not established. */
   readonly listenError?: string
-  /**
-   * The last session failure that was not a TCP error, typically a NOTIFICATION. It is added to the text of later connection
-   * errors, because it often explains why the peer refuses connections.
-   */
+  /** The text of the NOTIFICATION in `failure`. It often explains why the peer then refuses connections. */
   readonly cause?: string
   readonly updatesSent: number
   /** The numbers of sent and received messages. Mutated in place. */

@@ -126,6 +126,8 @@ function configure(state: PeerState, peer: DesiredBgpPeer, context: PeerContext)
   const {
     session,
     target: _target,
+    failure: _failure,
+    cause: _cause,
     ...stopped
   } = stopSession(next, createCease(selectCeaseSubcode(before, peer)), context)
   if (!plan.ok) return { ...stopped, lastError: plan.error }

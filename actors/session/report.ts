@@ -5,6 +5,7 @@ import { describeCapability } from "../../protocols/bgp/capability-text.ts"
 import type { OpenMessage } from "../../protocols/bgp/open.ts"
 import { getKeepaliveSeconds, type BgpSession } from "../../protocols/bgp/session.ts"
 import type { SessionDownReason } from "../../protocols/bgp/down-reason.ts"
+import type { BlockedFamily } from "../../protocols/bgp/failure.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { buildImportReport } from "./import-state.ts"
 import type {
@@ -34,6 +35,8 @@ export function buildSessionReport(state: PeerState, desired: DesiredBgpPeer): B
     lostMs: state.lostMs,
     passwordChangedMs: state.passwordChangedMs,
     lastError: session?.state === "established" ? lastError : (listenError ?? lastError),
+    failure: state.failure,
+    blockedFamilies: listBlockedFamilies(state),
     // While the session is not established, the number of prefixes is only an estimate. A prefix with two sets of path
     // attributes may be counted twice.
     prefixesDesired: ribOut?.wanted ?? countPrefixes(desired.session, desired.routes),
@@ -48,6 +51,16 @@ export function buildSessionReport(state: PeerState, desired: DesiredBgpPeer): B
     imported: desired.session.import && buildImportReport(desired.session.import, state.importing, state.rejected),
     lastNotification: state.lastNotification,
   })
+}
+
+function listBlockedFamilies({ ribOut, session }: PeerState): readonly BlockedFamily[] | undefined {
+  const blocked = (["ipv4", "ipv6"] as const).flatMap((family): readonly BlockedFamily[] => {
+    const { kind = "reachable" } = ribOut?.context.nextHops[family] ?? {}
+    if (kind === "reachable") return []
+    if (kind === "family-disabled") return [{ family, reason: "disabled" }]
+    return [{ family, reason: session?.negotiated?.families.includes(family) ? "no-next-hop" : "not-negotiated" }]
+  })
+  return blocked.length === 0 ? undefined : blocked
 }
 
 /** The maximum number of BGP capabilities to report per OPEN. An OPEN can hold 2000, but real routers send fewer than 20. */

@@ -88,7 +88,7 @@ async function probeAndDiagnose(
 ): Promise<Diagnosis> {
   const fromState = diagnose(input)
   const isAnnounced = fromState.steps.some(({ step, result }) => step === "announced" && result === "passed")
-  if (!isAnnounced && fromState.cause !== "bgp-session-down") return fromState
+  if (!isAnnounced && !fromState.cause?.startsWith("bgp-")) return fromState
   return diagnose({
     ...input,
     network: await prober.probe(input, previous?.cause?.startsWith("arp-") === true),

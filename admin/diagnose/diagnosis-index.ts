@@ -186,16 +186,16 @@ function listSessions(
     const [node = "", peer = ""] = pair.split("\n")
     const session = statuses.find((status) => status.node === node)?.sessions.find(({ name }) => name === peer)
     if (session !== undefined) {
-      const { address, port, state, sinceMs, lostMs, passwordChangedMs, lastError, transport } = session
-      const { authentication } = transport
-      const times = { sinceMs, lostMs, passwordChangedMs }
-      const families = session.negotiated?.families
-      return [omitUndefined({ node, peer, address, port, state, ...times, authentication, lastError, families })]
+      const { address, port, state, sinceMs, lostMs, passwordChangedMs, lastError, failure, blockedFamilies } = session
+      const { authentication } = session.transport
+      const details = { sinceMs, lostMs, passwordChangedMs, authentication, lastError, failure, blockedFamilies }
+      return [omitUndefined({ node, peer, address, port, state, ...details })]
     }
     const reported = written.find((state) => state.node === node && state.peer === peer)
     if (reported === undefined) return []
+    const { address, lastError, failure, blockedFamilies } = reported
     const state = reported.state === "Established" ? "established" : "idle"
-    return [omitUndefined({ node, peer, address: reported.address, state, lastError: reported.lastError || undefined })]
+    return [omitUndefined({ node, peer, address, state, lastError: lastError || undefined, failure, blockedFamilies })]
   })
 }
 

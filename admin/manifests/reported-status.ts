@@ -4,7 +4,17 @@ import {
   metallbCollection,
   sessionStateCollection,
 } from "../../kubernetes/client/connection/collections.ts"
-import { type JsonObject, getObjectAt, asString, asStringArray } from "../../kubernetes/client/connection/json.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import { type BlockedFamily, failureKinds, familyObstacles, type SessionFailure } from "../../protocols/bgp/failure.ts"
+import {
+  type JsonObject,
+  getObjectAt,
+  asArray,
+  asNumber,
+  asString,
+  asStringArray,
+  isObject,
+} from "../../kubernetes/client/connection/json.ts"
 
 /**
  * The BGP sessions and announcements that speakers report in status resources. They reflect the configuration that the speakers
@@ -24,6 +34,9 @@ export interface ReportedSession {
   /** The state as in BGPSessionState, such as `Established`. */
   readonly state: string
   readonly lastError: string
+  readonly bfd: string
+  readonly failure?: SessionFailure
+  readonly blockedFamilies: readonly BlockedFamily[]
 }
 
 /** The nodes that report announcing a Service. */
@@ -83,10 +96,33 @@ const mergeAnnouncements = (a: ReportedAnnouncements, b: ReportedAnnouncements):
   bgp: [...a.bgp, ...b.bgp],
 })
 
-const readSession = (status: JsonObject): ReportedSession => ({
-  node: asString(status["node"]),
-  peer: asString(status["peerName"]),
-  address: asString(status["peer"]),
-  state: asString(status["bgpStatus"]),
-  lastError: asString(status["lastError"]),
-})
+const readSession = (status: JsonObject): ReportedSession =>
+  omitUndefined({
+    node: asString(status["node"]),
+    peer: asString(status["peerName"]),
+    address: asString(status["peer"]),
+    state: asString(status["bgpStatus"]),
+    lastError: asString(status["lastError"]),
+    bfd: asString(status["bfdStatus"]),
+    failure: readFailure(status),
+    blockedFamilies: asArray(status["blockedFamilies"])
+      .filter(isObject)
+      .flatMap(({ family, reason: given }): readonly BlockedFamily[] => {
+        const reason = familyObstacles.find((known) => known === given)
+        return reason && (family === "ipv4" || family === "ipv6") ? [{ family, reason }] : []
+      }),
+  })
+
+function readFailure({ failure, notification, notificationTime }: JsonObject): SessionFailure | undefined {
+  const kind = failureKinds.find((known) => known === failure)
+  if (kind === undefined || !isObject(notification)) return kind && { kind }
+  return {
+    kind,
+    notification: omitUndefined({
+      direction: notification["direction"] === "sent" ? "sent" : "received",
+      code: asNumber(notification["code"]),
+      subcode: asNumber(notification["subcode"]),
+      atMs: Date.parse(asString(notificationTime)) || undefined,
+    }),
+  }
+}

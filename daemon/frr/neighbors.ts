@@ -47,9 +47,22 @@ function parseSession(neighbor: JsonObject): FrrSession {
     state,
     bfd,
     lastError: asString(neighbor["lastNotificationReason"]) || asString(neighbor["lastResetDueTo"]) || undefined,
+    notification: parseNotification(neighbor),
     prefixesSent: families.reduce<number>((sum, family) => sum + asNumber(getObjectAt(family)["sentPrefixCounter"]), 0),
     messages: { sent: parseCounts(stats, "Sent"), received: parseCounts(stats, "Recv") },
   })
+}
+
+/** FRR gives the code and subcode as four hexadecimal digits, and the direction only in words. */
+function parseNotification({ lastErrorCodeSubcode, lastResetDueTo }: JsonObject): FrrSession["notification"] {
+  const digits = asString(lastErrorCodeSubcode)
+  if (!/^[\da-f]{4}$/i.test(digits)) return undefined
+  const both = Number.parseInt(digits, 16)
+  return {
+    direction: /received/i.test(asString(lastResetDueTo)) ? "received" : "sent",
+    code: both >> 8,
+    subcode: both & 255,
+  }
 }
 
 const parseCounts = (stats: JsonObject, direction: "Sent" | "Recv"): FrrMessageCounts => {

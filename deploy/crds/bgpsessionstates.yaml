@@ -86,6 +86,40 @@ spec:
                 lastError:
                   type: string
                   description: Why the BGP session is not established, or why it last went down.
+                failure:
+                  type: string
+                  description: "How the latest attempt ended: notification, refused, closed, no-source-address, other. Absent while the
+                    session is established."
+                notification:
+                  type: object
+                  description: The latest NOTIFICATION since the session was established or its settings changed.
+                  properties:
+                    direction:
+                      type: string
+                      description: sent or received.
+                    code:
+                      type: integer
+                      description: The error code (RFC 4271).
+                    subcode:
+                      type: integer
+                      description: The error subcode.
+                notificationTime:
+                  type: string
+                  format: date-time
+                  description: The time of that NOTIFICATION.
+                blockedFamilies:
+                  type: array
+                  description: The IP families whose routes the established session cannot carry.
+                  items:
+                    type: object
+                    description: One IP family.
+                    properties:
+                      family:
+                        type: string
+                        description: ipv4 or ipv6.
+                      reason:
+                        type: string
+                        description: One of disabled, not-negotiated, no-next-hop.
       served: true
       storage: true
       subresources:

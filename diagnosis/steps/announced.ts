@@ -3,11 +3,11 @@ import type { ServiceCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ProbePlan } from "../plan.ts"
 import { buildFailedCheck, buildPassedCheck } from "../checks.ts"
-import { listServiceAddresses, formatList, describeUnreachable, deduplicate } from "../text.ts"
+import { listServiceAddresses, formatList, describeUnreachable, deduplicate, usesProtocol } from "../text.ts"
 import { explainMissingInterface } from "./unannounced/layer2.ts"
 import { explainUnannounced } from "./unannounced/explain.ts"
 import { listCandidates } from "./unannounced/reasons.ts"
-import { explainDownCondition, explainSessionsDown } from "./sessions.ts"
+import { explainBlockedFamily, explainDownCondition, explainSessionsDown } from "./sessions.ts"
 
 /** Checks that the Service is announced. If it uses both layer 2 and BGP, both must work: they serve different clients. */
 export function checkAnnounced(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
@@ -16,7 +16,7 @@ export function checkAnnounced(input: DiagnosisInput, plan: ProbePlan): readonly
     const effect = describeUnreachable(input.service.key, listServiceAddresses(input))
     return [buildFailedCheck({}, { ...explainUnannounced(input), effect })]
   }
-  const byBgp = bgp.length === 0 ? [] : [checkSessions(input, plan)]
+  const byBgp = bgp.length === 0 ? [] : checkSessions(input, plan)
   if (layer2 === undefined) {
     const missing = explainMissingInterface(input)
     const effect = `${input.service.key} is announced by BGP, but not by layer 2`
@@ -33,14 +33,21 @@ export function checkAnnounced(input: DiagnosisInput, plan: ProbePlan): readonly
   ]
 }
 
-function checkSessions(input: DiagnosisInput, { nextHops }: ProbePlan): ServiceCheck {
+function checkSessions(input: DiagnosisInput, { nextHops }: ProbePlan): readonly ServiceCheck[] {
   const { sessions = [], service, announced } = input
   const [first] = sessions
-  if (nextHops.length === 0 && first !== undefined) return buildFailedCheck({}, explainSessionsDown(input, first))
+  if (nextHops.length === 0 && first !== undefined) return [buildFailedCheck({}, explainSessionsDown(input, first))]
   const condition = service.conditions?.[reachableCondition.type]
   if (first === undefined && condition?.status === reachableCondition.status && condition.reason === "NoSession")
-    return buildFailedCheck({}, explainDownCondition(input, condition.message))
+    return [buildFailedCheck({}, explainDownCondition(input, condition.message))]
+  const blocked = listServiceAddresses(input).flatMap((address) => {
+    const finding = usesProtocol(input, address, "bgp") ? explainBlockedFamily(input, address) : undefined
+    return finding === undefined ? [] : buildFailedCheck({ address }, finding)
+  })
+  if (blocked.length > 0) return blocked
   const up = sessions.filter(({ state }) => state === "established")
   const peers = up.length > 0 ? up.map(({ peer }) => peer) : announced.bgp.flatMap((route) => route.peers)
-  return buildPassedCheck({}, `by ${formatList(nextHops.map(({ node }) => node))} to ${formatList(deduplicate(peers))}`)
+  return [
+    buildPassedCheck({}, `by ${formatList(nextHops.map(({ node }) => node))} to ${formatList(deduplicate(peers))}`),
+  ]
 }

@@ -12,6 +12,7 @@ import {
   buildUntestableCheck,
 } from "../checks.ts"
 import { listServiceAddresses, describeUnreachable, deduplicate, usesProtocol } from "../text.ts"
+import { findFamilyBlock } from "./sessions.ts"
 
 /** The results of probing the ports of one Service address through one BGP router. */
 interface RouterProbes {
@@ -32,16 +33,11 @@ export function collectRouterProbes(input: DiagnosisInput, plan: ProbePlan): rea
   const all = listRouterProbers(plan).flatMap((from) =>
     (getObservation(input, from, "routers") ?? []).map((probe) => ({ ...probe, from })),
   )
-  // Returns the BGP peers that should have a route to the address, because their sessions carry its IP family.
-  function selectPeers(address: string): readonly string[] {
-    const family = address.includes(":") ? "ipv6" : "ipv4"
-    const eligible = peers.filter((peer) =>
-      sessions.some((session) => session.peer === peer && (session.families?.includes(family) ?? true)),
-    )
-    // If no BGP session carries the address's IP family, return all peers.
-    // The diagnosis can then still report that they have no route to the address.
-    return eligible.length > 0 ? eligible : peers
-  }
+  const selectPeers = (address: string) =>
+    peers.filter((peer) => {
+      const known = sessions.filter((session) => session.peer === peer && session.state === "established")
+      return known.length === 0 || known.some((session) => findFamilyBlock(session, address) === undefined)
+    })
   return listServiceAddresses(input).flatMap((address) =>
     (usesProtocol(input, address, "bgp") ? selectPeers(address) : []).map((peer) => ({
       address,
@@ -94,10 +90,7 @@ function explainMissingRoute(
       {
         text: "The router rejects the route because of an import policy, a prefix limit or the next hop. Check its received routes",
       },
-      {
-        text: "The speaker does not advertise the route, for example because the session lacks the address family",
-        run: `troupe status bgp ${peer} --routes`,
-      },
+      { text: "The speaker has not sent the route", run: `troupe status bgp ${peer} --routes` },
     ],
     fix: [],
   }

@@ -1,15 +1,12 @@
 import { formatElapsed } from "../../common/elapsed.ts"
+import { ipFamilyNames } from "../../decisions/allocation/reasons.ts"
+import type { BlockedFamily } from "../../protocols/bgp/failure.ts"
+import { describeNotification } from "../../protocols/bgp/notification.ts"
 import { icmpReasons } from "../../protocols/tcp/answer.ts"
-import type { Advice, DiagnosisFinding } from "../diagnosis.ts"
+import type { Advice, DiagnosisCause, DiagnosisFinding } from "../diagnosis.ts"
 import type { DiagnosisInput, NodeSession } from "../input.ts"
 import { getObservation } from "../checks.ts"
-import {
-  classifyLastAttempt,
-  classifyNotification,
-  type SessionErrorCause,
-  type SessionCause,
-  describeSessionDown,
-} from "../session-error.ts"
+import { classifyFailure, classifyNotification, type SessionCause, describeSessionDown } from "../session-error.ts"
 import { listServiceAddresses, pluralize, describeUnreachable } from "../text.ts"
 
 type SessionFinding = SessionCause & Partial<Pick<DiagnosisFinding, "evidence" | "candidates" | "fix" | "commands">>
@@ -23,17 +20,12 @@ export function explainSessionsDown(input: DiagnosisInput, firstSession: NodeSes
   const session = { ...firstSession, ...probed }
   const { node, peer, lostMs, lastError } = session
   const edit = `kubectl -n ${installNamespace} edit bgppeer ${peer}`
-  const reported = classifyNotification(firstSession) ?? classifyLastAttempt(firstSession)
-  const finding: SessionFinding = (reported.cause === "bgp-session-down"
-    ? explainAttempts(session, edit)
-    : undefined) ?? {
-    ...reported,
-    ...buildAdvice(edit)[reported.cause],
-  }
+  const { remedy, ...finding } = selectCause(session, edit)
   const since = lostMs === undefined ? "" : ` (lost ${formatElapsed(nowMs - lostMs)} ago)`
   return {
-    fix: [],
-    commands: [{ run: `troupe status bgp ${peer}` }],
+    fix: remedy === undefined ? [] : [{ text: remedy }],
+    candidates: listCandidates(finding.cause, edit),
+    commands: [{ run: `troupe status bgp ${peer}` }, { run: edit }],
     ...finding,
     effect:
       announced.layer2 === undefined
@@ -43,25 +35,100 @@ export function explainSessionsDown(input: DiagnosisInput, firstSession: NodeSes
     reason: describeSessionDown(session, finding),
     evidence: [
       ...(finding.evidence ?? []),
-      ...describePasswordChange(session, nowMs),
       ...(lastError === undefined ? [] : [`Last error on ${node}: ${lastError}`]),
+      ...describeNotificationAge(session, nowMs),
+      ...describePasswordChange(session, nowMs),
     ],
   }
 }
 
+/** Test connections are newer than the session's own failure, so they decide if they find the router out of reach. */
+function selectCause(session: NodeSession, edit: string): SessionFinding {
+  const { failure, authentication } = session
+  const reported = classifyFailure(session)
+  const tested = explainAttempts(session, edit)
+  if (failure !== undefined && failure.kind !== "other") {
+    // A router with a password ignores the test connections, which are unsigned.
+    const isCutOff = tested !== undefined && tested.cause !== "bgp-port-closed" && authentication === "none"
+    return isCutOff && failure.kind === "notification" ? tested : reported
+  }
+  // FRR reports only its last NOTIFICATION. That counts if the router is still within reach.
+  const isRejected = session.attempts !== undefined && (tested === undefined || tested.cause === "bgp-port-closed")
+  if (isRejected && failure?.notification !== undefined)
+    return { ...classifyNotification(failure.notification), certainty: "probable" }
+  return tested ?? reported
+}
+
+function describeNotificationAge({ node, failure }: NodeSession, nowMs: number): readonly string[] {
+  if (failure?.notification?.atMs === undefined) return []
+  const { direction, atMs } = failure.notification
+  const name = describeNotification({ ...failure.notification, data: new Uint8Array() })
+  return [`${node} ${direction} the NOTIFICATION ${name} ${formatElapsed(nowMs - atMs)} ago.`]
+}
+
 /** Builds the diagnosis "no BGP session is up" when the session states are unavailable, for example because of RBAC. */
-export const explainDownCondition = (
-  input: DiagnosisInput,
-  /** The message of the Service's `Reachable` condition, which says why the BGP sessions are down. */
-  conditionMessage: string,
-): DiagnosisFinding => ({
+export const explainDownCondition = (input: DiagnosisInput, conditionMessage: string): DiagnosisFinding => ({
   cause: "bgp-session-down",
   certainty: "probable",
   effect: describeUnreachable(input.service.key, listServiceAddresses(input)),
-  reason: conditionMessage.slice(conditionMessage.indexOf(": ") + 2),
+  reason: "no BGP session is established",
   measured: "the speakers report that no BGP session is established",
+  evidence: [conditionMessage],
   fix: [{ text: "Show the sessions", run: "troupe status bgp" }],
 })
+
+/** Returns why a session cannot carry the route to an address, or undefined if nothing is known to prevent it. */
+export const findFamilyBlock = ({ blockedFamilies }: NodeSession, address: string): BlockedFamily | undefined =>
+  blockedFamilies?.find(({ family }) => family === (address.includes(":") ? "ipv6" : "ipv4"))
+
+/** Returns a finding if sessions are established, but none can carry the route to `address`. */
+export function explainBlockedFamily(input: DiagnosisInput, address: string): DiagnosisFinding | undefined {
+  const { sessions = [], service, announced, installNamespace } = input
+  const up = sessions.filter(({ state }) => state === "established")
+  const [first] = up
+  const block = first && findFamilyBlock(first, address)
+  if (first === undefined || block === undefined || !up.every((session) => findFamilyBlock(session, address)))
+    return undefined
+  const { node, peer } = first
+  const family = ipFamilyNames[block.family]
+  const [why, fix] = (
+    {
+      "not-negotiated": [
+        `${peer} has not enabled it for the nodes`,
+        { text: `On the router, enable ${family} unicast for the nodes' neighbor entries` },
+      ],
+      "no-next-hop": [
+        `${node} has no ${family} address to use as the next hop`,
+        { text: `Give each node an ${family} address on the interface that leads to the router` },
+      ],
+      disabled: [
+        `BGPPeer ${peer} does not enable it`,
+        {
+          text: `Add a BGPPeer with an ${family} peerAddress, or set dualStackAddressFamily and remove disableMP`,
+          run: `kubectl -n ${installNamespace} edit bgppeer ${peer}`,
+        },
+      ],
+    } as const
+  )[block.reason]
+  const down = sessions.find(({ state }) => state !== "established")
+  const common = {
+    effect:
+      announced.layer2 === undefined
+        ? describeUnreachable(service.key, [address])
+        : `${service.key} is announced at ${address} by layer 2, but not by BGP`,
+    measured: `${address} is not announced: 0 of ${pluralize(up.length, "established BGP session")} can carry ${family}`,
+  }
+  // With one peer for each family, the fault is the session that is down.
+  if (down !== undefined && !up.some((session) => session.peer === down.peer))
+    return { ...explainSessionsDown(input, down), ...common, certainty: "probable" }
+  return {
+    ...common,
+    cause: "bgp-family-missing",
+    reason: `no BGP session carries ${family}, because ${why}`,
+    fix: [fix],
+    commands: [{ run: `troupe status bgp ${peer} --routes` }],
+  }
+}
 
 const soonMs = 180_000
 
@@ -76,15 +143,9 @@ function describePasswordChange(
   return [beforeMs >= 0 && beforeMs < soonMs ? `${change} ${suspicion}` : change]
 }
 
-const buildAdvice = (run: string): Record<SessionErrorCause, Pick<SessionFinding, "candidates" | "fix">> => ({
-  "bgp-wrong-as": {
-    fix: [
-      { text: "Set myASN to the AS number that the router expects, and peerASN to the router's own AS number", run },
-    ],
-  },
-  "bgp-shut-down-by-router": { fix: [{ text: "Enable the node's BGP neighbor entry on the router" }] },
-  "bgp-refused-by-router": {
-    candidates: [
+function listCandidates(cause: DiagnosisCause, run: string): readonly Advice[] {
+  const byCause: Partial<Record<DiagnosisCause, readonly Advice[]>> = {
+    "bgp-refused-by-router": [
       {
         text: "The router has no BGP neighbor configured for the node's source address",
         run: "kubectl get nodes -o wide",
@@ -95,26 +156,18 @@ const buildAdvice = (run: string): Record<SessionErrorCause, Pick<SessionFinding
       },
       { text: "The router delays new sessions after an error. Check its log" },
     ],
-  },
-  "bgp-not-agreed": {
-    fix: [{ text: "Compare the router ID, hold time and address families with the router's configuration", run }],
-  },
-  "bgp-hold-timer": {
-    candidates: [
+    "bgp-hold-timer": [
       { text: "Packets between the node and the router are lost, or their MTUs differ" },
       { text: "The router may be overloaded. If so, increase holdTime", run },
     ],
-  },
-  "bgp-port-closed": {
-    candidates: [
-      { text: "BGP is not running on the router, or a firewall rejects the port" },
+    "bgp-port-closed": [
       { text: "peerAddress or peerPort is wrong", run },
+      { text: "BGP is not running on the router, or a firewall rejects the port" },
     ],
-  },
-  "bgp-session-down": {
-    fix: [{ text: "Check the router's log, and compare the BGPPeer with the router's configuration", run }],
-  },
-})
+    "bgp-session-down": [{ text: "The BGPPeer does not match the router's configuration. Check the router's log" }],
+  }
+  return byCause[cause] ?? []
+}
 
 /** Uses the results of test connections to explain why a BGP session is down. The tests use neither TCP MD5 nor TCP-AO. */
 function explainAttempts(session: NodeSession, edit: string): SessionFinding | undefined {
@@ -160,8 +213,7 @@ function explainAttempts(session: NodeSession, edit: string): SessionFinding | u
           wrongAddress,
         )
   }
-  if (plain === "refused")
-    return { ...classifyLastAttempt({ port, lastError: "refused" }), ...buildAdvice(edit)["bgp-port-closed"] }
+  if (plain === "refused") return classifyFailure({ port, failure: { kind: "refused" } })
   if (plain === "accepted" && hasPassword)
     return buildProbableFinding(
       "bgp-password-unexpected",

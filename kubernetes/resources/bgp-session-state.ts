@@ -1,5 +1,6 @@
 import { apiGroup } from "../../common/api-group.ts"
-import { objectSchema, stringSchema } from "../../config/resources/schema.ts"
+import { arraySchema, integerSchema, objectSchema, stringSchema } from "../../config/resources/schema.ts"
+import { failureKinds, familyObstacles } from "../../protocols/bgp/failure.ts"
 import { emptyObjectSchema } from "./fields.ts"
 import type { CrdSpec } from "./kind.ts"
 
@@ -18,6 +19,22 @@ const status = objectSchema("The state of the BGP session.", {
     description: "The time at which the session was established. Absent while it is down.",
   }),
   lastError: stringSchema("Why the BGP session is not established, or why it last went down."),
+  failure: stringSchema(
+    `How the latest attempt ended: ${failureKinds.join(", ")}. Absent while the session is established.`,
+  ),
+  notification: objectSchema("The latest NOTIFICATION since the session was established or its settings changed.", {
+    direction: stringSchema("sent or received."),
+    code: integerSchema("The error code (RFC 4271)."),
+    subcode: integerSchema("The error subcode."),
+  }),
+  notificationTime: stringSchema({ format: "date-time", description: "The time of that NOTIFICATION." }),
+  blockedFamilies: arraySchema(
+    objectSchema("One IP family.", {
+      family: stringSchema("ipv4 or ipv6."),
+      reason: stringSchema(`One of ${familyObstacles.join(", ")}.`),
+    }),
+    "The IP families whose routes the established session cannot carry.",
+  ),
 })
 
 export const bgpSessionStateCrd: CrdSpec = {

@@ -2,9 +2,9 @@ import { describeNotification, type BgpNotification } from "./notification.ts"
 
 /** The reason why a session went down or failed to come up. */
 export type SessionDownReason =
-  | { readonly kind: "connect-failed"; readonly error: string }
+  | { readonly kind: "connect-failed"; readonly error: string; readonly errno?: string }
   /** The TCP connection ended without a NOTIFICATION. `error` is absent if the peer closed the connection cleanly. */
-  | { readonly kind: "connection-lost"; readonly error?: string }
+  | { readonly kind: "connection-lost"; readonly error?: string; readonly errno?: string }
   | { readonly kind: "notification-received"; readonly notification: BgpNotification }
   /** This speaker detected a protocol error, and sent a NOTIFICATION. */
   | { readonly kind: "notification-sent"; readonly notification: BgpNotification; readonly reason: string }

@@ -55,6 +55,7 @@ export const openSubcode = {
   unsupportedParameter: 4,
   unacceptableHoldTime: 6,
   unsupportedCapability: 7,
+  roleMismatch: 11,
 } as const
 export const updateSubcode = {
   malformedAttributeList: 1,
@@ -73,6 +74,7 @@ export const ceaseSubcode = {
   connectionRejected: 5,
   otherConfigurationChange: 6,
   collision: 7,
+  outOfResources: 8,
   hardReset: 9,
   bfdDown: 10,
 } as const

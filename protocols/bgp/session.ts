@@ -84,7 +84,7 @@ export type BgpEvent =
   | { readonly kind: "backoff-reset-timer" }
   /** An inbound or outbound TCP connection is open. On IPv6, `identifier` is an IPv4 address for the BGP Identifier. */
   | { readonly kind: "tcp-opened"; readonly local: Ip; readonly identifier?: Ip }
-  | { readonly kind: "tcp-closed"; readonly error?: string }
+  | { readonly kind: "tcp-closed"; readonly error?: string; readonly errno?: string }
   | { readonly kind: "open"; readonly open: OpenMessage }
   | { readonly kind: "keepalive" }
   /** An UPDATE was received. `update` has its content only if routes are imported from this peer. */
@@ -192,8 +192,8 @@ const connected = {
       "no message from the peer within the hold time",
       random,
     ),
-  "tcp-closed": (session, { error }, random) =>
-    closeAndRetry(session, "idle", omitUndefined({ kind: "connection-lost", error }), random),
+  "tcp-closed": (session, { error, errno }, random) =>
+    closeAndRetry(session, "idle", omitUndefined({ kind: "connection-lost", error, errno }), random),
   // A NOTIFICATION is never answered (RFC 4271 §6).
   notification: (session, event, random) =>
     closeAndRetry(session, "idle", { kind: "notification-received", notification: event.notification }, random),
@@ -234,8 +234,8 @@ const table: Table = {
     // Ignore this timer. The running connection attempt has its own timeout, which ends it with a `tcp-closed` event.
     "retry-timer": ignore,
     "tcp-opened": onTcpOpened,
-    "tcp-closed": (session, { error }, random) =>
-      closeAndRetry(session, "active", { kind: "connect-failed", error: error ?? "connection closed" }, random),
+    "tcp-closed": (session, { error = "connection closed", errno }, random) =>
+      closeAndRetry(session, "active", omitUndefined({ kind: "connect-failed", error, errno }), random),
   },
   active: {
     ...unconnected,
@@ -252,8 +252,8 @@ const table: Table = {
     "keepalive-timer": ignore,
     "backoff-reset-timer": ignore,
     // If the TCP connection closes in OpenSent, the next state is Active rather than Idle (RFC 4271 §8.2.2, event 18).
-    "tcp-closed": (session, { error }, random) =>
-      closeAndRetry(session, "active", omitUndefined({ kind: "connection-lost", error }), random),
+    "tcp-closed": (session, { error, errno }, random) =>
+      closeAndRetry(session, "active", omitUndefined({ kind: "connection-lost", error, errno }), random),
     open: (session, { open }, random) => {
       const verdict = acceptOpen(open, {
         ...session.config,

@@ -27,7 +27,7 @@ export async function probeSessions(context: ProbeContext): Promise<ProbeResult<
 }
 
 async function probeSession(session: BgpSessionReport, context: ProbeContext): Promise<ObservedBgpSession> {
-  const { name, address, port, state, sinceMs, lostMs, passwordChangedMs, lastError, transport } = session
+  const { name, address, port, state, sinceMs, lostMs, passwordChangedMs, lastError, failure, transport } = session
   return omitUndefined({
     peer: name,
     address,
@@ -39,6 +39,7 @@ async function probeSession(session: BgpSessionReport, context: ProbeContext): P
     authentication: transport.authentication,
     vrf: transport.vrf,
     lastError,
+    failure,
     attempts: state === "established" ? undefined : await probePeer(findRouterPath(session, context), port, context),
   })
 }

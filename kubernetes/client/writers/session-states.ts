@@ -113,7 +113,8 @@ function buildObjectName(node: string, peer: string): string {
 const maxErrorLength = 1024
 
 function buildStatus(node: string, peerName: string, session: SessionState): JsonObject {
-  const { peer, vrf, bgpStatus, bfdStatus, establishedSinceMs, lastError } = session
+  const { peer, vrf, bgpStatus, bfdStatus, establishedSinceMs, lastError, failure, blockedFamilies } = session
+  const { atMs, ...notification } = failure?.notification ?? {}
   return omitUndefined({
     bgpStatus,
     bfdStatus,
@@ -123,5 +124,9 @@ function buildStatus(node: string, peerName: string, session: SessionState): Jso
     peerName,
     establishedSince: establishedSinceMs === undefined ? undefined : formatTimestamp(establishedSinceMs),
     lastError: lastError?.slice(0, maxErrorLength),
+    failure: failure?.kind,
+    notification: failure?.notification && notification,
+    notificationTime: atMs === undefined ? undefined : formatTimestamp(atMs),
+    blockedFamilies,
   })
 }

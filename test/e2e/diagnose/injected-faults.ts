@@ -204,12 +204,22 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
     "a router that shuts the sessions down": {
       service: "shop",
       cause: "bgp-shut-down-by-router",
-      line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, because the router has shut down the session$/,
+      line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, (probably )?because the router has shut down the session$/,
       inject: async () => {
         for (const name of protocols) await birdc("disable", name)
       },
       repair: async () => {
         for (const name of protocols) await birdc("enable", name)
+      },
+    },
+    "a typo in the address of an established peer": {
+      service: "shop",
+      cause: "bgp-port-closed",
+      line: /is down, because connections to port 179 are refused$/,
+      inject: peer({ peerAddress: client.address }),
+      repair: async () => {
+        await peer({ peerAddress: router.address })()
+        await restartSession()
       },
     },
     "a wrong AS number": {
@@ -252,13 +262,13 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
       line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, probably because a firewall blocks TCP port 179/,
       inject: async () => {
         await rule(router, "inet", "input", "tcp dport 179 drop").inject()
-        // Changing the hold time restarts the session.
-        await peer({ holdTime: "60s" })()
+        // The router's Cease is history by the time of the diagnosis.
+        await restartSession()
       },
       repair: async () => {
         await rule(router, "inet", "input", "").repair()
-        await peer({ holdTime: null })()
-        await restartSession()
+        // Changing the hold time ends the speakers' back-off.
+        await peer({ holdTime: "60s" })()
       },
     },
     "nodes that are excluded by label": {

@@ -305,7 +305,7 @@ test("without access to BGP sessions, the Service's condition gives the speakers
   const reported = { ...web, status: { ...getObjectAt(web, "status"), conditions: [condition] } }
   const network = { kind: "skipped", reason: "you may not forward ports" } as const
   const byBgp = verdictOf([...routed.filter((object) => object !== web), reported], network)
-  t.like(byBgp, { state: "broken", cause: "bgp-session-down", line: message })
+  t.like(byBgp, { state: "broken", cause: "bgp-session-down", evidence: [message] })
   // This condition is about BGP, not about ARP.
   t.is(verdictOf([...layer2.filter((object) => object !== web), reported], network).state, "unknown")
 })

@@ -5,6 +5,7 @@ import { explainService } from "../../../admin/planning/explain.ts"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../../diagnosis/diagnose.ts"
 import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
+import { notificationNames } from "../../../protocols/bgp/iana.ts"
 import {
   endpoints,
   installNamespace,
@@ -55,14 +56,20 @@ const offline = nodes.map((name) => ({
   status: { conditions: [{ type: "NetworkUnavailable", status: "True" }] },
 }))
 const local = service("web", { ip: "192.0.2.200", pool: "segment", spec: { externalTrafficPolicy: "Local" } })
-const session = (name: string, bgpStatus: string, lastError: string) => ({
+const session = (name: string, bgpStatus: string, status: JsonObject = {}, peerName = "tor") => ({
   apiVersion: "troupe.dev/v1beta1",
   kind: "BGPSessionState",
-  metadata: { name, namespace: installNamespace },
-  status: { node: name, peerName: "tor", peer: "192.0.2.1", bgpStatus, lastError },
+  metadata: { name: `${name}.${peerName}`, namespace: installNamespace },
+  status: { node: name, peerName, peer: "192.0.2.1", bgpStatus, ...status },
 })
 const routed = [...machines, segment, bgp, pods, web, peer("tor")]
-const down = (lastError: string) => [...routed, ...nodes.map((name) => session(name, "Active", lastError))]
+const down = (failure: string, notification?: JsonObject) => [
+  ...routed,
+  ...nodes.map((name) => session(name, "Active", { failure, notification })),
+]
+const received = (code: number, subcode: number) => ({ direction: "received", code, subcode })
+const withoutIpv4 = (reason: string) =>
+  nodes.map((name) => session(name, "Established", { blockedFamilies: [{ family: "ipv4", reason }] }))
 
 const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonObject[], string]>> = {
   "there is no pool": ["no-pools", [...machines, service("web")], "has no address: there is no IPAddressPool"],
@@ -301,23 +308,48 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
   ],
   "a wrong AS number": [
     "bgp-wrong-as",
-    down("unexpected peer ASN 64513, want 64999; sent NOTIFICATION OPEN Message Error/Bad Peer AS"),
+    down("closed", received(2, 2)),
     "does not answer at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, because the AS numbers of the BGPPeer and the router do not match",
   ],
   "a session that the router has shut down": [
     "bgp-shut-down-by-router",
-    down('peer sent NOTIFICATION Cease/Administrative Shutdown ("maintenance")'),
+    down("notification", received(6, 2)),
     "does not answer at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, because the router has shut down the session",
   ],
   "a router that does not know the nodes": [
     "bgp-refused-by-router",
-    down("peer closed the connection"),
+    down("closed"),
     "does not answer at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, probably because the router closes or resets the speaker's TCP connection",
   ],
   "a router that refuses the port": [
     "bgp-port-closed",
-    down("connect ECONNREFUSED: connection refused"),
+    down("refused"),
     "does not answer at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, because connections to port 179 are refused",
+  ],
+  "a router that refuses connections after a shutdown": [
+    "bgp-shut-down-by-router",
+    down("refused", received(6, 2)),
+    "does not answer at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, probably because the router has shut down the session",
+  ],
+  "a shutdown does not explain later timeouts": [
+    "bgp-session-down",
+    down("other", received(6, 2)),
+    "does not answer at 192.0.2.200: the BGP session to tor (192.0.2.1) is down",
+  ],
+  "a router that has not enabled the address family": [
+    "bgp-family-missing",
+    [...routed, ...withoutIpv4("not-negotiated")],
+    "does not answer at 192.0.2.200: no BGP session carries IPv4, because tor has not enabled it for the nodes",
+  ],
+  "one peer for each family, and the needed one is down": [
+    "bgp-port-closed",
+    [
+      ...routed,
+      peer("tor4", { peerAddress: "192.0.2.2" }),
+      ...withoutIpv4("disabled"),
+      ...nodes.map((name) => session(name, "Active", { failure: "refused" }, "tor4")),
+    ],
+    "does not answer at 192.0.2.200: the BGP session to tor4 (192.0.2.1) is down, because connections to port 179 are refused",
   ],
   "two families from a pool with one": [
     "pool-lacks-family",
@@ -353,6 +385,20 @@ for (const [name, [cause, objects, line]] of Object.entries(failures))
     t.is(found.state, "broken")
     t.true(found.fix.length + found.candidates.length > 0)
   })
+
+test("each NOTIFICATION has a cause and advice, in both directions", (t) => {
+  const codes = Object.entries({ ...notificationNames, 99: { subcodes: {} } }).flatMap(([code, { subcodes }]) =>
+    [0, ...Object.keys(subcodes)].map((subcode) => ({ code: Number(code), subcode: Number(subcode) })),
+  )
+  for (const notification of codes)
+    for (const direction of ["sent", "received"]) {
+      const { line, fix, candidates } = verdictOf(down("notification", { ...notification, direction }))
+      t.regex(line, / is down, because /)
+      t.true(fix.length + candidates.length > 0, line)
+    }
+  const fixOf = (direction: string) => verdictOf(down("notification", { direction, code: 2, subcode: 2 })).fix[0]?.text
+  t.regex(`${fixOf("sent")} / ${fixOf("received")}`, /^Set peerASN .* \/ Set myASN /)
+})
 
 test("a controller that does not run is distinguished from one that does not write", (t) => {
   const waiting = [...healthy, service("web")]
@@ -399,7 +445,7 @@ test("an invalid configuration is a warning while the previous one works", (t) =
 
 test("healthy and unmanaged Services raise no alarm", (t) => {
   t.like(verdictOf([...healthy, web]), { state: "unknown" })
-  t.like(verdictOf([...routed, session("n1", "Established", "")]), { state: "unknown" })
+  t.like(verdictOf([...routed, session("n1", "Established")]), { state: "unknown" })
   t.like(verdictOf([...healthy, service("web", { spec: { loadBalancerClass: "x/y" } })]), { state: "unmanaged" })
   t.like(verdictOf([...healthy, service("web", { spec: { type: "ClusterIP" } })]), { state: "unmanaged" })
 })

@@ -8,7 +8,6 @@ import { bgpNamed, peerNamed } from "../../../support/configuration.ts"
 import { plain, put, sessionReport, speaker } from "../../../support/speaker/harness.ts"
 
 const key = "default/shop"
-const refused = "connect ECONNREFUSED 10.0.0.254:179"
 const line = `${key} does not answer at 192.0.2.10: the BGP session to router (10.0.0.254) is down, because connections to port 179 are refused`
 
 /** Charlie is one of the nodes that announce `default/shop`, by BGP alone. */
@@ -25,7 +24,7 @@ async function cluster(peer: Partial<BGPPeerSpec> = {}) {
   const session = (state: "established" | "active") =>
     harness.bgpReport({
       kind: "bgp-report",
-      sessions: [sessionReport("router", state === "active" ? { state, lastError: refused } : { state })],
+      sessions: [sessionReport("router", state === "active" ? { state, failure: { kind: "refused" } } : { state })],
     })
   await session("established")
   await harness.pass(20_000)
