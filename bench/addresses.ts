@@ -22,7 +22,7 @@ const lab = createLabLayout("addresses", 3)
 const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6
 const speakerProgram = fileURLToPath(new URL("./addresses/speaker.ts", import.meta.url))
 const listenerProgram = fileURLToPath(new URL("./addresses/listener.ts", import.meta.url))
-const proberSource = fileURLToPath(new URL("./arp/prober.c", import.meta.url))
+const proberSource = fileURLToPath(new URL("./addresses/prober.c", import.meta.url))
 
 interface Started {
   readonly child: ChildProcess
