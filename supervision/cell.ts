@@ -205,24 +205,8 @@ export class ActorInstance extends NactActor implements Runnable {
     this.end("crash", describeThrown(error), error instanceof Error ? error.stack : undefined)
   }
 
-  // The nact library calls the following methods. They are overridden so that this class controls the actor's lifecycle.
-  override childSpawned(child: NactActor): void {
-    if (child instanceof ActorInstance) super.childSpawned(child)
-    else this.kernel.nact.adopt(this, child)
-  }
+  // nact calls these two. They are overridden so that this class controls the actor's lifecycle.
   override initializeState(): void {}
-  override dispatch(message: unknown): void {
-    this.accept(message, false)
-  }
-  override query(message: unknown, timeoutMs: number): Promise<unknown> {
-    return this.kernel.nact.query(this.context.self, message, timeoutMs)
-  }
-  override processNext(): void {
-    this.#schedule()
-  }
-  override handleFault(_message: unknown, _sender: unknown, error: unknown): void {
-    this.crash(error)
-  }
   override stop(): void {
     this.end("normal")
   }

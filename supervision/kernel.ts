@@ -7,7 +7,6 @@ import type { ChildSpec, Exit, ThreadSpec, AskResult } from "./actor.ts"
 import { ActorInstance, type ResolvedChildSpec } from "./cell.ts"
 import { type DeadLetterReason, zeroCounters, addCounters, type ThreadCounters } from "./counters.ts"
 import { ChildSupervisor } from "./family.ts"
-import { NactAdapter } from "./nact-adapter.ts"
 import type { ActorRef } from "./reference.ts"
 import { RunQueue } from "./run-queue.ts"
 import { defaultWatchdog, createThreadSpec } from "./thread-host.ts"
@@ -52,7 +51,6 @@ export class ActorRuntime {
   readonly log: Log
   readonly queue: RunQueue
   readonly tree: NactSystem
-  readonly nact: NactAdapter
   /** The root supervisor, which is the parent of all top-level actors. If it crashes, the actor system stops. */
   readonly guardian: ActorInstance
   readonly deadLetters = new Map<DeadLetterReason, number>()
@@ -89,7 +87,6 @@ export class ActorRuntime {
         `internal error: thread ${options.thread} cannot start because its messaging library (nact) failed to initialize`,
       )
     this.tree = tree
-    this.nact = new NactAdapter(this)
     const guardian: ResolvedChildSpec = {
       id: "root",
       actor: { kind: "system", start: () => undefined, receive: (state) => state },
@@ -104,12 +101,6 @@ export class ActorRuntime {
 
   nextUid(): number {
     return ++this.#uid
-  }
-
-  /** Resolves a reference to an actor in this thread. Returns undefined if there is none. */
-  findCell({ path, uid }: ActorRef<never>): ActorInstance | undefined {
-    const cell = this.#cells.get(path)
-    return uid === 0 || uid === cell?.uid ? cell : undefined
   }
 
   isTaken(path: string): boolean {

@@ -7,45 +7,35 @@ declare module "nact/lib/actor.js" {
     childSpawned(child: Actor): void
     childStopped(child: Actor): void
   }
-  /** The methods that an actor must have to work with nact's `dispatch`, `query`, `stop` and `spawn` functions. */
+  /** What nact's `dispatch` and `query` call on the actor that a reference resolves to. */
   interface Target {
     dispatch(message: unknown): void
-    query(message: unknown, timeoutMs: number): Promise<unknown>
-    stop(): void
-    assertNotStopped(): boolean
+    query(createRequest: (replyTo: unknown) => unknown, timeoutMs: number): Promise<unknown>
   }
   interface System extends Parent {
     readonly name: string
-    /** Returns the actor that an actor reference points to, or undefined if there is none. */
-    find(reference: unknown): Target | undefined
+    readonly stopped: boolean
+    find(reference: object): Target | undefined
     stop(): void
   }
-  export class Actor implements Parent, Target {
+  export class Actor implements Parent {
     constructor(parent: Parent, name: string, system: System, behavior: unknown, properties: object)
-    readonly name: string
-    readonly path: object
     readonly system: System
     readonly children: Map<string, Actor>
-    /** The reference to this actor, as returned by the `spawn` function of the actor library nact. */
-    reference: object
+    readonly reference: object
     stopped: boolean
     childSpawned(child: Actor): void
     childStopped(child: Actor): void
     initializeState(): void
-    setTimeout(): void
-    assertNotStopped(): boolean
-    dispatch(message: unknown): void
-    query(message: unknown, timeoutMs: number): Promise<unknown>
-    processNext(): void
-    handleFault(message: unknown, sender: unknown, error: unknown): void
     stop(): void
-    // The actor library nact stores the arguments of `spawn` in the following fields. `f` is the message handler.
-    readonly f: (state: unknown, message: unknown, context: object) => unknown
-    readonly initialState: unknown
-    readonly initialStateFunc: ((context: object) => unknown) | undefined
-    readonly afterStop: (state: unknown, context: object) => void | Promise<void>
-    readonly shutdownPeriod: number | undefined
   }
+}
+
+declare module "nact/lib/functions.js" {
+  export function dispatch(reference: object, message: unknown): void
+  /** @throws {Error} if `timeoutMs` is 0. */
+  export function query(reference: object, createRequest: unknown, timeoutMs: number): Promise<unknown>
+  export function stop(reference: object): void
 }
 
 declare module "nact/lib/system.js" {

@@ -1,10 +1,9 @@
-import type { Ref } from "nact"
 import type { Log } from "../common/log.ts"
-import type { CancelFunction } from "../common/host-network.ts"
 import type { ChildSpec, Exit, AskResult } from "./actor.ts"
 import type { SystemCounters, ActorTreeNode } from "./introspection.ts"
 import type { DeadLetterReason } from "./counters.ts"
 import { type DeadLetter, ActorRuntime } from "./kernel.ts"
+import { NactAdapter } from "./nact-adapter.ts"
 import type { ActorRef } from "./reference.ts"
 import type { Environment } from "./environment.ts"
 
@@ -21,7 +20,7 @@ export interface SystemOptions {
   readonly crashed?: (path: string, error: string) => void
 }
 
-/** A running actor system, as seen by code outside of actors. */
+/** A running actor system, as seen by code outside of actors. `send`, `ask` and `stop` go through nact. */
 export interface ActorSystem {
   /**
    * Starts a top-level actor at `/<id>`.
@@ -32,8 +31,6 @@ export interface ActorSystem {
   ask<M, R>(to: ActorRef<M>, createRequest: (replyTo: ActorRef<R>) => M, timeoutMs: number): Promise<AskResult<R>>
   /** Returns the actor tree of all threads. An unresponsive thread appears as `unreachable`. */
   snapshot(): Promise<ActorTreeNode>
-  /** Converts an actor reference to the format that the nact library's `dispatch`, `query`, `stop` and `spawn` accept. */
-  nactRef<M>(to: ActorRef<M>): Ref<M>
   /** Crashes the actor at `path`. Resolves to false if there is none. */
   kill(path: string, reason?: string): Promise<boolean>
   counters(): SystemCounters
@@ -48,22 +45,18 @@ export interface ActorSystem {
 export function startActorSystem(options: SystemOptions): ActorSystem {
   const { environment, log, deadLetter, crashed } = options
   const kernel = new ActorRuntime({ thread: "main", environment, log, deadLetter, crashed, base: "", uidBase: 0 })
-  const asks = new Set<CancelFunction>()
+  const nact = new NactAdapter(kernel)
   const exited = new Promise<Exit>((resolve) => kernel.onEnd(resolve))
-  void exited.then(() => {
-    for (const abandon of asks) abandon()
-  })
   return {
     spawn: (child) => kernel.spawn(kernel.guardian, child),
-    send: (to, message) => kernel.deliver(to, message, false),
-    ask: (to, createRequest, timeoutMs) => kernel.ask("/", to, createRequest, timeoutMs, asks),
+    send: (to, message) => nact.dispatch(to, message),
+    ask: (to, createRequest, timeoutMs) => nact.query(to, createRequest, timeoutMs),
     snapshot: () => kernel.guardian.snapshotTree(0, undefined),
-    nactRef: (to) => kernel.nact.ref(to),
     kill: (path, reason = "killed") => kernel.kill(path, reason),
     counters: () => kernel.sumCounters().counters,
     deadLetters: () => kernel.sumCounters().deadLetters,
     async stop() {
-      kernel.guardian.end("normal")
+      nact.stop()
       await exited
     },
     exited,
