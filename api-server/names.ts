@@ -1,7 +1,7 @@
 import { createHash, randomBytes } from "node:crypto"
 import type { KindRules } from "./kinds/kind.ts"
 
-// Validates and generates object names (RFC 1123 labels and subdomains, RFC 1035 labels).
+// Validates and generates object names (RFC 1123 labels and subdomains).
 
 const label = "[a-z0-9]([-a-z0-9]*[a-z0-9])?"
 const lowerCase = "must consist of lower case alphanumeric characters"
@@ -16,11 +16,6 @@ const forms = {
     pattern: new RegExp(`^${label}$`),
     max: 63,
     message: `a lowercase RFC 1123 label ${lowerCase} or '-', and must start and end with an alphanumeric character (e.g. 'my-name',  or '123-abc', regex used for validation is '${label}')`,
-  },
-  rfc1035: {
-    pattern: /^[a-z]([-a-z0-9]*[a-z0-9])?$/,
-    max: 63,
-    message: `a DNS-1035 label ${lowerCase} or '-', start with an alphabetic character, and end with an alphanumeric character (e.g. 'my-name',  or 'abc-123', regex used for validation is '[a-z]([-a-z0-9]*[a-z0-9])?')`,
   },
 } as const
 

@@ -32,12 +32,13 @@ export function parseBgpAdvertisements(
   errors: ValidationError[],
 ): ReadonlyMap<string, readonly BGPAdvertisement[]> {
   const attached = new Map<string, BGPAdvertisement[]>([...pools.keys()].map((name) => [name, []]))
+  const withPrependField = new Set(objects.filter(({ spec }) => spec.asPathPrepend).map(({ name }) => name))
   for (const resource of objects) {
     const { addError, isValid } = collectErrors(errors, "BGPAdvertisement", resource.name)
     const advertisement = readAdvertisement(resource, aliases, nodes, addError)
     for (const pool of selectPools(resource.spec, pools, addError)) {
       const present = attached.get(pool.name) ?? []
-      checkAgainstPool(advertisement, pool, present, addError)
+      checkAgainstPool(advertisement, pool, present, withPrependField, addError)
       if (isValid()) present.push(advertisement)
     }
   }
@@ -46,6 +47,7 @@ export function parseBgpAdvertisements(
 
 /** The maximum number of AS path prepends. Routers may truncate or reject longer AS paths. */
 const maxPrepend = 32
+const prependAnnotation = `${apiGroup}/as-path-prepend`
 
 function readAdvertisement(
   { name, spec, annotations }: BgpAdvertisementResource,
@@ -78,12 +80,13 @@ function readAdvertisement(
     }
   }
   const med = readIntegerAnnotation(annotations, `${apiGroup}/med`, { from: 0, to: 4_294_967_295 }, addError)
-  const prepend = readIntegerAnnotation(
-    annotations,
-    `${apiGroup}/as-path-prepend`,
-    { from: 1, to: maxPrepend },
-    addError,
-  )
+  const annotated = readIntegerAnnotation(annotations, prependAnnotation, { from: 1, to: maxPrepend }, addError)
+  const prepend = spec.asPathPrepend || annotated
+  if (annotated !== undefined && annotated !== prepend)
+    addError(
+      "asPathPrepend",
+      `asPathPrepend ${prepend} differs from the annotation ${prependAnnotation} ${annotated}: remove one`,
+    )
   const eligible = selectNodes(name, spec, nodes, addError)
   return omitUndefined({
     name,
@@ -103,6 +106,7 @@ function checkAgainstPool(
   advertisement: BGPAdvertisement,
   pool: ParsedPool,
   present: readonly BGPAdvertisement[],
+  withPrependField: ReadonlySet<string>,
   addError: AddError,
 ): void {
   for (const { text, blocks } of pool.entries) {
@@ -125,6 +129,16 @@ function checkAgainstPool(
       "localPref",
       `invalid local preference ${advertisement.localPref}: local preferernce ${other.localPref} was already set for the same type of BGP update. Check existing BGP advertisements with common pools and aggregation lengths`,
     )
+  // As in MetalLB, the field also conflicts with an advertisement that has no count. The annotation does not.
+  const rival = overlapping.find(
+    ({ name, prepend }) =>
+      prepend !== advertisement.prepend && (withPrependField.has(name) || withPrependField.has(advertisement.name)),
+  )
+  if (rival !== undefined)
+    return addError(
+      "asPathPrepend",
+      `invalid as path prepend ${advertisement.prepend ?? 0}: as path prepend ${rival.prepend ?? 0} was already set for the same type of BGP update. Check existing BGP advertisements with common pools and aggregation lengths`,
+    )
   for (const [attribute, annotation] of annotatedAttributes) {
     const value = advertisement[attribute]
     // BGPAdvertisements that cover the same route must not set an attribute to different values.
@@ -138,7 +152,7 @@ function checkAgainstPool(
 /** The BGP route attributes that can be set by annotating a BGPAdvertisement, each with the name of its annotation. */
 const annotatedAttributes = [
   ["med", `${apiGroup}/med`],
-  ["prepend", `${apiGroup}/as-path-prepend`],
+  ["prepend", prependAnnotation],
 ] as const
 
 /** Returns true if both BGPAdvertisements can announce the same prefix to the same peer from the same node. */

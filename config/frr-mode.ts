@@ -2,6 +2,7 @@ import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { troupeAnnotations } from "./annotations.ts"
 import { parseDurationMs } from "../common/duration.ts"
+import { maxFrrK8sPrepend } from "../protocols/frr/object.ts"
 import { parseIp } from "../protocols/ip.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ConfigResources, ParsedNode, ParsedResource } from "./objects.ts"
 import type { ValidationError } from "./validation-error.ts"
@@ -109,8 +110,13 @@ export function toFrrPeer(spec: BGPPeerSpec, profiles: ReadonlyMap<string, BFDPr
  */
 const omittedByFrrK8s = ["sourceAddress", "localASN"] as const satisfies readonly (keyof BGPPeerSpec)[]
 
-/** Troupe's annotations that work with the FRR sidecar but not with frr-k8s, whose FRRConfiguration has no field for them. */
-const sidecarAnnotations = [`${apiGroup}/med`, `${apiGroup}/as-path-prepend`, `${apiGroup}/ttl-security-hops`]
+const prependAnnotation = `${apiGroup}/as-path-prepend`
+
+/** Troupe's annotations that work with each FRR backend. An FRRConfiguration has no field for MED or TTL security. */
+const supportedAnnotations = {
+  frr: [`${apiGroup}/med`, prependAnnotation, `${apiGroup}/ttl-security-hops`],
+  "frr-k8s": [prependAnnotation],
+}
 
 /** A warning about a valid setting that may not work with the BGP backend. */
 export type BackendWarning = ValidationError & { readonly field: string }
@@ -128,8 +134,14 @@ export function* findUnsupportedSettings(
           yield { object, field, text: `BGPPeer ${name}: ${field} has no effect with the BGP backend ${mode}` }
     yield* findUnsupportedAnnotations(mode, object, annotations)
   }
-  for (const { name, annotations } of bgpAdvertisements)
-    yield* findUnsupportedAnnotations(mode, { kind: "BGPAdvertisement", name }, annotations)
+  for (const { name, annotations } of bgpAdvertisements) {
+    const object = { kind: "BGPAdvertisement", name } as const
+    yield* findUnsupportedAnnotations(mode, object, annotations)
+    if (mode === "frr-k8s" && Number(annotations?.[prependAnnotation]) > maxFrrK8sPrepend) {
+      const text = `BGPAdvertisement ${name}: ${prependAnnotation} is reduced to ${maxFrrK8sPrepend}, the limit of frr-k8s`
+      yield { object, field: "metadata.annotations", text }
+    }
+  }
 }
 
 function* findUnsupportedAnnotations(
@@ -138,7 +150,7 @@ function* findUnsupportedAnnotations(
   annotations: Readonly<Record<string, string>> = {},
 ): Iterable<BackendWarning> {
   for (const annotation of Object.keys(troupeAnnotations[object.kind] ?? {}))
-    if (annotation in annotations && (mode === "frr-k8s" || !sidecarAnnotations.includes(annotation))) {
+    if (annotation in annotations && !supportedAnnotations[mode].includes(annotation)) {
       const text = `${object.kind} ${object.name}: ${annotation} has no effect with the BGP backend ${mode}`
       yield { object, field: "metadata.annotations", text }
     }

@@ -46,9 +46,15 @@ const rules: Readonly<Record<BgpMode, readonly ModeRule[]>> = {
   // Troupe's built-in BGP backend needs no backend-specific validation.
   native: [],
   any: [],
-  frr: [validateFrrPeers],
+  frr: [validateFrrPeers, rejectPrependField],
   "frr-k8s": [validateFrrPeers],
-  "metallb-native": [rejectFields(refusedByMetalLB), rejectBfdProfiles, rejectIpv6Pools, rejectLargeCommunities],
+  "metallb-native": [
+    rejectFields(refusedByMetalLB),
+    rejectBfdProfiles,
+    rejectIpv6Pools,
+    rejectLargeCommunities,
+    rejectPrependField,
+  ],
 }
 
 /** Returns the errors for settings that this BGP backend does not support. */
@@ -72,6 +78,12 @@ function rejectFields(fields: readonly RefusedField[]): ModeRule {
             text: `peer ${spec.peerAddress ?? ""} has ${description} on native bgp mode`,
           }
   }
+}
+
+function* rejectPrependField({ bgpAdvertisements }: ConfigResources): Iterable<ValidationError> {
+  const text = "asPathPrepend is only supported by the frr-k8s backend and by Troupe's built-in BGP"
+  for (const { name, spec } of bgpAdvertisements)
+    if (spec.asPathPrepend) yield { object: { kind: "BGPAdvertisement", name }, field: "asPathPrepend", text }
 }
 
 function* rejectBfdProfiles({ bfdProfiles = [] }: ConfigResources): Iterable<ValidationError> {

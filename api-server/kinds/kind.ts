@@ -46,7 +46,7 @@ export interface KindRules {
   /** If true, `metadata.generation` increases when anything except metadata and status changes. */
   readonly hasGeneration?: boolean
   /** The format of object names. Default: `subdomain`. */
-  readonly names?: "subdomain" | "label" | "rfc1035" | "path"
+  readonly names?: "subdomain" | "label" | "path"
   /** If true, a PUT creates an object that does not exist. */
   readonly canCreateOnUpdate?: boolean
   /** If true, a PUT without a resourceVersion is rejected. */

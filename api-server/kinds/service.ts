@@ -39,7 +39,8 @@ export function createServiceRules(allocator: ServiceAllocator): KindRules {
     prepare,
     validate: (object, old, subresource) => validateService(object, old, subresource, allocator.portRange),
     allocate: (object, old) => allocate(allocator, object, old),
-    names: "rfc1035",
+    // Since Kubernetes 1.36, the name may start with a digit.
+    names: "label",
     canCreateOnUpdate: true,
     returnsDeleted: true,
     hasStatusSubresource: true,

@@ -25,6 +25,12 @@ export const bgpAdvertisementSchema = objectSchema(
       default: 128,
       description: "Prefix length of the announced IPv6 routes. With 128, each address has its own route.",
     }),
+    asPathPrepend: integerSchema({
+      minimum: 1,
+      maximum: 10,
+      description:
+        "How many times the local ASN is prepended to the AS path for eBGP peers, so that they prefer other paths.",
+    }),
     communities: arraySchema(
       stringSchema(),
       "Communities to attach: 65000:1, large:65000:1:2, or an alias that a Community object defines.",

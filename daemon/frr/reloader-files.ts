@@ -1,4 +1,4 @@
-import { readFileSync, statSync, writeFileSync } from "node:fs"
+import { readFileSync, renameSync, statSync, writeFileSync } from "node:fs"
 import path from "node:path"
 import { err, ok, type Result } from "../../common/result.ts"
 
@@ -64,10 +64,17 @@ export function readOptionalFile(file: string): string | undefined {
   }
 }
 
-/** Writes `frr.conf` in place, because the file may be bind-mounted. Mode 0600 protects its passwords. */
+/** Replaces `frr.conf` in one step, because a reload may be reading it. Mode 0600 protects its passwords. */
 export function writeFrrConfiguration(file: string, text: string): Result<void, string> {
   try {
-    writeFileSync(file, text, { mode: 0o600 })
+    try {
+      writeFileSync(`${file}.new`, text, { mode: 0o600 })
+      renameSync(`${file}.new`, file)
+    } catch (thrown) {
+      // A bind-mounted file cannot be replaced. On a full disk, writing in place would leave half a file.
+      if ((thrown as NodeJS.ErrnoException).code === "ENOSPC") throw thrown
+      writeFileSync(file, text, { mode: 0o600 })
+    }
     return ok(undefined)
   } catch (thrown) {
     return err((thrown as Error).message)

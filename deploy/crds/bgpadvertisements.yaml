@@ -65,6 +65,11 @@ spec:
                   format: int32
                   default: 128
                   description: Prefix length of the announced IPv6 routes. With 128, each address has its own route.
+                asPathPrepend:
+                  type: integer
+                  minimum: 1
+                  maximum: 10
+                  description: How many times the local ASN is prepended to the AS path for eBGP peers, so that they prefer other paths.
                 communities:
                   type: array
                   description: "Communities to attach: 65000:1, large:65000:1:2, or an alias that a Community object defines."

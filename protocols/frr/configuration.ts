@@ -87,6 +87,10 @@ export const listNeighborFamilies = ({
   return unnumbered || hasBothFamilies || ip === undefined ? ["ipv4", "ipv6"] : [getIpFamily(ip)]
 }
 
+/** Returns true for an eBGP neighbor. */
+export const isExternal = ({ asn }: FrrNeighborConfig, routerAsn: number): boolean =>
+  asn === "external" || (typeof asn === "number" && asn !== routerAsn)
+
 /** Returns the address family of a prefix in CIDR notation. */
 export const getPrefixFamily = (prefix: string): IpFamily => (prefix.includes(":") ? "ipv6" : "ipv4")
 

@@ -7,6 +7,7 @@ import {
   type FrrNeighborConfig,
   type NeighborRoutes,
   groupPrefixesBy,
+  isExternal,
   listRouterPrefixes,
   sortRouters,
   sortUnique,
@@ -47,8 +48,13 @@ interface NeighborSpec {
     readonly allowed: { readonly prefixes: readonly string[] }
     readonly withLocalPref?: readonly { readonly localPref: number; readonly prefixes: readonly string[] }[]
     readonly withCommunity?: readonly { readonly community: string; readonly prefixes: readonly string[] }[]
+    /** Since frr-k8s 0.0.27. The CRD of an older version drops it. */
+    readonly withAsPathPrepend?: readonly { readonly asPathPrepend: number; readonly prefixes: readonly string[] }[]
   }
 }
+
+/** The largest `asPathPrepend` that frr-k8s accepts. A larger one would invalidate the whole FRRConfiguration. */
+export const maxFrrK8sPrepend = 10
 
 /**
  * Builds the same spec as MetalLB's speaker. The specs must match exactly, because frr-k8s reports a conflict if two
@@ -62,7 +68,9 @@ export function toFrrConfigurationSpec(configuration: FrrConfiguration, nodeName
       id: router.id,
       vrf: router.vrf,
       prefixes: prefixes.length > 0 ? prefixes : undefined,
-      neighbors: sortByKey(router.neighbors, createNeighborSortKey(router)).map(buildNeighborSpec),
+      neighbors: sortByKey(router.neighbors, createNeighborSortKey(router)).map((neighbor) =>
+        buildNeighborSpec(neighbor, router.asn),
+      ),
     })
   })
   const profiles = sortByKey(configuration.bfdProfiles, ({ name }) => name).map(
@@ -82,7 +90,7 @@ const createNeighborSortKey =
   ({ asn, at, sourceAddress }: FrrNeighborConfig): string =>
     `${asn}@${at}-${router.asn}@${sourceAddress ?? "<nil>"}${router.vrf === undefined ? "" : `/${router.vrf}`}`
 
-function buildNeighborSpec(neighbor: FrrNeighborConfig): NeighborSpec {
+function buildNeighborSpec(neighbor: FrrNeighborConfig, routerAsn: number): NeighborSpec {
   const { at, unnumbered, asn, port, password, passwordSecret, timers, connectSeconds, bfdProfile, routes } = neighbor
   return omitUndefined({
     interface: unnumbered ? at : undefined,
@@ -100,15 +108,22 @@ function buildNeighborSpec(neighbor: FrrNeighborConfig): NeighborSpec {
     enableGracefulRestart: neighbor.gracefulRestart || undefined,
     disableMP: neighbor.disableMP || undefined,
     dualStackAddressFamily: neighbor.hasBothFamilies || undefined,
-    toAdvertise: routes.length > 0 ? toAdvertise(routes) : undefined,
+    toAdvertise: routes.length > 0 ? toAdvertise(routes, isExternal(neighbor, routerAsn)) : undefined,
   })
 }
 
-function toAdvertise(routes: readonly NeighborRoutes[]): NonNullable<NeighborSpec["toAdvertise"]> {
+function toAdvertise(routes: readonly NeighborRoutes[], isEbgp: boolean): NonNullable<NeighborSpec["toAdvertise"]> {
   const preferences = groupPrefixesBy(routes, ({ localPref }) => (localPref === 0 ? [] : [localPref]))
   const communities = groupPrefixesBy(routes, (group) => group.communities.map(formatCommunityName))
   const withLocalPref = [...preferences].sort(([a], [b]) => a - b)
   const withCommunity = sortByKey(communities, ([community]) => community)
+  // An iBGP peer would take its own AS number in the path for a loop.
+  const prepends = groupPrefixesBy(routes, ({ prepend }) =>
+    prepend && isEbgp ? [Math.min(prepend, maxFrrK8sPrepend)] : [],
+  )
+  const withAsPathPrepend = [...prepends]
+    .sort(([a], [b]) => a - b)
+    .map(([asPathPrepend, prefixes]) => ({ asPathPrepend, prefixes: sortUnique(prefixes) }))
   return omitUndefined({
     allowed: { prefixes: sortUnique(routes.flatMap(({ prefixes }) => prefixes)) },
     withLocalPref:
@@ -119,6 +134,7 @@ function toAdvertise(routes: readonly NeighborRoutes[]): NonNullable<NeighborSpe
       withCommunity.length > 0
         ? withCommunity.map(([community, prefixes]) => ({ community, prefixes: sortUnique(prefixes) }))
         : undefined,
+    withAsPathPrepend: withAsPathPrepend.length > 0 ? withAsPathPrepend : undefined,
   })
 }
 

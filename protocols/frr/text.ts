@@ -7,6 +7,7 @@ import {
   type FrrConfiguration,
   type FrrRouter,
   sortByKey,
+  isExternal,
   isLargeCommunity,
   type FrrNeighborConfig,
   formatNeighborId,
@@ -34,6 +35,7 @@ export function renderFrrConf(
     ...router,
     neighbors: sortByKey(router.neighbors, ({ asn, at }) => `${asn}@${at}@${router.vrf ?? ""}`),
   }))
+  const replaced = findReplacedEntries(extras)
   const lines = [
     `log stdout ${logLevel}`,
     "log timestamp precision 3",
@@ -41,14 +43,27 @@ export function renderFrrConf(
     `hostname ${hostname}`,
     "ip nht resolve-via-default",
     "ipv6 nht resolve-via-default",
-    ...routers.flatMap((router) =>
-      router.neighbors.flatMap((neighbor) => renderFilters(neighbor, getNeighborId(neighbor, router), router.asn)),
-    ),
-    ...routers.flatMap(renderRouter),
+    ...routers
+      .flatMap((router) =>
+        router.neighbors.flatMap((neighbor) => renderFilters(neighbor, getNeighborId(neighbor, router), router.asn)),
+      )
+      .filter((block) => !block.startsWith("route-map") || !replaced.has(block.split("\n", 1)[0] ?? "")),
+    ...routers.flatMap((router) => renderRouter(router, extras)),
     ...renderBfdProfiles(configuration.bfdProfiles),
   ]
   return `${lines.join("\n")}\n${extras === "" || extras.endsWith("\n") ? extras : `${extras}\n`}`
 }
+
+/**
+ * Returns the first lines of the route map entries that `extras` replaces: those with the same name and number, but the opposite
+ * action. FRR holds only one of the two, so with both in the file, each reload would switch to the other.
+ */
+const findReplacedEntries = (extras: string): ReadonlySet<string> =>
+  new Set(
+    extras
+      .matchAll(/^[ \t]*route-map[ \t]+(\S+)[ \t]+(permit|deny)[ \t]+(\d+)/gm)
+      .map(([, name, action, number]) => `route-map ${name} ${action === "deny" ? "permit" : "deny"} ${number}`),
+  )
 
 const debugLines = [
   "debug zebra events",
@@ -100,6 +115,7 @@ interface RouteMapEntry {
   readonly prefixes: readonly string[]
 }
 
+/** Returns a neighbor's prefix lists and route maps. Each route map entry is one string. */
 function renderFilters(neighbor: FrrNeighborConfig, name: string, routerAsn: number): string[] {
   const { routes, localAsn = routerAsn } = neighbor
   const lines = [`route-map ${name}-in deny 20`]
@@ -133,13 +149,12 @@ function renderFilters(neighbor: FrrNeighborConfig, name: string, routerAsn: num
     ),
   ]
   let entry = 0
+  const renderEntry = (family: IpFamily, list: string) =>
+    `route-map ${name}-out permit ${++entry}\n  match ${getIpKeyword(family)} address prefix-list ${list}`
   for (const { list, family, set, prefixes } of entries) {
     lines.push(
       ...renderPrefixList(family, list, prefixes),
-      `route-map ${name}-out permit ${++entry}`,
-      `  match ${getIpKeyword(family)} address prefix-list ${list}`,
-      `  set ${set}`,
-      "  on-match next",
+      `${renderEntry(family, list)}\n  set ${set}\n  on-match next`,
     )
   }
   const all = sortUnique(routes.flatMap(({ prefixes }) => prefixes))
@@ -152,12 +167,7 @@ function renderFilters(neighbor: FrrNeighborConfig, name: string, routerAsn: num
         : renderPrefixList(family, list, prefixes)),
     )
   }
-  for (const family of families) {
-    lines.push(
-      `route-map ${name}-out permit ${++entry}`,
-      `  match ${getIpKeyword(family)} address prefix-list ${name}-allowed-${family}`,
-    )
-  }
+  for (const family of families) lines.push(renderEntry(family, `${name}-allowed-${family}`))
   return lines
 }
 
@@ -184,34 +194,33 @@ function buildRouteMapEntries<K>(
 const renderPrefixList = (family: IpFamily, name: string, prefixes: readonly string[]): string[] =>
   prefixes.map((prefix, i) => `${getIpKeyword(family)} prefix-list ${name} seq ${i + 1} permit ${prefix}`)
 
-function renderRouter(router: FrrRouter): string[] {
+function renderRouter(router: FrrRouter, extras: string): string[] {
   const prefixes = listRouterPrefixes(router)
+  const networks = families.flatMap((family) => {
+    const lines = prefixes.filter((prefix) => getPrefixFamily(prefix) === family).map((prefix) => `network ${prefix}`)
+    return lines.length === 0 ? [] : renderAddressFamily(family, lines)
+  })
+  const activations = router.neighbors.flatMap((neighbor) =>
+    listNeighborFamilies(neighbor).flatMap((family) =>
+      renderNeighborFamily(neighbor, getNeighborId(neighbor, router), family),
+    ),
+  )
+  const isGraceful = router.neighbors.some(({ gracefulRestart }) => gracefulRestart)
   return [
     `router bgp ${router.asn}${router.vrf === undefined ? "" : ` vrf ${router.vrf}`}`,
     "  no bgp ebgp-requires-policy",
     "  no bgp network import-check",
     "  no bgp default ipv4-unicast",
     "  bgp graceful-restart preserve-fw-state",
+    // By default, FRR sends nothing in the first second of a session. If it stops in that second, the peer sees two restarts in a
+    // row and deletes the stale routes (RFC 4724 §4.2).
+    ...(isGraceful && !/^\s*coalesce-time /m.test(extras) ? ["  coalesce-time 0"] : []),
     ...(router.id === undefined ? [] : [`  bgp router-id ${router.id}`]),
     ...router.neighbors.flatMap((neighbor) => renderSession(neighbor, router.asn)),
-    ...router.neighbors.flatMap((neighbor) =>
-      listNeighborFamilies(neighbor).flatMap((family) =>
-        renderNeighborFamily(neighbor, getNeighborId(neighbor, router), family),
-      ),
-    ),
-    ...families.flatMap((family) => {
-      const networks = prefixes.filter((prefix) => getPrefixFamily(prefix) === family)
-      if (networks.length === 0) return []
-      return renderAddressFamily(
-        family,
-        networks.map((prefix) => `network ${prefix}`),
-      )
-    }),
+    // A session that starts before all routes are loaded sends End-of-RIB too early, and the peer deletes the missing ones.
+    ...(isGraceful ? [...networks, ...activations] : [...activations, ...networks]),
   ]
 }
-
-const isExternal = ({ asn }: FrrNeighborConfig, routerAsn: number): boolean =>
-  asn === "external" || (typeof asn === "number" && asn !== routerAsn)
 
 function renderSession(neighbor: FrrNeighborConfig, routerAsn: number): string[] {
   const { at, unnumbered, asn, localAsn, timers, connectSeconds, password, sourceAddress, bfdProfile } = neighbor

@@ -13,22 +13,26 @@ refused_lines() {
   grep -o 'line [0-9]*: .*' output | sed "s/\(\\\\n\)*'*\$//" | grep . || tail -n 1 output
 }
 
+show() {
+  # shellcheck disable=SC2046
+  vtysh $(echo "$options" | grep -o -e '--vty_socket [^ ]*') -d bgpd -c "show $1" 2>/dev/null
+}
+
 # Some versions of FRR 8 show "ebgp-multihop" with its default TTL. Unless the file has the same form, each reload removes the line
 # and resets the session. This function prints that TTL if the running FRR shows it.
 shown_multihop_ttl() {
-  # shellcheck disable=SC2046
-  grep -q 'ebgp-multihop$' frr.conf &&
-    vtysh $(echo "$options" | grep -o -e '--vty_socket [^ ]*') -c 'show running-config bgpd' 2>/dev/null |
-    grep -q 'ebgp-multihop 255$' && echo 255
+  grep -q 'ebgp-multihop$' frr.conf && show 'running-config bgpd' | grep -q 'ebgp-multihop 255$' && echo 255
 }
 
 # The speaker numbers the lines of a prefix list 1, 2, 3 …, as MetalLB does. A new prefix would then change the numbers of all
 # lines after it. FRR deletes these lines and adds them again, which takes seconds. Meanwhile the router loses routes that did
 # not change. So this function gives each line a number that depends only on its prefix. The order of the lines has no meaning:
 # all of them permit.
-# bgpd waits 5 seconds before it applies a changed list. "delay-timer 1" makes this 1 second.
+# bgpd waits 5 seconds before it applies a changed list. "delay-timer 1" makes this 1 second. It comes first, because
+# frr-reload.py would take it for a line of the last router, and remove it at each reload.
 normalize_lines() {
-  awk -v ttl="$(shown_multihop_ttl)" '
+  awk -v ttl="$(shown_multihop_ttl)" -v delays="$(grep -c '^ *bgp route-map delay-timer ' frr.conf)" '
+    BEGIN { if (!delays) print "bgp route-map delay-timer 1" }
     ttl && NF == 3 && $3 == "ebgp-multihop" { $0 = $0 " " ttl }
     $2 == "prefix-list" && $3 ~ /-(allowed-ipv[46]|(localpref|community|med|prepend)-prefixes)$/ && $6 == "permit" {
       number = 0
@@ -38,25 +42,23 @@ normalize_lines() {
       taken[$1, $3, number]
       $5 = number
     }
-    /^bgp route-map delay-timer / { delay = 1 }
     { print }
-    END { if (!delay) print "bgp route-map delay-timer 1" }
   ' frr.conf >numbered.conf
 }
 
 # frr-reload.py reads the whole file before it touches FRR. A file that FRR refuses changes nothing.
-# It must not run after normalize_lines has failed, because it would remove the lines that an incomplete file lacks.
 frr_reload() {
   # shellcheck disable=SC2086
-  normalize_lines 2>output && python3 /usr/lib/frr/frr-reload.py --reload --overwrite --stdout $options numbered.conf >output 2>&1
+  python3 /usr/lib/frr/frr-reload.py --reload --overwrite --stdout $options numbered.conf >output 2>&1
 }
 
-# frr-reload.py sends new lines twice, and FRR 8 calls the second "neighbor … graceful-restart" an error. So it is run again,
-# and succeeds if no change is left.
-reload_once() {
+# frr-reload.py must not run after normalize_lines has failed, because it would remove the lines that an incomplete file lacks.
+# It sends new lines twice, and FRR 8 calls the second "neighbor … graceful-restart" an error. So it is run again with the same
+# file, and succeeds if no change is left.
+reload() {
   began=$(date +%s)
   echo "Caught SIGHUP and acquired lock! Reloading FRR.."
-  if frr_reload || frr_reload; then
+  if normalize_lines 2>output && { frr_reload || frr_reload; }; then
     outcome=success message="FRR reloaded successfully!"
   else
     outcome=failure message="Failed to fully apply configuration file"
@@ -64,19 +66,8 @@ reload_once() {
   sed -i 's/password.*/password <retracted>/' output
   cat output
   if [ $outcome = failure ]; then refused_lines >last-error; else : >last-error; fi
-  printf '%s %s' "$(date +%s)" $outcome >.status
+  printf '%s %s' "$(date +%s)" $outcome >.status.new && mv .status.new .status
   echo "$message $(($(date +%s) - began)) seconds"
-}
-
-# A signal during a reload causes one more reload.
-reload() {
-  due=yes
-  while [ "$due" ] && [ ! "$busy" ]; do
-    busy=yes
-    due=
-    reload_once
-    busy=
-  done
 }
 
 # Removes the PID file and the lock, unless a newer reloader has replaced them.
@@ -89,15 +80,24 @@ leave() {
 
 options=$*
 due=
-busy=
-trap reload HUP
+waiting=
+# The reload runs outside the trap: in dash and BusyBox, a trap within a trap changes the exit codes that the outer one sees.
+trap 'due=yes; kill $waiting 2>/dev/null' HUP
 trap leave TERM INT
 echo "PID is: $$, writing to $PWD/reloader.pid"
 printf %s $$ >reloader.pid
 : >lock
-# A shell handles signals only between two commands, or during `wait`.
 while :; do
+  # In a new Pod, bgpd may start after the speaker. Until then a reload would fail, or drop the lines for BGP.
+  if [ "$due" ] && show version >/dev/null; then
+    due=
+    reload
+    continue
+  fi
+  # A shell handles signals only between two commands, or during `wait`.
   sleep 10 &
   waiting=$!
-  wait $waiting
+  if [ "$due" ]; then sleep 1; else wait $waiting; fi
+  kill $waiting 2>/dev/null
+  waiting=
 done

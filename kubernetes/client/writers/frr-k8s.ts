@@ -68,7 +68,7 @@ export function createFrrK8sBackend(
     )
     if (written.ok) {
       startWatches()
-      return reportSuccess(true)
+      return reportSuccess(true, needsPrepend(spec) && !hasPrepend(written.value) ? prependDropped : undefined)
     }
     if (present !== undefined || !isNotFound(written.error)) return reportFailure(written.error)
     const missing = `The ${kind} CRD (${apiVersion}) or the namespace ${namespace} does not exist. Install frr-k8s, or use the native BGP backend (METALLB_BGP_TYPE=native).`
@@ -79,8 +79,8 @@ export function createFrrK8sBackend(
     return { kind: "done", hasWritten: false, requeueAfterMs: crdRetryMs }
   }
 
-  function reportSuccess(hasWritten: boolean): ReconcileResult {
-    refusal = undefined
+  function reportSuccess(hasWritten: boolean, problem?: string): ReconcileResult {
+    refusal = problem
     publish()
     return { kind: "done", hasWritten }
   }
@@ -170,6 +170,20 @@ export function createFrrK8sBackend(
     },
   }
 }
+
+const prependDropped =
+  "The routes are advertised without AS path prepends, because this frr-k8s has no field for them. Upgrade it to 0.0.27 or later."
+
+const hasPrepend = (object: unknown): boolean => JSON.stringify(object).includes('"withAsPathPrepend":')
+
+/** Returns true if the spec has prepends that a user asked for. Those that come with GRACEFUL_SHUTDOWN are optional. */
+const needsPrepend = ({ bgp }: FrrConfigurationSpec): boolean =>
+  (bgp.routers ?? [])
+    .flatMap(({ neighbors }) => neighbors)
+    .some(
+      ({ toAdvertise }) =>
+        toAdvertise?.withAsPathPrepend && !toAdvertise.withCommunity?.some(({ community }) => community === "65535:0"),
+    )
 
 interface NodeState {
   readonly announced: ReadonlySet<string>

@@ -18,15 +18,20 @@ export interface Site {
   readonly routerControl: string
 }
 
-/** FRR on a node (AS 64512, 192.0.2.1) and BIRD as its router (AS 64600, 192.0.2.254), each in a namespace of its own. */
-export async function frrAndRouter(hold: (end: () => Promise<void>) => void): Promise<Site> {
+/**
+ * FRR on a node (AS 64512, 192.0.2.1) and BIRD as its router (AS 64600, 192.0.2.254), each in a namespace of its own.
+ * `replaceFrr` starts FRR anew without a configuration, as a new Pod does.
+ */
+export async function frrAndRouter(
+  hold: (end: () => Promise<void>) => void,
+): Promise<Site & { readonly replaceFrr: () => Promise<void> }> {
   const [node, router] = ["node", "router"].map((name) => `troupe-test-${process.pid}-frr-${name}`) as [string, string]
   const directory = mkdtempSync(path.join(tmpdir(), "troupe-test-"))
   const at = (name: string): string => path.join(directory, name)
   const children: ChildProcess[] = []
   hold(async () => {
     for (const child of children) child.kill("SIGTERM")
-    await until("all programs end", () => children.every((one) => one.exitCode !== null || one.signalCode !== null))
+    await until("all programs end", () => children.every(hasEnded))
     for (const namespace of [node, router]) run("ip", "netns", "delete", namespace)
     rmSync(directory, { recursive: true, force: true })
   })
@@ -61,14 +66,23 @@ protocol bgp node { local 192.0.2.254 as 64600; neighbor 192.0.2.1 as 64512; err
   for (const daemon of ["zebra", "staticd", "bfdd", "bgpd"]) writeFileSync(path.join(frr, `${daemon}.conf`), "")
   run("chown", "-R", "frr:frrvty", frr)
   run("chmod", "755", directory)
-  for (const daemon of ["zebra", "staticd", "bfdd", "bgpd"]) {
-    const files = ["-f", `${frr}/${daemon}.conf`, "-i", `${frr}/${daemon}.pid`, "-z", `${frr}/zserv`]
-    const more = daemon === "bgpd" ? ["-p", "0"] : daemon === "bfdd" ? ["--bfdctl", `${frr}/bfdd.sock`] : []
-    start(node, `/usr/lib/frr/${daemon}`, "--vty_socket", frr, ...files, "-A", "127.0.0.1", "-P", "0", ...more)
-    await until(`${daemon} answers`, () => existsSync(`${frr}/${daemon}.vty`), 30_000)
+  async function replaceFrr(): Promise<void> {
+    const running = children.slice(1)
+    for (const child of running) child.kill("SIGKILL")
+    await until("FRR ends", () => running.every(hasEnded))
+    for (const daemon of ["zebra", "staticd", "bfdd", "bgpd"]) {
+      const files = ["-f", `${frr}/${daemon}.conf`, "-i", `${frr}/${daemon}.pid`, "-z", `${frr}/zserv`]
+      const more = daemon === "bgpd" ? ["-p", "0"] : daemon === "bfdd" ? ["--bfdctl", `${frr}/bfdd.sock`] : []
+      rmSync(`${frr}/${daemon}.vty`, { force: true })
+      start(node, `/usr/lib/frr/${daemon}`, "--vty_socket", frr, ...files, "-A", "127.0.0.1", "-P", "0", ...more)
+      await until(`${daemon} answers`, () => existsSync(`${frr}/${daemon}.vty`), 30_000)
+    }
   }
-  return { node, frrDirectory: frr, shared: directory, routerControl: at("bird.ctl") }
+  await replaceFrr()
+  return { node, frrDirectory: frr, shared: directory, routerControl: at("bird.ctl"), replaceFrr }
 }
+
+const hasEnded = ({ exitCode, signalCode }: ChildProcess): boolean => exitCode !== null || signalCode !== null
 
 /** Returns BIRD's details for a prefix. */
 export const routeAt = ({ routerControl }: Site, prefix: string): string =>

@@ -268,3 +268,9 @@ for (const [name, spec, message] of [
     t.is(body.message, `Service "s" is invalid: ${message}`)
   })
 }
+
+test("a Service's name may start with a digit, but has no dot", async (t) => {
+  const { http } = await server(t)
+  t.is((await http.post(services, service("3scale"))).status, 201)
+  t.is((await http.post(services, service("a.b"))).status, 422)
+})

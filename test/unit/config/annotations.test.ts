@@ -1,6 +1,7 @@
 import test from "ava"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { compileConfiguration } from "../../../config/compile.ts"
+import { bgpModes, findModeWarnings, validateMode } from "../../../config/modes.ts"
 import type { BGPPeerSpec, ConfigResources, ParsedSecret } from "../../../config/objects.ts"
 import { SecretText } from "../../../config/secret-text.ts"
 import { bgpNamed, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
@@ -52,6 +53,40 @@ for (const name of ["troupe.dev/med", "troupe.dev/as-path-prepend"]) {
     t.deepEqual(texts(a, advertisement("b", { [name]: "1" })), [], "the same")
   })
 }
+
+const prepending = (name: string, asPathPrepend: number, annotations = {}) =>
+  advertisement(name, annotations, { asPathPrepend })
+
+test("asPathPrepend sets the count, and must agree with the annotation", (t) => {
+  const result = compileConfiguration({ ...around, bgpAdvertisements: [prepending("a", 3)] })
+  t.like(result.ok && result.value.pools.get("p")?.bgpAdvertisements[0], { prepend: 3 })
+  t.deepEqual(texts(prepending("a", 3, { "troupe.dev/as-path-prepend": "3" })), [])
+  t.deepEqual(texts(prepending("a", 3, { "troupe.dev/as-path-prepend": "2" })), [
+    "a asPathPrepend: asPathPrepend 3 differs from the annotation troupe.dev/as-path-prepend 2: remove one",
+  ])
+})
+
+test("asPathPrepend conflicts with another count for the same routes, and with none", (t) => {
+  t.regex(texts(prepending("a", 1), prepending("b", 2)).join(), /^b asPathPrepend: .* 2: as path prepend 1 was/)
+  t.regex(texts(prepending("a", 1), advertisement("b", {})).join(), /^b asPathPrepend: .* 0: as path prepend 1 was/)
+  t.deepEqual(texts(prepending("a", 1), advertisement("b", { "troupe.dev/as-path-prepend": "1" })), [])
+  t.deepEqual(texts(prepending("a", 1), advertisement("b", {}, { aggregationLength: 24 })), [])
+})
+
+test("of MetalLB's backends only frr-k8s takes asPathPrepend, and it limits the annotation", (t) => {
+  const resources = { ...around, bgpAdvertisements: [prepending("a", 1)] }
+  t.deepEqual(
+    bgpModes.filter((mode) => validateMode(mode, resources).length > 0),
+    ["frr", "metallb-native"],
+  )
+  const warn = (count: string) =>
+    findModeWarnings("frr-k8s", {
+      ...around,
+      bgpAdvertisements: [advertisement("a", { "troupe.dev/as-path-prepend": count })],
+    })
+  t.deepEqual(warn("10"), [])
+  t.regex(warn("11")[0]?.text ?? "", /is reduced to 10/)
+})
 
 const peerSpec = { myASN: 64500, peerASN: 64501, peerAddress: "192.0.2.1" }
 const secret = (name: string, password: string | undefined, type = "kubernetes.io/basic-auth"): ParsedSecret => ({

@@ -55,6 +55,16 @@ test("real frr-k8s advertises the routes, reports sessions and errors, and is cl
   await kubectl(kubeconfig, ["--namespace", namespace, "delete", "frrconfiguration", "of-another-team"])
   await until("nothing is wrong any more", () => problem() === "", 60_000, problem)
 
+  // The version under test is older than the field for prepends.
+  const prepending = (...communities: string[]) => ({
+    ...exampleRouter,
+    routes: [{ localPref: 0, communities, prepend: 2, prefixes: [prefix] }],
+  })
+  speaker.want(prepending())
+  await until("the lost prepends are reported", () => problem().includes("Upgrade it to 0.0.27"), 60_000, problem)
+  speaker.want(prepending("65535:0"))
+  await until("GRACEFUL_SHUTDOWN works without them", () => problem() === "", 60_000, problem)
+
   speaker.want()
   await until("the router has nothing left", () => routesAt(site).length === 0, 60_000, frrK8s.output)
 })

@@ -1,15 +1,17 @@
 import { execFileSync } from "node:child_process"
 import { existsSync, readFileSync, writeFileSync } from "node:fs"
+import { setTimeout } from "node:timers/promises"
 import { buildFrrConfiguration } from "../../../../actors/frr/neighbors.ts"
 import type { FrrStatus } from "../../../../config/frr-host.ts"
+import { queryFrr } from "../../../../daemon/frr/vty.ts"
 import { frrSidecar } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { until } from "../../../support/session/system.ts"
 import { startFrrSidecar } from "../../../support/frr/sidecar.ts"
-import { exampleRouter } from "../../../support/frr/examples.ts"
-import { frrAndRouter, routeAt } from "../../../support/frr/network.ts"
+import { exampleRouter, withSession } from "../../../support/frr/examples.ts"
+import { frrAndRouter, routeAt, routesAt } from "../../../support/frr/network.ts"
 
-const test = requires(frrSidecar)
+const test = requires(frrSidecar).serial
 
 test("routes reach the router through FRR, and stay if FRR rejects a file", async (t) => {
   t.timeout(180_000)
@@ -71,4 +73,44 @@ test("routes reach the router through FRR, and stay if FRR rejects a file", asyn
   want("198.51.100.7/32", "198.51.100.8/32")
   await until("one more", () => has("198.51.100.7/32") && count("FRR reloaded successfully!") > reloads, 60_000, output)
   t.is(count("198.51.100.8/32"), mentions, "the line of a Service that was there before is not touched")
+})
+
+test("graceful restart: a Pod that ends just after its session came up keeps its routes, and bgpextras hold", async (t) => {
+  t.timeout(180_000)
+  const site = await frrAndRouter((end) => t.teardown(end))
+  const routerFile = `${site.shared}/bird.conf`
+  writeFileSync(routerFile, readFileSync(routerFile, "utf8").replace("error wait", "graceful restart on; error wait"))
+  const bird = (...command: string[]) =>
+    execFileSync("birdc", ["-s", site.routerControl, ...command], { encoding: "utf8" })
+  bird("configure")
+  const { configuration } = buildFrrConfiguration([withSession(exampleRouter, { gracefulRestart: { seconds: 120 } })])
+  const show = async (command: string) => {
+    const response = await queryFrr(site.frrDirectory, "bgpd", `show ${command}`)
+    return response.ok ? response.value : response.error
+  }
+  const { host, output, stop } = await startFrrSidecar(site)
+  t.teardown(stop)
+  host.desire(configuration)
+  for (const reload of [1, 2]) {
+    host.extras(`route-map 192.0.2.254-in permit 20\n! ${reload}\n`)
+    await until("a reload", () => output().split("FRR has loaded").length > reload, 60_000, output)
+    t.deepEqual((await show("running-config")).match(/^route-map \S+-in .*/gm)?.slice(), [
+      "route-map 192.0.2.254-in permit 20",
+    ])
+  }
+  t.notRegex(output(), /Executed "no (route-map|bgp route-map)/, "a reload removes no line that it needs")
+  await until("the route is at the router", () => routesAt(site).length > 0, 60_000, output)
+
+  await site.replaceFrr()
+  await until("the router has noticed", () => !bird("show", "protocols").includes("Established"), 60_000)
+  host.extras("")
+  let delay: string | undefined
+  while (delay === undefined) {
+    await setTimeout(20)
+    delay = /Coalesce Time: (\d+)/.exec(await show("bgp ipv4 unicast update-groups"))?.[1]
+  }
+  t.is(delay, "0", "FRR does not hold back the routes of a new session")
+  await until("End-of-RIB", () => /Established(?![^]*restart active)/.test(bird("show", "protocols", "all")), 60_000)
+  await site.replaceFrr()
+  t.regex(routeAt(site, "198.51.100.7/32"), /BGP\.community: \(64512,10\)/)
 })

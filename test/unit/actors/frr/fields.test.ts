@@ -47,6 +47,7 @@ const advertisementFields: { readonly [Field in keyof Required<BGPAdvertisementS
   {
     aggregationLength: { aggregationLength: 24 },
     aggregationLengthV6: { aggregationLengthV6: 64 },
+    asPathPrepend: { asPathPrepend: 2 },
     communities: { communities: ["64500:1", "large:1:2:3"] },
     ipAddressPoolSelectors: { ipAddressPoolSelectors: noLabel },
     ipAddressPools: { ipAddressPools: ["another"] },
@@ -86,6 +87,7 @@ async function observe(it: Awaited<ReturnType<typeof speaker>>, read: () => unkn
       cluster.configure({ pools, peers, bgpAdvertisements, l2Advertisements: [], bfdProfiles, passwordSecrets }),
     )
     const { errors } = (await it.status()).configuration
+    if (errors.join().includes("is only supported by")) return "rejected"
     if (errors.length > 0) throw new Error(errors.join("\n"))
     return read()
   }
@@ -106,6 +108,7 @@ test("docs/bgp.md lists the fields that each backend supports", async (t) => {
 
   const cellOf = async (observer: Observer, without: Change, change: Change): Promise<string> => {
     const [before, after] = [await observer(without), await observer(change)]
+    if (after === "rejected") return after
     if (isDeepStrictEqual(before, after)) return "–"
     // A security setting must never be dropped silently.
     return change.annotations && !JSON.stringify(after).includes("10.0.0.254") ? "no session" : "yes"

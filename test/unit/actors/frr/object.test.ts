@@ -122,3 +122,20 @@ test("lists are sorted like Go strings, preferences numerically, and prefixes ar
     ],
   })
 })
+
+test("prepends are written for eBGP neighbors alone, within the limit of frr-k8s", (t) => {
+  const routes = [32, 2].map((prepend) => ({
+    localPref: 0,
+    communities: [],
+    prepend,
+    prefixes: [`198.51.100.${prepend}/32`],
+  }))
+  const prepends = (peerASN: number) =>
+    specOf({ ...withSession(exampleRouter, { peerASN }), routes }).bgp.routers?.[0]?.neighbors[0]?.toAdvertise
+      ?.withAsPathPrepend
+  t.deepEqual(prepends(64600), [
+    { asPathPrepend: 2, prefixes: ["198.51.100.2/32"] },
+    { asPathPrepend: 10, prefixes: ["198.51.100.32/32"] },
+  ])
+  t.is(prepends(64512), undefined)
+})

@@ -189,3 +189,16 @@ test("debugging adds its lines, and the user's lines come last, unchanged", (t) 
   )
   t.true(text.endsWith("  exit-address-family\nroute-map 192.0.2.254-in permit 20\n"))
 })
+
+test("the user's lines replace a route map entry with the opposite action, and the coalesce time", (t) => {
+  const { configuration } = buildFrrConfiguration([withSession(exampleRouter, { gracefulRestart: { seconds: 120 } })])
+  const extras =
+    "route-map 192.0.2.254-out deny 1\nroute-map 192.0.2.254-out permit 2\nrouter bgp 64512\n coalesce-time 500\n"
+  const text = renderFrrConf(configuration, { ...options, extras })
+  t.notRegex(text, /-out permit 1|set local-preference|coalesce-time 0/)
+  t.regex(text, /-out permit 2\n.*\n {2}set community/, "an entry with the same action adds to the generated one")
+})
+
+test("with graceful restart, the routes are loaded before a session can start", (t) => {
+  t.regex(textOf(withSession(exampleRouter, { gracefulRestart: { seconds: 120 } })), /network 198[^]*activate/)
+})
