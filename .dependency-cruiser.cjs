@@ -26,7 +26,7 @@ const allowed = {
   actors: ["diagnosis", "decisions", "cluster", "config", "supervision", "protocols"],
   diagnosis: ["decisions", "config", "protocols"],
   decisions: ["cluster", "config", "protocols"],
-  "api-server": ["protocols"],
+  "api-server": ["kubernetes", "config", "protocols"],
   kubernetes: ["config", "protocols"],
   cluster: ["supervision", "protocols"],
   config: ["protocols"],
@@ -61,6 +61,13 @@ module.exports = {
       from: { path: `^kubernetes/client/${name}/` },
       to: { path: "^kubernetes/client/", pathNot: `^kubernetes/client/(${[name, ...below].join("|")})/` },
     })),
+    {
+      name: "api-server-shares-only-the-schema-checks",
+      severity: "error",
+      from: { path: "^api-server/" },
+      to: { path: "^kubernetes/", pathNot: "^kubernetes/schema/" },
+    },
+    only("api-server-only-in-the-lab", "^api-server/", "^(api-server|lab)/", "it is a test double of kube-apiserver"),
     { name: "tests-do-not-import-benchmarks", severity: "error", from: { path: "^test/" }, to: { path: "^bench/" } },
     {
       name: "actors-do-not-diagnose",

@@ -1,20 +1,15 @@
 import { stringifyExactJson } from "../common/exact-json.ts"
+import { dropZeroValues, applySchemaDefaults } from "./schema/defaults.ts"
+import { type StatusCause, invalidValue } from "../kubernetes/schema/causes.ts"
+import { checkCelRules, hasCelRules } from "../kubernetes/schema/cel.ts"
+import { formatValue, isJsonObject, type JsonObject } from "../kubernetes/schema/json.ts"
+import { pruneUnknownFields } from "../kubernetes/schema/prune.ts"
+import { validateAgainstSchema } from "../kubernetes/schema/validate.ts"
 import { getApiVersion, type ServedKind } from "./kinds/kind.ts"
 import { decodeMetadata, validateMetadata } from "./metadata.ts"
-import {
-  type StatusCause,
-  cloneJson,
-  formatValue,
-  isJsonObject,
-  type JsonObject,
-  type KubeObject,
-  omit,
-} from "./object.ts"
-import { checkCelRules, hasCelRules } from "./schema/cel.ts"
+import { cloneJson, type KubeObject, omit } from "./object.ts"
 import { findTypeError } from "./schema/decode.ts"
-import { dropZeroValues, applySchemaDefaults, pruneUnknownFields } from "./schema/prune.ts"
-import { validateAgainstSchema } from "./schema/validate.ts"
-import { badRequestError, invalidValue, undecodableError } from "./status.ts"
+import { badRequestError, undecodableError } from "./status.ts"
 
 const MAX_SHOWN = 1024
 

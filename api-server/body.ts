@@ -1,7 +1,7 @@
 import { parseExactJson, readExactJson } from "../common/exact-json.ts"
+import { isJsonObject } from "../kubernetes/schema/json.ts"
 import type { IncomingMessage } from "node:http"
 import { parse as parseYaml } from "yaml"
-import { isJsonObject } from "./object.ts"
 import { decodeProtobuf } from "./protobuf.ts"
 import { ApiError, badRequestError, mediaTypeError } from "./status.ts"
 

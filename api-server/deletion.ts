@@ -1,7 +1,8 @@
 import { formatTimestamp } from "../common/timestamp.ts"
+import { isJsonObject } from "../kubernetes/schema/json.ts"
 import type { StoreEvent } from "./history.ts"
 import type { ServedKind } from "./kinds/kind.ts"
-import { isJsonObject, type ObjectKey, type KubeObject, getArrayAt, getStringAt } from "./object.ts"
+import { type ObjectKey, type KubeObject, getArrayAt, getStringAt } from "./object.ts"
 import { conflictError, forbiddenError, notFoundError } from "./status.ts"
 import type { Store } from "./store.ts"
 

@@ -1,7 +1,7 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
+import type { JsonObject } from "../kubernetes/schema/json.ts"
 import { type ServedKind, getApiVersion } from "./kinds/kind.ts"
 import { storageVersionHash } from "./names.ts"
-import type { JsonObject } from "./object.ts"
 import type { KindRegistry } from "./registry.ts"
 
 export const serverVersion: JsonObject = {

@@ -1,15 +1,7 @@
 import { stringifyExactJson } from "../common/exact-json.ts"
+import { isJsonEqual, getField, isJsonObject, type JsonObject, setField } from "../kubernetes/schema/json.ts"
 import type { ServedKind } from "./kinds/kind.ts"
-import {
-  isJsonEqual,
-  getField,
-  isJsonObject,
-  type JsonObject,
-  type KubeObject,
-  type ManagedFieldsEntry,
-  omit,
-  setField,
-} from "./object.ts"
+import { type KubeObject, type ManagedFieldsEntry, omit } from "./object.ts"
 
 // This file converts Kubernetes objects between their storage version and other API versions, and compares objects.
 

@@ -1,9 +1,11 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
+import { forbiddenField } from "../kubernetes/schema/causes.ts"
+import { isJsonObject, type JsonObject } from "../kubernetes/schema/json.ts"
 import { parseObject, parsePatch, parseYamlText } from "./body.ts"
 import type { DeleteOptions } from "./deletion.ts"
 import { listObjects, buildListBody } from "./list.ts"
 import type { ResponseFormat } from "./negotiate.ts"
-import { getValueAt, isJsonObject, type JsonObject, type KubeObject, getStringAt } from "./object.ts"
+import { getValueAt, type KubeObject, getStringAt } from "./object.ts"
 import { applyJsonPatch } from "./patch/json.ts"
 import { applyMergePatch } from "./patch/merge.ts"
 import { applyStrategicMergePatch } from "./patch/strategic.ts"
@@ -11,7 +13,6 @@ import { toStoreKey, type ResourceStore, type RequestTarget, type ObjectWriteRes
 import { handleAuthReview } from "./reviews.ts"
 import {
   badRequestError,
-  forbiddenField,
   invalidOptionsError,
   methodNotAllowedError,
   mediaTypeError,

@@ -1,5 +1,5 @@
-import { addToCache } from "./cache.ts"
-import { getField, isJsonObject } from "./object.ts"
+import { addToCache } from "../kubernetes/schema/cache.ts"
+import { getField, isJsonObject } from "../kubernetes/schema/json.ts"
 
 type Step =
   | { readonly kind: "field"; readonly name: string }

@@ -1,9 +1,11 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
+import { forbiddenField } from "../kubernetes/schema/causes.ts"
+import { isJsonObject, type JsonObject } from "../kubernetes/schema/json.ts"
 import { toServedVersion } from "./forms.ts"
 import { getApiVersion, type ServedKind } from "./kinds/kind.ts"
-import { isJsonObject, type JsonObject, type KubeObject, omit, formatNamespacedName } from "./object.ts"
+import { type KubeObject, omit, formatNamespacedName } from "./object.ts"
 import { parseFieldSelector, parseLabelSelector, type ObjectPredicate } from "./selectors.ts"
-import { badRequestError, expiredError, forbiddenField, invalidOptionsError, tooLargeVersionError } from "./status.ts"
+import { badRequestError, expiredError, invalidOptionsError, tooLargeVersionError } from "./status.ts"
 import type { Store } from "./store.ts"
 
 export interface ListResult {

@@ -1,7 +1,4 @@
-import { stringifyExactJson } from "../common/exact-json.ts"
-
-/** A JSON object from the Kubernetes API. Its content is checked at run time against a schema, not by TypeScript. */
-export type JsonObject = Record<string, unknown>
+import { getField, isJsonObject, type JsonObject, setField } from "../kubernetes/schema/json.ts"
 
 /** An entry of `metadata.managedFields`: the fields that one manager owns. */
 export interface ManagedFieldsEntry {
@@ -41,11 +38,6 @@ export interface KubeObject {
   [field: string]: unknown
 }
 
-/** Returns true for a JSON object. Arrays and null are not objects. */
-export function isJsonObject(value: unknown): value is JsonObject {
-  return typeof value === "object" && value !== null && !Array.isArray(value)
-}
-
 /** Returns a deep copy of JSON data. Stored objects are shared between readers and must not be mutated. */
 export function cloneJson<T>(value: T): T {
   if (Array.isArray(value)) return value.map((item: unknown) => cloneJson(item)) as T
@@ -53,34 +45,6 @@ export function cloneJson<T>(value: T): T {
   const result: JsonObject = {}
   for (const [key, item] of Object.entries(value)) setField(result, key, cloneJson(item))
   return result as T
-}
-
-/** Sets an own property. It is safe for `__proto__`. */
-export function setField(target: JsonObject, key: string, value: unknown): void {
-  if (key === "__proto__") {
-    Object.defineProperty(target, key, { value, enumerable: true, configurable: true, writable: true })
-  } else target[key] = value
-}
-
-/** Returns an own property, so that keys such as `constructor` give undefined. */
-export function getField(target: JsonObject, key: string): unknown {
-  return Object.hasOwn(target, key) ? target[key] : undefined
-}
-
-/** Compares JSON data. Key order is ignored, and an undefined field counts as absent. */
-export function isJsonEqual(a: unknown, b: unknown): boolean {
-  if (a === b) return true
-  if (Array.isArray(a) || Array.isArray(b)) {
-    return (
-      Array.isArray(a) && Array.isArray(b) && a.length === b.length && a.every((item, i) => isJsonEqual(item, b[i]))
-    )
-  }
-  if (!isJsonObject(a) || !isJsonObject(b)) return false
-  const keysOfA = Object.keys(a).filter((key) => a[key] !== undefined)
-  const keysOfB = Object.keys(b).filter((key) => b[key] !== undefined)
-  return (
-    keysOfA.length === keysOfB.length && keysOfA.every((key) => Object.hasOwn(b, key) && isJsonEqual(a[key], b[key]))
-  )
 }
 
 /** Returns the value at a path, or undefined if the path does not exist. */
@@ -106,12 +70,6 @@ export function getArrayAt(value: unknown, ...path: readonly (string | number)[]
   return Array.isArray(found) ? found : []
 }
 
-/** Formats a value for messages and columns: a scalar as text, anything else as JSON. */
-export function formatValue(value: unknown): string {
-  if (typeof value === "string") return value
-  return typeof value === "object" && value !== null ? stringifyExactJson(value) : `${value as number}`
-}
-
 /** Returns `namespace/name`, which is also the key by which list responses are sorted. */
 export const formatNamespacedName = ({ namespace = "", name = "" }: Pick<Metadata, "namespace" | "name">): string =>
   `${namespace}/${name}`
@@ -128,11 +86,4 @@ export interface ObjectKey {
   readonly storageKey: string
   readonly namespace: string
   readonly name: string
-}
-
-/** A field's validation error, as in `Status.details.causes`. */
-export interface StatusCause {
-  readonly reason?: string
-  readonly message: string
-  readonly field?: string
 }

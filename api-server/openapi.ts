@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { OpenApiSchema } from "./definition.ts"
+import type { JsonObject } from "../kubernetes/schema/json.ts"
+import type { OpenApiSchema } from "../kubernetes/schema/openapi.ts"
 import { type ServedKind, getApiVersion } from "./kinds/kind.ts"
-import type { JsonObject } from "./object.ts"
 import type { KindRegistry } from "./registry.ts"
 
 // This file builds only the parts of the OpenAPI documents that kubectl reads: the `fieldValidation` parameter of PATCH, and the

@@ -1,5 +1,5 @@
+import { type JsonObject, setField } from "../kubernetes/schema/json.ts"
 import { badRequestError, mediaTypeError } from "./status.ts"
-import { type JsonObject, setField } from "./object.ts"
 import { type ProtobufMessage, loadProtobufMessages } from "./protobuf-messages.ts"
 
 // This file decodes Kubernetes' protobuf encoding, which kubectl sends for commands such as `create namespace`.

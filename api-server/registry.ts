@@ -1,6 +1,6 @@
+import type { JsonObject } from "../kubernetes/schema/json.ts"
 import type { Crd } from "./definition.ts"
 import { type ServedKind, getApiVersion } from "./kinds/kind.ts"
-import type { JsonObject } from "./object.ts"
 import { type VersionConverter, createKindsFromCrd } from "./kinds/custom.ts"
 
 /** The resource kinds that the embedded API server currently serves: the built-in kinds, and those of each registered CRD. */

@@ -1,4 +1,5 @@
 import { formatTimestamp } from "../common/timestamp.ts"
+import { invalidValue, requiredField } from "../kubernetes/schema/causes.ts"
 import { randomUUID } from "node:crypto"
 import { validateObject, decodeBody, normalizeObject } from "./admission.ts"
 import { type DeleteOptions, ObjectDeleter } from "./deletion.ts"
@@ -23,10 +24,8 @@ import {
   forbiddenError,
   invalidObjectError,
   invalidOptionsError,
-  invalidValue,
   objectModifiedMessage,
   notFoundError,
-  requiredField,
   undecodableError,
 } from "./status.ts"
 import type { Store } from "./store.ts"

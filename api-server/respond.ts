@@ -1,6 +1,6 @@
 import { stringifyExactJson } from "../common/exact-json.ts"
+import type { JsonObject } from "../kubernetes/schema/json.ts"
 import type { ServerResponse } from "node:http"
-import type { JsonObject } from "./object.ts"
 
 export function addWarningHeaders(response: ServerResponse, warnings: readonly string[]): void {
   const unique = [...new Set(warnings)].slice(0, 20)

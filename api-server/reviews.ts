@@ -1,4 +1,5 @@
-import { getValueAt, isJsonObject, type JsonObject } from "./object.ts"
+import { isJsonObject, type JsonObject } from "../kubernetes/schema/json.ts"
+import { getValueAt } from "./object.ts"
 
 /** Responds to authentication and authorization reviews. Every action is allowed. Returns undefined for other resources. */
 export function handleAuthReview(resource: string, body: JsonObject): JsonObject | undefined {

@@ -1,3 +1,4 @@
+import { matchesSelector, parseKubectlSelector } from "../config/selector.ts"
 import type { KubeObject } from "./object.ts"
 import { badRequestError } from "./status.ts"
 import type { ServedKind } from "./kinds/kind.ts"
@@ -5,50 +6,16 @@ import type { ServedKind } from "./kinds/kind.ts"
 export type ObjectPredicate = (object: KubeObject) => boolean
 const matchAll: ObjectPredicate = () => true
 
-const labelName = /^(?:[a-z0-9](?:[-a-z0-9.]*[a-z0-9])?\/)?[A-Za-z0-9](?:[-A-Za-z0-9_.]*[A-Za-z0-9])?$/
-
 /**
  * Parses a label selector, such as `a=b,c!=d,e in (f,g),!k`.
  * @throws {ApiError} 400 if it is invalid.
  */
 export function parseLabelSelector(text: string): ObjectPredicate {
-  if (text.trim() === "") return matchAll
-  // Split the selector at commas, except inside parentheses, as in `env in (a,b)`.
-  const matches = text.split(/,(?![^()]*\))/).map((part) => parseLabelRequirement(part.trim(), text))
-  return (object) => matches.every((match) => match(object.metadata.labels ?? {}))
-}
-
-type LabelMatch = (labels: Readonly<Record<string, string>>) => boolean
-
-function parseLabelRequirement(part: string, whole: string): LabelMatch {
-  const set = /^(\S+)\s+(in|notin)\s*\(([^()]*)\)$/.exec(part)
-  if (set !== null) {
-    const key = checkKey(set[1] ?? "", whole)
-    const values = (set[3] ?? "").split(",").map((value) => value.trim())
-    const isAmong = (labels: Readonly<Record<string, string>>) =>
-      Object.hasOwn(labels, key) && values.includes(labels[key] ?? "")
-    return set[2] === "in" ? isAmong : (labels) => !isAmong(labels)
-  }
-  const comparison = /^([^=!\s]+)\s*(==|=|!=)\s*(\S*)$/.exec(part)
-  if (comparison !== null) {
-    const key = checkKey(comparison[1] ?? "", whole)
-    const value = comparison[3] ?? ""
-    return comparison[2] === "!="
-      ? (labels) => !Object.hasOwn(labels, key) || labels[key] !== value
-      : (labels) => Object.hasOwn(labels, key) && labels[key] === value
-  }
-  const isNegated = part.startsWith("!")
-  const key = checkKey(isNegated ? part.slice(1).trim() : part, whole)
-  return (labels) => Object.hasOwn(labels, key) !== isNegated
-}
-
-function checkKey(key: string, whole: string): string {
-  if (!labelName.test(key)) {
-    throw badRequestError(
-      `unable to parse requirement: found '${key}', expected: identifier (labelSelector "${whole}")`,
-    )
-  }
-  return key
+  const selector = parseKubectlSelector(text)
+  if (selector.ok) return (object) => matchesSelector(selector.value, object.metadata.labels ?? {})
+  throw badRequestError(
+    `unable to parse requirement: found '${selector.error}', expected: identifier (labelSelector "${text}")`,
+  )
 }
 
 /**

@@ -1,6 +1,7 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
+import type { StatusCause } from "../kubernetes/schema/causes.ts"
+import type { JsonObject } from "../kubernetes/schema/json.ts"
 import type { ServedKind } from "./kinds/kind.ts"
-import { type StatusCause, type JsonObject, formatValue } from "./object.ts"
 
 /** An error that a handler throws to answer the client with a Status object. Any other exception is a bug. */
 export class ApiError extends Error {
@@ -135,43 +136,3 @@ export function tooLargeVersionError(requested: number, current: number): ApiErr
     retryAfterSeconds: 1,
   })
 }
-
-/** Builds the validation error for a missing field, as Kubernetes' `field.Required` does. */
-export const requiredField = (field: string, detail = ""): StatusCause => ({
-  reason: "FieldValueRequired",
-  message: detail === "" ? "Required value" : `Required value: ${detail}`,
-  field,
-})
-
-/** Formats an invalid value as kube-apiserver does in error messages. */
-function formatErrorValue(value: unknown): string {
-  return typeof value === "string" ? JSON.stringify(value) : formatValue(value)
-}
-
-/** Builds the validation error for an invalid value, as Kubernetes' `field.Invalid` does. */
-export const invalidValue = (field: string, value: unknown, detail: string): StatusCause => ({
-  reason: "FieldValueInvalid",
-  message: `Invalid value: ${formatErrorValue(value)}: ${detail}`,
-  field,
-})
-
-/** Builds the validation error for a value that is not in `allowed`, as Kubernetes' `field.NotSupported` does. */
-export const unsupportedValue = (field: string, value: unknown, allowed: readonly unknown[]): StatusCause => ({
-  reason: "FieldValueNotSupported",
-  message: `Unsupported value: ${formatErrorValue(value)}: supported values: ${allowed.map(formatErrorValue).join(", ")}`,
-  field,
-})
-
-/** Builds the validation error for a repeated list item, as Kubernetes' `field.Duplicate` does. */
-export const duplicateValue = (field: string, value: unknown): StatusCause => ({
-  reason: "FieldValueDuplicate",
-  message: `Duplicate value: ${formatErrorValue(value)}`,
-  field,
-})
-
-/** Builds the validation error for a field that must not be set, as Kubernetes' `field.Forbidden` does. */
-export const forbiddenField = (field: string, detail: string): StatusCause => ({
-  reason: "FieldValueForbidden",
-  message: `Forbidden: ${detail}`,
-  field,
-})

@@ -1,6 +1,7 @@
 import { formatTimestamp } from "../common/timestamp.ts"
+import { isJsonObject, type JsonObject } from "../kubernetes/schema/json.ts"
 import { applyMergePatch } from "./patch/merge.ts"
-import { getValueAt, isJsonObject, type JsonObject, type KubeObject } from "./object.ts"
+import { getValueAt, type KubeObject } from "./object.ts"
 import { badRequestError } from "./status.ts"
 
 /** The implemented subresources. Others, such as `exec`, appear in discovery and get 405. */

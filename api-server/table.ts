@@ -1,11 +1,12 @@
 import { stringifyExactJson } from "../common/exact-json.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
+import type { JsonObject } from "../kubernetes/schema/json.ts"
 import { formatAge } from "./duration.ts"
 import type { AdditionalPrinterColumn } from "./definition.ts"
 import { evaluateJsonPath } from "./jsonpath.ts"
 import { nameColumn } from "./kinds/columns.ts"
 import type { TableColumn, ServedKind } from "./kinds/kind.ts"
-import { type JsonObject, type KubeObject, omit } from "./object.ts"
+import { type KubeObject, omit } from "./object.ts"
 
 export type IncludeObject = "None" | "Metadata" | "Object"
 

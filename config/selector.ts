@@ -1,6 +1,7 @@
+import { err, ok, type Result } from "../common/result.ts"
 import type { LabelSelector } from "./objects.ts"
 import { quoteExpression, quoteGoString, quoteSelector } from "./go-text.ts"
-import { validateLabelKey, validateLabelValue } from "./label-syntax.ts"
+import { validateLabelKey, validateLabelValue } from "./name-syntax.ts"
 
 /**
  * Kubernetes label selectors: terms inside one are ANDed, an empty one matches everything, `NotIn` and `DoesNotExist`
@@ -35,6 +36,27 @@ function matchesExpression({ key, operator, values = [] }: Expression, labels: L
     default:
       return false // An unknown selector operator matches nothing. Validation reports the error.
   }
+}
+
+/** Parses the text of `kubectl get --selector`, such as `a=b,c!=d,e in (f,g),!k`. The error is the first invalid key. */
+export function parseKubectlSelector(text: string): Result<LabelSelector, string> {
+  // A comma inside parentheses separates values, not terms.
+  const terms = text.trim() === "" ? [] : text.split(/,(?![^()]*\))/)
+  const matchExpressions = terms.map((term) => parseTerm(term.trim()))
+  const invalid = matchExpressions.find(({ key }) => validateLabelKey(key) !== undefined)
+  return invalid === undefined ? ok({ matchExpressions }) : err(invalid.key)
+}
+
+function parseTerm(term: string): Expression {
+  const set = /^(\S+)\s+(in|notin)\s*\(([^()]*)\)$/.exec(term)
+  const [, key, operator, list = ""] = set ?? /^([^=!\s]+)\s*(==|=|!=)\s*(\S*)$/.exec(term) ?? []
+  if (key !== undefined) {
+    const values = list.split(",").map((value) => value.trim())
+    return { key, operator: operator === "notin" || operator === "!=" ? "NotIn" : "In", values }
+  }
+  return term.startsWith("!")
+    ? { key: term.slice(1).trim(), operator: "DoesNotExist" }
+    : { key: term, operator: "Exists" }
 }
 
 /** Formats a selector for `kubectl get --selector`: `app=web,tier in (a,b),!old`. */

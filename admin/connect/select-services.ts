@@ -1,9 +1,14 @@
-import type { KubeObject } from "../../api-server/index.ts"
-import { parseLabelSelector } from "../../api-server/selectors.ts"
 import { UsageError, UserError } from "../../common/user-error.ts"
+import { matchesSelector, parseKubectlSelector } from "../../config/selector.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import { serviceCollection } from "../../kubernetes/client/connection/collections.ts"
-import { type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
+import {
+  type JsonObject,
+  asArray,
+  getObjectAt,
+  asString,
+  asStringMap,
+} from "../../kubernetes/client/connection/json.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { requireCollection } from "../manifests/cluster.ts"
 import { parseServiceName } from "./service-name.ts"
@@ -33,14 +38,11 @@ export const getIngressAddresses = (service: JsonObject | undefined): readonly s
  * @throws {UsageError} if the selector is malformed.
  */
 export function createScopeFilter({ namespace, selector = "" }: ServiceScope): (object: JsonObject) => boolean {
-  try {
-    const hasLabels = parseLabelSelector(selector)
-    return (object) =>
-      (namespace === undefined || getServiceKey(object).startsWith(`${namespace}/`)) &&
-      hasLabels(object as unknown as KubeObject)
-  } catch {
-    throw new UsageError(`Invalid label selector "${selector}". Example: -l app=web,tier!=test.`)
-  }
+  const parsed = parseKubectlSelector(selector)
+  if (!parsed.ok) throw new UsageError(`Invalid label selector "${selector}". Example: -l app=web,tier!=test.`)
+  return (object) =>
+    (namespace === undefined || getServiceKey(object).startsWith(`${namespace}/`)) &&
+    matchesSelector(parsed.value, asStringMap(getObjectAt(object, "metadata", "labels")))
 }
 
 /**

@@ -1,8 +1,9 @@
+import { validateName } from "../../config/name-syntax.ts"
+import { checkCelRules } from "../../kubernetes/schema/cel.ts"
+import type { OpenApiSchema } from "../../kubernetes/schema/openapi.ts"
+import { pruneUnknownFields } from "../../kubernetes/schema/prune.ts"
+import { validateAgainstSchema } from "../../kubernetes/schema/validate.ts"
 import { metallbApiGroup } from "../../kubernetes/resources/kind.ts"
-import { checkCelRules } from "../../api-server/schema/cel.ts"
-import { pruneUnknownFields } from "../../api-server/schema/prune.ts"
-import { validateAgainstSchema } from "../../api-server/schema/validate.ts"
-import type { OpenApiSchema } from "../../api-server/definition.ts"
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
 import { crds } from "../../kubernetes/resources/definitions.ts"
 import { getObjectId, isMetalLBResource } from "./objects.ts"
@@ -49,7 +50,7 @@ export function checkObject(object: JsonObject): ObjectCheck {
   const deprecation = version.deprecationWarning
   return {
     errors: [
-      ...validateName(object),
+      ...checkName(object),
       ...unknown.map((path) => ({ path, text: `unknown field "${path}"` })),
       ...broken.map(({ field = "", message }) => ({ path: field, text: message })),
     ],
@@ -78,11 +79,10 @@ const describeUnknownKind = (kind: string): string =>
     : `the API group ${metallbApiGroup} has no kind ${kind}`
 
 /** Checks that the name is an RFC 1123 subdomain. */
-function validateName(object: JsonObject): ObjectError[] {
+function checkName(object: JsonObject): ObjectError[] {
   const name = asString(getObjectAt(object, "metadata")["name"])
   if (name === "") return [{ path: "metadata.name", text: "Required value: name or generateName is required" }]
-  const label = "[a-z0-9]([-a-z0-9]*[a-z0-9])?"
-  if (name.length <= 253 && new RegExp(`^${label}(\\.${label})*$`).test(name)) return []
+  if (validateName("subdomain", name) === undefined) return []
   const text = `Invalid value: ${JSON.stringify(name)}: a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or '.', and must start and end with an alphanumeric character`
   return [{ path: "metadata.name", text }]
 }

@@ -1,6 +1,6 @@
-import type { OpenApiSchema } from "../definition.ts"
-import { isJsonEqual, getField, isJsonObject } from "../object.ts"
-import { getFieldSchema, toItemPathElement, getMergeShape, toValuePathElement } from "../schema/shape.ts"
+import { isJsonEqual, getField, isJsonObject } from "../../kubernetes/schema/json.ts"
+import { type OpenApiSchema, getFieldSchema } from "../../kubernetes/schema/openapi.ts"
+import { toItemPathElement, getMergeShape, toValuePathElement } from "../schema/shape.ts"
 import { FieldSet } from "./set.ts"
 
 export interface FieldChanges {

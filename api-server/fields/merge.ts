@@ -1,6 +1,7 @@
-import type { OpenApiSchema } from "../definition.ts"
-import { cloneJson, getField, isJsonObject, type JsonObject, setField } from "../object.ts"
-import { getFieldSchema, toItemPathElement, getMergeShape, toValuePathElement } from "../schema/shape.ts"
+import { getField, isJsonObject, type JsonObject, setField } from "../../kubernetes/schema/json.ts"
+import { type OpenApiSchema, getFieldSchema } from "../../kubernetes/schema/openapi.ts"
+import { cloneJson } from "../object.ts"
+import { toItemPathElement, getMergeShape, toValuePathElement } from "../schema/shape.ts"
 import type { FieldSet } from "./set.ts"
 
 /** Merges the applied configuration into the live value. Maps and keyed lists are merged, and other values are replaced. */

@@ -1,4 +1,4 @@
-import { type JsonObject, isJsonObject, setField } from "../object.ts"
+import { type JsonObject, isJsonObject, setField } from "../../kubernetes/schema/json.ts"
 
 /** A set of field paths, stored as a tree like `metadata.managedFields[].fieldsV1`. */
 export class FieldSet {

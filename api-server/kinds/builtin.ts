@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { OpenApiSchema } from "../definition.ts"
-import type { JsonObject } from "../object.ts"
+import type { JsonObject } from "../../kubernetes/schema/json.ts"
+import type { OpenApiSchema } from "../../kubernetes/schema/openapi.ts"
 import type { ServiceAllocator } from "./allocator.ts"
 import * as columns from "./columns.ts"
 import { eventRules, eventsGroupRules } from "./events.ts"

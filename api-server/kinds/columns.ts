@@ -1,5 +1,6 @@
+import { formatValue, isJsonObject } from "../../kubernetes/schema/json.ts"
 import { formatAge } from "../duration.ts"
-import { formatValue, getValueAt, isJsonObject, type KubeObject, getArrayAt, getStringAt } from "../object.ts"
+import { getValueAt, type KubeObject, getArrayAt, getStringAt } from "../object.ts"
 import type { TableColumn } from "./kind.ts"
 
 // This file defines the columns that `kubectl get` shows for each kind. They match those of kube-apiserver.

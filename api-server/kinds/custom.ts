@@ -1,5 +1,6 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { CrdVersion, Crd, OpenApiSchema } from "../definition.ts"
+import type { OpenApiSchema } from "../../kubernetes/schema/openapi.ts"
+import type { CrdVersion, Crd } from "../definition.ts"
 import type { KubeObject } from "../object.ts"
 import { objectMetaSchema } from "../schema/shape.ts"
 import type { ServedKind, KindRules } from "./kind.ts"

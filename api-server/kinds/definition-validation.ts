@@ -1,5 +1,6 @@
-import { type StatusCause, formatValue, isJsonObject, type KubeObject } from "../object.ts"
-import { invalidValue, unsupportedValue, requiredField } from "../status.ts"
+import { type StatusCause, invalidValue, unsupportedValue, requiredField } from "../../kubernetes/schema/causes.ts"
+import { formatValue, isJsonObject } from "../../kubernetes/schema/json.ts"
+import type { KubeObject } from "../object.ts"
 
 /** Returns the validation errors of a CustomResourceDefinition. */
 export function validateCrd(object: KubeObject): StatusCause[] {

@@ -1,5 +1,5 @@
-import { type StatusCause, type KubeObject, getStringAt } from "../object.ts"
-import { invalidValue } from "../status.ts"
+import { type StatusCause, invalidValue } from "../../kubernetes/schema/causes.ts"
+import { type KubeObject, getStringAt } from "../object.ts"
 import type { KindRules } from "./kind.ts"
 
 // Events are stored as core v1. `events.k8s.io/v1` serves the same objects with other field names.

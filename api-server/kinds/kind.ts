@@ -1,5 +1,8 @@
-import type { AdditionalPrinterColumn, OpenApiSchema } from "../definition.ts"
-import type { StatusCause, JsonObject, KubeObject } from "../object.ts"
+import type { StatusCause } from "../../kubernetes/schema/causes.ts"
+import type { JsonObject } from "../../kubernetes/schema/json.ts"
+import type { OpenApiSchema } from "../../kubernetes/schema/openapi.ts"
+import type { AdditionalPrinterColumn } from "../definition.ts"
+import type { KubeObject } from "../object.ts"
 
 /**
  * A resource kind in one API version, as the embedded API server serves it. All versions of a kind have the same `storageKey`, so

@@ -1,15 +1,12 @@
 import {
-  getValueAt,
   type StatusCause,
-  cloneJson,
-  formatValue,
-  isJsonEqual,
-  isJsonObject,
-  type KubeObject,
-  getArrayAt,
-  getStringAt,
-} from "../object.ts"
-import { invalidValue, unsupportedValue, requiredField, forbiddenField } from "../status.ts"
+  invalidValue,
+  unsupportedValue,
+  requiredField,
+  forbiddenField,
+} from "../../kubernetes/schema/causes.ts"
+import { formatValue, isJsonEqual, isJsonObject } from "../../kubernetes/schema/json.ts"
+import { getValueAt, cloneJson, type KubeObject, getArrayAt, getStringAt } from "../object.ts"
 import { validateCrd } from "./definition-validation.ts"
 import type { KindRules } from "./kind.ts"
 

@@ -1,4 +1,4 @@
-import type { OpenApiSchema } from "../definition.ts"
+import type { OpenApiSchema } from "../../kubernetes/schema/openapi.ts"
 import { objectMetaSchema } from "../schema/shape.ts"
 
 // This file has the schemas of built-in kinds, which are used for validation, merging and `managedFields`. As in kube-apiserver,

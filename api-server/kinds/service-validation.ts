@@ -1,19 +1,17 @@
+import { validateLabelKey, validateLabelValue } from "../../config/name-syntax.ts"
+import {
+  type StatusCause,
+  duplicateValue,
+  forbiddenField,
+  invalidValue,
+  unsupportedValue,
+  requiredField,
+} from "../../kubernetes/schema/causes.ts"
+import { formatValue, isJsonEqual, isJsonObject, type JsonObject } from "../../kubernetes/schema/json.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { parsePrefix } from "../../protocols/prefix.ts"
-import { validateLabel, validateQualifiedName } from "../metadata.ts"
 import { validateObjectName } from "../names.ts"
-import {
-  getValueAt,
-  type StatusCause,
-  formatValue,
-  isJsonEqual,
-  isJsonObject,
-  type JsonObject,
-  type KubeObject,
-  getArrayAt,
-  getStringAt,
-} from "../object.ts"
-import { duplicateValue, forbiddenField, invalidValue, unsupportedValue, requiredField } from "../status.ts"
+import { getValueAt, type KubeObject, getArrayAt, getStringAt } from "../object.ts"
 
 const IP_TEXT = "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)"
 const portText = "must be between 1 and 65535, inclusive"
@@ -167,7 +165,7 @@ function checkLoadBalancer(service: KubeObject, type: string, out: StatusCause[]
   if (wanted !== undefined && type !== "LoadBalancer") {
     out.push(forbiddenField("spec.loadBalancerClass", "may only be used when `type` is 'LoadBalancer'"))
   }
-  const wrong = wanted === undefined ? undefined : validateQualifiedName(formatValue(wanted))
+  const wrong = wanted === undefined ? undefined : validateLabelKey(formatValue(wanted))
   if (wrong !== undefined) out.push(invalidValue("spec.loadBalancerClass", wanted, wrong))
   if (getValueAt(service, "spec", "allocateLoadBalancerNodePorts") !== undefined && type !== "LoadBalancer") {
     const text = "may only be used when `type` is 'LoadBalancer'"
@@ -179,8 +177,8 @@ function checkSelector(service: KubeObject, out: StatusCause[]): void {
   const selector = getValueAt(service, "spec", "selector")
   for (const [key, value] of Object.entries(isJsonObject(selector) ? selector : {})) {
     const errors = [
-      [key, validateQualifiedName(key)],
-      [value, validateLabel(formatValue(value))],
+      [key, validateLabelKey(key)],
+      [value, validateLabelValue(formatValue(value))],
     ] as const
     for (const [text, error] of errors) if (error !== undefined) out.push(invalidValue("spec.selector", text, error))
   }

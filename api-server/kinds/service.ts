@@ -1,16 +1,7 @@
-import {
-  getValueAt,
-  type StatusCause,
-  cloneJson,
-  formatValue,
-  isJsonEqual,
-  isJsonObject,
-  type JsonObject,
-  type KubeObject,
-  getArrayAt,
-  getStringAt,
-} from "../object.ts"
-import { ApiError, duplicateValue, invalidValue } from "../status.ts"
+import { type StatusCause, duplicateValue, invalidValue } from "../../kubernetes/schema/causes.ts"
+import { formatValue, isJsonEqual, isJsonObject, type JsonObject } from "../../kubernetes/schema/json.ts"
+import { getValueAt, cloneJson, type KubeObject, getArrayAt, getStringAt } from "../object.ts"
+import { ApiError } from "../status.ts"
 import type { ServiceAllocator } from "./allocator.ts"
 import type { KindRules } from "./kind.ts"
 import { validateService, isExposed, isHeadless } from "./service-validation.ts"

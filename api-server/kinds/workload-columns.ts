@@ -1,5 +1,6 @@
+import { formatValue } from "../../kubernetes/schema/json.ts"
 import { formatAge, formatHumanDuration } from "../duration.ts"
-import { getValueAt, formatValue, getArrayAt, getStringAt } from "../object.ts"
+import { getValueAt, getArrayAt, getStringAt } from "../object.ts"
 import {
   ageColumn,
   type CellRenderer,

@@ -1,4 +1,5 @@
-import { cloneJson, isJsonEqual, isJsonObject, type JsonObject, setField } from "../object.ts"
+import { isJsonEqual, isJsonObject, type JsonObject, setField } from "../../kubernetes/schema/json.ts"
+import { cloneJson } from "../object.ts"
 import { ApiError, badRequestError } from "../status.ts"
 
 const MAX_OPERATIONS = 10_000

@@ -1,4 +1,5 @@
-import { cloneJson, getField, isJsonObject, type JsonObject, setField } from "../object.ts"
+import { getField, isJsonObject, type JsonObject, setField } from "../../kubernetes/schema/json.ts"
+import { cloneJson } from "../object.ts"
 
 /** Applies a JSON merge patch (RFC 7386). Null removes a field, objects are merged, and other values are replaced. */
 export function applyMergePatch(target: unknown, patch: unknown): unknown {

@@ -1,7 +1,14 @@
 import { stringifyExactJson } from "../../common/exact-json.ts"
-import type { OpenApiSchema } from "../definition.ts"
-import { cloneJson, formatValue, isJsonEqual, getField, isJsonObject, type JsonObject, setField } from "../object.ts"
-import { getFieldSchema } from "../schema/shape.ts"
+import {
+  formatValue,
+  isJsonEqual,
+  getField,
+  isJsonObject,
+  type JsonObject,
+  setField,
+} from "../../kubernetes/schema/json.ts"
+import { type OpenApiSchema, getFieldSchema } from "../../kubernetes/schema/openapi.ts"
+import { cloneJson } from "../object.ts"
 import { badRequestError } from "../status.ts"
 
 // This file implements strategic merge patch, which matches list items by a merge key. The merge key comes from the kind's

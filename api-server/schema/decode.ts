@@ -1,7 +1,6 @@
-import type { OpenApiSchema } from "../definition.ts"
-import { getField, isJsonObject } from "../object.ts"
-import { matchesSchemaType } from "./validate.ts"
-import { getFieldSchema } from "./shape.ts"
+import { getField, isJsonObject } from "../../kubernetes/schema/json.ts"
+import { type OpenApiSchema, getFieldSchema } from "../../kubernetes/schema/openapi.ts"
+import { matchesSchemaType } from "../../kubernetes/schema/validate.ts"
 
 /**
  * Returns Go's JSON decoding error for the first field with a wrong type, or undefined. For built-in kinds, kube-apiserver

@@ -1,13 +1,6 @@
 import { stringifyExactJson } from "../../common/exact-json.ts"
-import type { OpenApiSchema } from "../definition.ts"
-import { getField, isJsonObject, type JsonObject } from "../object.ts"
-
-/** Returns the schema of an object's field, from `properties` or `additionalProperties`. */
-export function getFieldSchema(schema: OpenApiSchema | undefined, field: string): OpenApiSchema | undefined {
-  const { properties, additionalProperties } = schema ?? {}
-  if (properties !== undefined && Object.hasOwn(properties, field)) return properties[field]
-  return typeof additionalProperties === "object" ? additionalProperties : undefined
-}
+import { getField, isJsonObject, type JsonObject } from "../../kubernetes/schema/json.ts"
+import { getFieldSchema, type OpenApiSchema } from "../../kubernetes/schema/openapi.ts"
 
 export type MergeShape = "map" | "set" | "keyed-list" | "atomic"
 

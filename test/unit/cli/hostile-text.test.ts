@@ -3,7 +3,7 @@ import test from "ava"
 import { redactText } from "../../../cli/collect/redact.ts"
 import { SecretScrubber } from "../../../cli/collect/scrub.ts"
 import { parseDurationMs } from "../../../common/duration.ts"
-import { validateLabelKey, validateLabelValue } from "../../../config/label-syntax.ts"
+import { validateLabelKey, validateLabelValue } from "../../../config/name-syntax.ts"
 
 const redact = (text: string): void => void redactText(text, () => undefined)
 const scrub = (text: string): void => {

@@ -1,9 +1,9 @@
 import { isIP } from "node:net"
 import { stringifyExactJson } from "../../common/exact-json.ts"
-import { addToCache } from "../cache.ts"
-import type { OpenApiSchema } from "../definition.ts"
-import { type StatusCause, isJsonEqual, getField, isJsonObject } from "../object.ts"
-import { duplicateValue, invalidValue, unsupportedValue, requiredField } from "../status.ts"
+import { addToCache } from "./cache.ts"
+import { type StatusCause, duplicateValue, invalidValue, unsupportedValue, requiredField } from "./causes.ts"
+import { isJsonEqual, getField, isJsonObject } from "./json.ts"
+import type { OpenApiSchema } from "./openapi.ts"
 
 const MAX_CAUSES = 100
 const patterns = new Map<string, RegExp | undefined>()

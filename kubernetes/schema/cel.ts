@@ -1,10 +1,10 @@
 import { isIP } from "node:net"
 import { Environment, type ParseResult } from "@marcbachmann/cel-js"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { addToCache } from "../cache.ts"
-import type { OpenApiSchema, ValidationRule } from "../definition.ts"
-import { type StatusCause, getField, isJsonObject } from "../object.ts"
-import { getFieldSchema } from "./shape.ts"
+import { addToCache } from "./cache.ts"
+import type { StatusCause } from "./causes.ts"
+import { getField, isJsonObject } from "./json.ts"
+import { type OpenApiSchema, type ValidationRule, getFieldSchema } from "./openapi.ts"
 
 const MAX_CAUSES = 100
 
