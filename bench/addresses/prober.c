@@ -1,6 +1,5 @@
 // Sends ARP requests for 192.0.2.100 … 192.0.2.199, or for the comma-separated ADDRESSES. Prints one line of JSON.
 // prober INTERFACE latency COUNT PAUSE_US [ADDRESSES]: sends one request at a time, and prints each latency in microseconds.
-// prober INTERFACE rate SECONDS WINDOW [ADDRESSES]: measures the throughput with WINDOW requests in flight.
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <linux/filter.h>
@@ -71,20 +70,6 @@ static void latency(int requests, int pause) {
   printf("],\"lost\":%d}\n", lost);
 }
 
-static void rate(double seconds, int window) {
-  long sent = 0, received = 0;
-  double start = now(), end = start + seconds * 1e6;
-  while (now() < end) {
-    while (sent - received < window) ask(targets[sent++ % count]);
-    if (answer(now() + 1e6) == 0) break;
-    received++;
-  }
-  double took = (now() - start) / 1e6;
-  long inTime = received;
-  while (received < sent && answer(now() + 5e5) != 0) received++;
-  printf("{\"perSecond\":%.0f,\"lost\":%ld,\"sent\":%ld}\n", inTime / took, sent - received, sent);
-}
-
 int main(int argc, char **argv) {
   if (argc != 5 && argc != 6) return 2;
   fd = socket(AF_PACKET, SOCK_RAW, 0);
@@ -111,6 +96,6 @@ int main(int argc, char **argv) {
     for (char *text = strtok(argv[5], ","); text != NULL; text = strtok(NULL, ",")) targets[count++] = inet_addr(text);
   else
     for (; count < 100; count++) targets[count] = htonl(0xc0000200 + 100 + (uint32_t)count);
-  if (strcmp(argv[2], "latency") == 0) latency(atoi(argv[3]), atoi(argv[4]));
-  else rate(atof(argv[3]), atoi(argv[4]));
+  if (strcmp(argv[2], "latency") != 0) return 2;
+  latency(atoi(argv[3]), atoi(argv[4]));
 }
