@@ -4,7 +4,7 @@ import type { AccessCheck } from "../kubernetes/client/connection/access.ts"
 import type { ActorSystem } from "../supervision/system.ts"
 import { UserError } from "../common/user-error.ts"
 import type { DaemonContext } from "./context.ts"
-import { createActorsHandler, createKillHandler } from "./http/debug.ts"
+import { createActorsHandler, createKillHandler, restrictToLocalClients } from "./http/debug.ts"
 import { createHealthHandler } from "./http/health.ts"
 import { createMetricsHandler, startMetricsServer } from "./http/metrics-port.ts"
 import { parseProfilingAddress, startProfiling } from "./http/profiling.ts"
@@ -130,12 +130,6 @@ function runAfterStartup(action: () => void): void {
     else action()
   }, startCheckMs).unref()
 }
-
-/** Restricts a handler to local clients, including port forwarding, because its responses reveal Services, pools and peers. */
-const restrictToLocalClients =
-  (handler: HttpHandler): HttpHandler =>
-  (request) =>
-    request.isLocal ? handler(request) : undefined
 
 async function waitForFailure(system: ActorSystem): Promise<ShutdownCause> {
   const exit = await system.exited

@@ -128,12 +128,20 @@ export function openPacketSocket(
   return failed
 }
 
+const sockFprogBytes = 16
+
+/** Returns a struct sock_fprog, followed by the program that it points to. In one buffer, both live until the call returns. */
+export function encodeSockFprog(program: Buffer): Buffer {
+  const memory = Buffer.alloc(sockFprogBytes + program.length)
+  program.copy(memory, sockFprogBytes)
+  memory.writeUInt16LE(program.length / 8, 0)
+  memory.writeBigUInt64LE(getBufferAddress(memory) + BigInt(sockFprogBytes), 8)
+  return memory
+}
+
 function attachFilter(fd: number, program: Buffer | undefined): SyscallFailure | undefined {
   if (program === undefined) return toSyscallFailure("cannot attach the BPF filter to a packet socket", errno.invalid)
-  const descriptor = Buffer.alloc(16)
-  descriptor.writeUInt16LE(program.length / 8, 0)
-  descriptor.writeBigUInt64LE(getBufferAddress(program), 8)
-  const result = setsockopt(fd, socketLevel.socket, socketOption.attachFilter, descriptor, descriptor.length)
+  const result = setsockopt(fd, socketLevel.socket, socketOption.attachFilter, encodeSockFprog(program), sockFprogBytes)
   return result < 0 ? toSyscallFailure("cannot attach the BPF filter to a packet socket", result) : undefined
 }
 

@@ -20,7 +20,7 @@ const MADV_COLD = 20
 export function releaseUnusedMemory(): void {
   setTimeout(() => setFlagsFromString("--optimize-for-size"), optimizeForSizeDelayMs).unref()
   if (process.platform !== "linux") return
-  const pages = listMappedPages(process.execPath)
+  const pages = listCleanPages(fs.readFileSync("/proc/self/smaps", "utf8"), process.execPath)
   setInterval(() => {
     mallocTrim(0)
     release(pages)
@@ -32,13 +32,13 @@ interface Pages {
   readonly length: number
 }
 
-/** Returns the memory ranges in which this process maps `file` read-only. Skips ranges that contain modified pages. */
-function listMappedPages(file: string): readonly Pages[] {
-  const mappings = fs.readFileSync("/proc/self/smaps", "utf8").split(/^(?=[\da-f]+-[\da-f]+ )/m)
+/** Returns the memory ranges in which `file` is mapped read-only. Skips ranges with modified pages, in memory or in swap. */
+export function listCleanPages(smaps: string, file: string): readonly Pages[] {
+  const mappings = smaps.split(/^(?=[\da-f]+-[\da-f]+ )/m)
   return mappings.flatMap((text) => {
     const [, from = "", to = ""] = /^([\da-f]+)-([\da-f]+) r-/.exec(text) ?? []
     const [head = ""] = text.split("\n", 1)
-    if (from === "" || !head.endsWith(` ${file}`) || !/^Anonymous: +0 kB$/m.test(text)) return []
+    if (from === "" || !head.endsWith(` ${file}`) || /^(Anonymous|Swap): +[1-9]/m.test(text)) return []
     const address = BigInt(`0x${from}`)
     return [{ address, length: Number(BigInt(`0x${to}`) - address) }]
   })

@@ -140,11 +140,25 @@ function redactArguments(values: readonly unknown[], onSecret: RedactedSecretCal
 
 const pem = /-----BEGIN ([A-Z ]*PRIVATE KEY)-----[\s\S]*?(?:-----END \1-----|$)/g
 const bearer = /\b((?:bearer|basic)\s+)([A-Za-z0-9._~+/=-]{8,})/gi
+const secretKey = String.raw`(?:password|passwd|passphrase|secret|secret[-_]?key|token|api[-_]?key|private[-_]?key|credentials?)`
 /** Matches `password: x`, `"token":"x"` and `secret=x`. The quotes may be JSON-escaped, and `x` may be a YAML block scalar. */
-const assigned =
-  /((?:password|passwd|passphrase|secret|secret[-_]?key|token|api[-_]?key|private[-_]?key|credentials?)\\?["']?[ \t]*[:=][ \t]*)([|>][+-]?[ \t]*\n(?:[ \t].*(?:\n|$))+|\\?"(?:[^"\\]|\\(?!").)*\\?"|'[^'\n]*'|[^\s"',;{}[\]]+)/gi
-/** Matches FRR's syntax: `neighbor 192.0.2.1 password x`, `key-string x`. */
-const routerSecret = /\b(neighbor\s{1,20}\S{1,100}\s{1,20}password\s{1,20}(?:[0-9]\s{1,20})?|key-string\s{1,20})(\S+)/gi
+const assigned = new RegExp(
+  String.raw`(${secretKey}\\?["']?[ \t]*[:=][ \t]*)([|>][+-]?[ \t]*\n(?:[ \t].*(?:\n|$))+|\\?"(?:[^"\\]|\\(?!").)*\\?"|'(?:[^'\n]|'')*'|[^\s"',;{}[\]]+)`,
+  "gi",
+)
+/** Matches an unquoted YAML value. It runs to the end of the line, and over indented lines that have no key of their own. */
+const plainScalar = new RegExp(
+  String.raw`^([ -]{0,100}[\w.-]{0,60}?${secretKey}: {1,20})([^\s"'|>{[<#].*(?:\n {1,100}(?![\w./-]{1,100}:\s)[^\s#-].*)*)`,
+  "gim",
+)
+/** Matches an unquoted value in YAML's flow style: `{password: two words, …}`. */
+const flowScalar = new RegExp(String.raw`([{,] {0,20}${secretKey}: {1,20})([^\s"'{[<,}][^\n",}]{0,200})(?=[,}])`, "gi")
+/** Matches FRR's syntax: `neighbor 192.0.2.1 password x`, `enable password 8 x`, and the keys of other routing protocols. */
+const routerSecret =
+  /\b((?:(?:neighbor\s{1,20}\S{1,100}|enable|isis)\s{1,20}password|(?:area|domain)-password|key-string|authentication-key|authentication string|message-digest-key \d{1,3} md5)\s{1,20}(?:(?:[0-9]|md5|clear)[ \t]{1,20})?)(\S+)/gi
+/** Matches FRR's `password x` as a whole line, which may be quoted or JSON-escaped. A sentence about a password does not match. */
+const passwordLine =
+  /((?:^|\\n|['"])[ \t]{0,20}password {1,20}(?:8 {1,20})?)(\S{1,200}?)(?=[ \t\r]{0,20}(?:$|\\n|['"](?:\W|$)))/gim
 const userInfo = /\b([a-z][a-z0-9+.-]{0,20}:\/\/[^\s/@:]{0,100}:)([^\s/@]{1,200})@/gi
 
 const tokenCharacters = /[A-Za-z0-9_.-]{15,}/g
@@ -173,19 +187,17 @@ export function redactText(text: string, onSecret: RedactedSecretCallback): stri
     onSecret(whole, false)
     return `-----${redactedPlaceholder} PRIVATE KEY-----`
   })
+  const redactValue = (_: string, before: string, secret: string): string => {
+    onSecret(secret, false)
+    return `${before}${redactedPlaceholder}`
+  }
   return redactTokens(withoutKeys, onSecret)
-    .replace(bearer, (_, before: string, credential: string) => {
-      onSecret(credential, false)
-      return `${before}${redactedPlaceholder}`
-    })
-    .replace(userInfo, (_, before: string, credential: string) => {
-      onSecret(credential, false)
-      return `${before}${redactedPlaceholder}@`
-    })
-    .replace(routerSecret, (_, before: string, secret: string) => {
-      onSecret(secret, false)
-      return `${before}${redactedPlaceholder}`
-    })
+    .replace(bearer, redactValue)
+    .replace(userInfo, (whole, before: string, secret: string) => `${redactValue(whole, before, secret)}@`)
+    .replace(routerSecret, redactValue)
+    .replace(passwordLine, redactValue)
+    .replace(plainScalar, redactValue)
+    .replace(flowScalar, redactValue)
     .replace(assigned, (whole: string, before: string, value: string) => {
       const bare = value.trim().replace(/^\\?["']|\\?["']$/g, "")
       if (bare === "" || bare.startsWith("<")) return whole

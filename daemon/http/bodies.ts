@@ -1,4 +1,5 @@
-import type { IncomingMessage } from "node:http"
+import type { IncomingMessage, ServerResponse } from "node:http"
+import type { Socket } from "node:net"
 
 interface PendingBody {
   bytes: number
@@ -14,6 +15,37 @@ export interface RequestBody {
 
 /** The time limit for receiving a request body. The API server sends request bodies without delay. */
 const timeoutMs = 10_000
+
+/** Each part of a body costs time and memory, however small it is. Ordinary clients send parts of a kilobyte or more. */
+const isFragmented = (parts: number, bytes: number): boolean => parts > 100 + bytes / 256
+
+const skipped = new WeakSet<IncomingMessage>()
+/** Tells Node's HTTP parser to skip the body and the rest of its input. */
+const SKIP_ALL = 2
+
+/** Prepares a new HTTP/1 connection for `skipBody`. It uses a private field, because no public API stops Node's parser. */
+export function allowSkipping(socket: Socket): void {
+  const { parser } = socket as { parser?: { onIncoming: (request: IncomingMessage, keepAlive: boolean) => number } }
+  if (!parser) return
+  const { onIncoming } = parser
+  parser.onIncoming = (request, keepAlive) => {
+    const result = onIncoming(request, keepAlive)
+    return skipped.has(request) ? SKIP_ALL : result
+  }
+}
+
+/** Stops reading a request whose body is refused, and closes its connection or stream when the response has been sent. */
+export function skipBody(request: IncomingMessage, response: ServerResponse): void {
+  const { socket } = request
+  // With HTTP/2, Node resets the stream after the response.
+  if (request.httpVersionMajor > 1) return
+  response.setHeader("connection", "close")
+  response.once("finish", () => socket.destroy())
+  socket.pause()
+  // Node's HTTP parser lets go of a socket that gets a `data` listener of its own.
+  socket.removeAllListeners("data").on("data", () => undefined)
+  skipped.add(request)
+}
 
 /**
  * Reads HTTP request bodies, and limits the memory that they use in total. If the limit is exceeded, the oldest incomplete body
@@ -56,7 +88,9 @@ export class BodyReader {
         parts.push(part)
         body.bytes += part.length
         this.#heldBytes += part.length
-        this.#enforceBudget(body)
+        if (!isFragmented(parts.length, body.bytes)) return this.#enforceBudget(body)
+        this.#onRefused("bodies")
+        abort()
       })
       request.on("end", () => {
         clearTimeout(timeout)

@@ -1,3 +1,4 @@
+import { isIP } from "node:net"
 import pkg from "../../package.json" with { type: "json" }
 import type { ActorSystem } from "../../supervision/system.ts"
 import { type HttpHandler, jsonResponse, textResponse } from "./serve.ts"
@@ -24,4 +25,19 @@ export const createKillHandler =
     const target = query.get("path") ?? ""
     const wasKilled = await system.kill(target, "killed by request")
     return wasKilled ? textResponse(`killed ${target}`) : textResponse(`no actor at ${JSON.stringify(target)}`, 404)
+  }
+
+/** Restricts a handler to local clients, including port forwarding, because its responses reveal Services, pools and peers. */
+export const restrictToLocalClients =
+  (handler: HttpHandler): HttpHandler =>
+  (request) => {
+    if (!request.isLocal) return undefined
+    // A web page can point its own name at the loopback address, and read a forwarded port (DNS rebinding).
+    const host = request
+      .header("host")
+      .replace(/:\d*$/, "")
+      .replace(/^\[(.*)\]$/, "$1")
+    return host === "" || host.toLowerCase() === "localhost" || isIP(host) !== 0
+      ? handler(request)
+      : textResponse("the Host header must be localhost or an IP address", 403)
   }

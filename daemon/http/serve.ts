@@ -3,7 +3,7 @@ import type http from "node:http"
 import type { AddressInfo, Socket } from "node:net"
 import type { KeyPair } from "../../kubernetes/certificates/certificates.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { BodyReader } from "./bodies.ts"
+import { allowSkipping, BodyReader, skipBody } from "./bodies.ts"
 import { ConnectionLimiter } from "./connections.ts"
 import { createHttpServer, formatListenError, toSecureOptions, type ServerTls } from "./http-server.ts"
 import { removeStaleSocket } from "./stale-socket.ts"
@@ -100,8 +100,6 @@ interface RequestBodyPolicy {
 }
 
 const connectionLimits = { total: 500, perSource: 100 }
-/** How long the server reads and discards the body of a rejected request, so that the client has time to read the response. */
-const lingerMs = 1_000
 
 /**
  * Starts an HTTP server. Each request gets the response of the first handler that returns one. The status is 404 if no handler
@@ -118,15 +116,26 @@ export async function serveHttp(
   const bodies = new BodyReader(rules?.budgetBytes ?? 0, refuse)
   const requests = new RequestQueue(refuse)
 
-  async function respond(request: http.IncomingMessage, response: http.ServerResponse): Promise<void> {
+  /** Queues a request. One with a refused body is answered at once, because Node would parse the body while it waits. */
+  function admit(request: http.IncomingMessage, response: http.ServerResponse): void {
     const reject = (rejection: HandlerResponse) => {
       refuse("headers")
-      send(response, rejection, request)
+      if (!hasBody(request)) return requests.add(request, response, () => send(response, rejection))
+      skipBody(request, response)
+      send(response, rejection)
     }
     const head = parseHead(request)
     if (head === undefined) return reject(textResponse("bad request", 400))
     const rejection = checkHead(request, head, rules)
     if (rejection !== undefined) return reject(rejection)
+    requests.add(request, response, () => void respond(request, response, head))
+  }
+
+  async function respond(
+    request: http.IncomingMessage,
+    response: http.ServerResponse,
+    head: RequestHead,
+  ): Promise<void> {
     const body = hasBody(request) ? await bodies.read(request) : { text: "", release: () => undefined }
     if (body === undefined) return
     const unprotect = connections.protect(request.socket)
@@ -138,12 +147,11 @@ export async function serveHttp(
   }
 
   const tls = "tls" in listenAddress ? listenAddress.tls : undefined
-  const created = await createHttpServer(tls, (request, response) =>
-    requests.add(request, response, () => void respond(request, response)),
-  )
+  const created = await createHttpServer(tls, admit)
   if (!created.ok) return created
   const server = created.value
   server.on("connection", (socket: Socket) => connections.add(socket))
+  server.on(tls ? "secureConnection" : "connection", allowSkipping)
   if ("socket" in listenAddress) await removeStaleSocket(listenAddress.socket)
   const address = "socket" in listenAddress ? listenAddress.socket : `${listenAddress.host}:${listenAddress.port}`
   return new Promise((resolve) => {
@@ -205,21 +213,9 @@ function checkHead(
   return Number(length) > rules.limitBytes ? textResponse("the body is too large", 413) : undefined
 }
 
-/**
- * Sends an HTTP response. If the request's body was not read, the caller must pass the request in the `unread` parameter.
- * An unread body causes the connection to be closed after the response.
- */
-function send(response: http.ServerResponse, result: HandlerResponse, unread?: http.IncomingMessage): void {
-  const { status, type, headers, body, bytes } = result
-  const shouldClose = unread !== undefined && hasBody(unread)
-  // HTTP/2 has no Connection header.
-  if (shouldClose && unread.httpVersionMajor === 1) response.setHeader("connection", "close")
+function send(response: http.ServerResponse, { status, type, headers, body, bytes }: HandlerResponse): void {
   response.writeHead(status, { "content-type": type ?? "text/plain; charset=utf-8", ...headers })
   response.end(bytes ?? body)
-  if (!shouldClose) return
-  unread.resume()
-  const timer = setTimeout(() => unread.destroy(), lingerMs)
-  unread.once("close", () => clearTimeout(timer))
 }
 
 async function dispatch(request: HandlerRequest, handlers: readonly HttpHandler[]): Promise<HandlerResponse> {

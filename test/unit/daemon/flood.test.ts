@@ -1,5 +1,6 @@
 // Clients that send requests without reading the responses.
 import { subscribe } from "node:diagnostics_channel"
+import type { IncomingMessage } from "node:http"
 import net from "node:net"
 import tls from "node:tls"
 import test from "ava"
@@ -11,7 +12,13 @@ import { until } from "../../support/supervision/harness.ts"
 const host = "127.0.0.1"
 const secure = { settings: { minVersion: "TLSv1.3" }, pair: await issueSelfSigned(Date.now()) } as const
 let parsedRequests = 0
-subscribe("http.server.request.start", () => parsedRequests++)
+let parsedParts = 0
+subscribe("http.server.request.start", (message) => {
+  parsedRequests++
+  // Node's parser reads this field once for each part of a body.
+  const { request } = message as { readonly request: IncomingMessage }
+  Object.defineProperty(request, "_dumped", { get: () => (parsedParts++, false), set: () => undefined })
+})
 
 for (const [name, options] of Object.entries({
   HTTP: undefined,
@@ -49,4 +56,34 @@ test.serial("unread responses share a budget, and a client that reads is still s
   await until(() => handled === 10)
   t.is(refused().get("requests"), 8)
   t.is((await (await fetch(`http://${host}:${port}`)).arrayBuffer()).byteLength, bytes.length)
+})
+
+for (const [name, options] of Object.entries({ HTTP: undefined, HTTPS: secure }))
+  test.serial(`${name}: a refused body in 500,000 chunks is not parsed`, async (t) => {
+    const served = await serveHttp(omitUndefined({ host, port: 0, tls: options }), [() => textResponse("ok")])
+    if (!served.ok) throw new Error(served.error)
+    const { port, close, refused } = served.value
+    t.teardown(close)
+    parsedParts = 0
+    const socket = options ? tls.connect({ host, port, rejectUnauthorized: false }) : net.connect({ host, port })
+    socket.on("error", () => undefined).resume()
+    socket.write(`POST / HTTP/1.1\r\nhost: x\r\ntransfer-encoding: chunked\r\n\r\n${"1\r\nx\r\n".repeat(500_000)}`)
+    await until(() => socket.closed)
+    t.is(refused().get("headers"), 1)
+    t.true(parsedParts < 5, `${parsedParts} chunks`)
+  })
+
+test.serial("an accepted body in TLS records of one byte is dropped", async (t) => {
+  const bodies = { limitBytes: 1_000_000, budgetBytes: 1_000_000 }
+  const served = await serveHttp({ host, port: 0, tls: secure, bodies }, [() => textResponse("ok")])
+  if (!served.ok) throw new Error(served.error)
+  const { port, close, refused } = served.value
+  t.teardown(close)
+  const socket = tls.connect({ host, port, rejectUnauthorized: false })
+  socket.on("error", () => undefined).resume()
+  const write = (text: string) => new Promise((written) => socket.write(text, written))
+  await write("POST / HTTP/1.1\r\nhost: x\r\nconnection: close\r\ncontent-length: 1000\r\n\r\n")
+  for (let i = 0; i < 1000 && !socket.closed; i++) await write("x")
+  await until(() => socket.closed)
+  t.is(refused().get("bodies"), 1)
 })

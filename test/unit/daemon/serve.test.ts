@@ -4,6 +4,7 @@ import http from "node:http"
 import os from "node:os"
 import path from "node:path"
 import test from "ava"
+import { restrictToLocalClients } from "../../../daemon/http/debug.ts"
 import { createHealthHandler } from "../../../daemon/http/health.ts"
 import { type HttpHandler, serveHttp, textResponse } from "../../../daemon/http/serve.ts"
 import { get } from "../../support/cli/get.ts"
@@ -85,4 +86,17 @@ test.serial("a file or a socket in use at the socket's path is kept", async (t) 
   t.teardown(() => first.value.close())
   t.like(await serveHttp({ socket: used }, []), { error: `cannot listen on ${used}: the address is in use` })
   t.like(await get({ socketPath: used }, "/"), { body: "first\n" })
+})
+
+test("a web page whose name points to the loopback address cannot read a debug path", async (t) => {
+  const served = await serveHttp({ host: "127.0.0.1", port: 0 }, [restrictToLocalClients(() => textResponse("state"))])
+  if (!served.ok) return t.fail(served.error)
+  const { port, close } = served.value
+  t.teardown(close)
+  const ask = async (host: string) =>
+    (await get({ host: "127.0.0.1", port, headers: { host } }, "/debug/status")).status
+  for (const host of ["localhost", "localhost:17472", "127.0.0.1:17472", "[::1]:17472"])
+    t.is(await ask(host), 200, host)
+  for (const host of ["evil.example:17472", "localhost.evil.example", "127.0.0.1.evil.example"])
+    t.is(await ask(host), 403, host)
 })
