@@ -18,7 +18,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: No node announces {{ $labels.ip }}
+          summary: No node announces {{ $labels.ip }} of {{ $labels.service }}
           description: >-
             Service {{ $labels.service }} has the address {{ $labels.ip }}, and no node announces the address: clients cannot
             reach the Service. `troupe explain service {{ $labels.service }}` shows the reason for each node.

@@ -7,14 +7,14 @@ import { pollUntil } from "../../../lab/wait.ts"
 import { UserError } from "../../../common/user-error.ts"
 import { succeeds } from "../../../dev-cluster/administrator.ts"
 import { type DevCluster, startCluster } from "../../../dev-cluster/cluster.ts"
-import dashboard from "../../../deploy/chart/files/dashboard.json" with { type: "json" }
 import { waitForAllBackends } from "../../../dev-cluster/demo.ts"
 import { frrK8sBuild, frrSidecar, kubernetesBuild } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { assertExitCode, diagnoseHealthyServices } from "./diagnose.ts"
 import { frrK8sNamespace, installFrrK8s } from "./frr-k8s.ts"
 import { findMissingRequirements } from "../../../dev-cluster/requirements.ts"
-import { startPrometheus } from "./prometheus.ts"
+import { expectAlerts, expectCleanRecord, expectQuiet, startMonitoring, watchFailover } from "./monitoring.ts"
+import type { Prometheus } from "./prometheus.ts"
 import { type PollingClient, mayHitConntrack, startPollingClient } from "../../../dev-cluster/polling-client.ts"
 import {
   addClusterService,
@@ -32,6 +32,7 @@ const withCluster = requires(frrSidecar, "prometheus", kubernetesBuild, frrK8sBu
 let cluster: DevCluster
 let web: { readonly ipv4: string; readonly ipv6: string }
 let shop: typeof web
+let prometheus: Prometheus
 
 function test(name: string, minutes: number, body: (t: ExecutionContext) => Promise<void>): void {
   withCluster.serial(name, async (t) => {
@@ -53,7 +54,10 @@ async function underLoad(ips: readonly string[], work: () => Promise<unknown>): 
   }
 }
 
-ava.after.always("the cluster is taken down", () => cluster?.stop())
+ava.after.always("the cluster is taken down", async () => {
+  await prometheus?.stop()
+  await cluster?.stop()
+})
 
 test("on a real cluster, the Pods of every node serve a Service over IPv4 and IPv6", 5, async (t) => {
   const began = performance.now()
@@ -129,6 +133,11 @@ test("`troupe diagnose` raises no alarm for healthy Services, and finds a closed
   diagnoseHealthyServices(t, cluster),
 )
 
+test("metrics require authorization by the API server, and a healthy cluster raises no alert", 2, async (t) => {
+  prometheus = await startMonitoring(t, cluster)
+  await expectQuiet(t, prometheus)
+})
+
 /** Opens 12 connections, kills a process, completes the requests 1.5 s later, and prints how many were answered. */
 const openConnections = `
 const [host, pid] = process.argv.slice(1)
@@ -200,75 +209,22 @@ test("switching BGP to frr-k8s and back loses no request", 6, async (t) => {
   await cluster.kubectl(["--namespace", frrK8sNamespace, "delete", "daemonset", "--all"])
 })
 
-test("metrics require authorization by the API server, and Prometheus evaluates each query and alert", 2, async (t) => {
-  const namespace = "default"
-  const role = { apiGroup: "rbac.authorization.k8s.io", kind: "ClusterRole", name: "metrics-reader" }
-  const rbac = "rbac.authorization.k8s.io/v1"
-  const accounts = ["prometheus", "unauthorized"]
-  await cluster.apply([
-    {
-      apiVersion: rbac,
-      kind: "ClusterRole",
-      metadata: { name: role.name },
-      rules: [{ nonResourceURLs: ["/metrics"], verbs: ["get"] }],
-    },
-    {
-      apiVersion: rbac,
-      kind: "ClusterRoleBinding",
-      metadata: { name: role.name },
-      roleRef: role,
-      subjects: [{ kind: "ServiceAccount", name: "prometheus", namespace }],
-    },
-    ...accounts.map((name) => ({ apiVersion: "v1", kind: "ServiceAccount", metadata: { name, namespace } })),
-  ])
-  const [reader = "", unauthorized = ""] = await Promise.all(
-    accounts.map(async (name) => (await cluster.kubectl(["create", "token", name])).trim()),
-  )
-  const codeFor = async (token: string): Promise<string> => {
-    const url = `https://${cluster.layout.nodes[0]?.address}:9120/metrics`
-    const silent = ["--silent", "--insecure", "--output", "/dev/null", "--write-out", "%{http_code}"]
-    const curl = ["curl", ...silent, "--header", `Authorization: Bearer ${token}`, url]
-    return (await runProgram("ip", ["netns", "exec", cluster.layout.client.namespace, ...curl])).out
-  }
-  t.deepEqual([await codeFor(reader), await codeFor(unauthorized), await codeFor("invalid")], ["200", "403", "401"])
-
+test("no alert fired during the crash and the upgrades, and the dashboard has data", 3, async (t) => {
   // The speakers have just been replaced, and export the ARP counters of an address only after its first request.
   await actions.waitForArpReply(cluster, web.ipv4)
-  const prometheus = await startPrometheus(cluster, reader)
-  await pollUntil(
-    "waiting for two samples of the ARP request counter",
-    30_000,
-    async () => (await prometheus.series("rate(metallb_layer2_requests_received[5m])")) > 0,
-  )
-  const silent: string[] = []
-  for (const { targets = [] } of dashboard.panels) {
-    for (const { expr } of targets) {
-      const series = await prometheus.series(expr.replaceAll(/\$(cluster|instance)/g, ".*"))
-      if (series === 0) silent.push(expr)
-    }
-  }
-  // These series may be absent: the test uses neither BFD nor drains, and take-overs and dropped frames are random.
-  const mayBeSilent = /metallb_bfd_session_up|troupe_draining|troupe_layer2_(takeovers|frames_dropped)_total/
-  t.deepEqual(
-    silent.filter((expr) => !mayBeSilent.test(expr)),
-    [],
-  )
-  const rules = await pollUntil("waiting for all rules to be evaluated", 20_000, async () => {
-    const all = await prometheus.rules()
-    return all.length > 0 && all.every(({ health }) => health !== "unknown") && all
-  })
-  t.deepEqual(
-    rules.filter(({ health }) => health !== "ok"),
-    [],
-  )
-  await prometheus.stop()
+  await expectCleanRecord(t, prometheus)
 })
+
+test("a failed scrape, a lost session, a missing speaker and missing controllers each raise their alert", 6, async (t) =>
+  expectAlerts(t, cluster, prometheus, await actions.waitForArpReply(cluster, web.ipv4)),
+)
 
 test(
   "after a power loss of the announcing node, clients recover quickly and new Services get addresses",
   3,
   async (t) => {
     const leader = await actions.waitForArpReply(cluster, web.ipv4)
+    const expectCountedOnce = await watchFailover(t, prometheus, leader)
     let offMs = 0
     const [client] = await underLoad([web.ipv4], async () => {
       offMs = performance.now()
@@ -280,6 +236,7 @@ test(
     const lastFailureMs = Math.max(0, ...failed.map(({ atMs }) => atMs - offMs))
     t.log(`${client?.summary()}, the last one ${lastFailureMs.toFixed(0)} ms after the power went`)
     t.true(lastFailureMs < 5_000, "Kubernetes alone takes 40 s to take the dead node's Pods out of the Service")
+    await expectCountedOnce()
 
     const began = performance.now()
     const ips = await addClusterService(cluster, "late")

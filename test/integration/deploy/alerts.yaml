@@ -16,7 +16,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, service: default/web, ip: 192.0.2.1}
             exp_annotations:
-              summary: No node announces 192.0.2.1
+              summary: No node announces 192.0.2.1 of default/web
               description: >-
                 Service default/web has the address 192.0.2.1, and no node announces the address: clients cannot
                 reach the Service. `troupe explain service default/web` shows the reason for each node.

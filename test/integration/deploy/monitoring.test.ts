@@ -4,8 +4,7 @@ import os from "node:os"
 import path from "node:path"
 import test from "ava"
 import { parse, stringify } from "yaml"
-import { applyDashboardVariables } from "../../../deploy/grafana/dashboard.ts"
-import { dashboardRows } from "../../../deploy/grafana/panels.ts"
+import { getPanelQuery, listDashboardQueries } from "../../support/deploy/dashboard-queries.ts"
 import { requires } from "../../support/requires.ts"
 
 const rulesFile = new URL("../../../deploy/chart/files/alerts.yaml", import.meta.url)
@@ -39,18 +38,47 @@ withPromtool("each alert fires when it should, and is silent otherwise", (t) => 
 })
 
 withPromtool("Prometheus can read each query of the dashboard", (t) => {
-  const queries = dashboardRows.flatMap(({ panels }) =>
-    panels.flatMap((panel) => panel.queries.map((query) => ({ panel, query }))),
-  )
-  const rules = queries.map(({ panel, query }, i) => ({
-    record: `query_${i}`,
-    expr: applyDashboardVariables(query.expr, panel),
-  }))
+  const rules = listDashboardQueries().map(({ expr }, i) => ({ record: `query_${i}`, expr }))
   t.true(rules.length > 20)
   t.is(
     promtool({ "rules.yaml": stringify({ groups: [{ name: "queries", rules }] }) }, "check", "rules", "rules.yaml"),
     "",
   )
+})
+
+withPromtool("the dashboard names each problem as its alert does, and counts each takeover once", (t) => {
+  const target = 'instance="192.0.2.11:9120"'
+  const healthy = {
+    troupe_actors: "9x9",
+    troupe_leader: "1x9",
+    [`troupe_speaker_info{${target}, node="a"}`]: "1x9",
+    'metallb_allocator_addresses_total{pool="p"}': "100x9",
+  }
+  const broken = {
+    'metallb_allocator_addresses_in_use_total{pool="p"}': "1x2 88x6",
+    [`metallb_bgp_session_up{${target}, node="a", peer="r"}`]: "1x4 0x4",
+    'troupe_unannounced_address{service="default/web", ip="192.0.2.9"}': "_x5 1x4",
+    [`troupe_layer2_takeovers_total{${target}, reason="gone"}`]: "0x4 43x4",
+  }
+  const expect = (panel: string, minute: number, samples: Readonly<Record<string, number>>) => ({
+    expr: getPanelQuery(panel),
+    eval_time: `${minute}m`,
+    exp_samples: Object.entries(samples).map(([labels, value]) => ({ labels: `{${labels}}`, value })),
+  })
+  const promql_expr_test = [
+    ...[0, 3, 5].map((minute, status) => expect("Status", minute, { "": status })),
+    expect("Status", 20, { "": 2 }),
+    expect("Problems", 0, {}),
+    expect("Problems", 5, {
+      'severity="warning", alert="MetalLBAddressPoolUsage85Percent", problem="Pool p is more than 85% full"': 1,
+      'severity="critical", alert="MetalLBBGPSessionDown", problem="a has no BGP session with r"': 1,
+      'severity="critical", alert="TroupeAddressNotAnnounced", problem="No node announces 192.0.2.9 of default/web"': 1,
+    }),
+    ...[0, 43, 0].map((count, i) => expect("Addresses taken over", 4 + i, { 'reason="gone"': count })),
+  ]
+  const input_series = Object.entries({ ...healthy, ...broken }).map(([series, values]) => ({ series, values }))
+  const cases = stringify({ tests: [{ interval: "1m", input_series, promql_expr_test }] })
+  t.is(promtool({ "cases.yaml": cases }, "test", "rules", "cases.yaml"), "")
 })
 
 test("docs/alerts.md has a section for each alert of Troupe, in the same order, and for no other", (t) => {
