@@ -41,7 +41,9 @@ export function buildDashboard(): Dashboard {
     .time({ from: "now-6h", to: "now" })
     .withVariable(new DatasourceVariableBuilder("datasource").label("Data source").type("prometheus"))
     .withVariable(buildVariable("cluster", "Cluster", "troupe_actors"))
-    .withVariable(nodes.multi(true).includeAll(true).allValue(".*").current({ selected: true, text: "All", value: "$__all" }))
+    .withVariable(
+      nodes.multi(true).includeAll(true).allValue(".*").current({ selected: true, text: "All", value: "$__all" }),
+    )
   let id = 0
   for (const { title, panels, isCollapsed = false } of dashboardRows) {
     const row = new RowBuilder(title).id(++id).collapsed(isCollapsed)
@@ -140,10 +142,14 @@ const buildGraph = (calculation: string, title: string) =>
 
 function buildTable({ queries, columns = [] }: PanelSpec) {
   const valueField = (index: number) => (queries.length === 1 ? "Value" : `Value #${refId(index)}`)
-  const fields = columns.map(({ title, label }) => label ?? valueField(queries.findIndex(({ legend }) => legend === title)))
+  const fields = columns.map(
+    ({ title, label }) => label ?? valueField(queries.findIndex(({ legend }) => legend === title)),
+  )
   const table = new TableBuilder()
     .filterable(true)
-    .sortBy(columns.slice(0, 1).map(({ title }) => new common.TableSortByFieldStateBuilder().displayName(title).desc(false)))
+    .sortBy(
+      columns.slice(0, 1).map(({ title }) => new common.TableSortByFieldStateBuilder().displayName(title).desc(false)),
+    )
     .withTransformation({ id: "filterFieldsByName", options: { include: { names: fields } } })
     .withTransformation({ id: "merge", options: {} })
     .withTransformation({
@@ -171,7 +177,9 @@ function buildTable({ queries, columns = [] }: PanelSpec) {
 
 function buildMappings({ states }: ValueStyle): ValueMapping[] {
   if (states === undefined) return []
-  const entries = Object.entries(states).map(([value, [text, color]], index) => [value, { text, color, index }] as const)
+  const entries = Object.entries(states).map(
+    ([value, [text, color]], index) => [value, { text, color, index }] as const,
+  )
   return [{ type: MappingType.ValueToText, options: Object.fromEntries(entries) }]
 }
 

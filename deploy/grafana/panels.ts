@@ -143,16 +143,24 @@ export const dashboardRows: readonly DashboardRow[] = [
         title: "Configuration",
         description: "Stale: the newest configuration is invalid, and the last valid one is active.",
         shows: "stat",
-        queries: query("2 * group(metallb_k8s_client_config_loaded_bool == 0) or max(metallb_k8s_client_config_stale_bool)"),
+        queries: query(
+          "2 * group(metallb_k8s_client_config_loaded_bool == 0) or max(metallb_k8s_client_config_stale_bool)",
+        ),
         states: { 0: ["Valid", "green"], 1: ["Stale", "orange"], 2: ["None", "red"] },
       },
       {
         title: "Problems",
-        description: "The conditions of Troupe's alerts that hold now, with their default thresholds. An alert fires if its condition lasts.",
+        description:
+          "The conditions of Troupe's alerts that hold now, with their default thresholds. An alert fires if its condition lasts.",
         shows: "table",
         queries: query(problemsQuery),
         columns: [
-          { title: "Severity", label: "severity", states: { critical: ["critical", "red"], warning: ["warning", "orange"] }, widthPixels: 100 },
+          {
+            title: "Severity",
+            label: "severity",
+            states: { critical: ["critical", "red"], warning: ["warning", "orange"] },
+            widthPixels: 100,
+          },
           { title: "Problem", label: "problem" },
           { title: "Alert", label: "alert", widthPixels: 280 },
         ],
@@ -163,7 +171,10 @@ export const dashboardRows: readonly DashboardRow[] = [
         title: "Pools, used",
         description: "The share of each pool's addresses that is assigned. The colors change where the alerts begin.",
         shows: "gauges",
-        queries: query("sort_desc(max by (pool) (100 * metallb_allocator_addresses_in_use_total / metallb_allocator_addresses_total))", "{{pool}}"),
+        queries: query(
+          "sort_desc(max by (pool) (100 * metallb_allocator_addresses_in_use_total / metallb_allocator_addresses_total))",
+          "{{pool}}",
+        ),
         unit: "percent",
         // The alerts begin above 75 and 95.
         colors: [
@@ -183,7 +194,11 @@ export const dashboardRows: readonly DashboardRow[] = [
           { expr: countAnnounced("bgp"), legend: "BGP" },
         ],
         columns: [
-          { title: "Speaker", states: { 0: ["Down", "red"], 1: ["Not scraped", "orange"], 2: ["Drained", "text"], 3: ["Up", "green"] }, widthPixels: 120 },
+          {
+            title: "Speaker",
+            states: { 0: ["Down", "red"], 1: ["Not scraped", "orange"], 2: ["Drained", "text"], 3: ["Up", "green"] },
+            widthPixels: 120,
+          },
           { title: "Node", label: "node" },
           { title: "Layer 2", widthPixels: 100 },
           { title: "BGP", widthPixels: 80 },
@@ -238,7 +253,8 @@ export const dashboardRows: readonly DashboardRow[] = [
       },
       {
         title: "ARP and NDP",
-        description: "Requests for Service addresses, including the speakers' own checks, and frames that were dropped as invalid.",
+        description:
+          "Requests for Service addresses, including the speakers' own checks, and frames that were dropped as invalid.",
         shows: "graph",
         queries: [
           { expr: `sum(${withNode("rate(metallb_layer2_requests_received[$__rate_interval])")})`, legend: "requests" },
@@ -259,9 +275,16 @@ export const dashboardRows: readonly DashboardRow[] = [
         queries: [
           { expr: perSession("metallb_bgp_session_up"), legend: "State" },
           { expr: perSession("metallb_bgp_announced_prefixes_total"), legend: "Prefixes sent" },
-          { expr: perSession("clamp_min(metallb_bgp_pending_prefixes_total - metallb_bgp_announced_prefixes_total, 0)"), legend: "Not sent" },
+          {
+            expr: perSession("clamp_min(metallb_bgp_pending_prefixes_total - metallb_bgp_announced_prefixes_total, 0)"),
+            legend: "Not sent",
+          },
         ],
-        columns: [...sessionColumns, { title: "Prefixes sent", widthPixels: 130 }, { title: "Not sent", widthPixels: 100 }],
+        columns: [
+          ...sessionColumns,
+          { title: "Prefixes sent", widthPixels: 130 },
+          { title: "Not sent", widthPixels: 100 },
+        ],
         emptyText: "No sessions",
       },
       {
@@ -280,8 +303,8 @@ export const dashboardRows: readonly DashboardRow[] = [
         title: "Imported routes",
         description: `Routes are imported only from BGPPeers with the annotation ${apiGroup}/import-prefixes.`,
         shows: "graph",
-        queries: query(`max by (node) (${withNode("troupe_kernel_routes")})`, "{{node}}"),
-        emptyText: "No peer imports routes",
+        queries: query(`max by (node) (${withNode("troupe_kernel_routes > 0")})`, "{{node}}"),
+        emptyText: "No imported routes",
       },
     ],
   },
@@ -330,12 +353,16 @@ export const dashboardRows: readonly DashboardRow[] = [
         title: "Reconciles",
         description: "The controller's reconciles by result.",
         shows: "graph",
-        queries: query("sum by (result) (rate(controller_runtime_reconcile_total[$__rate_interval]) and on (instance) troupe_leader)", "{{result}}"),
+        queries: query(
+          "sum by (result) (rate(controller_runtime_reconcile_total[$__rate_interval]) and on (instance) troupe_leader)",
+          "{{result}}",
+        ),
         unit: "ops",
       },
       {
         title: "API server responses",
-        description: "Responses to all of Troupe's Pods. An occasional 409 is normal. 403 means that a role lacks a permission.",
+        description:
+          "Responses to all of Troupe's Pods. An occasional 409 is normal. 403 means that a role lacks a permission.",
         shows: "graph",
         queries: query("sum by (code) (rate(troupe_api_requests_total[$__rate_interval]))", "{{code}}"),
         unit: "reqps",
@@ -362,7 +389,8 @@ export const dashboardRows: readonly DashboardRow[] = [
       },
       {
         title: "Stalls",
-        description: "Times that a speaker could not answer ARP or NDP for a moment. The usual cause is an overloaded node.",
+        description:
+          "Times that a speaker could not answer ARP or NDP for a moment. The usual cause is an overloaded node.",
         shows: "events",
         queries: query(`sum by (node) (${withNode(growth("troupe_layer2_pauses_total"))})`, "{{node}}"),
       },

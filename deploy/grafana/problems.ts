@@ -42,7 +42,9 @@ function describeRule({ alert, labels: { severity }, annotations: { summary } }:
 const isPoolRule = ({ alert }: AlertRule) => alert.startsWith("MetalLBAddressPool")
 const poolRules = rules.filter(isPoolRule)
 /** A pool shows only the highest mark that it has passed. The file has "full" first, and then the marks in rising order. */
-const poolProblems = [...poolRules.slice(0, 1), ...poolRules.slice(1).reverse()].map(describeRule).join(" or on (pool) ")
+const poolProblems = [...poolRules.slice(0, 1), ...poolRules.slice(1).reverse()]
+  .map(describeRule)
+  .join(" or on (pool) ")
 const terms = [...rules.filter((rule) => !isPoolRule(rule)).map(describeRule), `(${poolProblems})`]
 
 /** One series for each present problem, with the labels `severity`, `problem` and `alert`. */

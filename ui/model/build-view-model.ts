@@ -277,7 +277,9 @@ function buildServiceModel(
   const moved = addresses.flatMap((ip) => answering.get(ip) ?? [])
   const layer2 = moved.length === 0 ? written : [...new Set(moved.map(({ node }) => node))]
   const takeoverReason = moved[0]?.reason
-  const connected = bgp.filter(({ node, peers }) => peers.some((router) => !down.has(getSessionKey({ node, router }))))
+  const connected = bgp
+    .map(({ node, peers }) => ({ node, peers: peers.filter((router) => !down.has(getSessionKey({ node, router }))) }))
+    .filter(({ peers }) => peers.length > 0)
   const problem =
     addresses.length === 0 ? pendingReason : findAnnouncementProblem(layer2, bgp.length, connected.length, context)
   return omitUndefined({

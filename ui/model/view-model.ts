@@ -87,7 +87,7 @@ export interface ServiceModel {
   readonly takeoverReason?: string
   /** The nodes that announce the Service by BGP. Omits a node if all BGP sessions that should carry the announcement are down. */
   readonly bgp: readonly string[]
-  /** The names of the BGP peers to which the Service is announced, if they are known. */
+  /** The BGP peers that get the Service over a session that is up, if they are known. */
   readonly routers?: readonly string[]
   /** The reason why the Service is pending or not announced. */
   readonly problem?: string

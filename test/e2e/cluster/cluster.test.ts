@@ -215,8 +215,10 @@ test("no alert fired during the crash and the upgrades, and the dashboard has da
   await expectCleanRecord(t, prometheus)
 })
 
-test("a failed scrape, a lost session, a missing speaker and missing controllers each raise their alert", 6, async (t) =>
-  expectAlerts(t, cluster, prometheus, await actions.waitForArpReply(cluster, web.ipv4)),
+test(
+  "a failed scrape, a lost session, a missing speaker and missing controllers each raise their alert",
+  6,
+  async (t) => expectAlerts(t, cluster, prometheus, await actions.waitForArpReply(cluster, web.ipv4)),
 )
 
 test(

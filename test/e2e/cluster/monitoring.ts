@@ -20,7 +20,11 @@ export async function startMonitoring(t: ExecutionContext, cluster: DevCluster):
   const accounts = ["prometheus", "unauthorized"]
   await cluster.apply([
     { apiVersion: "v1", kind: "Namespace", metadata: { name: "monitoring" } },
-    ...accounts.map((name) => ({ apiVersion: "v1", kind: "ServiceAccount", metadata: { name, namespace: "monitoring" } })),
+    ...accounts.map((name) => ({
+      apiVersion: "v1",
+      kind: "ServiceAccount",
+      metadata: { name, namespace: "monitoring" },
+    })),
     ...roles.map((document) => document.toJS() as object),
   ])
   const [reader = "", unauthorized = ""] = await Promise.all(
@@ -68,9 +72,15 @@ export async function expectCleanRecord(t: ExecutionContext, prometheus: Prometh
 }
 
 /** Breaks one thing after the other, and expects exactly its alert. `owner` announces a layer 2 address. */
-export async function expectAlerts(t: ExecutionContext, cluster: DevCluster, prometheus: Prometheus, owner: string): Promise<void> {
+export async function expectAlerts(
+  t: ExecutionContext,
+  cluster: DevCluster,
+  prometheus: Prometheus,
+  owner: string,
+): Promise<void> {
   const kubectl = (...args: readonly string[]) => cluster.kubectl([`--namespace=${systemNamespace}`, ...args])
-  const birdc = (...args: readonly string[]) => runProgram("birdc", ["-s", `${cluster.layout.directory}/bird.ctl`, ...args])
+  const birdc = (...args: readonly string[]) =>
+    runProgram("birdc", ["-s", `${cluster.layout.directory}/bird.ctl`, ...args])
   const listFiring = async () => (await prometheus.listFiring()).filter((alert) => !alert.startsWith(starved)).sort()
   const other = cluster.layout.nodes.find(({ name }) => name !== owner)?.name ?? ""
   const sessionDown = `MetalLBBGPSessionDown: ${other} has no BGP session with ${cluster.layout.router.address}:179`
@@ -79,17 +89,25 @@ export async function expectAlerts(t: ExecutionContext, cluster: DevCluster, pro
 
   prometheus.hiddenSpeakers.add(owner)
   await birdc("disable", other.replace("-", ""))
-  await expectSoon(t, listFiring, [sessionDown, `TroupeSpeakerNotScraped: Prometheus gets no metrics from the speaker on ${owner}`])
+  await expectSoon(t, listFiring, [
+    sessionDown,
+    `TroupeSpeakerNotScraped: Prometheus gets no metrics from the speaker on ${owner}`,
+  ])
   prometheus.hiddenSpeakers.clear()
 
   // An upgrade that is stuck: the new Pod's image does not exist.
   const patch = (type: string, image: string) => {
     const template = { spec: { containers: [{ name: "speaker", image }] } }
     const rollingUpdate = type === "OnDelete" ? null : { maxUnavailable: 1 }
-    return kubectl("patch", speakerDaemonSet, `--patch=${JSON.stringify({ spec: { updateStrategy: { type, rollingUpdate }, template } })}`)
+    return kubectl(
+      "patch",
+      speakerDaemonSet,
+      `--patch=${JSON.stringify({ spec: { updateStrategy: { type, rollingUpdate }, template } })}`,
+    )
   }
   const image = await kubectl("get", speakerDaemonSet, "--output=jsonpath={.spec.template.spec.containers[0].image}")
-  const deleteSpeaker = () => kubectl("delete", "pods", "--selector=component=speaker", `--field-selector=spec.nodeName=${owner}`)
+  const deleteSpeaker = () =>
+    kubectl("delete", "pods", "--selector=component=speaker", `--field-selector=spec.nodeName=${owner}`)
   await patch("OnDelete", `${image}-missing`)
   await deleteSpeaker()
   const speakerDown = `TroupeSpeakerDown: The speaker on ${owner} is down`
@@ -98,7 +116,10 @@ export async function expectAlerts(t: ExecutionContext, cluster: DevCluster, pro
   await birdc("enable", other.replace("-", ""))
   await kubectl("scale", "deployment/metallb-controller", "--replicas=0")
   const noLeader = "TroupeControllerLeaders: 0 controllers assign addresses, instead of one"
-  await expectSoon(t, async () => (await listFiring()).filter((alert) => alert !== sessionDown), [noLeader, speakerDown])
+  await expectSoon(t, async () => (await listFiring()).filter((alert) => alert !== sessionDown), [
+    noLeader,
+    speakerDown,
+  ])
   const problems = await prometheus.query(getPanelQuery("Problems"))
   const shown = problems.map(({ labels }) => `${labels["alert"]}: ${labels["problem"]}`)
   t.true(shown.includes(noLeader) && shown.includes(speakerDown), shown.join("\n"))
@@ -107,17 +128,27 @@ export async function expectAlerts(t: ExecutionContext, cluster: DevCluster, pro
   await patch("RollingUpdate", image)
   await waitForSpeakers(cluster)
   await expectQuiet(t, prometheus)
-  t.deepEqual(await prometheus.query('count_over_time(ALERTS{alertname=~"TroupeAddress.*", alertstate="firing"}[1h])'), [])
+  t.deepEqual(
+    await prometheus.query('count_over_time(ALERTS{alertname=~"TroupeAddress.*", alertstate="firing"}[1h])'),
+    [],
+  )
 }
 
 /** Call this before `node` fails. The result checks that the dashboard counts each of its layer 2 addresses once. */
-export async function watchFailover(t: ExecutionContext, prometheus: Prometheus, node: string): Promise<() => Promise<void>> {
+export async function watchFailover(
+  t: ExecutionContext,
+  prometheus: Prometheus,
+  node: string,
+): Promise<() => Promise<void>> {
   const held = await prometheus.query(`group by (ip) (metallb_speaker_announced{protocol="layer2", node="${node}"})`)
   const beganMs = Date.now()
   t.true(held.length > 0)
   const count = async () => {
     const stepSeconds = Math.ceil((Date.now() - beganMs) / 1000)
-    return (await prometheus.query(getPanelQuery("Addresses taken over", stepSeconds))).reduce((sum, { value }) => sum + value, 0)
+    return (await prometheus.query(getPanelQuery("Addresses taken over", stepSeconds))).reduce(
+      (sum, { value }) => sum + value,
+      0,
+    )
   }
   return () => expectSoon(t, count, held.length)
 }

@@ -46,11 +46,11 @@ test("the page shows an address move with its history, explains a Service, and f
     await at(leader).waitFor()
     await page.getByText("4/4 Services announced").waitFor()
     await page.getByText("3 of 3 BGP sessions up").waitFor()
-    await page.getByRole("region", { name: "Segment 192.0.2.0/24" }).locator("[data-node]").nth(2).waitFor()
+    await page.getByRole("group", { name: "Segment 192.0.2.0/24" }).locator("[data-node]").nth(2).waitFor()
 
     await at(leader).click()
     await page.getByText("Standby", { exact: true }).waitFor()
-    t.regex(await page.locator(".works .verdict, .works .warning").innerText(), /^default\/web works\b/)
+    t.regex(await page.locator(".works .verdict, .works .warning").innerText(), /^Yes\b/)
     t.deepEqual(await accessibilityViolations(page), [])
     await screenshot(page, "dashboard-map")
     await page.keyboard.press("Escape")

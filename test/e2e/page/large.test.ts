@@ -9,6 +9,7 @@ import { toTimelineEvents } from "../../../ui/model/events.ts"
 import { productionHistory, productionModel } from "../../support/dashboard/production.ts"
 
 const test = labTest("chromium")
+const longPool = "datacenter-north-public"
 
 // This test counts the work of a change and of a frame. `bench/dashboard.ts` measures their time, which varies too much for a test.
 test("10,000 Services on 100 nodes render within 2 s, and a change or a scroll redraws only what it must", async (t) => {
@@ -93,20 +94,31 @@ test("with 150 Services, the problems and all 12 nodes fit the first screen, and
   const edges = (selector: string) =>
     page.locator(selector).evaluateAll((all) => all.map((one) => one.getBoundingClientRect().bottom))
   t.is((await edges("[data-node]")).filter((bottom) => bottom < 720).length, 12)
-  t.is(new Set(await edges("[data-router]")).size, 1, "the routers are side by side")
+  await page.getByText("9 addresses failed over from worker-07").waitFor()
+  await page.locator(".lines path").first().waitFor({ state: "attached" })
+  t.deepEqual([await page.locator(".lines .up").count(), await page.locator(".lines .down").count()], [19, 5])
   await screenshot(page, "dashboard-cluster")
 
   const held = model.services.filter(({ layer2 }) => layer2.includes("worker-02"))
-  await page
-    .locator("[data-node=worker-02]")
-    .getByRole("button", { name: `${held.length} layer 2 addresses` })
-    .click()
-  t.is(await page.locator("[data-ip]").count(), held.length)
+  const barWidth = async (node: string) =>
+    (await page.locator(`[data-node=${node}] i.layer2`).boundingBox())?.width ?? 0
+  t.is(
+    Math.round((13 * (await barWidth("worker-02"))) / (await barWidth("worker-01"))),
+    held.length,
+    "worker-01 has 13",
+  )
+  const router = page.locator("[data-router=tor-b]")
+  await router.getByRole("button", { name: "50 BGP addresses" }).click()
+  t.is(await page.locator("[data-ip]").count(), 50)
   model = {
     ...model,
-    services: model.services.map((one) => (held.includes(one) ? { ...one, layer2: ["worker-03"] } : one)),
+    services: model.services
+      .map((one) => (held.includes(one) ? { ...one, layer2: ["worker-03"] } : one))
+      .map((one) => (one.pool === "office" ? { ...one, pool: longPool } : one)),
+    sessions: model.sessions.map((one) => (one.router === "tor-b" ? { ...one, up: false } : one)),
   }
   updates.touch()
+  await router.getByText("No BGP addresses").waitFor()
 
   for (const [view, text] of [
     ["Map", `${held.length} Services moved from worker-02`],
@@ -117,6 +129,10 @@ test("with 150 Services, the problems and all 12 nodes fit the first screen, and
   ] as const) {
     await page.getByRole("navigation").getByRole("link", { name: view }).click()
     await page.getByText(text).first().waitFor()
+    if (view === "Services") {
+      const cell = await page.getByText(longPool).first().boundingBox()
+      t.true((cell?.height ?? 40) < 20, "the pool's name fits on one line")
+    }
     if (view === "Pools") t.is(await page.getByText("full", { exact: true }).count(), 1)
     for (const colorScheme of ["dark", "light"] as const) {
       await page.emulateMedia({ colorScheme })

@@ -16,6 +16,9 @@ export interface ServiceFocus {
   readonly isCompact: boolean
 }
 
+export const isHighlighted = ({ selected, highlighted }: ServiceFocus, key: string): boolean =>
+  key === selected || highlighted?.has(key) === true
+
 interface AddressesProps {
   readonly services: readonly ServiceModel[]
   readonly focus: ServiceFocus
@@ -29,11 +32,10 @@ const maxChips = 100
 /** Shows the Service addresses of a node or router. A collapsed list shows only the addresses of highlighted Services. */
 export function AddressChips({ services, focus, protocol, owner }: AddressesProps) {
   const [isExpanded, setExpanded] = useState(false)
-  const isHighlighted = (key: string) => key === focus.selected || focus.highlighted?.has(key) === true
   const all = services.flatMap(({ key, addresses, problem }) => addresses.map((ip) => ({ key, ip, problem })))
   if (all.length === 0) return html`<p class="muted count">No ${protocol} addresses</p>`
   const count = new Set(all.map(({ ip }) => ip)).size
-  const shown = isExpanded || !focus.isCompact ? all : all.filter(({ key }) => isHighlighted(key))
+  const shown = isExpanded || !focus.isCompact ? all : all.filter(({ key }) => isHighlighted(focus, key))
   return html`
     ${
       focus.isCompact &&
@@ -46,7 +48,7 @@ export function AddressChips({ services, focus, protocol, owner }: AddressesProp
         ({ key, ip, problem }) => html`
           <a
             key=${`${ip} ${key}`}
-            class=${`chip ${problem === undefined ? "" : "bad"} ${isHighlighted(key) ? "selected" : ""}`}
+            class=${`chip ${problem === undefined ? "" : "bad"} ${isHighlighted(focus, key) ? "selected" : ""}`}
             href=${toHref({ view: focus.view, service: key })}
             data-ip=${ip}
             title=${problem ?? key}

@@ -7,6 +7,7 @@ import type { Timeline, ServiceModel } from "../../model/view-model.ts"
 import { useRequest } from "./use-request.ts"
 import { toHref } from "./route.ts"
 import { EventItem } from "./events.ts"
+import { formatCount } from "./format.ts"
 
 type RankedExplanation = ServiceExplanation & {
   /** The nodes that can announce the Service by layer 2, in failover order. The announcing node comes first. */
@@ -32,20 +33,22 @@ interface DetailsProps {
   readonly explanation?: RankedExplanation
 }
 
-/** Shows the addresses, explanation, diagnosis and events of one Service. */
+/** Shows the diagnosis, addresses, explanation and events of one Service. */
 export function ServiceDetailsPanel({ service, serviceModel, view, explanation }: DetailsProps) {
   return html`
     <aside class="details" aria-label=${`Service ${service}`}>
       <a class="close" href=${toHref({ view })} aria-label="Close">✕</a>
       <h2>${service}</h2>
       ${serviceModel === undefined && html`<p class="muted">There is no LoadBalancer Service with this name.</p>`}
+      ${serviceModel && html`<${DiagnosisPanel} service=${service} />`}
       ${serviceModel && html`<${ServiceSummary} serviceModel=${serviceModel} next=${explanation?.order.slice(serviceModel.layer2.length)} />`}
       ${explanation && html`<${ExplanationPanel} explanation=${explanation} />`}
-      ${serviceModel && html`<${DiagnosisPanel} service=${service} />`}
       <${ServiceEvents} service=${service} />
     </aside>
   `
 }
+
+const maxNamed = 6
 
 function ServiceSummary({
   serviceModel,
@@ -71,7 +74,7 @@ function ServiceSummary({
           <dd>${next.slice(0, 3).join(", ") || "none"}</dd>`
       }
       <dt>BGP nodes</dt>
-      <dd>${bgp.join(", ") || "none"}</dd>
+      <dd>${bgp.length > maxNamed ? formatCount(bgp.length, "node") : bgp.join(", ") || "none"}</dd>
     </dl>
     ${problem !== undefined && html`<p class="warning">${problem}</p>`}
   `
@@ -124,6 +127,13 @@ function ServiceEvents({ service }: { readonly service: string }) {
 
 const resultClasses = { passed: "good", failed: "bad", unknown: "idle", "not-applicable": "idle" } as const
 
+const verdicts = {
+  works: { text: "Yes, from the nodes", severity: "good" },
+  broken: { text: "A check failed", severity: "bad" },
+  unknown: { text: "Unknown", severity: "warn" },
+  unmanaged: { text: "Not managed by Troupe", severity: "muted" },
+} as const
+
 /** Runs the diagnosis of a Service and shows its result. */
 function DiagnosisPanel({ service }: { readonly service: string }) {
   const [attempt, setAttempt] = useState(1)
@@ -139,19 +149,24 @@ function DiagnosisPanel({ service }: { readonly service: string }) {
   }
   return html`
     <section class="works" aria-busy=${isBusy}>
-      <h3>Does it work?</h3>
+      <h3>Does it work? ${found && html`<span class=${`verdict ${verdicts[found.state].severity}`}>${verdicts[found.state].text}</span>`}</h3>
       ${isBusy && html`<p class="muted busy">Probing the network …</p>`}
-      ${failure && html`<p class="warning">${failure}</p>`} ${found && html`<${DiagnosisResult} diagnosis=${found} />`}
-      <form class="search" onSubmit=${submit}>
-        <input
-          type="search"
-          placeholder="A client's IP address"
-          aria-label="IP address of a client, to test the return path to it"
-          value=${from}
-          onInput=${({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => setFrom(currentTarget.value)}
-        />
-        <button disabled=${isBusy}>Test again</button>
-      </form>
+      ${failure && html`<p class="warning">${failure}</p>`}
+      ${found && found.state !== "works" && html`<p>${found.line}</p>${renderAdvice("What to do", found.fix)}`}
+      <details>
+        <summary>What was tested${found && found.warnings.length > 0 && html` <span class="warn">(${formatCount(found.warnings.length, "warning")})</span>`}</summary>
+        ${found && html`<${DiagnosisResult} diagnosis=${found} />`}
+        <form class="search" onSubmit=${submit}>
+          <input
+            type="search"
+            placeholder="A client's IP address"
+            aria-label="IP address of a client, to test the return path to it"
+            value=${from}
+            onInput=${({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => setFrom(currentTarget.value)}
+          />
+          <button disabled=${isBusy}>Test again</button>
+        </form>
+      </details>
     </section>
   `
 }
@@ -165,12 +180,12 @@ const renderAdvice = (title: string, items: readonly Advice[]) => html`
 `
 
 function DiagnosisResult({
-  diagnosis: { state, line, steps, evidence, candidates, fix, warnings },
+  diagnosis: { state, line, steps, evidence, candidates, warnings },
 }: {
   readonly diagnosis: Diagnosis
 }) {
   return html`
-    <p class=${`verdict ${state === "works" ? "good" : state === "broken" ? "bad" : ""}`}>${line}</p>
+    ${state === "works" && html`<p>${line}</p>`}
     <ol class="steps">
       ${steps.map(
         ({ step, result, text }: DiagnosisStep) => html`
@@ -182,7 +197,7 @@ function DiagnosisResult({
       )}
     </ol>
     ${evidence.length > 0 && html`<ul>${evidence.map((text) => html`<li>${text}</li>`)}</ul>`}
-    ${renderAdvice("Possible causes", candidates)} ${renderAdvice("What to do", fix)}
+    ${renderAdvice("Possible causes", candidates)}
     ${warnings.map((text) => html`<p class="muted">Warning: ${text}</p>`)}
   `
 }

@@ -1,7 +1,8 @@
 import { html } from "htm/preact"
-import type { TimelineEvent } from "../../model/view-model.ts"
+import type { Timeline, TimelineEvent } from "../../model/view-model.ts"
 import { formatTimeOfDay, formatDate } from "./format.ts"
 import { toHref } from "./route.ts"
+import { useRequest } from "./use-request.ts"
 
 const maxShown = 30
 
@@ -35,13 +36,19 @@ export function EventItem({
   `
 }
 
-/** Lists the cluster events that have occurred since the dashboard was opened. */
-export const RecentEvents = ({ changes }: { readonly changes: readonly TimelineEvent[] }) => html`
-  <section class="card events" aria-label="Events">
-    <h3>Events</h3>
-    ${changes.length === 0 && html`<p class="muted">No events since this page was opened. The <a href="#/timeline">timeline</a> has earlier ones.</p>`}
-    <ol aria-live="polite">
-      ${changes.slice(0, maxShown).map((event) => html`<${EventItem} event=${event} view="map" />`)}
-    </ol>
-  </section>
-`
+/** Lists the changes since the page was opened, and then the daemons' history before that. */
+export function RecentEvents({ changes }: { readonly changes: readonly TimelineEvent[] }) {
+  // The history is read again, because the server may still be fetching it from the daemons.
+  const { answer: past } = useRequest<Timeline>("past?subject=", { everyMs: 5_000 })
+  const earlier = past?.events.filter(({ atMs }) => atMs < performance.timeOrigin) ?? []
+  const events = [...changes, ...earlier].slice(0, maxShown)
+  return html`
+    <section class="card events" aria-label="Events">
+      <h3>Events</h3>
+      ${past && events.length === 0 && html`<p class="muted">${past.errors[0] ?? "No events."}</p>`}
+      <ol aria-live="polite">
+        ${events.map((event) => html`<${EventItem} event=${event} view="map" />`)}
+      </ol>
+    </section>
+  `
+}

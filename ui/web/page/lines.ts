@@ -2,57 +2,60 @@ import { html } from "htm/preact"
 import { useLayoutEffect, useRef, useState } from "preact/hooks"
 import type { ServiceModel, SessionModel } from "../../model/view-model.ts"
 
-interface Line {
-  readonly path: string
-  readonly className: string
+interface LinesProps {
+  readonly sessions: readonly SessionModel[]
+  readonly selected?: ServiceModel
+  /** True if the nodes are beside the routers, and not below them. */
+  readonly isSideways: boolean
 }
 
 /** Draws each BGP session as a line between a node and a router. Highlights the sessions that advertise the selected Service. */
-export function ConnectionLines({
-  sessions,
-  selected,
-}: {
-  readonly sessions: readonly SessionModel[]
-  readonly selected?: ServiceModel
-}) {
+export function ConnectionLines({ sessions, selected, isSideways }: LinesProps) {
   const svg = useRef<SVGSVGElement>(null)
-  const [lines, setLines] = useState<readonly Line[]>([])
+  const [paths, setPaths] = useState<readonly (readonly [SessionModel, string])[]>([])
   useLayoutEffect(() => {
     const map = svg.current?.parentElement
     if (!map) return undefined
-    const draw = () =>
-      setLines(
-        isOneRow(map, ".router") && isOneRow(map, ".node")
-          ? sessions.flatMap((session) => computeLine(map, session, selected) ?? [])
-          : [],
+    const draw = () => {
+      const [routers, nodes] = [measure(map, "router"), measure(map, "node")]
+      // Sessions that are down come last, so that the others do not cover them.
+      const sorted = sessions.toSorted((a, b) => Number(b.up) - Number(a.up))
+      setPaths(
+        sorted.flatMap((session) => {
+          const [from, to] = [routers.get(session.router), nodes.get(session.node)]
+          return from && to ? [[session, isSideways ? curveSideways(from, to) : curveDown(from, to)] as const] : []
+        }),
       )
+    }
     const resized = new ResizeObserver(draw)
-    resized.observe(map)
+    for (const element of [map, ...map.querySelectorAll("[data-router], .nodes")]) resized.observe(element)
     return () => resized.disconnect()
-  }, [sessions, selected])
+  }, [sessions, isSideways])
+  const carries = ({ node, router, up }: SessionModel) =>
+    up && selected?.bgp.includes(node) === true && selected.routers?.includes(router) !== false
   return html`<svg class="lines" ref=${svg} aria-hidden="true">
-    ${lines.map(({ path, className }) => html`<path d=${path} class=${className} />`)}
+    ${paths.map(([session, path]) => html`<path d=${path} class=${carries(session) ? "carries" : session.up ? "up" : "down"} />`)}
   </svg>`
 }
 
-/**
- * Returns true if the cards that match `selector` are all in one row of the cluster map. With several rows, the line for a BGP
- * session would cross unrelated cards.
- */
-const isOneRow = (map: HTMLElement, selector: string): boolean =>
-  new Set([...map.querySelectorAll(selector)].map((card) => card.getBoundingClientRect().top)).size === 1
-
-function computeLine(map: HTMLElement, { router, node, up }: SessionModel, selected?: ServiceModel): Line | undefined {
-  const from = map.querySelector(`[data-router="${CSS.escape(router)}"]`)?.getBoundingClientRect()
-  const to = map.querySelector(`[data-node="${CSS.escape(node)}"]`)?.getBoundingClientRect()
-  if (from === undefined || to === undefined) return undefined
+/** Returns the box of each router or node by name, relative to the map. */
+function measure(map: HTMLElement, kind: "router" | "node"): ReadonlyMap<string | undefined, DOMRect> {
   const origin = map.getBoundingClientRect()
-  const [x1, y1] = [from.left + from.width / 2 - origin.left, from.bottom - origin.top]
-  const [x2, y2] = [to.left + to.width / 2 - origin.left, to.top - origin.top]
-  const middle = (y1 + y2) / 2
-  const isCarrying = selected?.bgp.includes(node) === true
-  return {
-    path: `M${x1} ${y1}C${x1} ${middle} ${x2} ${middle} ${x2} ${y2}`,
-    className: `${up ? "up" : "down"}${isCarrying ? " carries" : ""}`,
-  }
+  return new Map(
+    [...map.querySelectorAll<HTMLElement>(`[data-${kind}]`)].map((element) => {
+      const { x, y, width, height } = element.getBoundingClientRect()
+      return [element.dataset[kind], new DOMRect(x - origin.x, y - origin.y, width, height)]
+    }),
+  )
+}
+
+function curveDown(from: DOMRect, to: DOMRect): string {
+  const [x1, x2, middle] = [from.x + from.width / 2, to.x + to.width / 2, (from.bottom + to.top) / 2]
+  return `M${x1} ${from.bottom}C${x1} ${middle} ${x2} ${middle} ${x2} ${to.top}`
+}
+
+function curveSideways(from: DOMRect, to: DOMRect): string {
+  const [x1, x2] = to.x < from.x ? [from.left, to.right] : [from.right, to.left]
+  const [y1, y2, middle] = [from.y + from.height / 2, to.y + to.height / 2, (x1 + x2) / 2]
+  return `M${x1} ${y1}C${middle} ${y1} ${middle} ${y2} ${x2} ${y2}`
 }

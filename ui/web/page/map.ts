@@ -1,11 +1,13 @@
 import { html } from "htm/preact"
+import { useMemo } from "preact/hooks"
 import type { ViewModel, NodeModel } from "../../model/view-model.ts"
-import type { ServiceFocus } from "./chip.ts"
+import { isHighlighted, type ServiceFocus } from "./chip.ts"
 import { ExperimentButtons } from "./experiments.ts"
 import { ConnectionLines } from "./lines.ts"
 import { useMoveAnimation } from "./moves.ts"
-import { NodeCard, NodeTile } from "./node.ts"
+import { NodeCard, NodeRow } from "./node.ts"
 import { RouterCard } from "./router.ts"
+import { computeShares, createShare } from "./shares.ts"
 
 interface MapProps extends Omit<ServiceFocus, "isCompact"> {
   readonly model: ViewModel
@@ -15,71 +17,79 @@ interface MapProps extends Omit<ServiceFocus, "isCompact"> {
   readonly report?: (text: string) => void
 }
 
-/** Maximum number of nodes that are shown as cards. Larger clusters get small tiles. */
-const maxCards = 36
-/**
- * The largest cluster that the dashboard's map shows in full detail. With more nodes or Services, each node shows a count instead
- * of its addresses, and BGP sessions are not drawn as lines.
- */
-const maxDetailed = { nodes: 4, services: 12 }
+/** Up to this size, nodes are cards below the routers. Beyond it, they are rows to the left and right of the routers. */
+const maxCards = { nodes: 4, routers: 3 }
+/** With more Services, a card shows the number of its addresses until the user clicks it. */
+const maxListed = 12
 
 /** Shows routers, nodes, their addresses, and the BGP sessions between them. */
 export function MapView({ model, order = [], report, view, selected, highlighted }: MapProps) {
   const { nodes, services, routers, sessions, experiments = [] } = model
-  const isCompact = nodes.length > maxDetailed.nodes || services.length > maxDetailed.services
+  const isLarge = nodes.length > maxCards.nodes || routers.length > maxCards.routers
   const focus: ServiceFocus = {
     view,
-    isCompact,
+    isCompact: isLarge || services.length > maxListed,
     ...(selected && { selected }),
     ...(highlighted && { highlighted }),
   }
-  const held = Map.groupBy(
-    services.flatMap((service) => service.layer2.map((node) => ({ node, service }))),
-    ({ node }) => node,
-  )
-  const areMany = nodes.length > maxCards
-  const segments = [...Map.groupBy(nodes, ({ segment }) => segment)]
+  const shares = useMemo(() => computeShares(services), [services])
+  const maxWeight = Math.max(0, ...[...shares.values()].map(({ layer2, bgp }) => layer2.weight + bgp.weight))
+  const focused = services.filter(({ key }) => isHighlighted(focus, key))
   const root = useMoveAnimation(services)
+
   const renderNode = (node: NodeModel) => {
     const { name } = node
-    const layer2Services = (held.get(name) ?? []).map(({ service }) => service)
     const props = {
       node,
-      layer2Services,
+      maxWeight,
+      share: shares.get(name) ?? createShare(),
       sessions: sessions.filter((item) => item.node === name),
-      rank: order.indexOf(name),
+      isStandby: order[1] === name,
     }
-    if (areMany) return html`<${NodeTile} key=${name} ...${props} />`
     const breakable = report === undefined ? [] : experiments.filter((item) => item.node === name)
-    return html`
-      <${NodeCard} key=${name} ...${props} focus=${focus}>
-        ${breakable.length > 0 && html`<${ExperimentButtons} experiments=${breakable} report=${report} />`}
-      <//>
-    `
+    const buttons = breakable.length > 0 && html`<${ExperimentButtons} experiments=${breakable} report=${report} />`
+    const listHeld = (among: ViewModel["services"]) => among.filter(({ layer2 }) => layer2.includes(name))
+    return isLarge
+      ? html`<${NodeRow} key=${name} ...${props} isSelected=${listHeld(focused).length > 0}>${buttons}<//>`
+      : html`<${NodeCard} key=${name} ...${props} layer2Services=${listHeld(services)} focus=${focus}>${buttons}<//>`
   }
+  const renderSegments = (members: readonly NodeModel[], side = "") => html`
+    <div class=${`segments ${side}`}>
+      ${[...Map.groupBy(members, ({ segment }) => segment)].map(
+        ([segment, all]) => html`
+          <div key=${segment} role="group" style=${{ "--nodes": all.length }} aria-label=${segment ? `Segment ${segment}` : "Nodes"}>
+            <div class="nodes">${all.map(renderNode)}</div>
+            ${segment && html`<p class="wire">Segment <span class="mono">${segment}</span></p>`}
+          </div>
+        `,
+      )}
+    </div>
+  `
+  const [left, right] = splitNodes(nodes)
   return html`
-    <div class=${isCompact ? "map compact" : "map"} ref=${root}>
-      ${isCompact && routers.length > 0 && html`<p class="caption">Routers</p>`}
+    <div class=${isLarge ? "map large" : "map"} style=${{ "--rows": Math.max(left.length, right.length) }} ref=${root}>
+      <${ConnectionLines} sessions=${sessions} selected=${focused.find(({ key }) => key === selected)} isSideways=${isLarge} />
       ${
         routers.length > 0 &&
         html`<section class="routers" aria-label="Routers">
-          ${routers.map(
-            (router) => html`<${RouterCard} key=${router.name} ...${{ router, sessions, services, focus }} />`,
-          )}
+          ${routers.map((router) => html`<${RouterCard} key=${router.name} ...${{ router, sessions, services }} focus=${isLarge ? { ...focus, selected: undefined } : focus} />`)}
         </section>`
       }
-      ${!isCompact && html`<${ConnectionLines} sessions=${sessions} selected=${services.find(({ key }) => key === selected)} />`}
-      ${isCompact && html`<p class="caption">Nodes</p>`}
-      <div class="segments">
-        ${segments.map(
-          ([segment, members]) => html`
-            <section key=${segment} style=${{ flexGrow: members.length }} aria-label=${segment ? `Segment ${segment}` : "Nodes"}>
-              <div class=${areMany ? "nodes small" : "nodes"}>${members.map(renderNode)}</div>
-              ${segment && html`<p class="wire">Segment <span class="mono">${segment}</span></p>`}
-            </section>
-          `,
-        )}
-      </div>
+      ${isLarge ? [renderSegments(left, "left"), renderSegments(right, "right")] : renderSegments(nodes)}
+      <p class="legend">
+        <span>Share of the addresses: <i class="layer2"></i>layer 2 <i class="bgp"></i>BGP</span>
+        ${sessions.length > 0 && html`<span>BGP session: <i class="up"></i>up <i class="down"></i>down</span>`}
+      </p>
     </div>
   `
+}
+
+/** Splits the nodes into two columns of similar length, between two segments if that is possible. */
+function splitNodes(nodes: readonly NodeModel[]): readonly [readonly NodeModel[], readonly NodeModel[]] {
+  const sorted = [...Map.groupBy(nodes, ({ segment }) => segment).values()].flat()
+  const middle = Math.ceil(sorted.length / 2)
+  const [border = middle] = sorted
+    .flatMap(({ segment }, i) => (i > 0 && segment !== sorted[i - 1]?.segment ? i : []))
+    .filter((i) => Math.abs(i - middle) <= sorted.length / 8)
+  return [sorted.slice(0, border), sorted.slice(border)]
 }

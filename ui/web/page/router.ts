@@ -14,12 +14,16 @@ interface RouterProps {
 /** Shows a BGP router and the Service addresses that nodes announce to it. */
 export function RouterCard({ router: { name, address, asn }, sessions, services, focus }: RouterProps) {
   const own = sessions.filter(({ router }) => router === name)
-  const up = own.filter((session) => session.up).length
+  const connected = new Set(own.flatMap((session) => (session.up ? session.node : [])))
+  const up = connected.size
   const severity = own.length === 0 ? "idle" : up === own.length ? "good" : up > 0 ? "warn" : "bad"
-  const routed = services.filter(({ bgp, routers }) => bgp.length > 0 && (routers ?? [name]).includes(name))
+  const routed = services.filter(
+    ({ bgp, routers }) => routers?.includes(name) !== false && bgp.some((node) => connected.has(node)),
+  )
   return html`
     <article class=${`card router ${severity}`} data-router=${name}>
-      <h3><i class=${`mark ${severity}`}></i>${name} <small><span class="mono">${address}</span> · AS ${asn}</small></h3>
+      <h3><i class=${`mark ${severity}`}></i>${name}</h3>
+      <p class="muted session"><span class="mono">${address}</span><span>AS ${asn}</span></p>
       <p class=${`session ${severity}`}>${up} of ${formatCount(own.length, "BGP session")} up</p>
       <${AddressChips} services=${routed} focus=${focus} protocol="BGP" owner=${name} />
     </article>

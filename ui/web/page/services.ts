@@ -1,5 +1,5 @@
 import { html } from "htm/preact"
-import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks"
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks"
 import type { ViewModel, ServiceModel } from "../../model/view-model.ts"
 import { toHref } from "./route.ts"
 import { formatCount, formatTimeSpan } from "./format.ts"
@@ -23,6 +23,7 @@ export function ServicesView({ model: { services }, selected, search = "" }: Ser
     history.replaceState(null, "", toHref({ view: "services", search: text }))
     dispatchEvent(new HashChangeEvent("hashchange"))
   }
+  const widths = useMemo(() => measureColumns(services), [services])
   const keys = handleArrowKeys(found, selected, search)
   return html`
     <form class="search" role="search" onSubmit=${(event: Event) => event.preventDefault()}>
@@ -38,7 +39,7 @@ export function ServicesView({ model: { services }, selected, search = "" }: Ser
       </button>
       <span class="muted">${formatCount(found.length, "Service")}</span>
     </form>
-    ${found.length === 0 ? html`<p class="empty">No Service matches.</p>` : html`<${Rows} services=${found} selected=${selected} search=${search} onKeyDown=${keys} />`}
+    ${found.length === 0 ? html`<p class="empty">No Service matches.</p>` : html`<${Rows} services=${found} selected=${selected} search=${search} widths=${widths} onKeyDown=${keys} />`}
   `
 }
 
@@ -53,6 +54,27 @@ function matches(
   )
 }
 
+/** Returns CSS variables that give each column a width in proportion to its longest text. */
+function measureColumns(services: readonly ServiceModel[]): Readonly<Record<string, string>> {
+  // Longer texts wrap. Addresses and ports wrap between their items.
+  const measure = (read: (service: ServiceModel) => number, max: number) =>
+    `${Math.min(
+      max,
+      services.reduce((longest, service) => Math.max(longest, read(service)), 9),
+    )}fr`
+  return {
+    "--namespace": measure(({ key }) => key.indexOf("/") + 4, 28),
+    "--name": measure(({ key }) => key.length - key.indexOf("/"), 40),
+    "--address": measure(({ addresses }) => Math.max(...addresses.map((ip) => ip.length + 2)), 28),
+    "--ports": measure(({ ports = [] }) => 5 * ports.length + 6, 18),
+    "--pool": measure(({ pool = "" }) => pool.length + 1, 32),
+    "--by": measure(
+      ({ layer2: [node = ""], bgp, problem }) => (problem ? 22 : Math.max(node.length, bgp.length > 0 ? 18 : 0)),
+      30,
+    ),
+  }
+}
+
 /** Row height in pixels. Must match style.css. */
 const getRowHeight = () => (matchMedia("(max-width: 700px)").matches ? 76 : 40)
 
@@ -60,10 +82,11 @@ interface RowsProps {
   readonly services: readonly ServiceModel[]
   readonly selected?: string
   readonly search: string
+  readonly widths: Readonly<Record<string, string>>
   readonly onKeyDown: (event: KeyboardEvent) => void
 }
 
-function Rows({ services, selected, search, onKeyDown }: RowsProps) {
+function Rows({ services, selected, search, widths, onKeyDown }: RowsProps) {
   const box = useRef<HTMLDivElement>(null)
   const [visible, setVisible] = useState({ from: 0, count: 60 })
   const updateVisibleRows = () => {
@@ -91,7 +114,7 @@ function Rows({ services, selected, search, onKeyDown }: RowsProps) {
   }, [selected])
   const { from, count } = visible
   return html`
-    <div class="rows" ref=${box} tabindex="0" role="table" aria-label="Services" aria-rowcount=${services.length} onScroll=${updateVisibleRows} onKeyDown=${onKeyDown}>
+    <div class="rows" style=${widths} ref=${box} tabindex="0" role="table" aria-label="Services" aria-rowcount=${services.length} onScroll=${updateVisibleRows} onKeyDown=${onKeyDown}>
       <div class="row head" role="row">
         ${["Namespace", "Name", "Address", "Ports", "Pool", "Announced by", "Age"].map((text) => html`<span role="columnheader">${text}</span>`)}
       </div>
