@@ -27,7 +27,7 @@ import type { BfdThreadConfig } from "./threads/bfd.ts"
 import type { BgpThreadConfig } from "./threads/bgp.ts"
 import type { GossipThreadConfig } from "./threads/gossip.ts"
 import type { Layer2ThreadConfig } from "./threads/layer2.ts"
-import { createFrrReadiness } from "./frr/readiness.ts"
+import { createBgpReadiness } from "./bgp-readiness.ts"
 import { createStepDownCounter, readStepDowns } from "./threads/real-time.ts"
 import { getThreadModule } from "./threads/thread.ts"
 import type { LogLevel } from "./logging.ts"
@@ -163,7 +163,7 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
     hasJoinedGossip ||= gossipStatus === "off" || (gossipStatus !== "unknown" && gossipStatus.settled)
     return reply
   }
-  const frrReadiness = frr && createFrrReadiness(systemTime)
+  const bgpReadiness = createBgpReadiness(systemTime)
   const queryDrainStatus = () => querySpeaker<DrainStatus>((replyTo) => ({ kind: "drain-status", replyTo }))
   const probeEndpoint = new ProbeEndpoint((service, probeNames, targets) =>
     querySpeaker<ProbeReply>(
@@ -176,16 +176,14 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
       context,
       system,
       getNotReadyReason: async () => {
-        const isWaitingForSessions = frrReadiness?.isReady() === false
-        const hasStarted = isSynced && isConfigured && hasJoinedGossip
-        const current = hasStarted && !isWaitingForSessions ? undefined : await queryStatus()
+        if (bgpReadiness.isReady()) return undefined
+        const current = await queryStatus()
         if (!isSynced) return "waiting for the initial sync with the API server"
         // Staying unready halts a rolling update, so the old speakers keep running with the last valid configuration.
         if (!isConfigured) return "the configuration is invalid, and this speaker has never loaded a valid one"
         // A rolling update must not stop the next speaker before this one can take over its addresses.
         if (!hasJoinedGossip) return secret?.getWaitReason() ?? "the speaker has not joined the gossip cluster yet"
-        if (isWaitingForSessions && current === undefined) return "the state of the BGP sessions is not known yet"
-        return current && frrReadiness?.getWaitReason(current.sessions)
+        return bgpReadiness.getWaitReason(current?.awaitedPeers)
       },
       metrics: () =>
         scrape(async (to) => {

@@ -50,7 +50,8 @@ export interface Random {
 
 /** UDP and TCP sockets. */
 export interface SocketApi {
-  openUdp(at: IpAndPort, on: UdpHandlers): Promise<NetworkResult<BoundUdpSocket>>
+  /** `ttl` is the TTL or hop limit of outgoing datagrams. Default: the kernel's. */
+  openUdp(at: IpAndPort & { readonly ttl?: number }, on: UdpHandlers): Promise<NetworkResult<BoundUdpSocket>>
   listenTcp(at: TcpListenOptions, on: ListenHandlers): Promise<NetworkResult<TcpListener>>
   /** Starts to connect and returns immediately. `on.opened` reports success. `on.closed` is always called exactly once. */
   connectTcp(to: TcpTarget, on: TcpHandlers): TcpConnection

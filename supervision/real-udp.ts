@@ -29,6 +29,7 @@ export const openUdp: SocketApi["openUdp"] = (bindAddress, callbacks) =>
     })
     const onListening = () => {
       isOpen = true
+      if (bindAddress.ttl !== undefined) socket.setTTL(bindAddress.ttl)
       const local = socket.address()
       const port: BoundUdpSocket = {
         local: { address: local.address, port: local.port },

@@ -41,6 +41,8 @@ interface Entry {
   readonly report: BfdSessionReport
   /** The counters of this session from before its actor last restarted. */
   readonly previousCounters: BfdCounters
+  /** True from a crash of a session that was Up until the restarted actor reports. */
+  readonly isResuming: boolean
 }
 
 export interface BfdActorState {
@@ -99,7 +101,7 @@ export const bfdActor: Actor<unknown, BfdActorState, BfdMessage> = {
   receive(state, message, context) {
     switch (message.kind) {
       case "sessions":
-        return state.shutdown === undefined ? setSessions(state, message.sessions, context) : state
+        return state.shutdown === undefined ? setSessions(state, message, context) : state
       case "subscribe":
         return subscribe(state, message.subscriber, context)
       case "shutdown":
@@ -142,7 +144,9 @@ function readLinks(receiver: BfdReceiver, { environment, log }: Self): readonly 
   return undefined
 }
 
-function setSessions(state: BfdActorState, desired: readonly DesiredBfdSession[], context: Self): BfdActorState {
+function setSessions(state: BfdActorState, command: BfdCommand & { kind: "sessions" }, context: Self): BfdActorState {
+  const { sessions: desired, lastReports = [] } = command
+  const lastByKey = new Map(lastReports.map((report) => [report.key, report]))
   const byKey = new Map(desired.map((session) => [toBfdSessionKey(session), session]))
   context.environment.realTime?.(byKey.size > 0)
   let next: BfdActorState = { ...state, refused: 0 }
@@ -153,7 +157,7 @@ function setSessions(state: BfdActorState, desired: readonly DesiredBfdSession[]
     const known = sessions.get(key)
     const session = resolveHopMode(known, requested, state)
     if (known?.isAlive === true) context.send(known.ref, { kind: "desired", desired: session })
-    const entry = known ?? spawn(sessions, key, session, context)
+    const entry = known ?? spawn(sessions, key, session, lastByKey.get(key), context)
     if (entry === undefined) refused++
     else sessions.set(key, { ...entry, desired: session, isClosing: false })
   }
@@ -193,11 +197,13 @@ function spawn(
   sessions: ReadonlyMap<string, Entry>,
   key: string,
   desired: DesiredBfdSession,
+  last: BfdSessionReport | undefined,
   context: Self,
 ): Entry | undefined {
   const slot = findFreeSlot(sessions)
   if (slot === undefined) return undefined
-  const discriminator = pickDiscriminator(sessions, context)
+  const isResuming = last?.state === "up"
+  const discriminator = isResuming ? last.localDiscriminator : pickDiscriminator(sessions, context)
   const ref = context.spawn({
     id: key.replaceAll("/", "_"),
     actor: bfdSessionActor,
@@ -206,17 +212,10 @@ function spawn(
     mailbox: { capacity: 256, overflow: "drop-oldest" },
     started: () => ({ kind: "session-started", key }),
   })
-  const report = buildUnstartedReport(desired, context.environment.clock.wallMs(), "starting")
-  return {
-    ref,
-    desired,
-    slot,
-    discriminator,
-    isAlive: false,
-    isClosing: false,
-    report,
-    previousCounters: zeroBfdCounters,
-  }
+  const previousCounters = last?.counters ?? zeroBfdCounters
+  const unstarted = buildUnstartedReport(desired, context.environment.clock.wallMs(), "starting")
+  const report = isResuming ? last : { ...unstarted, counters: previousCounters }
+  return { ref, desired, slot, discriminator, isAlive: false, isClosing: false, report, previousCounters, isResuming }
 }
 
 function findFreeSlot(sessions: ReadonlyMap<string, Entry>): number | undefined {
@@ -267,24 +266,29 @@ function onStarted(state: BfdActorState, key: string, context: Self): BfdActorSt
   const entry = state.sessions.get(key)
   if (entry === undefined) return state
   context.watch(entry.ref, (exit) => ({ kind: "session-exited", key, exit }))
-  context.send(entry.ref, { kind: "desired", desired: entry.desired })
+  const resumeFrom = entry.isResuming ? entry.report : undefined
+  context.send(entry.ref, omitUndefined({ kind: "desired", desired: entry.desired, resumeFrom }))
   if (entry.isClosing) context.send(entry.ref, { kind: "close" })
   return { ...state, sessions: new Map(state.sessions).set(key, { ...entry, isAlive: true }) }
 }
 
-/** Handles the exit of a BFD session's actor. If the session was not being closed, it is reported as Down immediately. */
+/** Handles the exit of a BFD session's actor. A session that cannot resume is reported as Down immediately. */
 function onExited(state: BfdActorState, key: string, exit: Exit, context: Self): BfdActorState {
   const entry = state.sessions.get(key)
   if (entry === undefined) return state
   if (entry.isClosing) return onClosed(state, key, context)
   const { counters, state: was, lastDown } = entry.report
+  if (was === "up" && !entry.isResuming) {
+    const resuming = { ...entry, isAlive: false, isResuming: true, previousCounters: counters }
+    return { ...state, sessions: new Map(state.sessions).set(key, resuming) }
+  }
   const nowMs = context.environment.clock.wallMs()
   const error = `the BFD session was restarted after an internal error: ${exit.error ?? exit.reason}`
   const previousCounters =
     was === "up" ? sumBfdCounters(counters, { ...zeroBfdCounters, sessionDownEvents: 1 }) : counters
   const down = was === "up" ? { lastDown: { atMs: nowMs, diagnostic: error } } : omitUndefined({ lastDown })
   const report = { ...buildUnstartedReport(entry.desired, nowMs, error), ...down, counters: previousCounters }
-  const sessions = new Map(state.sessions).set(key, { ...entry, isAlive: false, report, previousCounters })
+  const sessions = new Map(state.sessions).set(key, { ...entry, isAlive: false, isResuming: false, report, previousCounters })
   return schedulePublish({ ...state, sessions }, context)
 }
 
@@ -302,7 +306,7 @@ function onSessionReport(
     lastDown,
     counters: sumBfdCounters(previousCounters, rest.counters),
   })
-  const sessions = new Map(state.sessions).set(notice.key, { ...entry, report: whole })
+  const sessions = new Map(state.sessions).set(notice.key, { ...entry, report: whole, isResuming: false })
   return notice.isUrgent ? schedulePublish({ ...state, sessions }, context) : { ...state, sessions, isStale: true }
 }
 

@@ -5,7 +5,12 @@ import type { ActorRef } from "../../supervision/reference.ts"
 /** Commands for the BFD thread. */
 export type BfdCommand =
   /** Replaces the list of desired BFD sessions. A running session that is not listed sends AdminDown and ends. */
-  | { readonly kind: "sessions"; readonly sessions: readonly DesiredBfdSession[] }
+  | {
+      readonly kind: "sessions"
+      readonly sessions: readonly DesiredBfdSession[]
+      /** The reports from before a restart of the thread. Sessions that were Up resume. */
+      readonly lastReports?: readonly BfdSessionReport[]
+    }
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<BfdReport> }
   /** Shuts all BFD sessions down. Each sends AdminDown until its peer's Detection Time has passed. Then `replyTo` is notified. */
   | { readonly kind: "shutdown"; readonly replyTo: ActorRef<{ readonly kind: "shut-down" }> }
@@ -83,6 +88,8 @@ export interface BfdSessionReport extends BfdSessionId {
   /** The time and reason of the last transition out of Up. */
   readonly lastDown?: { readonly atMs: number; readonly diagnostic: string }
   readonly localDiscriminator: number
+  /** Absent while the session has no socket. */
+  readonly sourcePort?: number
   /** The values from the peer's last packet. Absent if none arrived within the detection time. */
   readonly remote?: BfdRemoteReport
   /** Negotiated transmit interval, without jitter. */

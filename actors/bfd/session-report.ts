@@ -14,6 +14,7 @@ import {
 export interface BfdReportInput {
   readonly desired: DesiredBfdSession
   readonly session?: BfdSession
+  readonly sender?: { readonly port: number }
   readonly sinceMs: number
   readonly lastDown?: { readonly atMs: number; readonly diagnostic: string }
   readonly counters: BfdCounters
@@ -24,6 +25,7 @@ export interface BfdReportInput {
 export function buildBfdSessionReport({
   desired,
   session,
+  sender,
   sinceMs,
   lastDown,
   counters,
@@ -48,6 +50,7 @@ export function buildBfdSessionReport({
     state: session.state,
     diagnostic: error ?? describeBfdState(session),
     localDiscriminator: session.localDiscriminator,
+    sourcePort: sender?.port,
     transmitIntervalMs: computeTxIntervalUs(session) / 1000,
     remote: session.remote && buildRemoteReport(session.remote),
     detectionTimeMs: timeUs && timeUs / 1000,

@@ -5,6 +5,7 @@ import {
   type BfdEffect,
   type BfdEvent,
   adminDownLingerMs,
+  buildHoldPacket,
   createBfdSession,
   stepBfd,
   type BfdTimer,
@@ -18,6 +19,7 @@ import { incrementBfdCounters, zeroBfdCounters } from "./counters.ts"
 import { EchoLink, type EchoBinding } from "./echo-link.ts"
 import type { BfdCounters, BfdSessionReport, DesiredBfdSession } from "./messages.ts"
 import type { ReceivedControlPacket } from "./receiver.ts"
+import { getResumeState } from "./resume.ts"
 import { describeBfdState, buildBfdSessionReport, hasSameBfdStatus } from "./session-report.ts"
 import { type ResolvedBfdSession, resolveBfdSession, listSourcePorts } from "./settings.ts"
 
@@ -36,7 +38,7 @@ export interface BfdSessionConfig {
 
 export type BfdSessionMessage =
   /** Sets the desired state of the BFD session. A session that was closed by `close` is enabled again. */
-  | { readonly kind: "desired"; readonly desired: DesiredBfdSession }
+  | { readonly kind: "desired"; readonly desired: DesiredBfdSession; readonly resumeFrom?: BfdSessionReport }
   /** Closes the BFD session. The actor sends AdminDown until the peer's Detection Time has passed, and then reports `closed`. */
   | { readonly kind: "close" }
   | ReceivedControlPacket
@@ -59,6 +61,8 @@ export interface BfdSessionActorState {
   readonly sender?: Sender
   readonly echoLink?: EchoLink
   readonly isClosing: boolean
+  /** The session's last report before a crash. Kept until the peer's next packet. */
+  readonly resumeFrom?: BfdSessionReport
   readonly sinceMs: number
   readonly lastDown?: { readonly atMs: number; readonly diagnostic: string }
   readonly counters: BfdCounters
@@ -89,9 +93,11 @@ export const bfdSessionActor: Actor<BfdSessionConfig, BfdSessionActorState, BfdS
     isReportScheduled: false,
   }),
   receive: (state, message, context) => reportChanges(state, handle(state, message, context), context),
-  /** Sends one AdminDown packet if the actor crashes or is stopped by force, so that the peer does not assume a path failure. */
+  /** After a crash, the peer must not assume a path failure. A session that is Up resumes, and any other starts anew. */
   stop(state, context) {
-    const { echoLink, sender } = state.isClosing ? state : advance(state, { kind: "disable" }, context)
+    const { session, echoLink, sender } =
+      state.session?.state === "up" ? state : advance(state, { kind: "disable" }, context)
+    if (session?.state === "up") send(state, buildHoldPacket(session), context)
     echoLink?.close()
     sender?.socket.close()
   },
@@ -100,7 +106,7 @@ export const bfdSessionActor: Actor<BfdSessionConfig, BfdSessionActorState, BfdS
 function handle(state: BfdSessionActorState, message: BfdSessionMessage, context: Self): BfdSessionActorState {
   switch (message.kind) {
     case "desired":
-      return configure(state, message.desired, context)
+      return configure(omitUndefined({ resumeFrom: message.resumeFrom, ...state }), message.desired, context)
     case "close":
       return close(state, context)
     case "packet":
@@ -152,7 +158,7 @@ function configure(state: BfdSessionActorState, desired: DesiredBfdSession, cont
 /** Stops a session whose settings are invalid, and closes its sockets. */
 function stopSession(state: BfdSessionActorState, context: Self): BfdSessionActorState {
   const { session: _session, sender, echoLink, plan: _plan, ...rest } = advance(state, { kind: "disable" }, context)
-  for (const timer of ["transmit", "detect", "echo", "echo-detect", "open"] as const) context.timers.cancel(timer)
+  for (const timer of ["transmit", "detect", "echo", "open"] as const) context.timers.cancel(timer)
   echoLink?.close()
   sender?.socket.close()
   return rest
@@ -168,22 +174,26 @@ function startSession(state: BfdSessionActorState, context: Self): BfdSessionAct
       context.log.error("couldn't open the BFD socket", { op: "open", peer: plan.peer, error: sender })
     }
     context.timers.set("open", reopenMs, { kind: "open" })
-    return { ...state, error: sender }
+    return omitUndefined({ ...state, error: sender, resumeFrom: undefined })
   }
-  const { error: _, ...rest } = state
-  const session = createBfdSession(plan.settings, config.discriminator)
-  return advance({ ...rest, sender, session }, { kind: "enable" }, context)
+  const { error: _, resumeFrom, ...rest } = state
+  const started = { ...rest, sender, session: createBfdSession(plan.settings, config.discriminator) }
+  const remote = resumeFrom && getResumeState(resumeFrom)
+  if (resumeFrom === undefined || remote === undefined) return advance(started, { kind: "enable" }, context)
+  return advance({ ...started, resumeFrom, sinceMs: resumeFrom.sinceMs }, { kind: "resume", remote }, context)
 }
 
 function openSender(
-  { desired, config }: BfdSessionActorState,
+  { desired, config, resumeFrom }: BfdSessionActorState,
   plan: ResolvedBfdSession,
   { environment }: Self,
 ): Sender | string {
   const any = plan.peer.includes(":") ? "::" : "0.0.0.0"
   const device = desired?.interface ?? desired?.vrf
   let reason = "no source port is free"
-  for (const from of listSourcePorts(config.slot, environment.random.u32())) {
+  const ports = listSourcePorts(config.slot, environment.random.u32())
+  // A session keeps its source port (RFC 5881 §4).
+  for (const from of resumeFrom?.sourcePort === undefined ? ports : [resumeFrom.sourcePort, ...ports]) {
     const at: DatagramBindOptions = omitUndefined({
       address: plan.local ?? any,
       port: from,
@@ -214,7 +224,8 @@ function onControlPacket(
 ): BfdSessionActorState {
   const linked = openEchoLink(state, to, interfaceIndex, context)
   const counters = incrementBfdCounters(linked.counters, "controlPacketInput")
-  return advance({ ...linked, counters }, { kind: "received", packet }, context)
+  const { resumeFrom: _, ...next } = advance({ ...linked, counters }, { kind: "received", packet }, context)
+  return next
 }
 
 /** Opens the socket for sending BFD Echo packets, or reopens it if the peer is now on another interface. */
@@ -326,8 +337,10 @@ function onStateChanged(
   }
   if (from !== "up") return { ...state, sinceMs }
   context.log.warn("BFD session down", { event: "bfdDown", ...fields, reason })
-  // AdminDown does not indicate a path failure (RFC 5882 §4.2).
-  const isAdministrative = to === "admin-down" || state.session?.remote?.state === "admin-down"
+  // AdminDown does not indicate a path failure (RFC 5882 §4.2). Nor does a peer that gave up while this session restarted.
+  const peerState = state.session?.remote?.state
+  const isAdministrative =
+    to === "admin-down" || peerState === "admin-down" || (peerState === "down" && state.resumeFrom !== undefined)
   const counters = incrementBfdCounters(
     state.counters,
     "sessionDownEvents",

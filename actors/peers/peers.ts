@@ -4,7 +4,8 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import { DesiredState, DesiredStateReplica, versionCheckIntervalMs } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { BfdCommand, BfdReport } from "../bfd/messages.ts"
+import { type BfdCommand, type BfdReport, toBfdSessionKey } from "../bfd/messages.ts"
+import { sendHoldPacket } from "../bfd/resume.ts"
 import type { HistoryCommand } from "../history/messages.ts"
 import type { ReportsCommand } from "../reports/messages.ts"
 import type { BgpCommand, BgpReport, BfdPathStates, PeerList, PeersUpdate, PrefixRoutes } from "../session/messages.ts"
@@ -44,7 +45,7 @@ export interface PeersConfig {
   readonly secrets?: PasswordReader
 }
 
-type Message = PeersCommand | { readonly kind: "write-session-states" | "check-versions" }
+type Message = PeersCommand | { readonly kind: "write-session-states" | "check-versions" | "bfd-exited" }
 
 interface PeersState {
   readonly config: PeersConfig
@@ -113,6 +114,9 @@ export const peersActor: Actor<PeersConfig, PeersState, Message> = {
         )
       case "thread-ended":
         return { ...state, running: new Set([...state.running].filter((thread) => thread !== message.thread)) }
+      case "bfd-exited":
+        holdBfdSessions(state, context)
+        return state
       case "bgp-report":
         reportFrrError(state, message.problem, context)
         context.send(state.config.reports, { kind: "sessions", sessions: message.sessions })
@@ -211,15 +215,28 @@ function publishBfdStates(state: PeersState, context: ActorContext<Message>): Pe
 function onThreadStarted(state: PeersState, thread: PeeringThreadName, context: ActorContext<Message>): PeersState {
   const { config, paths, bfdSessions } = state
   if (thread === "bfd") {
+    context.watch(config.bfd, () => ({ kind: "bfd-exited" }))
+    if (bfdSessions !== undefined) {
+      const sessions = listBfdSessions(bfdSessions)
+      context.send(config.bfd, omitUndefined({ kind: "sessions", sessions, lastReports: state.bfd?.sessions }))
+    }
+    // This comes last, because a report without the sessions would replace what they resume from.
     context.send(config.bfd, { kind: "subscribe", subscriber: context.self })
-    if (bfdSessions !== undefined)
-      context.send(config.bfd, { kind: "sessions", sessions: listBfdSessions(bfdSessions) })
     return state
   }
   context.send(config.bgp, { kind: "subscribe", subscriber: context.self })
   sendFullState(state, config.bgp, context)
   if (Object.keys(paths).length > 0) context.send(config.bgp, { kind: "bfd-states", states: paths })
   return state
+}
+
+/** Keeps the routers from timing out while the BFD thread restarts. */
+function holdBfdSessions({ bfd, bfdSessions = new Map() }: PeersState, context: ActorContext<Message>): void {
+  const reports = new Map(bfd?.sessions.map((report) => [report.key, report]))
+  for (const desired of listBfdSessions(bfdSessions)) {
+    const report = reports.get(toBfdSessionKey(desired))
+    if (report !== undefined) void sendHoldPacket(context.environment, desired, report)
+  }
 }
 
 /** Logs a new or resolved FRR error and records it in the ConfigurationState. A new error also emits an Event. */
@@ -248,9 +265,16 @@ function reportFrrError(
   })
 }
 
-const buildStatus = ({ bgp, bfd }: PeersState): PeersStatus =>
+function hasAllRoutes(peer: string, report: BgpReport | undefined): boolean {
+  const session = report?.sessions.find(({ name }) => name === peer)
+  if (session?.state !== "established") return false
+  return session.prefixesSent + (session.prefixesRefused ?? 0) >= session.prefixesDesired
+}
+
+const buildStatus = ({ bgp, bfd, desired }: PeersState): PeersStatus =>
   omitUndefined({
     sessions: bgp?.sessions ?? [],
+    awaitedPeers: desired.header?.flatMap(({ name }) => (hasAllRoutes(name, bgp) ? [] : name)),
     bfd: bfd?.sessions ?? [],
     bfdDropped: bfd?.dropped,
     listeners: bgp?.listeners,

@@ -155,6 +155,8 @@ export interface BgpSessionReport {
   readonly blockedFamilies?: readonly BlockedFamily[]
   readonly prefixesDesired: number
   readonly prefixesSent: number
+  /** The desired prefixes that this session cannot carry. Absent if there are none, and with FRR. */
+  readonly prefixesRefused?: number
   readonly updatesSent: number
   /** Message counts since the peer actor started. Absent if the FRR backend does not provide them. */
   readonly messages?: { readonly sent: BgpMessageCounts; readonly received: BgpMessageCounts }

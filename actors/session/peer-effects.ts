@@ -36,6 +36,9 @@ function stopForPrefixLimit(family: IpFamily, state: PeerState, context: PeerCon
   return { ...ended, lastError }
 }
 
+/** The longest back-off while BFD is Up. The router is alive then, and may only refuse connections for a while after an error. */
+const bfdUpRetryMs = 3_000
+
 export function performEffect(state: PeerState, effect: BgpEffect, context: PeerContext): PeerState {
   switch (effect.kind) {
     case "connect":
@@ -48,9 +51,12 @@ export function performEffect(state: PeerState, effect: BgpEffect, context: Peer
       const { connection: _, ...rest } = state
       return rest
     }
-    case "set-timer":
-      context.timers.set(effect.timer, effect.afterMs, { kind: "timer", timer: effect.timer })
+    case "set-timer": {
+      const { timer, afterMs } = effect
+      const isPrompt = timer === "retry" && state.path?.isUp === true && state.desired?.session.connectSeconds === undefined
+      context.timers.set(timer, isPrompt ? Math.min(afterMs, bfdUpRetryMs) : afterMs, { kind: "timer", timer })
       return state
+    }
     case "cancel-timers":
       for (const timer of ["retry", "hold", "keepalive", "backoff-reset"] as const) context.timers.cancel(timer)
       return state

@@ -41,6 +41,7 @@ export function buildSessionReport(state: PeerState, desired: DesiredBgpPeer): B
     // attributes may be counted twice.
     prefixesDesired: ribOut?.wanted ?? countPrefixes(desired.session, desired.routes),
     prefixesSent: ribOut?.sent.size ?? 0,
+    prefixesRefused: ribOut?.refused.length || undefined,
     updatesSent: state.updatesSent,
     messages: { sent: counters.sent.counts, received: counters.received.counts },
     ups: state.ups,

@@ -27,13 +27,15 @@ export type BfdEvent =
   | { readonly kind: "enable" }
   /** Takes the session to AdminDown and signals that to the peer (RFC 5880 §6.8.16). */
   | { readonly kind: "disable" }
+  /** Continues, in place of `enable`, a session that was Up when its owner crashed. The peer notices nothing. */
+  | { readonly kind: "resume"; readonly remote: RemoteState }
   | { readonly kind: "settings"; readonly settings: BfdSettings }
   | { readonly kind: "received"; readonly packet: BfdPacket }
   | { readonly kind: "echo-received"; readonly sequence: number }
   | { readonly kind: "timer"; readonly timer: BfdTimer }
 
-/** The timers of a session: transmission and detection, for Control and for Echo packets. */
-export type BfdTimer = "transmit" | "detect" | "echo" | "echo-detect"
+/** The timers of a session: transmission and detection of Control packets, and transmission of Echo packets. */
+export type BfdTimer = "transmit" | "detect" | "echo"
 
 /** An action that the caller of `stepBfd` must perform. */
 export type BfdEffect =
@@ -69,7 +71,7 @@ export const createBfdSession = (settings: BfdSettings, localDiscriminator: numb
   receiveUs: settings.requiredMinRxUs,
   poll: "none",
   pacedUs: 0,
-  echo: { isActive: false, sequence: 0, hasReturned: false },
+  echo: { isActive: false, sequence: 0, hasReturned: false, unanswered: 0 },
 })
 
 /**
@@ -88,6 +90,12 @@ export function stepBfd(session: BfdSession, event: BfdEvent, random: number): S
         next,
         [cancel("detect")],
       ])
+    case "resume": {
+      // This starts a Poll Sequence, in case the crash interrupted one.
+      const { desiredMinTxUs, requiredMinRxUs } = session.settings
+      const up = advertise({ ...session, state: "up", remote: event.remote }, desiredMinTxUs, requiredMinRxUs)
+      return chain(transmit(up, random), restartDetectionTimer, adjustEcho)
+    }
     case "settings":
       return changeSettings(session, event.settings, random)
     case "received":
@@ -111,10 +119,12 @@ function onTimer(session: BfdSession, timer: BfdTimer, random: number): StepResu
       if (session.state === "down" || session.state === "admin-down") return pace(withoutRemote, random)
       return changeState(withoutRemote, "down", bfdDiagnostics.detectionTimeExpired, random)
     }
-    case "echo":
-      return sendEcho(session)
-    case "echo-detect":
-      return session.echo.isActive ? changeState(session, "down", bfdDiagnostics.echoFailed, random) : [session, []]
+    case "echo": {
+      // Packets are counted instead of time, so that a pause of this process is not held against the path (§6.8.5).
+      const { isActive, hasReturned, unanswered } = session.echo
+      const isLost = isActive && hasReturned && unanswered >= session.settings.detectMultiplier
+      return isLost ? changeState(session, "down", bfdDiagnostics.echoFailed, random) : sendEcho(session)
+    }
     default:
       return timer satisfies never
   }
@@ -240,9 +250,25 @@ function forgetRemote(session: BfdSession): BfdSession {
   return withoutRemote
 }
 
-function send(session: BfdSession, bit: "poll" | "final" | undefined): BfdEffect {
+/** How long the peer is asked to wait for a session that restarts. A thread needs about a second on a busy node. */
+const holdUs = 5_000_000
+
+/**
+ * Returns a packet that stretches the peer's Detection Time until the next packet, so that the session can restart meanwhile.
+ * A new Detect Mult needs no Poll Sequence (RFC 5880 §6.8.12).
+ */
+export function buildHoldPacket(session: BfdSession): BfdPacket {
+  const needed = Math.min(255, Math.ceil(holdUs / computeTxIntervalUs(session)))
+  return { ...buildPacket(session, undefined), detectMultiplier: Math.max(needed, session.settings.detectMultiplier) }
+}
+
+type Bit = "poll" | "final" | undefined
+
+const send = (session: BfdSession, bit: Bit): BfdEffect => ({ kind: "send", packet: buildPacket(session, bit) })
+
+function buildPacket(session: BfdSession, bit: Bit): BfdPacket {
   const { settings, state, remote } = session
-  const packet: BfdPacket = {
+  return {
     diagnostic: session.diagnostic,
     state,
     poll: bit === "poll",
@@ -256,16 +282,14 @@ function send(session: BfdSession, bit: "poll" | "final" | undefined): BfdEffect
     requiredMinRxUs: session.requiredMinRxUs,
     requiredMinEchoRxUs: settings.requiredMinEchoRxUs ?? 0,
   }
-  return { kind: "send", packet }
 }
 
 /** Starts or stops the Echo function (RFC 5880 §6.8.9). */
 function adjustEcho(session: BfdSession): StepResult {
   const isActive = computeEchoIntervalUs(session) !== undefined
   if (isActive === session.echo.isActive) return [session, []]
-  const next = { ...session, echo: { ...session.echo, isActive } }
-  if (!isActive) return [next, [cancel("echo"), cancel("echo-detect")]]
-  return chain(sendEcho(next), (now) => [now, now.echo.hasReturned ? watchEchoes(now) : []])
+  const next = { ...session, echo: { ...session.echo, isActive, unanswered: 0 } }
+  return isActive ? sendEcho(next) : [next, [cancel("echo")]]
 }
 
 function sendEcho(session: BfdSession): StepResult {
@@ -273,7 +297,7 @@ function sendEcho(session: BfdSession): StepResult {
   if (intervalUs === undefined) return [session, []]
   const sequence = (session.echo.sequence + 1) >>> 0
   return [
-    { ...session, echo: { ...session.echo, sequence } },
+    { ...session, echo: { ...session.echo, sequence, unanswered: session.echo.unanswered + 1 } },
     [
       { kind: "send-echo", sequence },
       { kind: "set-timer", timer: "echo", afterMs: intervalUs / 1000 },
@@ -284,14 +308,7 @@ function sendEcho(session: BfdSession): StepResult {
 function onEchoReturned(session: BfdSession, sequence: number): StepResult {
   const age = (session.echo.sequence - sequence) >>> 0
   if (!session.echo.isActive || age >= echoWindow) return [session, []]
-  const next = { ...session, echo: { ...session.echo, hasReturned: true } }
-  return [next, watchEchoes(next)]
-}
-
-function watchEchoes(session: BfdSession): readonly BfdEffect[] {
-  const intervalUs = computeEchoIntervalUs(session)
-  if (intervalUs === undefined) return []
-  return [{ kind: "set-timer", timer: "echo-detect", afterMs: (session.settings.detectMultiplier * intervalUs) / 1000 }]
+  return [{ ...session, echo: { ...session.echo, hasReturned: true, unanswered: 0 } }, []]
 }
 
 /** Returns how long a closing session keeps sending AdminDown (RFC 5880 §6.8.16), or 0 if the peer is silent. */

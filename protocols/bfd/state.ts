@@ -47,6 +47,8 @@ interface EchoState {
   readonly sequence: number
   /** True once an Echo packet has returned. Only then do lost Echo packets count as a failure. */
   readonly hasReturned: boolean
+  /** The number of Echo packets sent since one last returned. */
+  readonly unanswered: number
 }
 
 /** The fields of the peer's last Control packet. */

@@ -210,13 +210,8 @@ live("the session recovers from a killed thread or actor without leaking a socke
   }
   const before = await descriptors()
   net.send({ kind: "kill", path: `/speaker/bfd/${address.client}` })
-  const reached = await net.reached(
-    direct,
-    (it) => isDown(it) && it.counters.sessionDownEvents > counters.sessionDownEvents,
-  )
-  t.is(reached.counters.sessionUpEvents, counters.sessionUpEvents, "counters outlive the actor")
-  t.is(reached.counters.pathLosses, counters.pathLosses, "a local failure is not a path failure")
-  await net.reached(direct, (it) => it.counters.sessionUpEvents > counters.sessionUpEvents)
+  // Two seconds' worth of packets, and the counters outlive the actor.
+  await net.reached(direct, (it) => isUp(it) && it.counters.controlPacketInput > counters.controlPacketInput + 40)
   net.send({ kind: "kill", path: "/speaker/bfd" })
   await net.reached(direct, (it) => isDown(it) && it.counters.sessionUpEvents === 0)
   await net.reached(direct, isUp)

@@ -56,6 +56,16 @@ const lostByBfd = ({ bgp, lastError = "" }: SessionStates): boolean =>
 const hasRoute = (bird: Bird): boolean => bird.query("show", "route", prefix).includes(prefix)
 const frrUp = (frr: Frr): Promise<unknown> => until(() => /Status: up/.test(frr.vtysh("show bfd peers")), 60_000)
 
+/** Kills the BFD session's actor and then the thread, and returns the state after the sessions have gone on for a while. */
+async function crashBfd(net: Network, key: string): Promise<SessionStates | undefined> {
+  for (const kill of [`/speaker/bfd/${key}`, "/speaker/bfd"]) {
+    const before = seenBy(net)?.packets ?? 0
+    net.speaker.send({ kill })
+    await sees(net, `packets after the kill of ${kill}`, ({ packets }) => packets > before + 40)
+  }
+  return seenBy(net)
+}
+
 const interval = 'interface "eth0" { interval 50 ms; multiplier 10; };'
 const external = (more: string, bfd = "on"): string => `protocol bgp speaker {
   local ${address.client} as 64501;
@@ -89,7 +99,7 @@ protocol bgp speaker {
   await sees(net, "both up again", isUp)
 })
 
-liveFrr("unnumbered FRR: each side monitors the other's link-local address", async (t) => {
+liveFrr("unnumbered FRR: each side monitors the other's link-local address, also through a crash of BFD", async (t) => {
   const net = network("fulink")
   const frr = await net.frr(
     "client",
@@ -108,6 +118,8 @@ liveFrr("unnumbered FRR: each side monitors the other's link-local address", asy
   )
   configurePeer(net, { peerAddress: "", interface: "eth0" })
   t.is(await watchedBy(net), `${linkLocal.client} 50 ms`)
+  const { sinceMs } = await sees(net, "the router at full rate", ({ packets }) => packets > 10)
+  t.like(await crashBfd(net, `${linkLocal.client}%eth0`), { bgp: "established", sinceMs, bfd: "up", losses: 0 })
   t.truthy(await frrUp(frr))
   net.link("down")
   await sees(net, "BGP down by BFD", lostByBfd)
@@ -190,6 +202,15 @@ live("a changed BFD profile is negotiated without affecting the BGP session", as
   t.true(await until(() => /\s0\.120\s+4\.000/.test(bird.query("show", "bfd", "sessions"))))
   const after = seenBy(net)
   t.deepEqual([after?.bgp, after?.sinceMs, after?.bfd, after?.losses], ["established", before.sinceMs, "up", 0])
+})
+
+live("a crash of the BFD actor or thread leaves the sessions with BIRD up", async (t) => {
+  const net = network("bcrash")
+  const bird = await net.bird("client", interval, external(""))
+  configurePeer(net, { peerAddress: address.client })
+  const { sinceMs } = await sees(net, "both up", (seen) => isUp(seen) && seen.packets > 10)
+  t.like(await crashBfd(net, address.client), { bgp: "established", sinceMs, bfd: "up", losses: 0 })
+  t.true(hasRoute(bird))
 })
 
 for (const [bfd, kept] of [

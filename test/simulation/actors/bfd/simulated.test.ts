@@ -166,15 +166,28 @@ test("sessions beyond the thread's limit are rejected and counted, and the other
   t.is(a.reports.at(-1)?.sessions.length, 512)
 })
 
-test("a crash of a session actor is not a path failure for either side", async (t) => {
+test("crashes of a session actor take neither side down, and a cut is detected as fast afterwards", async (t) => {
   const { sim, a, b } = await pair(9)
-  await sim.settle(a.system.kill("/bfd/10.0.0.2"), { withinMs: 5_000 })
-  await sim.runUntil(() => b.session()?.state !== "up", { withinMs: 1_000 })
-  await sim.runUntil(() => a.session()?.state === "up" && b.session()?.state === "up", { withinMs: 10_000 })
-  for (const each of [a, b]) {
-    t.is(each.session()?.counters.sessionDownEvents, 1)
-    t.is(each.session()?.counters.pathLosses, 0)
+  await sim.runFor(1_000)
+  // The restart delay grows to 640 ms, beyond the detection time.
+  for (let crash = 0; crash < 6; crash++) {
+    await sim.settle(a.system.kill("/bfd/10.0.0.2"), { withinMs: 5_000 })
+    await sim.runFor(1_500)
   }
+  for (const each of [a, b])
+    t.like(each.session(), { state: "up", detectionTimeMs: 150, counters: { sessionUpEvents: 1, sessionDownEvents: 0 } })
+  sim.network.partition("a", "b")
+  await sim.runFor(151)
+  for (const each of [a, b]) t.like(each.session(), { state: "down", counters: { pathLosses: 1 } })
+})
+
+test("a path that fails while the session restarts is detected", async (t) => {
+  const { sim, a } = await pair(9)
+  await sim.runFor(1_000)
+  sim.network.partition("a", "b")
+  await sim.settle(a.system.kill("/bfd/10.0.0.2"), { withinMs: 5_000 })
+  await sim.runFor(300)
+  t.like(a.session(), { state: "down", counters: { pathLosses: 1 } })
 })
 
 test("the session always recovers from seeded kills on both sides", async (t) => {

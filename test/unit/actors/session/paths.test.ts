@@ -87,6 +87,22 @@ test.serial("BFD Up ends the wait for the next connection attempt", async (t) =>
   again.close()
 })
 
+test.serial("while BFD is Up, a router that refuses connections is tried again within seconds", async (t) => {
+  const fake = await startFakePeer()
+  const speaker = startSpeaker({ config: { retry: { firstMs: 3_600_000, maxMs: 3_600_000 } } })
+  speaker.want(peer("a", fake))
+  await speaker.reached("a", "established")
+  sendPaths(speaker, { a: { losses: 0, isUp: true } })
+  await handled(speaker)
+  fake.close()
+  for (const { socket } of fake.connections) socket.destroy()
+  await speaker.reached("a", "active")
+  const again = await startFakePeer({ port: fake.port })
+  await t.notThrowsAsync(until("connected", () => again.routes().length === 1))
+  await speaker.system.stop()
+  again.close()
+})
+
 test.serial("a peer that keeps routes after a NOTIFICATION gets a Hard Reset (RFC 8538)", async (t) => {
   const offer = { ...defaultCapabilityOffer, gracefulRestart: { seconds: 60, restarting: false } }
   const fake = await startFakePeer({ offer })

@@ -48,3 +48,19 @@ test("session objects show up and down within a second and connection attempts e
   await harness.pass(2_000)
   t.is(written(), "other Idle")
 })
+
+test("a peer is awaited until its session has sent every route that it can carry", async (t) => {
+  const harness = await speaker({ gossip: "off" })
+  t.teardown(() => harness.system.stop())
+  const listAwaited = async (more?: Partial<BgpSessionReport>) => {
+    const sessions = more === undefined ? [] : [report("router", { prefixesDesired: 2, ...more })]
+    await harness.bgpReport({ kind: "bgp-report", sessions })
+    return (await harness.status()).awaitedPeers
+  }
+  await harness.change((cluster) => put(cluster, "web", "192.0.2.1"))
+  t.deepEqual(await listAwaited(), ["router"], "the BGP thread has not reported it yet")
+  t.deepEqual(await listAwaited({ state: "connect", prefixesDesired: 0 }), ["router"])
+  t.deepEqual(await listAwaited({ state: "established", prefixesSent: 1 }), ["router"])
+  t.deepEqual(await listAwaited({ state: "established", prefixesSent: 2 }), [])
+  t.deepEqual(await listAwaited({ state: "established", prefixesSent: 1, prefixesRefused: 1 }), [])
+})

@@ -36,7 +36,7 @@ const receive = (state: BfdState, more: Partial<BfdPacket> = {}): BfdEvent => ({
   kind: "received",
   packet: packet(state, more),
 })
-const expire = (timer: "transmit" | "detect" | "echo" | "echo-detect"): BfdEvent => ({ kind: "timer", timer })
+const expire = (timer: "transmit" | "detect" | "echo"): BfdEvent => ({ kind: "timer", timer })
 
 /** Formats an effect as one readable line. */
 function brief(effect: BfdEffect): string {
@@ -270,7 +270,7 @@ test("§6.8.9: Echo packets are sent while Up and while the peer accepts them, a
   t.false(start.did.some((line) => line.startsWith("echo")))
   const active = run(start.session, receive("up", offer))
   t.deepEqual(active.did.slice(-3), ["echo 1", "echo in 30", "detect in 500"])
-  t.deepEqual(run(active.session, receive("up")).did.slice(-2), ["no echo", "no echo-detect"])
+  t.deepEqual(run(active.session, receive("up")).did.slice(-1), ["no echo"])
 })
 
 test("§6.8.5: echoes that fail to return end the session, once one has returned", (t) => {
@@ -279,12 +279,17 @@ test("§6.8.5: echoes that fail to return end the session, once one has returned
   t.true(active.echo.isActive)
   t.deepEqual(run(active, expire("echo")).did, ["echo 2", "echo in 20"])
   const returned = run(active, { kind: "echo-received", sequence: active.echo.sequence })
-  t.deepEqual(returned.did, ["echo-detect in 60"])
-  t.deepEqual(run(active, { kind: "echo-received", sequence: 12345 }).did, [], "a foreign Echo packet")
-  const lost = run(returned.session, expire("echo-detect"))
+  const three = [expire("echo"), expire("echo"), expire("echo")]
+  const foreign = run(active, { kind: "echo-received", sequence: 12345 }, ...three, ...three)
+  t.is(foreign.session.state, "up", "none has ever returned")
+  const waiting = run(returned.session, ...three).session
+  t.is(waiting.state, "up", "however late the timers fired")
+  t.is(run(waiting, { kind: "echo-received", sequence: waiting.echo.sequence }, ...three).session.state, "up")
+  const lost = run(waiting, expire("echo"))
   t.deepEqual(lost.did.slice(0, 2), ["up -> down", `send down diag 2 tx 1000 rx 60 to ${theirs}`])
   const again = run(lost.session, receive("down", offer), receive("up", offer))
-  t.true(again.did.includes("echo-detect in 60"), "it has worked before, so its absence means something from the start")
+  t.is(again.session.state, "up")
+  t.is(run(again.session, ...three).session.state, "down", "it has worked before, so its absence means something from the start")
 })
 
 test("after echo mode is re-enabled, an Echo packet must return before their absence ends the session", (t) => {
@@ -294,9 +299,9 @@ test("after echo mode is re-enabled, an Echo packet must return before their abs
   const on: BfdEvent = { kind: "settings", settings: { ...settings, echoIntervalUs: 20_000 } }
   const again = run(proven, { kind: "settings", settings }, on)
   t.true(again.session.echo.isActive)
-  t.deepEqual(
-    again.did.filter((line) => line.startsWith("echo-detect")),
-    [],
+  t.is(
+    run(again.session, ...Array.from({ length: 5 }, () => expire("echo"))).session.state,
+    "up",
     "the neighbor's MAC has to be learned before one can leave",
   )
 })
@@ -322,7 +327,6 @@ test("for any events, one transmit timer runs unless the RFC forbids packets, an
       expire("transmit"),
       expire("detect"),
       expire("echo"),
-      expire("echo-detect"),
     ),
     fc
       .record({

@@ -1,5 +1,5 @@
-// Runs a speaker with the daemon's BGP and BFD threads and one Service. Each input line configures its single peer. It prints
-// the state of both sessions on every change.
+// Runs a speaker with the daemon's BGP and BFD threads and one Service. Each input line configures its single peer or kills
+// an actor. It prints the state of both sessions on every change.
 import { createInterface } from "node:readline"
 import type { Log } from "../../../../../common/log.ts"
 import type { SpeakerStatus } from "../../../../../actors/announcer/messages.ts"
@@ -30,6 +30,8 @@ export interface SessionStates {
   /** BFD's peer address, whether it is multihop, and its interval. */
   readonly watches: string | undefined
   readonly losses: number | undefined
+  /** The BFD packets received. */
+  readonly packets: number
   /** True once enough packets were received for the thread's code to be compiled. */
   readonly settled: boolean
 }
@@ -96,6 +98,7 @@ function apply(command: PeerCommand): void {
         path &&
         `${path.peer}${path.multihop ? " multihop" : ""}${path.vrf ? ` in ${path.vrf}` : ""} ${path.transmitIntervalMs} ms`,
       losses: path?.counters.pathLosses,
+      packets: path?.counters.controlPacketInput ?? 0,
       settled: (path?.counters.controlPacketInput ?? 0) > 80,
     }
     const text = JSON.stringify(seen)
@@ -106,5 +109,9 @@ function apply(command: PeerCommand): void {
 }
 
 createInterface({ input: process.stdin })
-  .on("line", (line) => apply(JSON.parse(line) as PeerCommand))
+  .on("line", (line) => {
+    const command = JSON.parse(line) as PeerCommand | { readonly kill: string }
+    if ("kill" in command) void system.kill(command.kill)
+    else apply(command)
+  })
   .on("close", () => process.exit(0))

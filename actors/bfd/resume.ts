@@ -1,0 +1,50 @@
+import { bfdPorts, bfdDiagnostics } from "../../protocols/bfd/iana.ts"
+import { encodeBfdPacket } from "../../protocols/bfd/packet.ts"
+import { buildHoldPacket, createBfdSession, stepBfd } from "../../protocols/bfd/session.ts"
+import type { RemoteState } from "../../protocols/bfd/state.ts"
+import type { Environment } from "../../supervision/environment.ts"
+import type { BfdSessionReport, DesiredBfdSession } from "./messages.ts"
+import { maxBfdSessions, resolveBfdSession } from "./settings.ts"
+
+/** Returns what a session that was Up needs to go on after a crash. Its last report has all of it. */
+export const getResumeState = ({ state, remote }: BfdSessionReport): RemoteState | undefined =>
+  state !== "up" || remote === undefined
+    ? undefined
+    : {
+        discriminator: remote.discriminator,
+        state: remote.state,
+        diagnostic: bfdDiagnostics.none,
+        demand: false,
+        detectMultiplier: remote.detectMultiplier,
+        desiredMinTxUs: remote.transmitInterval * 1000,
+        requiredMinRxUs: remote.receiveInterval * 1000,
+        requiredMinEchoRxUs: remote.echoInterval * 1000,
+      }
+
+/**
+ * Sends the hold packet of a session whose thread has died. It runs on the main thread, whose sockets cannot be bound to a VRF.
+ * If it fails, the session depends on how fast the thread restarts.
+ */
+export async function sendHoldPacket(
+  { network, timers }: Environment,
+  desired: DesiredBfdSession,
+  report: BfdSessionReport,
+): Promise<void> {
+  const plan = resolveBfdSession(desired)
+  const remote = getResumeState(report)
+  if (!plan.ok || remote === undefined || report.sourcePort === undefined || desired.vrf !== undefined) return
+  const { peer, local = peer.includes(":") ? "::" : "0.0.0.0", settings } = plan.value
+  const [session] = stepBfd(createBfdSession(settings, report.localDiscriminator), { kind: "resume", remote }, 0)
+  // The dead thread's socket still has the session's port. This is another of those that `listSourcePorts` gives it.
+  const at = { address: local, port: report.sourcePort ^ maxBfdSessions, ttl: 255 }
+  const opened = await network.openUdp(at, { datagram: () => {}, error: () => {} })
+  if (!opened.ok) return
+  opened.value.send(encodeBfdPacket(buildHoldPacket(session)), {
+    address: peer.includes(":") && desired.interface !== undefined ? `${peer}%${desired.interface}` : peer,
+    port: report.multihop ? bfdPorts.multihop : bfdPorts.singleHop,
+  })
+  timers.after(sendWithinMs, () => opened.value.close())
+}
+
+/** Node sends a datagram on a later turn of its event loop, and drops it if the socket closes first. */
+const sendWithinMs = 10
