@@ -164,6 +164,7 @@ export const diagnosisCauses = [
   // The following causes explain why traffic to or from an announced Service is lost or rejected.
   "reverse-path-filter",
   "no-return-route",
+  "node-not-ready",
   "node-drops-traffic",
   "node-refuses-traffic",
   "endpoints-refuse",

@@ -1,6 +1,6 @@
 import type { DiagnosisInput } from "./input.ts"
 import type { ProbeName } from "./observations.ts"
-import { listCandidates } from "./steps/unannounced/reasons.ts"
+import { findBgpLastResort, listCandidates } from "./steps/unannounced/reasons.ts"
 import { deduplicate } from "./text.ts"
 
 /** Which nodes run which probes to diagnose one Service. `troupe diagnose` runs these probes and then checks their results. */
@@ -35,9 +35,12 @@ export function planProbes(input: DiagnosisInput): ProbePlan {
   const down = sessions.filter(({ state }) => state !== "established")
   const isUp = (node: string, peer: string) => !down.some((session) => session.node === node && session.peer === peer)
   // A node does not count as a next hop if its BGP sessions are all known to be down.
-  const routed = deduplicate(
+  const connected = deduplicate(
     announced.bgp.flatMap(({ node, peers }) => (peers.some((peer) => isUp(node, peer)) ? node : [])),
   )
+  // The router uses a last-resort node only if it has no other.
+  const usual = connected.filter((node) => findBgpLastResort(announced.verdicts.get(node)) === undefined)
+  const routed = usual.length > 0 ? usual : connected
   const nextHops = routed.map((node, i) => ({
     node,
     prober: routed.length > 1 ? routed.at(i - 1) : speakers.find((other) => other !== node),

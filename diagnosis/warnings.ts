@@ -1,6 +1,7 @@
 import { findAnnotationWarnings } from "./annotations.ts"
 import { listDisruptionWarnings } from "./flapping.ts"
 import type { DiagnosisInput } from "./input.ts"
+import { listLastResorts } from "./last-resort.ts"
 import { explainNoBgp } from "./steps/unannounced/bgp.ts"
 import { listServiceAddresses, formatList, pluralize, inflect } from "./text.ts"
 
@@ -11,6 +12,7 @@ export const collectWarnings = (input: DiagnosisInput): readonly string[] => [
   ...listNodeAddressWarnings(input),
   ...listUnusedBgpWarnings(input),
   ...listSessionWarnings(input),
+  ...listLastResorts(input).flatMap(({ text, isFault }) => (isFault ? text : [])),
   ...listClusterWarnings(input),
 ]
 

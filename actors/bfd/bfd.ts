@@ -288,7 +288,13 @@ function onExited(state: BfdActorState, key: string, exit: Exit, context: Self):
     was === "up" ? sumBfdCounters(counters, { ...zeroBfdCounters, sessionDownEvents: 1 }) : counters
   const down = was === "up" ? { lastDown: { atMs: nowMs, diagnostic: error } } : omitUndefined({ lastDown })
   const report = { ...buildUnstartedReport(entry.desired, nowMs, error), ...down, counters: previousCounters }
-  const sessions = new Map(state.sessions).set(key, { ...entry, isAlive: false, isResuming: false, report, previousCounters })
+  const sessions = new Map(state.sessions).set(key, {
+    ...entry,
+    isAlive: false,
+    isResuming: false,
+    report,
+    previousCounters,
+  })
   return schedulePublish({ ...state, sessions }, context)
 }
 

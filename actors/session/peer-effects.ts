@@ -53,7 +53,8 @@ export function performEffect(state: PeerState, effect: BgpEffect, context: Peer
     }
     case "set-timer": {
       const { timer, afterMs } = effect
-      const isPrompt = timer === "retry" && state.path?.isUp === true && state.desired?.session.connectSeconds === undefined
+      const isPrompt =
+        timer === "retry" && state.path?.isUp === true && state.desired?.session.connectSeconds === undefined
       context.timers.set(timer, isPrompt ? Math.min(afterMs, bfdUpRetryMs) : afterMs, { kind: "timer", timer })
       return state
     }

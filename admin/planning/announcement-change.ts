@@ -3,7 +3,7 @@ import { describeLayer2Reason, type Layer2Reason } from "../../decisions/announc
 import { describeServiceReason } from "../../decisions/announcement/service.ts"
 import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { listBgpReasons, listLayer2Reasons } from "../../diagnosis/steps/unannounced/reasons.ts"
+import { findBgpLastResort, listBgpReasons, listLayer2Reasons } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { deduplicate } from "../../diagnosis/text.ts"
 
 /** How new manifests would change one Service's announcing node (layer 2) and BGP routes. `changes` is true if either differs. */
@@ -13,6 +13,8 @@ export interface AnnouncementChange {
   readonly bgp: {
     readonly starts: readonly PlannedRoute[]
     readonly stops: readonly PlannedRoute[]
+    /** The nodes that keep their routes, but become or stop being the last resort. Absent if there are none. */
+    readonly preferences?: readonly { readonly node: string; readonly preference: "lowest" | "usual" }[]
     readonly reasons: readonly string[]
   }
 }
@@ -30,7 +32,8 @@ export function compareAnnouncements(before: ServiceAnnouncers, after: ServiceAn
   const stops = subtractRoutes(before.bgp, after.bgp)
   const [oldLeader, newLeader] = [before.layer2?.node, after.layer2?.node]
   const hasMoved = oldLeader !== newLeader
-  const changed = new Set([...starts, ...stops].map(({ node }) => node))
+  const preferences = comparePreferences(before, after)
+  const changed = new Set([...starts, ...stops, ...preferences].map(({ node }) => node))
   return {
     changes: hasMoved || changed.size > 0,
     layer2: omitUndefined({
@@ -41,6 +44,7 @@ export function compareAnnouncements(before: ServiceAnnouncers, after: ServiceAn
     bgp: {
       starts: groupRoutes(starts),
       stops: groupRoutes(stops),
+      ...(preferences.length > 0 && { preferences }),
       reasons: deduplicate(
         [...changed].flatMap(
           (node) => describeRejection(after, node) ?? listBgpReasons(after.verdicts.get(node)).map(describeBgpReason),
@@ -48,6 +52,15 @@ export function compareAnnouncements(before: ServiceAnnouncers, after: ServiceAn
       ),
     },
   }
+}
+
+function comparePreferences(before: ServiceAnnouncers, after: ServiceAnnouncers) {
+  const getPreference = ({ verdicts }: ServiceAnnouncers, node: string): "usual" | "lowest" =>
+    findBgpLastResort(verdicts.get(node)) === undefined ? "usual" : "lowest"
+  const listNodes = ({ bgp }: ServiceAnnouncers) => new Set(bgp.map(({ node }) => node))
+  return [...listNodes(after).intersection(listNodes(before))]
+    .map((node) => ({ node, preference: getPreference(after, node) }))
+    .filter(({ node, preference }) => preference !== getPreference(before, node))
 }
 
 type Routes = ServiceAnnouncers["bgp"]

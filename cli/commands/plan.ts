@@ -149,6 +149,7 @@ function describeChange({ service, addresses, pool, announcements, notes }: Serv
     ...layer2.reasons.map(indent),
     ...bgp.stops.map((route) => `  bgp      - ${formatRoute(route)}`),
     ...bgp.starts.map((route) => `  bgp      + ${formatRoute(route)}`),
+    ...(bgp.preferences ?? []).map(({ node, preference }) => `  bgp      ${preference} preference from ${node}`),
     ...bgp.reasons.map(indent),
     ...notes.map((note) => `  note: ${note}`),
   ]

@@ -1,6 +1,7 @@
 import { reachableCondition } from "../../decisions/service-conditions.ts"
 import type { ServiceCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
+import { listLastResorts } from "../last-resort.ts"
 import type { ProbePlan } from "../plan.ts"
 import { buildFailedCheck, buildPassedCheck } from "../checks.ts"
 import { listServiceAddresses, formatList, describeUnreachable, deduplicate, usesProtocol } from "../text.ts"
@@ -16,11 +17,12 @@ export function checkAnnounced(input: DiagnosisInput, plan: ProbePlan): readonly
     const effect = describeUnreachable(input.service.key, listServiceAddresses(input))
     return [buildFailedCheck({}, { ...explainUnannounced(input), effect })]
   }
-  const byBgp = bgp.length === 0 ? [] : checkSessions(input, plan)
+  const notes = listLastResorts(input).map(({ node, text }) => buildPassedCheck({ node }, text))
+  const more = [...(bgp.length === 0 ? [] : checkSessions(input, plan)), ...notes]
   if (layer2 === undefined) {
     const missing = explainMissingInterface(input)
     const effect = `${input.service.key} is announced by BGP, but not by layer 2`
-    return missing === undefined ? byBgp : [buildFailedCheck({}, { ...missing, effect }), ...byBgp]
+    return missing === undefined ? more : [buildFailedCheck({}, { ...missing, effect }), ...more]
   }
   const { node } = layer2
   const standby = listCandidates(verdicts.get(node)).filter((other) => other !== node)
@@ -29,7 +31,7 @@ export function checkAnnounced(input: DiagnosisInput, plan: ProbePlan): readonly
       { node },
       `by ${node}${standby.length === 0 ? "" : ` (standby: ${standby.slice(0, 2).join(", ")})`}`,
     ),
-    ...byBgp,
+    ...more,
   ]
 }
 

@@ -170,6 +170,18 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
         },
       ],
     }
+  const notReady = input.nodes.get(path.subject.node ?? "")?.notReady
+  if (notReady !== undefined)
+    return {
+      ...common,
+      cause: "node-not-ready",
+      certainty: "probable",
+      reason: `${path.name} is NotReady${notReady === "" ? "" : ` (${notReady})`}`,
+      fix: [
+        { text: "Find out why the node is not Ready", run: `kubectl describe node ${path.name}` },
+        { text: "Move its addresses to other nodes meanwhile", run: `troupe drain ${path.name}` },
+      ],
+    }
   const specific = path.kind === "layer2" ? findSegmentProblem(input, path, probe) : undefined
   if (specific !== undefined) return { ...common, ...specific }
   const node = path.subject.node ?? "the nodes"

@@ -1,4 +1,5 @@
 import type { BgpReason } from "../../../decisions/announcement/bgp.ts"
+import type { LastResortReason } from "../../../decisions/announcement/last-resort.ts"
 import type { Layer2Reason } from "../../../decisions/announcement/layer2-reasons.ts"
 import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
 
@@ -20,3 +21,7 @@ export const listCandidates = (verdict: ServiceVerdict | undefined): readonly st
   listLayer2Reasons(verdict).flatMap((reason) =>
     reason.rule === "election" ? reason.candidates.map(({ node }) => node) : [],
   )
+
+/** Returns why a node advertises the Service's routes with the lowest preference. */
+export const findBgpLastResort = (verdict: ServiceVerdict | undefined): LastResortReason | undefined =>
+  listBgpReasons(verdict).find((reason) => reason.rule === "last-resort")?.reason

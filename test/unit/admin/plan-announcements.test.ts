@@ -219,3 +219,18 @@ test("adding a peer does not change the routes to existing peers", (t) => {
   t.deepEqual(announcements.bgp.stops, [])
   t.deepEqual(announcements.bgp.starts, [{ prefix: "10.0.0.1/32", peers: ["second"], nodes: [...nodes] }])
 })
+
+test("a last-resort taint moves the address, and lowers the preference of the node's routes", (t) => {
+  const name = leader("10.0.0.1") ?? ""
+  const present = [...everything, resource("L2Advertisement", "l2"), resource("BGPAdvertisement", "bgp"), peer("tor")]
+  const taints = [{ key: "ToBeDeletedByClusterAutoscaler", effect: "NoSchedule" }]
+  const { layer2, bgp } = only(t, change(present, { ...node(name), spec: { taints } }).services).announcements
+  t.like(layer2, {
+    before: name,
+    after: leader(
+      "10.0.0.1",
+      nodes.filter((other) => other !== name),
+    ),
+  })
+  t.deepEqual([bgp.starts, bgp.stops, bgp.preferences], [[], [], [{ node: name, preference: "lowest" }]])
+})

@@ -655,3 +655,24 @@ for (const [name, objects, anyNetwork] of [
     fc.assert(property, { numRuns: 400 })
     t.true(["works", "certain", "probable"].every((state) => states.has(state)))
   })
+
+const withReady = (objects: readonly JsonObject[], name: string, message: string): readonly JsonObject[] =>
+  objects.map((object) =>
+    object["kind"] === "Node" && getObjectAt(object, "metadata")["name"] === name
+      ? { ...object, status: { conditions: [{ type: "Ready", status: "False", reason: "KubeletNotReady", message }] } }
+      : object,
+  )
+
+test("a port that fails on a NotReady node is put down to the node's condition", (t) => {
+  t.like(verdictOf(withReady(layer2, leader, "cni plugin not initialized"), segment({ ingress: silent })), {
+    cause: "node-not-ready",
+    reason: `${leader} is NotReady (KubeletNotReady: cni plugin not initialized)`,
+  })
+})
+
+test("a last-resort node is named, and is not probed as a next hop while the router has others", (t) => {
+  const input = knownOf(withReady(routed, "n2", "node is shutting down"))
+  t.deepEqual(planProbes(input).announcers, ["n1", "n3"])
+  const { text } = diagnose(input).steps.find(({ step }) => step === "announced") ?? {}
+  t.regex(text ?? "", /n2 is the last resort because the node is shutting down/)
+})

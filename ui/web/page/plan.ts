@@ -137,6 +137,7 @@ function Changed({ change: { service, addresses, pool, announcements, notes } }:
       ${layer2.before !== layer2.after && html`<p>Answered by <${Arrow} from=${layer2.before ?? "none"} to=${layer2.after ?? "none"} /></p>`}
       ${bgp.stops.map(({ prefix, peers, nodes }) => html`<p><b class="bad">−</b> <span class="mono">${prefix}</span> to ${peers.join(", ")} from ${nodes.join(", ")}</p>`)}
       ${bgp.starts.map(({ prefix, peers, nodes }) => html`<p><b class="good">+</b> <span class="mono">${prefix}</span> to ${peers.join(", ")} from ${nodes.join(", ")}</p>`)}
+      ${bgp.preferences?.map(({ node, preference }) => html`<p>Routes from ${node} get the ${preference} preference</p>`)}
       <details>
         <summary>Why</summary>
         <ul>

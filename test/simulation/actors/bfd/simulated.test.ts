@@ -175,7 +175,11 @@ test("crashes of a session actor take neither side down, and a cut is detected a
     await sim.runFor(1_500)
   }
   for (const each of [a, b])
-    t.like(each.session(), { state: "up", detectionTimeMs: 150, counters: { sessionUpEvents: 1, sessionDownEvents: 0 } })
+    t.like(each.session(), {
+      state: "up",
+      detectionTimeMs: 150,
+      counters: { sessionUpEvents: 1, sessionDownEvents: 0 },
+    })
   sim.network.partition("a", "b")
   await sim.runFor(151)
   for (const each of [a, b]) t.like(each.session(), { state: "down", counters: { pathLosses: 1 } })

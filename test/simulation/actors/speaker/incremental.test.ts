@@ -52,12 +52,14 @@ const nodeStates: readonly Partial<ParsedNode>[] = [
   {},
   { labels: spare.matchLabels },
   { networkUnavailable: true },
+  { departure: "shutting-down" },
   { taints: [{ key: "troupe.dev/drain", value: "", effect: "NoSchedule" }] },
 ]
 const memberStates: readonly ((name: string, address: string) => Member)[] = [
   (name) => troupeMember(name, "alive", { claims: [] }),
   (name) => troupeMember(name, "dead", { claims: [] }),
   (name) => troupeMember(name, "alive", { claims: [], drained: true }),
+  (name) => troupeMember(name, "alive", { claims: [], lastResort: "warming-up" }),
   (name, claimed) => troupeMember(name, "alive", { claims: [{ address: hashIpAddress(ip(claimed)), epoch: 1 }] }),
   (name) => (name === "alpha" ? member(name) : troupeMember(name, "left", { claims: [] })),
 ]

@@ -289,7 +289,11 @@ test("§6.8.5: echoes that fail to return end the session, once one has returned
   t.deepEqual(lost.did.slice(0, 2), ["up -> down", `send down diag 2 tx 1000 rx 60 to ${theirs}`])
   const again = run(lost.session, receive("down", offer), receive("up", offer))
   t.is(again.session.state, "up")
-  t.is(run(again.session, ...three).session.state, "down", "it has worked before, so its absence means something from the start")
+  t.is(
+    run(again.session, ...three).session.state,
+    "down",
+    "it has worked before, so its absence means something from the start",
+  )
 })
 
 test("after echo mode is re-enabled, an Echo packet must return before their absence ends the session", (t) => {
@@ -321,13 +325,7 @@ test("for any events, one transmit timer runs unless the RFC forbids packets, an
     .map((fields) => receive(fields.state, fields))
   const anyEvent = fc.oneof(
     anyPacket,
-    fc.constantFrom<BfdEvent>(
-      enable,
-      { kind: "disable" },
-      expire("transmit"),
-      expire("detect"),
-      expire("echo"),
-    ),
+    fc.constantFrom<BfdEvent>(enable, { kind: "disable" }, expire("transmit"), expire("detect"), expire("echo")),
     fc
       .record({
         desired: fc.integer({ min: 10, max: 60_000 }),

@@ -1,0 +1,21 @@
+import { describeLastResort } from "../decisions/announcement/last-resort.ts"
+import type { DiagnosisInput } from "./input.ts"
+import { findBgpLastResort, listLayer2Reasons } from "./steps/unannounced/reasons.ts"
+
+const maxListed = 3
+
+/** Describes the first few last-resort nodes of a Service, faults first. `isFault` is false for a planned or passing state. */
+export function listLastResorts({ announced: { layer2, verdicts }, nodes }: DiagnosisInput) {
+  const election = listLayer2Reasons(layer2 && verdicts.get(layer2.node)).find((reason) => reason.rule === "election")
+  const ranked = new Map(election?.candidates.map(({ node, lastResort }) => [node, lastResort]))
+  return [...verdicts]
+    .flatMap(([node, verdict]) => {
+      const reason = ranked.get(node) ?? findBgpLastResort(verdict)
+      if (reason === undefined) return []
+      const condition = reason === "not-ready" ? nodes.get(node)?.notReady : undefined
+      const text = `${node} is the last resort because ${describeLastResort(reason)}${condition ? ` (${condition})` : ""}`
+      return { node, text, isFault: reason === "not-ready" || reason === "kube-proxy-down" }
+    })
+    .sort((a, b) => Number(b.isFault) - Number(a.isFault))
+    .slice(0, maxListed)
+}
