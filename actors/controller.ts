@@ -9,7 +9,8 @@ import type { AllocatorConfig } from "./allocator/allocator-state.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 
 /** The settings of the controller's supervision tree. */
-export interface ControllerConfig extends Pick<AllocatorConfig, "history" | "retention" | "probeStore"> {
+export interface ControllerConfig
+  extends Pick<AllocatorConfig, "history" | "retention" | "probeStore" | "hasPredecessor"> {
   readonly api: ClusterApi
   /** The class of the managed Services (`--lb-class`). If absent, Services without a class are managed. */
   readonly loadBalancerClass?: string
@@ -73,7 +74,15 @@ export const controllerActor: Actor<ControllerConfig, ControllerState, Message> 
 function lead(state: ControllerState, context: Self): ControllerState {
   if (state.children.length > 0) return state
   if (state.stopping.size > 0) return { ...state, shouldLeadAfterStop: true }
-  const { api, loadBalancerClass = "", namespace = "metallb-system", history, retention, probeStore } = state.config
+  const {
+    api,
+    loadBalancerClass = "",
+    namespace = "metallb-system",
+    history,
+    retention,
+    probeStore,
+    hasPredecessor,
+  } = state.config
   const writer = context.spawn({
     id: "writer",
     actor: statusWriterActor,
@@ -88,9 +97,10 @@ function lead(state: ControllerState, context: Self): ControllerState {
     history,
     retention,
     probeStore,
+    hasPredecessor,
   })
   const allocator = context.spawn({ id: "allocator", actor: allocatorActor, config, mailbox: largeMailbox })
-  const watched = { services: true, configuration: true }
+  const watched = { services: true, configuration: true, fresh: true }
   const watches = context.spawn({
     id: "api",
     actor: apiActor,

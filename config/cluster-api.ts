@@ -59,6 +59,11 @@ export interface ClusterApi {
 
 /** Selects the resources to watch. */
 export interface WatchSelection {
+  /**
+   * If true, the cached Services, pools and Namespaces are listed again first. A new leader must see all that its predecessor
+   * saw and wrote, and a watch can lag unnoticed.
+   */
+  readonly fresh?: boolean
   readonly services?: boolean
   readonly endpoints?: boolean
   /** If true, watches all Nodes, all Namespaces, and the custom resources in Troupe's namespace. */

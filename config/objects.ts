@@ -14,6 +14,8 @@ import type { SecretText } from "./secret-text.ts"
 /** Identifies a Service as `namespace/name`. */
 export type ServiceKey = string
 
+export const getNamespace = (key: ServiceKey): string => key.slice(0, key.indexOf("/"))
+
 /** The fields of a Service that allocation and announcement depend on. */
 export interface ParsedService {
   readonly key: ServiceKey
@@ -27,7 +29,7 @@ export interface ParsedService {
   readonly loadBalancerClass?: string
   readonly loadBalancerIP?: string
   readonly clusterIPs: readonly string[]
-  /** The Service's `spec.externalIPs`. Absent if there are none. */
+  /** The first 256 of the Service's `spec.externalIPs`. Absent if there are none. */
   readonly externalIPs?: readonly string[]
   readonly ipFamilies: readonly string[]
   readonly ipFamilyPolicy: string
@@ -38,6 +40,8 @@ export interface ParsedService {
   readonly ingress: readonly { readonly ip: string }[]
   /** The field manager that wrote `ingress`, if it is neither Troupe nor MetalLB. */
   readonly foreignStatusWriter?: string
+  /** Set if `ingress` has more than addresses, such as `ipMode: Proxy` or a hostname, and no other controller owns it. */
+  readonly hasStrayFields?: true
   /** All entries of `status.conditions` by type, including those that other controllers wrote. Absent if there are none. */
   readonly conditions?: Readonly<Record<string, ServiceCondition>>
 }

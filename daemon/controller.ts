@@ -72,11 +72,14 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
     name: flags.text("pod-name") || "controller",
   })
   const isAllocator = mode !== "onlywebhook"
-  const leadership = createLeadership(cluster, context)
   let isSynced = false
+  const leadership = createLeadership(cluster, context, () => isSynced)
   if (isAllocator) {
     // Standby controllers watch too, so that their cache is already filled when they become the leader.
-    api.watch({ services: true, configuration: true }, { synced: () => (isSynced = true) })
+    const synced = new Promise<void>((resolve) => {
+      api.watch({ services: true, configuration: true }, { synced: resolve })
+    }).then(() => (isSynced = true))
+    let allocatorStarts = 0
     const isLeader = () => leadership.role() === "leader"
     system.spawn({ id: "dead-nodes", actor: deadNodesActor, config: { api, ...deadNodes, isLeader } })
     const retention = {
@@ -91,6 +94,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
         api: restrictToLeader(api, leadership.isLeading),
         namespace,
         isLeader,
+        hasPredecessor: () => allocatorStarts++ > 0 || leadership.term() > 0,
         history: history.ref,
         retention,
         probeStore,
@@ -98,8 +102,8 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
       }),
     })
     const beginWork = async () => {
-      // The previous leader may have assigned addresses that the watch has not delivered yet.
-      if (isSynced) await api.relistServices()
+      // The first list may be older than the predecessor's last write. The allocator lists again only after it has ended.
+      if (leadership.term() > 0) await synced
       if (leadership.role() === "leader") system.send<ControllerCommand>(controller, { kind: "lead" })
     }
     leadership.start({

@@ -1,25 +1,21 @@
 import { randomBytes } from "node:crypto"
 import os from "node:os"
-import { computeBackoffMs } from "../common/backoff.ts"
-import type { Log } from "../common/log.ts"
 import type { ControllerFlags } from "./flags/daemon.ts"
 import type { ClusterApi } from "../config/cluster-api.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import type { ApiClient } from "../kubernetes/client/connection/api-client.ts"
 import { type Election, startLeaderElection } from "../kubernetes/client/lease/election.ts"
-import { checkLeasePermission } from "../kubernetes/client/lease/access.ts"
 import { sleep, systemTime } from "../kubernetes/client/connection/time.ts"
 import { UserError } from "../common/user-error.ts"
 import type { DaemonContext } from "./context.ts"
 
 const leaseName = "troupe-controller"
-const accessRetryMs = 2_000
-/** The maximum interval between RBAC checks while the controller is not allowed to use the leader election Lease. */
-const maxAccessRetryMs = 60_000
 
 /** Runs leader election for this controller, and reports whether it is the leader or a standby. */
 export interface Leadership {
   readonly role: () => "leader" | "standby"
+  /** Returns the number of leaders before this controller's latest term, or 0 without leader election. */
+  readonly term: () => number
   /** Returns the Lease's name, or undefined without leader election. */
   readonly lease: () => string | undefined
   /**
@@ -47,15 +43,18 @@ interface LeadershipHandlers {
 export function createLeadership(
   cluster: ApiClient,
   { flags, namespace, log }: Pick<DaemonContext<ControllerFlags>, "flags" | "namespace" | "log">,
+  /** Returns true once the API server has answered the controller's other requests. */
+  isSynced: () => boolean,
 ): Leadership {
-  const isElectionEnabled = flags.boolean("leader-elect")
   const leaseDurationMs = parseLeaseDurationMs(flags.text("leader-elect-lease-duration"))
   const identity = `${flags.text("pod-name") || os.hostname()}_${randomBytes(4).toString("hex")}`
   const stopping = new AbortController()
   let role: "leader" | "standby" = "standby"
   let isStandalone = false
+  let term = 0
   let election: Election | undefined
   let campaigning: Promise<void> | undefined
+  let ending = Promise.resolve()
   let endWork: () => Promise<void> = async () => undefined
 
   function becomeLeader(on: LeadershipHandlers, message: string, fields: Readonly<Record<string, unknown>>): void {
@@ -65,39 +64,57 @@ export function createLeadership(
     on.started()
   }
 
+  /** Ends the work that was started without the Lease. */
+  function endStandalone(): Promise<void> {
+    if (!isStandalone) return ending
+    isStandalone = false
+    role = "standby"
+    return (ending = endWork())
+  }
+
+  /** MetalLB's roles deny the Lease. But an API server that starts denies everything, and a visible holder is a leader. */
+  const mayRunAlone = () => !flags.boolean("leader-elect-required") && election?.getHolder() === ""
+
+  /** Starts the work without the Lease after a lasting refusal, and ends it when the Lease gets a holder. */
+  async function superviseFallback(on: LeadershipHandlers): Promise<void> {
+    const { renewDeadlineMs, retryPeriodMs } = deriveTimings(leaseDurationMs)
+    let syncedMs: number | undefined
+    while (!stopping.signal.aborted && mayRunAlone()) {
+      if (isSynced()) syncedMs ??= systemTime.monotonicMs()
+      const isLasting = syncedMs !== undefined && systemTime.monotonicMs() - syncedMs >= renewDeadlineMs
+      if (!isStandalone && isLasting && election?.isForbidden()) {
+        isStandalone = true
+        log.warn(
+          `access to the Lease ${namespace}/${leaseName} is forbidden, so leader election is off. ` +
+            "Run one replica, or grant get, create and update on leases of coordination.k8s.io in this namespace",
+          { op: "leaderElection" },
+        )
+        becomeLeader(
+          on,
+          "this controller is active without leader election because it cannot access the Lease. This is safe only with one replica",
+          {},
+        )
+      }
+      await sleep(systemTime, retryPeriodMs / 4, stopping.signal)
+    }
+    if (!stopping.signal.aborted) await endStandalone()
+  }
+
   async function campaign(on: LeadershipHandlers): Promise<void> {
-    if (!isElectionEnabled) {
+    if (!flags.boolean("leader-elect")) {
       isStandalone = true
       return becomeLeader(on, "leader election is disabled; this controller is active", {})
-    }
-    const access = await checkLeaseAccess(cluster, namespace, stopping.signal, log)
-    if (stopping.signal.aborted) return
-    // MetalLB's RBAC role denies access to the Lease. Run without leader election until access is granted.
-    if (!access.isAllowed) {
-      isStandalone = true
-      log.warn(
-        `access to the Lease ${namespace}/${leaseName} is forbidden, so leader election is off. ` +
-          "Run one replica, or grant get, create and update on leases of coordination.k8s.io in this namespace",
-        { op: "leaderElection", reason: access.reason },
-      )
-      becomeLeader(
-        on,
-        "this controller is active without leader election because it cannot access the Lease. This is safe only with one replica",
-        {},
-      )
-      if (!(await waitForLeaseAccess(cluster, namespace, stopping.signal, log))) return
-      log.info("access to the Lease was granted; starting leader election", { op: "leaderElection", identity })
-      isStandalone = false
-      role = "standby"
-      await on.stopped()
-      if (stopping.signal.aborted) return
     }
     const lease = { namespace, name: leaseName, identity, ...deriveTimings(leaseDurationMs) }
     const started = startLeaderElection(
       cluster,
       lease,
       {
-        started: (term) => becomeLeader(on, "this controller is the leader", { term }),
+        async started(newTerm) {
+          await endStandalone()
+          term = newTerm
+          if (election?.isLeader()) becomeLeader(on, "this controller is the leader", { term })
+        },
         async stopped(reason) {
           role = "standby"
           log.warn("leadership lost", { op: "leaderElection", identity, reason })
@@ -109,14 +126,16 @@ export function createLeadership(
     if (!started.ok) throw new UserError(started.error)
     election = started.value
     log.info("standing by", { op: "leaderElection", identity, lease: `${namespace}/${leaseName}` })
+    await superviseFallback(on)
   }
 
   return {
     role: () => role,
-    lease: () => (election === undefined ? undefined : leaseName),
-    isLeading: () => isStandalone || (election?.isLeader() ?? false),
+    term: () => term,
+    lease: () => (election === undefined || isStandalone ? undefined : leaseName),
+    isLeading: () => (isStandalone ? !election?.getHolder() : (election?.isLeader() ?? false)),
     getNotReadyReason: () =>
-      election?.isForbidden()
+      election?.isForbidden() && !mayRunAlone()
         ? `this controller cannot lead without the permissions to get, create and update the Lease ${namespace}/${leaseName}`
         : undefined,
     start(on: LeadershipHandlers): void {
@@ -163,32 +182,6 @@ export function restrictToLeader(api: ClusterApi, isLeader: () => boolean): Clus
     checkConnection: () => api.checkConnection(),
     clearDesiredState: () => api.clearDesiredState(),
   }
-}
-
-/** Checks access to the Lease. Retries until the API server responds. */
-async function checkLeaseAccess(cluster: ApiClient, namespace: string, signal: AbortSignal, log: Log) {
-  for (let hasLogged = false; ; hasLogged = true) {
-    const response = await checkLeasePermission(cluster, { namespace, name: leaseName }, signal)
-    if (response.ok) return response.value
-    if (signal.aborted) return { isAllowed: false, reason: "stopped" } as const
-    if (!hasLogged)
-      log.warn("cannot check whether RBAC allows access to the leader election Lease", {
-        op: "leaderElection",
-        reason: response.error,
-      })
-    await sleep(systemTime, accessRetryMs, signal)
-  }
-}
-
-/** Waits until RBAC allows this controller to use the leader election Lease. Returns false if `signal` aborts first. */
-async function waitForLeaseAccess(cluster: ApiClient, namespace: string, signal: AbortSignal, log: Log) {
-  // Never give up, because a denial can be temporary.
-  // Without leader election, two controllers could assign the same address.
-  for (let retry = 0; !signal.aborted; retry++) {
-    await sleep(systemTime, computeBackoffMs({ minMs: accessRetryMs, maxMs: maxAccessRetryMs }, retry), signal)
-    if (!signal.aborted && (await checkLeaseAccess(cluster, namespace, signal, log)).isAllowed) return !signal.aborted
-  }
-  return false
 }
 
 /**

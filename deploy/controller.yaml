@@ -55,6 +55,7 @@ spec:
             - --health-probe-port=17472
             - --log-level=info
             - --history-dir=/var/lib/troupe
+            - --leader-elect-required
             - --webhook-mode=enabled
           env:
             - name: METALLB_POD_NAME

@@ -5,6 +5,7 @@ import type { Pool } from "../../config/snapshot.ts"
 import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { HistoryCommand } from "../history/messages.ts"
+import { hasFence } from "../../decisions/allocation/fence.ts"
 import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
 import type {
   PoolDirectory,
@@ -29,6 +30,8 @@ export interface AllocatorConfig {
   /** The `loadBalancerClass` of the Services to manage. Empty selects Services without a class. */
   readonly loadBalancerClass: string
   readonly namespace: string
+  /** Returns true if writes of an earlier leader may still be on their way. Called once, when the allocator starts. */
+  readonly hasPredecessor?: () => boolean
   /** How long a released address stays reserved for its former Service, and where that is stored. Absent if retention is off. */
   readonly retention?: { readonly durationMs: number; readonly store: ConfigMapStore }
   /**
@@ -80,6 +83,10 @@ export interface AllocatorState {
   readonly waitingForRelease: Set<ServiceKey>
   /** True once all Kubernetes watches have delivered their initial list of objects. */
   isSynced: boolean
+  /** True until the allocator has started to void the writes of earlier leaders, if there were any. */
+  mustFence: boolean
+  /** The Services that such a write could still change, with the `resourceVersion` that it would name. */
+  readonly unfenced: Map<ServiceKey, string>
   /** The pools of the active configuration, by name. Undefined until the first valid configuration has been loaded. */
   snapshot: ReadonlyMap<string, Pool> | undefined
   /** Errors in the latest configuration. If there are any, the last valid configuration stays active. */
@@ -141,6 +148,8 @@ export function createAllocatorState(config: AllocatorConfig, context: Allocator
     services: new Map(),
     waitingForRelease: new Set(),
     isSynced: false,
+    mustFence: config.hasPredecessor?.() ?? false,
+    unfenced: new Map(),
     snapshot: undefined,
     errors: [],
     reported: undefined,
@@ -161,12 +170,12 @@ export function createAllocatorState(config: AllocatorConfig, context: Allocator
 
 /**
  * Sorts Services into the order in which their existing addresses are registered with the pools: most addresses first, then by
- * key. If two Services conflict over an address, the earlier one keeps it.
+ * key. If two Services conflict over an address, the earlier one keeps it. So a Service that was about to move comes last.
  */
 export const sortByAddressCount = (services: Iterable<readonly [ServiceKey, AdoptionCandidate]>): ServiceKey[] =>
   Array.from(services, ([key, { service, last }]) => ({
     key,
-    count: last?.assignment?.addresses.length ?? getIngressIps(service).length,
+    count: last?.assignment?.addresses.length ?? (hasFence(service) ? 0 : getIngressIps(service).length),
   }))
     .sort((a, b) => b.count - a.count || (a.key < b.key ? -1 : 1))
     .map(({ key }) => key)

@@ -6,7 +6,7 @@ import { addressConditionType } from "../../decisions/allocation/condition.ts"
 import type { AllocatorInternalMessage, AllocatorMessage, AllocatorContext } from "./messages.ts"
 import { countAddressesInUse, collectAllocatorMetrics, toPoolStatus } from "./metrics.ts"
 import { areAllPoolsUp, applyPoolConfiguration } from "./pool-set.ts"
-import { poolAnnotation } from "../../decisions/allocation/request.ts"
+import { parseCurrentAddresses, poolAnnotation } from "../../decisions/allocation/request.ts"
 import { serviceAllocationActor, type ServiceAllocationConfig } from "./service.ts"
 import {
   startResync,
@@ -15,7 +15,10 @@ import {
   reconcileNext,
   onReconciled,
   exemptFromProbe,
+  holdShownAddresses,
+  sendReservations,
 } from "./reconcile.ts"
+import { hasFence } from "../../decisions/allocation/fence.ts"
 import { RetentionStore } from "./retention-sync.ts"
 import { findServiceAddresses } from "../../decisions/allocation/addresses-in-use.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
@@ -51,6 +54,8 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
   switch (message.kind) {
     case "service":
       state.updates++
+      // Any new version of a Service voids the writes to the old one.
+      if (state.unfenced.get(message.key) !== message.service?.resourceVersion) state.unfenced.delete(message.key)
       return onServiceUpdated(state, message.key, message.service, context)
     case "configuration":
       state.updates++
@@ -71,6 +76,16 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
       return onProbeResults(state, "timeout", context)
     case "probe-expiry":
       return state.running === undefined && state.probes?.expire() ? onAddressReleased(state) : undefined
+    case "fence-failed":
+      if (state.unfenced.delete(message.key))
+        context.log.warn(
+          "the controller cannot void the previous leader's writes to this Service, and no longer waits for it",
+          {
+            op: "leaderElection",
+            service: message.key,
+          },
+        )
+      return
     case "wake":
       return
     case "connection": {
@@ -138,6 +153,7 @@ function onSynced(state: AllocatorState, existing: ReadonlySet<ServiceKey>, cont
   const hasRunBefore = services
     .values()
     .some(({ service: resources }) => resources.conditions?.[addressConditionType] !== undefined)
+  state.mustFence ||= hasRunBefore
   state.retentionSync =
     config.retention && new RetentionStore(reservations.retention, config.retention.store, hasRunBefore, context)
   startResync(state, "everything")
@@ -185,29 +201,28 @@ function onServiceUpdated(
     entry.service = service
     entry.isDeleted = false
     entry.isDirty = true
+    holdShownAddresses(state, entry)
   } else {
     if (!needsReconcile(service)) return
     const { writer, history } = state.config
     const config = omitUndefined<ServiceAllocationConfig>({ key, allocator: context.self, writer, history })
     const ref = context.spawn({ id: `services/${key}`, actor: serviceAllocationActor, config })
-    state.services.set(key, {
-      service,
-      ref,
-      last: undefined,
-      hasStarted: false,
-      isDirty: true,
-      isDeleted: false,
-    })
+    const created = { service, ref, last: undefined, hasStarted: false, isDirty: true, isDeleted: false }
+    state.services.set(key, created)
+    holdShownAddresses(state, created)
   }
   enqueueService(state, key)
+  // A Service that changes faster than it is reconciled must not stay ahead of all others.
+  if (state.running?.key === key && state.running.mode === "converge") state.converging.add(service, true)
 }
 
 /** Returns true for a LoadBalancer Service, and for a former one whose status or annotation must be cleared. */
-export const needsReconcile = ({ type, ingress, annotations, conditions }: ParsedService): boolean =>
-  type === "LoadBalancer" ||
-  ingress.length > 0 ||
-  annotations[poolAnnotation] !== undefined ||
-  conditions?.[addressConditionType] !== undefined
+export const needsReconcile = (service: ParsedService): boolean =>
+  service.type === "LoadBalancer" ||
+  service.ingress.length > 0 ||
+  service.annotations[poolAnnotation] !== undefined ||
+  service.conditions?.[addressConditionType] !== undefined ||
+  hasFence(service)
 
 /**
  * Handles a Service that was deleted or changed its `loadBalancerClass`. If it is being reconciled, its removal waits, because
@@ -235,18 +250,30 @@ function removeService(state: AllocatorState, key: ServiceKey, context: Allocato
   const { adopting, converging, crashed, stalled, waitingForRelease } = state
   for (const keys of [adopting, converging, crashed, stalled, waitingForRelease]) keys.delete(key)
   state.deciding.drop(key)
-  state.reservations.retention.release(key, context.environment.clock.wallMs())
+  state.unfenced.delete(key)
+  const nowMs = context.environment.clock.wallMs()
+  const { reservations, directory } = state
+  const shown = parseCurrentAddresses(entry.service)
+  if (shown.length > 0) reservations.retention.update(entry.service, shown, directory.definitions, nowMs)
+  reservations.retention.release(key, nowMs)
+  if (reservations.hold(entry.service, [])) onAddressReleased(state)
   state.probes?.setWaiting(key, undefined)
   state.probes?.takeTimeout(key)
   exemptFromProbe(state, entry)
+  // Another Service's reconcile may be running, so the pools must learn of the retention before they release the address.
+  sendReservations(state, context)
   const { assignment, isCertain = !entry.hasStarted } = entry.last ?? {}
   for (const [name, { ref }] of state.pools)
     if (!isCertain || assignment?.byPool.has(name)) context.send(ref, { kind: "release", key })
   context.send(state.config.writer, { kind: "discard-write", key })
   context.log.info("service deleted", { event: "serviceDeleted", service: key })
   if (assignment !== undefined && state.config.history !== undefined) {
-    const atMs = context.environment.clock.wallMs()
-    context.send(state.config.history, { kind: "service-deleted", atMs, service: key, ips: assignment.addresses })
+    context.send(state.config.history, {
+      kind: "service-deleted",
+      atMs: nowMs,
+      service: key,
+      ips: assignment.addresses,
+    })
   }
   if (isCertain) for (const pool of assignment?.byPool.keys() ?? []) onAddressReleased(state, pool)
   else onAddressReleased(state)

@@ -10,7 +10,8 @@ import type { ApiMessage } from "../api.ts"
 import type { PoolResponse, PoolRequest, ServiceAssignment } from "../../decisions/allocation/allocation-table.ts"
 import type { PendingWrite, DesiredServiceStatus } from "../../decisions/allocation/pending-write.ts"
 import type { AllocationVerdict, AllocationOutcome } from "../../decisions/allocation/outcome.ts"
-import type { Assignment, PoolCounters, SharingConstraints } from "../../decisions/allocation/pool-allocator.ts"
+import type { PoolCounters } from "../../decisions/allocation/pool-allocator.ts"
+import type { Assignment, SharingConstraints } from "../../decisions/allocation/sharing.ts"
 import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
@@ -24,7 +25,7 @@ import type { ActorContext } from "../../supervision/actor.ts"
  *                                       ▼                                              │
  *                                  services/<ns>/<name> ───────────────────────────────┘
  *                                       │
- *               set-desired-status, discard-pending-write, event ──► writer ──► Kubernetes API
+ *                 set-desired-status, discard-write, event       ──► writer ──► Kubernetes API
  */
 
 /** Messages to a pool actor, the only place where the pool's addresses are assigned. */
@@ -86,6 +87,8 @@ export interface ServiceReconcileResult {
   readonly isCertain: boolean
   /** True if the Service released an address, a port or a sharing key that other Services may be waiting for. */
   readonly hasReleasedAddress: boolean
+  /** The addresses of the status writes that the watch has not shown yet. */
+  readonly unconfirmed: readonly string[]
   readonly verdict: AllocationVerdict | undefined
 }
 
@@ -93,6 +96,8 @@ export interface ServiceReconcileResult {
 export type StatusWriterMessage =
   /** Sets the desired status of a Service, replacing any earlier one. */
   | { readonly kind: "set-desired-status"; readonly service: ParsedService; readonly desired: DesiredServiceStatus }
+  /** Voids earlier leaders' writes to this version of the Service. `allocator` is told if that keeps failing. */
+  | { readonly kind: "fence"; readonly service: ParsedService; readonly allocator: ActorRef<AllocatorInternalMessage> }
   /** Tells the status writer to forget its pending update of a Service's status, because the update is done or obsolete. */
   | { readonly kind: "discard-write"; readonly key: ServiceKey }
   | {
@@ -139,6 +144,7 @@ export type AllocatorInternalMessage =
       readonly hasTimedOut: boolean
     }
   | { readonly kind: "retry" | "pool-statuses-due" }
+  | { readonly kind: "fence-failed"; readonly key: ServiceKey }
   | { readonly kind: "pool-wait-over" | "retention-due" | "probe-timeout" | "probe-expiry" }
   | { readonly kind: "probe-results"; readonly data: ConfigMapData }
   /** Wakes the allocator so that it starts any pending work, for example after a ConfigMap request has finished. */

@@ -1,4 +1,4 @@
-import { setOrDelete } from "../../common/collections.ts"
+import { memoize, setOrDelete } from "../../common/collections.ts"
 import {
   type AddressProbeRequest,
   decodeProbeResult,
@@ -8,6 +8,7 @@ import {
 import { compileConfiguration, omitSpeakerConfig } from "../../config/compile.ts"
 import type { ConfigMapData, ConfigMapStore } from "../../config/config-map-store.ts"
 import type { ConfigResources, ParsedNode, ServiceKey } from "../../config/objects.ts"
+import type { Pool } from "../../config/snapshot.ts"
 import type { ProbeStatus } from "../../decisions/allocation/address-candidate.ts"
 import { findPool } from "../../decisions/allocation/pool-index.ts"
 import type { Reservations } from "../../decisions/allocation/reservations.ts"
@@ -81,6 +82,8 @@ export class ProbeScheduler {
 
   /** Records that a Service waits for an ARP or NDP check that `address` is unused. Pass undefined to end the wait. */
   setWaiting(key: ServiceKey, address: Ip | undefined): void {
+    // A Service that asks for another address goes to the back of the queue.
+    if (this.#waiting.get(key) !== address) this.#waiting.delete(key)
     setOrDelete(this.#waiting, key, address)
   }
 
@@ -142,11 +145,13 @@ export class ProbeScheduler {
 
   /** Removes expired results of address conflict probes. Returns true if a removed result was a conflict. */
   expire(): boolean {
-    // Keep all cached probe results while a Service still searches for an unused address.
-    // If a result expired during the search, the Service could probe the same address again.
-    if (this.#request !== undefined || this.#waiting.size > 0) return false
+    // While a Service searches for an unused address, results stay longer, or it would probe the same addresses again. The
+    // extension has a limit, because a tenant can keep a search going.
+    const isSearching = this.#request !== undefined || this.#waiting.size > 0
     const nowMs = this.#context.environment.clock.monotonicMs()
-    const expired = [...this.#results].filter(([, { untilMs }]) => untilMs <= nowMs)
+    const expired = [...this.#results].filter(
+      ([, { status, untilMs }]) => untilMs + (isSearching ? 10 * validForMs[status.kind] : 0) <= nowMs,
+    )
     for (const [address] of expired) this.#setResult(address, undefined)
     return expired.some(([, { status }]) => status.kind === "conflict")
   }
@@ -166,8 +171,10 @@ export class ProbeScheduler {
     this.counts[status?.kind ?? "timeout"]++
     this.#setResult(address, status)
     // Select the Services that wait for this address's conflict check.
-    // If no speaker could run the check, select all waiting Services, so that they do not time out one by one.
-    const services = [...this.#waiting].flatMap(([key, ip]) => (status === undefined || ip === address ? key : []))
+    // If no speaker could run the check, select all that wait for the same pool, so that they do not time out one by one.
+    const isAffected = (ip: Ip) =>
+      ip === address || (status === undefined && this.#findPool(ip)?.name === this.#findPool(address)?.name)
+    const services = [...this.#waiting].flatMap(([key, ip]) => (isAffected(ip) ? key : []))
     for (const key of services) {
       this.#waiting.delete(key)
       if (status === undefined) this.#timedOut.add(key)
@@ -186,6 +193,11 @@ export class ProbeScheduler {
     if (this.#results.size > maxResults && oldest !== undefined) this.#setResult(oldest, undefined)
   }
 
+  #findPool(address: Ip): Pool | undefined {
+    const compiled = this.#configuration && compilePools(this.#configuration)
+    return compiled?.ok ? findPool(compiled.value.pools, [address]) : undefined
+  }
+
   /**
    * Selects the nodes that check by ARP or NDP whether an address is already in use. The candidates are the nodes that the pool's
    * L2Advertisements select, or all nodes if they select none.
@@ -193,11 +205,7 @@ export class ProbeScheduler {
   #selectNodes(address: Ip): readonly string[] {
     const resources = this.#configuration
     if (resources === undefined) return []
-    const compiled = compileConfiguration({
-      ...omitSpeakerConfig(resources),
-      l2Advertisements: resources.l2Advertisements,
-    })
-    const pool = compiled.ok ? findPool(compiled.value.pools, [address]) : undefined
+    const pool = this.#findPool(address)
     const covered = resources.nodes.filter(({ name }) => pool?.l2Advertisements.some(({ nodes }) => nodes.has(name)))
     const getLastFailureMs = ({ name }: ParsedNode) => this.#inconclusiveAtMs.get(name) ?? -1
     return (covered.length > 0 ? covered : resources.nodes)
@@ -209,6 +217,10 @@ export class ProbeScheduler {
       .map(({ name }) => name)
   }
 }
+
+const compilePools = memoize((resources: ConfigResources) =>
+  compileConfiguration({ ...omitSpeakerConfig(resources), l2Advertisements: resources.l2Advertisements }),
+)
 
 /**
  * Returns the distance in bits from `address` to the node's closest internal IP. A small distance suggests that both

@@ -2,6 +2,7 @@ import type { ServiceKey } from "../../config/objects.ts"
 import type { WorkResult } from "../../common/work-meter.ts"
 import { type AllocatorState, enqueueService, sortByAddressCount, type ServiceEntry } from "./allocator-state.ts"
 import { invalidateExhaustedPools, cacheExhaustedPools } from "./exhausted.ts"
+import { needsFence } from "../../decisions/allocation/fence.ts"
 import type {
   AllocatorInternalMessage,
   ServiceReconcileRequest,
@@ -11,6 +12,7 @@ import type {
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
 import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
 import { findPendingProbe } from "../../decisions/allocation/reasons.ts"
+import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
 import { parseIp } from "../../protocols/ip.ts"
 
 /* The controller reconciles one Service at a time, so that address allocation is deterministic. */
@@ -54,6 +56,8 @@ export function reconcileNext(state: AllocatorState, context: AllocatorContext):
   const { running, isSynced, snapshot, pools, arePoolsUp } = state
   const isInitialized = isSynced && snapshot !== undefined && arePoolsUp && state.retentionSync?.isLoaded !== false
   if (running !== undefined || !isInitialized) return
+  if (state.mustFence) startFencing(state, context)
+  if (state.unfenced.size > 0) return
   if (state.phase === "adopting") {
     const [key] = state.adopting
     if (key !== undefined) return startReconcile(state, key, "adopt", context)
@@ -76,6 +80,16 @@ export function reconcileNext(state: AllocatorState, context: AllocatorContext):
   context.log.info("initial sync complete", { services: state.services.size })
 }
 
+/** Asks the writer to void the writes of earlier leaders (`decisions/allocation/fence.ts`). */
+function startFencing(state: AllocatorState, context: AllocatorContext): void {
+  state.mustFence = false
+  for (const { service } of state.services.values()) {
+    if (!needsFence(service)) continue
+    state.unfenced.set(service.key, service.resourceVersion)
+    context.send(state.config.writer, { kind: "fence", service, allocator: context.self })
+  }
+}
+
 /**
  * Postpones a Service's allocation to wait for the IPAddressPool of its previous address to be recreated. Returns true
  * if postponed.
@@ -89,7 +103,18 @@ function deferForPool(state: AllocatorState, key: ServiceKey): boolean {
   return true
 }
 
-function sendReservations({ reservations: all, directory }: AllocatorState, context: AllocatorContext): void {
+/**
+ * Reserves the addresses that a Service has lost but may still show: those in the watched status, and those of writes that the
+ * watch has not shown. Call it after each watch event and each reconcile.
+ */
+export function holdShownAddresses(state: AllocatorState, { service, last }: ServiceEntry): void {
+  const assigned = last?.isCertain ? (last.assignment?.addresses ?? []) : []
+  const shown = [...getIngressIps(service), ...(last?.unconfirmed ?? [])].flatMap((ip) => parseIp(ip) ?? [])
+  const lost = [...new Set(shown)].filter((address) => !assigned.includes(address))
+  if (state.reservations.hold(service, lost)) onAddressReleased(state)
+}
+
+export function sendReservations({ reservations: all, directory }: AllocatorState, context: AllocatorContext): void {
   for (const [name, reservations] of all.takeChanges(directory.definitions)) {
     const pool = directory.refs.get(name)
     if (pool !== undefined) context.send(pool, { kind: "reserve", reservations })
@@ -164,6 +189,7 @@ export function onReconciled(
     // The reconcile crashed or timed out, but may have released an address. So clear the cached list of full pools.
     invalidateExhaustedPools(state)
     if (entry.last !== undefined) entry.last = { ...entry.last, isCertain: false }
+    holdShownAddresses(state, entry)
     if (!hasTimedOut) state.crashed.set(key, mode)
     else if (mode === "adopt") state.adopting.add(key)
     else enqueueService(state, key)
@@ -185,6 +211,7 @@ export function onReconciled(
   }
   cacheExhaustedPools(state, outcome.verdict?.reasons ?? [], mayHaveChanged)
   if (outcome.hasReleasedAddress) onAddressReleased(state)
+  holdShownAddresses(state, entry)
 }
 
 function recordVerdict(

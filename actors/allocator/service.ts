@@ -11,7 +11,7 @@ import {
   applyGrant,
   type ServiceAssignment,
 } from "../../decisions/allocation/allocation-table.ts"
-import { reconcileAllocation, releasesAddress } from "../../decisions/allocation/decide.ts"
+import { reconcileAllocation } from "../../decisions/allocation/decide.ts"
 import { findCachedRefusal } from "./exhausted.ts"
 import { getStackFamily } from "../../decisions/allocation/families.ts"
 import { buildAllocationLogLines } from "./log-lines.ts"
@@ -19,6 +19,7 @@ import {
   type PendingWrite,
   getIngressIps,
   isWritePending,
+  listUnconfirmed,
   predatesWrite,
   buildDesiredStatus,
   applyPendingWrite,
@@ -33,7 +34,7 @@ import type {
   StatusWriterMessage,
 } from "./messages.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
-import type { Assignment } from "../../decisions/allocation/pool-allocator.ts"
+import { type Assignment, releasesAddress } from "../../decisions/allocation/sharing.ts"
 import { getSharingConstraints } from "../../decisions/allocation/request.ts"
 import { findPools } from "../../decisions/allocation/assign.ts"
 
@@ -81,7 +82,8 @@ export const serviceAllocationActor: Actor<ServiceAllocationConfig, ServiceState
     }
     const run = request.mode === "adopt" ? adopt : decideAndApply
     const [next, result] = await run(state, observed, request, context)
-    context.send(request.replyTo, result)
+    const unconfirmed = [...listUnconfirmed(pendingWrite, request.service), ...(result.verdict?.decision.ingress ?? [])]
+    context.send(request.replyTo, { ...result, unconfirmed })
     return next
   },
 }
@@ -120,14 +122,15 @@ interface ObservedService {
   /** The Service as it will be once the pending status update, if any, has been applied. */
   readonly effective: ParsedService
 }
-type Reconciled = readonly [ServiceState, ServiceReconcileResult]
+type Outcome = Omit<ServiceReconcileResult, "unconfirmed">
+type Reconciled = readonly [ServiceState, Outcome]
 
 const toResult = (
   kind: ServiceReconcileResult["kind"],
   state: ServiceState,
   verdict?: AllocationVerdict,
   hasReleasedAddress = false,
-): ServiceReconcileResult => ({
+): Outcome => ({
   kind,
   assignment: state.assignment,
   isCertain: state.isCertain,

@@ -6,19 +6,19 @@ import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-met
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import {
   getIngressIps,
+  predatesWrite,
   type PendingWrite,
   type DesiredServiceStatus,
 } from "../../decisions/allocation/pending-write.ts"
-import type { StatusWriterMessage } from "./messages.ts"
+import { buildFence, fenceConditionType, hasFence } from "../../decisions/allocation/fence.ts"
+import type { ActorRef } from "../../supervision/reference.ts"
+import type { AllocatorInternalMessage, StatusWriterMessage } from "./messages.ts"
 
 /** Maximum number of concurrent status writes. */
 const maxInFlight = 16
 const backoff = { minMs: 200, maxMs: 30_000, jitter: 0.2 }
-/**
- * A failed write may still have changed a Service's `status.loadBalancer.ingress`.
- * So the controller remembers up to this many recent values, any of which may be current.
- */
-const maxBaseIngresses = 4
+/** A tenant can make its Service unwritable, and must not stop a new leader with it. The back-offs add up to 6 s. */
+const maxFenceAttempts = 6
 
 export interface StatusWriterConfig {
   readonly api: ClusterApi
@@ -35,6 +35,9 @@ interface Entry extends PendingWrite {
    * actor's last write if that is newer.
    */
   readonly resourceVersion: string
+  /** The addresses that the Service shows at `resourceVersion`, and whether it has the fence condition there. */
+  readonly shown: readonly string[]
+  readonly isFenced: boolean
   /** The phase of the Service's status write. After a failure it is `delayed` until the back-off ends or the Service changes. */
   readonly phase: "ready" | "in-flight" | "delayed" | "written"
   /** The newest desired status that arrived while a write was running. It is written next. */
@@ -51,6 +54,8 @@ interface WriterState {
   readonly ready: Set<ServiceKey>
   readonly inFlight: Map<ServiceKey, Promise<void>>
   readonly writing: WorkQueueMeter
+  /** Set once the allocator has asked for a fence. */
+  allocator?: ActorRef<AllocatorInternalMessage>
 }
 
 /**
@@ -71,6 +76,10 @@ export const statusWriterActor: Actor<StatusWriterConfig, WriterState, Message> 
     switch (message.kind) {
       case "set-desired-status":
         setDesired(state, message.service, message.desired)
+        break
+      case "fence":
+        state.allocator = message.allocator
+        fence(state, message.service)
         break
       case "discard-write": {
         const entry = entries.get(message.key)
@@ -115,6 +124,15 @@ export const statusWriterActor: Actor<StatusWriterConfig, WriterState, Message> 
   },
 }
 
+function fence(state: WriterState, service: ParsedService): void {
+  const { key, resourceVersion } = service
+  const entry = state.entries.get(key)
+  // After a restart of the allocator, a write of this leader may be about to change the Service anyway.
+  const isIdle = entry?.isSettled || (entry?.phase === "written" && entry.resourceVersion === resourceVersion)
+  if (isIdle || !predatesWrite(getLatestPendingWrite(entry), service))
+    setDesired(state, service, buildFence(getIngressIps(service), resourceVersion))
+}
+
 function setDesired(state: WriterState, service: ParsedService, desired: DesiredServiceStatus): void {
   const { entries } = state
   const entry = entries.get(service.key)
@@ -137,6 +155,8 @@ const createEntry = (service: ParsedService, desired: DesiredServiceStatus): Ent
   desired,
   resourceVersion: service.resourceVersion,
   basedOn: [service.resourceVersion],
+  shown: getIngressIps(service),
+  isFenced: hasFence(service),
   baseIngresses: [getIngressIps(service)],
   isWritten: false,
   phase: "ready",
@@ -144,14 +164,14 @@ const createEntry = (service: ParsedService, desired: DesiredServiceStatus): Ent
   failures: 0,
 })
 
-/** Returns a copy of a Service's pending status update, with `desired` as the new status to write. */
-function updateEntry(entry: Entry, service: ParsedService, desired: DesiredServiceStatus): Entry {
-  if (!entry.basedOn.includes(service.resourceVersion)) return createEntry(service, desired)
-  // Each write gives the Service a new `resourceVersion`. Collect the old ones, to recognize a stale cached Service.
+/** Returns the entry that writes `desired`, which was decided on `service`. */
+const updateEntry = (entry: Entry, service: ParsedService, desired: DesiredServiceStatus): Entry =>
+  entry.basedOn.includes(service.resourceVersion) ? continueEntry(entry, desired) : createEntry(service, desired)
+
+/** Returns the entry that writes `desired` on top of this actor's last write, which the watch may not show yet. */
+function continueEntry(entry: Entry, desired: DesiredServiceStatus): Entry {
   const basedOn = [...new Set([...entry.basedOn, entry.resourceVersion])]
   const baseIngresses = listPossibleIngresses(entry)
-  // Prepare to write the new status, still with the `resourceVersion` that `entry` holds.
-  // Do not use the version in `service`: it comes from the watch cache, which may not show the last write yet.
   return { ...withoutNext(entry), desired, basedOn, baseIngresses, isWritten: false, phase: "ready", isSettled: false }
 }
 
@@ -169,7 +189,16 @@ function getLatestPendingWrite(entry: Entry | undefined): PendingWrite | undefin
  * may have been applied.
  */
 const listPossibleIngresses = ({ baseIngresses, desired }: Entry) =>
-  [...baseIngresses, desired.ingress].slice(-maxBaseIngresses)
+  baseIngresses.some((base) => isDeepStrictEqual(base, desired.ingress))
+    ? baseIngresses
+    : [...baseIngresses, desired.ingress]
+
+/**
+ * Returns true if the fence condition must be written first. That is so before a Service's addresses change. It is also so if a
+ * change was taken back, because a write that changes nothing would not void the earlier one.
+ */
+const mustFence = ({ shown, isFenced, desired, baseIngresses }: Entry): boolean =>
+  !isFenced && (isDeepStrictEqual(shown, desired.ingress) ? baseIngresses.length > 1 : shown.length > 0)
 
 function makeReady(state: WriterState, key: ServiceKey, entry: Entry): void {
   state.entries.set(key, { ...entry, phase: "ready" })
@@ -197,7 +226,8 @@ function startWrites(state: WriterState, context: ActorContext<Message>): void {
 }
 
 async function write(api: ClusterApi, key: ServiceKey, entry: Entry, context: ActorContext<Message>): Promise<void> {
-  const { uid, resourceVersion, desired } = entry
+  const { uid, resourceVersion } = entry
+  const desired = mustFence(entry) ? buildFence(entry.shown, resourceVersion) : entry.desired
   const outcome = await api
     .writeServiceStatus({ key, uid, resourceVersion, ...desired })
     .catch((error: unknown): WriteOutcome => ({ kind: "failed", message: String(error) }))
@@ -214,8 +244,10 @@ function onWriteCompleted(
   if (entry === undefined) return
   const { next } = entry
   const log = { service: key, ingress: entry.desired.ingress }
-  if (outcome.kind === "written") context.log.info("updated service object", { event: "serviceUpdated", ...log })
-  else if (outcome.kind === "failed")
+  const wasFence = mustFence(entry) || entry.desired.conditions[fenceConditionType] !== undefined
+  if (outcome.kind === "written") {
+    if (!wasFence) context.log.info("updated service object", { event: "serviceUpdated", ...log })
+  } else if (outcome.kind === "failed")
     context.log.error("failed to update service", { op: "updateServiceStatus", ...log, error: outcome.message })
   else
     context.log.debug("the Service changed or was deleted before its status was written", {
@@ -227,8 +259,18 @@ function onWriteCompleted(
   if ((outcome.kind === "gone" || entry.isSettled) && next === undefined) return removeEntry(state, key, context)
   const after: Entry =
     outcome.kind === "written"
-      ? { ...entry, phase: "written", isWritten: true, resourceVersion: outcome.resourceVersion, failures: 0 }
+      ? {
+          ...entry,
+          phase: "written",
+          isWritten: true,
+          resourceVersion: outcome.resourceVersion,
+          shown: wasFence ? entry.shown : entry.desired.ingress,
+          isFenced: wasFence,
+          failures: 0,
+        }
       : { ...entry, phase: "delayed", failures: entry.failures + 1 }
+  if (next === undefined && outcome.kind === "written" && mustFence(entry))
+    return makeReady(state, key, continueEntry(after, entry.desired))
   if (next === undefined) state.entries.set(key, after)
   else {
     const isSameObject = next.service.uid === entry.uid
@@ -240,6 +282,8 @@ function onWriteCompleted(
     state.entries.set(key, { ...nextEntry, phase: "delayed" })
   }
   if (outcome.kind === "written") return
+  if (state.allocator && outcome.kind === "failed" && after.failures >= maxFenceAttempts)
+    context.send(state.allocator, { kind: "fence-failed", key })
   const delayMs = computeBackoffMs(backoff, entry.failures, context.environment.random.u32() / 2 ** 32)
   const minDelayMs = outcome.kind === "failed" ? (outcome.retryAfterMs ?? 0) : 0
   context.timers.set(`retry ${key}`, Math.max(minDelayMs, delayMs), { kind: "retry", key })

@@ -23,10 +23,10 @@ export function* findPoolWarnings(resources: ConfigResources) {
       .filter(([ip]) => contains(blocks, ip) && !contains(excluded, ip))
       .filter(([ip]) => !(avoidBuggyIPs && isBuggyAddress(ipToNumber(ip), getIpFamily(ip))))
     if (inUse.length > 0) {
-      const lines = inUse.slice(0, maxListed).map(([, use]) => `${use}.`)
+      const lines = inUse.slice(0, maxListed).map(([, use]) => `${use.text}.`)
       if (inUse.length > maxListed) lines.push(`There are ${inUse.length - maxListed} more.`)
       lines.push(
-        "Troupe assigns an address that a node or BGP peer uses only if a Service requests it or no other address is free.",
+        "Troupe never assigns a router's address, and a node's only on request or if no other address is free.",
       )
       lines.push(`To keep an address from being assigned, list it in the annotation ${apiGroup}/exclude.`)
       yield { object, field: "addresses", text: lines.join("\n") }

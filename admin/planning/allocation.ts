@@ -11,7 +11,8 @@ import type { ValidationError } from "../../config/validation-error.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { AllocationTable } from "../../decisions/allocation/allocation-table.ts"
 import { findPools } from "../../decisions/allocation/assign.ts"
-import { decideAllocation, releasesAddress } from "../../decisions/allocation/decide.ts"
+import { decideAllocation } from "../../decisions/allocation/decide.ts"
+import { releasesAddress } from "../../decisions/allocation/sharing.ts"
 import { buildDesiredStatus, applyPendingWrite } from "../../decisions/allocation/pending-write.ts"
 import { findConfiguredAddresses, findServiceAddresses } from "../../decisions/allocation/addresses-in-use.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
@@ -54,6 +55,7 @@ export class AllocationSimulator {
   readonly #options: SimulationOptions
   readonly #reservations: Reservations
   readonly #queue: ReconcileQueue
+  readonly #holding: ParsedService[] = []
   #pools: ReadonlyMap<string, Pool> | undefined
   #table = new AllocationTable(new Map())
 
@@ -115,6 +117,7 @@ export class AllocationSimulator {
     const pools = this.#pools
     if (pools === undefined) return results
     for (let remaining = maxReconcilesPerService * (this.#services.size + 1); remaining > 0; remaining--) {
+      if (this.#queue[Symbol.iterator]().next().done) this.#confirmWrites()
       const [key] = this.#queue
       if (key === undefined) break
       this.#queue.delete(key)
@@ -127,6 +130,7 @@ export class AllocationSimulator {
       }
       const before = this.#table.getAssignment(key)
       const verdict = this.#decide(entry.service)
+      this.#holdLost(entry.service)
       entry.last = verdict
       entry.service = applyVerdict(entry.service, verdict)
       this.#reservations.retention.update(entry.service, parseCurrentAddresses(entry.service), pools, nowMs)
@@ -165,6 +169,21 @@ export class AllocationSimulator {
     return decideAllocation(service, this.#table, this.#reservations.getHints(service))
   }
 
+  /** An address stays unavailable until its holder's status is written. The controller decides faster than it writes. */
+  #holdLost(service: ParsedService): void {
+    const assigned = this.#table.getAssignment(service.key)?.addresses ?? []
+    const lost = parseCurrentAddresses(service).filter((address) => !assigned.includes(address))
+    if (lost.length === 0) return
+    this.#reservations.hold(service, lost)
+    this.#holding.push(service)
+  }
+
+  #confirmWrites(): void {
+    const services = this.#holding.splice(0)
+    for (const service of services) this.#reservations.hold(service, [])
+    if (services.length > 0) this.#requeueWaiting()
+  }
+
   #requeueWaiting(): void {
     const waiting = [...this.#services.values()].filter(({ last }) => last?.decision.isWaitingForRelease)
     for (const { service } of waiting.sort((a, b) => (a.service.key < b.service.key ? -1 : 1))) this.#queue.add(service)
@@ -188,6 +207,7 @@ export class AllocationSimulator {
       this.#queue.add(service)
       const assignment = before.getAssignment(key) ?? readAssignment(service)
       if (assignment !== undefined && findPools(service, pools, assignment.addresses).ok) this.#table.adopt(assignment)
+      this.#holdLost(service)
     }
   }
 }

@@ -80,7 +80,12 @@ const controllerOnly = defineFlags([
   {
     name: "leader-elect",
     default: true,
-    help: "Elect one active controller with a Lease. If RBAC denies access to the Lease, the controller runs without leader election. MetalLB has no such flag.",
+    help: "Elect one active controller with a Lease. MetalLB has no such flag.",
+  },
+  {
+    name: "leader-elect-required",
+    default: false,
+    help: "Never work without the Lease. The chart and the manifests set this. Otherwise, the controller works alone if RBAC denies the Lease for two thirds of the lease duration and no holder is visible, as with MetalLB's roles.",
   },
   {
     name: "leader-elect-lease-duration",

@@ -1,5 +1,7 @@
-import type { ServiceKey } from "../../config/objects.ts"
+import { getNamespace, type ServiceKey } from "../../config/objects.ts"
 import type { Ip } from "../../protocols/ip.ts"
+import type { AddressUse } from "./addresses-in-use.ts"
+import type { SharingConstraints } from "./sharing.ts"
 
 /** The Service that an address is retained for, and when it released the address (Unix milliseconds). */
 export interface AddressRetention {
@@ -12,28 +14,36 @@ export type ProbeStatus = { readonly kind: "free" } | { readonly kind: "conflict
 
 /** The reasons why a pool should avoid assigning an address. An ordinary free address has none. */
 export interface Reservation {
-  /** The Service that last had the address. The address is reserved for that Service. */
-  readonly retention?: AddressRetention
-  /** A sentence that says what else uses the IP address, such as "10.0.0.1 is also the address of node n1". */
-  readonly knownUse?: string
-  /** The result of an ARP or NDP probe, which shows whether another host uses the address. */
+  /** The latest release comes first. */
+  readonly retentions?: readonly AddressRetention[]
+  /** The Services that have lost the address, but whose status may still show it. */
+  readonly holders?: readonly SharingConstraints[]
+  readonly use?: AddressUse
   readonly probe?: ProbeStatus
 }
 
-/** The addresses that a pool should avoid assigning, each with the reasons, such as an address conflict. */
 export type PoolReservations = ReadonlyMap<Ip, Reservation>
 
-/** An unassigned address of a pool, with any reasons to avoid it. For example, it may be retained for another Service. */
-export interface AddressCandidate extends Reservation {
+/** An address that a pool can assign to a given Service, and what speaks against it. */
+export interface AddressCandidate {
   readonly address: Ip
+  readonly use?: AddressUse
+  /** `count` is the number of addresses that the pool retains for the same namespace. */
+  readonly retention?: AddressRetention & { readonly count: number }
 }
 
-/** Compares two addresses as choices for a Service. Returns a negative number if `a` is the better choice. */
-export function compareCandidates(serviceKey: ServiceKey, a: Reservation, b: Reservation): number {
-  // The Service's own former address is best.
-  // Next come free addresses, then those that other Services released, oldest first.
-  const getRank = ({ retention }: Reservation) =>
-    retention?.service === serviceKey ? -2 : (retention?.releasedAtMs ?? -1)
-  // An address that something else uses, such as a node, is always the worst choice.
-  return Number(a.knownUse !== undefined) - Number(b.knownUse !== undefined) || getRank(a) - getRank(b)
+/**
+ * Returns a negative number if `a` is the better choice for the Service. A namespace reuses its own retained addresses first, and
+ * then those of the namespace that has the most. So short-lived Services cannot push out the records of other namespaces.
+ */
+export function compareCandidates(key: ServiceKey, a: AddressCandidate, b: AddressCandidate): number {
+  const rankUse = ({ use }: AddressCandidate) => (use === undefined ? 0 : use.kind === "external-ip" ? 1 : 2)
+  const rankOwner = ({ retention }: AddressCandidate) => {
+    if (retention === undefined) return 1
+    return retention.service === key ? 0 : getNamespace(retention.service) === getNamespace(key) ? 2 : 3
+  }
+  const order = rankUse(a) - rankUse(b) || rankOwner(a) - rankOwner(b)
+  if (order !== 0 || a.retention === undefined || b.retention === undefined) return order
+  const byCount = rankOwner(a) === 3 ? b.retention.count - a.retention.count : 0
+  return byCount || a.retention.releasedAtMs - b.retention.releasedAtMs
 }

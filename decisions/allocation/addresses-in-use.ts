@@ -3,26 +3,42 @@ import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { type Ip, ipFromNumber, parseIp } from "../../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 
-/** Addresses that are already in use or are unusable, each with a sentence such as "10.0.0.1 is also the address of node n1". */
-export type AddressesInUse = ReadonlyMap<Ip, string>
+/** What else uses an address. */
+export interface AddressUse {
+  /**
+   * `router`: never assigned. `host`: assigned only if no pool has another address. `external-ip`: assigned last among pools of
+   * equal rank. Any tenant can list external IPs, so they must not push other Services into another pool.
+   */
+  readonly kind: "router" | "host" | "external-ip"
+  /** A sentence such as "10.0.0.1 is also the address of node n1". */
+  readonly text: string
+}
 
-function addUse(uses: Map<Ip, string>, addresses: readonly (string | undefined)[], describe: (ip: Ip) => string): void {
+export type AddressesInUse = ReadonlyMap<Ip, AddressUse>
+
+function addUse(
+  uses: Map<Ip, AddressUse>,
+  kind: AddressUse["kind"],
+  addresses: readonly (string | undefined)[],
+  role: string,
+): void {
   for (const text of addresses) {
     const address = parseIp(text ?? "")
-    if (address !== undefined) uses.set(address, describe(address))
+    if (address !== undefined) uses.set(address, { kind, text: `${address} is also ${role}` })
   }
 }
 
 /** Finds the addresses of nodes and BGP peers, and the network and broadcast addresses of their subnets. */
 export function findConfiguredAddresses(resources: ConfigResources): AddressesInUse {
   const { nodes, peers, pools } = resources
-  const uses = new Map<Ip, string>()
+  const uses = new Map<Ip, AddressUse>()
   for (const { name, spec } of peers) {
-    addUse(uses, [spec.peerAddress], (ip) => `${ip} is also the address of BGPPeer ${name}`)
-    addUse(uses, [spec.sourceAddress], (ip) => `${ip} is also the source address of BGPPeer ${name}`)
+    addUse(uses, "router", [spec.peerAddress], `the address of BGPPeer ${name}`)
+    addUse(uses, "host", [spec.sourceAddress], `the source address of BGPPeer ${name}`)
   }
+  // Nodes come last, because a node that is also a BGP peer is no router.
   for (const { name, internalIPs, externalIPs = [] } of nodes)
-    addUse(uses, [...internalIPs, ...externalIPs], (ip) => `${ip} is also the address of node ${name}`)
+    addUse(uses, "host", [...internalIPs, ...externalIPs], `the address of node ${name}`)
   // Find the network and broadcast addresses of the nodes' subnets.
   // Node objects have no netmasks, so guess from the pools' CIDRs.
   for (const subnet of pools.flatMap(({ spec }) => spec.addresses.flatMap((text) => parsePrefix(text) ?? []))) {
@@ -31,9 +47,9 @@ export function findConfiguredAddresses(resources: ConfigResources): AddressesIn
     if (length > (family === "ipv4" ? 24 : 64)) continue
     if (!nodes.some(({ internalIPs }) => internalIPs.some((ip) => prefixContains(subnet, ip)))) continue
     const { first, last } = getPrefixBounds(subnet)
-    const [firstIp, lastIp] = [ipFromNumber(first, family), ipFromNumber(last, family)]
-    uses.set(firstIp, `${firstIp} is also the network address of the node subnet ${text}`)
-    if (family === "ipv4") uses.set(lastIp, `${lastIp} is also the broadcast address of the node subnet ${text}`)
+    addUse(uses, "host", [ipFromNumber(first, family)], `the network address of the node subnet ${text}`)
+    if (family === "ipv4")
+      addUse(uses, "host", [ipFromNumber(last, family)], `the broadcast address of the node subnet ${text}`)
   }
   return uses
 }
@@ -44,11 +60,10 @@ export function findConfiguredAddresses(resources: ConfigResources): AddressesIn
  */
 export function findServiceAddresses(service: ParsedService, loadBalancerClass: string): AddressesInUse {
   const { key, clusterIPs, externalIPs = [], ingress } = service
-  const uses = new Map<Ip, string>()
-  addUse(uses, clusterIPs, (ip) => `${ip} is also the cluster IP of Service ${key}`)
-  addUse(uses, externalIPs, (ip) => `${ip} is also an external IP of Service ${key}`)
+  const uses = new Map<Ip, AddressUse>()
+  addUse(uses, "external-ip", externalIPs, `an external IP of Service ${key}`)
+  addUse(uses, "host", clusterIPs, `the cluster IP of Service ${key}`)
   if ((service.loadBalancerClass ?? "") !== loadBalancerClass)
-    for (const entry of ingress)
-      addUse(uses, [entry.ip], (ip) => `${ip} is also assigned to Service ${key} by another load balancer`)
+    for (const { ip } of ingress) addUse(uses, "host", [ip], `assigned to Service ${key} by another load balancer`)
   return uses
 }

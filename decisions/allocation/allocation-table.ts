@@ -3,15 +3,10 @@ import type { ServiceKey } from "../../config/objects.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { IpFamily, Ip } from "../../protocols/ip.ts"
 import type { PoolReservations } from "./address-candidate.ts"
-import {
-  type AssignOptions,
-  type Assignment,
-  PoolAllocator,
-  type PoolCounters,
-  type SharingConstraints,
-} from "./pool-allocator.ts"
+import { type AssignOptions, PoolAllocator, type PoolCounters } from "./pool-allocator.ts"
 import { groupByPool } from "./pool-index.ts"
 import type { AllocationRefusal } from "./reasons.ts"
+import type { Assignment, SharingConstraints } from "./sharing.ts"
 import { TombstoneMap } from "./tombstone-map.ts"
 
 /** A request to assign addresses to a Service, or to release the Service's addresses. */

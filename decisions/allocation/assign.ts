@@ -84,12 +84,12 @@ export function* assignFallback(
 ): AllocationSteps<GrantResult | undefined> {
   const { key } = context.service
   const findWorst = (offer: readonly AddressCandidate[]) =>
-    offer.toSorted((a, b) => compareCandidates(key, a, b)).at(-1) ?? {}
+    offer.reduce((a, b) => (compareCandidates(key, a, b) > 0 ? a : b))
   const [best] = candidates.toSorted((a, b) => compareCandidates(key, findWorst(a), findWorst(b)))
   if (best === undefined) return undefined
   const granted = yield* assignAddresses(context, [...alreadyAssigned, ...best.map(({ address }) => address)])
-  for (const { address, retention, knownUse } of granted.ok ? best : []) {
-    if (knownUse !== undefined) context.reasons.push({ kind: "address-in-use", address, use: knownUse })
+  for (const { address, retention, use } of granted.ok ? best : []) {
+    if (use !== undefined) context.reasons.push({ kind: "address-in-use", address, use: use.text })
     if (retention !== undefined && retention.service !== key)
       context.reasons.push({ kind: "retention-overridden", address, service: retention.service })
   }
@@ -135,24 +135,19 @@ export function* assignFromPool(
   return granted ?? err({ kind: "pool-exhausted", pool: names.join(","), wanted: families, free })
 }
 
-/**
- * Runs an address allocation, and makes the pools refuse new addresses that are excluded or that another host already
- * uses.
- */
+/** Runs an allocation with the pools' checks for new addresses (`checkNew`). */
 export function* withConflictChecks<T>(
   context: DecisionContext,
   allocation: AllocationSteps<Result<T, AllocationRefusal>>,
 ): AllocationSteps<Result<T, AllocationRefusal>> {
   const { service, pools, hints } = context
+  const except = parseCurrentAddresses(service)
   let step = allocation.next()
   while (step.done !== true) {
     let request = step.value
     if (request.kind !== "release") {
-      const { excluded, probeBeforeAssign = false } = pools.get(request.pool) ?? {}
-      if (excluded !== undefined || probeBeforeAssign) {
-        const requireProbe = probeBeforeAssign && hints.probing === "required"
-        request = { ...request, checkNew: { except: parseCurrentAddresses(service), requireProbe } }
-      }
+      const requireProbe = pools.get(request.pool)?.probeBeforeAssign === true && hints.probing === "required"
+      request = { ...request, checkNew: { except, requireProbe } }
     }
     const response = yield request
     // Stop the allocation if an ARP or NDP probe must first check that the address is unused.

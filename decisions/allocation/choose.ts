@@ -13,8 +13,8 @@ import {
   type GrantResult,
   assignFromPool,
 } from "./assign.ts"
-import { checkPoolAccess, isAutoAssignable, rankPools } from "./compatibility.ts"
-import { pickFirstPerFamily, getOtherFamily, getStackFamily } from "./families.ts"
+import { checkPoolAccess, getPriorityRank, isAutoAssignable, rankPools } from "./compatibility.ts"
+import { getStackFamily } from "./families.ts"
 import type { DecisionContext } from "./outcome.ts"
 import { findPool } from "./pool-index.ts"
 import type { AssignmentMethod, AllocationRefusal, StackFamily } from "./reasons.ts"
@@ -29,7 +29,8 @@ const withMethod = (method: AssignmentMethod, result: GrantResult): Choice =>
 
 /**
  * Chooses addresses for a Service that has none. In order of precedence: the requested addresses, the Service's previous
- * addresses, addresses from the requested pool, addresses from any pool.
+ * addresses if it can get all of them, addresses from the requested pool, addresses from any pool. In the last two cases,
+ * retention only chooses among addresses that are equally good by MetalLB's rules.
  */
 export function* chooseAddresses(context: DecisionContext): AllocationSteps<Choice> {
   const { service, pools } = context
@@ -48,10 +49,13 @@ export function* chooseAddresses(context: DecisionContext): AllocationSteps<Choi
     if (refusal !== undefined) return err(refusal)
   }
   const options = listFamilyOptions(family.value, service)
-  const restored = yield* restoreRetained(context, names, options)
-  if (restored !== undefined) return ok({ ...restored, method: "previous-addresses" })
-  if (names.length === 0) return yield* chooseFromAnyPool(context, options)
-  return withMethod("requested-pool", yield* chooseFromPools(context, names, options))
+  const own = yield* findRestorable(context, names, options)
+  const retainedFamilies = new Set(context.hints.retained?.map(getIpFamily))
+  const isComplete = own.length === retainedFamilies.size && options.some(({ length }) => length === own.length)
+  const restored = isComplete ? yield* assignAddresses(context, own) : undefined
+  if (restored?.ok) return withMethod("previous-addresses", restored)
+  if (names.length === 0) return yield* chooseFromAnyPool(context, options, own)
+  return yield* chooseFromPools(context, names, options, own)
 }
 
 function* assignRequested(
@@ -82,42 +86,47 @@ function listFamilyOptions(family: StackFamily, { ipFamilyPolicy, ipFamilies }: 
   return [["ipv4", "ipv6"], [primary], [primary === "ipv4" ? "ipv6" : "ipv4"]]
 }
 
-/** Gives a Service its former addresses back, if possible. Returns undefined if none of them can be assigned. */
-function* restoreRetained(
+/** Returns the Service's previous addresses that it could get back, at most one for each family. */
+function* findRestorable(
   context: DecisionContext,
   names: readonly string[],
   options: FamilyOptions,
-): AllocationSteps<AddressGrant | undefined> {
-  const { service, pools, hints, reasons } = context
-  // If the Service requests pools, only those qualify.
-  // Otherwise, any pool that can auto-assign to the Service qualifies.
+): AllocationSteps<readonly Ip[]> {
+  const { service, terms, pools, hints, reasons } = context
   const isEligible = (pool: Pool) => (names.length > 0 ? names.includes(pool.name) : isAutoAssignable(pool, service))
-  const usable = pickFirstPerFamily(
-    (hints.retained ?? []).filter((address) => {
-      if (!options[0]?.includes(getIpFamily(address))) return false
-      const pool = findPool(pools, [address])
-      const use = hints.knownUses?.get(address)
-      if (pool !== undefined && isEligible(pool) && use === undefined) return true
-      // Record why the Service cannot get its former address back, unless the address is still in its status.
-      // In that case, the earlier attempt to keep the Service's current addresses has already recorded a reason.
-      if (!parseCurrentAddresses(service).includes(address))
-        reasons.push({
-          kind: "not-restored",
-          address,
-          cause: use ?? `${address} is in no pool that the Service can use`,
-        })
-      return false
-    }),
-  )
-  const both = usable.length === 2 ? yield* assignAddresses(context, usable) : undefined
-  if (both?.ok) return both.value
-  for (const address of usable) {
-    const from = names.length > 0 ? names : [findPool(pools, [address])?.name ?? ""]
-    const granted = options.some((families) => families.length === 1)
-      ? yield* assignAddresses(context, [address])
-      : yield* assignFromPool(context, from, [getOtherFamily(address)], [address])
-    if (granted.ok) return granted.value
-    reasons.push({ kind: "not-restored", address, cause: granted.error })
+  const usable: Ip[] = []
+  for (const address of hints.retained ?? []) {
+    const family = getIpFamily(address)
+    if (!options[0]?.includes(family) || usable.map(getIpFamily).includes(family)) continue
+    const pool = findPool(pools, [address])
+    const use = hints.knownUses?.get(address)
+    let cause: string | AllocationRefusal | undefined = use?.kind === "external-ip" ? undefined : use?.text
+    if (pool === undefined || !isEligible(pool)) cause ??= `${address} is in no pool that the Service can use`
+    else if (cause === undefined) {
+      const response = yield { kind: "assign", pool: pool.name, terms, addresses: [address], dryRun: true }
+      if (!response.ok) cause = response.error
+    }
+    if (cause === undefined) usable.push(address)
+    // For an address that is still in the status, `keepAddresses` has given the reason.
+    else if (!parseCurrentAddresses(service).includes(address)) reasons.push({ kind: "not-restored", address, cause })
+  }
+  return usable
+}
+
+/** Assigns one of the Service's previous addresses from these pools, and a free address of any other family beside it. */
+function* restoreOne(
+  context: DecisionContext,
+  names: readonly string[],
+  families: readonly IpFamily[],
+  own: readonly Ip[],
+): AllocationSteps<Choice | undefined> {
+  const { terms, pools } = context
+  for (const address of own) {
+    const pool = findPool(pools, [address])?.name ?? ""
+    const missing = families.filter((family) => family !== getIpFamily(address))
+    if (!names.includes(pool) || missing.length === families.length) continue
+    const response = yield { kind: "take", pool, terms, families: missing, keep: [address] }
+    if (response.ok) return ok({ addresses: response.value, pool, method: "previous-addresses" })
   }
   return undefined
 }
@@ -126,13 +135,17 @@ function* chooseFromPools(
   context: DecisionContext,
   names: readonly string[],
   options: FamilyOptions,
-): AllocationSteps<GrantResult> {
+  own: readonly Ip[],
+): AllocationSteps<Choice> {
   let firstRefusal: AllocationRefusal | undefined
-  // Try dual-stack first, then IPv4, then IPv6.
-  // For a requested pool, MetalLB uses this order even if the Service lists IPv6 first.
+  // For a requested pool, MetalLB tries dual-stack, IPv4 and IPv6 in this order, even if the Service lists IPv6 first.
   for (const families of options.toSorted((a, b) => b.length - a.length || (a.includes("ipv4") ? -1 : 1))) {
-    const granted = yield* assignFromPool(context, names, families)
-    if (granted.ok) return granted
+    const keep = own.filter((address) => families.includes(getIpFamily(address))).slice(0, 1)
+    const missing = families.filter((family) => !keep.map(getIpFamily).includes(family))
+    const granted = yield* missing.length > 0
+      ? assignFromPool(context, names, missing, keep)
+      : assignAddresses(context, keep)
+    if (granted.ok) return withMethod(keep.length > 0 ? "previous-addresses" : "requested-pool", granted)
     firstRefusal ??= granted.error
   }
   return err(
@@ -141,41 +154,42 @@ function* chooseFromPools(
 }
 
 /**
- * Assigns addresses to a Service that requests no pool. Tries the pools whose `serviceAllocation` selects the Service
- * first, and then the pools that are open to all Services.
+ * Assigns addresses to a Service that requests no pool. As in MetalLB, the pools that select the Service come before those that
+ * are open to all. Within each list, both families count more than a pool's priority.
  */
-function* chooseFromAnyPool(context: DecisionContext, options: FamilyOptions): AllocationSteps<Choice> {
+function* chooseFromAnyPool(
+  context: DecisionContext,
+  options: FamilyOptions,
+  own: readonly Ip[],
+): AllocationSteps<Choice> {
   const { service, terms, pools, reasons } = context
   const { pinned, open, skipped } = rankPools(service, pools)
   reasons.push(...skipped)
-  const offers = new Map<string, { addresses: readonly AddressCandidate[]; families: readonly IpFamily[] }>()
-  let acceptable = options
-  // Try the pools that select this Service (`pinned`) before the pools that are open to all Services.
-  // In each list, try every pool for both IP families before settling for one family.
+  const getMethod = (pool: string) => (pinned.some(({ name }) => name === pool) ? "pool-selects-service" : "automatic")
+  // The pools that could serve the Service only with the address of a host. They are not asked again for one family, because
+  // the Service would then get that address as its second one.
+  const lastResorts = new Map<string, readonly AddressCandidate[]>()
+  const assignBest = function* (offers: readonly (readonly AddressCandidate[])[]) {
+    const granted = yield* assignFallback(context, offers)
+    return granted && withMethod(getMethod(granted.ok ? granted.value.pool : ""), granted)
+  }
   for (const tier of [pinned, open])
     for (const families of options)
-      for (const { name: pool } of tier) {
-        // Skip ruled-out IP families, and any pool that has already offered a reserved or conflicting address.
-        // A request for one IP family instead of two might get a free address from such a pool.
-        // But the dual-stack Service would then get its second address from the same pool, so nothing would be gained.
-        if (!acceptable.includes(families) || offers.has(pool)) continue
-        const response = yield { kind: "take", pool, terms, families, keep: [] }
-        if (response.ok)
-          return ok({ addresses: response.value, pool, method: tier === pinned ? "pool-selects-service" : "automatic" })
-        reasons.push({ kind: "pool-skipped", pool, cause: response.error })
-        const addresses = listFallbackCandidates(response.error)
-        if (addresses === undefined) continue
-        offers.set(pool, { addresses, families })
-        // If the offered addresses have no known conflict (such as being a node's IP), stop trying worse IP family
-        // options. An offered address may still be reserved for its former Service. But taking that address is better
-        // than giving a dual-stack Service only one IP family.
-        if (addresses.every(({ knownUse }) => knownUse === undefined))
-          acceptable = options.slice(0, options.indexOf(families) + 1)
+      for (const equals of Map.groupBy(tier, getPriorityRank).values()) {
+        const names = equals.map(({ name }) => name).filter((name) => !lastResorts.has(name))
+        const restored = yield* restoreOne(context, names, families, own)
+        if (restored !== undefined) return restored
+        const offers: (readonly AddressCandidate[])[] = []
+        for (const pool of names) {
+          const response = yield { kind: "take", pool, terms, families, keep: [] }
+          if (response.ok) return ok({ addresses: response.value, pool, method: getMethod(pool) })
+          reasons.push({ kind: "pool-skipped", pool, cause: response.error })
+          const offer = listFallbackCandidates(response.error)
+          if (offer?.some(({ use }) => use?.kind === "host")) lastResorts.set(pool, offer)
+          else if (offer !== undefined) offers.push(offer)
+        }
+        const granted = yield* assignBest(offers)
+        if (granted !== undefined) return granted
       }
-  const usable = [...offers.values()].filter(({ families }) => acceptable.includes(families))
-  const candidates = usable.map(({ addresses }) => addresses)
-  const granted = yield* assignFallback(context, candidates)
-  if (granted === undefined) return err({ kind: "none-available" })
-  const isPinned = granted.ok && pinned.some(({ name }) => name === granted.value.pool)
-  return withMethod(isPinned ? "pool-selects-service" : "automatic", granted)
+  return (yield* assignBest([...lastResorts.values()].slice(0, 1))) ?? err({ kind: "none-available" })
 }

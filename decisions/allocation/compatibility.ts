@@ -56,8 +56,8 @@ export const isAutoAssignable = (pool: Pool, service: ServiceIdentity): boolean 
   checkPoolAccess(pool, service) === undefined &&
   (pool.allocation === undefined || isPinnedTo(pool, service))
 
-/** Returns the sort key of a pool: lower positive priorities first; zero, unset and negative ones last. */
-function getPriorityRank({ allocation }: Pool): number {
+/** Lower positive priorities come first; zero, unset and negative ones last. Pools of equal rank are equally good. */
+export function getPriorityRank({ allocation }: Pool): number {
   const priority = allocation?.priority ?? 0
   return priority > 0 ? priority : Number.MAX_SAFE_INTEGER
 }

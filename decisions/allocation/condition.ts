@@ -140,6 +140,7 @@ const refusalReason: Readonly<Record<AllocationRefusal["kind"], string>> = {
   "port-in-use": "PortTaken",
   "pool-exhausted": "PoolExhausted",
   "address-excluded": "AddressExcluded",
+  "address-of-router": "AddressOfRouter",
   "address-conflict": "AddressConflict",
   "probe-pending": "ProbePending",
   "pool-unknown": "UnknownPool",

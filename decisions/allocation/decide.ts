@@ -14,7 +14,6 @@ import {
   addWarningEvent,
   addConflictWarnings,
 } from "./outcome.ts"
-import type { Assignment } from "./pool-allocator.ts"
 import { type AllocationReason, describeRefusal, type AllocationRefusal } from "./reasons.ts"
 import { canAddFamily, getRequestedPools, getSharingConstraints } from "./request.ts"
 import { type AllocationSteps, type AddressGrant, assignFromPool, withConflictChecks } from "./assign.ts"
@@ -131,20 +130,11 @@ function addSkippedProbes({ pools, hints: { probing }, reasons }: DecisionContex
 
 /** Returns true if the allocation could succeed once another Service or host releases an address or port. */
 const isTransient = ({ kind }: AllocationRefusal): boolean =>
-  ["sharing-conflict", "port-in-use", "pool-exhausted", "none-available", "address-conflict"].includes(kind)
-
-/**
- * Returns true if the Service gave up an address or port, or changed its `allow-shared-ip` value or Pod selector. After such a
- * change, Services that are waiting for an address may be able to get one.
- */
-export function releasesAddress(before: Assignment | undefined, after: Assignment | undefined): boolean {
-  if (before === undefined) return false
-  if (after === undefined) return true
-  const hasLostAny = (old: readonly string[], now: readonly string[]) => old.some((text) => !now.includes(text))
-  return (
-    hasLostAny(before.addresses, after.addresses) ||
-    hasLostAny(before.terms.ports, after.terms.ports) ||
-    before.terms.sharing !== after.terms.sharing ||
-    before.terms.backend !== after.terms.backend
-  )
-}
+  [
+    "sharing-conflict",
+    "port-in-use",
+    "pool-exhausted",
+    "none-available",
+    "address-conflict",
+    "address-of-router",
+  ].includes(kind)

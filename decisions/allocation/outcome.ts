@@ -3,7 +3,7 @@ import type { Pool } from "../../config/snapshot.ts"
 import { parseIp, type Ip } from "../../protocols/ip.ts"
 import type { Verdict } from "../verdict.ts"
 import { needsConditionWrite, buildAddressCondition } from "./condition.ts"
-import type { SharingConstraints } from "./pool-allocator.ts"
+import type { SharingConstraints } from "./sharing.ts"
 import { type AllocationReason, describeAllocationReason } from "./reasons.ts"
 import { legacyAnnotationPrefix, poolAnnotation } from "./request.ts"
 import type { AllocationHints } from "./reservations.ts"
@@ -76,7 +76,7 @@ export function addNormalEvent(context: DecisionContext, reason: string, message
 /** Adds a warning to the allocation's `reasons` for each address that has another use, for example as a node's IP. */
 export function addConflictWarnings({ hints, reasons }: DecisionContext, addresses: readonly Ip[]): void {
   for (const address of addresses) {
-    const use = hints.knownUses?.get(address)
+    const use = hints.knownUses?.get(address)?.text
     if (use !== undefined) reasons.push({ kind: "address-in-use", address, use })
   }
 }
@@ -123,9 +123,13 @@ function toWarningEvents(reason: AllocationReason): readonly PendingEvent[] {
   return [{ type: "Warning", reason: "AddressNotProbed", message: describeAllocationReason(reason) }]
 }
 
+/** MetalLB had four annotations with the old prefix, but a tenant can invent thousands. */
+const maxDeprecations = 8
+
 const buildDeprecationEvents = ({ annotations }: ParsedService): readonly PendingEvent[] =>
   Object.keys(annotations)
     .filter((key) => key.startsWith(legacyAnnotationPrefix))
+    .slice(0, maxDeprecations)
     .map((key) => ({
       type: "Warning",
       reason: "deprecatedAnnotation",

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceCondition, ParsedService } from "../../config/objects.ts"
 import { addressConditionType, needsConditionWrite } from "./condition.ts"
+import { fenceConditionType, hasFence } from "./fence.ts"
 import type { AllocationOutcome } from "./outcome.ts"
 import { poolAnnotation } from "./request.ts"
 
@@ -48,6 +49,7 @@ export function applyPendingWrite(service: ParsedService, { desired }: Pick<Pend
     ...service,
     conditions: Object.keys(conditions).length > 0 ? conditions : undefined,
     ingress: desired.ingress.map((ip) => ({ ip })),
+    hasStrayFields: undefined,
     annotations: omitUndefined<Record<string, string>>({ ...service.annotations, ...desired.annotations }),
   })
 }
@@ -55,6 +57,10 @@ export function applyPendingWrite(service: ParsedService, { desired }: Pick<Pend
 /** Returns true if the cached Service is known to be older than the controller's latest write to its status. */
 export const predatesWrite = (pendingWrite: PendingWrite | undefined, cachedService: ParsedService): boolean =>
   pendingWrite?.basedOn.includes(cachedService.resourceVersion) === true
+
+/** Returns the addresses that the cached Service may not show, but that writes have put into its status or may still put there. */
+export const listUnconfirmed = (write: PendingWrite | undefined, cachedService: ParsedService): readonly string[] =>
+  write && predatesWrite(write, cachedService) ? [...write.baseIngresses.flat(), ...write.desired.ingress] : []
 
 /** Returns the status to write to a Service after an address allocation, or undefined if no write is needed. */
 export function buildDesiredStatus(
@@ -71,12 +77,14 @@ export function buildDesiredStatus(
   const isUnchanged =
     pool === cachedService.annotations[poolAnnotation] &&
     isDeepStrictEqual(getIngressIps(cachedService), ingress) &&
+    !hasFence(cachedService) &&
+    !(cachedService.hasStrayFields && outcome.state === "assigned") &&
     !needsConditionWrite(cachedService, condition, isWaitingForRelease)
   if (isUnchanged && !isCacheStale) return undefined
   return {
     ingress,
     annotations: { [poolAnnotation]: pool },
-    conditions: { [addressConditionType]: condition },
+    conditions: { [addressConditionType]: condition, [fenceConditionType]: undefined },
   }
 }
 

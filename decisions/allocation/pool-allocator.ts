@@ -1,33 +1,22 @@
-import type { ServiceKey } from "../../config/objects.ts"
+import { getNamespace, type ServiceKey } from "../../config/objects.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { type IpFamily, getIpFamily, type Ip, ipFromNumber, ipToNumber } from "../../protocols/ip.ts"
+import { setOrDelete } from "../../common/collections.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { type AddressCandidate, compareCandidates, type PoolReservations } from "./address-candidate.ts"
+import {
+  type AddressCandidate,
+  type AddressRetention,
+  compareCandidates,
+  type PoolReservations,
+  type Reservation,
+} from "./address-candidate.ts"
 import { countPoolCapacity, isBuggyAddress, type AddressRange, listAssignableRanges } from "./capacity.ts"
 import { FreeAddressIndex } from "./free-space.ts"
 import type { AllocationRefusal } from "./reasons.ts"
+import { type Assignment, checkSharing, type SharingConstraints } from "./sharing.ts"
 import { TombstoneMap } from "./tombstone-map.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
-
-/** The properties that determine whether Services can share an address. */
-export interface SharingConstraints {
-  readonly key: ServiceKey
-  /** The Service's ports, such as `TCP/80`. */
-  readonly ports: readonly string[]
-  /** The value of the annotation `allow-shared-ip`. Services share an address only under the same non-empty key. */
-  readonly sharing: string
-  /**
-   * Identifies the Service's backends: its Pod selector if `externalTrafficPolicy` is Local, or else empty.
-   * Two Services can share an IP only if their values match.
-   */
-  readonly backend: string
-}
-
-/** The addresses that are assigned to a Service, and the constraints under which other Services can share them. */
-export interface Assignment {
-  readonly terms: SharingConstraints
-  readonly addresses: readonly Ip[]
-}
 
 /** Address counts by family. A shared address counts once. */
 export interface PoolCounters {
@@ -46,8 +35,8 @@ export interface AssignOptions {
   /** If true, the pool returns the result without changing anything. */
   readonly dryRun?: boolean
   /**
-   * Options for checking newly assigned addresses. If present, the pool refuses an address that is excluded
-   * (`troupe.dev/exclude`) or that another host uses.
+   * If present, the pool refuses an address that is excluded (`troupe.dev/exclude`), that a router or a probed host uses, or that
+   * another Service may still show.
    */
   readonly checkNew?: {
     /** The addresses that the Service already has. They are exempt from the checks for newly assigned addresses. */
@@ -65,7 +54,9 @@ interface Block extends AddressRange {
 export class PoolAllocator {
   readonly pool: Pool
   readonly #available: Record<IpFamily, bigint>
-  readonly #reservations = new TombstoneMap<Ip, AddressCandidate>()
+  readonly #reservations = new TombstoneMap<Ip, Reservation>()
+  /** The number of retained addresses by namespace. */
+  readonly #retained = new Map<string, number>()
   readonly #blocks: readonly Block[]
   readonly #used = new TombstoneMap<Ip, AddressUsers>()
   readonly #assignments = new TombstoneMap<ServiceKey, Assignment>()
@@ -93,10 +84,17 @@ export class PoolAllocator {
   /** Records which addresses new assignments should avoid, and why. A Service that already has such an address keeps it. */
   reserve(changes: PoolReservations): void {
     for (const [address, reservation] of changes) {
+      this.#countRetained(this.#reservations.get(address), -1)
+      this.#countRetained(reservation, 1)
       if (Object.keys(reservation).length === 0) this.#reservations.delete(address)
-      else this.#reservations.set(address, { address, ...reservation })
+      else this.#reservations.set(address, reservation)
       this.#updateFreeSpace(address)
     }
+  }
+
+  #countRetained({ retentions = [] }: Reservation = {}, change: number): void {
+    for (const namespace of new Set(retentions.map(({ service }) => getNamespace(service))))
+      setOrDelete(this.#retained, namespace, (this.#retained.get(namespace) ?? 0) + change || undefined)
   }
 
   /** Assigns exactly `addresses` to the Service, in place of those that it has in this pool. If refused, nothing changes. */
@@ -107,7 +105,9 @@ export class PoolAllocator {
   ): Result<readonly Ip[], AllocationRefusal> {
     if (!addresses.every((address) => this.#has(address))) return err({ kind: "not-in-a-pool", addresses })
     for (const address of addresses) {
-      const refusal = this.#checkSharing(terms, address) ?? (checkNew && this.#checkNew(address, checkNew))
+      const refusal =
+        checkSharing(terms, address, this.#used.get(address)?.sharers ?? []) ??
+        (checkNew && this.#checkNew(terms, address, checkNew))
       if (refusal !== undefined) return err(refusal)
     }
     if (dryRun) return ok(addresses)
@@ -148,27 +148,42 @@ export class PoolAllocator {
     const lowest = this.#findLowest(terms, family)
     if (lowest !== undefined) return { address: lowest }
     let best: AddressCandidate | undefined
-    for (const candidate of this.#reservations.values()) {
-      const { address, probe } = candidate
-      if (getIpFamily(address) !== family || probe?.kind === "conflict") continue
+    for (const [address, { retentions = [], use, probe }] of this.#reservations.entries()) {
+      if (getIpFamily(address) !== family || probe?.kind === "conflict" || use?.kind === "router") continue
+      const candidate = omitUndefined<AddressCandidate>({
+        address,
+        use,
+        retention: this.#pickRetention(terms.key, retentions),
+      })
       const order =
         best && (compareCandidates(terms.key, candidate, best) || ipToNumber(address) - ipToNumber(best.address))
-      if ((order ?? -1) < 0 && !this.#checkSharing(terms, address) && this.#findBlock(address, ipToNumber(address)))
+      if ((order ?? -1) < 0 && !this.#checkUsers(terms, address) && this.#findBlock(address, ipToNumber(address)))
         best = candidate
     }
     return best
   }
 
+  /** Returns the Service's own record, or else the one that weighs most against it: that of another namespace. */
+  #pickRetention(key: ServiceKey, retentions: readonly AddressRetention[]): AddressCandidate["retention"] {
+    const picked =
+      retentions.find(({ service }) => service === key) ??
+      retentions.find(({ service }) => getNamespace(service) !== getNamespace(key)) ??
+      retentions[0]
+    return picked && { ...picked, count: this.#retained.get(getNamespace(picked.service)) ?? 0 }
+  }
+
   #checkNew(
+    terms: SharingConstraints,
     address: Ip,
     { except, requireProbe }: NonNullable<AssignOptions["checkNew"]>,
   ): AllocationRefusal | undefined {
     if (except.includes(address)) return undefined
     if (this.pool.excluded?.some((prefix) => prefixContains(prefix, address)))
       return { kind: "address-excluded", address, pool: this.pool.name }
-    // Skip the conflict probe for an address that is already assigned, because Troupe's own speaker would answer it.
-    if (this.#used.has(address)) return undefined
-    const probe = this.#reservations.get(address)?.probe
+    const { use, holders, probe } = this.#reservations.get(address) ?? {}
+    if (use?.kind === "router") return { kind: "address-of-router", address, use: use.text }
+    // Troupe's own speaker would answer a probe for an address that a Service shows.
+    if (this.#used.has(address) || holders !== undefined) return this.#checkUsers(terms, address)
     if (probe?.kind === "conflict") return { kind: "address-conflict", address, mac: probe.mac }
     return requireProbe && probe === undefined ? { kind: "probe-pending", address } : undefined
   }
@@ -180,8 +195,8 @@ export class PoolAllocator {
   #updateFreeSpace(address: Ip): boolean {
     const number = ipToNumber(address)
     const space = this.#findBlock(address, number)?.space
-    const { retention, knownUse, probe } = this.#reservations.get(address) ?? {}
-    if (this.#used.has(address) || retention || knownUse || probe?.kind === "conflict") space?.take(number)
+    const { retentions, holders, use, probe } = this.#reservations.get(address) ?? {}
+    if (this.#used.has(address) || retentions || holders || use || probe?.kind === "conflict") space?.take(number)
     else space?.free(number)
     return space !== undefined
   }
@@ -246,19 +261,10 @@ export class PoolAllocator {
     this.#shared.set(terms, (this.#shared.get(terms) ?? new Set<Ip>()).add(address))
   }
 
-  #checkSharing(terms: SharingConstraints, address: Ip): AllocationRefusal | undefined {
-    const used = this.#used.get(address)
-    if (used === undefined) return undefined
-    const others = used.sharers.filter(({ key }) => key !== terms.key)
-    if (others.length === 0) return undefined // Sharing rules do not apply if no other Service uses the address.
-    const cause = used.sharing === "" || used.sharing !== terms.sharing ? "key" : "pods"
-    if (cause === "key" || used.backend !== terms.backend)
-      return { kind: "sharing-conflict", service: terms.key, others: others.map(({ key }) => key).sort(), cause }
-    for (const port of terms.ports) {
-      const holder = others.find(({ ports }) => ports.includes(port))
-      if (holder !== undefined) return { kind: "port-in-use", address, port, holder: holder.key }
-    }
-    return undefined
+  /** Checks the Service against all that have the address or may still show it. */
+  #checkUsers(terms: SharingConstraints, address: Ip): AllocationRefusal | undefined {
+    const { holders = [] } = this.#reservations.get(address) ?? {}
+    return checkSharing(terms, address, [...(this.#used.get(address)?.sharers ?? []), ...holders])
   }
 
   #findLowest(terms: SharingConstraints, family: IpFamily): Ip | undefined {
@@ -270,7 +276,8 @@ export class PoolAllocator {
         if (getIpFamily(address) !== family) continue
         const number = ipToNumber(address)
         if (number < block.first || number > block.last || (lowest !== undefined && number > lowest)) continue
-        if (this.#checkSharing(terms, address) === undefined) lowest = number
+        const isRouter = this.#reservations.get(address)?.use?.kind === "router"
+        if (!isRouter && this.#checkUsers(terms, address) === undefined) lowest = number
       }
       if (lowest !== undefined) return ipFromNumber(lowest, family)
     }

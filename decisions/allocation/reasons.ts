@@ -41,6 +41,7 @@ export type AllocationRefusal =
       readonly fallback?: readonly AddressCandidate[]
     }
   | { readonly kind: "address-excluded"; readonly address: Ip; readonly pool: string }
+  | { readonly kind: "address-of-router"; readonly address: Ip; readonly use: string }
   | { readonly kind: "address-conflict"; readonly address: Ip; readonly mac: string }
   | { readonly kind: "probe-pending"; readonly address: Ip }
   | { readonly kind: "pool-unknown"; readonly pool: string }
@@ -132,8 +133,8 @@ export function describeRefusal(refusal: AllocationRefusal): string {
       return `pool ${refusal.pool} not compatible for ip assignment: the pool is restricted to ${describeAdmitted(refusal)}`
     case "sharing-conflict":
       if (refusal.cause === "pods")
-        return `${quoteGoString(refusal.service)} can't share the address of ${refusal.others.join(",")}: the sharing keys are equal, but both need the same externalTrafficPolicy and, if it is Local, the same selector`
-      return `can't change sharing key for ${quoteGoString(refusal.service)}, address also in use by ${refusal.others.join(",")}`
+        return `${quoteGoString(refusal.service)} can't share the address of ${listFirst(refusal.others, ",")}: the sharing keys are equal, but both need the same externalTrafficPolicy and, if it is Local, the same selector`
+      return `can't change sharing key for ${quoteGoString(refusal.service)}, address also in use by ${listFirst(refusal.others, ",")}`
     case "port-in-use":
       return `port ${refusal.port} is already in use on ${quoteGoString(refusal.address)}`
     case "pool-exhausted":
@@ -142,6 +143,8 @@ export function describeRefusal(refusal: AllocationRefusal): string {
       return describeExhausted(refusal.pool, refusal.wanted, refusal.free)
     case "address-excluded":
       return `${refusal.address} is excluded by the annotation ${apiGroup}/exclude of pool ${refusal.pool}`
+    case "address-of-router":
+      return `${refusal.use}, and a router's address is never assigned`
     case "address-conflict":
       return `${refusal.address} is in use by the host with MAC ${refusal.mac}`
     case "probe-pending":
@@ -173,13 +176,15 @@ export function describeRefusal(refusal: AllocationRefusal): string {
 
 const maxListed = 5
 
-/** Describes the Services that a pool admits. Long lists are truncated. */
-function describeAdmitted({ cause, allocation }: Extract<AllocationRefusal, { kind: "pool-incompatible" }>): string {
-  const { namespaces, serviceSelectors } = allocation
-  const all = cause === "namespace" ? [...namespaces].sort() : serviceSelectors.map(formatKubectlSelector)
+function listFirst(all: readonly string[], separator: string): string {
   const more = all.length > maxListed ? ` and ${all.length - maxListed} more` : ""
-  const named = all.slice(0, maxListed).join(cause === "namespace" ? ", " : " or ")
-  return `Services ${cause === "namespace" ? "in namespace" : "with the labels"} ${named}${more}`
+  return all.slice(0, maxListed).join(separator) + more
+}
+
+function describeAdmitted({ cause, allocation }: Extract<AllocationRefusal, { kind: "pool-incompatible" }>): string {
+  return cause === "namespace"
+    ? `Services in namespace ${listFirst([...allocation.namespaces].sort(), ", ")}`
+    : `Services with the labels ${listFirst(allocation.serviceSelectors.map(formatKubectlSelector), " or ")}`
 }
 
 /** Formats MetalLB's error for an exhausted pool. It names the missing IP family, unless the pool has no free address at all. */
@@ -228,7 +233,7 @@ export function describeAllocationReason(reason: AllocationReason): string {
     case "address-in-use":
       return reason.use
     case "retention-overridden":
-      return `${reason.address} is reassigned because no other address is free. The address was reserved for Service ${reason.service}, which had it before`
+      return `${reason.address} is reassigned because no equally good address is free. The address was reserved for Service ${reason.service}, which had it before`
     case "not-probed":
       return reason.cause === "timed-out"
         ? `${reason.address} was assigned without a conflict probe because no speaker returned a result in time`
@@ -244,7 +249,7 @@ export function describeAllocationReason(reason: AllocationReason): string {
 
 function describeRestoreFailure(cause: AllocationRefusal): string {
   return cause.kind === "sharing-conflict"
-    ? `the address is already in use by Service ${cause.others.join(", ")}`
+    ? `the address is already in use by Service ${listFirst(cause.others, ", ")}`
     : describeRefusal(cause)
 }
 

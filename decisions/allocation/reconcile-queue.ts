@@ -14,10 +14,11 @@ export class ReconcileQueue {
     this.#retention = retention
   }
 
-  add(service: ParsedService): void {
+  /** With `isLast`, the Service has no priority. */
+  add(service: ParsedService, isLast = false): void {
     const { key } = service
     const isRetained = this.#retention.records.get(key)?.releasedAtMs !== undefined
-    const keys = this.#classes[getRequestedIps(service).length > 0 ? 0 : isRetained ? 1 : 2]
+    const keys = this.#classes[isLast ? 2 : getRequestedIps(service).length > 0 ? 0 : isRetained ? 1 : 2]
     if (!keys.has(key)) this.delete(key)
     keys.add(key)
   }

@@ -1,8 +1,9 @@
 import type { ParsedService } from "../../config/objects.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
+import { truncateText } from "../../common/plain-text.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { prefersDualStack, getStackFamily } from "./families.ts"
-import type { SharingConstraints } from "./pool-allocator.ts"
+import type { SharingConstraints } from "./sharing.ts"
 import type { AddressRequestError } from "./reasons.ts"
 
 /** The annotation in which the controller records the pool of a Service. */
@@ -14,8 +15,12 @@ export const legacyAnnotationPrefix = "metallb.universe.tf"
 const readAnnotation = ({ annotations }: ParsedService, name: string): string =>
   annotations[`metallb.io/${name}`] ?? annotations[`${legacyAnnotationPrefix}/${name}`] ?? ""
 
+/** A request is quoted in Events, logs and the history, and can be 256 KiB long. Two pool names have at most 507 characters. */
+const limitRequest = (text: string): string => truncateText(text, 512)
+
 /** Returns the value of `metallb.io/address-pool`, or an empty string. */
-export const getRequestedPool = (service: ParsedService): string => readAnnotation(service, "address-pool")
+export const getRequestedPool = (service: ParsedService): string =>
+  limitRequest(readAnnotation(service, "address-pool"))
 
 /** Returns the names of the requested pools: none, one, or two if the annotation has the form `a,b`. */
 export function getRequestedPools(service: ParsedService): readonly string[] {
@@ -43,8 +48,8 @@ export function getRequestedIps(service: ParsedService): readonly Ip[] {
 
 /** Parses `metallb.io/loadBalancerIPs` or `spec.loadBalancerIP`. The list is empty if neither is set. */
 export function parseRequestedAddresses(service: ParsedService): Result<readonly Ip[], AddressRequestError> {
-  const text = readAnnotation(service, "loadBalancerIPs")
-  const inSpec = service.loadBalancerIP ?? ""
+  const text = limitRequest(readAnnotation(service, "loadBalancerIPs"))
+  const inSpec = limitRequest(service.loadBalancerIP ?? "")
   if (text !== "" && inSpec !== "") return err({ kind: "requested-twice" })
   if (text === "") {
     const ip = parseIp(inSpec)

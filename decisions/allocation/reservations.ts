@@ -5,10 +5,11 @@ import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ProbeStatus, Reservation, PoolReservations } from "./address-candidate.ts"
-import type { AddressesInUse } from "./addresses-in-use.ts"
+import type { AddressesInUse, AddressUse } from "./addresses-in-use.ts"
 import { findPool } from "./pool-index.ts"
-import { parseCurrentAddresses, getRequestedIps } from "./request.ts"
+import { parseCurrentAddresses, getRequestedIps, getSharingConstraints } from "./request.ts"
 import { RetentionTable } from "./retention-table.ts"
+import { type Assignment, releasesAddress, type SharingConstraints } from "./sharing.ts"
 
 type Pools = ReadonlyMap<string, Pool>
 
@@ -38,6 +39,8 @@ export class Reservations {
   readonly #usesBySource = new Map<string, AddressesInUse>()
   readonly #sourcesByAddress = new Map<Ip, Set<string>>()
   readonly #probes = new Map<Ip, ProbeStatus>()
+  readonly #held = new Map<ServiceKey, Assignment>()
+  readonly #holders = new Map<Ip, readonly SharingConstraints[]>()
 
   constructor(retentionMs: number) {
     this.retention = new RetentionTable(retentionMs, (address) => this.#changed.add(address))
@@ -80,6 +83,24 @@ export class Reservations {
       if (source !== "configuration" && !services.has(source)) this.setKnownUses(source, undefined)
   }
 
+  /**
+   * Sets the addresses that are not assigned to a Service, but that its status may show. Returns true if that frees an address
+   * or a port.
+   */
+  hold(service: ParsedService, addresses: readonly Ip[]): boolean {
+    const { key } = service
+    const before = this.#held.get(key)
+    const after = addresses.length > 0 ? { terms: getSharingConstraints(service), addresses } : undefined
+    setOrDelete(this.#held, key, after)
+    for (const address of new Set([...(before?.addresses ?? []), ...addresses])) {
+      const holders = (this.#holders.get(address) ?? []).filter((terms) => terms.key !== key)
+      if (after?.addresses.includes(address)) holders.push(after.terms)
+      setOrDelete(this.#holders, address, holders.length > 0 ? holders : undefined)
+      this.#changed.add(address)
+    }
+    return releasesAddress(before, after)
+  }
+
   setProbeStatus(address: Ip, status: ProbeStatus | undefined): void {
     setOrDelete(this.#probes, address, status)
     this.#changed.add(address)
@@ -87,7 +108,7 @@ export class Reservations {
 
   getHints(service: ParsedService): AllocationHints {
     const retained = this.retention.records.get(service.key)?.addresses
-    const knownUses = new Map<Ip, string>()
+    const knownUses = new Map<Ip, AddressUse>()
     const named = [...getRequestedIps(service), ...parseCurrentAddresses(service)]
     for (const address of [...(retained ?? []), ...named]) {
       setOrDelete(knownUses, address, this.#findKnownUse(address, service.key))
@@ -107,7 +128,7 @@ export class Reservations {
 
   /** Marks all address reservations as changed, so that newly created pools receive the complete list. */
   markAllChanged(): void {
-    for (const map of [this.retention.byAddress, this.#sourcesByAddress, this.#probes])
+    for (const map of [this.retention.byAddress, this.#sourcesByAddress, this.#probes, this.#holders])
       for (const address of map.keys()) this.#changed.add(address)
   }
 
@@ -118,8 +139,9 @@ export class Reservations {
       const name = findPool(pools, [address])?.name
       if (name === undefined) continue
       const reservation: Reservation = omitUndefined({
-        retention: this.retention.byAddress.get(address)?.[0],
-        knownUse: this.#findKnownUse(address),
+        retentions: this.retention.byAddress.get(address),
+        holders: this.#holders.get(address),
+        use: this.#findKnownUse(address),
         probe: this.#probes.get(address),
       })
       byPool.set(name, (byPool.get(name) ?? new Map<Ip, Reservation>()).set(address, reservation))
@@ -128,9 +150,11 @@ export class Reservations {
     return byPool
   }
 
-  #findKnownUse(address: Ip, exceptSource?: string): string | undefined {
-    for (const source of this.#sourcesByAddress.get(address) ?? [])
-      if (source !== exceptSource) return this.#usesBySource.get(source)?.get(address)
-    return undefined
+  /** Returns the use that weighs most, so that a tenant's external IP cannot hide that of a node or router. */
+  #findKnownUse(address: Ip, exceptSource?: string): AddressUse | undefined {
+    const uses = [...(this.#sourcesByAddress.get(address) ?? [])].flatMap((source) =>
+      source === exceptSource ? [] : (this.#usesBySource.get(source)?.get(address) ?? []),
+    )
+    return uses.find(({ kind }) => kind === "router") ?? uses.find(({ kind }) => kind === "host") ?? uses[0]
   }
 }

@@ -6,7 +6,7 @@ import {
   formatAddressRecord,
   maxRecordBytes,
 } from "../../config/address-records.ts"
-import type { ParsedService, ServiceKey } from "../../config/objects.ts"
+import { getNamespace, type ParsedService, type ServiceKey } from "../../config/objects.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { AddressRetention } from "./address-candidate.ts"
@@ -58,7 +58,7 @@ export class RetentionTable {
     if (addresses.length === 0) return this.release(key, nowMs)
     const previous = this.#records.get(key)?.addresses ?? []
     if (getSharingConstraints(service).sharing === "")
-      for (const address of addresses) if (!previous.includes(address)) this.#forget(address)
+      for (const address of addresses) if (!previous.includes(address)) this.#forget(address, service.namespace)
     const orphaned = pickFirstPerFamily(previous.filter((ip) => !addresses.includes(ip) && !findPool(pools, [ip])))
     // Track when the Service moved to another pool because its original pool was deleted.
     // For a limited time after the move, the Service can get its original address back if it loses the new one.
@@ -98,8 +98,8 @@ export class RetentionTable {
   }
 
   /**
-   * Deletes expired address reservations.
-   * If the rest exceed the size limit of their ConfigMap, also deletes the oldest ones.
+   * Deletes expired records. If the rest exceed the size limit of their ConfigMap, the namespace with the most released records
+   * loses its oldest ones.
    */
   prune(nowMs: number): void {
     for (const [key, { addresses, sinceMs }] of this.#replacements) {
@@ -108,19 +108,28 @@ export class RetentionTable {
       this.#set(key, { addresses })
     }
     const getAgeMs = ({ releasedAtMs }: AddressRecord) => (releasedAtMs === undefined ? -1 : nowMs - releasedAtMs)
+    const counts = new Map<string, number>()
+    const ranked = [...this.#records]
+      .sort(([, a], [, b]) => getAgeMs(a) - getAgeMs(b))
+      .map(([key, record]) => {
+        const place = record.releasedAtMs === undefined ? 0 : (counts.get(getNamespace(key)) ?? 0) + 1
+        counts.set(getNamespace(key), place)
+        return { key, record, place }
+      })
     let bytes = 0
-    for (const [key, record] of [...this.#records].sort(([, a], [, b]) => getAgeMs(a) - getAgeMs(b))) {
-      bytes += formatAddressRecord(key, record).length
+    for (const { key, record } of ranked.sort((a, b) => a.place - b.place)) {
       const isExpired = getAgeMs(record) >= this.retentionMs
+      if (!isExpired) bytes += formatAddressRecord(key, record).length
       if (!isExpired && bytes <= maxRecordBytes) continue
       if (!isExpired) this.evictions++
       this.#set(key, undefined)
     }
   }
 
-  /** Cancels the reservation of a released address for the Services that previously had it. */
-  #forget(address: Ip): void {
+  /** Cancels the records of an address in one namespace. Those of other namespaces stay, or any tenant could erase them. */
+  #forget(address: Ip, namespace: string): void {
     for (const { service, releasedAtMs } of this.#byAddress.get(address) ?? []) {
+      if (getNamespace(service) !== namespace) continue
       const addresses = this.#records.get(service)?.addresses.filter((ip) => ip !== address) ?? []
       this.#set(service, addresses.length === 0 ? undefined : { addresses, releasedAtMs })
     }

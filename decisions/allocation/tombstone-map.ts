@@ -33,6 +33,10 @@ export class TombstoneMap<K, V extends object | string | true> {
     for (const value of this.#slots.values()) if (value !== undefined) yield value
   }
 
+  *entries(): Iterable<readonly [K, V]> {
+    for (const [key, value] of this.#slots) if (value !== undefined) yield [key, value]
+  }
+
   #compact(): void {
     for (const [key, value] of this.#slots) if (value === undefined) this.#slots.delete(key)
   }

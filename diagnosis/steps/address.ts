@@ -261,6 +261,8 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
         reason: `${refusal.holder} already uses port ${refusal.port} on the shared address`,
         fix: [{ text: "Change the Service's port, or request another address", run: edit }],
       }
+    case "address-of-router":
+      return explainRouterAddress(input, refusal.use)
     case "address-excluded":
     case "address-conflict":
       return {
@@ -361,3 +363,14 @@ function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason
     ],
   }
 }
+
+const explainRouterAddress = ({ installNamespace }: DiagnosisInput, use: string): CauseExplanation => ({
+  cause: "address-taken",
+  reason: `the address belongs to a router: ${use}`,
+  fix: [
+    {
+      text: "Remove the router's address from the pool, and give the Service another address",
+      run: `kubectl -n ${installNamespace} edit ipaddresspools`,
+    },
+  ],
+})

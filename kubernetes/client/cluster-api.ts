@@ -35,8 +35,6 @@ export interface ClusterApiOptions {
 
 export interface KubernetesClusterApi extends ClusterApi {
   eventCounts(): EventCounts
-  /** Relists all Services. The cache can be stale if a watch connection has died unnoticed. */
-  relistServices(): Promise<void>
   /** Ensures that the controller's ConfigurationState object exists, without setting a condition in it. */
   keepConfigurationState(): void
   /** Returns the counters of each reconciler, keyed by the Kubernetes resource that the reconciler writes. */
@@ -124,7 +122,6 @@ export function createClusterApi(cluster: ApiClient, options: ClusterApiOptions)
       for (const writer of writers) writer.forget()
     },
     eventCounts: () => events.counts(),
-    relistServices: () => watches.relistServices(),
     keepConfigurationState: () => states.keepWithoutReport(),
     writeCounts: () => ({
       ipaddresspools: poolStatuses.reconciler.counts(),

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util"
 import type {
   ServiceReport,
   ClusterApi,
@@ -221,13 +222,15 @@ export class MemoryClusterApi implements ClusterApi {
     if (service === undefined || service.uid !== uid) return { kind: "gone" }
     if (service.resourceVersion !== resourceVersion) return { kind: "conflict" }
     const kept = merged(service.conditions ?? {}, conditions ?? {})
-    const { conditions: _, ...rest } = service
-    this.#store({
+    const { conditions: _, hasStrayFields: __, ...rest } = service
+    const next = {
       ...rest,
       ingress: ingress.map((ip) => ({ ip })),
       annotations: merged(service.annotations, annotations),
       ...(Object.keys(kept).length > 0 && { conditions: kept }),
-    })
+    }
+    if (isDeepStrictEqual(next, service)) return { kind: "written", resourceVersion }
+    this.#store(next)
     return { kind: "written", resourceVersion: String(this.#resourceVersion) }
   }
 

@@ -55,6 +55,7 @@ spec:
           {{- end }}
           args:
             {{- include "troupe.sharedArguments" $scope | nindent 12 }}
+            - --leader-elect-required
             {{- with .Values.controller.webhookMode }}
             - --webhook-mode={{ . }}
             {{- end }}

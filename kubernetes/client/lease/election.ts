@@ -27,7 +27,7 @@ export interface ElectionOptions {
 
 export interface ElectionHandlers {
   /** Called when this process becomes the leader. `term` is a counter that increases each time a new leader is elected. */
-  started(term: number): void
+  started(term: number): void | Promise<void>
   /**
    * Called when this process stops being the leader. The election waits for the returned promise before it releases the Lease or
    * tries to acquire it again.

@@ -170,7 +170,7 @@ export class Reflector<T> {
     const waiters = this.#waiters
     this.#waiters = []
     const outcome = await this.#list()
-    if (outcome.kind === "listed") for (const resolve of waiters) resolve()
+    if (outcome.kind === "listed" || outcome.kind === "missing") for (const resolve of waiters) resolve()
     else this.#waiters = [...waiters, ...this.#waiters]
     return outcome
   }

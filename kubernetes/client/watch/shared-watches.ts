@@ -81,7 +81,8 @@ export class SharedClusterWatches {
   /** Sends the current state of the selected resources to `handlers`, and then every change. */
   subscribe(selection: WatchSelection, handlers: ClusterHandlers): { stop(): void } {
     const { cluster, log } = this.#options
-    return subscribeToFeeds(this.#selectChangeFeeds(selection), handlers, cluster.server, log)
+    const feeds = this.#selectChangeFeeds(selection)
+    return subscribeToFeeds(feeds, handlers, cluster.server, log, selection.fresh ? this.#relist() : undefined)
   }
 
   /** Starts an informer that runs until `stop`. `keep` converts each object to its cached value. */
@@ -92,9 +93,10 @@ export class SharedClusterWatches {
     return informer
   }
 
-  /** Lists all Services again, if Services are watched. Resolves when the cache has been updated. */
-  async relistServices(): Promise<void> {
-    return this.#serviceInformer?.relist()
+  /** An informer whose first list is still running needs no second one. */
+  async #relist(): Promise<void> {
+    const informers = [this.#serviceInformer, this.#getResourceInformers().pools, this.#getNamespaceInformer()]
+    await Promise.all(informers.flatMap((informer) => (informer?.isListed ? informer.relist() : [])))
   }
 
   /** Stops all watches, and resolves when they are closed. */

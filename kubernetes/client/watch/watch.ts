@@ -11,6 +11,8 @@ export function subscribeToFeeds(
   handlers: ClusterHandlers,
   server: string,
   log: Log,
+  /** Nothing is delivered before this promise resolves. */
+  ready: Promise<void> = Promise.resolve(),
 ): { stop(): void } {
   let isSynced = false
   let isStopped = false
@@ -43,7 +45,7 @@ export function subscribeToFeeds(
   }
 
   const listener = { notify, onReady, onConnectionChange }
-  queueMicrotask(() => {
+  void ready.then(() => {
     if (isStopped) return
     for (const feed of feeds) {
       for (const notification of feed.replay()) notify(notification)

@@ -8,6 +8,7 @@ import type { ApiFailure } from "../connection/failure.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString, asObjectArray } from "../connection/json.ts"
 import { isVersionAtLeast, getUid, getResourceVersion } from "../connection/metadata.ts"
 import { type Time } from "../connection/time.ts"
+import { hasIngressOwner, isPlainEntry } from "../watch/parse/service.ts"
 
 /**
  * Writes a Service's addresses and annotations with one PUT on `services/status`, because RBAC does not let the controller update
@@ -95,11 +96,17 @@ const withStatusFields = (service: JsonObject, change: JsonObject): JsonObject =
   status: { ...getObjectAt(service, "status"), ...change },
 })
 
-/** Returns the Service with the desired status. Ingress entries that stay keep their other fields, such as `ipMode`. */
+/**
+ * Returns the Service with the desired status. An ingress entry keeps fields such as `ipMode: Proxy` only if another controller
+ * owns them, because they can make kube-proxy ignore the address.
+ */
 export function withServiceStatus(service: JsonObject, desired: ServiceStatusWrite, wallMs: number): JsonObject {
   const { ingress, annotations, conditions } = desired
   const canonicalize = (ip: string) => parseIp(ip) ?? ip
-  const entries = asObjectArray(getObjectAt(service, "status", "loadBalancer")["ingress"])
+  const isOwned = hasIngressOwner(getObjectAt(service, "metadata"))
+  const entries = asObjectArray(getObjectAt(service, "status", "loadBalancer")["ingress"]).filter(
+    (entry) => isOwned || isPlainEntry(entry),
+  )
   const next = ingress.map(
     (ip) => entries.find((entry) => canonicalize(asString(entry["ip"])) === canonicalize(ip)) ?? { ip },
   )

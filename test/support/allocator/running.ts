@@ -24,7 +24,7 @@ export interface RunningController {
   readonly duplicates: string[]
 }
 
-export interface RunOptions extends Pick<ControllerConfig, "retention" | "probeStore"> {
+export interface RunOptions extends Pick<ControllerConfig, "retention" | "probeStore" | "hasPredecessor"> {
   readonly loadBalancerClass?: string
   /** Populates the cluster before the controller starts. */
   readonly before?: (api: MemoryClusterApi) => void
@@ -45,12 +45,19 @@ export function startController(pools: PoolSpecs, options: RunOptions = {}): Run
     environment: options.environment ?? createRealEnvironment(),
     log,
   })
-  const { loadBalancerClass, history: files, retention, probeStore } = options
+  const { loadBalancerClass, history: files, retention, probeStore, hasPredecessor } = options
   if (files !== undefined) system.spawn({ id: "history", actor: historyActor, config: { maxEntries: 10_000, files } })
   system.spawn({
     id: "controller",
     actor: controllerActor,
-    config: omitUndefined({ api, loadBalancerClass, retention, probeStore, history: files && historyRef }),
+    config: omitUndefined({
+      api,
+      loadBalancerClass,
+      retention,
+      probeStore,
+      hasPredecessor,
+      history: files && historyRef,
+    }),
   })
   const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
   const query = async <R>(make: (replyTo: ActorRef<R>) => AllocatorMessage): Promise<R> => {

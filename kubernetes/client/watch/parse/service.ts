@@ -11,6 +11,9 @@ import {
   asObjectArray,
 } from "../../connection/json.ts"
 
+/** The API server accepts 80,000, and the controller indexes them. */
+const maxExternalIPs = 256
+
 /** Extracts the fields that Troupe uses from a Service. Missing or malformed fields become empty values. */
 export function parseService(service: JsonObject): ParsedService {
   const metadata = getObjectAt(service, "metadata")
@@ -19,7 +22,8 @@ export function parseService(service: JsonObject): ParsedService {
   const name = asString(metadata["name"])
   const clusterIPs = asStringArray(spec["clusterIPs"])
   const clusterIP = asString(spec["clusterIP"])
-  const externalIPs = asStringArray(spec["externalIPs"])
+  const externalIPs = asStringArray(asArray(spec["externalIPs"]).slice(0, maxExternalIPs))
+  const ingress = asObjectArray(getObjectAt(service, "status", "loadBalancer")["ingress"])
   const conditions = readConditions(service)
   return omitUndefined({
     key: `${namespace}/${name}`,
@@ -42,10 +46,9 @@ export function parseService(service: JsonObject): ParsedService {
       protocol: asString(port["protocol"]) || "TCP",
       port: asNumber(port["port"]),
     })),
-    ingress: asObjectArray(getObjectAt(service, "status", "loadBalancer")["ingress"]).map((entry) => ({
-      ip: asString(entry["ip"]),
-    })),
-    foreignStatusWriter: findForeignStatusWriter(metadata) || undefined,
+    ingress: ingress.map((entry) => ({ ip: asString(entry["ip"]) })),
+    foreignStatusWriter: asString(listForeignWriters(metadata)[0]?.["manager"]) || undefined,
+    hasStrayFields: (!ingress.every(isPlainEntry) && !hasIngressOwner(metadata)) || undefined,
     conditions: Object.keys(conditions).length > 0 ? conditions : undefined,
   })
 }
@@ -56,11 +59,22 @@ export function parseService(service: JsonObject): ParsedService {
  */
 const ownManagers = new Set(["troupe", "controller"])
 
-const findForeignStatusWriter = ({ managedFields }: JsonObject): string | undefined =>
-  asArray(managedFields)
-    .filter((entry) => "f:ingress" in getObjectAt(entry, "fieldsV1", "f:status", "f:loadBalancer"))
-    .map((entry) => asString(getObjectAt(entry)["manager"]))
-    .find((manager) => !ownManagers.has(manager))
+const listForeignWriters = ({ managedFields }: JsonObject): readonly JsonObject[] =>
+  asObjectArray(managedFields).filter(
+    (entry) =>
+      "f:ingress" in getObjectAt(entry, "fieldsV1", "f:status", "f:loadBalancer") &&
+      !ownManagers.has(asString(entry["manager"])),
+  )
+
+/** Returns true if another controller has claimed the ingress entries by server-side apply. kubectl is no controller. */
+export const hasIngressOwner = (metadata: JsonObject): boolean =>
+  listForeignWriters(metadata).some(
+    ({ operation, manager }) => operation === "Apply" && !asString(manager).startsWith("kubectl"),
+  )
+
+/** Returns true for an ingress entry with only an address and the API server's default. */
+export const isPlainEntry = ({ ip, ipMode = "VIP", hostname, ports }: JsonObject): boolean =>
+  asString(ip) !== "" && ipMode === "VIP" && asString(hostname) === "" && asArray(ports).length === 0
 
 function readConditions(service: JsonObject): Readonly<Record<string, ServiceCondition>> {
   const found = asObjectArray(getObjectAt(service, "status")["conditions"])

@@ -1,7 +1,8 @@
 import ava from "ava"
 import { formatAddressRecords, maxRecordBytes } from "../../../../config/address-records.ts"
-import { ipFromNumber } from "../../../../protocols/ip.ts"
+import { type Ip, ipFromNumber } from "../../../../protocols/ip.ts"
 import { startSimulatedController as start } from "../../../support/allocator/simulated.ts"
+import { node } from "../../../support/configuration.ts"
 import { dualStack, service } from "../../../support/service.ts"
 
 const test = ava.serial
@@ -88,17 +89,25 @@ const pinned = (priority: number, ...addresses: string[]) => ({
 })
 const prioritized = { first: pinned(1, "10.0.1.1/32"), second: pinned(2, "10.0.2.1/32"), open: ["10.0.3.1-10.0.3.2"] }
 
-test("a free address of any pool goes before a retained one, and the oldest of all pools goes first", async (t) => {
-  const { create, remove, history } = await start(t, prioritized)
-  for (const name of ["s1", "s2", "s3"]) await create(name)
-  await remove("s2", "s3", "s1")
-  t.is(await create("a"), "10.0.3.2")
-  t.deepEqual([await create("b"), await create("c")], ["10.0.2.1", "10.0.3.1"])
-  t.is(await create("s1"), "10.0.1.1")
+test("short-lived Services stay in the pool with the best priority", async (t) => {
+  const { create, remove, history } = await start(t, { ...prioritized, equal: pinned(1, "10.0.4.1/32") })
+  const addresses = []
+  for (const name of ["a", "b", "c", "d"]) {
+    addresses.push(await create(name))
+    await remove(name)
+  }
+  t.deepEqual(addresses, ["10.0.4.1", "10.0.1.1", "10.0.4.1", "10.0.1.1"])
   t.regex(
     JSON.stringify(history.recorded()),
-    /10\.0\.2\.1 is reassigned because no other address is free\. The address was reserved for Service ns\/s2,/,
+    /10\.0\.4\.1 is reassigned because no equally good address is free\. The address was reserved for Service ns\/a,/,
   )
+})
+
+test("a Service gets its address back although a better pool has room", async (t) => {
+  const { create, remove } = await start(t, prioritized)
+  for (const name of ["s1", "s2"]) await create(name)
+  await remove("s1", "s2")
+  t.is(await create("s2"), "10.0.2.1")
 })
 
 test("with retention 0, a released address of the pool with the best priority goes first", async (t) => {
@@ -108,25 +117,36 @@ test("with retention 0, a released address of the pool with the best priority go
   t.deepEqual([await create("s3"), await create("a"), await create("s1")], ["10.0.1.1", "10.0.2.1", "10.0.3.1"])
 })
 
-test("an address in use goes last, after the retained addresses of all pools", async (t) => {
-  const { create, remove } = await start(t, prioritized)
-  await create("other", { type: "ClusterIP", externalIPs: ["10.0.1.1"] })
+test("a node's address goes last, after the retained addresses of all pools", async (t) => {
+  const { api, create, remove } = await start(t, prioritized)
+  api.putNode({ ...node("n1"), internalIPs: ["10.0.1.1" as Ip] })
   t.is(await create("old"), "10.0.2.1")
   await remove("old")
   const addresses = [await create("a"), await create("b"), await create("c"), await create("d")]
-  t.deepEqual(addresses, ["10.0.3.1", "10.0.3.2", "10.0.2.1", "10.0.1.1"])
+  t.deepEqual(addresses, ["10.0.2.1", "10.0.3.1", "10.0.3.2", "10.0.1.1"])
 })
 
-test("a PreferDualStack Service takes a retained address only if it would otherwise lack a family", async (t) => {
-  const { create, remove } = await start(t, {
-    first: pinned(1, "10.0.1.1/32", "fc00:1::/126"),
-    both: ["10.0.2.1/32", "fc00:2::/126"],
-    single: ["fc00:3::/126"],
-  })
-  const preferred = { ...dualStack, ipFamilyPolicy: "PreferDualStack" }
-  await create("old")
-  await remove("old")
-  t.deepEqual([await create("a", preferred), await create("b", preferred)], ["10.0.2.1 fc00:2::", "10.0.1.1 fc00:1::"])
+test("a PreferDualStack Service whose pool loses IPv4 moves to a pool with both families", async (t) => {
+  const b = ["10.0.2.1/32", "fc00:2::/126"]
+  const { create, pools, advance, addressOf } = await start(t, { a: ["10.0.1.1/32", "fc00:1::/126"], b })
+  t.is(await create("web", dualStack), "10.0.1.1 fc00:1::")
+  pools({ a: ["fc00:1::/126"], b })
+  await advance()
+  t.is(addressOf("web"), "10.0.2.1 fc00:2::")
+})
+
+test("a Service that is created while another is deleted does not get the retained address", async (t) => {
+  const { api, create, remove, advance, addressOf, environment } = await start(t, { p: ["10.0.0.0/26"] })
+  t.is(await create("old"), "10.0.0.0")
+  for (let steps = 0; steps < 12; steps++) {
+    api.putService(service(`ns/new${steps}`))
+    const deleteAfter = (left: number): unknown =>
+      left === 0 ? api.deleteService("ns/old") : environment.immediate(() => deleteAfter(left - 1))
+    deleteAfter(steps)
+    await advance()
+    t.deepEqual([addressOf(`new${steps}`), await create("old")], [`10.0.0.${steps + 1}`, "10.0.0.0"])
+    await remove(`new${steps}`)
+  }
 })
 
 test("retention does not override autoAssign", async (t) => {

@@ -21,7 +21,7 @@ test("a Service that requests an address is served first when a pool appears or 
   t.is(addressOf("mail"), "10.0.0.2")
 })
 
-test("addresses with a known use are assigned last, with a warning, and never taken away", async (t) => {
+test("addresses with a known use are assigned last and never taken away, and a router's is not assigned", async (t) => {
   const { api, create, remove, restart, addressOf, warnings } = await start(t, {
     a: ["10.0.0.1-10.0.0.5"],
     b: ["10.0.1.1/32"],
@@ -33,13 +33,17 @@ test("addresses with a known use are assigned last, with a warning, and never ta
   t.is(await create("first"), "10.0.1.1")
   await remove("first")
   t.is(await create("second"), "10.0.1.1")
-  t.is(await create("last"), "10.0.0.1")
-  t.is(await create("named", { loadBalancerIP: "10.0.0.3" }), "10.0.0.3")
+  t.deepEqual([await create("third"), await create("last")], ["10.0.0.4", "10.0.0.1"])
+  t.is(await create("named", { loadBalancerIP: "10.0.0.2" }), "10.0.0.2")
   await remove("foreign")
   t.is(await create("freed"), "10.0.0.5")
+  t.deepEqual([await create("router", { loadBalancerIP: "10.0.0.3" }), await create("none")], ["", ""])
   t.deepEqual(warnings(), [
+    "AddressInUse: 10.0.0.4 is also an external IP of Service ns/external",
     "AddressInUse: 10.0.0.1 is also the address of node n1",
-    "AddressInUse: 10.0.0.3 is also the address of BGPPeer tor",
+    "AddressInUse: 10.0.0.2 is also the address of node n1",
+    `AllocationFailed: Failed to allocate IP for "ns/router": 10.0.0.3 is also the address of BGPPeer tor, and a router's address is never assigned`,
+    'AllocationFailed: Failed to allocate IP for "ns/none": no available IPs',
   ])
   api.putNode(nodeAt("n2", "10.0.1.1"))
   await restart()
@@ -81,9 +85,8 @@ for (const annotations of [
     t.is(await create("web", { ...required, annotations }), "10.0.0.0 fc00::")
     t.is(api.services.get("ns/web")?.annotations["metallb.io/ip-allocated-from-pool"], "four,six")
     t.is(await create("rival", { ...required, annotations: { "metallb.io/loadBalancerIPs": "10.0.0.1,fc00::" } }), "")
-    const writes = api.writes.length
     await restart()
-    t.deepEqual([api.writes.length, await inUse()], [writes, [1n, 1n]])
+    t.deepEqual([api.writes.filter(({ key }) => key === "ns/web").length, await inUse()], [1, [1n, 1n]])
     await remove("web")
     t.deepEqual([addressOf("rival"), await inUse()], ["10.0.0.1 fc00::", [1n, 1n]])
   })

@@ -319,7 +319,7 @@ test("the condition is written with the status, and lists once why each pool was
   await system.stop()
 })
 
-test("after a restart with unchanged Services nothing is written", async (t) => {
+test("after a restart, only Services without an address are written, and they end as they were", async (t) => {
   const first = startController({ p: ["10.0.0.0/31"], q: ["fc00::/127"] })
   const keys = Array.from({ length: 6 }, (_, i) => `ns/s${i}`)
   for (const [i, key] of keys.entries()) first.api.putService(service(key, i % 2 === 0 ? dualStack : {}))
@@ -336,8 +336,10 @@ test("after a restart with unchanged Services nothing is written", async (t) => 
     },
   )
   await until(async () => (await second.metrics()).isReady)
+  await until(() => second.api.writes.length >= 4)
   await second.system.stop()
-  t.deepEqual(second.api.writes, [])
+  t.deepEqual(second.api.writes.map(({ key }) => key).sort(), ["ns/s3", "ns/s3", "ns/s5", "ns/s5"])
+  for (const key of keys) t.deepEqual(second.api.services.get(key)?.conditions, first.api.services.get(key)?.conditions)
   t.deepEqual(second.api.events, [])
 })
 
@@ -461,4 +463,35 @@ test("a controller that becomes a standby at any step of a reconcile logs no err
     const problems = log.lines.filter(({ level }) => level === "warn" || level === "error")
     t.deepEqual(problems, [], `after ${steps} steps`)
   }
+})
+
+test("a status entry with another writer's fields is written again, with the same address", async (t) => {
+  const { api, addresses, system } = startController(one)
+  api.putService(service("ns/web"))
+  await until(() => addresses("ns/web") !== "")
+  api.changeService("ns/web", { hasStrayFields: true })
+  await until(() => api.services.get("ns/web")?.hasStrayFields === undefined)
+  await system.stop()
+  t.deepEqual(
+    api.writes.map(({ ingress }) => ingress.join()),
+    ["10.0.0.0", "10.0.0.0"],
+  )
+})
+
+test("a new leader voids its predecessor's write before it gives that address to another Service", async (t) => {
+  const late = { key: "ns/b", ingress: ["10.0.0.0"], annotations: {} }
+  const { api, addresses, system, duplicates } = startController(one, {
+    hasPredecessor: () => true,
+    before: (api) => ["ns/a", "ns/b"].forEach((key) => api.putService(service(key))),
+  })
+  const { uid = "", resourceVersion = "" } = api.services.get("ns/b") ?? {}
+  let outcome = ""
+  api.beforeWrite = async ({ key, ingress }) => {
+    if (key === "ns/b" && ingress[0] === "10.0.0.1")
+      outcome = (await api.writeServiceStatus({ ...late, uid, resourceVersion })).kind
+    return undefined
+  }
+  await until(() => addresses("ns/b") === "10.0.0.1")
+  await system.stop()
+  t.deepEqual([outcome, addresses("ns/a"), duplicates], ["conflict", "10.0.0.0", []])
 })

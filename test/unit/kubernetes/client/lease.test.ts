@@ -244,7 +244,7 @@ test("a stopped election leaves no timer that keeps the process alive", async (t
   }
   const options = { namespace: "ours", name: "controller", identity: "a" }
   const started = await new Promise<Election>((resolve) => {
-    const started = () => setImmediate(() => election.ok && resolve(election.value))
+    const started = () => void setImmediate(() => election.ok && resolve(election.value))
     const election = startLeaderElection(
       { request: async (request) => simulation.serve(request) },
       options,

@@ -32,6 +32,7 @@ test("a Service is converted to facts", (t) => {
   })
   t.deepEqual(facts, {
     key: "shop/web",
+    hasStrayFields: true,
     namespace: "shop",
     name: "web",
     uid: "u1",

@@ -2,6 +2,7 @@ import test, { type ExecutionContext } from "ava"
 import type { ServiceStatusWrite } from "../../../../config/cluster-api.ts"
 import type { ParsedService } from "../../../../config/objects.ts"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
+import { parseService } from "../../../../kubernetes/client/watch/parse/service.ts"
 import { getObjectAt } from "../../../../kubernetes/client/connection/json.ts"
 import { withServiceStatus } from "../../../../kubernetes/client/writers/status-write.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
@@ -135,10 +136,10 @@ test("without a watch the Service is read first", async (t) => {
 })
 
 test("the same address in another spelling is the same entry", (t) => {
-  const service = { status: { loadBalancer: { ingress: [{ ip: "FD00::0001", ipMode: "Proxy" }] } } }
+  const service = { status: { loadBalancer: { ingress: [{ ip: "FD00::0001", ipMode: "VIP" }] } } }
   const write = { key: "shop/web", uid: "", resourceVersion: "", ingress: ["fd00::1"], annotations: {} }
   t.like(withServiceStatus(service, write, 0), {
-    status: { loadBalancer: { ingress: [{ ip: "FD00::0001", ipMode: "Proxy" }] } },
+    status: { loadBalancer: { ingress: [{ ip: "FD00::0001", ipMode: "VIP" }] } },
   })
 })
 
@@ -197,4 +198,24 @@ test("if the watch overtakes a write's response, the next write uses the watched
   await until(() => fake.requests.filter(isPut).length === 2, "the condition is written")
   const { metadata } = JSON.parse(fake.requests.findLast(isPut)?.body ?? "{}") as { metadata: object }
   t.like(metadata, { resourceVersion: facts()?.resourceVersion, annotations: { more: "yes" } })
+})
+
+test("an ingress entry loses another writer's fields, unless a controller has claimed them by server-side apply", (t) => {
+  const ingress = [{ ip: "10.0.0.1", ipMode: "Proxy" }, { hostname: "old.example" }]
+  const fieldsV1 = { "f:status": { "f:loadBalancer": { "f:ingress": {} } } }
+  const write = { key: "shop/web", uid: "", resourceVersion: "", ingress: ["10.0.0.1"], annotations: {} }
+  for (const [manager, operation, isKept] of [
+    ["old-balancer", "Update", false],
+    ["kubectl", "Apply", false],
+    ["proxy-operator", "Apply", true],
+  ] as const) {
+    const service = {
+      metadata: { managedFields: [{ manager, operation, fieldsV1 }] },
+      status: { loadBalancer: { ingress } },
+    }
+    t.is(parseService(service).hasStrayFields, isKept ? undefined : true)
+    t.deepEqual(withServiceStatus(service, write, 0)["status"], {
+      loadBalancer: { ingress: [isKept ? ingress[0] : { ip: "10.0.0.1" }] },
+    })
+  }
 })

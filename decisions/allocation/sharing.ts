@@ -1,0 +1,58 @@
+import { memoize } from "../../common/collections.ts"
+import type { ServiceKey } from "../../config/objects.ts"
+import type { Ip } from "../../protocols/ip.ts"
+import type { AllocationRefusal } from "./reasons.ts"
+
+/** The properties that determine whether Services can share an address. */
+export interface SharingConstraints {
+  readonly key: ServiceKey
+  /** The Service's ports, such as `TCP/80`. */
+  readonly ports: readonly string[]
+  /** The value of the annotation `allow-shared-ip`. Services share an address only under the same non-empty key. */
+  readonly sharing: string
+  /** The Pod selector if `externalTrafficPolicy` is Local, or else empty. It must be the same for all Services of an address. */
+  readonly backend: string
+}
+
+/** The addresses that are assigned to a Service, and the constraints under which other Services can share them. */
+export interface Assignment {
+  readonly terms: SharingConstraints
+  readonly addresses: readonly Ip[]
+}
+
+/** A Service can have tens of thousands of ports. */
+const getPortSet = memoize((terms: SharingConstraints): ReadonlySet<string> => new Set(terms.ports))
+
+/** Returns why a Service may not use `address` together with `users`. The list may include the Service itself. */
+export function checkSharing(
+  terms: SharingConstraints,
+  address: Ip,
+  users: readonly SharingConstraints[],
+): AllocationRefusal | undefined {
+  const others = users.filter(({ key }) => key !== terms.key)
+  const hasOtherKey = others.some(({ sharing }) => sharing === "" || sharing !== terms.sharing)
+  if (hasOtherKey || others.some(({ backend }) => backend !== terms.backend)) {
+    const keys = others.map(({ key }) => key).sort()
+    return { kind: "sharing-conflict", service: terms.key, others: keys, cause: hasOtherKey ? "key" : "pods" }
+  }
+  for (const other of others) {
+    const [port] = getPortSet(terms).intersection(getPortSet(other))
+    if (port !== undefined) return { kind: "port-in-use", address, port, holder: other.key }
+  }
+  return undefined
+}
+
+/**
+ * Returns true if the Service gave up an address or port, or changed its `allow-shared-ip` value or Pod selector. After such a
+ * change, Services that are waiting for an address may be able to get one.
+ */
+export function releasesAddress(before: Assignment | undefined, after: Assignment | undefined): boolean {
+  if (before === undefined) return false
+  if (after === undefined) return true
+  return (
+    before.addresses.some((address) => !after.addresses.includes(address)) ||
+    !getPortSet(before.terms).isSubsetOf(getPortSet(after.terms)) ||
+    before.terms.sharing !== after.terms.sharing ||
+    before.terms.backend !== after.terms.backend
+  )
+}

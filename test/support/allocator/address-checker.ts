@@ -1,0 +1,128 @@
+import { parseAddressRecords } from "../../../config/address-records.ts"
+import type { ParsedService, ServiceKey } from "../../../config/objects.ts"
+
+/*
+ * Checks every revision of the Services against three promises. It shares no rule with the allocator.
+ *
+ * 1. No write gives an address to a Service that may not share it with one that shows it.
+ * 2. No Service loses an address without a cause.
+ * 3. No retained address goes to another Service while an equal one is free.
+ *
+ * It expects the pools and Services of `workload.ts`.
+ */
+
+interface Holding {
+  /** Each version of the Service since it got the address. A controller with a stale watch may have decided on any of them. */
+  readonly versions: ParsedService[]
+  hasCause: boolean
+}
+
+const getKey = ({ annotations }: ParsedService) => annotations["metallb.io/allow-shared-ip"]
+const getPool = ({ annotations }: ParsedService) => annotations["metallb.io/address-pool"]
+const listAddresses = (service: ParsedService | undefined) => service?.ingress.map(({ ip }) => ip) ?? []
+const mayShare = (a: ParsedService, b: ParsedService) =>
+  getKey(a) !== undefined &&
+  getKey(a) === getKey(b) &&
+  !a.ports.some(({ port }) => b.ports.some((other) => other.port === port))
+
+/** Returns the pool of an address, which its prefix names. */
+const findPool = (address: string) =>
+  address.startsWith("10.0.3.") ? "tight" : address.startsWith("10.0.4.") ? "flapping" : "open"
+
+export class AddressChecker {
+  readonly violations: string[] = []
+  /** How often each promise was put to the test. */
+  readonly counts = { revisions: 0, assigned: 0, lost: 0, retained: 0 }
+  readonly #services = new Map<ServiceKey, ParsedService>()
+  readonly #holdings = new Map<string, Map<ServiceKey, Holding>>()
+  readonly #retained = new Map<string, ServiceKey>()
+  readonly #requested = new Set<string>()
+  readonly #readRecords: () => string
+
+  /** `readRecords` returns the text of the retention ConfigMap. A record that is not saved yet may die with its leader. */
+  constructor(readRecords: () => string) {
+    this.#readRecords = readRecords
+  }
+
+  /** `service` is undefined if it was deleted. */
+  observe(key: ServiceKey, service: ParsedService | undefined): void {
+    this.counts.revisions++
+    const before = this.#services.get(key)
+    if (service === undefined) this.#services.delete(key)
+    else this.#services.set(key, service)
+    if (service?.loadBalancerIP !== undefined) this.#requested.add(service.loadBalancerIP)
+    for (const address of listAddresses(before))
+      if (before && !listAddresses(service).includes(address)) this.#onLost(address, before, service)
+    if (service === undefined) return
+    for (const address of listAddresses(service)) {
+      if (!listAddresses(before).includes(address)) this.#onAssigned(address, service)
+      this.#holdings.get(address)?.get(key)?.versions.push(service)
+      this.#markCauses(address)
+    }
+    for (const [address, owner] of this.#retained) if (owner === key) this.#retained.delete(address)
+  }
+
+  /** Call it when all faults have ended and the controller has had time. */
+  finish(): void {
+    for (const [address, holdings] of this.#holdings)
+      for (const key of holdings.keys())
+        if (!this.#isValid(address, key)) this.violations.push(`in the end, ${key} still shows ${address}`)
+    for (const service of this.#services.values()) {
+      const isServable = service.loadBalancerIP === undefined && getPool(service) === undefined
+      if (service.type === "LoadBalancer" && isServable && service.ingress.length === 0)
+        this.violations.push(`in the end, ${service.key} has no address`)
+      if (service.conditions?.["troupe.dev/Assigning"])
+        this.violations.push(`in the end, ${service.key} is still fenced`)
+    }
+  }
+
+  #onAssigned(address: string, service: ParsedService): void {
+    this.counts.assigned++
+    const { key, resourceVersion } = service
+    const holdings = this.#holdings.get(address) ?? new Map<ServiceKey, Holding>()
+    for (const [other, { versions }] of holdings)
+      if (!versions.some((version) => mayShare(version, service)))
+        this.violations.push(`revision ${resourceVersion}: ${key} got ${address}, which ${other} shows`)
+    this.#holdings.set(address, holdings.set(key, { versions: [], hasCause: false }))
+    // The open pools always have addresses that were never used.
+    const owner = this.#retained.get(address) ?? key
+    if (owner !== key && !this.#requested.has(address))
+      this.violations.push(`revision ${resourceVersion}: ${key} got ${address}, which is retained for ${owner}`)
+    this.#retained.delete(address)
+  }
+
+  #onLost(address: string, before: ParsedService, after: ParsedService | undefined): void {
+    const { key } = before
+    const holdings = this.#holdings.get(address)
+    const { hasCause = false, versions = [] } = holdings?.get(key) ?? {}
+    holdings?.delete(key)
+    if (after === undefined) {
+      const saved = parseAddressRecords(this.#readRecords()).records.get(key)?.addresses
+      const isAlone = versions.every((version) => getKey(version) === undefined)
+      if (hasCause || !isAlone || findPool(address) !== "open" || !saved?.some((ip) => ip === address)) return
+      this.counts.retained++
+      return void this.#retained.set(address, key)
+    }
+    this.counts.lost++
+    // A Service that changes its ports or key may collide with a sharer whose status is not written yet.
+    const terms = new Set(versions.map((version) => `${getKey(version)} ${version.ports[0]?.port}`))
+    const hasLeft = terms.size > 1 && versions.some((version) => getKey(version) !== undefined)
+    if (!hasCause && !hasLeft && after.type === "LoadBalancer" && findPool(address) !== "flapping")
+      this.violations.push(`revision ${after.resourceVersion}: ${key} lost ${address} without a cause`)
+  }
+
+  #markCauses(address: string): void {
+    for (const [key, holding] of this.#holdings.get(address) ?? []) holding.hasCause ||= !this.#isValid(address, key)
+  }
+
+  #isValid(address: string, key: ServiceKey): boolean {
+    const service = this.#services.get(key)
+    if (service?.type !== "LoadBalancer" || (service.loadBalancerIP ?? address) !== address) return false
+    const others = [...(this.#holdings.get(address)?.keys() ?? [])].flatMap((other) =>
+      other === key ? [] : (this.#services.get(other) ?? []),
+    )
+    return (
+      (getPool(service) ?? findPool(address)) === findPool(address) && others.every((other) => mayShare(other, service))
+    )
+  }
+}
