@@ -153,8 +153,8 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
       thread,
     })
     const gossip =
-      threads.gossip && context.spawnThread({ id: "cluster", entry: threads.gossip, started: notifyStarted("gossip") })
-    const layer2 = context.spawnThread({ id: "layer2", entry: threads.layer2, started: notifyStarted("layer2") })
+      threads.gossip && context.spawnThread({ id: "cluster", entry: threads.gossip, isUrgent: true, started: notifyStarted("gossip") })
+    const layer2 = context.spawnThread({ id: "layer2", entry: threads.layer2, isUrgent: true, started: notifyStarted("layer2") })
     const bgp = createActorRef<BgpCommand>(`${context.self.path}/bgp`)
     const bfd = createActorRef<BfdCommand>(`${context.self.path}/bfd`)
     const witness =
@@ -378,7 +378,7 @@ function startThread(state: SpeakerState, thread: PeeringThreadName, context: Ac
   const started = (): Message => ({ kind: "bgp-thread-started", thread })
   if (thread === "bgp") context.spawnThread({ id: "bgp", entry: bgp, started })
   else if (bfd === undefined) return state
-  else context.spawnThread({ id: "bfd", entry: bfd, started })
+  else context.spawnThread({ id: "bfd", entry: bfd, isUrgent: true, started })
   return withThread(state, thread, "starting")
 }
 

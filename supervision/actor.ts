@@ -38,6 +38,11 @@ export interface ChildSpec<Config, State, Message, ParentMessage = never> {
   readonly actor: Actor<Config, State, Message>
   readonly config: Config
   readonly restart?: RestartType
+  /**
+   * Set it for an independent child without which clients get no answer. Its restart does not wait for siblings that are starting,
+   * and its delay stays below 20 times `minMs`, unless its `start` keeps failing.
+   */
+  readonly isUrgent?: boolean
   /** The timeout for `stop`. Default: 5 seconds. */
   readonly shutdownMs?: number
   readonly mailbox?: MailboxLimits
@@ -59,6 +64,7 @@ export interface ThreadSpec<Message, ParentMessage = never> {
   readonly id: string
   readonly entry: ThreadEntry<Message>
   readonly restart?: RestartType
+  readonly isUrgent?: boolean
   readonly shutdownMs?: number
   /** Detects a hung worker. The worker is pinged every `everyMs`, and terminated after `silentMs` without a reply. */
   readonly liveness?: { readonly everyMs: number; readonly silentMs: number }

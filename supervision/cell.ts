@@ -20,6 +20,7 @@ export interface ResolvedChildSpec {
   readonly actor: AnyActor
   readonly config: unknown
   readonly restart: RestartType
+  readonly isUrgent?: boolean | undefined
   readonly shutdownMs: number
   readonly mailbox?: MailboxLimits
   readonly started?: (child: ActorRef<unknown>) => unknown

@@ -67,6 +67,7 @@ export class ChildSupervisor {
     this.#children.set(spec.id, {
       spec,
       restart: spec.restart,
+      isUrgent: spec.isUrgent,
       failures: 0,
       readySinceMs: undefined,
       restarts: 0,
@@ -203,7 +204,8 @@ export class ChildSupervisor {
         this.#owner.kernel.restarts++
         const cell = this.#create(child.spec)
         child.cell = cell
-        this.#enqueue(cell)
+        if (child.isUrgent === true) cell.begin()
+        else this.#enqueue(cell)
       }
     })
   }

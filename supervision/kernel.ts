@@ -108,18 +108,18 @@ export class ActorRuntime {
   }
 
   spawn<C, S, M>(parent: ActorInstance, child: ChildSpec<C, S, M, unknown>): ActorRef<M> {
-    const { id, actor, config, restart = "permanent", shutdownMs = defaultShutdownMs, mailbox, started } = child
+    const { id, actor, config, restart = "permanent", shutdownMs = defaultShutdownMs, isUrgent, mailbox, started } = child
     const create: ResolvedChildSpec["create"] = (kernel, parent, spec) =>
       kernel.register(new ActorInstance(kernel, parent, spec, `${parent.location}/${spec.id}`))
     const cell = this.#getSupervisor(parent).add(
-      omitUndefined({ id, actor, config, restart, shutdownMs, mailbox, started, create }),
+      omitUndefined({ id, actor, config, restart, isUrgent, shutdownMs, mailbox, started, create }),
     )
     return { thread: this.thread, path: cell.location, uid: 0 }
   }
 
   spawnThread<M>(parent: ActorInstance, thread: ThreadSpec<M, unknown>): ActorRef<M> {
-    const { id, entry, restart = "permanent", shutdownMs = defaultShutdownMs, started } = thread
-    const common = { id, config: entry.config, restart, shutdownMs, started }
+    const { id, entry, restart = "permanent", shutdownMs = defaultShutdownMs, isUrgent, started } = thread
+    const common = { id, config: entry.config, restart, isUrgent, shutdownMs, started }
     if (entry.kind === "inline")
       return this.spawn<unknown, unknown, M>(parent, omitUndefined({ ...common, actor: entry.actor }))
     const liveness = thread.liveness ?? defaultWatchdog

@@ -9,9 +9,13 @@ export const defaultPolicy: SupervisionPolicy = {
   backoff: { minMs: 20, maxMs: 10_000, jitter: 0.2 },
 }
 
+/** How often the restart delay of an urgent child doubles: from 20 ms to 320 ms. */
+const maxUrgentFailures = 4
+
 /** The information about a child actor that its supervisor needs to decide whether and when to restart it. */
 export interface SupervisedChild {
   readonly restart: RestartType
+  readonly isUrgent?: boolean | undefined
   /** The number of consecutive restarts, which determines the backoff. It is reset once the child has run long enough. */
   readonly failures: number
   /** The monotonic time at which the child actor finished starting. Undefined until then. */
@@ -55,7 +59,8 @@ export function onExit(
     return [{ ...supervisor, recentMs }, [{ kind: "give-up", error }]]
   }
   const counted = Number.isFinite(intensity.restarts) ? [...recentMs, nowMs] : []
-  const failures = wasStable(child, policy, nowMs) ? 0 : child.failures
+  const limit = child.isUrgent === true && child.readySinceMs !== undefined ? maxUrgentFailures : Infinity
+  const failures = wasStable(child, policy, nowMs) ? 0 : Math.min(child.failures, limit)
 
   const affected = listAffected(supervisor, id)
   const siblings = affected.filter((other) => other !== id)

@@ -25,6 +25,7 @@ export interface WorkerThreadSpec {
   /** The actor's configuration, or a promise of it. */
   readonly config: unknown
   readonly restart: RestartType
+  readonly isUrgent?: boolean | undefined
   readonly shutdownMs: number
   readonly liveness: NonNullable<ThreadSpec<never>["liveness"]>
   readonly started: ResolvedChildSpec["started"]
@@ -47,12 +48,13 @@ const hungWorkers = new Map<string, Set<Promise<void>>>()
 
 /** Creates the child spec of an actor that runs in a worker thread. */
 export function createThreadSpec(thread: WorkerThreadSpec): ResolvedChildSpec {
-  const { id, config, restart, shutdownMs, started } = thread
+  const { id, config, restart, isUrgent, shutdownMs, started } = thread
   return omitUndefined({
     id,
     actor: { kind: "thread", start: () => undefined, receive: (state) => state },
     config,
     restart,
+    isUrgent,
     shutdownMs,
     started,
     create: (kernel, parent, spec) => {

@@ -249,6 +249,7 @@ function spawnWatch(
   return context.spawn({
     id: "watch",
     actor: livenessActor,
+    isUrgent: true,
     config: { parent: context.self, reporter: parent, activity, resources, isOwnMac },
     started: () => ({ kind: "liveness-started" }),
   })

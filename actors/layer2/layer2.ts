@@ -341,6 +341,7 @@ function spawn(
   return context.spawn({
     id: name,
     actor: interfaceActor,
+    isUrgent: true,
     config: {
       parent: context.self,
       settings: compileInterfaceSettings(name),

@@ -414,3 +414,14 @@ test("inline thread definitions run in the same thread, for the simulator", asyn
   t.like(await nodeAt(environment, "/parent/child"), { status: "running", thread: "main" })
   await environment.sim.settle(environment.system.stop(), { withinMs })
 })
+
+test("the restart of an urgent child does not wait for a sibling that is starting", async (t) => {
+  const { sim, system } = simulated()
+  const { events, member } = recorder()
+  system.spawn({ id: "urgent", actor: member("urgent"), config: undefined, isUrgent: true })
+  system.spawn({ id: "slow", actor: member("slow", { start: after(3_000) }), config: undefined })
+  await sim.runFor(1)
+  await system.kill("/urgent")
+  await sim.runUntil(() => events.length >= 6, { withinMs })
+  t.deepEqual(events.slice(2), ["slow starts", "urgent stops", "urgent starts", "urgent ready"])
+})

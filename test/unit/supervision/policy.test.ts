@@ -133,3 +133,10 @@ test("unlimited intensity stores no restart times", (t) => {
   const before = supervisor({ intensity: { restarts: Number.POSITIVE_INFINITY, withinMs: 1_000 } }, abc)
   t.deepEqual(onExit(before, "a", crash, 10, middle)[0].recentMs, [])
 })
+
+test("an urgent child waits long only if its start failed", (t) => {
+  const restart = (readySinceMs: number | undefined) =>
+    onExit(supervisor({}, { a: { isUrgent: true, failures: 12, readySinceMs } }), "a", crash, 10, middle)[1]
+  t.deepEqual(restart(9), [started(["a"], 320, 5)])
+  t.deepEqual(restart(undefined), [started(["a"], 10_000, 13)])
+})

@@ -62,3 +62,9 @@ test("each of 50 speakers is reported by three others", (t) => {
     names.flatMap((name) => [name, name, name]),
   )
 })
+
+test("threads that crash every second for 40 s are back before each next crash", async (t) => {
+  const s = await speaker()
+  for (let second = 0; second < 40; second += 2)
+    for (const thread of ["layer2", "cluster"]) await t.notThrowsAsync(s.kill(`/speaker/${thread}`))
+})
