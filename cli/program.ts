@@ -3,6 +3,7 @@ import { TroupeCommand } from "./command.ts"
 import { addActorsCommand } from "./commands/actors-options.ts"
 import { addAddressesCommands } from "./commands/addresses-options.ts"
 import { addCaptureCommand } from "./commands/capture-options.ts"
+import { addChaosCommand } from "./commands/chaos-options.ts"
 import { addCheckCommand } from "./commands/check-options.ts"
 import { addCleanupCommand } from "./commands/cleanup-options.ts"
 import { addCollectCommand } from "./commands/collect-options.ts"
@@ -40,6 +41,7 @@ export function createTroupeProgram(exit: (code: number) => void): TroupeCommand
   addDrainCommands(program, exit)
   addAddressesCommands(program, exit)
   addCleanupCommand(program, exit)
+  addChaosCommand(program, exit)
   program.commandsGroup("Run Troupe:")
   addLabCommand(program, exit)
   program.command("controller").description("Run the controller, which assigns addresses")

@@ -8,6 +8,7 @@ import type {
 import { type ControllerCommand, controllerActor } from "../actors/controller.ts"
 import { deadNodesActor } from "../actors/dead-nodes/dead-nodes.ts"
 import type { DeadNodesCommand, DeadNodesStatus } from "../actors/dead-nodes/messages.ts"
+import { chaosAccount } from "../kubernetes/client/connection/debug-token.ts"
 import { createAccessCheck } from "../kubernetes/client/connection/access.ts"
 import { ChartResourceWatcher } from "../kubernetes/client/writers/chart-resources.ts"
 import { systemTime } from "../kubernetes/client/connection/time.ts"
@@ -30,6 +31,7 @@ import { exportDeadNodeMetrics, readDeadNodeOptions } from "./dead-nodes.ts"
 import { restrictToLeader, createLeadership } from "./leadership.ts"
 import { exportCommonMetrics, exportEventMetrics, scrape } from "./metrics/metrics.ts"
 import { runUntilStopped, connectToCluster } from "./run.ts"
+import { requireToken } from "./http/debug-access.ts"
 import { jsonResponse } from "./http/serve.ts"
 import { startWebhooks, readWebhookMode } from "./webhooks.ts"
 import { exportWorkQueueMetrics, toWorkQueueMetrics } from "./metrics/work.ts"
@@ -186,6 +188,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
           webhooks?.exportMetrics(to)
         }),
       access: createAccessCheck({ cluster, nonResourceURL: "/metrics" }),
+      killGuard: requireToken(cluster, namespace, chaosAccount),
       handlers: [
         async ({ path, query }) =>
           path === "/debug/dead-nodes"

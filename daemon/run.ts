@@ -35,6 +35,8 @@ export interface DaemonRunOptions {
   readonly metrics: () => Promise<string>
   /** Authorizes requests to the metrics port. */
   readonly access: AccessCheck
+  /** Authorizes requests to the health port that crash an actor. */
+  readonly killGuard: HttpHandler
   /** HTTP handlers that are served on the debug Unix socket, and to loopback clients on the health port. */
   readonly handlers: readonly HttpHandler[]
   /** HTTP handlers that authorize debug requests on the health port, because any local user can connect to that port. */
@@ -77,9 +79,10 @@ function openPorts({ context, system, ...daemon }: DaemonRunOptions): void {
   const health = createHealthHandler(daemon.getNotReadyReason, daemon.getReadyText)
   const debugHandlers = [...daemon.handlers, createActorsHandler(system)]
   const metrics = createMetricsHandler(daemon.metrics)
+  const createKill = (guard?: HttpHandler) => createKillHandler(system, flags.boolean("debug-kill"), guard)
   context.setHealthHandlers([
     health,
-    ...[...(daemon.guards ?? []), ...debugHandlers, metrics].map(restrictToLocalClients),
+    ...[createKill(daemon.killGuard), ...(daemon.guards ?? []), ...debugHandlers, metrics].map(restrictToLocalClients),
   ])
 
   const port = flags.number("port")
@@ -95,7 +98,7 @@ function openPorts({ context, system, ...daemon }: DaemonRunOptions): void {
   }
   const socket = flags.text("debug-socket")
   if (socket !== "") {
-    const mutatingHandlers = [...(daemon.socketHandlers ?? []), createKillHandler(system, flags.boolean("debug-kill"))]
+    const mutatingHandlers = [...(daemon.socketHandlers ?? []), createKill()]
     ports.keepOpen("debug", () => serveHttp({ socket }, [health, ...debugHandlers, metrics, ...mutatingHandlers]))
   }
   const pprofAddress = flags.text("pprof-bind-address")

@@ -13,6 +13,7 @@ import { nodeMetaVersion } from "../cluster/node-meta.ts"
 import { parseTaintKeys } from "../decisions/announcement/last-resort.ts"
 import { createDescriptorTable } from "../io/descriptors.ts"
 import { disableParallelGc } from "../io/priority.ts"
+import { chaosAccount } from "../kubernetes/client/connection/debug-token.ts"
 import { createAccessCheck } from "../kubernetes/client/connection/access.ts"
 import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
@@ -40,7 +41,7 @@ import { ProbeEndpoint } from "./probe.ts"
 import { openWitness } from "./witness/open.ts"
 import { runUntilStopped, connectToCluster } from "./run.ts"
 import { jsonResponse, textResponse } from "./http/serve.ts"
-import { requireDebugToken } from "./http/debug-access.ts"
+import { requireDebugToken, requireToken } from "./http/debug-access.ts"
 import { createCaptureHandler } from "./capture.ts"
 import { startHistory } from "./history.ts"
 import { loadGossipSecret } from "./gossip-secret.ts"
@@ -213,6 +214,7 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
           exportEventMetrics(to, api.eventCounts())
         }),
       access: createAccessCheck({ cluster, nonResourceURL: "/metrics" }),
+      killGuard: requireToken(cluster, namespace, chaosAccount),
       guards: [requireDebugToken(cluster, namespace)],
       handlers: [
         async ({ path, query }) =>

@@ -1,6 +1,8 @@
+import { randomInt } from "node:crypto"
 import { setTimeout } from "node:timers/promises"
 import { UserError } from "../common/user-error.ts"
 import { detectNamespaceAccess, restartInUserNamespace } from "./privileges.ts"
+import { runLabChaos } from "./chaos.ts"
 import { runLabDemo } from "./demo.ts"
 import { runDashboard } from "../ui/web/run.ts"
 import { createFaultInjector } from "./experiments.ts"
@@ -22,6 +24,7 @@ export interface LabOptions {
   readonly network: "auto" | "real" | "simulated"
   /** The scenario to run. Without one, the lab runs until Ctrl-C. */
   readonly script?: string
+  readonly seed?: number
 }
 
 /**
@@ -32,9 +35,12 @@ export async function runLabCommand(options: LabOptions): Promise<number> {
   if (!isLabName(options.name))
     throw new UserError(`--name "${options.name}" is invalid. Use lowercase letters, digits and dashes.`)
   if (!(options.nodes >= 1 && options.nodes <= 9)) throw new UserError("--nodes must be a number from 1 to 9.")
-  if (options.script !== undefined && options.script !== "demo") {
-    throw new UserError(`Unknown script "${options.script}". Available: demo.`)
+  if (options.script !== undefined && !["demo", "chaos"].includes(options.script)) {
+    throw new UserError(`Unknown script "${options.script}". Available: demo, chaos.`)
   }
+  const { seed = randomInt(1_000_000) } = options
+  if (!Number.isInteger(seed) || seed < 0 || seed >= 2 ** 31)
+    throw new UserError(`--seed must be a number from 0 to ${2 ** 31 - 1}.`)
   const { bgp } = options
   if (bgp !== "native" && bgp !== "frr") throw new UserError(`Unknown BGP mode "${bgp}". Available: native, frr.`)
   if (bgp === "frr" && !(await isFrrInstalled()))
@@ -61,6 +67,8 @@ export async function runLabCommand(options: LabOptions): Promise<number> {
     for (const notice of notices) report(notice)
     if (options.script === "demo")
       return await runScript(() => runLabDemo(lab, report), report, lab.layout.directory, stopped.signal)
+    if (options.script === "chaos")
+      return await abortable(stopped.signal, runLabChaos(lab, seed, report, stopped.signal))
     return await runWithPage(lab, (page) => {
       report(page)
       const listen = (listener: Reporter) => {

@@ -1,7 +1,7 @@
 import fs from "node:fs"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import { podCollection } from "../../kubernetes/client/connection/collections.ts"
-import { requestDebugToken } from "../../kubernetes/client/connection/debug-token.ts"
+import { debugAccount, requestDebugToken } from "../../kubernetes/client/connection/debug-token.ts"
 import { readPodToken } from "../../kubernetes/client/connection/service-account.ts"
 import { findDefaultKubeconfig } from "../../kubernetes/client/connection/default-config.ts"
 import { getDebugSocketPath, getLabDirectory, formatLabTitle } from "./local-labs.ts"
@@ -27,6 +27,8 @@ export interface DaemonOptions extends ClusterOptions {
   readonly node?: string
   readonly socket?: string
   readonly address?: string
+  /** The ServiceAccount whose token authorizes the requests. Default: `debugAccount`. */
+  readonly account?: string
 }
 
 /** The controllers and speakers that a CLI command talks to. `lab` is the name of their local test cluster, if any. */
@@ -86,11 +88,11 @@ export const findDaemons = async (
 ): Promise<FoundDaemons> =>
   selection.lab === undefined
     ? listClusterDaemons(cluster, options)
-    : { daemons: listLabDaemons(selection.lab), missing: [], lab: selection.lab }
+    : { daemons: filterByNode(options.node, listLabDaemons(selection.lab), formatLabTitle(selection.lab)), missing: [], lab: selection.lab }
 
 async function listClusterDaemons(
   cluster: ApiClient,
-  { troupeNamespace: namespace = defaultInstallNamespace, node }: DaemonOptions,
+  { troupeNamespace: namespace = defaultInstallNamespace, node, account = debugAccount }: DaemonOptions,
 ): Promise<FoundDaemons> {
   const location = `namespace ${namespace} of ${cluster.context || cluster.server}`
   const listed = await listCollection(cluster, podCollection(namespace, ""))
@@ -98,7 +100,7 @@ async function listClusterDaemons(
   const all = selectDaemonPods(listed.objects)
   if (all.length === 0)
     throw new UserError(`No controller or speaker found in ${location}. Use --troupe-namespace for another namespace.`)
-  const token = createDebugTokenSource(cluster, namespace)
+  const token = createDebugTokenSource(cluster, namespace, account)
   const toDaemon = (pod: DaemonPod): Daemon => ({
     name: getDaemonName(pod),
     component: pod.component,
@@ -129,11 +131,11 @@ const readTokenFromEnvironment: TokenSource = async () => process.env["TROUPE_TO
 const tokenReuseMs = 60_000
 
 /** Returns a function that requests a bearer token for the speakers' debug endpoints. The token is cached for a minute. */
-function createDebugTokenSource(cluster: ApiClient, namespace: string): TokenSource {
+function createDebugTokenSource(cluster: ApiClient, namespace: string, account: string): TokenSource {
   let cached: { readonly atMs: number; readonly token: ReturnType<typeof requestDebugToken> } | undefined
   return async () => {
     if (cached === undefined || Date.now() - cached.atMs > tokenReuseMs)
-      cached = { atMs: Date.now(), token: requestDebugToken(cluster, namespace) }
+      cached = { atMs: Date.now(), token: requestDebugToken(cluster, namespace, account) }
     const token = await cached.token
     if (!token.ok) throw new UserError(token.error)
     return token.value

@@ -31,6 +31,9 @@ export type TokenSource = () => Promise<string | undefined>
 /** The daemon's rate limit has rejected a request (HTTP 429). The request can be retried. */
 export class RateLimitError extends UserError {}
 
+/** The daemon has nothing under the requested name (HTTP 404). */
+export class NotFoundError extends UserError {}
+
 /** The response of `GET /debug/actors`. */
 export interface ActorsResponse {
   /** Troupe's version. */
@@ -75,7 +78,8 @@ export const fetchDeadNodes = (endpoint: DebugEndpoint, node: string): Promise<D
 
 /**
  * Makes one actor of a daemon crash.
- * @throws {UserError} if it does not exist or the daemon forbids it.
+ * @throws {NotFoundError} if it is not running.
+ * @throws {UserError} if the daemon forbids it.
  */
 export async function killActor(endpoint: DebugEndpoint, path: string): Promise<void> {
   await sendRequest(endpoint, "POST", `/debug/actors/kill?path=${encodeURIComponent(path)}`)
@@ -196,6 +200,7 @@ function readResponse(name: string, options: http.RequestOptions): Promise<strin
       response.on("error", fail).on("end", () => {
         if (response.statusCode === 200) return resolve(body)
         const message = body.trim() || `HTTP ${response.statusCode}`
+        if (response.statusCode === 404) return reject(new NotFoundError(message))
         reject(response.statusCode === 429 ? new RateLimitError(message) : new UserError(message))
       })
     })

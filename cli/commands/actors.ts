@@ -4,6 +4,7 @@ import { type ActorsResponse, fetchActorTree, killActor } from "../../admin/conn
 import { exitCode } from "../../common/exit-code.ts"
 import { printError, print } from "../../common/output.ts"
 import { type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
+import { chaosAccount } from "../../kubernetes/client/connection/debug-token.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printStructured } from "../output.ts"
 
@@ -44,7 +45,7 @@ export const runActorsCommand = (options: ActorsOptions): Promise<number> =>
  * @throws {UserError} if the actor is ambiguous or does not exist.
  */
 export const runKillCommand = (target: string, options: DaemonOptions): Promise<number> =>
-  withDaemons(options, async ({ daemons }) => {
+  withDaemons({ ...options, account: chaosAccount }, async ({ daemons }) => {
     const [process, path] = target.startsWith("/") ? ["", target] : target.split(":", 2)
     const chosen = daemons.length === 1 ? daemons[0] : daemons.find(({ name }) => name === process)
     if (!chosen || path === undefined) {

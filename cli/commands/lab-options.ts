@@ -14,13 +14,15 @@ export function addLabCommand(program: TroupeCommand, exit: (code: number) => vo
         .default("auto"),
     )
     .option("--bgp <mode>", "BGP implementation: native, or frr (needs root)", "native")
-    .option("--script <name>", "Run a scenario and exit. Available: demo")
+    .option("--script <name>", "Run a scenario and exit. Available: demo, chaos")
+    .option("--seed <number>", "Repeat the kills of an earlier --script chaos (default: random)", Number)
     .notes(`
 The test lab runs Troupe on several virtual nodes. On Linux with iproute2 and curl, each node is a network namespace
 and sends real packets. You do not need root if user namespaces are allowed. To test BGP, install BIRD.
 
 On other systems, the nodes use a simulated network that carries ARP, NDP and gossip.
 
-Exit code: 0 the test lab was stopped, or every step of the --script scenario passed; 1 otherwise.`)
+Exit code: 0 the test lab was stopped, or every step of the --script scenario passed; 2 the verdict of --script chaos
+is FAILED; 1 otherwise.`)
     .action(async (options) => exit(await (await import("../../lab/command.ts")).runLabCommand(options)))
 }

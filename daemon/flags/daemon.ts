@@ -35,7 +35,7 @@ const shared = defineFlags([
   {
     name: "debug-kill",
     default: false,
-    help: "Allow clients of --debug-socket to crash actors of the daemon, to test that they recover. Do not use in production.",
+    help: "Allow `troupe chaos` to crash actors: through --debug-socket, or with a token of the ServiceAccount troupe-chaos.",
   },
   {
     name: "history-entries",

@@ -11,19 +11,19 @@ export const createActorsHandler =
       ? jsonResponse({ version: pkg.version, counters: system.counters(), tree: await system.snapshot() })
       : undefined
 
-/** Serves `POST /debug/actors/kill`, which crashes one actor. Allowed only on the debug socket, with `--debug-kill` set. */
+/** Serves `POST /debug/actors/kill`, which crashes one actor. `guard` can refuse a request by returning a response. */
 export const createKillHandler =
-  (system: ActorSystem, isAllowed: boolean): HttpHandler =>
-  async ({ method, path, query }) => {
-    if (path !== "/debug/actors/kill") return undefined
-    if (method !== "POST") return textResponse("use POST", 405)
+  (system: ActorSystem, isAllowed: boolean, guard?: HttpHandler): HttpHandler =>
+  async (request) => {
+    if (request.path !== "/debug/actors/kill") return undefined
+    if (request.method !== "POST") return textResponse("use POST", 405)
     if (!isAllowed)
-      return textResponse(
-        "to crash an actor for a test, start the daemon with --debug-kill and send the request to its --debug-socket",
-        403,
-      )
-    const target = query.get("path") ?? ""
-    const wasKilled = await system.kill(target, "killed by request")
+      return textResponse("crashing actors is disabled. Set the chart value chaos.enabled=true, or --debug-kill", 403)
+    const refusal = await guard?.(request)
+    if (refusal !== undefined) return refusal
+    const target = request.query.get("path") ?? ""
+    // The root's path is empty inside the runtime, and its crash would end the process.
+    const wasKilled = target !== "" && (await system.kill(target, "killed by request"))
     return wasKilled ? textResponse(`killed ${target}`) : textResponse(`no actor at ${JSON.stringify(target)}`, 404)
   }
 

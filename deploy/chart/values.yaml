@@ -35,6 +35,10 @@ crds:
   # What the API server does with a new pool or peer while no controller answers: Fail refuses it, Ignore accepts it.
   validationFailurePolicy: Fail
 
+chaos:
+  # Lets users with the Role troupe-chaos crash actors of the daemons with `troupe chaos`. Meant for test clusters.
+  enabled: false
+
 # TLS of the metrics ports and of the webhooks.
 tls:
   # Cipher suites for TLS 1.2, separated by commas. Empty: the defaults of Node.js.

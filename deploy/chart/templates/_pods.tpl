@@ -64,6 +64,9 @@ affinity:
 {{- with $own.logLevel }}
 - --log-level={{ . }}
 {{- end }}
+{{- if $values.chaos.enabled }}
+- --debug-kill
+{{- end }}
 {{- with $values.loadBalancerClass }}
 - --lb-class={{ . }}
 {{- end }}

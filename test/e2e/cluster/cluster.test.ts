@@ -10,6 +10,7 @@ import { type DevCluster, startCluster } from "../../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../../dev-cluster/demo.ts"
 import { frrK8sBuild, frrSidecar, kubernetesBuild } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
+import { checkChaos } from "./chaos.ts"
 import { assertExitCode, diagnoseHealthyServices } from "./diagnose.ts"
 import { frrK8sNamespace, installFrrK8s } from "./frr-k8s.ts"
 import { findMissingRequirements } from "../../../dev-cluster/requirements.ts"
@@ -63,7 +64,7 @@ test("on a real cluster, the Pods of every node serve a Service over IPv4 and IP
   const began = performance.now()
   const log = (line: string) => t.log(`${((performance.now() - began) / 1000).toFixed(1)} s  ${line}`)
   cluster = await startCluster({ name: `test${process.pid}`, frr: true, onProgress: log })
-  await installTroupe(cluster, "--set", "controller.deadNodes=fence")
+  await installTroupe(cluster, "--set", "controller.deadNodes=fence,chaos.enabled=true")
   log("Troupe is installed")
   await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])
   await configureCluster(cluster)
@@ -166,6 +167,8 @@ test("open connections survive a crash of the announcing speaker", 2, async (t) 
   await actions.waitForNodeReply(cluster, web.ipv4, leader)
   await pollUntil("waiting for a healthy cluster", 60_000, () => succeeds(runTroupe(cluster, "status")))
 })
+
+test("`troupe chaos` needs its Role, which capture's token does not replace", 3, (t) => checkChaos(t, cluster))
 
 test("replacing all speakers loses no request", 4, async (t) => {
   const clients = await underLoad([web.ipv4, web.ipv6, shop.ipv4, shop.ipv6], () => restartSpeakers(cluster))

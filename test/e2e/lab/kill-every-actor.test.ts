@@ -1,13 +1,14 @@
-import { UserError } from "../../../common/user-error.ts"
-import { fetchActorTree, killActor } from "../../../admin/connect/debug-client.ts"
+import type { ExecutionContext } from "ava"
+import { fetchActorTree, killActor, NotFoundError } from "../../../admin/connect/debug-client.ts"
 import * as actions from "../../../lab/actions.ts"
 import { listActorPaths } from "../../../lab/interact.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
 import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { watchRouterLog } from "../../../lab/router-log.ts"
+import { runIpBatch } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
-import { labTest } from "../../support/lab/support.ts"
+import { labTest, troupe } from "../../support/lab/support.ts"
 
 const test = labTest("bird", "birdc")
 
@@ -55,17 +56,38 @@ test("killing any actor or thread leaves every address where it was and traffic 
     t.regex(await actions.waitForHttpResponse(lab, late), /answers at/)
     for (const process of ["controller", ...names])
       t.is(lab.processes.restarts(process), 0, `${process} was never restarted`)
+    await checkChaosCommand(t, lab)
   } finally {
     await lab.stop()
   }
 })
+
+/** Runs `troupe chaos` twice with one seed: undisturbed, and while the client cannot reach one of the Services. */
+async function checkChaosCommand(t: ExecutionContext, lab: TestLab): Promise<void> {
+  const start = () => troupe(["chaos", "web", "shop", `--lab=${lab.layout.name}`, "--seed=1", "--duration=3s"])
+  const listKills = (out: string) => out.match(/(?<=(killed |skipped) {2})\S+/g)
+  const passed = await start().ended
+  t.is(passed.code, 0, passed.out)
+  t.regex(passed.out, /^192\.0\.2\.200:80 +[1-9]\d+ +0 +0 +\d\.\d\d s$/m)
+  t.regex(passed.out, /PASSED: \d kills? with --seed 1/)
+
+  const second = start()
+  await pollUntil("waiting for the first kill", 60_000, async () => listKills(second.output()) ?? undefined)
+  await runIpBatch(lab.layout.client.namespace, ["route add unreachable 192.0.2.200"])
+  await pollUntil("waiting for the last kill", 60_000, async () => listKills(second.output())?.length === 3)
+  await runIpBatch(lab.layout.client.namespace, ["route del unreachable 192.0.2.200"])
+  const failed = await second.ended
+  t.is(failed.code, 2, failed.out)
+  t.regex(failed.out, /FAILED: .*\n {2}\d+ requests to 192\.0\.2\.200:80 failed/)
+  t.deepEqual(listKills(failed.out), listKills(passed.out))
+}
 
 async function kill(lab: TestLab, process: string, path: string): Promise<true | undefined> {
   try {
     await killActor(getDebugSocketPath(lab.layout, process), path)
     return true
   } catch (error) {
-    if (error instanceof UserError && error.message.startsWith("no actor at")) return undefined
+    if (error instanceof NotFoundError) return undefined
     throw error
   }
 }

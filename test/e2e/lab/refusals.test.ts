@@ -85,7 +85,7 @@ test("without CAP_NET_ADMIN the lab uses a user namespace, and its page and API 
 
 test("invalid options are reported", async (t) => {
   for (const [args, message] of [
-    [["--script", "tragedy"], /Unknown script "tragedy". Available: demo./],
+    [["--script", "tragedy"], /Unknown script "tragedy". Available: demo, chaos./],
     [["--nodes", "many"], /--nodes must be a number from 1 to 9/],
     [["--name", "../x"], /Use lowercase letters, digits and dashes/],
   ] as const) {

@@ -191,8 +191,15 @@ test("with another chart's defaults from --reuse-values, the first error names t
   t.regex(text, /Use --reset-then-reuse-values: it keeps the values that you set/)
 })
 
+test("only chaos.enabled lets anyone crash actors", async (t) => {
+  t.notRegex(JSON.stringify(await render({ values: {} })), /debug-kill|troupe-chaos/)
+  const enabled = JSON.stringify(await render({ values: { chaos: { enabled: true } } }))
+  t.is(enabled.match(/--debug-kill/g)?.length, 2)
+})
+
 const all: readonly (readonly [string, object])[] = [
   ["defaults", {}],
+  ["chaos", { chaos: { enabled: true } }],
   ["every flag", { ...metallbValues, speaker: { layer2: { liveness: false, conflicts: "cease", repeatSeconds: 9 } } }],
   [
     "a witness",
