@@ -153,8 +153,14 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
       thread,
     })
     const gossip =
-      threads.gossip && context.spawnThread({ id: "cluster", entry: threads.gossip, isUrgent: true, started: notifyStarted("gossip") })
-    const layer2 = context.spawnThread({ id: "layer2", entry: threads.layer2, isUrgent: true, started: notifyStarted("layer2") })
+      threads.gossip &&
+      context.spawnThread({ id: "cluster", entry: threads.gossip, isUrgent: true, started: notifyStarted("gossip") })
+    const layer2 = context.spawnThread({
+      id: "layer2",
+      entry: threads.layer2,
+      isUrgent: true,
+      started: notifyStarted("layer2"),
+    })
     const bgp = createActorRef<BgpCommand>(`${context.self.path}/bgp`)
     const bfd = createActorRef<BfdCommand>(`${context.self.path}/bfd`)
     const witness =

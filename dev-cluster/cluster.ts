@@ -136,7 +136,7 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
       async powerOn(host) {
         const bootedMs = Date.now()
         const hosts = layout.nodes.filter(({ name }) => name === host)
-        if (stacked) await Promise.all(hosts.map(resetNetworkState))
+        await Promise.all(hosts.map(resetNetworkState))
         await runProgram("ip", ["-n", layout.switch.namespace, "link", "set", host, "up"])
         for (const program of controlPlane.listPrograms(host)) processes.start(program)
         hosts.forEach(boot)

@@ -5,6 +5,13 @@ import { type ClusterLayout, listClusterHosts } from "./layout.ts"
 /** Builds the lab's network, and adds routes to each node's Pod CIDRs as a CNI plugin would. */
 export async function buildClusterNetwork(cluster: ClusterLayout): Promise<void> {
   await connectHosts(cluster, listClusterHosts(cluster))
+  // Hash addresses, protocol and ports, as a real router does. With policy 1, the kernel takes the hash of the client's socket,
+  // which crosses a veth link and changes with each retransmission.
+  for (const family of ["ipv4", "ipv6"])
+    await setSysctls(cluster.router, {
+      [`net.${family}.fib_multipath_hash_fields`]: 0x37,
+      [`net.${family}.fib_multipath_hash_policy`]: 3,
+    })
   for (const host of [cluster.controlPlane, ...cluster.nodes]) {
     const others = cluster.nodes.filter((node) => node !== host)
     await runIpBatch(host.namespace, [

@@ -10,6 +10,20 @@ const script = fileURLToPath(new URL("./node/node.sh", import.meta.url))
 /** Returns the name of a node's cgroup. */
 export const getCgroupPath = (cluster: ClusterLayout, node: string): string => `troupe-${cluster.name}-${node}`
 
+/** Stops all processes of a node for a time, with the cgroup freezer. Blocks the caller meanwhile. */
+export function freezeNode(cluster: ClusterLayout, node: string, durationMs: number): void {
+  const parentV1 = /:freezer:(.*)/.exec(fs.readFileSync("/proc/self/cgroup", "utf8"))?.[1]
+  const cgroup = getCgroupPath(cluster, node)
+  const [file, frozen, thawed] =
+    parentV1 === undefined
+      ? [`/sys/fs/cgroup/${cgroup}/cgroup.freeze`, "1", "0"]
+      : [`/sys/fs/cgroup/freezer${parentV1}/${cgroup}/freezer.state`, "FROZEN", "THAWED"]
+  fs.writeFileSync(file, frozen)
+  // A timer would not fire if this process ended meanwhile, and frozen processes cannot be killed with cgroup v1.
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, durationMs)
+  fs.writeFileSync(file, thawed)
+}
+
 /** Writes the CNI configuration of a dev cluster node, and returns the command that boots the node. */
 export function defineNodeProgram(
   cluster: ClusterLayout,

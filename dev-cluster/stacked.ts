@@ -34,7 +34,7 @@ export async function routeApiTraffic(cluster: ClusterLayout, sourceHost: Host, 
 export async function resetNetworkState(host: Host): Promise<void> {
   await runShellOnHost(
     host,
-    "ss --kill --tcp; nft delete table ip kube-proxy; nft delete table ip6 kube-proxy; conntrack --flush",
+    "ss --kill --tcp; nft delete table ip kube-proxy; nft delete table ip6 kube-proxy; ! command -v conntrack || conntrack --flush",
   )
 }
 

@@ -46,7 +46,7 @@ export async function configureCluster(cluster: DevCluster): Promise<void> {
 }
 
 /** Returns a Deployment of web servers, one per node, that respond with their node's name. */
-export function buildDemoDeployment(replicas: number): LabObject {
+export function buildDemoDeployment(replicas: number, cpuRequest?: string): LabObject {
   const script = `require("node:http").createServer((_, answer) => answer.end(process.env.NODE)).listen(80, "::")`
   const labels = { app: "hello" }
   return {
@@ -78,6 +78,7 @@ export function buildDemoDeployment(replicas: number): LabObject {
               image: getImageName(),
               command: ["/bin/node", "--eval", script],
               env: [{ name: "NODE", valueFrom: { fieldRef: { fieldPath: "spec.nodeName" } } }],
+              resources: { requests: cpuRequest === undefined ? {} : { cpu: cpuRequest } },
               readinessProbe: { tcpSocket: { port: 80 }, periodSeconds: 1 },
             },
           ],

@@ -62,15 +62,21 @@ export async function connectHosts(lab: LabLayout, hosts: readonly Host[]): Prom
     "net.ipv6.conf.all.forwarding": 1,
     "net.ipv6.fib_multipath_hash_policy": 1,
   })
-  // Short neighbor timers let the client notice a failover quickly.
-  await setSysctls(lab.client, {
-    "net.ipv4.neigh.eth0.retrans_time_ms": 100,
-    "net.ipv4.neigh.eth0.base_reachable_time_ms": 1000,
-    "net.ipv4.neigh.eth0.delay_first_probe_time": 1,
-    "net.ipv6.neigh.eth0.retrans_time_ms": 100,
-    "net.ipv6.neigh.eth0.base_reachable_time_ms": 1000,
-    "net.ipv6.neigh.eth0.delay_first_probe_time": 1,
-  })
+  await setNeighborTimers(lab.client, "short")
+}
+
+const neighborTimers = {
+  /** These let the client notice a failover quickly. */
+  short: { retrans_time_ms: 100, base_reachable_time_ms: 1_000, delay_first_probe_time: 1 },
+  linux: { retrans_time_ms: 1_000, base_reachable_time_ms: 30_000, delay_first_probe_time: 5 },
+}
+
+/** Sets how long a host trusts its ARP and NDP cache, and how often it asks again. */
+export async function setNeighborTimers(host: Host, kind: keyof typeof neighborTimers): Promise<void> {
+  const values = ["ipv4", "ipv6"].flatMap((family) =>
+    Object.entries(neighborTimers[kind]).map(([name, value]) => [`net.${family}.neigh.eth0.${name}`, value] as const),
+  )
+  await setSysctls(host, Object.fromEntries(values))
 }
 
 /** Connects a host's `eth0` to the bridge. */

@@ -108,7 +108,16 @@ export class ActorRuntime {
   }
 
   spawn<C, S, M>(parent: ActorInstance, child: ChildSpec<C, S, M, unknown>): ActorRef<M> {
-    const { id, actor, config, restart = "permanent", shutdownMs = defaultShutdownMs, isUrgent, mailbox, started } = child
+    const {
+      id,
+      actor,
+      config,
+      restart = "permanent",
+      shutdownMs = defaultShutdownMs,
+      isUrgent,
+      mailbox,
+      started,
+    } = child
     const create: ResolvedChildSpec["create"] = (kernel, parent, spec) =>
       kernel.register(new ActorInstance(kernel, parent, spec, `${parent.location}/${spec.id}`))
     const cell = this.#getSupervisor(parent).add(

@@ -88,7 +88,11 @@ export const findDaemons = async (
 ): Promise<FoundDaemons> =>
   selection.lab === undefined
     ? listClusterDaemons(cluster, options)
-    : { daemons: filterByNode(options.node, listLabDaemons(selection.lab), formatLabTitle(selection.lab)), missing: [], lab: selection.lab }
+    : {
+        daemons: filterByNode(options.node, listLabDaemons(selection.lab), formatLabTitle(selection.lab)),
+        missing: [],
+        lab: selection.lab,
+      }
 
 async function listClusterDaemons(
   cluster: ApiClient,

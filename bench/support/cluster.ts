@@ -10,13 +10,14 @@ interface Wanted {
   readonly names: readonly string[]
   readonly nodes?: number
   readonly stacked?: boolean
+  readonly frr?: boolean
   /** Further programs that the work needs, with their Debian packages. */
   readonly needs?: Readonly<Record<string, string>>
 }
 
 /** Starts real clusters, runs the work, and always stops them. Returns false after a failure or an interrupt. */
 export async function onClusters(
-  { names, nodes = 3, stacked = false, needs }: Wanted,
+  { names, nodes = 3, stacked = false, frr = false, needs }: Wanted,
   work: (clusters: readonly DevCluster[]) => Promise<unknown>,
 ): Promise<boolean> {
   const missing = await findMissingRequirements(needs)
@@ -26,7 +27,7 @@ export async function onClusters(
   const clusters: DevCluster[] = []
   try {
     for (const name of names)
-      clusters.push(await startCluster({ name, nodes, stacked, onProgress: console.log, stopped: stopped.signal }))
+      clusters.push(await startCluster({ name, nodes, stacked, frr, onProgress: console.log, stopped: stopped.signal }))
     await abortable(stopped.signal, work(clusters))
     return true
   } catch (error) {

@@ -71,7 +71,9 @@ async function selectClient(lab: string | undefined): Promise<TrafficStarter> {
   if (lab === undefined) return startTraffic
   const { namespace } = createLabLayout(lab, 0).client
   if (process.getuid?.() !== 0 || !fs.existsSync(`/run/netns/${namespace}`))
-    throw new UserError("Only root can send requests into a lab, and only if root started it. Use: troupe lab --script chaos")
+    throw new UserError(
+      "Only root can send requests into a lab, and only if root started it. Use: troupe lab --script chaos",
+    )
   return (await import("../../lab/traffic.ts")).trafficInNamespace(namespace)
 }
 
@@ -82,6 +84,7 @@ function parseDuration(flag: string, text: string): number {
 }
 
 function parseInteger(flag: string, text: string, max: number): number {
-  if (!/^\d+$/.test(text) || Number(text) > max) throw new UserError(`${flag} ${text}: expected a number from 0 to ${max}`)
+  if (!/^\d+$/.test(text) || Number(text) > max)
+    throw new UserError(`${flag} ${text}: expected a number from 0 to ${max}`)
   return Number(text)
 }

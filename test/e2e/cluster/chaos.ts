@@ -19,7 +19,9 @@ export async function checkChaos(t: ExecutionContext, cluster: DevCluster): Prom
   await kubectl("create serviceaccount tester")
   await kubectl(`create clusterrolebinding tester --clusterrole=view ${subject}`)
   const kubeconfig = `${cluster.layout.directory}/tester.kubeconfig`
-  const config = JSON.parse(fs.readFileSync(`${cluster.layout.directory}/node-1/kubeconfig`, "utf8")) as { users: { user: { token: string } }[] }
+  const config = JSON.parse(fs.readFileSync(`${cluster.layout.directory}/node-1/kubeconfig`, "utf8")) as {
+    users: { user: { token: string } }[]
+  }
   for (const { user } of config.users) user.token = await kubectl("create token tester")
   fs.writeFileSync(kubeconfig, JSON.stringify(config))
   const under = ["ip", "netns", "exec", cluster.layout.client.namespace]
