@@ -116,6 +116,7 @@ const builders = {
   events: () =>
     buildGraph("sum", "Total")
       .drawStyle(common.GraphDrawStyle.Bars)
+      .showPoints(common.VisibilityMode.Never)
       .fillOpacity(80)
       .stacking(new common.StackingConfigBuilder().mode(common.StackingMode.Normal))
       .interval("1m")
@@ -128,7 +129,6 @@ const builders = {
 const buildGraph = (calculation: string, title: string) =>
   new GraphBuilder()
     .min(0)
-    .showPoints(common.VisibilityMode.Never)
     .colorScheme(new FieldColorBuilder().mode(FieldColorModeId.PaletteClassic))
     .legend(
       new common.VizLegendOptionsBuilder()

@@ -344,10 +344,11 @@ export const dashboardRows: readonly DashboardRow[] = [
         description: "How long a change waits until the controller handles it.",
         shows: "graph",
         queries: query(
-          "histogram_quantile(0.99, sum by (le, name) (rate(workqueue_queue_duration_seconds_bucket[$__rate_interval]) and on (instance) troupe_leader))",
+          "histogram_quantile(0.99, sum by (le, name) (rate(workqueue_queue_duration_seconds_bucket[$__rate_interval]) and on (instance) troupe_leader)) >= 0",
           "{{name}}",
         ),
         unit: "s",
+        emptyText: "No changes to handle",
       },
       {
         title: "Reconciles",

@@ -6,13 +6,14 @@ groups:
   - name: troupe
     rules:
       # The speakers' own verdict needs no controller. The comparison with the controller's list finds more, but it holds only
-      # while every speaker is scraped.
+      # while every speaker is scraped and none stands in for another.
       - alert: TroupeAddressNotAnnounced
         expr: >-
           group by (service, ip) (
             troupe_unannounced_address
             or troupe_assigned_address and on () troupe_speaker_info unless on () (
               label_replace(troupe_member_up, "node", "$1", "member", "(.*)") unless on (node) troupe_speaker_info
+              or troupe_layer2_stand_in_addresses > 0
             )
           ) unless on (ip) metallb_speaker_announced
         for: 1m
@@ -147,14 +148,16 @@ groups:
           description: >-
             Packets between the node and the router are lost, or the router has no BFD session with this node.
             `troupe status bgp` shows BFD's diagnostic.
+      # The delay is longer than the range, so that one burst of load raises nothing.
       - alert: TroupeNodeStarved
         expr: increase(troupe_layer2_pauses_total[10m]) > 3
+        for: 15m
         labels: {severity: warning}
         annotations:
           summary: The speaker on {{ or $labels.node $labels.instance }} gets too little CPU
           description: >-
-            The speaker was stalled several times in the last 10 minutes, because the node is overloaded or the Pod has a CPU
-            limit. If a pause lasts longer than 0.4 s, another node takes over. `kubectl top node` shows the load.
+            The speaker keeps stalling, because the node is overloaded or the Pod has a CPU limit. It answers no ARP or NDP
+            request during a stall. `kubectl top node` shows the load.
       - alert: TroupeActorsRestart
         expr: increase(troupe_actor_restarts_total[10m]) > 3
         labels: {severity: warning}

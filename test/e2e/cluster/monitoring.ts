@@ -13,6 +13,9 @@ import { type Prometheus, startPrometheus } from "./prometheus.ts"
 /** This alert is right whenever the machine that runs the tests is busy. */
 const starved = "TroupeNodeStarved"
 
+/** These panels have data only on a busy machine, and only after a change. */
+const mayBeEmpty = /^(Problems|Queue latency)/
+
 /** Applies the roles of docs/monitoring.md, and starts Prometheus with their token. */
 export async function startMonitoring(t: ExecutionContext, cluster: DevCluster): Promise<Prometheus> {
   const page = fs.readFileSync(new URL("../../../docs/monitoring.md", import.meta.url), "utf8")
@@ -41,7 +44,7 @@ export async function startMonitoring(t: ExecutionContext, cluster: DevCluster):
 }
 
 /** Waits until `read` returns the expected value. If it never does, the test shows the difference. */
-export async function expectSoon<T>(t: ExecutionContext, read: () => Promise<T>, expected: T): Promise<void> {
+async function expectSoon<T>(t: ExecutionContext, read: () => Promise<T>, expected: T): Promise<void> {
   let last: T | undefined
   const isExpected = async () => isDeepStrictEqual((last = await read()), expected)
   await pollUntil("", 60_000, isExpected, 500).catch((error: Error) => t.log(error.message))
@@ -65,7 +68,7 @@ export async function expectCleanRecord(t: ExecutionContext, prometheus: Prometh
   const listEmptyPanels = async () => {
     const empty: string[] = []
     for (const { title, expr } of listDashboardQueries(2))
-      if (title !== "Problems" && (await prometheus.query(expr)).length === 0) empty.push(title)
+      if (!mayBeEmpty.test(title) && (await prometheus.query(expr)).length === 0) empty.push(title)
     return empty
   }
   await expectSoon(t, listEmptyPanels, ["Imported routes", "BFD sessions", "BFD sessions lost"])

@@ -56,6 +56,14 @@ tests:
         eval_time: 15m
         exp_samples:
           - {labels: 'ALERTS{alertname="TroupeSpeakerDown", alertstate="firing", node="b", severity="warning"}', value: 1}
+  - name: an address is not missed while a standby answers for it
+    interval: 1m
+    input_series:
+      - {series: 'troupe_speaker_info{node="a"}', values: "1x10"}
+      - {series: 'troupe_assigned_address{service="default/web", ip="192.0.2.1"}', values: "1x10"}
+      - {series: 'troupe_layer2_stand_in_addresses{node="a"}', values: "1x10"}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: TroupeAddressNotAnnounced}
   - name: speakers that run and do not hear each other are not down
     interval: 1m
     input_series:
@@ -217,12 +225,12 @@ tests:
       - {series: 'troupe_bgp_session_downs_total{peer="a"}', values: "0+1x20"}
       - {series: 'troupe_bgp_session_downs_total{peer="b"}', values: "0x5 1x15"}
       - {series: 'troupe_layer2_pauses_total{instance="a"}', values: "0+1x20"}
-      - {series: 'troupe_layer2_pauses_total{instance="b"}', values: "0x5 1x15"}
+      - {series: 'troupe_layer2_pauses_total{instance="b"}', values: "0x5 9x15"}
       - {series: 'troupe_actor_restarts_total{instance="a"}', values: "0+1x20"}
       - {series: 'troupe_actor_restarts_total{instance="b"}', values: "0x5 1x15"}
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
-        eval_time: 15m
+        eval_time: 20m
         exp_samples:
           - {labels: 'ALERTS{alertname="TroupeBGPSessionFlaps", alertstate="firing", peer="a", severity="warning"}', value: 1}
           - {labels: 'ALERTS{alertname="TroupeNodeStarved", alertstate="firing", instance="a", severity="warning"}', value: 1}
