@@ -123,6 +123,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
   if (!isAllocator) api.keepConfigurationState()
   const webhooks = startWebhooks(mode, cluster, context)
   const secretName = flags.text("resources-secret")
+  let valuesError: string | undefined
   const chartResources =
     secretName === ""
       ? undefined
@@ -133,6 +134,10 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
           isLeader: leadership.isLeading,
           log,
           time: systemTime,
+          onChecked: (error) => {
+            valuesError = error
+            api.reportValuesError(error)
+          },
         })
   const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
   const writer = createActorRef<StatusWriterMessage>("/controller/writer")
@@ -157,6 +162,8 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
       context,
       system,
       getNotReadyReason: async () => {
+        // The webhook's Service sends requests to every ready controller.
+        if (webhooks?.isListening() === false) return "the webhook port is not open yet"
         // A controller that was ready as a standby stays ready when it becomes the leader, so that it keeps serving webhooks.
         isReady ||=
           !isAllocator ||
@@ -173,7 +180,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
           context.ports.exportMetrics(to)
           await history.exportMetrics(to)
           const leaderState = await readLeaderMetrics()
-          exportControllerClient(to, leaderState)
+          exportControllerClient(to, leaderState, valuesError !== undefined)
           if (leaderState) exportAllocatorMetrics(to, leaderState.allocator)
           const writes = api.writeCounts()
           exportWorkQueueMetrics(to, [

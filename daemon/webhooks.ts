@@ -30,6 +30,7 @@ export function readWebhookMode(flags: ControllerFlags): WebhookMode {
 }
 
 export interface WebhookServer {
+  readonly isListening: () => boolean
   readonly exportMetrics: (exporter: MetricsExporter) => void
   /** Returns the work queue metrics of the task that renews the webhook's TLS certificate. */
   readonly listWorkQueues: () => readonly WorkQueueMetrics[]
@@ -80,12 +81,13 @@ export function startWebhooks(
     (request) => handlers.handle({ ...toWebhookHead(request), body: request.body }),
     (head) => handlers.refuseByHead(toWebhookHead(head)),
   )
-  const use = createWebhookPort(context, instrumented)
+  const { use, isListening } = createWebhookPort(context, instrumented)
   const rotation = flags.boolean("disable-cert-rotation")
     ? undefined
     : startRotation(cluster, flags, namespace, use, log)
   const certificates = rotation ?? watchCertificateFiles(flags.text("cert-dir"), undefined, use, log)
   return {
+    isListening,
     exportMetrics(exporter) {
       instrumented.exportMetrics(exporter)
       exportWebhookMetrics(
@@ -117,18 +119,18 @@ function startRotation(
   })
 }
 
-/** Returns a function that sets the webhook server's certificate. The first call also opens the webhook port. */
+/** `use` sets the webhook server's certificate. Its first call opens the port. */
 function createWebhookPort(
   { flags, tls: settings, ports, log }: Pick<DaemonContext<ControllerFlags>, "flags" | "tls" | "ports" | "log">,
   { handler, refuse }: InstrumentedWebhooks,
-): (pair: KeyPair) => void {
+) {
   const bodies = { limitBytes: bodyLimitBytes, budgetBytes: bodyBudgetBytes, refuse }
   const at = { host: "0.0.0.0", port: flags.number("webhook-port"), bodies }
   let newest: KeyPair
   let port: HttpPort | undefined
   const open = () =>
     serveHttp({ ...at, tls: { settings, pair: newest, http2: flags.boolean("webhook-http2") } }, [handler])
-  return (pair) => {
+  const use = (pair: KeyPair): void => {
     newest = pair
     port?.server()?.use(pair)
     port ??= ports.keepOpen("webhook", open, (server) => {
@@ -137,4 +139,5 @@ function createWebhookPort(
       log.info("webhooks enabled", { op: "startup", action: "webhooks enabled", port: server.port })
     })
   }
+  return { use, isListening: () => port?.server() !== undefined }
 }

@@ -25,13 +25,15 @@ export function toCrdTemplate(yaml: string): string {
   return `${header}${wrapInCondition(".Values.crds.enabled", print(document))}`
 }
 
-/** Generates the RBAC template from `deploy/rbac.yaml`. Omits the ServiceAccounts, because their names are configurable. */
+/** Generates the RBAC template from a manifest with roles. Omits the ServiceAccounts, because their names are configurable. */
 export function toRolesTemplate(yaml: string): string {
   const roles = parseAllDocuments(yaml).filter((document) => document.get("kind") !== "ServiceAccount")
   const texts = roles.map((document) => {
     const name = String(document.getIn(["metadata", "name"]))
     renameRole(document)
     label(document)
+    if (name.endsWith("return-to-metallb-frr-k8s"))
+      return wrapInCondition('include "troupe.replacesFrrK8s" .', print(document))
     // The speaker's roles are rendered only if the speaker is enabled.
     return name.endsWith("speaker") ? wrapInCondition(".Values.speaker.enabled", print(document)) : print(document)
   })
@@ -115,7 +117,9 @@ function renameRole(document: Document): void {
 
 function label(document: Document): void {
   if (document.getIn(["metadata", "namespace"]) === namespace) document.setIn(["metadata", "namespace"], "⟨namespace⟩")
-  document.setIn(["metadata", "labels"], document.createNode({ "⟨labels⟩": 0 }))
+  const aggregate = "rbac.authorization.k8s.io/aggregate-to-view"
+  const kept = document.hasIn(["metadata", "labels", aggregate]) && { [aggregate]: "true" }
+  document.setIn(["metadata", "labels"], document.createNode({ "⟨labels⟩": 0, ...kept }))
 }
 
 function print(document: Document): string {

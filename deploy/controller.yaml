@@ -54,8 +54,9 @@ spec:
             - --port=9120
             - --health-probe-port=17472
             - --log-level=info
-            - --history-dir=/var/lib/troupe
             - --leader-elect-required
+            # An emptyDir would make `kubectl drain` refuse this Pod. The Pod's /dev/shm outlives a container, too.
+            - --history-dir=/dev/shm/troupe
             - --webhook-mode=enabled
           env:
             - name: METALLB_POD_NAME
@@ -95,18 +96,15 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3
+          resources:
+            requests:
+              cpu: 10m
+              memory: 32Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
-          volumeMounts:
-            - name: history
-              mountPath: /var/lib/troupe
-      volumes:
-        # The files of `troupe history`, at most about 8 MB. They survive a restart of the container.
-        - name: history
-          emptyDir: {}
 ---
 # `kubectl drain` moves one controller at a time.
 apiVersion: policy/v1

@@ -35,6 +35,7 @@ export function generateFiles(): ReadonlyMap<string, string> {
   files.set("../docs/metrics.md", renderMetricsPage())
   files.set("../docs/values.md", renderValuesPage(readSource("chart/values.yaml")))
   files.set("chart/templates/roles.yaml", toRolesTemplate(readSource("rbac.yaml")))
+  files.set("chart/templates/user-roles.yaml", toRolesTemplate(readSource("user-roles.yaml")))
   files.set("chart/templates/fence-dead-nodes.yaml", toFenceRbacTemplate(readSource("fence-dead-nodes.yaml")))
   files.set("chart/templates/webhooks.yaml", toWebhooksTemplate(readSource("webhooks.yaml")))
   files.set("chart/templates/exclude-interfaces.yaml", toExcludeTemplate(readSource("exclude-interfaces.yaml")))
@@ -48,6 +49,7 @@ function renderKustomization(): string {
     "namespace.yaml",
     ...crds.map(({ spec }) => getDefinitionPath(spec.names.plural)),
     "rbac.yaml",
+    "user-roles.yaml",
     "exclude-interfaces.yaml",
     "webhooks.yaml",
     "controller.yaml",

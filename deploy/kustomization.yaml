@@ -21,6 +21,7 @@ resources:
   - crds/servicereports.yaml
   - crds/silentnodereports.yaml
   - rbac.yaml
+  - user-roles.yaml
   - exclude-interfaces.yaml
   - webhooks.yaml
   - controller.yaml

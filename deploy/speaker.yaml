@@ -9,6 +9,7 @@ metadata:
     app: metallb
     component: speaker
 spec:
+  revisionHistoryLimit: 10
   # One node at a time: its addresses move to other nodes before its speaker ends.
   updateStrategy:
     type: RollingUpdate
@@ -124,6 +125,11 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3
+          # Without a request, a busy node gives the speaker almost no CPU time, and it misses heartbeats.
+          resources:
+            requests:
+              cpu: 50m
+              memory: 64Mi
           # NET_RAW is for packet sockets: ARP and NDP.
           securityContext:
             allowPrivilegeEscalation: false

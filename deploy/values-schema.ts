@@ -55,6 +55,7 @@ function toStrictSchema({
   required,
   minimum,
   maximum,
+  pattern,
   enum: choices,
 }: CrdSchema): Schema {
   return omitUndefined({
@@ -62,6 +63,7 @@ function toStrictSchema({
     required,
     minimum,
     maximum,
+    pattern,
     enum: choices,
     items: items && toStrictSchema(items),
     properties:
@@ -70,32 +72,62 @@ function toStrictSchema({
   })
 }
 
-function buildResourceListSchema(spec: CrdSchema): Schema {
+const octet = "(25[0-5]|2[0-4][0-9]|1[0-9]{2}|[1-9]?[0-9])"
+const ipv4 = `(::[fF]{4}:)?(${octet}[.]){3}${octet}`
+const ipv6 = "([0-9a-fA-F]{0,4}:){2,8}([0-9a-fA-F]{0,4}|([0-9]{1,3}[.]){3}[0-9]{1,3})"
+/** A CIDR or a range of one family. The controller checks the rest, such as the order of a range's ends, and overlaps. */
+const addressRange: Schema = {
+  type: "string",
+  pattern: `^(${ipv4}/0*(3[0-2]|[12]?[0-9])| *${ipv4} *- *${ipv4} *|${ipv6}/0*(12[0-8]|1[01][0-9]|[1-9]?[0-9])| *${ipv6} *- *${ipv6} *)$`,
+}
+
+/** `fields` replaces the schemas of some fields of the spec. */
+function buildResourceListSchema(spec: CrdSchema, fields: Readonly<Record<string, Schema>> = {}): Schema {
+  const strict = toStrictSchema(spec)
   const textMap = { type: "object", additionalProperties: { type: "string" } }
   const name = { type: "string", maxLength: 253, pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$" }
   return {
     ...nullable("array"),
     items: {
       type: "object",
-      properties: { name, labels: textMap, annotations: textMap, spec: toStrictSchema(spec) },
+      properties: {
+        name,
+        labels: textMap,
+        annotations: textMap,
+        spec: { ...strict, properties: { ...(strict["properties"] as Schema), ...fields } },
+      },
       required: spec.required?.length ? ["name", "spec"] : ["name"],
       additionalProperties: false,
     },
   }
 }
 
+const subjects: Schema = {
+  ...nullable("array"),
+  items: {
+    type: "object",
+    properties: { kind: { enum: ["User", "Group", "ServiceAccount"] } },
+    required: ["kind", "name"],
+  },
+}
+
 /** Extra JSON Schema constraints for chart values, keyed by the last one or two segments of the value's path. */
 const constraints: Readonly<Record<string, Schema>> = {
-  addresses: {
-    ...nullable("array"),
-    items: { type: "string", pattern: "^[0-9a-fA-F.:]+(/[0-9]+| *- *[0-9a-fA-F.:]+)$" },
-  },
-  ipAddressPools: buildResourceListSchema(specSchemas.IPAddressPool),
+  addresses: { ...nullable("array"), items: addressRange },
+  ipAddressPools: buildResourceListSchema(specSchemas.IPAddressPool, {
+    addresses: { type: "array", minItems: 1, items: addressRange },
+  }),
   l2Advertisements: buildResourceListSchema(specSchemas.L2Advertisement),
   bgpAdvertisements: buildResourceListSchema(specSchemas.BGPAdvertisement),
-  bgpPeers: buildResourceListSchema(specSchemas.BGPPeer),
+  bgpPeers: buildResourceListSchema(specSchemas.BGPPeer, {
+    peerAddress: { type: "string", pattern: `^(${ipv4}|${ipv6}(%.+)?)?$` },
+  }),
   bfdProfiles: buildResourceListSchema(specSchemas.BFDProfile),
   communities: buildResourceListSchema(specSchemas.Community),
+  "rbac.viewers": subjects,
+  "rbac.debuggers": subjects,
+  "image.digest": { ...text, pattern: "^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})?$" },
+  gratuitousARPInterval: { type: ["integer", "string", "null"], minimum: 0, pattern: "^[0-9]*$" },
   logLevel: oneOf("all", "debug", "info", "warn", "error", "none", ""),
   pullPolicy: oneOf("Always", "IfNotPresent", "Never", ""),
   "tls.minVersion": oneOf("VersionTLS10", "VersionTLS11", "VersionTLS12", "VersionTLS13", ""),

@@ -49,20 +49,41 @@ function toScreenContent(lab: TestLab, { services, routes }: LabState) {
 const getNodeName = (lab: TestLab, address: string): string =>
   lab.layout.nodes.find((node) => node.address === address || node.address6 === address)?.name ?? address
 
+/** Returns a line for each address and route that is new, changed or gone. Which backend answered is no change. */
+export function describeChanges(before: LabState, after: LabState): readonly string[] {
+  const describe = ({ services, routes }: LabState) =>
+    new Map<string, string>([
+      ...services.map(({ name, ip, arp, ok }): [string, string] =>
+        ip === undefined
+          ? [name, "is pending"]
+          : [`${name} ${ip}`, `${ok ? "answers" : "does not answer"}${arp ? ` via ${arp}` : ""}`],
+      ),
+      ...routes.map(({ prefix, nextHops }): [string, string] => [
+        `route ${prefix}`,
+        `via ${nextHops.toSorted().join(", ")}`,
+      ]),
+    ])
+  const [old, now] = [describe(before), describe(after)]
+  const isAssigned = (subject: string) => after.services.some(({ name }) => name === subject)
+  return [
+    ...old
+      .keys()
+      .filter((subject) => !now.has(subject) && !isAssigned(subject))
+      .map((subject) => `${subject} is gone`),
+    ...now
+      .entries()
+      .filter(([subject, state]) => old.get(subject) !== state)
+      .map((entry) => entry.join(" ")),
+  ]
+}
+
 async function printChanges(lab: TestLab, stopped: AbortSignal): Promise<void> {
   for (const line of listLabHints(lab)) console.log(line)
-  let previous = ""
+  let previous: LabState = { services: [], routes: [] }
   while (!stopped.aborted) {
-    const observed = await readLabState(lab).catch(() => undefined)
-    if (observed !== undefined) {
-      const services = observed.services.map(
-        ({ name, ip, arp, answer, ok }) => `${name} ${ip ?? "pending"} ${arp ?? ""} ${ok ? answer : "no answer"}`,
-      )
-      const routes = observed.routes.map(({ prefix, nextHops }) => `route ${prefix} via ${nextHops.join(", ")}`)
-      const now = [...services, ...routes].join("\n")
-      if (now !== previous) console.log(now)
-      previous = now
-    }
+    const observed = await readLabState(lab).catch(() => previous)
+    for (const line of describeChanges(previous, observed)) console.log(line)
+    previous = observed
     await setTimeout(500, undefined, { signal: stopped }).catch(() => undefined)
   }
 }

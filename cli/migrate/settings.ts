@@ -62,6 +62,7 @@ export const getHelmValueKeys = (component: MetallbComponent): Readonly<Record<s
         "--ml-bindaddr": "speaker.memberlist.mlBindAddrOverride",
         "--ml-bindport": "speaker.memberlist.mlBindPort",
         "--ml-secret-key-path": "speaker.memberlist.mlSecretKeyPath",
+        "--layer2-repeat-seconds": "speaker.gratuitousARPInterval",
         "--bgp-debounce-timeout": "speaker.bgpDebounceTimeout",
         "--frrk8s-namespace": "frrk8s.namespace",
         "--frrk8s-secret-passthrough": "frrk8s.secretPassthrough",
@@ -95,7 +96,7 @@ export function predictSettings(
   const secretKey = `${component}MetricsTLSSecret`
   const defaults = {
     "--pod-name": "metadata.name",
-    "--history-dir": "/var/lib/troupe",
+    "--history-dir": component === "speaker" ? "/var/lib/troupe" : "/dev/shm/troupe",
     "--ml-secret-name": readValue("speaker.secretName") || `${prefix}memberlist`,
     "--metrics-cert-dir": (readValue(`tls.${secretKey}`) || readValue(`prometheus.${secretKey}`)) && "/etc/metrics",
     METALLB_BGP_TYPE: readValue("speaker.frr.enabled") ? "frr" : readValue("frrk8s.external") && "frr-k8s",

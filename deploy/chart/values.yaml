@@ -28,6 +28,10 @@ loadBalancerClass: ""
 rbac:
   # Creates the roles of controller and speaker. If false, you must grant the same permissions yourself.
   create: true
+  # Who may run `troupe status`, `get`, `explain` and `diagnose --no-probe`: subjects of a RoleBinding, such as {kind: Group, name: ops}. They can read BGPPeers, with any password in them.
+  viewers: []
+  # Who may also send probes and capture packets.
+  debuggers: []
 
 crds:
   # Installs the definitions of the custom resources. They stay when this is turned off, and when the release is uninstalled.
@@ -73,8 +77,12 @@ controller:
     repository: troupe.invalid/troupe
     # Empty: the version of this chart.
     tag: ""
+    # Pins the image: sha256:…
+    digest: ""
     # Always, IfNotPresent or Never. Empty: Kubernetes' default.
     pullPolicy: ""
+  # Number of old ReplicaSets to keep.
+  revisionHistoryLimit: 3
   # How the Deployment replaces its Pods.
   strategy:
     type: RollingUpdate
@@ -92,7 +100,7 @@ controller:
     fsGroup: 65534
     seccompProfile:
       type: RuntimeDefault
-  # Requests and limits of CPU and memory.
+  # Requests and limits. A resource with neither gets a default request: 10m of CPU, 32Mi of memory.
   resources: {}
   nodeSelector: {}
   tolerations: []
@@ -166,6 +174,8 @@ speaker:
   ignoreExcludeLB: false
   # A node with one of these taints announces a Service only if no other node can. For cordons, add node.kubernetes.io/unschedulable.
   lastResortTaints: [ToBeDeletedByClusterAutoscaler]
+  # MetalLB's name for layer2.repeatSeconds, which takes precedence.
+  gratuitousARPInterval: 0
   layer2:
     # Another node takes over in a fraction of a second when the announcing node fails. Needs gossip.
     liveness: true
@@ -198,8 +208,20 @@ speaker:
     image:
       repository: quay.io/frrouting/frr
       tag: 10.5.3
+      # Pins the image: sha256:…
+      digest: ""
       # Always, IfNotPresent or Never. Empty: Kubernetes' default.
       pullPolicy: ""
+    # Path of tini in FRR's image.
+    tiniPath: /sbin/tini
+    # Path of FRR's start script in its image.
+    dockerStartPath: /usr/lib/frr/docker-start
+    # The security context of the container frr. It runs as root, unless you set runAsUser or runAsNonRoot.
+    securityContext:
+      allowPrivilegeEscalation: false
+      readOnlyRootFilesystem: true
+      capabilities:
+        add: [NET_ADMIN, NET_RAW, SYS_ADMIN, NET_BIND_SERVICE]
     # HTTPS port of /metrics with FRR's metrics, as in MetalLB. The speaker also exports them on its own port. 0: no such port.
     metricsPort: 9121
     # Requests and limits of CPU and memory of the container frr. The next three keys have those of its helpers.
@@ -225,8 +247,12 @@ speaker:
     repository: troupe.invalid/troupe
     # Empty: the version of this chart.
     tag: ""
+    # Pins the image: sha256:…
+    digest: ""
     # Always, IfNotPresent or Never. Empty: Kubernetes' default.
     pullPolicy: ""
+  # Number of old revisions of the DaemonSet to keep.
+  revisionHistoryLimit: 10
   # How the DaemonSet replaces its Pods.
   updateStrategy:
     type: RollingUpdate
@@ -246,7 +272,7 @@ speaker:
     fsGroup: 65534
     seccompProfile:
       type: RuntimeDefault
-  # Requests and limits of CPU and memory.
+  # Requests and limits. A resource with neither gets a default request: 50m of CPU, 64Mi of memory. A CPU limit slows down failover.
   resources: {}
   # Runs only on nodes with these labels. Needs gossip.
   nodeSelector: {}

@@ -35,10 +35,13 @@ export async function buildImage(
   file: string,
   targetPlatforms: readonly Platform[] = platforms,
   name = getImageName(),
+  onStep: (step: string) => void = () => undefined,
 ): Promise<BuiltImage> {
+  onStep("Bundling the program")
   const program = [...(await bundleProgram(project)), ...buildLauncherFiles()]
   const images: PlatformImage[] = []
   for (const platform of targetPlatforms) {
+    onStep(`Fetching Node.js and Debian's libraries for ${platform.architecture}`)
     images.push({
       platform,
       layers: [
@@ -52,6 +55,7 @@ export async function buildImage(
       environment: ["PATH=/bin:/", "NODE_ENV=production"],
     })
   }
+  onStep("Compressing the image")
   return { file, name, digest: await writeArchive(file, name, images) }
 }
 

@@ -32,8 +32,11 @@ try {
   command.error(`--output ${output} cannot be used as a directory (${(error as NodeJS.ErrnoException).code}).`)
 }
 
+// Standard output has the checksums alone.
+const showStep = (step: string) => console.error(`[${Math.round(process.uptime())} s] ${step} …`)
 const image = `troupe-${version}-image.tar`
-await buildImage(path.join(output, image), platforms, getImageName(repository))
+await buildImage(path.join(output, image), platforms, getImageName(repository), showStep)
+showStep("Packing the chart, the manifests, the command and the SBOM")
 const debian = [...(await fetchDebianFiles("amd64")), ...(await fetchDebianFiles("arm64"))]
 const files = {
   [`troupe-${version}.tgz`]: await buildChartArchive(project, repository),

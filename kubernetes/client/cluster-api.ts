@@ -37,6 +37,8 @@ export interface KubernetesClusterApi extends ClusterApi {
   eventCounts(): EventCounts
   /** Ensures that the controller's ConfigurationState object exists, without setting a condition in it. */
   keepConfigurationState(): void
+  /** Adds the reason why the resources of the Helm values are not applied to the controller's ConfigurationState, or clears it. */
+  reportValuesError(error: string | undefined): void
   /** Returns the counters of each reconciler, keyed by the Kubernetes resource that the reconciler writes. */
   writeCounts(): Readonly<Record<WrittenResource, ReconcilerCounts>>
   /** Creates the BGP backend that configures frr-k8s for one node. Call it at most once. */
@@ -123,6 +125,7 @@ export function createClusterApi(cluster: ApiClient, options: ClusterApiOptions)
     },
     eventCounts: () => events.counts(),
     keepConfigurationState: () => states.keepWithoutReport(),
+    reportValuesError: (error) => states.reportValuesError(error),
     writeCounts: () => ({
       ipaddresspools: poolStatuses.reconciler.counts(),
       configurationstates: states.reconciler.counts(),

@@ -90,8 +90,12 @@ const buildObjectSchema = ({ description, properties, required = [] }: CrdVersio
     required,
   )
 
-// Copied from MetalLB's CRDs, because tools that compare CRDs also compare this annotation.
-const annotations = { "controller-gen.kubebuilder.io/version": "v0.19.0" }
+const annotations = {
+  // Deleting a CRD deletes all its objects.
+  "argocd.argoproj.io/sync-options": "Prune=false",
+  // Copied from MetalLB's CRDs, because tools that compare CRDs also compare this annotation.
+  "controller-gen.kubebuilder.io/version": "v0.19.0",
+}
 
 const conversion = {
   strategy: "Webhook",

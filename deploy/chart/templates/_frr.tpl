@@ -8,7 +8,7 @@ runAsGroup: 0
 
 {{- define "troupe.frrImage" -}}
 {{- with .Values.speaker.frr.image -}}
-image: {{ .repository }}:{{ .tag }}
+image: {{ include "troupe.imageReference" . }}
 {{- with .pullPolicy }}
 imagePullPolicy: {{ . }}
 {{- end }}
@@ -44,7 +44,7 @@ imagePullPolicy: {{ . }}
 {{- $speaker := .Values.speaker -}}
 - name: frr
   {{- include "troupe.frrImage" . | nindent 2 }}
-  command: [/sbin/tini, --, /usr/lib/frr/docker-start]
+  command: [{{ quote $speaker.frr.tiniPath }}, --, {{ quote $speaker.frr.dockerStartPath }}]
   env:
     - name: TINI_SUBREAPER
       value: "true"
@@ -59,11 +59,11 @@ imagePullPolicy: {{ . }}
     timeoutSeconds: 60
     failureThreshold: 3
   securityContext:
-    {{- include "troupe.asRoot" . | nindent 4 }}
-    allowPrivilegeEscalation: false
-    readOnlyRootFilesystem: true
-    capabilities:
-      add: [NET_ADMIN, NET_RAW, SYS_ADMIN, NET_BIND_SERVICE]
+    {{- $context := deepCopy ($speaker.frr.securityContext | default dict) }}
+    {{- if not (or $context.runAsUser $context.runAsNonRoot) }}
+    {{- $context = merge $context (include "troupe.asRoot" . | fromYaml) }}
+    {{- end }}
+    {{- toYaml $context | nindent 4 }}
   {{- include "troupe.frrResources" $speaker.frr.resources }}
   volumeMounts:
     - name: frr-sockets

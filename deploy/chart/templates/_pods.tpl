@@ -6,7 +6,26 @@ or speaker. */}}
 {{- $image := (index .root.Values .of).image -}}
 {{- $repository := $image.repository | default "troupe.invalid/troupe" -}}
 {{- if eq $repository (printf "quay.io/metallb/%s" .of) -}}{{- $repository = "troupe.invalid/troupe" -}}{{- end -}}
-{{ $repository }}:{{ empty (include "troupe.metallbTag" $image) | ternary $image.tag "" | default .root.Chart.AppVersion }}
+{{- $tag := empty (include "troupe.metallbTag" $image) | ternary $image.tag "" | default .root.Chart.AppVersion -}}
+{{ include "troupe.imageReference" (dict "repository" $repository "tag" $tag "digest" $image.digest) }}
+{{- end }}
+
+{{/* Takes `repository`, `tag` and `digest`. The digest replaces one that is part of the tag. */}}
+{{- define "troupe.imageReference" -}}
+{{ .repository }}:{{ if .digest }}{{ toString .tag | splitList "@" | first }}@{{ .digest }}{{ else }}{{ .tag }}{{ end }}
+{{- end }}
+
+{{/* A resource with a limit gets no default request, which might exceed it. Kubernetes then requests the limit. */}}
+{{- define "troupe.podResources" -}}
+{{- $resources := deepCopy ((index .root.Values .of).resources | default dict) -}}
+{{- $requests := $resources.requests | default dict -}}
+{{- range $name, $amount := eq .of "speaker" | ternary (dict "cpu" "50m" "memory" "64Mi") (dict "cpu" "10m" "memory" "32Mi") -}}
+{{- if not (or (hasKey $requests $name) (hasKey ($resources.limits | default dict) $name)) -}}
+{{- $_ := set $resources "requests" (set $requests $name $amount) -}}
+{{- end -}}
+{{- end -}}
+resources:
+  {{- toYaml $resources | nindent 2 }}
 {{- end }}
 
 {{/* Annotations and labels of the Pod. */}}
@@ -60,7 +79,8 @@ affinity:
 {{- $values := .root.Values -}}
 - --port={{ $values.prometheus.metricsPort }}
 - --health-probe-port={{ $own.livenessProbe.port }}
-- --history-dir=/var/lib/troupe
+{{- /* An emptyDir would make `kubectl drain` refuse a controller. The Pod's /dev/shm outlives a container, too. */}}
+- --history-dir={{ eq .of "speaker" | ternary "/var/lib/troupe" "/dev/shm/troupe" }}
 {{- with $own.logLevel }}
 - --log-level={{ . }}
 {{- end }}

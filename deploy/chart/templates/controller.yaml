@@ -14,7 +14,7 @@ metadata:
     {{- end }}
 spec:
   replicas: {{ .Values.controller.replicas }}
-  revisionHistoryLimit: 3
+  revisionHistoryLimit: {{ toJson .Values.controller.revisionHistoryLimit }}
   {{- with .Values.controller.strategy }}
   strategy:
     {{- toYaml . | nindent 4 }}
@@ -94,35 +94,28 @@ spec:
               containerPort: 9443
             {{- end }}
           {{- include "troupe.probes" $scope | trim | nindent 10 }}
-          {{- with .Values.controller.resources }}
-          resources:
-            {{- toYaml . | nindent 12 }}
-          {{- end }}
+          {{- include "troupe.podResources" $scope | nindent 10 }}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
+          {{- if include "troupe.metricsSecret" $scope }}
           volumeMounts:
-            - name: history
-              mountPath: /var/lib/troupe
-            {{- if include "troupe.metricsSecret" $scope }}
             - name: metrics-certs
               mountPath: /etc/metrics
               readOnly: true
-            {{- end }}
+          {{- end }}
         {{- with .Values.controller.extraContainers }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
+      {{- with include "troupe.metricsSecret" $scope }}
       volumes:
-        - name: history
-          emptyDir: {}
-        {{- with include "troupe.metricsSecret" $scope }}
         - name: metrics-certs
           secret:
             secretName: {{ . }}
             optional: true
-        {{- end }}
+      {{- end }}
 {{- if and (gt (int .Values.controller.replicas) 1) .Values.controller.podDisruptionBudget.enabled }}
 ---
 apiVersion: policy/v1

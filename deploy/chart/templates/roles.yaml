@@ -266,6 +266,7 @@ rules:
   - apiGroups: [metallb.io]
     resources: [servicel2statuses, configurationstates]
     verbs: [list, watch]
+{{- if include "troupe.replacesFrrK8s" . }}
 ---
 # The same for MetalLB's speakers that hand BGP to frr-k8s.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -278,6 +279,7 @@ rules:
   - apiGroups: [frrk8s.metallb.io]
     resources: [frrconfigurations]
     verbs: [get, list, watch, create, update, delete]
+{{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -296,6 +298,7 @@ subjects:
   - kind: ServiceAccount
     name: {{ include "troupe.speakerAccount" . }}
     namespace: {{ .Release.Namespace | quote }}
+{{- if include "troupe.replacesFrrK8s" . }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -311,4 +314,5 @@ subjects:
   - kind: ServiceAccount
     name: {{ include "troupe.speakerAccount" . }}
     namespace: {{ .Release.Namespace | quote }}
+{{- end }}
 {{- end }}

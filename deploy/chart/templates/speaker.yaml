@@ -15,6 +15,7 @@ metadata:
     {{ $label }}: {{ $value | quote }}
     {{- end }}
 spec:
+  revisionHistoryLimit: {{ toJson $speaker.revisionHistoryLimit }}
   {{- with $speaker.updateStrategy }}
   updateStrategy:
     {{- /* Helm merges the default in, and Kubernetes refuses the details of another strategy. */}}
@@ -84,7 +85,7 @@ spec:
             {{- with $speaker.layer2.maxPacketsPerSecond }}
             - --layer2-max-packets-per-second={{ . }}
             {{- end }}
-            {{- with $speaker.layer2.repeatSeconds }}
+            {{- with $speaker.layer2.repeatSeconds | default $speaker.gratuitousARPInterval | int }}
             - --layer2-repeat-seconds={{ . }}
             {{- end }}
             {{- with $witness.url }}
@@ -163,10 +164,7 @@ spec:
               protocol: UDP
             {{- end }}
           {{- include "troupe.probes" $scope | trim | nindent 10 }}
-          {{- with $speaker.resources }}
-          resources:
-            {{- toYaml . | nindent 12 }}
-          {{- end }}
+          {{- include "troupe.podResources" $scope | nindent 10 }}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

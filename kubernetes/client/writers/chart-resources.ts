@@ -26,6 +26,8 @@ interface SyncerOptions {
   readonly secretName: string
   /** Returns true while this controller is the leader. Only the leader writes resources. */
   readonly isLeader: () => boolean
+  /** Called after each check, with the reason why the values are not applied, or undefined. */
+  readonly onChecked: (error: string | undefined) => void
   readonly log: Log
   readonly time: Time
 }
@@ -39,8 +41,14 @@ interface Resource {
 /** Configuration resources, keyed by kind and name with a space between them, such as `IPAddressPool default`. */
 type Resources = ReadonlyMap<string, Resource>
 
+interface Problems {
+  readonly errors: readonly string[]
+  readonly warnings?: readonly string[]
+}
+
 /** The annotation that marks a custom resource as generated from the Helm values. */
 const generatedAnnotation = `chart.${apiGroup}/generated-as`
+const maxProblems = 10
 const resyncMs = 20_000
 const leaderPollMs = 1_000
 
@@ -85,11 +93,16 @@ export class ChartResourceWatcher {
 
   async #reconcile(signal: AbortSignal): Promise<ReconcileResult> {
     const [secret] = this.#secret.values.values()
-    if (secret === undefined) return { kind: "done", hasWritten: false }
-    if (!this.#options.isLeader()) return { kind: "done", hasWritten: false, requeueAfterMs: leaderPollMs }
+    const { isLeader, onChecked } = this.#options
+    if (secret === undefined || !isLeader()) {
+      onChecked(undefined)
+      return { kind: "done", hasWritten: false, ...(secret && { requeueAfterMs: leaderPollMs }) }
+    }
     const problems = await this.#sync(secret, signal)
     if (!problems.ok) return toReconcileResult(problems.error)
-    await this.#report(secret, problems.value, signal)
+    const { errors, warnings = [] } = problems.value
+    onChecked(errors.length > 0 ? errors.slice(0, maxProblems).join("\n") : undefined)
+    await this.#report(secret, [...warnings, ...errors], signal)
     return { kind: "done", hasWritten: false, requeueAfterMs: resyncMs }
   }
 
@@ -97,19 +110,21 @@ export class ChartResourceWatcher {
    * Makes the cluster's custom resources match the list in `secret`.
    * Returns the problems that the user must fix, or an API error to retry.
    */
-  async #sync(secret: JsonObject, signal: AbortSignal): Promise<Result<readonly string[], ApiFailure>> {
+  async #sync(secret: JsonObject, signal: AbortSignal): Promise<Result<Problems, ApiFailure>> {
     const listed = this.#parse(secret)
     if (listed === undefined)
-      return ok([
-        `The Helm chart's Secret ${this.#options.secretName} has no valid list of custom resources under the key resources.json. Nothing was changed.`,
-      ])
+      return ok({
+        errors: [
+          `The Helm chart's Secret ${this.#options.secretName} has no valid list of custom resources under the key resources.json. Nothing was changed.`,
+        ],
+      })
     const existing = await this.#list(signal)
     if (!existing.ok) return existing
     const foreign = new Map([...existing.value].filter(([, resource]) => !this.#isGenerated(resource)))
     const desired = new Map([...listed].filter(([id]) => !foreign.has(id)))
     const errors = this.#validate(desired, foreign)
     if (errors.length > 0)
-      return ok(["The custom resources in the Helm values are invalid. Nothing was changed.", ...errors])
+      return ok({ errors: ["The custom resources in the Helm values are invalid. Nothing was changed.", ...errors] })
 
     // Write the new resources before deleting the old ones, so that renaming an advertisement does not interrupt announcements. A
     // renamed IPAddressPool is rejected at first, because it overlaps the old pool until that pool is deleted.
@@ -126,10 +141,10 @@ export class ChartResourceWatcher {
     rejections = await this.#write(secret, retried, existing.value, signal)
     if (!rejections.ok) return rejections
     const conflicts = [...listed.keys()].filter((id) => foreign.has(id))
-    return ok([
-      ...conflicts.map((id) => `${id} already exists and was not created from Helm values. It stays unchanged.`),
-      ...[...rejections.value].map(([id, message]) => `${id} was rejected: ${message}`),
-    ])
+    return ok({
+      warnings: conflicts.map((id) => `${id} already exists and was not created from Helm values. It stays unchanged.`),
+      errors: [...rejections.value].map(([id, message]) => `${id} of the Helm values was rejected: ${message}`),
+    })
   }
 
   #isGenerated({ name, object }: Resource): boolean {
@@ -237,7 +252,7 @@ export class ChartResourceWatcher {
     const isApplied = problems.length === 0
     const message = isApplied
       ? "All IPAddressPools, advertisements and other configuration resources in the Helm values are applied to the cluster."
-      : problems.slice(0, 10).join("\n")
+      : problems.slice(0, maxProblems).join("\n")
     const report = `${getResourceVersion(secret)} ${message}`
     if (report === this.#lastReport) return
     if (isApplied) log.info("applied the custom resources defined in the Helm values")

@@ -37,6 +37,7 @@ interface ConfigStateWriter {
   report(report: ConfigurationReport): void
   /** Ensures that the controller's ConfigurationState object exists, without writing a validation result to it. */
   keepWithoutReport(): void
+  reportValuesError(error: string | undefined): void
   forget(): void
 }
 
@@ -46,6 +47,7 @@ export function createConfigStateWriter(dependencies: WriterContext): ConfigStat
   const collection = metallbCollection(namespace, "configurationstates", "ConfigurationState")
   const { path, resource, apiVersion, kind } = collection
   const desiredByName = new Map<string, DesiredState>()
+  let valuesError: string | undefined
   const watchedNames = new Set<string>()
   const reconciler = startReconciler({ description: "ConfigurationState", workers: 1, reconcile, log, time })
 
@@ -69,8 +71,9 @@ export function createConfigStateWriter(dependencies: WriterContext): ConfigStat
     let latest = object
     for (const [reporter, report] of desired.reports) {
       const { type, fieldManager } = reporters[reporter]
-      const message = report.condition.message.slice(0, messageLimit)
-      const condition = { type, ...report.condition, message, lastTransitionTime: report.reported }
+      const merged = addValuesError(report.condition, valuesError)
+      const message = merged.message.slice(0, messageLimit)
+      const condition = { type, ...merged, message, lastTransitionTime: report.reported }
       const present = getConditions(latest).find((entry) => entry["type"] === type)
       if (Object.entries(condition).every(([field, value]) => present?.[field] === value)) continue
       const written = await send({
@@ -129,11 +132,25 @@ export function createConfigStateWriter(dependencies: WriterContext): ConfigStat
     keepWithoutReport(): void {
       setDesired("controller", "", new Map())
     },
+    reportValuesError(error): void {
+      if (error === valuesError) return
+      valuesError = error
+      const report = desiredByName.get("controller")?.reports.get("controller")
+      if (report === undefined) return
+      setDesired("controller", "", new Map([["controller", { ...report, reported: formatTimestamp(time.wallMs()) }]]))
+    },
     forget(): void {
       desiredByName.clear()
       reconciler.forget()
     },
   }
+}
+
+/** The error has no condition of its own, because a controller that runs without Helm values would never clear it. */
+function addValuesError(condition: ConfigurationCondition, error: string | undefined): ConfigurationCondition {
+  if (error === undefined) return condition
+  const message = condition.status === "False" ? `${condition.message}\n${error}` : `configuration error: ${error}`
+  return { status: "False", reason: "ConfigurationError", message }
 }
 
 const getConditions = (object: JsonObject) => asObjectArray(getObjectAt(object, "status")["conditions"])

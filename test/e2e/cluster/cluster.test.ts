@@ -13,6 +13,7 @@ import { requires } from "../../support/requires.ts"
 import { checkChaos } from "./chaos.ts"
 import { assertExitCode, diagnoseHealthyServices } from "./diagnose.ts"
 import { frrK8sNamespace, installFrrK8s } from "./frr-k8s.ts"
+import { checkPods, checkUserRoles, runNotes, userRoleOptions } from "./operator.ts"
 import { findMissingRequirements } from "../../../dev-cluster/requirements.ts"
 import { expectAlerts, expectCleanRecord, expectQuiet, startMonitoring, watchFailover } from "./monitoring.ts"
 import type { Prometheus } from "./prometheus.ts"
@@ -64,14 +65,16 @@ test("on a real cluster, the Pods of every node serve a Service over IPv4 and IP
   const began = performance.now()
   const log = (line: string) => t.log(`${((performance.now() - began) / 1000).toFixed(1)} s  ${line}`)
   cluster = await startCluster({ name: `test${process.pid}`, frr: true, onProgress: log })
-  await installTroupe(cluster, "--set", "controller.deadNodes=fence,chaos.enabled=true")
+  await installTroupe(cluster, "--set", "controller.deadNodes=fence,chaos.enabled=true", ...userRoleOptions)
   log("Troupe is installed")
+  t.regex(await runNotes(t, cluster), /first created\n.*first created/)
+  await cluster.kubectl(["--namespace", systemNamespace, "delete", "l2advertisement,ipaddresspool", "first"])
   await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])
   await configureCluster(cluster)
   web = await addClusterService(cluster, "web")
   for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
   log(`${web.ipv4} and ${web.ipv6} are answered`)
-  t.pass()
+  await checkPods(t, cluster)
 })
 
 test("the webhook rejects a pool that overlaps another", 1, async (t) => {
@@ -93,6 +96,10 @@ test("the router has a route to each node, and `troupe status` in a speaker's Po
   for (const ip of [shop.ipv4, shop.ipv6]) await waitForAllBackends(cluster, ip)
   t.regex(await runTroupe(cluster, "status", "bgp"), /192\.0\.2\.1\b.*established/i)
 })
+
+test("the roles for people allow the commands that they are for, and no more", 3, (t) =>
+  checkUserRoles(t, cluster, web.ipv4),
+)
 
 test("a speaker's token writes only its own node's report, and capture needs an RBAC permission", 2, async (t) => {
   const kubectl = async (line: string) =>

@@ -5,6 +5,7 @@ import ava, { type ExecutionContext } from "ava"
 import { excludeLabel } from "../../../decisions/announcement/node-eligibility.ts"
 import { getImageName } from "../../../deploy/image/image.ts"
 import { systemNamespace } from "../../../lab/objects.ts"
+import { runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { succeeds } from "../../../dev-cluster/administrator.ts"
 import { type DevCluster, startCluster } from "../../../dev-cluster/cluster.ts"
@@ -22,6 +23,7 @@ import { requires } from "../../support/requires.ts"
 import { kubernetesVersion } from "../../../dev-cluster/programs/build.ts"
 import { pool } from "../../support/cli/small-cluster.ts"
 import { troupe } from "../../support/lab/support.ts"
+import { runNotes } from "./operator.ts"
 
 // The Helm chart over an installed MetalLB, and back. One cluster for all tests, in this order.
 
@@ -34,7 +36,7 @@ const kept = "ipaddresspools,l2advertisements,bgppeers,bgpadvertisements,frrconf
 
 const missing = await findMissingRequirements()
 const withCluster = requires(namespaces, kubernetesBuild, () => missing)
-const metallbImage = "metallb.invalid/speaker:v0.16.1"
+const metallbImage = "metallb.invalid/speaker:v0.16.2"
 const scratch = mkdtempSync(path.join(tmpdir(), "troupe-installed-metallb-"))
 const metallb = `${scratch}/metallb`
 process.once("exit", () => rmSync(scratch, { recursive: true }))
@@ -62,6 +64,17 @@ const runTroupe = (...args: readonly string[]) => troupe([...args, `--kubeconfig
 async function objectsOfTheUser(): Promise<string> {
   const columns = "KIND:.kind,NAME:.metadata.name,UID:.metadata.uid,SPEC:.spec"
   return cluster.kubectl(["get", kept, "--all-namespaces", `--output=custom-columns=${columns}`])
+}
+
+/** Returns the accounts that may write FRRConfigurations outside the release's namespace. */
+async function listFrrWriters(): Promise<readonly string[]> {
+  const accounts: string[] = []
+  for (const name of ["controller", "speaker"]) {
+    const as = `--as=system:serviceaccount:${systemNamespace}:metallb-${name}`
+    if (await succeeds(cluster.kubectl(["auth", "can-i", "create", "frrconfigurations.frrk8s.metallb.io", as])))
+      accounts.push(name)
+  }
+  return accounts
 }
 
 /** Sends ten requests a second to each address during `work` and for some seconds afterwards. Asserts that none fails. */
@@ -101,10 +114,12 @@ test("a release with MetalLB's names, labels, selectors and definitions is insta
     },
   ])
   await configureCluster(cluster)
+  await inSystem("patch", "bgpadvertisement/routed", "--type=merge", `--patch={"spec": {"asPathPrepend": 2}}`)
   web = await addClusterService(cluster, "web")
   for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
   objects = await objectsOfTheUser()
   t.regex(objects, /FRRConfiguration +own/)
+  t.regex(objects, /asPathPrepend:2/)
 })
 
 /** Creates a PrometheusRule with one alert for each expression, and its CRD. */
@@ -188,6 +203,17 @@ test("helm upgrade puts Troupe in its place: no request and no object is lost", 
   const output = "--output=jsonpath={..metadata.labels.helm\\.sh/chart}"
   const charts = await cluster.kubectl(["--namespace", systemNamespace, "get", "daemonsets,deployments", output])
   t.regex(charts, /^troupe-\S+ troupe-\S+$/)
+  t.deepEqual(await listFrrWriters(), ["speaker"], "MetalLB's speakers need it until they are replaced")
+
+  const { ipv4 } = await addClusterService(cluster, "backup", "routed")
+  const showRoute = ["-s", `${cluster.layout.directory}/bird.ctl`, "show", "route", `${ipv4}/32`, "all"]
+  const asPath = await pollUntil(
+    "waiting for the route",
+    60_000,
+    async () => /as_path: (.*)/.exec((await runProgram("birdc", showRoute)).out)?.[1],
+  )
+  t.regex(asPath, /^(\d+) \1 \1$/)
+  await cluster.kubectl(["delete", "service", "backup"])
 })
 
 test("helm rollback puts it back: no request and no object is lost", async (t) => {
@@ -245,11 +271,13 @@ test("as a subchart: migrate check says to change the dependency, and nothing is
 
 test("helm uninstall leaves definitions and objects; helm install takes them over", async (t) => {
   await helm("upgrade", chart, "--reset-values")
-  await helm("uninstall", "--wait")
+  await helm("uninstall", "--wait", "--cascade=foreground")
   t.is(await objectsOfTheUser(), objects)
   await helm("install", chart, ...waiting)
+  t.deepEqual(await listFrrWriters(), [])
   for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
   t.is(await objectsOfTheUser(), objects)
+  t.regex(await runNotes(t, cluster), /node-\d/)
 })
 
 const addressesOption = ["--set", "addresses={192.0.2.240-192.0.2.250,2001:db8:1::240/124}"]
@@ -305,10 +333,17 @@ test("upgrade and rollback change the resources of the values, and leave a user'
   })
   await expectNames("from-values mine old tor fast")
   await pollUntil("waiting for the Event", 10_000, async () =>
-    (await inSystem("events", "--for=secret/metallb-resources")).includes("mine already exists"),
+    (await runNotes(t, cluster)).includes("mine already exists"),
+  )
+  const getState = () =>
+    inSystem("get", "configurationstate/controller", "--output=jsonpath={.status.result} {.status.errorSummary}")
+  await upgrade({ ipAddressPools: [{ name: "old", spec: { addresses: ["10.8.0.9-10.8.0.1"] } }] })
+  await pollUntil("waiting for the error", 60_000, async () =>
+    /^Invalid .*Helm values[^]*IPAddressPool old/.test(await getState()),
   )
   await upgrade({ ipAddressPools: [{ name: "renamed", spec }] })
   await expectNames("from-values mine renamed")
+  await pollUntil("waiting for the error to go", 60_000, async () => (await getState()).startsWith("Valid"))
   await helm("rollback", "1")
   await expectNames("from-values mine")
   t.is(await addressesOfServices(), addresses)

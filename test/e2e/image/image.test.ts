@@ -1,4 +1,4 @@
-import { execFileSync } from "node:child_process"
+import { execFileSync, spawnSync } from "node:child_process"
 import fs from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
@@ -39,7 +39,13 @@ live("a release names the given repository, and keeps other files in its output 
   fs.writeFileSync(path.join(output, "notes.txt"), "mine")
   fs.symlinkSync("notes.txt", path.join(output, "SHA256SUMS"))
   const repository = "registry.example:5000/lb/troupe"
-  execFileSync(process.execPath, ["deploy/release/build.ts", "--output", output, "--repository", repository])
+  const built = spawnSync(
+    process.execPath,
+    ["deploy/release/build.ts", "--output", output, "--repository", repository],
+    { encoding: "utf8" },
+  )
+  t.is(built.status, 0, built.stderr)
+  t.regex(built.stderr, /^\[\d+ s\] Bundling[^]* arm64 …[^]* Packing/m, "it shows its progress")
   const shell = (script: string) => execFileSync("sh", ["-ec", script], { cwd: output, encoding: "utf8" })
   t.is(shell("cat notes.txt"), "mine")
   t.regex(shell("sha256sum --check SHA256SUMS"), /^(troupe-\S+: OK\n){6}$/)

@@ -139,43 +139,47 @@ test.serial("curl and openssl verify a webhook-only controller with the CA in th
   t.is(await daemon.ended, 0)
 })
 
-test.serial("without rotation the files are served once they exist, and a busy port blocks nothing else", async (t) => {
-  const api = await startEmbeddedApi({ listen: [{}], definitions: crds })
-  t.teardown(() => api.close())
-  api.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
-  const blocker = createServer().listen(0, "0.0.0.0")
-  t.teardown(() => void blocker.close())
-  await new Promise((resolve) => blocker.once("listening", resolve))
-  const { port } = blocker.address() as { port: number }
-  const certificates = path.join(directory, "certs")
-  const socket = path.join(directory, "debug.sock")
-  const daemon = controller(
-    api.url,
-    "--port=0",
-    "--disable-cert-rotation",
-    `--cert-dir=${certificates}`,
-    `--webhook-port=${port}`,
-    `--debug-socket=${socket}`,
-  )
-  await pollUntil("waiting for the missing files to be named", 30_000, async () =>
-    daemon.log().includes("The HTTPS port stays closed until the certificate files are valid") ? true : undefined,
-  )
-  const ready = () => run("curl", ["-sS", "--unix-socket", socket, "http://localhost/readyz"]).catch(() => undefined)
-  await pollUntil("waiting for readiness all the same", 30_000, async () =>
-    (await ready())?.stdout === "ok\n" ? true : undefined,
-  )
-  fs.mkdirSync(certificates)
-  const files = ["-keyout", path.join(certificates, "tls.key"), "-out", path.join(certificates, "tls.crt")]
-  await run("openssl", [..."req -x509 -newkey rsa:2048 -nodes -subj /CN=x -days 2".split(" "), ...files])
-  await pollUntil("waiting for the port in use to be named", 30_000, async () =>
-    daemon.log().includes(`cannot listen on 0.0.0.0:${port}: the address is in use`) ? true : undefined,
-  )
-  await new Promise((resolve) => blocker.close(resolve))
-  await pollUntil("waiting for the port", 30_000, async () =>
-    daemon.log().includes("webhooks enabled") ? true : undefined,
-  )
-  t.is(api.objects.get("v1", "Secret", "metallb-webhook-cert", namespace), undefined, "no Secret was made")
-  daemon.child.kill("SIGTERM")
-  t.is(await daemon.ended, 0)
-  await api.close()
-})
+test.serial(
+  "without rotation the files are served once they exist, and the controller is ready once its port is open",
+  async (t) => {
+    const api = await startEmbeddedApi({ listen: [{}], definitions: crds })
+    t.teardown(() => api.close())
+    api.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
+    const blocker = createServer().listen(0, "0.0.0.0")
+    t.teardown(() => void blocker.close())
+    await new Promise((resolve) => blocker.once("listening", resolve))
+    const { port } = blocker.address() as { port: number }
+    const certificates = path.join(directory, "certs")
+    const socket = path.join(directory, "debug.sock")
+    const daemon = controller(
+      api.url,
+      "--port=0",
+      "--disable-cert-rotation",
+      `--cert-dir=${certificates}`,
+      `--webhook-port=${port}`,
+      `--debug-socket=${socket}`,
+    )
+    await pollUntil("waiting for the missing files to be named", 30_000, async () =>
+      daemon.log().includes("The HTTPS port stays closed until the certificate files are valid") ? true : undefined,
+    )
+    const ready = () => run("curl", ["-sS", "--unix-socket", socket, "http://localhost/readyz"]).catch(() => undefined)
+    const closed = "not ready: the webhook port is not open yet\n"
+    t.is((await pollUntil("waiting for the debug socket", 30_000, ready)).stdout, closed)
+    fs.mkdirSync(certificates)
+    const files = ["-keyout", path.join(certificates, "tls.key"), "-out", path.join(certificates, "tls.crt")]
+    await run("openssl", [..."req -x509 -newkey rsa:2048 -nodes -subj /CN=x -days 2".split(" "), ...files])
+    await pollUntil("waiting for the port in use to be named", 30_000, async () =>
+      daemon.log().includes(`cannot listen on 0.0.0.0:${port}: the address is in use`) ? true : undefined,
+    )
+    t.is((await ready())?.stdout, closed)
+    await new Promise((resolve) => blocker.close(resolve))
+    await pollUntil("waiting for the port", 30_000, async () =>
+      daemon.log().includes("webhooks enabled") ? true : undefined,
+    )
+    t.is((await ready())?.stdout, "ok\n")
+    t.is(api.objects.get("v1", "Secret", "metallb-webhook-cert", namespace), undefined, "no Secret was made")
+    daemon.child.kill("SIGTERM")
+    t.is(await daemon.ended, 0)
+    await api.close()
+  },
+)

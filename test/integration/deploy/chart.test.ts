@@ -1,9 +1,12 @@
 import { spawnSync } from "node:child_process"
 import { readFileSync, rmSync } from "node:fs"
 import { fileURLToPath } from "node:url"
+import fc from "fast-check"
 import { parse } from "yaml"
 import { metallbComponents, findDaemonContainer } from "../../../cli/migrate/installed.ts"
 import { getEffectiveValue, predictSettings, readSettings } from "../../../cli/migrate/settings.ts"
+import { parseAddressRange } from "../../../config/pools.ts"
+import schema from "../../../deploy/chart/values.schema.json" with { type: "json" }
 import { speakerFlags, controllerFlags } from "../../../daemon/flags/daemon.ts"
 import { type Flag, parseFlags } from "../../../daemon/flags/parse.ts"
 import { asArray, getObjectAt, asString, asStringArray } from "../../../kubernetes/client/connection/json.ts"
@@ -22,18 +25,23 @@ const base = spawnSync("kubectl", ["kustomize", fileURLToPath(new URL("../../../
 })
 const withKubectl = requires(helmProgram, "kubectl")
 
-withKubectl("with scrape annotations the chart installs what the plain manifests install", async (t) => {
-  const plain = manifestsIn(base.stdout).filter(({ kind }) => kind !== "Namespace")
-  const chart = (await render({ values: { prometheus: { scrapeAnnotations: true } } })).map(plainNames)
-  t.is(chart.length, plain.length)
-  t.deepEqual(differences(plain.map(withoutLabels), chart.map(withoutLabels)), [])
-})
+withKubectl(
+  "with scrape annotations and frr-k8s to replace, the chart installs what the plain manifests install",
+  async (t) => {
+    const plain = manifestsIn(base.stdout).filter(({ kind }) => kind !== "Namespace")
+    const chart = (
+      await render({ values: { prometheus: { scrapeAnnotations: true }, frrk8s: { enabled: true } } })
+    ).map(plainNames)
+    t.is(chart.length, plain.length)
+    t.deepEqual(differences(plain.map(withoutLabels), chart.map(withoutLabels)), [])
+  },
+)
 
 /** Normalizes an object, because the chart prefixes names with the release and uses other label keys. */
 function plainNames(object: Manifest): Manifest {
   const text = JSON.stringify(object)
     .replaceAll(/"metallb:/g, '"metallb-system:')
-    .replaceAll(/"metallb-(controller|speaker|memberlist|pod-lister)"/g, '"$1"')
+    .replaceAll(/"metallb-(controller|speaker|memberlist|pod-lister|viewer|debugger)"/g, '"$1"')
     .replaceAll("app.kubernetes.io/name", "app")
     .replaceAll("app.kubernetes.io/component", "component")
     .replaceAll('"app.kubernetes.io/instance":"metallb",', "")
@@ -102,6 +110,42 @@ test("values of MetalLB's older charts keep their effect, and its image tag is n
   t.notRegex(daemonSet, /v0\.14\.9|runAsNonRoot/)
 })
 
+test("a default request never exceeds a limit, and never replaces a request", async (t) => {
+  const controller = { resources: { limits: { cpu: "5m" }, requests: { memory: 0 } } }
+  const objects = await render({ values: { controller, speaker: { resources: { limits: { memory: "48Mi" } } } } })
+  t.deepEqual(
+    objects.flatMap(containersOf).map(({ name, resources }) => [name, resources]),
+    [
+      ["speaker", { limits: { memory: "48Mi" }, requests: { cpu: "50m" } }],
+      ["controller", controller.resources],
+    ],
+  )
+})
+
+test("the schema accepts every address range that the controller accepts, and rejects common typos", (t) => {
+  const pattern = new RegExp(schema.properties.addresses.items.pattern)
+  const ip = fc.oneof(
+    fc.ipV4(),
+    fc.ipV6(),
+    fc.ipV4().map((text) => `::ffff:${text}`),
+  )
+  const cidr = fc.tuple(ip, fc.nat(130)).map((parts) => parts.join("/"))
+  const range = fc.tuple(ip, fc.constantFrom("-", " - "), ip).map((parts) => parts.join(""))
+  fc.assert(
+    fc.property(fc.oneof(cidr, range), (text) => !parseAddressRange(text).ok || pattern.test(text)),
+    { numRuns: 5_000 },
+  )
+  for (const text of [
+    "192.0.2.300/32",
+    "192.0.2/24",
+    "192.0.2.10-50",
+    "192.0.2.1-fd00::1",
+    "fd00::/129",
+    "fd00::12345/128",
+  ])
+    t.notRegex(text, pattern)
+})
+
 const names: readonly (readonly [string, string, object, string])[] = [
   ["the release's name, where it contains metallb", "my-metallb", {}, "my-metallb-speaker"],
   ["else with -metallb behind it", "prod", {}, "prod-metallb-speaker"],
@@ -127,7 +171,11 @@ test("CRDs survive an uninstall, and use the conversion webhook in the release's
   )
   t.is(definitions.length, Object.keys(readDefinitions()).length)
   for (const definition of definitions)
-    t.is(getObjectAt(definition, "metadata", "annotations")["helm.sh/resource-policy"], "keep", nameOf(definition))
+    t.like(
+      getObjectAt(definition, "metadata", "annotations"),
+      { "helm.sh/resource-policy": "keep", "argocd.argoproj.io/sync-options": "Prune=false" },
+      nameOf(definition),
+    )
   const peers = definitions.find((definition) => nameOf(definition).endsWith("bgppeers.metallb.io"))
   const { service } = getObjectAt(peers, "spec", "conversion", "webhook", "clientConfig")
   t.is(getObjectAt(service)["namespace"], "balancers")
@@ -140,6 +188,10 @@ const readDefinitions = () =>
 
 const refused: readonly (readonly [object, string])[] = [
   [{ addresses: ["192.0.2.1"] }, "addresses.0: Does not match pattern"],
+  [
+    { ipAddressPools: [{ name: "a", spec: { addresses: ["192.0.2.0/33"] } }] },
+    "spec.addresses.0: Does not match pattern",
+  ],
   [{ bgpPeers: [{ name: "a", spec: { myASN: 1, peerAdress: "" } }] }, "Additional property peerAdress is not allowed"],
   [{ l2Advertisements: [{ name: "a" }, { name: "a" }] }, "l2Advertisements: the name a is used twice."],
   [{ addresses: ["192.0.2.0/24"], controller: { enabled: false } }, "Add --set controller.enabled=true"],
@@ -231,7 +283,7 @@ test("migrate check predicts the flags and variables of the chart and of the man
       speaker: { extraArgs: ["--capture=false"] },
     },
     {
-      speaker: { memberlist: { enabled: false }, bgpDebounceTimeout: 5 },
+      speaker: { memberlist: { enabled: false }, bgpDebounceTimeout: 5, gratuitousARPInterval: 30 },
       prometheus: { speakerMetricsTLSSecret: "own" },
     },
   ]

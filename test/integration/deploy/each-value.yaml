@@ -200,7 +200,7 @@
     - "Deployment metallb-controller: pod.securityContext.runAsUser 1000, was 65534"
 - values: {controller: {resources: {requests: {memory: 128Mi}}}}
   changes:
-    - "Deployment metallb-controller: pod.containers[controller].resources.requests.memory 128Mi new"
+    - "Deployment metallb-controller: pod.containers[controller].resources.requests.memory 128Mi, was 32Mi"
 - values: {controller: {nodeSelector: {zone: a}}}
   changes:
     - "Deployment metallb-controller: pod.nodeSelector.zone a new"
@@ -606,10 +606,6 @@
     - "DaemonSet metallb-speaker: spec.updateStrategy.type OnDelete, was RollingUpdate"
 - values: {speaker: {serviceAccount: {create: false}}}
   changes:
-    - "ClusterRoleBinding metallb:return-to-metallb-frr-k8s: subjects[default].kind ServiceAccount new"
-    - "ClusterRoleBinding metallb:return-to-metallb-frr-k8s: subjects[default].namespace metallb-system new"
-    - "ClusterRoleBinding metallb:return-to-metallb-frr-k8s: subjects[metallb-speaker].kind gone"
-    - "ClusterRoleBinding metallb:return-to-metallb-frr-k8s: subjects[metallb-speaker].namespace gone"
     - "ClusterRoleBinding metallb:return-to-metallb: subjects[default].kind ServiceAccount new"
     - "ClusterRoleBinding metallb:return-to-metallb: subjects[default].namespace metallb-system new"
     - "ClusterRoleBinding metallb:return-to-metallb: subjects[metallb-speaker].kind gone"
@@ -630,10 +626,6 @@
     - "gone: ServiceAccount metallb-speaker"
 - values: {speaker: {serviceAccount: {name: announcer}}}
   changes:
-    - "ClusterRoleBinding metallb:return-to-metallb-frr-k8s: subjects[announcer].kind ServiceAccount new"
-    - "ClusterRoleBinding metallb:return-to-metallb-frr-k8s: subjects[announcer].namespace metallb-system new"
-    - "ClusterRoleBinding metallb:return-to-metallb-frr-k8s: subjects[metallb-speaker].kind gone"
-    - "ClusterRoleBinding metallb:return-to-metallb-frr-k8s: subjects[metallb-speaker].namespace gone"
     - "ClusterRoleBinding metallb:return-to-metallb: subjects[announcer].kind ServiceAccount new"
     - "ClusterRoleBinding metallb:return-to-metallb: subjects[announcer].namespace metallb-system new"
     - "ClusterRoleBinding metallb:return-to-metallb: subjects[metallb-speaker].kind gone"
@@ -661,7 +653,7 @@
     - "DaemonSet metallb-speaker: pod.securityContext.runAsUser 1000, was 65534"
 - values: {speaker: {resources: {requests: {memory: 128Mi}}}}
   changes:
-    - "DaemonSet metallb-speaker: pod.containers[speaker].resources.requests.memory 128Mi new"
+    - "DaemonSet metallb-speaker: pod.containers[speaker].resources.requests.memory 128Mi, was 64Mi"
 - values: {speaker: {nodeSelector: {zone: a}}}
   changes:
     - "DaemonSet metallb-speaker: pod.nodeSelector.zone a new"
@@ -893,7 +885,9 @@
     - "DaemonSet metallb-speaker: pod.containers[speaker].env[METALLB_BGP_TYPE].value frr-k8s new"
     - "Deployment metallb-controller: pod.containers[controller].env[METALLB_BGP_TYPE].value frr-k8s new"
     - "new: ClusterRole metallb:frr-k8s"
+    - "new: ClusterRole metallb:return-to-metallb-frr-k8s"
     - "new: ClusterRoleBinding metallb:frr-k8s"
+    - "new: ClusterRoleBinding metallb:return-to-metallb-frr-k8s"
     - "new: Role metallb:frr-k8s"
     - "new: RoleBinding metallb:frr-k8s"
 - values: {frrk8s: {namespace: frr-k8s-system}}
@@ -960,3 +954,42 @@
 - values: {controller: {addressRetention: 24h}}
   changes:
     - "Deployment metallb-controller: pod.containers[controller].args --address-retention=24h new"
+- values: {controller: {revisionHistoryLimit: 0}, speaker: {revisionHistoryLimit: 2, gratuitousARPInterval: 30}}
+  changes:
+    - "DaemonSet metallb-speaker: pod.containers[speaker].args --layer2-repeat-seconds=30 new"
+    - "DaemonSet metallb-speaker: spec.revisionHistoryLimit 2, was 10"
+    - "Deployment metallb-controller: spec.revisionHistoryLimit 0, was 3"
+- beside: {speaker: {frr: {enabled: true}}}
+  values: {speaker: {frr: {tiniPath: /usr/bin/tini, dockerStartPath: /start, securityContext: {runAsUser: 100, readOnlyRootFilesystem: false}}}}
+  changes:
+    - "DaemonSet metallb-speaker: pod.containers[frr].command /sbin/tini gone"
+    - "DaemonSet metallb-speaker: pod.containers[frr].command /start new"
+    - "DaemonSet metallb-speaker: pod.containers[frr].command /usr/bin/tini new"
+    - "DaemonSet metallb-speaker: pod.containers[frr].command /usr/lib/frr/docker-start gone"
+    - "DaemonSet metallb-speaker: pod.containers[frr].securityContext.readOnlyRootFilesystem false, was true"
+    - "DaemonSet metallb-speaker: pod.containers[frr].securityContext.runAsGroup gone"
+    - "DaemonSet metallb-speaker: pod.containers[frr].securityContext.runAsNonRoot gone"
+    - "DaemonSet metallb-speaker: pod.containers[frr].securityContext.runAsUser 100, was 0"
+- beside: {speaker: {frr: {enabled: true}}}
+  values:
+    controller: {image: {digest: "sha256:abababababababababababababababababababababababababababababababab"}}
+    speaker:
+      image: {digest: "sha256:abababababababababababababababababababababababababababababababab"}
+      frr: {image: {digest: "sha256:abababababababababababababababababababababababababababababababab"}}
+  changes:
+    - "DaemonSet metallb-speaker: pod.containers[frr-metrics].image troupe.invalid/troupe:VERSION@sha256:abababababababababababababababababababababababababababababababab, was troupe.invalid/troupe:VERSION"
+    - "DaemonSet metallb-speaker: pod.containers[frr].image quay.io/frrouting/frr:10.5.3@sha256:abababababababababababababababababababababababababababababababab, was quay.io/frrouting/frr:10.5.3"
+    - "DaemonSet metallb-speaker: pod.containers[reloader].image quay.io/frrouting/frr:10.5.3@sha256:abababababababababababababababababababababababababababababababab, was quay.io/frrouting/frr:10.5.3"
+    - "DaemonSet metallb-speaker: pod.containers[speaker].image troupe.invalid/troupe:VERSION@sha256:abababababababababababababababababababababababababababababababab, was troupe.invalid/troupe:VERSION"
+    - "DaemonSet metallb-speaker: pod.initContainers[cp-frr-files].image quay.io/frrouting/frr:10.5.3@sha256:abababababababababababababababababababababababababababababababab, was quay.io/frrouting/frr:10.5.3"
+    - "Deployment metallb-controller: pod.containers[controller].image troupe.invalid/troupe:VERSION@sha256:abababababababababababababababababababababababababababababababab, was troupe.invalid/troupe:VERSION"
+- values: {rbac: {viewers: [{kind: Group, name: developers}]}}
+  changes:
+    - "new: ClusterRoleBinding metallb:viewer"
+    - "new: RoleBinding metallb-viewer"
+- beside: {rbac: {viewers: [{kind: Group, name: developers}]}}
+  values: {rbac: {debuggers: [{kind: User, name: ada}]}}
+  changes:
+    - "ClusterRoleBinding metallb:viewer: subjects[ada].kind User new"
+    - "RoleBinding metallb-viewer: subjects[ada].kind User new"
+    - "new: RoleBinding metallb-debugger"

@@ -1,7 +1,10 @@
+import { execFile } from "node:child_process"
+import { promisify } from "node:util"
 import type { ExecutionContext } from "ava"
 import { startEmbeddedApi } from "../../../api-server/index.ts"
 import { crds } from "../../../kubernetes/resources/definitions.ts"
 import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
+import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { helmProgram } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { notes } from "./helm.ts"
@@ -25,13 +28,13 @@ const configMap = (name: string, installNamespace: string, data: JsonObject) => 
   data,
 })
 
-test("the notes contain an example pool", async (t) => {
-  const { text } = await notes(await cluster(t))
-  t.regex(
-    text,
-    /kubectl apply -n metallb-system -f - <<'END'\n\{.*kind: IPAddressPool.*\}\n---\n\{.*L2Advertisement.*\}\nEND/,
-  )
+requires(helmProgram, "kubectl")("the command in the notes creates a pool", async (t) => {
+  const server = await cluster(t, [], crds)
+  const { text } = await notes(server, { crds: { enabled: false } })
   t.notRegex(text, /Ignored|WARNING/)
+  const script = `kubectl() { command kubectl --server=${server} --cache-dir=${temporaryDirectory()} "$@"; }\n${text.slice(text.indexOf("kubectl"))}`
+  const { stdout } = await promisify(execFile)("sh", ["-ec", script])
+  t.is(stdout, "ipaddresspool.metallb.io/first created\nl2advertisement.metallb.io/first created\n")
 })
 
 test("if pools exist, the notes explain how to list announcements", async (t) => {

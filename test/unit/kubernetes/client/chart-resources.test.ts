@@ -17,6 +17,7 @@ async function start(t: ExecutionContext) {
     namespace: ours,
     secretName: "values",
     isLeader: () => true,
+    onChecked: () => undefined,
     log: memoryLog(),
     time: accelerated(100),
   })

@@ -55,7 +55,7 @@ spec:
       hostNetwork: true
       containers:
         - name: speaker
-          image: {{ index .Values "x-image" | replace "v0.16.1" (.Values.speaker.image.tag | default "v0.16.1") }}
+          image: {{ index .Values "x-image" | replace "v0.16.2" (.Values.speaker.image.tag | default "v0.16.2") }}
           resources: {{ toJson .Values.speaker.resources }}
           command: [/speaker]
           args: [--port=9120, --log-level=info]

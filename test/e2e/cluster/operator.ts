@@ -1,0 +1,67 @@
+// What an operator does with an installed chart.
+import { writeFileSync } from "node:fs"
+import type { ExecutionContext } from "ava"
+import type { DevCluster } from "../../../dev-cluster/cluster.ts"
+import { systemNamespace } from "../../../lab/objects.ts"
+import { runProgram } from "../../../lab/run.ts"
+import { troupe } from "../../support/lab/support.ts"
+
+/** Helm options that bind the roles for people to the ServiceAccounts of `checkUserRoles`. */
+export const userRoleOptions = ["viewer", "debugger"].flatMap((name) => [
+  "--set-json",
+  `rbac.${name}s=${JSON.stringify([{ kind: "ServiceAccount", name, namespace: "default" }])}`,
+])
+
+/** Runs the command that ends the notes of the release, in a shell. Returns its output. */
+export async function runNotes(t: ExecutionContext, cluster: DevCluster): Promise<string> {
+  const notes = await cluster.helm(["get", "notes", "metallb", "--namespace", systemNamespace])
+  const shell = [`KUBECONFIG=${cluster.kubeconfig}`, "sh", "-ec", notes.slice(notes.indexOf("\nkubectl "))]
+  const { code, out, error } = await runProgram("env", shell, { timeoutMs: 60_000 })
+  t.is(code, 0, notes + out + error)
+  return out
+}
+
+/** Checks the Pods' quality of service, and that no node refuses a drain. */
+export async function checkPods(t: ExecutionContext, cluster: DevCluster): Promise<void> {
+  const inSystem = (...args: readonly string[]) => cluster.kubectl([`--namespace=${systemNamespace}`, ...args])
+  t.regex(await inSystem("get", "pods", "--output=jsonpath={..qosClass}"), /^(Burstable ?)+$/)
+  const nodes = cluster.layout.nodes.map(({ name }) => name)
+  const drain = ["drain", ...nodes, "--ignore-daemonsets", "--dry-run=server", "--pod-selector=component=controller"]
+  t.regex(await cluster.kubectl(drain), /evicting pod metallb-system\/metallb-controller/)
+  const history = `fs.readFileSync("/dev/shm/troupe/controller.jsonl", "utf8")`
+  t.regex(await inSystem("exec", "deployment/metallb-controller", "--", "/bin/node", "--print", history), /started/)
+}
+
+/** Runs `troupe` with each of the roles for people. `ip` is the address of the Service `web`. */
+export async function checkUserRoles(t: ExecutionContext, cluster: DevCluster, ip: string): Promise<void> {
+  const config = JSON.parse(await cluster.kubectl(["config", "view", "--raw", "--output=json"])) as { users: object[] }
+  async function logIn(name: string) {
+    await cluster.kubectl(["create", "serviceaccount", name])
+    const token = (await cluster.kubectl(["create", "token", name])).trim()
+    const file = `${cluster.kubeconfig}.${name}`
+    writeFileSync(
+      file,
+      JSON.stringify({ ...config, users: config.users.map((user) => ({ ...user, user: { token } })) }),
+    )
+    return async (line: string) => {
+      const { code, out } = await troupe([...line.split(" "), `--kubeconfig=${file}`]).ended
+      t.log(`${name}: troupe ${line}\n${out}`)
+      return { code, isRefused: /forbidden|cannot list|permission/i.test(out) }
+    }
+  }
+  const [viewer, debug] = [await logIn("viewer"), await logIn("debugger")]
+  const capture = `capture ${ip} --packets=1 --nodes=node-1 --write=/dev/null`
+  const works = { code: 0, isRefused: false }
+  for (const line of ["status --wait", "get services", "get peers", "explain service web"])
+    t.deepEqual(await viewer(line), works, line)
+  t.like(await viewer("diagnose web --no-probe"), { isRefused: false })
+  t.like(await viewer(capture), { isRefused: true })
+  for (const line of ["diagnose web", capture]) t.deepEqual(await debug(line), works, line)
+
+  await cluster.kubectl(["create", "clusterrolebinding", "guest", "--clusterrole=view", "--user=guest"])
+  const list = (user: string, kind: string) =>
+    cluster.kubectl([`--as=${user}`, "get", kind, `--namespace=${systemNamespace}`])
+  t.regex(await list("guest", "ipaddresspools"), /routed/)
+  await t.throwsAsync(list("guest", "bgppeers"), { message: /Forbidden/ })
+  await t.throwsAsync(list("system:serviceaccount:default:debugger", "secrets"), { message: /Forbidden/ })
+}
