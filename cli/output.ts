@@ -23,3 +23,6 @@ export function printStreamItem(format: "json" | "yaml", value: unknown): void {
 /** Formats a value as YAML. Kubernetes' tools read YAML 1.1, in which `no` and `12:30` need quotes. */
 const toYaml = (value: unknown): string =>
   escapeControlCharacters(stringify(JSON.parse(JSON.stringify(value)), { lineWidth: 0, version: "1.1" }))
+
+/** Returns the number of columns at which to wrap prose. */
+export const getTextWidth = (): number => Math.min(process.stdout.columns ?? 100, 120)

@@ -7,6 +7,10 @@ const supported = new Set(
   ["metallb.io", legacyAnnotationPrefix].flatMap((prefix) => names.map((name) => `${prefix}/${name}`)),
 )
 
+/** Returns true if the Service has one of MetalLB's annotations. */
+export const hasAddressRequest = ({ annotations }: ParsedService): boolean =>
+  Object.keys(annotations).some((key) => supported.has(key))
+
 /** Returns warnings for a Service's misspelled MetalLB annotations, and for annotations that were mistakenly set as labels. */
 export function findAnnotationWarnings({ annotations, labels }: ParsedService): readonly string[] {
   const misspelt = Object.keys(annotations).filter(

@@ -1,4 +1,5 @@
-import type { DiagnosisFinding, ServiceCheck, CheckSubject } from "./diagnosis.ts"
+import { omitUndefined } from "../common/omit-undefined.ts"
+import type { Advice, DiagnosisFinding, ServiceCheck, CheckSubject } from "./diagnosis.ts"
 import type { DiagnosisInput } from "./input.ts"
 import type { ObservationByProbe, ProbeResult, ProbeName } from "./observations.ts"
 
@@ -40,11 +41,11 @@ export const buildPassedCheck = (target: CheckSubject, message: string): Service
 })
 
 /** Builds the result of a diagnostic check that could not be completed. `message` states why. */
-export const buildUnknownCheck = (target: CheckSubject, message: string): ServiceCheck => ({
-  ...target,
-  result: "unknown",
-  message,
-})
+export const buildUnknownCheck = (
+  target: CheckSubject,
+  message: string,
+  advice?: ServiceCheck["advice"],
+): ServiceCheck => omitUndefined({ ...target, result: "unknown", message, advice })
 
 /** Builds a check that failed, with the finding that explains it. */
 export const buildFailedCheck = (target: CheckSubject, finding: DiagnosisFinding): ServiceCheck => ({
@@ -54,15 +55,28 @@ export const buildFailedCheck = (target: CheckSubject, finding: DiagnosisFinding
   finding,
 })
 
-/** Builds the result `unknown` for a diagnostic check that cannot run from inside the cluster. */
+/** The only gaps that leave the exit code at 0. Each gives the sentence that the summary line appends. */
+const limits = {
+  outside: () => "The path from external clients, and all that follows the TCP handshake, cannot be tested.",
+  udp: (port: string) => `${port} may be open or filtered.`,
+  sctp: (port: string) => `${port} cannot be tested.`,
+  /** `checkIngress` allows this one only if the port accepts connections on another path. */
+  path: (place: string) => `The path ${place} cannot be tested.`,
+  bypass: (subnet: string) =>
+    `Replies to clients in ${subnet} bypass the router, which a stateful firewall there would not allow.`,
+}
+
+/** Builds the result `unknown` for a check that no probe from inside the cluster can make. */
 export const buildUntestableCheck = (
   target: CheckSubject,
-  /** A sentence to append to the one-line result of `troupe diagnose`, such as "SCTP port 80 cannot be tested." */
-  caveat: string,
-  whyUntestable: string,
-): ServiceCheck => ({
-  ...buildUnknownCheck(target, whyUntestable),
-  untestable: caveat,
+  [limit, detail = ""]: readonly [keyof typeof limits, string?],
+  message: string,
+): ServiceCheck => ({ ...buildUnknownCheck(target, message), untestable: limits[limit](detail) })
+
+/** Returns the advice to try a TCP port of the Service from a client. */
+export const suggestClientTest = (address: string, port: number): Advice => ({
+  text: "On a client, connect and send a request",
+  run: `curl -v -m 5 http://${address.includes(":") ? `[${address}]` : address}:${port}/`,
 })
 
 /** Builds a check with the result `unknown`, for a probe that `probingNode` did not complete. */

@@ -10,6 +10,7 @@ import {
   stepNames,
 } from "./diagnosis.ts"
 import { formatSummaryLine } from "./summary-line.ts"
+import { findIgnoredRequests } from "./ignored.ts"
 import { checkFlapping } from "./flapping.ts"
 import type { DiagnosisInput } from "./input.ts"
 import { planProbes, type ProbePlan } from "./plan.ts"
@@ -21,6 +22,7 @@ import { checkResolution, checkSpeakerReports } from "./steps/resolution.ts"
 import { checkIngress, checkSourceRanges } from "./steps/ingress.ts"
 import { checkReturnPath } from "./steps/return-path.ts"
 import { checkRoutes } from "./steps/routes.ts"
+import { checkTroupe } from "./steps/troupe.ts"
 import { summarizeChecks, type CheckSummary } from "./summary.ts"
 import { collectWarnings } from "./warnings.ts"
 import { listServiceAddresses, formatList, pluralize, formatPorts, deduplicate, inflect } from "./text.ts"
@@ -32,8 +34,11 @@ const emptyFields = { steps: [], checks: [], evidence: [], candidates: [], fix: 
 /** Checks one Service and finds the cause of the first failure. No text of the result contains a line break. */
 export function diagnose(input: DiagnosisInput): Diagnosis {
   const { service, allocation, network } = input
+  const ignored = findIgnoredRequests(input)
   const reportUnmanaged = (field: string, value: string): Diagnosis => ({
     ...emptyFields,
+    warnings: ignored.map(({ message }) => toSingleLine(message)),
+    fix: ignored.flatMap(({ fix }) => fix),
     service: service.key,
     state: "unmanaged",
     line: `${service.key} is not managed by Troupe: its ${field} is ${value}`,
@@ -46,24 +51,34 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
     )
 
   const plan = planProbes(input)
-  const checks = runChecks(input, plan).map((check) => ({ ...check, message: toSingleLine(check.message) }))
+  const checks = [
+    ...withEmptySteps(runChecks(input, plan)),
+    ...ignored.map(({ message, fix }): StepCheck => ({ step: "address", ...buildUnknownCheck({}, message, { fix }) })),
+  ].map((check) => ({ ...check, message: toSingleLine(check.message) }))
   const summary = summarizeChecks(checks)
   const common = {
     ...emptyFields,
     service: service.key,
     state: summary.state,
     steps: stepNames.map((step) => summarizeStep(step, checks)),
-    checks: checks.map((check): StepCheck => omitUndefined({ ...check, finding: undefined })),
-    warnings: collectWarnings(input).map(toSingleLine),
+    checks: checks.map((check): StepCheck => omitUndefined({ ...check, finding: undefined, advice: undefined })),
+    warnings: collectWarnings(input)
+      .map(toSingleLine)
+      .filter((warning) => !checks.some(({ message }) => message === warning)),
   }
   const failedAt = checks.findIndex(({ result }) => result === "failed")
   const finding = checks[failedAt]?.finding
   if (finding !== undefined) {
     const isComplete = summarizeChecks(checks.slice(0, failedAt)).unknown.length === 0 && hasAllAnswers(input, plan)
-    return { ...common, ...toCauseFields(finding, isComplete) }
+    const effect = describePartialEffect(input, plan, checks) ?? finding.effect
+    return { ...common, ...toCauseFields({ ...finding, effect }, isComplete) }
   }
+  const { candidates = [], fix = [], commands = [] } = checks.find(({ advice }) => advice)?.advice ?? {}
   return omitUndefined({
     ...common,
+    candidates: candidates.map(sanitize),
+    fix: fix.map(sanitize),
+    commands: commands.map(sanitize),
     line: formatOutcomeLine(input, plan, checks, summary, common.warnings.length),
     skippedReason: network.kind === "skipped" ? network.reason : undefined,
   })
@@ -78,6 +93,8 @@ function runChecks(input: DiagnosisInput, plan: ProbePlan): readonly StepCheck[]
   const add = (step: StepName, more: readonly ServiceCheck[]) =>
     checks.push(...more.map((check) => ({ step, ...check })))
   const hasFailed = () => checks.some(({ result }) => result === "failed")
+  add("troupe", checkTroupe(input, plan))
+  if (hasFailed()) return checks
   add("address", checkAddress(input))
   if (hasFailed()) return checks
   add("announced", [...checkAnnounced(input, plan), ...checkFlapping(input)])
@@ -101,6 +118,39 @@ function runChecks(input: DiagnosisInput, plan: ProbePlan): readonly StepCheck[]
   return checks
 }
 
+/** A step that checked nothing must not count as passed. */
+function withEmptySteps(checks: readonly StepCheck[]): readonly StepCheck[] {
+  if (checks.some(({ result }) => result === "failed")) return checks
+  const empty = stepNames.filter((step) => !checks.some((check) => check.step === step))
+  return [
+    ...checks,
+    ...empty.map((step) => ({ step, ...buildUnknownCheck({}, `the step "${step}" found nothing to test`) })),
+  ]
+}
+
+/** Returns the effect of a failure that is limited to some of the next hops or routers, or undefined for any other. */
+function describePartialEffect(
+  input: DiagnosisInput,
+  { nextHops }: ProbePlan,
+  checks: readonly StepCheck[],
+): string | undefined {
+  const failed = checks.filter(({ result }) => result === "failed")
+  const [first] = failed
+  if (first === undefined || (first.step === "found" && first.peer === undefined) || first.step === "announced")
+    return undefined
+  const field = first.peer === undefined ? "node" : "peer"
+  const all =
+    field === "node" ? nextHops.map(({ node }) => node) : deduplicate(checks.flatMap(({ peer }) => peer ?? []))
+  const bad = all.filter((name) => failed.some((check) => check[field] === name))
+  if (!bad.includes(first[field] ?? "") || bad.length === all.length) return undefined
+  const addresses = formatList(first.address === undefined ? listServiceAddresses(input) : [first.address])
+  const share = `${bad.length} of ${all.length} ${field === "node" ? "nodes" : "routers"} ${inflect(bad, "fails", "fail")}`
+  return `${input.service.key} is unreliable at ${addresses} (${share})`
+}
+
+const sanitize = ({ text, run }: Advice): Advice =>
+  omitUndefined({ text: text && toSingleLine(text), run: run && toSingleLine(run) })
+
 const hasAllAnswers = (input: DiagnosisInput, { probeNames }: ProbePlan): boolean =>
   input.network.kind === "skipped" ||
   [...probeNames].every(([node, names]) =>
@@ -111,8 +161,6 @@ const hasAllAnswers = (input: DiagnosisInput, { probeNames }: ProbePlan): boolea
 function toCauseFields(finding: DiagnosisFinding, isComplete: boolean) {
   const { cause, certainty = "certain", evidence = [], candidates = [], fix, commands = [] } = finding
   const caveat = isComplete ? [] : ["Some diagnostic checks did not complete, so the reported cause may be wrong."]
-  const sanitize = ({ text, run }: Advice): Advice =>
-    omitUndefined({ text: text && toSingleLine(text), run: run && toSingleLine(run) })
   return {
     line: toSingleLine(formatSummaryLine(finding)),
     cause,
@@ -150,7 +198,7 @@ function formatOutcomeLine(
 ): string {
   const { key, ports } = input.service
   if (summary.state !== "works")
-    return `${key} was not fully tested for reachability because ${formatList(summary.unknown, 2)}`
+    return `${key} was not fully tested for reachability because ${summary.unknown[0] ?? "no check passed"}`
   const announces = `${formatList(announcers)} ${inflect(announcers, "announces", "announce")} ${formatList(listServiceAddresses(input))}`
   const open = ports.filter(({ protocol, port }) =>
     checks.some(

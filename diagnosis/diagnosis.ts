@@ -23,7 +23,7 @@ export interface Diagnosis {
   readonly fix: readonly Advice[]
   /** Shell commands that the user can run to investigate the Service's failure, each with an optional description. */
   readonly commands: readonly Advice[]
-  /** Past problems, and current problems that do not break this Service. */
+  /** Current problems that do not break this Service, followed by past ones. */
   readonly warnings: readonly string[]
   readonly skippedReason?: string
 }
@@ -42,10 +42,10 @@ export interface DiagnosisStep {
 }
 
 /**
- * The steps of a diagnosis, from the assignment of the Service's address to the route back to the client.
+ * The steps of a diagnosis, from Troupe's own health to the route back to the client.
  * The step `found` checks that clients can find the announcing node by ARP, NDP or a router's route.
  */
-export const stepNames = ["address", "announced", "found", "ingress", "endpoints", "return-path"] as const
+export const stepNames = ["troupe", "address", "announced", "found", "ingress", "endpoints", "return-path"] as const
 /** The name of one step of a diagnosis, such as `address` or `endpoints`. */
 export type StepName = (typeof stepNames)[number]
 
@@ -55,12 +55,16 @@ export interface CheckSubject {
   readonly protocol?: string
   readonly port?: number
   readonly node?: string
+  /** The BGPPeer through which the check was sent. */
+  readonly peer?: string
 }
 
 /** The result of one diagnostic check, with the address, port and node that it applies to. */
 export interface ServiceCheck extends CheckOutcome, CheckSubject {
   /** The explanation of the failure. It is set only if the check failed. */
   readonly finding?: DiagnosisFinding
+  /** What the user can do about an `unknown` result. */
+  readonly advice?: Partial<Pick<Diagnosis, "candidates" | "fix" | "commands">>
 }
 
 /** The explanation of a failed check. */
@@ -106,6 +110,7 @@ export const diagnosisCauses = [
   "controller-does-not-write",
   // The following causes mean that no node announces the Service, or that the announcement keeps changing.
   "no-speaker",
+  "speaker-crashes",
   "configuration-not-in-force",
   "no-endpoint-ready",
   "no-endpoint",
@@ -114,6 +119,7 @@ export const diagnosisCauses = [
   "advertisement-for-other-services",
   "advertisement-for-no-node",
   "advertisements-conflict",
+  "aggregate-from-other-nodes",
   "shared-address-and-service-selectors",
   "node-excluded",
   "node-network-unavailable",

@@ -103,9 +103,15 @@ export const checkFlapping = (input: DiagnosisInput): readonly ServiceCheck[] =>
     )
 
 /** Returns up to three warnings about a Service's recent disruptions, such as lost BGP sessions or withdrawals. */
-export const listDisruptionWarnings = (input: DiagnosisInput): readonly string[] =>
-  groupIntoSeries(input)
-    // Skip a single failover, because it is normal. Skip ongoing flapping, because it is already reported as an error.
-    .filter(({ kind, count, isOngoing }) => kind === "session-lost" || (!isOngoing && (kind !== "moved" || count > 1)))
-    .slice(0, 3)
-    .map(describe)
+export function listDisruptionWarnings(input: DiagnosisInput): readonly string[] {
+  // Skip a single failover, because it is normal. Skip ongoing flapping, because it is already reported as an error.
+  const notable = groupIntoSeries(input).filter(
+    ({ kind, count, isOngoing }) => kind === "session-lost" || (!isOngoing && (kind !== "moved" || count > 1)),
+  )
+  return [...Map.groupBy(notable, ({ kind, reason }) => `${kind} ${reason}`).values()].slice(0, 3).flatMap((all) => {
+    const by = formatList(all.map((series) => series.by).toSorted())
+    return all
+      .slice(0, 1)
+      .map((latest) => describe({ ...latest, by, count: Math.max(...all.map(({ count }) => count)) }))
+  })
+}

@@ -4,6 +4,7 @@ import type { EndpointSliceEntry, ParsedNode, ParsedService } from "../config/ob
 import type { Pool } from "../config/snapshot.ts"
 import type { BlockedFamily } from "../protocols/bgp/failure.ts"
 import type { Ip } from "../protocols/ip.ts"
+import type { HealthFinding } from "./findings.ts"
 import type { Observations, ServicePort, ObservedBgpSession } from "./observations.ts"
 
 /** The state and probe results from which one Service is diagnosed. */
@@ -15,6 +16,12 @@ export interface DiagnosisInput {
   readonly installNamespace: string
   readonly allocation: AllocationState
   readonly announced: ServiceAnnouncers
+  /** The aggregated routes to a Local Service that nodes without its endpoints advertise too. */
+  readonly aggregates: readonly {
+    readonly address: string
+    readonly prefix: string
+    readonly nodes: readonly string[]
+  }[]
   /** The pool of the Service's addresses, if any. */
   readonly pool?: Pool
   /** The BGP sessions of the announcing nodes. Absent if their state is unknown. */
@@ -22,10 +29,18 @@ export interface DiagnosisInput {
   /** Validation errors of the current configuration. Empty if it is valid. */
   readonly configurationErrors: readonly string[]
   readonly controller: "runs" | "does-not-run" | "not-known"
+  /** The number of speakers that are ready or respond. Absent if unknown. */
+  readonly runningSpeakers?: number
+  /** The findings about Troupe itself, its nodes and its sessions. */
+  readonly findings: readonly HealthFinding[]
+  /** True if a speaker or a status object confirms `announced`. Otherwise it is only computed. */
+  readonly isConfirmed: boolean
   readonly nodes: ReadonlyMap<string, ParsedNode>
   readonly pools: readonly Pool[]
   /** The Service's `spec.loadBalancerSourceRanges`. */
   readonly sourceRanges: readonly string[]
+  /** The Service's `spec.externalIPs`. */
+  readonly externalIPs: readonly string[]
   /** The Service ports that have at least one endpoint in an EndpointSlice. */
   readonly backedPorts: readonly (ServicePort & { readonly isIpv6: boolean })[]
   /** The names of all BGPPeers. */

@@ -250,6 +250,8 @@ export interface ReturnPathObservation {
 export interface IngressInterface {
   readonly interface: string
   readonly rpFilter: number
+  /** True if the interface has no IPv4 address. */
+  readonly isUnnumbered?: true
   /** The node's routes back to IPv4 clients, longest prefix first. Redundant prefixes are left out. */
   readonly sources: readonly SourceRoute[]
   /**

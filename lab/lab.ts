@@ -87,11 +87,11 @@ export async function startTestLab(
     const processes: ProcessSupervisor = createProcessSupervisor(layout.directory, {
       exited: (name, exitStatus) => progress.report(`${name} exited (${exitStatus}) and is being restarted`),
       // Write the speaker Pod's status as a kubelet would, one write at a time. Writes fail only during shutdown.
-      changed: (name, isRunning) => {
+      changed: (name, isRunning, terminated) => {
         const host = layout.nodes.find((node) => node.name === name)
         if (host === undefined) return
         lastStatusWrite = lastStatusWrite
-          .then(() => cluster.status(objects.buildSpeakerPod(host, isRunning, processes.restarts(name))))
+          .then(() => cluster.status(objects.buildSpeakerPod(host, isRunning, processes.restarts(name), terminated)))
           .catch(() => {})
       },
     })

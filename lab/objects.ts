@@ -44,8 +44,20 @@ export function buildNode(host: Host): LabObject {
 
 const listIps = (host: Host) => [{ ip: host.address }, { ip: host.address6 }]
 
+/** How a process last ended, as in a container's `lastState.terminated`. */
+export interface Termination {
+  readonly exitCode: number
+  readonly startedAt: string
+  readonly finishedAt: string
+}
+
 /** Returns the speaker Pod of a node, which is Ready if `isRunning`. */
-export function buildSpeakerPod(host: Host, isRunning: boolean, restartCount: number): LabObject {
+export function buildSpeakerPod(
+  host: Host,
+  isRunning: boolean,
+  restartCount: number,
+  terminated?: Termination,
+): LabObject {
   const status = isRunning ? "True" : "False"
   return {
     apiVersion: "v1",
@@ -63,7 +75,15 @@ export function buildSpeakerPod(host: Host, isRunning: boolean, restartCount: nu
         { type: "ContainersReady", status },
       ],
       containerStatuses: [
-        { name: "speaker", image: "troupe", imageID: "", ready: isRunning, started: isRunning, restartCount },
+        {
+          name: "speaker",
+          image: "troupe",
+          imageID: "",
+          ready: isRunning,
+          started: isRunning,
+          restartCount,
+          lastState: terminated ? { terminated } : {},
+        },
       ],
     },
   }

@@ -1,6 +1,11 @@
 import { spawn } from "node:child_process"
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
+import { formatTimestamp } from "../common/timestamp.ts"
+import type { Termination } from "./objects.ts"
+
+/** The exit code that a kubelet reports after SIGKILL. */
+const killedExitCode = 137
 
 const main = fileURLToPath(new URL("../cli/main.ts", import.meta.url))
 
@@ -53,6 +58,7 @@ interface Entry {
   shouldRun: boolean
   restarts: number
   startedMs: number
+  terminated?: Termination
 }
 
 /**
@@ -64,7 +70,7 @@ export function createProcessSupervisor(
   callbacks: {
     exited(name: string, exitStatus: string): void
     /** Called each time a supervised process starts or exits. */
-    changed?(name: string, isRunning: boolean): void
+    changed?(name: string, isRunning: boolean, terminated: Termination | undefined): void
   },
 ): ProcessSupervisor {
   const entries = new Map<string, Entry>()
@@ -77,11 +83,14 @@ export function createProcessSupervisor(
     // Write a PID file. If the test cluster is killed, its next run uses the file to kill leftover processes.
     if (child.pid !== undefined) fs.writeFileSync(`${directory}/${program.name}.pid`, `${child.pid}\n`)
     entry.startedMs = performance.now()
-    callbacks.changed?.(program.name, true)
+    const startedAt = formatTimestamp(Date.now())
+    callbacks.changed?.(program.name, true, entry.terminated)
     const ended = (exitStatus: string) => {
       if (entry.child !== child) return
       entry.child = undefined
-      callbacks.changed?.(program.name, false)
+      const exitCode = Number(/^exit code (\d+)$/.exec(exitStatus)?.[1] ?? killedExitCode)
+      entry.terminated = { exitCode, startedAt, finishedAt: formatTimestamp(Date.now()) }
+      callbacks.changed?.(program.name, false, entry.terminated)
       if (!entry.shouldRun) return
       callbacks.exited(program.name, exitStatus)
       // Delay the restart after an early exit, to avoid a hot loop.

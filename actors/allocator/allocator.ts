@@ -91,7 +91,8 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
     case "connection": {
       const { connected, reason } = message
       if (connected) context.log.info("connected to the API server", { reason })
-      else context.log.warn("the API server is unreachable, but Services keep their addresses", { reason })
+      // The watches log the warning.
+      else context.log.info("the API server is unreachable, but Services keep their addresses", { reason })
       return
     }
     case "pool-started": {

@@ -7,13 +7,20 @@ export const formatEntrySource = (entry: SourcedHistoryEntry): string =>
 
 /** Describes a history entry, as in "node-1 shuts down". `daemonName` names the node or controller that recorded it. */
 export function describeEntry(entry: HistoryEntry, daemonName: string): string {
-  // Shorten the reason "<addresses> from pool …" to "pool …", because `describeAction` already names the addresses.
-  const reason = entry.reason?.replace(/^[\da-f.:, ]+ from (?=pool )/, "") ?? ""
   const action = describeAction(entry, daemonName)
-  if (reason === "") return action
-  const isDetail = /^(pool |leader: |on interface \S+$)/.test(reason)
-  return isDetail ? `${action} (${reason})` : `${action}: ${reason}`
+  if (!entry.reason) return action
+  const isDetail =
+    detailedTypes.has(entry.type) || (entry.type === "announcement-started" && entry.protocol === "layer2")
+  return isDetail ? `${action} (${entry.reason})` : `${action}: ${entry.reason}`
 }
+
+/** The entries whose `reason` adds a detail rather than a cause. */
+const detailedTypes: ReadonlySet<HistoryEntry["type"]> = new Set([
+  "address-assigned",
+  "address-kept",
+  "handed-back",
+  "split-brain",
+] as const)
 
 function describeAction(entry: HistoryEntry, daemonName: string): string {
   switch (entry.type) {

@@ -79,6 +79,7 @@ export class HistoryBuffer {
     return omitUndefined({
       lines: [...olderActive, ...lines],
       next: `${this.#instanceId}.${total}.${this.#atMs.at(-1) ?? 0}`,
+      oldestMs,
       completeSinceMs: this.#dropped > 0 ? oldestMs : undefined,
     })
   }

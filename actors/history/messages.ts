@@ -84,6 +84,8 @@ export interface HistoryPage {
   readonly lines: readonly string[]
   /** The cursor for the next query. */
   readonly next: string
+  /** The time of the oldest entry that is kept, whether the query selects it or not, in Unix milliseconds. */
+  readonly oldestMs?: number
   /** The history is complete from this time on, in Unix milliseconds. Absent if no entry was ever dropped. */
   readonly completeSinceMs?: number
 }

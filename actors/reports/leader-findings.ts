@@ -30,10 +30,14 @@ const minObservationMs = 20_000
 /** The extra time to observe ARP and NDP traffic, per unreachable Service. Test requests cover one address at a time. */
 const perServiceMs = 2_000
 
-/** Returns true if this node announces the Service by layer 2, but other nodes report that the Service is unreachable. */
+/**
+ * Returns true if this node announces the Service by layer 2, but other nodes report that the Service is unreachable.
+ * A dual-stack Service does not count, because its condition does not say which address to examine.
+ */
 export const isReportedUnreachable = (service: ReportedService | undefined): boolean =>
   service?.conditions?.[reachableCondition.type]?.status === reachableCondition.status &&
-  service.layer2?.interfacesMissing === false
+  service.layer2?.interfacesMissing === false &&
+  service.ips.length === 1
 
 /**
  * Diagnoses Services that this node announces but other nodes report as unreachable. This node's ARP and NDP counters show
@@ -46,23 +50,20 @@ export function findLeaderProblems(
   ownNodeName: string,
   nowMs: number,
 ): LeaderProblems {
-  const sum = (counts: Readonly<Record<string, number>>, ips: readonly string[]) =>
-    ips.reduce((total, ip) => total + (counts[ip] ?? 0), 0)
   const baselines = new Map<ServiceKey, CounterSample>()
   const findings: ServiceFinding[] = []
-  for (const [service, { uid, ips, conditions }] of unreachable) {
+  for (const [service, { uid, ips }] of unreachable) {
+    const [address = ""] = ips
     const now = {
       atMs: nowMs,
-      requests: sum(currentCounters.requests, ips),
-      replies: sum(currentCounters.replies, ips),
+      requests: currentCounters.requests[address] ?? 0,
+      replies: currentCounters.replies[address] ?? 0,
     }
     const known = countersAtStart.get(service)
     // If the request counter went down, the layer 2 thread has restarted, so take a new baseline.
     const baseline = known !== undefined && known.requests <= now.requests ? known : now
     baselines.set(service, baseline)
     if (nowMs - baseline.atMs < minObservationMs + perServiceMs * unreachable.size) continue
-    const message = conditions?.[reachableCondition.type]?.message ?? ""
-    const address = ips.find((ip) => message.includes(` ${ip}:`)) ?? ips[0] ?? ""
     const [requests, replies] = [now.requests - baseline.requests, now.replies - baseline.replies]
     const [reason, description] = classifyLoss(service, address, ownNodeName, requests, replies)
     findings.push({ service, uid, reason, message: formatSummaryLine(description) })

@@ -25,9 +25,10 @@ export function logStateChange(
     log.error("peer sent notification, closing session", { event: "peerNotification", ...buildLogFields(peer), error })
   }
   const error = describeDownReason(reason)
-  if (from === "established") log.warn("BGP session down", { event: "sessionDown", ...buildLogFields(peer), error })
-  else if (reason.kind !== "stopped" && reason.kind !== "restarting")
-    log.error("failed to connect to peer", { op: "connect", ...buildLogFields(peer), error })
+  const isIntended = reason.kind === "stopped" || reason.kind === "restarting"
+  if (from === "established")
+    log[isIntended ? "info" : "warn"]("BGP session down", { event: "sessionDown", ...buildLogFields(peer), error })
+  else if (!isIntended) log.error("failed to connect to peer", { op: "connect", ...buildLogFields(peer), error })
 }
 
 /** Logs that a session ended before all UPDATEs were sent. The routes are sent again when the session is reestablished. */

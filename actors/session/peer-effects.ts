@@ -111,7 +111,7 @@ function onStateChanged(
   const next = withLastError(omitUndefined({ ...state, sinceMs, ups, downs, lostMs, lastNotification }), effect.reason)
   if (effect.to === "established") return establish(next, context)
   if (effect.from !== "established") return next
-  if (state.desired !== undefined && state.ribOut?.pending !== undefined) {
+  if (state.desired !== undefined && state.ribOut?.pending !== undefined && next.failure !== undefined) {
     logUnsentRoutes(context.log, state.desired, next.lastError ?? "session ended")
   }
   for (const timer of ["pump", "next-hops", "route-refresh ipv4", "route-refresh ipv6"]) context.timers.cancel(timer)

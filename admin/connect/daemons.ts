@@ -6,7 +6,7 @@ import { readPodToken } from "../../kubernetes/client/connection/service-account
 import { findDefaultKubeconfig } from "../../kubernetes/client/connection/default-config.ts"
 import { getDebugSocketPath, getLabDirectory, formatLabTitle } from "./local-labs.ts"
 import { type DaemonPod, selectDaemonPods } from "./pods.ts"
-import { UserError } from "../../common/user-error.ts"
+import { ForbiddenError, UserError } from "../../common/user-error.ts"
 import type { DebugEndpoint, TokenSource } from "./debug-client.ts"
 import { listCollection } from "../manifests/cluster.ts"
 import { type ClusterOptions, type ClusterSelection, selectCluster, withCluster } from "./cluster.ts"
@@ -113,8 +113,9 @@ async function listClusterDaemons(
       token,
       async connect() {
         const forwarded = await cluster.forward({ namespace, pod: pod.name, port: pod.healthPort })
-        if (!forwarded.ok) throw new UserError(`Pod ${pod.name} cannot be reached: ${forwarded.error.message}`)
-        return forwarded.value
+        if (forwarded.ok) return forwarded.value
+        const message = `Pod ${pod.name} cannot be reached: ${forwarded.error.message}`
+        throw forwarded.error.kind === "refused" ? new ForbiddenError(message) : new UserError(message)
       },
     },
   })

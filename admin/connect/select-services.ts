@@ -7,6 +7,7 @@ import {
   asArray,
   getObjectAt,
   asString,
+  asStringArray,
   asStringMap,
 } from "../../kubernetes/client/connection/json.ts"
 import { parseIp } from "../../protocols/ip.ts"
@@ -64,7 +65,11 @@ export function selectServices(
   const namesakes = inScope.filter((service) => getServiceKey(service).endsWith(`/${name}`))
   const found =
     ip !== undefined
-      ? inScope.filter((service) => getIngressAddresses(service).some((address) => parseIp(address) === ip))
+      ? inScope.filter((service) =>
+          [...getIngressAddresses(service), ...asStringArray(getObjectAt(service, "spec")["externalIPs"])].some(
+            (address) => parseIp(address) === ip,
+          ),
+        )
       : key === undefined
         ? namesakes
         : inScope.filter((service) => getServiceKey(service) === key)

@@ -4,10 +4,13 @@ import type { ServiceKey } from "../../config/objects.ts"
 import { combineAttempts, isDiagnosisConclusive } from "../../diagnosis/attempts.ts"
 import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../diagnosis/diagnose.ts"
+import type { HealthFinding } from "../../diagnosis/findings.ts"
 import type { DiagnosisInput } from "../../diagnosis/input.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { type ClusterOptions, selectCluster, withCluster } from "../connect/cluster.ts"
 import { parseServiceName } from "../connect/service-name.ts"
+import { checkWebhook } from "../health/read.ts"
+import { findServiceFaults, groupServiceFaults } from "../health/services.ts"
 import { gatherClusterState } from "./gather.ts"
 import { buildDiagnosisIndex } from "./diagnosis-index.ts"
 import { SpeakerProber } from "./prober.ts"
@@ -29,14 +32,17 @@ export interface DiagnoseRequest extends ClusterOptions {
   readonly onProgress?: (done: number, total: number) => void
 }
 
+/** The diagnoses of the selected Services, and the findings that they do not already report as their own failure. */
+export interface DiagnoseResult {
+  readonly diagnoses: readonly Diagnosis[]
+  readonly findings: readonly HealthFinding[]
+}
+
 /**
  * Checks whether clients can reach the named Service, or each LoadBalancer Service if no name is given.
  * @throws {UserError} if the cluster cannot be read, or the Service or namespace does not exist.
  */
-export async function diagnoseServices(
-  name: string | undefined,
-  request: DiagnoseRequest,
-): Promise<readonly Diagnosis[]> {
+export async function diagnoseServices(name: string | undefined, request: DiagnoseRequest): Promise<DiagnoseResult> {
   const { namespace, only, from, lbClass, signal = new AbortController().signal } = request
   const installNamespace = request.troupeNamespace
   const parsedName = name === undefined ? undefined : parseServiceName(name, namespace)
@@ -46,17 +52,26 @@ export async function diagnoseServices(
   const selection = await selectCluster(request)
   return withCluster(request, async (cluster) => {
     const service = parsedName?.toNamespacedName(cluster.namespace ?? "default")
-    const isSelected = (key: ServiceKey) =>
-      (only?.has(key) ?? true) && (namespace === undefined || key.startsWith(`${namespace}/`))
+    const isSelected = (key: ServiceKey) => namespace === undefined || key.startsWith(`${namespace}/`)
     const attempts = new Map<ServiceKey, readonly Diagnosis[]>()
+    const webhook = request.probe === false ? undefined : checkWebhook(cluster, installNamespace)
+    let findings: readonly HealthFinding[] = []
     let pending: Set<ServiceKey> | undefined
     // Test failing Services again, so that a lost packet, a rollout or a failover is not reported as a lasting failure.
     do {
-      const gathered = await gatherClusterState(cluster, selection, { installNamespace, lbClass, client, service })
+      const gathered = await gatherClusterState(cluster, selection, {
+        installNamespace,
+        lbClass,
+        client,
+        service,
+        webhook,
+      })
       const index = buildDiagnosisIndex(gathered)
       if (namespace !== undefined && !index.hasNamespace(namespace))
         throw new UserError(`Namespace ${namespace} not found.`)
-      const keys = (pending ??= new Set(service === undefined ? index.services.filter(isSelected) : [service]))
+      const keys = (pending ??= new Set(
+        service === undefined ? (only ?? index.services.filter(isSelected)) : [service],
+      ))
       const skipped = request.probe === false ? "--no-probe" : gathered.unreachable
       const prober = new SpeakerProber(gathered.speakers, signal)
       for (const key of keys) attempts.set(key, attempts.get(key) ?? [])
@@ -70,14 +85,16 @@ export async function diagnoseServices(
           skipped === undefined
             ? await probeAndDiagnose(input, prober, earlier.at(-1))
             : diagnose({ ...input, network: { kind: "skipped", reason: skipped } })
-        const all = [...earlier, { ...found, warnings: [...found.warnings, ...gathered.unread] }]
+        const all = [...earlier, found]
         attempts.set(key, all)
         if (skipped !== undefined || isDiagnosisConclusive(all)) keys.delete(key)
         request.onProgress?.(attempts.size - keys.size, attempts.size)
       })
       await Promise.all(tests)
+      const unmanaged = [...attempts].flatMap(([key, [first]]) => (first?.state === "unmanaged" ? key : []))
+      findings = [...index.findings, ...groupServiceFaults(findServiceFaults(index, unmanaged))]
     } while (pending.size > 0 && !signal.aborted)
-    return [...attempts.values()].map((all) => all.reduce(combineAttempts))
+    return { diagnoses: [...attempts.values()].map((all) => all.reduce(combineAttempts)), findings }
   })
 }
 
@@ -87,7 +104,7 @@ async function probeAndDiagnose(
   previous: Diagnosis | undefined,
 ): Promise<Diagnosis> {
   const fromState = diagnose(input)
-  const isAnnounced = fromState.steps.some(({ step, result }) => step === "announced" && result === "passed")
+  const isAnnounced = fromState.checks.some(({ step }) => step === "found")
   if (!isAnnounced && !fromState.cause?.startsWith("bgp-")) return fromState
   return diagnose({
     ...input,

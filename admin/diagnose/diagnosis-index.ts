@@ -1,8 +1,8 @@
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
-import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import type { AllocationState, ServiceAnnouncers, DiagnosisInput, NodeSession } from "../../diagnosis/input.ts"
+import type { HealthFinding } from "../../diagnosis/findings.ts"
+import type { AllocationState, DiagnosisInput } from "../../diagnosis/input.ts"
 import {
   isObject,
   type JsonObject,
@@ -15,31 +15,37 @@ import {
 import { parseEndpointSlice } from "../../kubernetes/client/watch/parse/endpoints.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
-import { selectDaemonPods } from "../connect/pods.ts"
-import { type ParsedCluster, parseClusterObjects } from "../manifests/parse-objects.ts"
+import { assessInstallation } from "../health/installation.ts"
+import { listLostMembers, listSessions, type SpeakerAnswers } from "../health/speakers.ts"
+import { parseClusterObjects } from "../manifests/parse-objects.ts"
 import { type ObjectSet } from "../manifests/objects.ts"
-import { type ReportedSession, readReportedStatus } from "../manifests/reported-status.ts"
+import { readReportedStatus } from "../manifests/reported-status.ts"
 import { AllocationSimulator } from "../planning/allocation.ts"
 import { predictAnnouncements, compileActiveConfig, type SpeakerContext } from "../planning/announcements.ts"
 import { collectLiveState } from "../planning/live-state.ts"
 import type { History } from "../../actors/history/messages.ts"
 import { listServiceAddresses, deduplicate } from "../../diagnosis/text.ts"
-import { listLostMembers } from "../status/checks.ts"
 import { findGossipPartitions, withObservedLeader } from "./speaker-views.ts"
+import { listAggregates } from "./aggregates.ts"
 import { findDisruptions } from "./disruptions.ts"
 import { getServiceKey } from "../connect/select-services.ts"
 
 /** The objects of a cluster and the reports of its daemons. */
-export interface ClusterState {
+export interface ClusterState extends SpeakerAnswers {
   readonly objects: ObjectSet
+  /** True if `objects` has all Pods of a live cluster. Otherwise, without any speaker Pod, each node is assumed to run one. */
+  readonly hasAllPods?: boolean
+  /** The result of `readWorkloads`. */
+  readonly workloads?: readonly JsonObject[]
   /** The namespace in which Troupe is installed. */
   readonly installNamespace: string
   readonly loadBalancerClass: string
-  readonly controller: DiagnosisInput["controller"]
-  /** The statuses of the speakers that responded. */
-  readonly statuses: readonly SpeakerStatus[]
-  /** The error of each speaker that did not respond, by node. */
-  readonly silent: ReadonlyMap<string, string>
+  /** Whether a controller responded. Absent if none was asked, in which case its Pods decide. */
+  readonly hasController?: boolean
+  /** Answers that are too old to tell who announces. They only add findings. */
+  readonly polled?: SpeakerAnswers
+  /** Findings that need a request of their own, such as the webhook's. */
+  readonly findings?: readonly HealthFinding[]
   readonly histories?: readonly Pick<History, "name" | "nowMs" | "entries">[]
   readonly missingHistories?: readonly string[]
   readonly misplaced?: DiagnosisInput["misplaced"]
@@ -48,7 +54,7 @@ export interface ClusterState {
 }
 
 /** Provides the input of `diagnose` for each Service, from one snapshot of the cluster. */
-export interface DiagnosisIndex extends Pick<DiagnosisInput, "configurationErrors" | "gossipPartitions"> {
+export interface DiagnosisIndex extends Pick<DiagnosisInput, "findings" | "runningSpeakers"> {
   readonly hasNamespace: (name: string) => boolean
   /** The keys of all LoadBalancer Services, sorted. */
   readonly services: readonly ServiceKey[]
@@ -58,30 +64,43 @@ export interface DiagnosisIndex extends Pick<DiagnosisInput, "configurationError
 
 /** Returns a lookup of the `DiagnosisInput` of each Service. Data that all Services share is computed only once. */
 export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
-  const { objects, installNamespace, loadBalancerClass, statuses, silent, controller, client, nowMs } = gathered
+  const { objects, installNamespace, loadBalancerClass, statuses, silent, client, nowMs } = gathered
   const parsedObjects = parseClusterObjects(objects, installNamespace)
   const allocation = new AllocationSimulator({ loadBalancerClass, namespace: installNamespace, objects })
   const poolErrors = allocation.start(parsedObjects.services.values(), parsedObjects.configuration)
   const active = compileActiveConfig(parsedObjects, installNamespace)
   const live = collectLiveState(statuses)
-  const { sessions } = readReportedStatus(objects.values())
-  const speakers = filterReadySpeakers(parsedObjects.speakers, objects)
+  const reported = readReportedStatus(objects.values())
+  const sessions = listSessions(statuses, reported.sessions)
+  const sessionsByNode = Map.groupBy(sessions, ({ node }) => node)
   const disruptions = findDisruptions(gathered.histories ?? [])
-  const listKind = (kind: string) => objects.values().filter((object) => object["kind"] === kind)
+  const kinds = Map.groupBy([...objects.values(), ...(gathered.workloads ?? [])], ({ kind }) => kind)
+  const listKind = (kind: string) => kinds.get(kind) ?? []
   const manifests = new Map(listKind("Service").map((object) => [getServiceKey(object), object]))
   const slices = Map.groupBy(listKind("EndpointSlice"), (slice) => parseEndpointSlice(slice)?.service)
   const errors = active.errors.map(({ object, text }) => `${object.kind} ${object.name}: ${text}`)
   const rejected = deduplicate(statuses.flatMap(({ configuration }) => configuration.errors))
+  const configurationErrors = rejected.length > 0 ? rejected : errors
+  const { findings, running, controller } = assessInstallation(
+    gathered,
+    parsedObjects,
+    listKind,
+    sessions,
+    configurationErrors,
+  )
+  const speakers = running ?? "off"
   const shared = {
     installNamespace,
     nowMs,
     controller,
+    findings,
+    runningSpeakers: running?.size,
     nodes: parsedObjects.nodes,
     pools: [...(active.clusterWide?.pools.values() ?? [])],
     peers: parsedObjects.configuration.peers.map(({ name }) => name),
     missingHistories: gathered.missingHistories ?? [],
     misplaced: gathered.misplaced ?? [],
-    configurationErrors: rejected.length > 0 ? rejected : errors,
+    configurationErrors,
     speakers: [...statuses.map(({ node }) => node), ...silent.keys()].sort(),
     silentSpeakers: silent,
     lostMembers: new Map(statuses.map((status) => [status.node, listLostMembers(status)])),
@@ -103,14 +122,14 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
       : findServicePool(ips, active.clusterWide, labels)
   }
 
-  return {
+  return omitUndefined({
     services: [...parsedObjects.services.values()]
       .flatMap(({ key, type }) => (type === "LoadBalancer" ? [key] : []))
       .sort(),
-    configurationErrors: shared.configurationErrors,
-    gossipPartitions: shared.gossipPartitions,
-    hasNamespace: (namespace) => parsedObjects.configuration.namespaces.some(({ name }) => name === namespace),
-    getInput(key) {
+    findings,
+    runningSpeakers: running?.size,
+    hasNamespace: (namespace: string) => parsedObjects.configuration.namespaces.some(({ name }) => name === namespace),
+    getInput(key: ServiceKey): DiagnosisInput | undefined {
       const service = parsedObjects.services.get(key)
       if (service === undefined) return undefined
       const endpoints = parsedObjects.endpoints.get(key)
@@ -122,8 +141,20 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
       })
       const elected = predictAnnouncements(service, endpoints, active, speakerContext)
       const pool = findPool(service)
-      const announcement = withObservedLeader(elected, service, pool, statuses)
-      const known = listSessions(announcement, statuses, sessions)
+      const { layer2 = [], bgp = [] } = reported.announced.get(key) ?? {}
+      const writers = [...layer2, ...bgp.map(({ node }) => node)].filter((node) => running?.has(node) ?? true)
+      const announcement = withObservedLeader(
+        elected,
+        service,
+        pool,
+        statuses,
+        layer2.filter((node) => writers.includes(node)),
+      )
+      const known = deduplicate(
+        announcement.bgp.flatMap(({ node, peers }) =>
+          (sessionsByNode.get(node) ?? []).filter(({ peer }) => peers.includes(peer)),
+        ),
+      )
       const spec = getObjectAt(manifests.get(key), "spec")
       const ownSlices = slices.get(key) ?? []
       // Ignore history from before the Service was created. It belongs to a deleted Service with the same name or address.
@@ -134,13 +165,16 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
         ...listServiceAddresses({ service }).slice(0, 1),
         ...known.map(({ node, peer }) => `${node} ${peer}`),
       ]
-      return omitUndefined({
+      return omitUndefined<DiagnosisInput>({
         ...shared,
         service,
         endpoints: endpoints?.endpoints ?? [],
         pods: mapPodNames(ownSlices),
         backedPorts: listBackedPorts(spec, ownSlices),
         sourceRanges: asStringArray(spec["loadBalancerSourceRanges"]).map((range) => range.trim()),
+        externalIPs: asStringArray(spec["externalIPs"]).map((text) => parseIp(text) ?? text),
+        aggregates: listAggregates(service, announcement, parsedObjects.services, reported.announced),
+        isConfirmed: writers.length > 0 || statuses.length > 0,
         allocation: predictAllocation(service),
         announced: announcement,
         pool,
@@ -155,47 +189,6 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
         client,
       })
     },
-  }
-}
-
-/** Keeps only the nodes with at least one ready speaker Pod. During a rollout, a node can have both an old and a new Pod. */
-function filterReadySpeakers(speakers: ParsedCluster["speakers"], objects: ObjectSet): ParsedCluster["speakers"] {
-  if (speakers === "off") return speakers
-  const ready = new Set(
-    [...objects.values()].flatMap((object) => {
-      const [pod] = object["kind"] === "Pod" ? selectDaemonPods([object]) : []
-      const conditions = asArray(getObjectAt(object, "status")["conditions"]).filter(isObject)
-      const isUnready = conditions.some(({ type, status }) => type === "Ready" && status === "False")
-      return pod?.component === "speaker" && !isUnready ? [pod.node] : []
-    }),
-  )
-  return new Set([...speakers].filter((node) => ready.has(node)))
-}
-
-/**
- * Returns the BGP sessions that advertise the Service's routes. Uses the speakers' status responses if available, and the
- * BGPSessionState objects otherwise.
- */
-function listSessions(
-  { bgp }: ServiceAnnouncers,
-  statuses: readonly SpeakerStatus[],
-  written: readonly ReportedSession[],
-): readonly NodeSession[] {
-  const pairs = new Set(bgp.flatMap(({ node, peers }) => peers.map((peer) => `${node}\n${peer}`)))
-  return [...pairs].flatMap((pair): readonly NodeSession[] => {
-    const [node = "", peer = ""] = pair.split("\n")
-    const session = statuses.find((status) => status.node === node)?.sessions.find(({ name }) => name === peer)
-    if (session !== undefined) {
-      const { address, port, state, sinceMs, lostMs, passwordChangedMs, lastError, failure, blockedFamilies } = session
-      const { authentication } = session.transport
-      const details = { sinceMs, lostMs, passwordChangedMs, authentication, lastError, failure, blockedFamilies }
-      return [omitUndefined({ node, peer, address, port, state, ...details })]
-    }
-    const reported = written.find((state) => state.node === node && state.peer === peer)
-    if (reported === undefined) return []
-    const { address, lastError, failure, blockedFamilies } = reported
-    const state = reported.state === "Established" ? "established" : "idle"
-    return [omitUndefined({ node, peer, address, state, lastError: lastError || undefined, failure, blockedFamilies })]
   })
 }
 

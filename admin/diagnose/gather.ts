@@ -1,18 +1,19 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { ServiceKey } from "../../config/objects.ts"
+import type { HealthFinding } from "../../diagnosis/findings.ts"
 import { flappingWindowMs } from "../../diagnosis/flapping.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import { configurationCollections } from "../../kubernetes/client/watch/parse/configuration.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ClusterSelection } from "../connect/cluster.ts"
 import { type Daemon, findDaemons, type FoundDaemons } from "../connect/daemons.ts"
-import { selectDaemonPods } from "../connect/pods.ts"
+import { readWorkloads } from "../health/read.ts"
 import { fetchHistories } from "../history.ts"
 import { listCollection, listClusterObjects } from "../manifests/cluster.ts"
 import { findLoadBalancerClass } from "../manifests/load-balancer-class.ts"
 import { getObjectId, createObjectSet } from "../manifests/objects.ts"
-import { listStatusCollections } from "../manifests/reported-status.ts"
+import { listHealthCollections } from "../manifests/reported-status.ts"
 import { readSpeakerStatuses } from "../status/read.ts"
 import type { ClusterState } from "./diagnosis-index.ts"
 
@@ -27,15 +28,13 @@ export interface GatherClusterOptions {
   readonly client?: Ip | undefined
   /** If set, the speakers are asked only about this Service. */
   readonly service?: ServiceKey | undefined
+  /** The result of `checkWebhook`, which callers share between repeated reads. */
+  readonly webhook?: Promise<readonly HealthFinding[]> | undefined
 }
 
-/** The cluster state that `troupe diagnose` has read, the speakers that can run probes, and a list of what it could not read. */
+/** The state of a cluster, with the speakers that can run probes. */
 export interface GatheredClusterState extends ClusterState {
   readonly speakers: readonly Daemon[]
-  /** Describes each daemon whose Pod is not running. */
-  readonly missing: readonly string[]
-  /** One message for each data source of the diagnosis that could not be read. */
-  readonly unread: readonly string[]
   /** Why no speaker could be reached. */
   readonly unreachable?: string
 }
@@ -47,15 +46,18 @@ export interface GatheredClusterState extends ClusterState {
 export async function gatherClusterState(
   cluster: ApiClient,
   selection: ClusterSelection,
-  { installNamespace, lbClass, client, service }: GatherClusterOptions,
+  { installNamespace, lbClass, client, service, webhook }: GatherClusterOptions,
 ): Promise<GatheredClusterState> {
-  const [listed, found, misplaced] = await Promise.all([
-    listClusterObjects(cluster, installNamespace, "everything", listStatusCollections(installNamespace)),
+  // The dry run can take 10 s. The objects are read after it, so that they are fresh.
+  const tested = await webhook
+  const [listed, found, misplaced, workloads] = await Promise.all([
+    listClusterObjects(cluster, installNamespace, "everything", listHealthCollections(installNamespace)),
     findDaemons(cluster, selection, { troupeNamespace: installNamespace }).catch(toMissingDaemons),
     listMisplacedResources(cluster, installNamespace),
+    readWorkloads(cluster, installNamespace),
   ])
   const speakers = found.daemons.filter(({ component }) => component === "speaker")
-  const [{ answers, silent }, { responses }] = await Promise.all([
+  const [{ answers, silent, isForbidden }, { responses }] = await Promise.all([
     readSpeakerStatuses(speakers, (daemon) =>
       // Fetch the full list of Services from only the first few speakers.
       // The diagnosis computes what the other speakers announce.
@@ -63,42 +65,41 @@ export async function gatherClusterState(
     ),
     fetchHistories(found.daemons, { subjects: [], sinceMs: Date.now() - flappingWindowMs }),
   ])
-  const hasControllerPod =
-    found.lab === undefined &&
-    selectDaemonPods(listed.objects.filter(({ kind }) => kind === "Pod")).some(
-      ({ component, isRunning }) => component === "controller" && isRunning,
-    )
-  const canListPods = !listed.listErrors.has("pods")
   const hasController = responses.some(({ history }) => history.component === "controller")
+  const isControllerSilent =
+    !hasController && answers.length > 0 && found.lab === undefined && speakers.length < found.daemons.length
+  const unread = [...listed.listErrors].flatMap(([resource, message]): readonly HealthFinding[] =>
+    isRelevant(resource, answers.length > 0) ? [{ kind: "unchecked", result: "unknown", message }] : [],
+  )
   return omitUndefined({
     objects: createObjectSet(listed.objects, installNamespace),
+    hasAllPods: !listed.listErrors.has("pods"),
+    workloads,
     installNamespace,
     loadBalancerClass: lbClass ?? findLoadBalancerClass(listed.objects, installNamespace),
-    controller: hasController ? "runs" : hasControllerPod || !canListPods ? "not-known" : "does-not-run",
+    // If no speaker responds either, the fault lies in the way to the Pods.
+    hasController: hasController || answers.length > 0 || found.lab !== undefined ? hasController : undefined,
     statuses: answers.map(({ status }) => status),
     silent,
+    isForbidden,
+    findings: [...(tested ?? []), ...unread],
     histories: responses.map(({ history }) => history),
     missingHistories: [
       ...answers.flatMap(({ daemon }) => (responses.some((response) => response.daemon === daemon) ? [] : daemon.name)),
-      ...(hasControllerPod && !hasController && answers.length > 0 ? ["the controller"] : []),
+      ...(isControllerSilent ? ["the controller"] : []),
     ],
     misplaced,
     nowMs: Date.now(),
     client,
     speakers,
-    missing: canListPods ? found.missing : [],
-    unread: [...listed.listErrors].flatMap(([resource, text]) =>
-      isRelevant(resource, answers.length > 0) ? text : [],
-    ),
     unreachable:
       answers.length > 0 ? undefined : ([...silent.values(), ...found.missing][0] ?? "no speaker is running"),
   })
 }
 
-/** Returns true if `troupe diagnose` should warn that it could not list this Kubernetes resource. */
+/** Returns true if the verdict depends on a resource. Status objects matter only if no speaker has answered. */
 const isRelevant = (resource: string, hasStatuses: boolean): boolean =>
-  // The diagnosis works without ServiceCIDRs. It needs BGPSessionState objects only if no speaker has answered.
-  resource !== "servicecidrs" && !(hasStatuses && resource === "bgpsessionstates")
+  resource === "pods" || (!hasStatuses && resource !== "servicecidrs" && resource !== "configmaps")
 
 function toMissingDaemons(thrown: unknown): FoundDaemons {
   if (!(thrown instanceof UserError)) throw thrown

@@ -28,6 +28,8 @@ export function withObservedLeader(
   service: ParsedService,
   pool: Pool | undefined,
   statuses: readonly SpeakerStatus[],
+  /** The nodes in the Service's ServiceL2Statuses, which count if no speaker responded. */
+  written: readonly string[],
 ): ServiceAnnouncers {
   const [address] = listServiceAddresses({ service })
   const hasTaken = ({ liveness }: SpeakerStatus) => liveness?.report?.taken.some((ip) => ip === address) === true
@@ -38,7 +40,10 @@ export function withObservedLeader(
   }
   const claimants = [...statuses.filter(hasTaken), ...statuses.filter(isElected)]
   // If several nodes announce the address, gossip may be partitioned. Choose the node that sees the most live members.
-  const node = claimants.toSorted((a, b) => listAliveMembers(b).length - listAliveMembers(a).length)[0]?.node
+  const node =
+    statuses.length === 0
+      ? written[0]
+      : claimants.toSorted((a, b) => listAliveMembers(b).length - listAliveMembers(a).length)[0]?.node
   if (node === undefined || prediction.layer2 === undefined || node === prediction.layer2.node) return prediction
   const covering = pool?.l2Advertisements.filter(
     ({ nodes, serviceSelectors }) => nodes.has(node) && selectorsAllow(serviceSelectors, service.labels),

@@ -1,7 +1,8 @@
 import type { Advice, Diagnosis, DiagnosisStep } from "../../diagnosis/diagnosis.ts"
+import type { HealthFinding } from "../../diagnosis/findings.ts"
 import { summarizeChecks } from "../../diagnosis/summary.ts"
 import { formatList, pluralize, toSentence, deduplicate, inflect } from "../../diagnosis/text.ts"
-import { wrapText } from "../../common/plain-text.ts"
+import { toSingleLine, wrapText } from "../../common/plain-text.ts"
 
 const signs = { passed: "ok", failed: "FAIL", unknown: "?", "not-applicable": "-" } as const
 
@@ -40,7 +41,7 @@ function formatByReason(
 }
 
 /** Describes the broken Services, with one line for each cause. */
-export const formatFailureLines = (diagnoses: readonly Diagnosis[]): readonly string[] =>
+const formatFailureLines = (diagnoses: readonly Diagnosis[]): readonly string[] =>
   formatByReason(
     diagnoses.filter(({ state }) => state === "broken"),
     ({ reason }) => reason,
@@ -48,7 +49,13 @@ export const formatFailureLines = (diagnoses: readonly Diagnosis[]): readonly st
   )
 
 /** Formats the output of `troupe diagnose` for several Services: failures, untested Services, warnings and a summary line. */
-export function describeDiagnoses(diagnoses: readonly Diagnosis[], width: number, isVerbose: boolean): string {
+export function describeDiagnoses(
+  diagnoses: readonly Diagnosis[],
+  width: number,
+  isVerbose: boolean,
+  /** Findings that are printed elsewhere, and so are left out of the warnings. */
+  shown: readonly HealthFinding[] = [],
+): string {
   if (diagnoses.length === 0) return "No LoadBalancer Services found. Nothing was tested."
   const { works = [], broken = [], unknown = [], unmanaged = [] } = Object.groupBy(diagnoses, ({ state }) => state)
   const details = isVerbose
@@ -60,7 +67,7 @@ export function describeDiagnoses(diagnoses: readonly Diagnosis[], width: number
           ({ checks }) => summarizeChecks(checks).unknown[0],
           (count, reason) => `${count} Services were not fully tested because ${reason}`,
         ),
-        ...formatWarnings(diagnoses),
+        ...formatWarnings(diagnoses, shown),
       ]
   const counts = (
     [
@@ -79,15 +86,21 @@ export function describeDiagnoses(diagnoses: readonly Diagnosis[], width: number
   ]
   const hint = isVerbose
     ? []
-    : broken.slice(0, 1).map(({ service }) => `For details, run: troupe diagnose service ${service}`)
+    : [...broken, ...unknown.filter(({ skippedReason }) => skippedReason === undefined)]
+        .slice(0, 1)
+        .map(({ service }) => `For details, run: troupe diagnose service ${service}`)
   return [...details, summary.join(" "), ...hint].join("\n")
 }
 
 const maxUntestable = 4
 const maxWarnings = 5
 
-function formatWarnings(all: readonly Diagnosis[]): readonly string[] {
-  const warnings = deduplicate(all.flatMap((diagnosis) => diagnosis.warnings))
+function formatWarnings(all: readonly Diagnosis[], shown: readonly HealthFinding[]): readonly string[] {
+  const isShown = (service: string, warning: string) =>
+    shown.some(({ message, services }) => toSingleLine(message) === warning || services?.includes(service))
+  const warnings = deduplicate(
+    all.flatMap(({ service, warnings: own }) => own.filter((warning) => !isShown(service, warning))),
+  )
   const lines = warnings.slice(0, maxWarnings).map((warning) => {
     const services = all.flatMap((diagnosis) => (diagnosis.warnings.includes(warning) ? diagnosis.service : []))
     return `Warning${services.length === all.length ? "" : ` for ${formatList(services, 2)}`}: ${toSentence(warning)}`

@@ -3,6 +3,7 @@ import {
   type Collection,
   metallbCollection,
   sessionStateCollection,
+  silentNodeCollection,
 } from "../../kubernetes/client/connection/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type BlockedFamily, failureKinds, familyObstacles, type SessionFailure } from "../../protocols/bgp/failure.ts"
@@ -51,6 +52,13 @@ export const listStatusCollections = (installNamespace: string): readonly Collec
   sessionStateCollection(installNamespace),
   metallbCollection(installNamespace, "servicel2statuses", "ServiceL2Status"),
   metallbCollection(installNamespace, "servicebgpstatuses", "ServiceBGPStatus"),
+]
+
+/** Returns the status resources, and the reports that show failed nodes and an invalid configuration. */
+export const listHealthCollections = (installNamespace: string): readonly Collection[] => [
+  ...listStatusCollections(installNamespace),
+  silentNodeCollection(installNamespace),
+  metallbCollection(installNamespace, "configurationstates", "ConfigurationState"),
 ]
 
 /** Collects sessions and announcements from status objects. Other kinds are ignored. */

@@ -28,6 +28,7 @@ import { listCandidates, listLayer2Reasons } from "../../diagnosis/steps/unannou
 import { isSessionUp } from "../status/session-states.ts"
 import { AllocationSimulator } from "./allocation.ts"
 import { predictAnnouncements, type ActiveConfiguration, compileActiveConfig } from "./announcements.ts"
+import { readPodHealth } from "../health/pods.ts"
 import type { LiveSpeakerState } from "./live-state.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 
@@ -78,6 +79,8 @@ export interface ExplainOptions {
   readonly loadBalancerClass: string
   /** The announcement state that the running speakers reported. Absent if no speaker was queried. */
   readonly live?: LiveSpeakerState
+  /** True if the objects include all Pods of a live cluster, so that no speaker Pod means no speaker. */
+  readonly hasAllPods?: boolean
 }
 
 /** Explains a Service's addresses and announcements. Returns undefined if the Service does not exist. */
@@ -92,7 +95,10 @@ export function createExplainer(
   objects: ObjectSet,
   options: ExplainOptions,
 ): (key: ServiceKey) => ServiceExplanation | undefined {
-  const parsedObjects = parseClusterObjects(objects, options.installNamespace)
+  const parsed = parseClusterObjects(objects, options.installNamespace)
+  const pods = readPodHealth([...objects.values()], [], 0).filter(({ component }) => component === "speaker")
+  const ready = new Set(pods.flatMap(({ node, isReady }) => (isReady ? node : [])))
+  const parsedObjects = options.hasAllPods === true ? { ...parsed, speakers: ready } : parsed
   const allocation = new AllocationSimulator({ ...options, namespace: options.installNamespace, objects })
   const errors = allocation.start(parsedObjects.services.values(), parsedObjects.configuration)
   const active = compileActiveConfig(parsedObjects, options.installNamespace)

@@ -1,5 +1,5 @@
 import type { SpeakerStatus, StatusQuery } from "../../actors/announcer/messages.ts"
-import { UserError } from "../../common/user-error.ts"
+import { ForbiddenError, UserError } from "../../common/user-error.ts"
 import type { Daemon } from "../connect/daemons.ts"
 import { fetchSpeakerStatus } from "../connect/debug-client.ts"
 
@@ -8,6 +8,8 @@ export interface SpeakerStatuses {
   readonly answers: readonly { readonly daemon: Daemon; readonly status: SpeakerStatus }[]
   /** The error of each speaker that did not respond, by node. */
   readonly silent: ReadonlyMap<string, string>
+  /** True if the user may not forward ports to the speakers. */
+  readonly isForbidden: boolean
 }
 
 /** The maximum number of speakers to query at once. Each query needs its own connection through the API server. */
@@ -20,6 +22,7 @@ export async function readSpeakerStatuses(
 ): Promise<SpeakerStatuses> {
   const answers: SpeakerStatuses["answers"][number][] = []
   const silent = new Map<string, string>()
+  let isForbidden = false
   async function read(daemon: Daemon) {
     try {
       const status = await fetchSpeakerStatus(daemon.at, getQuery?.(daemon))
@@ -27,11 +30,12 @@ export async function readSpeakerStatuses(
       silent.set(daemon.name, `${daemon.name || "the speaker"} did not respond in time`)
     } catch (thrown) {
       if (!(thrown instanceof UserError)) throw thrown
+      isForbidden ||= thrown instanceof ForbiddenError
       silent.set(daemon.name, thrown.message)
     }
     return []
   }
   for (let from = 0; from < speakers.length; from += batchSize)
     answers.push(...(await Promise.all(speakers.slice(from, from + batchSize).map(read))).flat())
-  return { answers, silent }
+  return { answers, silent, isForbidden }
 }

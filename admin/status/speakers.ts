@@ -1,21 +1,7 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
-import { toSingleLine } from "../../common/plain-text.ts"
 import { describeLastResort } from "../../decisions/announcement/last-resort.ts"
 import { describeIneligible } from "../../decisions/announcement/node-eligibility.ts"
-import type { CheckSummary } from "../../diagnosis/summary.ts"
-import { pluralize, toSentence } from "../../diagnosis/text.ts"
 import { formatTable } from "../table.ts"
-
-/** Formats the health summary that `troupe status` prints. `healthyMessage` is its first line if all checks passed. */
-export function describeSummary({ state, failed, unknown }: CheckSummary, healthyMessage: string): string {
-  if (state === "works") return `${healthyMessage}\nTraffic was not tested. To test it, run: troupe diagnose`
-  const formatSection = (title: string, messages: readonly string[]) =>
-    messages.length === 0 ? [] : [title, ...messages.map((message) => `  ${toSentence(toSingleLine(message))}`)]
-  return [
-    ...formatSection(`${pluralize(failed.length, "problem")} found:`, failed),
-    ...formatSection("Could not be checked:", unknown),
-  ].join("\n")
-}
 
 /** Formats a table with one row for each speaker. Below the table, lists the nodes that are not allowed to announce Services. */
 export function formatSpeakerTable(statuses: readonly SpeakerStatus[]): string {

@@ -22,9 +22,10 @@ export function addDiagnoseCommand(program: TroupeCommand, exit: (code: number) 
     .option("--verbose", "Also show the checks that passed (same as -o wide)")
     .addOption(outputOption())
     .notes(`${serviceNamingHelp}
-Without a name, tests the LoadBalancer Services of all namespaces, or those that -n and -l select.
+Without a name, tests the LoadBalancer Services of all namespaces, or those that -n and -l select. Without any
+selection, the findings of "troupe status" count too.
 
-Follows the path of a client's packet: address, announcement, ARP, NDP or route, ingress, endpoints, return path.
+Checks Troupe itself, and then follows a client's packet: address, announcement, ARP, NDP or route, ingress, endpoints, return path.
 
 Permissions: list services, endpointslices, nodes, namespaces, pods and the resources of metallb.io; create
 pods/portforward and serviceaccounts/token. The output names missing permissions.

@@ -1,9 +1,12 @@
 import { type DiagnoseRequest, diagnoseServices } from "../../admin/diagnose/diagnose-services.ts"
 import { describeDiagnoses, describeDiagnosis } from "../../admin/diagnose/text.ts"
-import { print } from "../../common/output.ts"
+import { describeFindings } from "../../admin/health/text.ts"
+import { exitCode } from "../../common/exit-code.ts"
+import { print, printError } from "../../common/output.ts"
 import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
+import { type HealthFinding, judgeFindings } from "../../diagnosis/findings.ts"
 import { summarizeChecks } from "../../diagnosis/summary.ts"
-import { isStructuredOutput, printStructured } from "../output.ts"
+import { getTextWidth, isStructuredOutput, printStructured } from "../output.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { parseTimeoutMs, repeatUntilOk, type WaitOptions } from "../waiting.ts"
 
@@ -20,28 +23,36 @@ export async function runDiagnoseCommand(name: string | undefined, options: Diag
   const { output, verbose = false, timeout } = options
   const signal =
     timeout === undefined ? new AbortController().signal : AbortSignal.timeout(Math.ceil(parseTimeoutMs({ timeout })))
+  // Without a selection, the question is whether all is well, which includes Troupe itself.
+  const isWhole = name === undefined && options.only === undefined && options.namespace === undefined
   let found: readonly Diagnosis[] = []
+  let findings: readonly HealthFinding[] = []
   async function attempt() {
     const earlier = new Map(found.map((diagnosis) => [diagnosis.service, diagnosis]))
     const later = await diagnoseServices(name, { ...options, signal, onProgress: showProgress }).finally(clearProgress)
-    // `--wait` repeats the diagnosis.
-    // If `--timeout` interrupts a repetition, keep each unfinished Service's earlier result.
-    found = later.map((diagnosis) =>
+    // If `--timeout` interrupts a repetition of `--wait`, keep each unfinished Service's earlier result.
+    found = later.diagnoses.map((diagnosis) =>
       signal.aborted && diagnosis.state === "unknown" ? (earlier.get(diagnosis.service) ?? diagnosis) : diagnosis,
     )
-    return summarizeChecks(found.flatMap(({ checks }) => checks))
+    findings = later.findings.filter(
+      ({ result, services }) => result !== "forbidden" && (isWhole || services !== undefined),
+    )
+    return Math.max(summarizeChecks(found.flatMap(({ checks }) => checks)).exitCode, judgeFindings(findings).exitCode)
   }
-  const { exitCode } = await repeatUntilOk(
+  const code = await repeatUntilOk(
     { ...options, timeout: timeout ?? "5m" },
     attempt,
-    ({ state }) => state === "works" || (options.probe === false && state === "unknown"),
+    (result) => result === exitCode.ok || (options.probe === false && result === exitCode.unknown),
   )
-  const width = Math.min(process.stdout.columns ?? 100, 120)
+  const width = getTextWidth()
   const [only] = found
-  if (isStructuredOutput(output)) printStructured(output, name === undefined ? found : only)
-  else if (name !== undefined && only !== undefined) print(describeDiagnosis(only, width, verbose))
-  else print(describeDiagnoses(found, width, verbose))
-  return exitCode
+  const health = name === undefined ? describeFindings(findings, width) : ""
+  if (isStructuredOutput(output)) {
+    printStructured(output, name === undefined ? found : only)
+    if (health !== "") printError(health)
+  } else if (name !== undefined && only !== undefined) print(describeDiagnosis(only, width, verbose))
+  else print([health, describeDiagnoses(found, width, verbose, findings)].filter(Boolean).join("\n\n"))
+  return code
 }
 
 const barWidth = 30

@@ -54,7 +54,7 @@ export async function runExplainServiceCommand(
 
 async function explainOne(
   key: string,
-  { objects, warnings }: CurrentObjects,
+  { objects, warnings, hasAllPods = false }: CurrentObjects,
   options: ExplainCommandOptions,
 ): Promise<FullExplanation> {
   const { troupeNamespace: installNamespace } = options
@@ -62,10 +62,14 @@ async function explainOne(
   const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects.values(), installNamespace)
   const statuses = responses.flatMap((response) => ("status" in response ? [response.status] : []))
   const live = collectLiveState(statuses)
-  const explanation = explainService(objects, key, omitUndefined({ installNamespace, loadBalancerClass, live }))
+  const explanation = explainService(
+    objects,
+    key,
+    omitUndefined({ installNamespace, loadBalancerClass, live, hasAllPods }),
+  )
   if (explanation === undefined) throw new UserError(`Service ${key} not found.`)
   const reports = responses.map((response) => ("status" in response ? toSpeakerReport(response.status, key) : response))
-  const problem = findProblem(key, { objects, installNamespace, loadBalancerClass, statuses })
+  const problem = findProblem(key, { objects, installNamespace, loadBalancerClass, statuses, hasAllPods })
   return omitUndefined({
     problem,
     ...explanation,
@@ -77,11 +81,12 @@ async function explainOne(
 /** Returns the failure that `troupe diagnose --no-probe` would report, if any. */
 function findProblem(
   key: string,
-  gathered: Pick<ClusterState, "objects" | "installNamespace" | "loadBalancerClass" | "statuses">,
+  gathered: Pick<ClusterState, "objects" | "installNamespace" | "loadBalancerClass" | "statuses" | "hasAllPods">,
 ) {
   const index = buildDiagnosisIndex({
     ...gathered,
-    controller: "not-known",
+    // `explain` gives the decisions that the controller would make, whether one runs or not.
+    hasController: true,
     silent: new Map(),
     nowMs: Date.now(),
   })
@@ -91,8 +96,8 @@ function findProblem(
 }
 
 /** Returns true if the Service is announced, or needs no address from Troupe. */
-function isServed({ allocation, announcements }: ServiceExplanation): boolean {
-  if (allocation.state === "waiting") return false
+function isServed({ allocation, announcements, problem }: FullExplanation): boolean {
+  if (allocation.state === "waiting" || (problem !== undefined && allocation.state === "assigned")) return false
   const isAnnounced = announcements.layer2 !== undefined || announcements.nodes.some(({ bgp }) => bgp.announces)
   return allocation.state !== "assigned" || isAnnounced
 }

@@ -56,6 +56,7 @@ export function runGetCommand(words: readonly string[], options: GetOptions): Pr
       installNamespace,
       loadBalancerClass,
       atMs: Date.now(),
+      isListing: true,
       answering: new Map(),
       subnets: new Map(),
     }

@@ -5,7 +5,7 @@ import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { expandSubjectToAddresses, fetchHistories, type Histories, filterByService } from "../../admin/history.ts"
 import { followHistories } from "../history/follow.ts"
-import { describeHistoricalState, formatHistoryEntries } from "../history/text.ts"
+import { describeHistoricalState, describeHistoryStart, formatHistoryEntries } from "../history/text.ts"
 import { parseTimeMs, parseSinceMs, formatLocalTime } from "../history/time.ts"
 import { printError, print } from "../../common/output.ts"
 import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
@@ -41,6 +41,8 @@ export async function runHistoryCommand(target: CommandTarget, options: HistoryO
       daemons,
       atMs === undefined ? { sinceMs: fromMs } : {},
     )
+    const start = describeHistoryStart(responses.map(({ history }) => history))
+    if (start !== undefined && !isStructuredOutput(options.output)) printError(start)
     if (atMs !== undefined) printHistoricalState(entries, atMs, responses, options.output)
     else if (isStructuredOutput(options.output) && options.follow !== true) printStructured(options.output, entries)
     else if (isStructuredOutput(options.output)) for (const entry of entries) printStreamItem(options.output, entry)

@@ -104,6 +104,7 @@ export async function readCurrentObjects(
     objects: createObjectSet(objects, installNamespace),
     namespace,
     warnings: [...listErrors.values()],
+    hasAllPods: !listErrors.has("pods"),
   }
 }
 
@@ -113,6 +114,8 @@ export interface CurrentObjects {
   /** The default namespace for Services. */
   readonly namespace: string
   readonly warnings: readonly string[]
+  /** True if the Pods of a live cluster were listed. */
+  readonly hasAllPods?: boolean
 }
 
 function describePlan({ valid, objects, errors, services, unchanged, notes }: Plan): string {

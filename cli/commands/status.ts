@@ -7,18 +7,23 @@ import { requireCollection } from "../../admin/manifests/cluster.ts"
 import { printError, print } from "../../common/output.ts"
 import { selectCluster, withCluster } from "../../admin/connect/cluster.ts"
 import { type DaemonOptions, selectsAllDaemons, withDaemons } from "../../admin/connect/daemons.ts"
-import { isStructuredOutput, printStructured } from "../output.ts"
+import { getTextWidth, isStructuredOutput, printStructured } from "../output.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { describeSession, describeSessions, listSessionViews, type SessionView } from "../../admin/status/bgp.ts"
 import { describeLayer2, describeSpeaker } from "../../admin/status/layer2.ts"
 import { listCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
-import { formatSpeakerTable, describeSummary } from "../../admin/status/speakers.ts"
+import { formatSpeakerTable } from "../../admin/status/speakers.ts"
 import { describeSessionStates, isSessionUp, parseSessionState } from "../../admin/status/session-states.ts"
 import { gatherClusterState } from "../../admin/diagnose/gather.ts"
-import { checkSpeakers } from "../../admin/status/checks.ts"
-import { checkCluster } from "../../admin/status/cluster.ts"
+import { buildDiagnosisIndex } from "../../admin/diagnose/diagnosis-index.ts"
+import { checkWebhook } from "../../admin/health/read.ts"
+import { findServiceFaults, groupServiceFaults } from "../../admin/health/services.ts"
+import { checkStatuses } from "../../admin/health/speakers.ts"
+import { describeFindings } from "../../admin/health/text.ts"
 import { readSpeakerStatuses, type SpeakerStatuses } from "../../admin/status/read.ts"
-import { type CheckOutcome, summarizeChecks } from "../../diagnosis/summary.ts"
+import { toSingleLine } from "../../common/plain-text.ts"
+import { type HealthFinding, judgeFindings } from "../../diagnosis/findings.ts"
+import { pluralize } from "../../diagnosis/text.ts"
 import { repeatUntilOk, type WaitOptions } from "../waiting.ts"
 
 export interface StatusOptions extends DaemonOptions, WaitOptions {
@@ -27,53 +32,60 @@ export interface StatusOptions extends DaemonOptions, WaitOptions {
 
 interface Report {
   readonly statuses: readonly SpeakerStatus[]
-  readonly checks: readonly CheckOutcome[]
-  /** The summary line to print if all checks pass. It says what was checked. */
+  readonly findings: readonly HealthFinding[]
+  /** The line to print if nothing was found. It says what was checked. */
   readonly healthyMessage: string
 }
 
 const readOnlyHint = "\n`troupe get` and `troupe status bgp --objects` work without port forwarding."
 
-/** Calls `use` with the statuses of the selected speakers, and an error message for each one that did not respond. */
+const toUnchecked = (message: string): HealthFinding => ({ kind: "unchecked", result: "unknown", message })
+
+/** Calls `use` with the statuses of the selected speakers, and a finding for each one that did not respond. */
 const withSpeakers = <T>(
   options: StatusOptions,
-  use: (answers: SpeakerStatuses["answers"], errors: readonly string[]) => T | Promise<T>,
+  use: (answers: SpeakerStatuses["answers"], unasked: readonly HealthFinding[]) => T | Promise<T>,
   query?: StatusQuery,
 ): Promise<T> =>
   withDaemons(options, async ({ daemons, missing }) => {
     const speakers = daemons.filter(({ component }) => component !== "controller")
     if (speakers.length + missing.length === 0) throw new UserError("No speaker found.")
-    const { answers, silent } = await readSpeakerStatuses(speakers, () => query)
+    const { answers, silent, isForbidden } = await readSpeakerStatuses(speakers, () => query)
     const errors = [...missing, ...silent.values()]
-    if (answers.length === 0)
-      throw new UserError(errors.join("\ntroupe: ") + (errors.join().includes("pods/portforward") ? readOnlyHint : ""))
-    return use(answers, errors)
+    if (answers.length === 0) throw new UserError(errors.join("\ntroupe: ") + (isForbidden ? readOnlyHint : ""))
+    return use(answers, errors.map(toUnchecked))
   })
 
 const readSpeakerReport = (options: StatusOptions): Promise<Report> =>
-  withSpeakers(options, (answers, errors) => {
+  withSpeakers(options, (answers, unasked) => {
     const statuses = answers.map(({ status }) => status)
     return {
       statuses,
-      checks: checkSpeakers(statuses, errors),
+      findings: [...checkStatuses(statuses), ...unasked],
       healthyMessage: "No problems found in this speaker. The rest of the cluster was not checked.",
     }
   })
 
 async function readClusterReport(options: StatusOptions): Promise<Report> {
   const selection = await selectCluster(options)
+  const installNamespace = options.troupeNamespace ?? "metallb-system"
   try {
     const gathered = await withCluster(options, (cluster) =>
-      gatherClusterState(cluster, selection, { installNamespace: options.troupeNamespace ?? "metallb-system" }),
+      gatherClusterState(cluster, selection, { installNamespace, webhook: checkWebhook(cluster, installNamespace) }),
     )
-    if (gathered.speakers.length === 0) throw new UserError(gathered.unreachable ?? "No speaker found.")
-    return { statuses: gathered.statuses, ...checkCluster(gathered) }
+    const index = buildDiagnosisIndex(gathered)
+    const counts = `${pluralize(index.services.length, "Service")}, ${pluralize(index.runningSpeakers ?? 0, "speaker")}`
+    return {
+      statuses: gathered.statuses,
+      findings: [...index.findings, ...groupServiceFaults(findServiceFaults(index, index.services))],
+      healthyMessage: `No problems found in ${counts}, the controller and the configuration.`,
+    }
   } catch (thrown) {
     if (!(thrown instanceof UserError)) throw thrown
-    // Reading the cluster's state failed. Fall back to checking only the speakers, which may still be reachable.
+    // The speakers may still be reachable.
     const report = await readSpeakerReport(options)
     const message = `the state of the Services, the controller and the configuration is unknown: ${thrown.message}`
-    return { ...report, checks: [...report.checks, { result: "unknown", message }] }
+    return { ...report, findings: [...report.findings, toUnchecked(message)] }
   }
 }
 
@@ -84,7 +96,7 @@ async function waitUntilHealthy(
 ): Promise<void> {
   async function isHealthy(): Promise<boolean> {
     try {
-      return summarizeChecks((await read(options)).checks).state === "works"
+      return judgeFindings((await read(options)).findings).state === "works"
     } catch (thrown) {
       if (thrown instanceof UserError) return false
       throw thrown
@@ -100,36 +112,38 @@ async function waitUntilHealthy(
 export async function runStatusCommand(options: StatusOptions): Promise<number> {
   const read = (await selectsAllDaemons(options)) ? readClusterReport : readSpeakerReport
   await waitUntilHealthy(options, read)
-  const { statuses, checks, healthyMessage } = await read(options)
-  const summary = summarizeChecks(checks)
+  const { statuses, findings, healthyMessage } = await read(options)
+  const { state, exitCode: code } = judgeFindings(findings)
+  const healthy = state === "works" ? [healthyMessage, "Traffic was not tested. To test it, run: troupe diagnose"] : []
+  const summary = [...healthy, describeFindings(findings, getTextWidth())].filter(Boolean).join("\n")
   if (isStructuredOutput(options.output)) {
     const withoutServices = statuses.map((status) => ({ ...status, services: [] }))
     printStructured(options.output, withoutServices)
-    if (summary.state !== "works") printError(describeSummary(summary, healthyMessage))
+    if (state !== "works") printError(summary)
   } else {
     const details =
       statuses.length > 1 && options.output !== "wide" ? [formatSpeakerTable(statuses)] : statuses.map(describeSpeaker)
-    print([describeSummary(summary, healthyMessage), ...details].join("\n\n"))
+    print([summary, ...details].join("\n\n"))
   }
-  return summary.exitCode
+  return code
 }
 
 /**
- * Runs a `troupe status` subcommand. `show` prints the speakers' statuses and returns the results of its health checks.
- * Returns an exit code that reflects those results and any speakers that could not be queried.
+ * Runs a `troupe status` subcommand. `show` prints the speakers' statuses and returns its findings.
+ * Returns an exit code that reflects those and any speakers that could not be queried.
  */
 async function showSpeakers(
   options: StatusOptions,
-  show: (answers: SpeakerStatuses["answers"]) => Promise<readonly CheckOutcome[]> | readonly CheckOutcome[],
+  show: (answers: SpeakerStatuses["answers"]) => Promise<readonly HealthFinding[]> | readonly HealthFinding[],
   query?: StatusQuery,
 ): Promise<number> {
   await waitUntilHealthy(options, readSpeakerReport)
   return withSpeakers(
     options,
-    async (answers, errors) => {
-      const summary = summarizeChecks([...(await show(answers)), ...checkSpeakers([], errors)])
-      for (const message of [...summary.failed, ...summary.unknown]) printError(`troupe: ${message}`)
-      return summary.exitCode
+    async (answers, unasked) => {
+      const findings = [...(await show(answers)), ...unasked]
+      for (const { message } of findings) printError(`troupe: ${toSingleLine(message)}`)
+      return judgeFindings(findings).exitCode
     },
     query,
   )
@@ -158,7 +172,7 @@ export const runStatusLayer2Command = (options: StatusOptions): Promise<number> 
             })),
           ),
         )
-      return checkSpeakers(statuses)
+      return checkStatuses(statuses)
     },
     { services: "all" },
   )
@@ -191,19 +205,13 @@ export async function runStatusBgpCommand(peer: string | undefined, options: Sta
       throw new UserError(`No BGP session to peer ${peer} found on ${nodes}.`)
     }
     const nowMs = Date.now()
-    const problems = responses.flatMap(({ status: { node, problem } }) =>
-      problem === undefined ? [] : [`FRR on ${node} has not applied the configuration: ${problem}`],
-    )
     if (isStructuredOutput(options.output)) printStructured(options.output, views)
-    else {
-      if (peer !== undefined) print(views.map((view) => describeSession(view, nowMs)).join("\n\n"))
-      else print(views.length === 0 ? "no BGP sessions" : describeSessions(views, nowMs))
-      for (const problem of problems) print(`\n${problem}`)
-    }
-    const isUp = ({ session, bfd }: SessionView): boolean =>
-      session.state === "established" && (session.bfd ?? "up") === "up" && bfd.every(({ state }) => state === "up")
-    const isHealthy = problems.length === 0 && views.every(isUp)
-    return [{ result: isHealthy ? "passed" : "failed", message: "BGP is not healthy on all speakers" }]
+    else if (peer !== undefined) print(views.map((view) => describeSession(view, nowMs)).join("\n\n"))
+    else print(views.length === 0 ? "no BGP sessions" : describeSessions(views, nowMs))
+    return checkStatuses(responses.map(({ status }) => status)).filter(
+      (finding) =>
+        finding.kind === "frr-not-applied" || (finding.peer !== undefined && finding.peer === (peer ?? finding.peer)),
+    )
   })
 }
 

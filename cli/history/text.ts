@@ -1,6 +1,8 @@
 import type { SourcedHistoryEntry } from "../../actors/history/merge.ts"
 import type { HistoricalState } from "../../actors/history/historical-state.ts"
 import { describeEntry, formatEntrySource } from "../../actors/history/describe.ts"
+import type { History } from "../../actors/history/messages.ts"
+import { formatList } from "../../diagnosis/text.ts"
 import { formatTable } from "../../admin/table.ts"
 import { formatLocalTime } from "./time.ts"
 
@@ -14,6 +16,20 @@ export function formatHistoryEntries(entries: readonly SourcedHistoryEntry[]): s
       describeEntry(entry, formatEntrySource(entry).padEnd(nameWidth + 1)),
     ]),
   )
+}
+
+/** Daemons whose records begin within this time count as having started together. */
+const togetherMs = 60_000
+
+/** Says when the daemons' records begin, so that a gap is not taken for a quiet time. */
+export function describeHistoryStart(histories: readonly Pick<History, "name" | "oldestMs">[]): string | undefined {
+  const starts = histories.flatMap(({ name, oldestMs }) => (oldestMs === undefined ? [] : [{ name, oldestMs }]))
+  if (starts.length === 0) return undefined
+  const times = starts.map(({ oldestMs }) => oldestMs)
+  const firstMs = Math.min(...times)
+  const late = starts.flatMap(({ name, oldestMs }) => (oldestMs > firstMs + togetherMs ? name : []))
+  const gap = `, and are complete from ${formatLocalTime(Math.max(...times))}: those of ${formatList(late)} begin later`
+  return `The records begin at ${formatLocalTime(firstMs)}${late.length === 0 ? "" : gap}.`
 }
 
 /** Formats which nodes announced each address, and which BGP sessions had failed, at one time in the past. */

@@ -76,19 +76,11 @@ function explainInvalidPools(
 }
 
 function explainUnwrittenStatus(
-  { service, installNamespace, controller }: DiagnosisInput,
+  { service, installNamespace }: DiagnosisInput,
   wanted: readonly string[],
 ): DiagnosisFinding {
   const effect = describeMissingAddress(service.key)
   const measured = `the controller should have assigned ${formatList(wanted)}, but the Service's status has no address`
-  if (controller === "does-not-run")
-    return {
-      cause: "controller-does-not-run",
-      effect,
-      reason: "no controller is running",
-      measured,
-      fix: [{ text: "Check the controller Pod", run: `kubectl -n ${installNamespace} get pods` }],
-    }
   return {
     cause: "controller-does-not-write",
     certainty: "probable",

@@ -3,7 +3,7 @@ import type { ServiceCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import { listLastResorts } from "../last-resort.ts"
 import type { ProbePlan } from "../plan.ts"
-import { buildFailedCheck, buildPassedCheck } from "../checks.ts"
+import { buildFailedCheck, buildPassedCheck, buildUnknownCheck } from "../checks.ts"
 import { listServiceAddresses, formatList, describeUnreachable, deduplicate, usesProtocol } from "../text.ts"
 import { explainMissingInterface } from "./unannounced/layer2.ts"
 import { explainUnannounced } from "./unannounced/explain.ts"
@@ -12,6 +12,16 @@ import { explainBlockedFamily, explainDownCondition, explainSessionsDown } from 
 
 /** Checks that the Service is announced. If it uses both layer 2 and BGP, both must work: they serve different clients. */
 export function checkAnnounced(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
+  const checks = checkAnnouncers(input, plan)
+  if (input.isConfirmed || input.network.kind === "probed") return checks
+  return checks.map((check) =>
+    check.result === "passed"
+      ? buildUnknownCheck({}, `no speaker confirms the expected announcement ${check.message}`)
+      : check,
+  )
+}
+
+function checkAnnouncers(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
   const { layer2, bgp, verdicts } = input.announced
   if (layer2 === undefined && bgp.length === 0) {
     const effect = describeUnreachable(input.service.key, listServiceAddresses(input))
@@ -47,9 +57,31 @@ function checkSessions(input: DiagnosisInput, { nextHops }: ProbePlan): readonly
     return finding === undefined ? [] : buildFailedCheck({ address }, finding)
   })
   if (blocked.length > 0) return blocked
+  if (input.aggregates.length > 0) return input.aggregates.map((aggregate) => reportAggregate(input, aggregate))
   const up = sessions.filter(({ state }) => state === "established")
   const peers = up.length > 0 ? up.map(({ peer }) => peer) : announced.bgp.flatMap((route) => route.peers)
   return [
     buildPassedCheck({}, `by ${formatList(nextHops.map(({ node }) => node))} to ${formatList(deduplicate(peers))}`),
   ]
 }
+
+const reportAggregate = (
+  { service, installNamespace }: DiagnosisInput,
+  { address, prefix, nodes }: DiagnosisInput["aggregates"][number],
+): ServiceCheck =>
+  buildFailedCheck(
+    { address },
+    {
+      cause: "aggregate-from-other-nodes",
+      certainty: "probable",
+      effect: `${service.key} is unreliable at ${address}`,
+      reason: `the aggregate ${prefix} also draws its traffic to nodes without a local endpoint`,
+      measured: `${prefix} is advertised for other Services by ${formatList(nodes)}`,
+      fix: [
+        {
+          text: "Remove aggregationLength from the BGPAdvertisement, or add one with host routes for this pool",
+          run: `kubectl -n ${installNamespace} edit bgpadvertisements`,
+        },
+      ],
+    },
+  )

@@ -11,6 +11,7 @@ import {
   getObservation,
   buildUnknownCheck,
   buildUntestableCheck,
+  suggestClientTest,
 } from "../checks.ts"
 import { findAttachedInterfaces, listNodeInterfaces, isSameFamily, findSubnet } from "../subnets.ts"
 import {
@@ -23,6 +24,9 @@ import {
 } from "../text.ts"
 import { isDroppedByRpFilter } from "./return-path.ts"
 import { collectRouterProbes } from "./routes.ts"
+
+/** Names no node, so that the summary line stays short in a large cluster. */
+const toNodes = "to some of the nodes"
 
 type Probe = PortProbeResult & { readonly from: string }
 
@@ -71,10 +75,13 @@ export function checkIngress(input: DiagnosisInput, plan: ProbePlan): readonly S
   function checkNode(kind: Path["kind"], node: string, address: string, probers: readonly string[]) {
     const subject = { address, node }
     const probeName = kind === "layer2" ? "ingress" : "nextHop"
-    const untestable = "A node's ports cannot be tested without a second node on the same layer 2 segment."
     if (probers.length === 0)
       return [
-        buildUntestableCheck(subject, untestable, `${node} cannot be probed because no other node is on its segment`),
+        buildUntestableCheck(
+          subject,
+          ["path", toNodes],
+          `${node} cannot be probed because no other node is on its segment`,
+        ),
       ]
     return probers.flatMap((from) => {
       const probes = getObservation(input, from, probeName)?.filter((probe) => probe.address === address)
@@ -98,9 +105,23 @@ export function checkIngress(input: DiagnosisInput, plan: ProbePlan): readonly S
     ]
   })
   const routed = collectRouterProbes(input, plan).flatMap(({ address, peer, probes }) =>
-    checkPath({ kind: "router", subject: { address }, name: peer, probes }),
+    checkPath({ kind: "router", subject: { address, peer }, name: peer, probes }),
   )
-  return [...direct, ...routed]
+  return [...direct, ...routed].map((check, _, all) => requireTcpTest(input, check, all))
+}
+
+/** A path may go untested only if each of its TCP ports accepts connections on another path. */
+function requireTcpTest(input: DiagnosisInput, check: ServiceCheck, all: readonly ServiceCheck[]): ServiceCheck {
+  const { untestable, ...rest } = check
+  const { address = "", protocol = "TCP" } = check
+  if (untestable === undefined || protocol !== "TCP") return check
+  const isTested = (port: number) =>
+    all.some((other) => other.result === "passed" && other.address === address && other.port === port)
+  const untested = input.service.ports.find(
+    (candidate) =>
+      candidate.protocol === "TCP" && candidate.port === (check.port ?? candidate.port) && !isTested(candidate.port),
+  )
+  return untested === undefined ? check : { ...rest, advice: { commands: [suggestClientTest(address, untested.port)] } }
 }
 
 const describePath = ({ kind, name }: Path): string => `${kind === "router" ? "through" : "on"} ${name}`
@@ -109,36 +130,44 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
   const subject = { ...path.subject, protocol, port }
   const [name, place] = [formatPorts([subject]), describePath(path)]
   if (protocol !== "TCP" && protocol !== "UDP")
-    return buildUntestableCheck(subject, `${name} cannot be tested.`, `${protocol} is not probed`)
+    return buildUntestableCheck(subject, ["sctp", name], `${protocol} is not probed`)
   const all = path.probes.filter((probe) => probe.protocol === protocol && probe.port === port)
   if (all.length === 0) return buildUnknownCheck(subject, `${name} was not probed ${place}`)
   const reportUntestable = (reason: string) =>
     buildUntestableCheck(
       subject,
-      `${name} cannot be tested, because ${reason}.`,
+      protocol === "UDP" ? ["udp", name] : ["path", path.kind === "router" ? place : toNodes],
       `${name} cannot be probed because ${reason}`,
     )
   const sent = all.filter(({ source }) => source !== undefined)
   if (sent.length === 0)
     return reportUntestable(
-      "the nodes that send the test packets have no usable source address in the IP family of the Service's address",
+      `the other nodes have no ${subject.address.includes(":") ? "IPv6" : "IPv4"} address on that network`,
     )
   const allowed = sent.filter(({ source = "", outcome }) => outcome === "accepted" || isAllowed(input, source))
   if (allowed.length === 0)
     return reportUntestable("loadBalancerSourceRanges excludes the nodes that send the test packets")
   const probes = allowed.filter(({ outcome }) => path.kind !== "router" || outcome !== "looped-back")
   const bad = probes.find(({ outcome }) => outcome !== "accepted" && (protocol === "TCP" || outcome !== "silent"))
-  if (bad !== undefined) return buildFailedCheck(subject, explainPortFailure(input, path, bad))
+  if (bad !== undefined) {
+    const finding = explainPortFailure(input, path, bad)
+    // The probe enters and leaves the router on one interface, which many firewalls forbid while they serve clients.
+    if (finding.cause !== "router-does-not-forward" || bad.outcome === "refused")
+      return buildFailedCheck(subject, finding)
+    const commands = protocol === "TCP" ? [suggestClientTest(subject.address, port)] : []
+    const message = `${finding.reason} for the nodes, which may not apply to clients`
+    return buildUnknownCheck(subject, message, { candidates: finding.candidates ?? [], commands })
+  }
   if (protocol === "UDP")
     return buildUntestableCheck(
       subject,
-      `${name} may be open or filtered.`,
+      ["udp", name],
       `${name} returned no ICMP error, so the port is open or filtered`,
     )
   if (probes.length > 0) return buildPassedCheck(subject, `${name} accepts connections ${place}`)
   return buildUntestableCheck(
     subject,
-    `Connections through router ${path.name} cannot be tested from the nodes.`,
+    ["path", place],
     `${name} cannot be tested through router ${path.name}, because the router sent every test packet back to the probing node. That is normal if the probing node also advertises the address`,
   )
 }
@@ -210,9 +239,8 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
       candidates: [
         { text: `${path.name} has no route to the nodes, or prefers another route. Check its routing table` },
         {
-          text: `A firewall on router ${path.name} blocks the nodes' test packets. Clients in other networks may be unaffected, because some firewalls block only traffic that enters and leaves on the same interface`,
+          text: `A firewall on ${path.name} blocks traffic that enters and leaves on the same interface. Clients in other networks are then served`,
         },
-        firewall,
       ],
     }
   if (isRejected) return { ...uncertain, cause: "node-refuses-traffic", candidates: [firewall, proxy] }

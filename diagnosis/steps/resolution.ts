@@ -10,9 +10,9 @@ import {
   buildPassedCheck,
   getObservation,
   buildUnknownCheck,
-  buildUntestableCheck,
+  suggestClientTest,
 } from "../checks.ts"
-import { findAttachedInterfaces, listNodeInterfaces, findSubnet, findAttachedSubnet } from "../subnets.ts"
+import { findAttachedInterfaces, findSubnet, findAttachedSubnet } from "../subnets.ts"
 import { listServiceAddresses, formatList, deduplicate, usesProtocol } from "../text.ts"
 import { findAddressConflict } from "./conflicts.ts"
 import { findInterfaceProblem } from "./interfaces.ts"
@@ -53,17 +53,13 @@ function checkLayer2(
 
   const hasSubnet = findAttachedInterfaces(input, node, address).length > 0 || all.some(({ isInSubnet }) => isInSubnet)
   const resolutions = all.filter(({ isInSubnet }) => isInSubnet === hasSubnet)
-  const subnetChecks = hasSubnet ? [] : checkForeignSubnet(input, node, address)
+  const subnetChecks = hasSubnet ? [] : checkForeignSubnet(input, address)
   if (resolutions.length === 0) {
-    const check =
-      input.silentSpeakers.size > 0
-        ? buildUnknownCheck(subject, `${protocol} was not tested because no other speaker on the segment responded`)
-        : buildUntestableCheck(
-            subject,
-            `${protocol} cannot be tested without a second node on the same layer 2 segment.`,
-            `${protocol} cannot be tested because no other node is on the segment of ${node}`,
-          )
-    return [check, ...subnetChecks]
+    const why =
+      input.silentSpeakers.size > 0 ? "no other speaker on its segment responded" : "no other node is on its segment"
+    const [port] = input.service.ports.filter((candidate) => candidate.protocol === "TCP")
+    const commands = port === undefined ? [] : [suggestClientTest(address, port.port)]
+    return [buildUnknownCheck(subject, `${protocol} to ${node} was not tested: ${why}`, { commands }), ...subnetChecks]
   }
   // Group the ARP and NDP probes by network segment. If the address's subnet is unknown, assume that interfaces of the same name
   // share a segment.
@@ -93,27 +89,13 @@ function checkLayer2(
 }
 
 /** Checks whether clients can reach a layer 2 Service address that is outside the nodes' subnets. */
-function checkForeignSubnet(input: DiagnosisInput, node: string, address: string): readonly ServiceCheck[] {
-  const { layer2, bgp } = input.announced
+function checkForeignSubnet(input: DiagnosisInput, address: string): readonly ServiceCheck[] {
+  const { bgp } = input.announced
   // An address outside the nodes' subnets is fine if BGP advertises it, or if a host recently sent an ARP or NDP
   // request for it.
   if (bgp.length > 0 || listRecentClients(input).some((client) => client.address === address)) return []
   const message = `pool ${input.pool?.name ?? ""} is outside all subnets of the nodes and may be unreachable. No client or router has sent an ${getNeighborProtocol(address)} request for the address recently`
-  const isIntended = listNodeInterfaces(input, node).some(
-    ({ name, addresses }) =>
-      layer2?.interfaces !== "all" &&
-      layer2?.interfaces.includes(name) &&
-      addresses.every((own) => own.startsWith("fe80:")),
-  )
-  return [
-    isIntended
-      ? buildUntestableCheck(
-          { address },
-          "The address pool is outside the nodes' subnets, so the nodes cannot test whether clients reach it.",
-          message,
-        )
-      : buildUnknownCheck({ address }, message),
-  ]
+  return [buildUnknownCheck({ address }, message)]
 }
 
 /**
@@ -170,6 +152,13 @@ export function checkSpeakerReports(input: DiagnosisInput): readonly ServiceChec
   if (node === undefined || condition?.status !== reachableCondition.status || condition.reason === "NoSession")
     return []
   const addresses = listServiceAddresses(input)
-  const address = addresses.find((candidate) => condition.message.includes(` ${candidate}:`)) ?? addresses[0] ?? ""
-  return [buildFailedCheck({ address, node }, explainReportedLoss(input, node, address, condition.reason))]
+  const loss = {
+    ...explainReportedLoss(input, node, addresses[0] ?? "", condition.reason),
+    evidence: [condition.message],
+  }
+  if (addresses.length === 1) return [buildFailedCheck({ node }, loss)]
+  // Only the condition's text names the address.
+  const reason = `another node gets no ARP or NDP reply from ${node}`
+  const effect = `${input.service.key} does not answer at ${addresses.join(" or ")}`
+  return [buildFailedCheck({ node }, { ...loss, effect, reason, measured: reason })]
 }

@@ -6,17 +6,15 @@ import type { IngressInterface, ReturnPathObservation, SourceRoute } from "../ob
 import type { ProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
-  isProbeInapplicable,
   buildUnprobedCheck,
   buildPassedCheck,
   getObservation,
   buildUnknownCheck,
   buildUntestableCheck,
+  suggestClientTest,
 } from "../checks.ts"
-import { findAttachedInterfaces, isSameFamily, findSubnet } from "../subnets.ts"
-import { listServiceAddresses, formatList, formatSysctlName } from "../text.ts"
-
-const outsidePath = "The network path from external clients cannot be tested from inside the cluster."
+import { findAttachedInterfaces, findAttachedSubnet, isSameFamily, findSubnet } from "../subnets.ts"
+import { describeUnreachable, listServiceAddresses, formatList, formatSysctlName, usesProtocol } from "../text.ts"
 
 /** Checks that each announcing node accepts the client's packets and has a route back to the client. Covers IPv4 only. */
 export function checkReturnPath(input: DiagnosisInput, { announcers, leader }: ProbePlan): readonly ServiceCheck[] {
@@ -26,15 +24,25 @@ export function checkReturnPath(input: DiagnosisInput, { announcers, leader }: P
     !listServiceAddresses(input).some((address) => isSameFamily(address, input.client ?? ""))
   )
     return [buildUnknownCheck({}, `the Service has no address in the IP family of ${input.client}`)]
+  const ipv4 = listServiceAddresses(input).filter((address) => !address.includes(":"))
   const checks = announcers.flatMap((node) => {
-    if (isProbeInapplicable(input, node, "returnPath") || client?.address.includes(":")) return []
+    if (ipv4.length === 0 || client?.address.includes(":")) return []
     const observation = getObservation(input, node, "returnPath")
     if (observation === undefined) return buildUnprobedCheck(input, node, "returnPath", { node })
     const needed = ["interfaces", ...(node === leader ? (["clients"] as const) : ["routers" as const])] as const
     const missing = needed.find((probeName) => getObservation(input, node, probeName) === undefined)
     if (missing !== undefined) return buildUnprobedCheck(input, node, missing, { node })
     const links = selectIngressLinks(input, node, observation)
-    if (links.length === 0) return []
+    if (links.length === 0)
+      return client === undefined
+        ? []
+        : buildUnknownCheck({ node }, `the interface on which ${node} receives the traffic is unknown`)
+    const closed = links.find(dropsEverything)
+    if (closed !== undefined && client === undefined && links.every(dropsEverything))
+      return buildFailedCheck(
+        { node },
+        { ...explainNoAddress(node, closed), effect: describeUnreachable(input.service.key, ipv4) },
+      )
     return [
       ...(client === undefined ? [] : [checkClient(input, node, links, client)]),
       ...(input.client === undefined ? checkRoutedClients(input, node, links, observation) : []),
@@ -44,8 +52,61 @@ export function checkReturnPath(input: DiagnosisInput, { announcers, leader }: P
     client === undefined
       ? "cannot check the route back to the client without its address. Pass it with --from"
       : "the network path outside the cluster cannot be probed"
-  return [...checks, buildUntestableCheck({}, outsidePath, message)]
+  return [...checks, ...checkRouterBypass(input, announcers), buildUntestableCheck({}, ["outside"], message)]
 }
+
+/**
+ * Checks for clients in the nodes' subnet, whose requests pass the router while the replies do not. A stateful firewall
+ * passes the SYN and drops the rest, so a probe cannot tell.
+ */
+function checkRouterBypass(input: DiagnosisInput, announcers: readonly string[]): readonly ServiceCheck[] {
+  const { client, announced } = input
+  const [node] = announcers.filter((name) => announced.bgp.some((route) => route.node === name))
+  if (node === undefined) return []
+  const routed = (getObservation(input, node, "routers") ?? []).filter(
+    ({ address, protocol }) =>
+      protocol === "TCP" &&
+      usesProtocol(input, address, "bgp") &&
+      findAttachedInterfaces(input, node, address).length === 0,
+  )
+  for (const { address, source = "", port, peer } of routed) {
+    const subnet = findAttachedSubnet(input, node, source)?.text
+    if (subnet === undefined) continue
+    const message = `replies to clients in ${subnet} bypass ${peer}, so a stateful firewall on it would drop their connections`
+    if (client === undefined) return [buildUntestableCheck({}, ["bypass", subnet], message)]
+    if (findSubnet(client, [subnet]) === undefined) continue
+    const fix = [
+      {
+        text: `If the request hangs, let ${peer} forward packets in the state "invalid" to ${address}, or move the clients or the nodes to a subnet of their own`,
+      },
+    ]
+    return [buildUnknownCheck({}, message, { fix, commands: [suggestClientTest(address, port)] })]
+  }
+  return []
+}
+
+/** Returns true if `rp_filter` lets no packet in. Even loose mode does that on an interface without an IPv4 address. */
+const dropsEverything = ({ isUnnumbered, rpFilter, sources }: IngressInterface): boolean =>
+  isUnnumbered === true && rpFilter !== 0 && sources.length > 0 && sources.every(({ accepted }) => !accepted)
+
+const explainNoAddress = (
+  node: string,
+  { interface: name, rpFilter }: IngressInterface,
+): Omit<DiagnosisFinding, "effect"> => ({
+  cause: "reverse-path-filter",
+  reason: `rp_filter drops client traffic on ${name} of ${node}, which has no IPv4 address`,
+  measured: `packets arrive on ${name} of ${node} (rp_filter=${rpFilter}), but the return route does not use that interface`,
+  evidence: [
+    "On an interface without an address, even the loose mode requires the return route to use that interface.",
+  ],
+  fix: [
+    { text: `Give each node an IPv4 address on ${name}, or a route to the clients through it` },
+    {
+      text: "Or turn the filter off on each node. The larger of the two values applies",
+      run: `sysctl -w net.ipv4.conf.all.rp_filter=0 ${formatSysctlName(name, "rp_filter")}=0`,
+    },
+  ],
+})
 
 /** Selects the interfaces on which `node` receives the Service's traffic, either from BGP peers or from layer 2 clients. */
 function selectIngressLinks(
@@ -88,12 +149,11 @@ function checkClient(
   links: readonly IngressInterface[],
   { address, description }: DiagnosedClient,
 ): ServiceCheck {
+  const tooLarge = `the routing table of ${node} is too large to check the route back to the client`
   if (links.some(({ omittedSources }) => omittedSources > 0))
-    return buildUntestableCheck(
-      { node },
-      "A node's routing table is too large to check the route back to the client.",
-      `the routing table of ${node} is too large to check the route back to the client`,
-    )
+    return input.client === undefined
+      ? buildUntestableCheck({ node }, ["outside"], tooLarge)
+      : buildUnknownCheck({ node }, tooLarge)
   const routes = links.flatMap((link) => {
     const route = findRoute(link, address)
     return route?.returnInterface === undefined ? [] : [{ link, route }]
@@ -102,6 +162,9 @@ function checkClient(
   if (working !== undefined)
     return buildPassedCheck({ node }, `${node} reaches ${description} through ${working.route.returnInterface}`)
   const effect = `${input.service.key} does not answer at ${formatList(listServiceAddresses(input))} from client ${address}`
+  const bare = routes.find(({ link }) => link.isUnnumbered === true && link.rpFilter !== 0)
+  if (bare !== undefined && routes.every(({ link }) => link.isUnnumbered === true))
+    return buildFailedCheck({ node }, { ...explainNoAddress(node, bare.link), effect })
   const strict = routes.find(({ link }) => link.rpFilter === 1)
   if (strict !== undefined)
     return buildFailedCheck({ node }, { ...explainReversePathFilter(node, strict.link, strict.route, address), effect })

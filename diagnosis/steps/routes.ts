@@ -56,18 +56,18 @@ export function checkRoutes(input: DiagnosisInput, plan: ProbePlan): readonly Se
     .map((node) => buildUnprobedCheck(input, node, "routers", {}))
   const checks = collectRouterProbes(input, plan).map(({ address, peer, probes }) => {
     if (probes.some(({ outcome }) => outcome === "accepted" || outcome === "looped-back"))
-      return buildPassedCheck({ address }, `${peer} forwards packets for ${address}`)
+      return buildPassedCheck({ address, peer }, `${peer} forwards packets for ${address}`)
     const filtered: readonly string[] = [icmpReasons.portClosed, icmpReasons.prohibited]
     const rejected = probes.find(
       ({ unreachable }) => unreachable !== undefined && !filtered.includes(unreachable.reason),
     )
-    if (rejected !== undefined) return buildFailedCheck({ address }, explainMissingRoute(input.service.key, rejected))
-    // No probe succeeded, but no ICMP error reported a missing route either.
-    // Whether the router has a route is therefore unknown. `checkIngress` reports the timeouts.
+    if (rejected !== undefined)
+      return buildFailedCheck({ address, peer }, explainMissingRoute(input.service.key, rejected))
+    // Silence proves nothing about the route. `checkIngress` decides what it means for each port.
     return buildUntestableCheck(
-      { address },
-      `The nodes cannot confirm that router ${peer} has a route to the Service.`,
-      `probing from the nodes could not confirm that router ${peer} has a route to ${address}`,
+      { address, peer },
+      ["path", `through ${peer}`],
+      `the nodes could not confirm that ${peer} has a route to ${address}`,
     )
   })
   return [...missing, ...checks]

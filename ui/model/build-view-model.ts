@@ -2,6 +2,11 @@ import { addressConditionType } from "../../decisions/allocation/condition.ts"
 import { poolAnnotation } from "../../decisions/allocation/request.ts"
 import { describeIneligible, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import { selectDaemonPods } from "../../admin/connect/pods.ts"
+import type { ClusterState } from "../../admin/diagnose/diagnosis-index.ts"
+import { findSilentNodes } from "../../admin/health/components.ts"
+import { findCondition } from "../../admin/health/pods.ts"
+import { listCollectionsToRead } from "../../admin/manifests/cluster.ts"
+import type { HealthFinding } from "../../diagnosis/findings.ts"
 import { type ParsedCluster, parseClusterObjects } from "../../admin/manifests/parse-objects.ts"
 import { createObjectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
 import { type ReportedAnnouncements, readReportedStatus } from "../../admin/manifests/reported-status.ts"
@@ -9,14 +14,14 @@ import { isSessionUp, parseSessionState } from "../../admin/status/session-state
 import type { ServiceKey } from "../../config/objects.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
 import { configurationCollections } from "../../kubernetes/client/watch/parse/configuration.ts"
-import { parseSilentNodeReport } from "../../kubernetes/client/watch/parse/reports.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { getAddressBits, parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Layer2Announcer } from "./takeovers.ts"
 import type { ViewModel, NodeModel, PoolModel, RouterModel, ServiceModel, SessionModel } from "./view-model.ts"
 import { buildPoolModels } from "./pools.ts"
-import { assessHealth } from "./health.ts"
+import { assessHealth, isLarge, listFindings } from "./health.ts"
+import type { PolledHealth } from "./poll.ts"
 import { getIngressAddresses } from "../../admin/connect/select-services.ts"
 import { memoize } from "../../common/collections.ts"
 
@@ -32,6 +37,10 @@ export interface ViewModelOptions {
   readonly isInScope?: (service: JsonObject) => boolean
   /** True if the cluster is a lab, whose controller runs without a Pod. */
   readonly isLab?: boolean
+  /** The latest result of `pollHealth`. */
+  readonly health?: PolledHealth
+  /** True for `troupe get`, which reads too few objects to assess the health. */
+  readonly isListing?: boolean
   /** The node that now announces each address, for failovers that the ServiceL2Status objects do not show yet. */
   readonly answering: ReadonlyMap<string, Layer2Announcer>
   /** The subnets of each node's interfaces by node name, as far as they are known. */
@@ -53,7 +62,7 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
   const parsedObjects = parseClusterObjects(createObjectSet(configuration, installNamespace), installNamespace)
   const silent = findSilentNodes(listKind("SilentNodeReport"), atMs)
   const isMissing = (kind: string) => readErrors.has(kind) && listKind(kind).length === 0
-  const speakers = getReadinessByNode(listKind("Pod"), "speaker")
+  const speakers = getReadinessByNode(listKind("Pod"))
   const getSpeakerState = (node: string): NodeModel["speaker"] => {
     if (!speakers.has(node)) return isMissing("Pod") ? "not-known" : "none"
     return silent.has(node) ? "silent" : speakers.get(node) === true ? "ready" : "not-ready"
@@ -86,18 +95,65 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     pools: getPoolModels(objects, [...configuration, ...all.map(({ addresses }) => addresses)], () =>
       buildPoolModels(parsedObjects.configuration, all),
     ),
-    health: assessHealth({
-      ...parts,
-      hasReadyController:
-        options.isLab === true || isMissing("Pod")
-          ? undefined
-          : [...getReadinessByNode(listKind("Pod"), "controller").values()].includes(true),
-      configurationErrors: listKind("ConfigurationState").flatMap(
-        (item) => asString(getObjectAt(item, "status")["errorSummary"]) || [],
-      ),
-      readErrors: [...readErrors.values()],
-    }),
+    health: assessHealth(parts, options.isListing === true ? [] : getFindings(objects, listKind, parts, options)),
   }
+}
+
+interface CachedFindings {
+  readonly from: readonly unknown[]
+  readonly findings: readonly HealthFinding[]
+}
+
+const findingCache = new WeakMap<ObjectSet, CachedFindings>()
+const serviceKinds = ["Service", "EndpointSlice", "ServiceL2Status", "ServiceBGPStatus"]
+
+/** In a large cluster, only Services whose status shows a problem are diagnosed, and a change of any other does not count. */
+function getFindings(
+  objects: ObjectSet,
+  listKind: (kind: string) => readonly JsonObject[],
+  parts: Pick<ViewModel, "nodes" | "services" | "sessions">,
+  options: ViewModelOptions,
+): readonly HealthFinding[] {
+  const {
+    installNamespace,
+    loadBalancerClass,
+    atMs,
+    health,
+    readErrors = new Map<string, string>(),
+    isInScope,
+  } = options
+  const suspects = parts.services.filter(({ problem }) => problem !== undefined)
+  const others = objects.values().filter(({ kind }) => !serviceKinds.includes(asString(kind)))
+  const from = [health, ...readErrors.values(), ...suspects, ...others]
+  const before = findingCache.get(objects)
+  if (isLarge(parts) && before?.from.length === from.length && from.every((item, i) => item === before.from[i]))
+    return before.findings
+  const unread = [...new Set(readErrors.values())].map(
+    (error): HealthFinding => ({ kind: "unchecked", result: "unknown", message: `cannot read ${error}` }),
+  )
+  const state = omitUndefined<ClusterState>({
+    hasController: options.isLab === true ? true : undefined,
+    ...health,
+    objects,
+    installNamespace,
+    loadBalancerClass,
+    hasAllPods: !readErrors.has("Pod"),
+    statuses: [],
+    silent: new Map(),
+    findings: [...(health?.findings ?? []), ...unread],
+    nowMs: atMs,
+  })
+  const inScope = listKind("Service")
+    .filter(isInScope ?? Boolean)
+    .map(readServiceFields)
+    .filter(({ isLoadBalancer }) => isLoadBalancer)
+  const canDiagnose = listCollectionsToRead(installNamespace, "everything").essential.every(
+    ({ kind }) => !readErrors.has(kind),
+  )
+  const keys = canDiagnose ? (isLarge(parts) ? suspects : inScope).map(({ key }) => key).toSorted() : []
+  const findings = listFindings(state, keys, parts)
+  findingCache.set(objects, { from, findings })
+  return findings
 }
 
 interface CachedPools {
@@ -129,15 +185,12 @@ const compareBy =
 
 const getSessionKey = ({ node, router }: Pick<SessionModel, "node" | "router">): string => `${node} ${router}`
 
-/** Returns, by node name, whether the node's speaker or controller Pod is ready. Nodes without that Pod are omitted. */
-function getReadinessByNode(
-  pods: readonly JsonObject[],
-  component: "speaker" | "controller",
-): ReadonlyMap<string, boolean> {
+/** Returns, by node name, whether the node's speaker Pod is ready. Nodes without that Pod are omitted. */
+function getReadinessByNode(pods: readonly JsonObject[]): ReadonlyMap<string, boolean> {
   const nodes = new Map<string, boolean>()
   for (const pod of pods) {
     const [daemon] = selectDaemonPods([pod])
-    if (daemon?.component === component) nodes.set(daemon.node, nodes.get(daemon.node) === true || isReady(pod))
+    if (daemon?.component === "speaker") nodes.set(daemon.node, nodes.get(daemon.node) === true || isReady(pod))
   }
   return nodes
 }
@@ -162,28 +215,6 @@ function buildNodeModels(
     .sort(compareBy(({ name }) => name))
 }
 
-/**
- * The maximum age of a speaker's report of unreachable nodes. Older reports are ignored, because by then the Node's own status
- * shows the failure.
- */
-const freshMs = 60_000
-
-/**
- * Returns the nodes that working speakers report as unreachable. The Node's status cannot be used for this, because
- * Kubernetes reports a powered-off node as Ready for another 40 s.
- */
-function findSilentNodes(reports: readonly JsonObject[], atMs: number): ReadonlySet<string> {
-  const freshReports = reports
-    .flatMap((report) => parseSilentNodeReport(report) ?? [])
-    .filter(({ renewed }) => Math.abs(atMs - Date.parse(renewed)) < freshMs)
-  const silent = new Set(
-    freshReports.flatMap(({ silentForMs, answered }) => (answered.length > 0 ? [...silentForMs.keys()] : [])),
-  )
-  // Ignore reports from speakers that are cut off themselves.
-  const liveReports = freshReports.filter(({ nodeName, answered }) => answered.length > 0 && !silent.has(nodeName))
-  return new Set(liveReports.flatMap(({ silentForMs }) => [...silentForMs.keys()]))
-}
-
 /** Returns the subnet that contains one of the node's addresses. Ignores /32 and /128 subnets. */
 const findSegment = (addresses: readonly Ip[], subnets: readonly string[]): string | undefined =>
   subnets.find((text) => {
@@ -191,11 +222,6 @@ const findSegment = (addresses: readonly Ip[], subnets: readonly string[]): stri
     if (subnet === undefined || subnet.length === getAddressBits(subnet.family)) return false
     return addresses.some((ip) => prefixContains(subnet, ip))
   })
-
-const findCondition = (object: JsonObject, wanted: string): JsonObject | undefined =>
-  asArray(getObjectAt(object, "status")["conditions"])
-    .filter(isObject)
-    .find(({ type }) => type === wanted)
 
 const isReady = (pod: JsonObject): boolean => findCondition(pod, "Ready")?.["status"] === "True"
 

@@ -7,6 +7,7 @@ import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/
 import { TakeoverTracker } from "./takeovers.ts"
 import { watchObjects } from "./follow.ts"
 import { watchHistory, type MergedHistory } from "./history.ts"
+import { type PolledHealth, pollHealth } from "./poll.ts"
 import type { ViewModel } from "./view-model.ts"
 import { buildViewModel, type ViewModelOptions } from "./build-view-model.ts"
 import { formatLabTitle } from "../../admin/connect/local-labs.ts"
@@ -60,6 +61,13 @@ export function watchCluster(
     takeovers.record(entries)
     onChange()
   })
+  const polling = new AbortController()
+  let health: PolledHealth | undefined
+  const onPolled = (result: PolledHealth) => {
+    health = result
+    onChange()
+  }
+  void pollHealth(cluster, installNamespace, daemons, onPolled, polling.signal)
   return {
     title,
     objects,
@@ -75,12 +83,14 @@ export function watchCluster(
         readErrors: followed.readErrors(),
         answering: takeovers.answering,
         subnets: past.subnets,
+        health,
       })
       return buildViewModel(objects, options)
     },
     past,
     daemons,
     async stop() {
+      polling.abort()
       past.stop()
       await followed.stop()
     },

@@ -1,9 +1,8 @@
 import { noLog } from "../../common/log.ts"
 import { listCollectionsToRead } from "../../admin/manifests/cluster.ts"
 import { toObjectKey, type ObjectSet } from "../../admin/manifests/objects.ts"
-import { listStatusCollections } from "../../admin/manifests/reported-status.ts"
+import { listHealthCollections } from "../../admin/manifests/reported-status.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
-import { metallbCollection, silentNodeCollection } from "../../kubernetes/client/connection/collections.ts"
 import { type Informer, startInformer } from "../../kubernetes/client/watch/informer.ts"
 import type { JsonObject } from "../../kubernetes/client/connection/json.ts"
 import { systemTime } from "../../kubernetes/client/connection/time.ts"
@@ -28,12 +27,7 @@ export function watchObjects(
   const objects = new Map<string, JsonObject>()
 
   const { essential, useful } = listCollectionsToRead(installNamespace, "everything")
-  const reports = [
-    ...listStatusCollections(installNamespace),
-    silentNodeCollection(installNamespace),
-    metallbCollection(installNamespace, "configurationstates", "ConfigurationState"),
-  ]
-  const feeds = [...essential, ...useful, ...reports].map((collection) => {
+  const feeds = [...essential, ...useful, ...listHealthCollections(installNamespace)].map((collection) => {
     const { apiVersion, kind } = collection
     const keep = (object: JsonObject): JsonObject => ({ ...object, apiVersion, kind })
     const feed = startInformer({ cluster, collection, keep, log: noLog, time: systemTime })

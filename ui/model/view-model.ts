@@ -15,7 +15,7 @@ export interface ViewModel {
   readonly experiments?: readonly InjectableFault[]
 }
 
-/** The overall health that the dashboard and `troupe top` show. It is derived from API objects, without network tests. */
+/** The overall health that the dashboard and `troupe top` show. It has the findings of `troupe status`. */
 export interface ClusterHealth {
   /** The overall state in a few words, such as "No problems found" or "3 problems". */
   readonly headline: string

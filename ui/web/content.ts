@@ -79,8 +79,7 @@ export async function startDashboardContent(
         lbClass,
         from: client || undefined,
       }
-      const [diagnosis] = await diagnoseServices(service, omitUndefined(request))
-      return diagnosis
+      return (await diagnoseServices(service, omitUndefined(request))).diagnoses[0]
     },
     async session(node, router) {
       const { daemons } = await followed.daemons()

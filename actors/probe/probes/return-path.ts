@@ -45,15 +45,27 @@ export async function probeReturnPath({
   // With kube-proxy in IPVS mode, those include every Service address.
   const ownAddresses = new Set(links.flatMap((link) => link.addresses.map(({ address }) => address)))
   const arriving: IngressInterface[] = []
-  for (const link of links.filter((link) => isIngressLink(link, subject)).slice(0, maxInterfaces)) {
+  const findIpv4 = (link: ProbeLink) => link.addresses.find(({ address }) => !address.includes(":"))?.address
+  const ingress = links.filter((link) => link.canAnnounce || hasSession(link, subject))
+  // A node has many interfaces without an address, and clients use only those that an advertisement or a session names.
+  const isNamed = (link: ProbeLink) =>
+    subject.leader?.interfaces?.includes(link.name) === true || hasSession(link, subject)
+  const anyOwn = links
+    .filter(({ loopback }) => !loopback)
+    .map(findIpv4)
+    .find(Boolean)
+  for (const link of ingress
+    .filter((candidate) => findIpv4(candidate) !== undefined || isNamed(candidate))
+    .slice(0, maxInterfaces)) {
     const settings = host.settings(link.name)
-    const own = link.addresses.find(({ address }) => !address.includes(":"))
+    const own = findIpv4(link) ?? anyOwn
     if (!settings.ok || own === undefined) continue
-    const checkReversePath = (from: string) => host.accepts(from, own.address, link.index)
+    const checkReversePath = (from: string) => host.accepts(from, own, link.index)
     const sources = listSourceRoutes(routes.value, names, ownAddresses, checkReversePath)
     arriving.push({
       interface: link.name,
       rpFilter: settings.value.rpFilter,
+      ...(findIpv4(link) === undefined && { isUnnumbered: true }),
       sources: sources.slice(0, maxSources),
       omittedSources: Math.max(0, sources.length - maxSources) + Number(routes.value.length >= maxRoutes),
     })
@@ -65,9 +77,8 @@ export async function probeReturnPath({
   return toProbeSuccess({ arriving, reversePathDrops, reversePathDropsNow: reversePathDrops - before })
 }
 
-/** Returns true if the speaker can answer ARP or NDP on the interface, or if the interface carries a BGP session. */
-const isIngressLink = ({ canAnnounce, addresses }: ProbeLink, { sessions }: ProbeContext["subject"]): boolean =>
-  canAnnounce || sessions.some(({ transport }) => addresses.some(({ address }) => address === transport.local?.address))
+const hasSession = ({ addresses }: ProbeLink, { sessions }: ProbeContext["subject"]): boolean =>
+  sessions.some(({ transport }) => addresses.some(({ address }) => address === transport.local?.address.split("%")[0]))
 
 function listSourceRoutes(
   routes: readonly HostRoutingTableEntry[],

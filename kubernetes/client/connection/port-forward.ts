@@ -31,11 +31,12 @@ export async function forwardPort(
     // The client library rejects with a WebSocket error event. Its message contains the HTTP status, but no credentials.
     (thrown: unknown) =>
       getMessage(thrown).endsWith(" 403")
-        ? err(
-            toUnreachableFailure(
-              `you may not forward ports to Pods in namespace ${namespace} (missing permission: create pods/portforward)`,
-            ),
-          )
+        ? err({
+            kind: "refused",
+            status: 403,
+            reason: "Forbidden",
+            message: `you may not forward ports to Pods in namespace ${namespace} (missing permission: create pods/portforward)`,
+          } as const)
         : fail(getMessage(thrown)),
   )
   const opened = await waitWithTimeout(time, openWithinMs, opening)

@@ -45,6 +45,9 @@ export function startInformer<T>({ cluster, collection, keep, log, time }: Infor
   let isCrdMissing = false
   let hasWarnedOfCrd = false
   let hasWarnedOfWatch = false
+  // After a reboot, the API server often starts later than this daemon.
+  const quietUntilMs = time.monotonicMs() + 30_000
+  let wasStarting = false
   let connection: InformerConnection = { kind: "connecting" }
   const { resource, kind, apiVersion, installedBy } = collection
 
@@ -80,9 +83,12 @@ export function startInformer<T>({ cluster, collection, keep, log, time }: Infor
         notifyAll((listener) => listener.connection?.())
       },
       disconnected(reason) {
-        if (connection.kind === "lost" && connection.reason === reason) return
+        const isStarting = !isListed && time.monotonicMs() < quietUntilMs
+        if (connection.kind === "lost" && connection.reason === reason && isStarting === wasStarting) return
         connection = { kind: "lost", reason }
-        log.warn(`cannot watch ${resource}, so the cached objects may be out of date`, { reason })
+        wasStarting = isStarting
+        if (isStarting) log.info(`waiting for the API server to list ${resource}`, { reason })
+        else log.warn(`cannot watch ${resource}, so the cached objects may be out of date`, { reason })
         notifyAll((listener) => listener.connection?.())
       },
     },

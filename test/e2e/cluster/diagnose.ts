@@ -61,9 +61,9 @@ export async function diagnoseHealthyServices(t: ExecutionContext, cluster: DevC
   await assertExitCode(t, cluster, 0, "status", "--wait", "--timeout=30s")
   t.regex(
     await assertExitCode(t, cluster, 2, "diagnose"),
-    /^default\/closed .*UDP port 54 is closed\n[^]*\d+ work, 1 broken\./,
+    /^default\/closed .*UDP port 54 is closed\n[^]*excludes the nodes[^]*\d+ work, 1 broken, 1 not fully tested\./,
   )
-  await cluster.kubectl(["delete", "service", "closed"])
+  await cluster.kubectl(["delete", "service", "closed", "guarded"])
   await cluster.kubectl(["rollout", "restart", "deployment/hello"])
   await assertExitCode(t, cluster, 0, "diagnose")
   await cluster.kubectl(["rollout", "status", "deployment/hello", "--timeout=60s"], { timeoutMs: 70_000 })

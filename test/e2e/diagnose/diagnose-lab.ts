@@ -4,9 +4,11 @@ import type { TestLab } from "../../../lab/lab.ts"
 import { systemNamespace } from "../../../lab/objects.ts"
 
 /** Diagnoses one Service of a lab, or all. `from` is a client's address. */
-export const diagnoseLab = (lab: TestLab, service?: string, from?: string): Promise<readonly Diagnosis[]> =>
-  diagnoseServices(service, {
-    lab: lab.layout.name,
-    troupeNamespace: systemNamespace,
-    ...(from !== undefined && { from }),
-  })
+export const diagnoseLab = async (lab: TestLab, service?: string, from?: string): Promise<readonly Diagnosis[]> =>
+  (
+    await diagnoseServices(service, {
+      lab: lab.layout.name,
+      troupeNamespace: systemNamespace,
+      ...(from !== undefined && { from }),
+    })
+  ).diagnoses

@@ -28,7 +28,16 @@ test("diagnose raises no alarm on a healthy single node", async (t) => {
     await actions.applyConfiguration(lab)
     await actions.waitForArpReply(lab, await actions.addService(lab, "web"))
     await actions.waitForRoute(lab, `${await actions.addService(lab, "shop", "routed")}/32`, ["node-1"])
-    await isQuiet(t, lab, 2)
+    // No other node can test the ports. That is no alarm, and no proof either.
+    const found = await diagnoseLab(lab)
+    t.deepEqual(
+      found.map(({ state, warnings }) => [state, warnings]),
+      [
+        ["unknown", []],
+        ["unknown", []],
+      ],
+    )
+    for (const { commands } of found) t.regex(commands[0]?.run ?? "", /^curl /)
   } finally {
     await lab.stop()
   }
@@ -58,7 +67,7 @@ test("diagnose raises no alarm for varied Services on three nodes, before and af
     const leader = await actions.waitForArpReply(lab, web)
     await lab.processes.kill(leader)
     await actions.waitForArpReply(lab, web, { not: leader })
-    await isQuiet(t, lab, all, [`the speaker on ${leader} did not respond`])
+    await isQuiet(t, lab, all, [`${leader}: the speaker is not ready`])
     lab.startSpeaker(leader)
     await actions.waitForConvergence(lab)
     await actions.waitForNodeReply(lab, web, leader)
@@ -114,6 +123,7 @@ async function lastIsDead(t: ExecutionContext, lab: TestLab): Promise<void> {
       /^43 Services were not fully tested because the network was not probed \(--no-probe\)/,
     ],
     [["diagnose", "--timeout", "1s"], 1, /--timeout was reached/],
+    [["diagnose", "svc", "web", "zulu"], 2, /\n2 Services: 1 works, 1 broken\./],
     [["diagnose", "-n", "nope"], 1, /Namespace nope not found/],
     [
       ["status"],
@@ -154,7 +164,8 @@ async function throughTheApi(t: ExecutionContext, lab: TestLab): Promise<void> {
   const gateway = await podGateway(lab.kube.url, "a-token")
   const kubeconfigFile = `${temporaryDirectory()}/kubeconfig`
   fs.writeFileSync(kubeconfigFile, kubeconfig(gateway.url, { user: { token: "a-token" } }))
-  const runDiagnose = () => diagnoseServices("web", { kubeconfig: kubeconfigFile, troupeNamespace: systemNamespace })
+  const runDiagnose = async () =>
+    (await diagnoseServices("web", { kubeconfig: kubeconfigFile, troupeNamespace: systemNamespace })).diagnoses
   try {
     const [without] = await runDiagnose()
     t.is(without?.state, "unknown")

@@ -1,7 +1,7 @@
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import type { LabLayout } from "../../../lab/layout.ts"
-import { peer, pool, service, slice } from "./broken-services.ts"
-import { sh } from "./injected-faults.ts"
+import { bgp, peer, pool, service, slice } from "./broken-services.ts"
+import { rule, sh } from "./injected-faults.ts"
 import { listen, type Fixture } from "./fixture.ts"
 
 export interface ReportedFault {
@@ -166,6 +166,7 @@ export function reportedFaults({
     },
     "one-node-without-rule": {
       report: "metallb/metallb#126",
+      line: /is unreliable at \S+ \(1 of 3 nodes fails\)/,
       verdict: "probable node-drops-traffic",
       async build(s) {
         await s.announceByBgp()
@@ -267,6 +268,46 @@ export function reportedFaults({
         await s.announceByLayer2({ interfaces: [s.link] })
       },
     },
+    "unnumbered-with-loose-filter": {
+      verdict: "certain reverse-path-filter",
+      line: /which has no IPv4 address/,
+      async build(s) {
+        await s.addSegment()
+        for (const node of nodes)
+          await sh(node, `ip -4 address flush dev ${s.link}; sysctl -qw net.ipv4.conf.${s.link}.rp_filter=2`)
+        await s.announceByLayer2({ interfaces: [s.link] })
+      },
+    },
+    "aggregate-with-policy-local": {
+      report: "metallb/metallb#2811",
+      verdict: "probable aggregate-from-other-nodes",
+      async build({ lab, name, leader }) {
+        const annotations = { "address-pool": name }
+        const local = service(name, { annotations, spec: { ...ownEndpoints, externalTrafficPolicy: "Local" } })
+        const objects = [
+          pool(name, "198.51.100.240/30"),
+          bgp(name, { peers: ["router"], aggregationLength: 30 }),
+          local,
+        ]
+        const neighbor = service(`${name}-neighbor`, { annotations })
+        for (const object of [...objects, neighbor, slice(name, [{ address: leader.address, node: leader.name }])])
+          await lab.kube.apply(object)
+      },
+    },
+    "router-isolates-segment": {
+      verdict: "unknown",
+      line: /times out through router/,
+      async build(s) {
+        await s.announceByBgp()
+        await rule(router, "inet", "forward", `iifname eth0 ip daddr ${s.address} drop`, `scenario${s.id}`).inject()
+      },
+    },
+    "client-beside-the-nodes": {
+      verdict: "unknown",
+      line: /stateful firewall/,
+      from: client.address,
+      build: (s) => s.announceByBgp(),
+    },
     "outside-all-subnets": {
       verdict: "probable pool-outside-node-subnets",
       build: filtered((s) => s.leader, "ip daddr ADDRESS drop", "172.25.27.1"),
@@ -283,7 +324,7 @@ export function reportedFaults({
       },
     },
     "client-admitted": {
-      verdict: "works",
+      verdict: "unknown",
       line: /loadBalancerSourceRanges excludes the nodes/,
       from: client.address,
       build: guarded,

@@ -178,7 +178,7 @@ requires(linux)(
     t.regex(status.out, /\nalpha\n[^]*BGP +1 Services announced, 1 of 2 sessions established\n/)
     t.regex(
       status.out,
-      /^1 problem found:\n {2}alpha: BGP session to refusing is down \(state \w+\)\. Last error: failed to connect to /,
+      /^1 problem found:\n {2}The BGP session to refusing \([\d.]+\) is down on alpha, because connections to port 9 are refused\./,
     )
     t.is(status.code, 2)
     t.regex((await troupe("status", "layer2")).out, /\ndefault\/web +192\.0\.2\.10 +alpha +all +-\n/)

@@ -133,7 +133,7 @@ function knownOf(objects: readonly JsonObject[], client?: string): DiagnosisInpu
     objects: set(...objects),
     installNamespace,
     loadBalancerClass: "",
-    controller: "runs",
+    hasController: true,
     statuses: [],
     silent: new Map(),
     nowMs: 1_724_000,
@@ -355,8 +355,72 @@ test("a router with a session but without the route is detected", (t) => {
   )
 })
 
-test("packet loss behind the router is detected", (t) =>
-  t.is(verdictOf(routed, byRouter(silent)).cause, "router-does-not-forward"))
+test("silence through the router alone is unknown, and a reset is a failure", (t) => {
+  const found = verdictOf(routed, byRouter(silent))
+  t.like(found, { state: "unknown", commands: [{ run: `curl -v -m 5 http://${address}:80/` }] })
+  t.regex(found.line, /not fully tested .* times out through tor/)
+  t.is(verdictOf(routed, byRouter(refused)).cause, "router-does-not-forward")
+})
+
+/** Returns the observations of a healthy BGP Service, with overrides for each node. */
+function routedWith(getChanges: (node: string) => Seen, router = accepted): NetworkEvidence {
+  const healthy = byRouter(router)
+  const observations = (healthy.kind === "probed" ? healthy.observations : []).map((seen) => ({
+    ...seen,
+    answers: { ...seen.answers, ...by(seen.node, getChanges(seen.node)).answers },
+  }))
+  return { kind: "probed", observations }
+}
+
+test("the first line counts the next hops that fail", (t) => {
+  const dropped = { nextHop: [{ ...http, ...silent, mac: "" }] }
+  t.is(
+    verdictOf(
+      routed,
+      routedWith((prober) => (prober === "n2" ? dropped : {})),
+    ).line,
+    `default/web is unreliable at ${address} (1 of 3 nodes fails): TCP port 80 times out on n3`,
+  )
+  t.regex(
+    verdictOf(
+      routed,
+      routedWith(() => dropped),
+    ).line,
+    /^default\/web does not answer/,
+  )
+})
+
+test("a TCP port that no probe reached is never reported as working", (t) => {
+  const guarded = service("web", { ip: address, spec: { loadBalancerSourceRanges: ["203.0.113.0/24"] } })
+  t.is(verdictOf([...layer2, guarded], segment({ ingress: silent })).state, "unknown")
+  const { source: _, ...unsent } = { ...http, outcome: "no-source", afterMs: 0, mac: "" } as const
+  t.is(
+    verdictOf(
+      routed,
+      routedWith(() => ({ nextHop: [unsent], routers: [] })),
+    ).state,
+    "unknown",
+  )
+  // Another path may stand in for one that cannot be probed.
+  t.regex(
+    verdictOf(
+      routed,
+      routedWith(() => ({ nextHop: [unsent] })),
+    ).line,
+    /web works.* The path to some of the nodes cannot be tested\.$/,
+  )
+})
+
+test("replies that bypass the router are named, and leave a client in that subnet untested", (t) => {
+  const [arriving] = returnPath(true).arriving
+  const sources = [{ prefix: "10.0.0.0/24", accepted: true, returnInterface: "eth0" }]
+  const network = routedWith(() => ({
+    routers: [{ ...http, ...accepted, source: "10.0.0.2", peer: "tor", router: "10.0.0.1", mac: "" }],
+    returnPath: { ...returnPath(true), arriving: arriving ? [{ ...arriving, sources }] : [] },
+  }))
+  t.regex(verdictOf(routed, network).line, /web works.* Replies to clients in 10\.0\.0\.0\/24 bypass the router/)
+  t.regex(verdictOf(routed, network, "10.0.0.7").line, /not fully tested .* a stateful firewall/)
+})
 
 test("a reverse path filter is certain for a named client, and probable if packets were dropped", (t) => {
   const filtered = byRouter(silent, returnPath(false, 9))
@@ -432,7 +496,7 @@ test("healthy", (t) => {
   t.is(layer.state, "works")
   t.is(
     layer.line,
-    `default/web works: ${leader} announces ${address}, and TCP port 80 accepts connections. The network path from external clients cannot be tested from inside the cluster.`,
+    `default/web works: ${leader} announces ${address}, and TCP port 80 accepts connections. The path from external clients, and all that follows the TCP handshake, cannot be tested.`,
   )
   t.is(verdictOf(routed, byRouter({ outcome: "accepted", afterMs: 1 })).state, "works")
   // A node with an interface on another segment receives nothing there.
@@ -540,16 +604,12 @@ for (const [reason, cause, detail] of speakerReports)
     t.true(found.fix.length + found.candidates.length > 0)
   })
 
-test("port 7946 is suspected only if gossip is cut, and a cut is mentioned for a Service that works", (t) => {
+test("port 7946 is suspected only if gossip is cut", (t) => {
   const network = segment({ found: { byBroadcast: probeResult([reply(leader), reply(one)]) } })
   const cut: DiagnosisInput = { ...knownOf(layer2), gossipPartitions: [[one, leader]] }
   t.is(verdictOf(layer2, network).certainty, "probable")
   t.notRegex(JSON.stringify(verdictOf(layer2, network)), /7946/)
   t.regex(JSON.stringify(diagnose({ ...cut, network }).candidates), /7946/)
-  t.regex(
-    diagnose({ ...cut, network: segment() }).warnings.join(),
-    /^running speakers cannot reach each other by gossip/,
-  )
 })
 
 test("a node that is cut off is not taken for a broken Pod network", (t) => {

@@ -28,7 +28,7 @@ const verdictOf = (objects: readonly JsonObject[], more: Partial<ClusterState> =
     objects: set(...objects),
     installNamespace,
     loadBalancerClass: "",
-    controller: "runs",
+    hasController: true,
     statuses: [],
     silent: new Map(),
     nowMs: Date.parse("2026-01-01T12:00:00Z"),
@@ -402,7 +402,7 @@ test("each NOTIFICATION has a cause and advice, in both directions", (t) => {
 
 test("a controller that does not run is distinguished from one that does not write", (t) => {
   const waiting = [...healthy, service("web")]
-  t.like(verdictOf(waiting, { controller: "does-not-run" }), {
+  t.like(verdictOf(waiting, { hasController: false }), {
     cause: "controller-does-not-run",
     line: "default/web has no address: no controller is running",
   })

@@ -1,5 +1,6 @@
 import { stripVTControlCharacters } from "node:util"
 import test from "ava"
+import type { HealthFinding } from "../../../diagnosis/findings.ts"
 import type { ViewModel, ServiceModel } from "../../../ui/model/view-model.ts"
 import { initialViewState, type ViewState, applyKey } from "../../../ui/terminal/view-state.ts"
 import { renderScreen, type ScreenContent } from "../../../ui/terminal/screen.ts"
@@ -21,10 +22,13 @@ function model(
 ): ViewModel {
   const nodes = ["node-1", "node-2", "node-3"].map((name) => ({ name, addresses: [], speaker: "ready" as const }))
   const parts = { cluster: "production", atMs: 0, nodes, services, pools: [], routers: [], sessions: [], ...over }
-  return {
-    ...parts,
-    health: assessHealth({ hasReadyController: true, configurationErrors: [], readErrors: [], ...parts }),
-  }
+  const findings = [
+    ...services.flatMap(({ key, problem }): HealthFinding[] =>
+      problem === undefined ? [] : [{ kind: "service-broken", result: "failed", message: `${key}: ${problem}` }],
+    ),
+    ...(over.readErrors ?? []).map((message): HealthFinding => ({ kind: "unchecked", result: "unknown", message })),
+  ]
+  return { ...parts, health: assessHealth(parts, findings) }
 }
 const screen = (...args: Parameters<typeof renderScreen>) => renderScreen(...args).lines
 const events = Array.from({ length: 40 }, (_, i) => ({

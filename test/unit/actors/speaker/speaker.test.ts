@@ -1,7 +1,6 @@
 import test from "ava"
 import type { SpeakerMessage } from "../../../../actors/speaker.ts"
-import { checkSpeakers } from "../../../../admin/status/checks.ts"
-import { summarizeChecks } from "../../../../diagnosis/summary.ts"
+import { checkStatuses } from "../../../../admin/health/speakers.ts"
 import { endpoints, node, service } from "../../../support/announcer/objects.ts"
 import { bgpNamed, l2Named, peerNamed, poolNamed } from "../../../support/configuration.ts"
 import { member, plain, pods, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
@@ -498,8 +497,10 @@ test("a speaker joins the ring only when it is ready to announce", async (t) => 
   const reason = "this speaker has not fully joined the gossip cluster because"
   t.is(harness.logged(`${reason} no valid configuration has been loaded`).length, 1)
   t.regex(
-    summarizeChecks(checkSpeakers([await harness.status()])).failed.join(),
-    /charlie: The speaker has not joined the gossip cluster yet because no valid configuration/,
+    checkStatuses([await harness.status()])
+      .map(({ message }) => message)
+      .join("\n"),
+    /charlie: the speaker has not joined the gossip cluster yet because no valid configuration/,
   )
   await harness.change((cluster) => cluster.configure(plain))
   t.true(joined())
@@ -523,10 +524,13 @@ test("a speaker logs unreachable speakers once, until it reaches them", async (t
     ).length,
     1,
   )
-  const shown = async () => summarizeChecks(checkSpeakers([await harness.status()])).failed.join()
+  const shown = async () =>
+    checkStatuses([await harness.status()])
+      .map(({ message }) => message)
+      .join("\n")
   t.regex(
     await shown(),
-    /charlie: The speaker has not joined the gossip cluster yet because no gossip reply has arrived from the speakers at 10\.0\.0\.2$/m,
+    /charlie: the speaker has not joined the gossip cluster yet because no gossip reply has arrived from the speakers at 10\.0\.0\.2$/m,
   )
   await harness.members("alpha", "bravo", "charlie")
   t.is(await shown(), "")

@@ -1,0 +1,148 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import type { ParsedNode } from "../../config/objects.ts"
+import { describeIneligible, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import type { HealthFinding } from "../../diagnosis/findings.ts"
+import type { DiagnosisInput } from "../../diagnosis/input.ts"
+import { formatList, inflect, pluralize } from "../../diagnosis/text.ts"
+import {
+  type JsonObject,
+  asArray,
+  asNumber,
+  asString,
+  getObjectAt,
+  isObject,
+} from "../../kubernetes/client/connection/json.ts"
+import { parseSilentNodeReport } from "../../kubernetes/client/watch/parse/reports.ts"
+import { readPodFlag } from "../connect/pods.ts"
+import { explainMissingPods, type PodHealth, selectWorkloads } from "./pods.ts"
+
+/** What the API objects say about the installation. */
+export interface Installation extends Pick<DiagnosisInput, "installNamespace" | "controller" | "nowMs"> {
+  readonly listKind: (kind: string) => readonly JsonObject[]
+  readonly nodes: ReadonlyMap<string, ParsedNode>
+  readonly pods: readonly PodHealth[]
+  /** The nodes whose speakers are ready or respond. Undefined if unknown. */
+  readonly running: ReadonlySet<string> | undefined
+}
+
+const because = (reason: string | undefined): string => (reason === undefined ? "" : ` because ${reason}`)
+
+/** Reports each node with a speaker at most once, by its most basic fault. */
+export function checkNodes(installation: Installation): readonly HealthFinding[] {
+  const { listKind, nodes, pods, running, nowMs, installNamespace } = installation
+  const speakers = pods.filter(({ component }) => component === "speaker")
+  const [daemonSet] = selectWorkloads(listKind("DaemonSet"), "speaker")
+  const whyMissing = daemonSet && explainMissingPods(daemonSet, listKind("Event"))
+  const fix = [{ text: "Check the speaker Pods", run: `kubectl -n ${installNamespace} describe daemonsets,pods` }]
+  if (running?.size === 0) {
+    const reason = speakers.length === 0 ? whyMissing : speakers.find((pod) => pod.reason !== undefined)?.reason
+    return [{ kind: "no-speaker", result: "failed", message: `no speaker is ready${because(reason)}`, fix }]
+  }
+  const silent = findSilentNodes(listKind("SilentNodeReport"), nowMs)
+  const notReady = [...nodes.values()].flatMap(({ name, notReady: why }) => (why === undefined ? [] : name))
+  const podsByNode = Map.groupBy(speakers, ({ node }) => node)
+  function findFault(node: string): readonly [HealthFinding["kind"], string] | undefined {
+    const own = podsByNode.get(node) ?? []
+    const ineligible = findIneligibleReason({ nodes, nodeName: "", ignoreExcludeLoadBalancer: true }, node)
+    const crashing = own.find(({ isCrashing }) => isCrashing)
+    const why = nodes.get(node)?.notReady
+    if (why !== undefined) return ["node-down", `the Node is NotReady${why === "" ? "" : ` (${why})`}`]
+    if (ineligible === "network-unavailable" || ineligible === "out-of-service")
+      return ["node-down", `nothing is announced because ${describeIneligible(ineligible)}`]
+    if (crashing !== undefined) return ["speaker-crashes", `the speaker is in a crash loop (${crashing.reason})`]
+    if (own.length > 0 && !own.some(({ isReady }) => isReady))
+      return ["speaker-down", `the speaker is not ready${because(own[0]?.reason)}`]
+    return silent.has(node) ? ["speaker-down", "other nodes get no response from it"] : undefined
+  }
+  // A node without a speaker counts too if it is NotReady, because it may hold endpoints.
+  const faults = [...new Set([...podsByNode.keys(), ...(running ?? []), ...notReady])].toSorted().flatMap((node) => {
+    const [kind, text] = findFault(node) ?? []
+    return kind === undefined || text === undefined ? [] : [{ node: node || "a node", kind, text }]
+  })
+  const { desiredNumberScheduled: desired, currentNumberScheduled: current } = getObjectAt(daemonSet, "status")
+  const lacking = asNumber(desired) - asNumber(current)
+  const missing = `${pluralize(lacking, "speaker Pod")} ${lacking === 1 ? "is" : "are"} missing${because(whyMissing)}`
+  return [
+    ...groupByText(faults).map((finding) => (finding.kind === "node-down" ? finding : { ...finding, fix })),
+    ...(lacking > 0 ? [{ kind: "speaker-missing", result: "failed", message: missing, fix } as const] : []),
+  ]
+}
+
+/** Makes one finding of the faults that have the same text on several nodes. */
+export const groupByText = (
+  faults: readonly { readonly node: string; readonly kind: HealthFinding["kind"]; readonly text: string }[],
+): readonly HealthFinding[] =>
+  [...Map.groupBy(faults, ({ text }) => text)].flatMap(([text, all]) => {
+    const nodes = all.map(({ node }) => node)
+    return all
+      .slice(0, 1)
+      .map(({ kind }): HealthFinding => ({ kind, result: "failed", message: `${formatList(nodes)}: ${text}`, nodes }))
+  })
+
+/** A Lease is stale after this time, which leaves room for the error of the user's clock. */
+const staleLeaseMs = 120_000
+
+/** Checks that a controller runs and leads, and that the other replicas are ready. */
+export function checkController({
+  listKind,
+  pods,
+  controller,
+  installNamespace,
+  nowMs,
+}: Installation): readonly HealthFinding[] {
+  const own = pods.filter(({ component }) => component === "controller")
+  const bad = own.filter(({ isReady, isCrashing }) => !isReady || isCrashing)
+  const fix = [{ text: "Check the controller Pods", run: `kubectl -n ${installNamespace} describe deployments,pods` }]
+  const [deployment] = selectWorkloads(listKind("Deployment"), "controller")
+  const reason = own.length === 0 ? deployment && explainMissingPods(deployment, listKind("Event")) : bad[0]?.reason
+  const fail = (kind: HealthFinding["kind"], message: string) => [
+    omitUndefined<HealthFinding>({ kind, result: "failed", message, fix }),
+  ]
+  if (controller === "does-not-run")
+    return fail("no-controller", `no controller is ${own.length === 0 ? "running" : "ready"}${because(reason)}`)
+  const lease = listKind("Lease").find((object) => getObjectAt(object, "metadata")["name"] === "troupe-controller")
+  const containers = asArray(getObjectAt(deployment, "spec", "template", "spec")["containers"]).filter(isObject)
+  const isElected =
+    deployment !== undefined && containers.every((container) => readPodFlag(container, "leader-elect") !== "false")
+  if (isElected && nowMs - Date.parse(asString(getObjectAt(lease, "spec")["renewTime"])) > staleLeaseMs)
+    return fail(
+      "no-controller",
+      "no controller leads: the Lease troupe-controller has not been renewed for two minutes",
+    )
+  if (bad.length > 0) {
+    const names = formatList(bad.map(({ name }) => name))
+    return fail(
+      "controller-down",
+      `the controller ${inflect(bad, `${names} is`, `Pods ${names} are`)} not healthy${because(reason)}`,
+    )
+  }
+  return controller === "not-known"
+    ? [{ kind: "unchecked", result: "unknown", message: "no controller responded" }]
+    : []
+}
+
+/** Older reports are ignored, because by then the Node's own status shows the failure. */
+const freshMs = 60_000
+
+/** Returns the nodes that working speakers report as unreachable. A powered-off Node stays Ready for another 40 s. */
+export function findSilentNodes(reports: readonly JsonObject[], atMs: number): ReadonlySet<string> {
+  const freshReports = reports
+    .flatMap((report) => parseSilentNodeReport(report) ?? [])
+    .filter(({ renewed }) => Math.abs(atMs - Date.parse(renewed)) < freshMs)
+  const silent = new Set(
+    freshReports.flatMap(({ silentForMs, answered }) => (answered.length > 0 ? [...silentForMs.keys()] : [])),
+  )
+  // Ignore reports from speakers that are cut off themselves.
+  const liveReports = freshReports.filter(({ nodeName, answered }) => answered.length > 0 && !silent.has(nodeName))
+  return new Set(liveReports.flatMap(({ silentForMs }) => [...silentForMs.keys()]))
+}
+
+/** Makes one finding of the configuration's errors, which the daemons word differently. */
+export function checkConfiguration(errors: readonly string[]): readonly HealthFinding[] {
+  const [first, ...others] = new Set(errors)
+  if (first === undefined) return []
+  const more = others.length === 0 ? "" : `, and ${pluralize(others.length, "more error")}`
+  const message = `the configuration is invalid (${first}${more}). The last valid configuration stays active`
+  const fix = [{ text: "Show the errors", run: "kubectl get configurationstates -A" }]
+  return [{ kind: "configuration-invalid", result: "failed", message, fix }]
+}

@@ -1,0 +1,71 @@
+import type { HealthFinding } from "../../diagnosis/findings.ts"
+import { asString, getObjectAt } from "../../kubernetes/client/connection/json.ts"
+import type { ClusterState } from "../diagnose/diagnosis-index.ts"
+import type { ParsedCluster } from "../manifests/parse-objects.ts"
+import { checkConfiguration, checkController, checkNodes, type Installation } from "./components.ts"
+import { type PodHealth, readPodHealth } from "./pods.ts"
+import { checkSessions, checkSpeakers, type SessionHealth } from "./speakers.ts"
+
+/** Lists the findings about Troupe itself, its nodes and its sessions, causes before their effects. */
+export function assessInstallation(
+  state: ClusterState,
+  { nodes, configuration }: ParsedCluster,
+  listKind: Installation["listKind"],
+  sessions: readonly SessionHealth[],
+  configurationErrors: readonly string[],
+): Pick<Installation, "running" | "controller"> & { readonly findings: readonly HealthFinding[] } {
+  const { installNamespace, nowMs, statuses, hasAllPods = false } = state
+  const pods = readPodHealth(listKind("Pod"), listKind("Event"), nowMs)
+  const speakers = pods.filter(({ component }) => component === "speaker")
+  const seen = new Set([...speakers.filter(({ isReady }) => isReady), ...statuses].map(({ node }) => node))
+  const running = hasAllPods || speakers.length + seen.size > 0 ? seen : undefined
+  const controller = assessController(state, pods)
+  const installation = { installNamespace, nowMs, listKind, nodes, pods, running, controller }
+  const byNodes = checkNodes(installation)
+  const noSpeaker = running?.size === 0
+  const down = new Set(noSpeaker ? nodes.keys() : byNodes.flatMap((finding) => finding.nodes ?? []))
+  // The BGPSessionStates and ConfigurationStates of a speaker that is down are stale.
+  const isCurrent = (node: string) =>
+    statuses.some((status) => status.node === node) || (!down.has(node) && (running?.has(node) ?? true))
+  const reported = listKind("ConfigurationState").flatMap((object) => {
+    const node = asString(getObjectAt(object, "metadata", "labels")["metallb.io/node-name"])
+    return node === "" || isCurrent(node)
+      ? asString(getObjectAt(object, "status")["errorSummary"]).split("\n").filter(Boolean)
+      : []
+  })
+  const isExpected = (running?.size ?? 0) > 0 && reported.length + configurationErrors.length === 0
+  const unreported = configuration.peers
+    .filter(
+      ({ name, spec }) => isExpected && !spec.nodeSelectors?.length && !sessions.some(({ peer }) => peer === name),
+    )
+    .map(
+      ({ name: peer }): HealthFinding => ({
+        kind: "unchecked",
+        result: "unknown",
+        message: `no speaker reports a BGP session to ${peer}`,
+        peer,
+      }),
+    )
+  const findings = [
+    ...checkController(installation),
+    ...byNodes,
+    ...(state.findings ?? []),
+    ...checkConfiguration(reported.length > 0 ? reported : configurationErrors),
+    ...checkSpeakers(state.polled ?? state, down),
+    ...checkSessions(sessions.filter(({ node }) => isCurrent(node))),
+    ...unreported,
+  ]
+  return { findings, running, controller }
+}
+
+function assessController(
+  { hasController, hasAllPods }: ClusterState,
+  pods: readonly PodHealth[],
+): Installation["controller"] {
+  const own = pods.filter(({ component }) => component === "controller")
+  const isReady = own.some((pod) => pod.isReady)
+  // A lab's controller has no Pod.
+  if (hasController === true && own.length === 0) return "runs"
+  if (isReady) return hasController === false ? "not-known" : "runs"
+  return hasAllPods === true || hasController === false ? "does-not-run" : "not-known"
+}

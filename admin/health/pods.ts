@@ -1,0 +1,116 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import { toSingleLine } from "../../common/plain-text.ts"
+import { pluralize } from "../../diagnosis/text.ts"
+import {
+  type JsonObject,
+  asArray,
+  asNumber,
+  asString,
+  asStringMap,
+  getObjectAt,
+  isObject,
+} from "../../kubernetes/client/connection/json.ts"
+import { type DaemonPod, selectDaemonPods } from "../connect/pods.ts"
+
+/** What Kubernetes says about a controller or speaker Pod. */
+export interface PodHealth extends Pick<DaemonPod, "name" | "node" | "component"> {
+  readonly isReady: boolean
+  /** True if a container is in a crash loop, even if it runs at the moment. */
+  readonly isCrashing: boolean
+  /** Why the Pod crashes or is not ready, if Kubernetes says. */
+  readonly reason?: string
+}
+
+/** Returns the condition of this type from an object's status. */
+export const findCondition = (object: JsonObject, wanted: string): JsonObject | undefined =>
+  asArray(getObjectAt(object, "status")["conditions"])
+    .filter(isObject)
+    .find(({ type }) => type === wanted)
+
+/** Reads the controller and speaker Pods among `objects`. Pods that are being deleted or have ended are left out. */
+export function readPodHealth(
+  objects: readonly JsonObject[],
+  events: readonly JsonObject[],
+  nowMs: number,
+): readonly PodHealth[] {
+  return objects.flatMap((pod) => {
+    const [daemon] = pod["kind"] === "Pod" ? selectDaemonPods([pod]) : []
+    const status = getObjectAt(pod, "status")
+    const hasEnded = status["phase"] === "Succeeded" || status["phase"] === "Failed"
+    if (daemon === undefined || hasEnded) return []
+    const ready = findCondition(pod, "Ready")
+    const isReady = ready === undefined ? asString(status["podIP"]) !== "" : ready["status"] === "True"
+    if (!isReady && getObjectAt(pod, "metadata")["deletionTimestamp"] !== undefined) return []
+    const containers = [status["initContainerStatuses"], status["containerStatuses"]].flatMap(asArray).filter(isObject)
+    const crash = containers.map((container) => describeCrashLoop(container, nowMs)).find(Boolean)
+    const reason = crash ?? (isReady ? undefined : (describeWait(pod, containers) ?? findWarning(events, pod)))
+    const { name, node, component } = daemon
+    return omitUndefined({ name, node, component, isReady, isCrashing: crash !== undefined, reason })
+  })
+}
+
+/** The kubelet shows CrashLoopBackOff only between two runs. During a run, the previous one tells. */
+function describeCrashLoop(container: JsonObject, nowMs: number): string | undefined {
+  const { startedAt, finishedAt, exitCode, reason } = getObjectAt(container, "lastState", "terminated")
+  const [startMs, endMs] = [Date.parse(asString(startedAt)), Date.parse(asString(finishedAt))]
+  const restarts = asNumber(container["restartCount"])
+  const wasShort = endMs - startMs < (exitCode === 0 ? 20_000 : 300_000)
+  const isWaiting = getObjectAt(container, "state", "waiting")["reason"] === "CrashLoopBackOff"
+  if (!isWaiting && !(restarts >= 3 && wasShort && nowMs - endMs < 60_000)) return undefined
+  const end = reason === "OOMKilled" ? "last for lack of memory" : `last with exit code ${asNumber(exitCode)}`
+  return `container ${asString(container["name"])} has ended ${pluralize(restarts, "time")}, ${end}`
+}
+
+function describeWait(pod: JsonObject, containers: readonly JsonObject[]): string | undefined {
+  const scheduled = findCondition(pod, "PodScheduled")
+  if (scheduled?.["status"] === "False") return `no node accepts the Pod: ${shorten(scheduled["message"])}`
+  for (const container of containers) {
+    const { reason, message } = getObjectAt(container, "state", "waiting")
+    if (/Image/.test(asString(reason))) return `the image ${shorten(container["image"])} cannot be pulled`
+    if (asString(message) !== "") return shorten(message)
+  }
+  return undefined
+}
+
+/** Returns the message of the newest Warning Event about an object. */
+function findWarning(events: readonly JsonObject[], object: JsonObject): string | undefined {
+  const { name } = getObjectAt(object, "metadata")
+  const getTime = ({ lastTimestamp, eventTime }: JsonObject) => asString(lastTimestamp) || asString(eventTime)
+  const own = events.filter((event) => {
+    const about = getObjectAt(event, "involvedObject")
+    return about["kind"] === object["kind"] && about["name"] === name
+  })
+  const newest = own.toSorted((a, b) => getTime(a).localeCompare(getTime(b))).at(-1)
+  return newest && shorten(newest["message"])
+}
+
+function shorten(value: unknown): string {
+  const text = toSingleLine(asString(value)).replace(/\.$/, "")
+  return text.length > 240 ? `${text.slice(0, 240)}…` : text
+}
+
+/** Selects the DaemonSets or Deployments whose Pods run `component`. */
+export const selectWorkloads = (
+  objects: readonly JsonObject[],
+  component: DaemonPod["component"],
+): readonly JsonObject[] =>
+  objects.filter((object) => selectDaemonPods([getObjectAt(object, "spec", "template")])[0]?.component === component)
+
+/** Explains why a DaemonSet or Deployment has created too few Pods. Returns undefined if nothing shows why. */
+export function explainMissingPods(workload: JsonObject, events: readonly JsonObject[]): string | undefined {
+  const name = `${asString(workload["kind"])} ${asString(getObjectAt(workload, "metadata")["name"])}`
+  if (getObjectAt(workload, "spec")["replicas"] === 0) return `${name} is scaled to 0`
+  const failure = findCondition(workload, "ReplicaFailure")
+  const refusal = failure?.["status"] === "True" ? shorten(failure["message"]) : findWarning(events, workload)
+  const isUnwanted = getObjectAt(workload, "status")["desiredNumberScheduled"] === 0
+  // A DaemonSet whose Pods are refused may never have written its status.
+  const { generation } = getObjectAt(workload, "metadata")
+  const isObserved = getObjectAt(workload, "status")["observedGeneration"] === generation
+  if (refusal !== undefined && !(isUnwanted && isObserved))
+    // Pod names differ on each attempt.
+    return `${name} cannot create Pods: ${refusal.replace(/^Error creating: pods "[^"]*" is /, "")}`
+  if (!isUnwanted) return undefined
+  const selector = Object.entries(asStringMap(getObjectAt(workload, "spec", "template", "spec")["nodeSelector"]))
+  const labels = selector.map(([key, value]) => `${key}=${value}`).join(",") || "none"
+  return `no node matches the nodeSelector (${labels}), affinity and tolerations of ${name}`
+}

@@ -1,0 +1,58 @@
+import { randomUUID } from "node:crypto"
+import type { HealthFinding } from "../../diagnosis/findings.ts"
+import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
+import { defineCollection, metallbCollection } from "../../kubernetes/client/connection/collections.ts"
+import type { JsonObject } from "../../kubernetes/client/connection/json.ts"
+import { listCollection } from "../manifests/cluster.ts"
+
+/** Reads the objects that explain missing Pods and a missing leader. What the user may not list is left out. */
+export async function readWorkloads(cluster: ApiClient, namespace: string): Promise<readonly JsonObject[]> {
+  const lists = [
+    defineCollection("apps/v1", "daemonsets", "DaemonSet", namespace),
+    defineCollection("apps/v1", "deployments", "Deployment", namespace),
+    defineCollection("coordination.k8s.io/v1", "leases", "Lease", namespace),
+    { ...defineCollection("v1", "events", "Event", namespace), fieldSelector: "type=Warning" },
+  ].map((collection) => listCollection(cluster, collection))
+  return (await Promise.all(lists)).flatMap((listed) => ("objects" in listed ? listed.objects : []))
+}
+
+/** Tests the path from the API server to the webhook, with the dry run of an empty Community. It changes nothing. */
+export async function checkWebhook(
+  cluster: Pick<ApiClient, "request">,
+  namespace: string,
+): Promise<readonly HealthFinding[]> {
+  const { path, resource, apiVersion, kind } = metallbCollection(namespace, "communities", "Community")
+  const body = { apiVersion, kind, metadata: { name: `dry-run-${randomUUID()}`, namespace }, spec: {} }
+  const answer = await cluster.request({ verb: "create", path, resource, query: { dryRun: "All" }, body })
+  if (answer.ok) return []
+  const { message } = answer.error
+  const status = answer.error.kind === "refused" ? answer.error.status : undefined
+  // The API server gives these outcomes no reason of their own, so only its text tells them apart.
+  if (/admission webhook .* denied the request/.test(message)) return []
+  if (message.includes("failed calling webhook"))
+    return [
+      {
+        kind: "webhook-unreachable",
+        result: "failed",
+        message: `the API server cannot call the webhook, so no pool, advertisement or peer can be changed (${message.slice(message.lastIndexOf('": ') + 3)})`,
+        fix: [
+          {
+            text: "Let the API server reach the controller Pods on TCP port 9443: check firewalls, NetworkPolicies and the Pod network",
+          },
+          { text: "If the API server uses a proxy, add .svc and the Service and Pod networks to its NO_PROXY" },
+          {
+            text: "To change resources without validation meanwhile, set the chart's value crds.validationFailurePolicy=Ignore",
+          },
+        ],
+      },
+    ]
+  if (status === 403)
+    return [
+      {
+        kind: "unchecked",
+        result: "forbidden",
+        message: "the webhook, because its dry run needs the permission to create communities",
+      },
+    ]
+  return [{ kind: "unchecked", result: "unknown", message: `the dry run that tests the webhook failed (${message})` }]
+}

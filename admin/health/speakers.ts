@@ -1,0 +1,169 @@
+import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
+import { describeLastResort } from "../../decisions/announcement/last-resort.ts"
+import { describeIneligible } from "../../decisions/announcement/node-eligibility.ts"
+import type { HealthFinding } from "../../diagnosis/findings.ts"
+import type { NodeSession } from "../../diagnosis/input.ts"
+import { classifyFailure, describeSessionDown } from "../../diagnosis/session-error.ts"
+import { deduplicate, formatList, inflect } from "../../diagnosis/text.ts"
+import { findGossipPartitions } from "../diagnose/speaker-views.ts"
+import type { ReportedSession } from "../manifests/reported-status.ts"
+import { listSessionViews } from "../status/bgp.ts"
+import { isSessionUp } from "../status/session-states.ts"
+import { checkConfiguration, groupByText } from "./components.ts"
+
+/** What the speakers said when they were asked. */
+export interface SpeakerAnswers {
+  readonly statuses: readonly SpeakerStatus[]
+  /** The error of each speaker that did not respond, by node. */
+  readonly silent: ReadonlyMap<string, string>
+  /** True if the user may not forward ports to the speakers. */
+  readonly isForbidden?: boolean
+}
+
+/** A BGP session, with the state of its BFD session. */
+export type SessionHealth = NodeSession & { readonly isBfdDown: boolean }
+
+/** Lists the BGP sessions of all nodes: from its status if the node's speaker responded, otherwise from BGPSessionStates. */
+export function listSessions(
+  statuses: readonly SpeakerStatus[],
+  written: readonly ReportedSession[],
+): readonly SessionHealth[] {
+  const asked = new Set(statuses.map(({ node }) => node))
+  const live = statuses.flatMap(listSessionViews).map(({ node, session, bfd }): SessionHealth => {
+    const {
+      name: peer,
+      address,
+      port,
+      state,
+      sinceMs,
+      lostMs,
+      passwordChangedMs,
+      lastError,
+      failure,
+      blockedFamilies,
+    } = session
+    const { authentication } = session.transport
+    const isBfdDown = [session.bfd ?? "up", ...bfd.map((report) => report.state)].some((bfdState) => bfdState !== "up")
+    const details = { sinceMs, lostMs, passwordChangedMs, authentication, lastError, failure, blockedFamilies }
+    return omitUndefined({ node, peer, address, port, state, isBfdDown, ...details })
+  })
+  const others = written.flatMap(({ state, bfd, lastError, ...rest }): readonly SessionHealth[] => {
+    if (asked.has(rest.node)) return []
+    const isBfdDown = !["up", "N/A", ""].includes(bfd)
+    return [
+      omitUndefined({
+        ...rest,
+        state: isSessionUp(state) ? "established" : "idle",
+        isBfdDown,
+        lastError: lastError || undefined,
+      }),
+    ]
+  })
+  return [...live, ...others].toSorted((a, b) => a.node.localeCompare(b.node))
+}
+
+/** Reports each peer with sessions that are down. The cause is that of the first node that knows one. */
+export function checkSessions(sessions: readonly SessionHealth[]): readonly HealthFinding[] {
+  return [...Map.groupBy(sessions, ({ peer }) => peer)].flatMap(([peer, all]) => {
+    const down = all.filter(({ state }) => state !== "established")
+    const unwatched = all.filter(({ state, isBfdDown }) => state === "established" && isBfdDown).map(({ node }) => node)
+    const fix = [{ text: "Show the sessions", run: `troupe status bgp ${peer}` }]
+    const findings: HealthFinding[] = []
+    const first = down.find((session) => classifyFailure(session).reason !== "") ?? down[0]
+    if (first !== undefined) {
+      const nodes = down.map(({ node }) => node)
+      const cause = classifyFailure(first)
+      const error = cause.reason === "" && first.lastError !== undefined ? ` (${first.lastError})` : ""
+      const message = describeSessionDown(first, cause, ` on ${formatList(nodes)}`) + error
+      const remedy = cause.remedy === undefined ? [] : [{ text: cause.remedy }]
+      findings.push({ kind: "session-down", result: "failed", message, nodes, peer, fix: [...remedy, ...fix] })
+    }
+    if (unwatched.length > 0) {
+      const message = `the BFD session to ${peer} is down on ${formatList(unwatched)}`
+      findings.push({ kind: "bfd-down", result: "failed", message, nodes: unwatched, peer, fix })
+    }
+    return findings
+  })
+}
+
+/** Lists the other speakers that are suspect or dead in this speaker's gossip view. */
+export const listLostMembers = ({ gossip }: SpeakerStatus): readonly string[] =>
+  typeof gossip === "string"
+    ? []
+    : gossip.members.flatMap(({ name, state }) => (state === "alive" || state === "left" ? [] : name))
+
+/** Reports what only the speakers know. It says nothing more about the nodes in `down`, which have a finding already. */
+export function checkSpeakers(
+  { statuses, silent, isForbidden = false }: SpeakerAnswers,
+  down: ReadonlySet<string> = new Set(),
+): readonly HealthFinding[] {
+  const findings = [
+    ...groupByText(
+      statuses.flatMap((status) => listFaults(status).map(([kind, text]) => ({ node: status.node, kind, text }))),
+    ),
+  ]
+  const partitions = findGossipPartitions(statuses)
+  if (partitions.length > 0)
+    findings.push({
+      kind: "gossip-cut",
+      result: "failed",
+      message: `running speakers cannot reach each other by gossip (${formatList(partitions.map((pair) => pair.join(" to ")))}). Check TCP and UDP port 7946 and the gossip key`,
+      nodes: deduplicate(partitions.flat()),
+    })
+  const asked = new Set(statuses.map(({ node }) => node))
+  const lost = deduplicate(statuses.flatMap(listLostMembers)).filter((node) => !down.has(node) && !asked.has(node))
+  if (lost.length > 0)
+    findings.push({
+      kind: "speaker-down",
+      result: "failed",
+      message: `gossip does not reach ${formatList(lost)}`,
+      nodes: lost,
+    })
+  const starting = statuses.flatMap(({ node, synced }) => (synced || down.has(node) ? [] : node))
+  if (starting.length > 0) {
+    const message = `${formatList(starting)}: the speaker has not synced with the API server yet`
+    findings.push({ kind: "api-unreachable", result: "unknown", message, nodes: starting })
+  }
+  const mute = [...silent].filter(([node]) => !down.has(node) && !lost.includes(node))
+  const nodes = mute.map(([node]) => node)
+  if (mute[0] !== undefined)
+    findings.push({
+      kind: "unchecked",
+      result: isForbidden ? "forbidden" : "unknown",
+      message: isForbidden
+        ? "gossip and the speakers' own view, because you may not create pods/portforward"
+        : `the ${inflect(nodes, "speaker", "speakers")} on ${formatList(nodes)} did not respond (${mute[0][1]})`,
+      nodes,
+    })
+  return findings
+}
+
+/** Reports all that the speakers' statuses show, for commands that do not read the cluster's objects. */
+export const checkStatuses = (statuses: readonly SpeakerStatus[]): readonly HealthFinding[] => [
+  ...groupByText(
+    statuses.flatMap(({ node, ineligibleReason: reason }) =>
+      reason === "network-unavailable" || reason === "out-of-service"
+        ? [{ node, kind: "node-down" as const, text: `nothing is announced because ${describeIneligible(reason)}` }]
+        : [],
+    ),
+  ),
+  ...checkConfiguration(statuses.flatMap(({ configuration }) => configuration.errors)),
+  ...checkSessions(listSessions(statuses, [])),
+  ...checkSpeakers({ statuses, silent: new Map() }),
+]
+
+function listFaults(status: SpeakerStatus): readonly (readonly [HealthFinding["kind"], string])[] {
+  const { connection, missingToJoin, witness, problem } = status
+  const faults: (readonly [HealthFinding["kind"], string])[] = []
+  if (connection?.connected === false)
+    faults.push(["api-unreachable", `the API server is unreachable (${connection.reason})`])
+  if (missingToJoin !== undefined)
+    faults.push(["gossip-cut", `the speaker has not joined the gossip cluster yet because ${missingToJoin}`])
+  if (status.lastResort === "kube-proxy-down") faults.push(["node-down", describeLastResort(status.lastResort)])
+  if (problem !== undefined) faults.push(["frr-not-applied", `FRR has not applied the configuration (${problem})`])
+  if (witness?.up === false) faults.push(["witness-down", `the witness is unreachable at ${witness.displayUrl}`])
+  for (const { ip, node } of witness?.conflicts ?? [])
+    faults.push(["split-brain", `${ip} is also announced by ${node}`])
+  return faults
+}

@@ -1,0 +1,76 @@
+import { exitCode } from "../common/exit-code.ts"
+import type { Advice } from "./diagnosis.ts"
+import type { DiagnosisInput } from "./input.ts"
+import { pluralize } from "./text.ts"
+
+/** Each kind of finding, with the alerts that report the same fault. An empty list means that no metric shows it. */
+export const alertsByKind = {
+  "no-speaker": ["TroupeNoSpeakers"],
+  "speaker-missing": [],
+  "speaker-down": ["TroupeSpeakerDown"],
+  "speaker-crashes": ["TroupeSpeakerDown"],
+  "node-down": ["TroupeSpeakerDown"],
+  "api-unreachable": [],
+  "gossip-cut": ["TroupeSpeakerCutOff"],
+  "no-controller": ["TroupeControllerLeaders"],
+  "controller-down": [],
+  "webhook-unreachable": [],
+  "configuration-invalid": ["MetalLBStaleConfig", "MetalLBConfigNotLoaded"],
+  "frr-not-applied": ["TroupePrefixesNotSent"],
+  "session-down": ["MetalLBBGPSessionDown"],
+  "bfd-down": ["TroupeBFDSessionDown"],
+  "witness-down": ["TroupeWitnessDown"],
+  "split-brain": ["TroupeSplitBrain", "TroupeAddressAnnouncedTwice"],
+  "service-waiting": ["TroupeServicesWaiting", "MetalLBAddressPoolExhausted"],
+  "service-broken": ["TroupeAddressNotAnnounced", "TroupePrefixesNotSent"],
+  "service-ignored": [],
+  unchecked: [],
+} as const satisfies Record<string, readonly string[]>
+
+/** One entry of the list from which `status`, `diagnose`, `top` and the page take the installation's health. */
+export interface HealthFinding {
+  readonly kind: keyof typeof alertsByKind
+  /** `forbidden` marks a check that the user's role does not allow. It is named, but does not affect the verdict. */
+  readonly result: "failed" | "warning" | "unknown" | "forbidden"
+  /** One statement without a final period. */
+  readonly message: string
+  /** The affected nodes. Absent if the finding concerns the whole installation. */
+  readonly nodes?: readonly string[]
+  /** The name of the affected BGPPeer. */
+  readonly peer?: string
+  /** The affected Services, as `namespace/name`. */
+  readonly services?: readonly string[]
+  readonly fix?: readonly Advice[]
+}
+
+/** The verdict on a list of findings. */
+export interface HealthVerdict {
+  readonly state: "works" | "broken" | "unknown"
+  /** A few words, such as "No problems found" or "3 problems". */
+  readonly headline: string
+  readonly exitCode: number
+}
+
+/** Returns the verdict: exit code 2 if a finding has failed, 1 for a warning or an unknown, and otherwise 0. */
+export function judgeFindings(findings: readonly HealthFinding[]): HealthVerdict {
+  const { failed, warning, unknown } = Object.groupBy(findings, ({ result }) => result)
+  if (failed) return { state: "broken", headline: pluralize(failed.length, "problem"), exitCode: exitCode.failed }
+  if (!warning && !unknown) return { state: "works", headline: "No problems found", exitCode: exitCode.ok }
+  const headline = warning ? pluralize(warning.length, "warning") : "Not fully checked"
+  return { state: "unknown", headline, exitCode: exitCode.unknown }
+}
+
+/** Selects the findings about the components, and about the nodes and peers that carry the Service or could take it over. */
+export function selectPathFindings({ findings, pool, announced, endpoints }: DiagnosisInput): readonly HealthFinding[] {
+  if (findings.length === 0) return findings
+  const { l2Advertisements = [], bgpAdvertisements = [] } = pool ?? {}
+  const isOnPath = (node: string) =>
+    node === announced.layer2?.node ||
+    [...l2Advertisements, ...bgpAdvertisements].some(({ nodes }) => nodes.has(node)) ||
+    endpoints.some(({ nodeName }) => nodeName === node)
+  const isUsed = (peer: string) => bgpAdvertisements.some(({ peers }) => peers.length === 0 || peers.includes(peer))
+  return findings.filter(
+    ({ result, nodes, peer }) =>
+      result !== "forbidden" && (nodes?.some(isOnPath) ?? true) && (peer === undefined || isUsed(peer)),
+  )
+}

@@ -1,0 +1,30 @@
+import type { DiagnosisCause, ServiceCheck } from "../diagnosis.ts"
+import type { HealthFinding } from "../findings.ts"
+import type { DiagnosisInput } from "../input.ts"
+import type { ProbePlan } from "../plan.ts"
+import { buildFailedCheck, buildPassedCheck, buildUnknownCheck } from "../checks.ts"
+import { describeUnreachable, formatList, listServiceAddresses, pluralize } from "../text.ts"
+
+/** Checks the parts of Troupe that the Service needs now: a controller until it has an address, and then speakers. */
+export function checkTroupe(input: DiagnosisInput, { announcers }: ProbePlan): readonly ServiceCheck[] {
+  const { service, findings, runningSpeakers, controller } = input
+  const addresses = listServiceAddresses(input)
+  const fail = ({ message, fix = [] }: HealthFinding, cause: DiagnosisCause, effect: string) => [
+    buildFailedCheck({}, { cause, effect, reason: message, measured: message, fix }),
+  ]
+  const missing = findings.find(({ kind }) => kind === (addresses.length === 0 ? "no-controller" : "no-speaker"))
+  if (missing?.result === "failed")
+    return addresses.length === 0
+      ? fail(missing, "controller-does-not-run", `${service.key} has no address`)
+      : fail(missing, "no-speaker", describeUnreachable(service.key, addresses))
+  const near = findings.filter(({ nodes }) => nodes?.some((node) => announcers.includes(node)))
+  const crashing = near.find(({ kind }) => kind === "speaker-crashes")
+  if (crashing !== undefined)
+    return fail(crashing, "speaker-crashes", `${service.key} is unstable at ${formatList(addresses)}`)
+  // Such a node may still pass the probes, but it no longer follows changes.
+  const stale = near.filter(({ kind }) => kind === "node-down" || kind === "api-unreachable")
+  if (stale.length > 0) return stale.map(({ message }) => buildUnknownCheck({}, message))
+  if (runningSpeakers === undefined) return [buildUnknownCheck({}, "the speaker Pods cannot be listed")]
+  const controllers = { runs: "a controller", "does-not-run": "no controller", "not-known": "perhaps a controller" }
+  return [buildPassedCheck({}, `running: ${pluralize(runningSpeakers, "speaker")} and ${controllers[controller]}`)]
+}

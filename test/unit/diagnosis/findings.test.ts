@@ -1,0 +1,239 @@
+// `status`, `diagnose`, `top`, the page and the alerts give one account of the same cluster.
+import fs from "node:fs"
+import test from "ava"
+import fc from "fast-check"
+import { parse } from "yaml"
+import { buildDiagnosisIndex, type ClusterState } from "../../../admin/diagnose/diagnosis-index.ts"
+import { checkWebhook } from "../../../admin/health/read.ts"
+import { findServiceFaults, groupServiceFaults } from "../../../admin/health/services.ts"
+import { describeFindings } from "../../../admin/health/text.ts"
+import { explainService } from "../../../admin/planning/explain.ts"
+import { describeHistoryStart } from "../../../cli/history/text.ts"
+import { err } from "../../../common/result.ts"
+import { diagnose } from "../../../diagnosis/diagnose.ts"
+import { alertsByKind, judgeFindings } from "../../../diagnosis/findings.ts"
+import type { ApiClient } from "../../../kubernetes/client/connection/api-client.ts"
+import type { JsonObject } from "../../../kubernetes/client/connection/json.ts"
+import { buildViewModel } from "../../../ui/model/build-view-model.ts"
+import {
+  endpoints,
+  installNamespace,
+  node,
+  nodes,
+  options,
+  peer,
+  pool,
+  resource,
+  service,
+  set,
+  speaker,
+} from "../../support/cli/small-cluster.ts"
+
+const nowMs = Date.parse("2026-01-01T12:00:00Z")
+const ago = (seconds: number) => new Date(nowMs - 1000 * seconds).toISOString()
+const own = (apiVersion: string, kind: string, name: string, rest: JsonObject): JsonObject => ({
+  apiVersion,
+  kind,
+  metadata: { name, namespace: installNamespace },
+  ...rest,
+})
+const pod = (component: string, nodeName: string, isReady: boolean, container: JsonObject = {}): JsonObject => ({
+  ...speaker(nodeName),
+  metadata: { name: `${component}-${nodeName}`, namespace: installNamespace, labels: { component } },
+  status: {
+    podIP: "192.0.2.9",
+    conditions: [{ type: "Ready", status: isReady ? "True" : "False" }],
+    containerStatuses: [{ name: component, image: "registry.example/troupe:1", ...container }],
+  },
+})
+const session = (name: string, status: JsonObject = {}) =>
+  own("troupe.dev/v1beta1", "BGPSessionState", name, {
+    status: { node: name, peerName: "tor", peer: "192.0.2.1", bgpStatus: "Established", bfdStatus: "N/A", ...status },
+  })
+const crashed = {
+  restartCount: 4,
+  lastState: { terminated: { exitCode: 1, startedAt: ago(9), finishedAt: ago(5) } },
+}
+
+const withoutPods = [
+  ...nodes.map((name) => node(name)),
+  pool("routed", ["198.51.100.0/24"]),
+  resource("BGPAdvertisement", "bgp"),
+  peer("tor"),
+  service("web", { ip: "198.51.100.1", pool: "routed" }),
+  endpoints("web", ...nodes),
+]
+const healthy = [
+  ...withoutPods,
+  pod("controller", "n1", true),
+  ...nodes.flatMap((name) => [
+    pod("speaker", name, true),
+    session(name),
+    own("metallb.io/v1beta1", "ServiceBGPStatus", name, {
+      status: { node: name, serviceName: "web", serviceNamespace: "default", peers: ["tor"] },
+    }),
+  ]),
+]
+
+function assess(objects: readonly JsonObject[], more: Partial<ClusterState> = {}) {
+  const state = { ...options, objects: set(...objects), hasAllPods: true, statuses: [], silent: new Map(), nowMs }
+  const index = buildDiagnosisIndex({ ...state, ...more })
+  const findings = [...index.findings, ...groupServiceFaults(findServiceFaults(index, index.services))]
+  const input = index.getInput("default/web")
+  if (input === undefined) throw new Error("no such Service")
+  return { findings, messages: findings.map(({ message }) => message), diagnosis: diagnose(input) }
+}
+
+/** Each fault, as the objects that replace the healthy ones. */
+const faults: Readonly<Record<string, (at: string) => JsonObject>> = {
+  "the Node is NotReady": (at) => ({ ...node(at), status: { conditions: [{ type: "Ready", status: "Unknown" }] } }),
+  "the speaker is in a crash loop": (at) => pod("speaker", at, true, crashed),
+  "the speaker is not ready": (at) => pod("speaker", at, false),
+  "the BGP session to tor (192.0.2.1) is down": (at) => session(at, { bgpStatus: "Active", failure: "refused" }),
+  "the BFD session to tor is down": (at) => session(at, { bfdStatus: "down" }),
+  "no controller is ready": () => pod("controller", "n1", false),
+  "the configuration is invalid": () =>
+    own("metallb.io/v1beta1", "ConfigurationState", "controller", { status: { errorSummary: "a bad value" } }),
+}
+
+test("a healthy cluster has no finding, and each fault gives one", (t) => {
+  t.deepEqual(assess(healthy).findings, [])
+  for (const [text, build] of Object.entries(faults)) {
+    const { messages, findings } = assess([...healthy, build("n2")])
+    t.true(messages.length === 1 && messages[0]?.includes(text), `${text}: ${messages.join("; ")}`)
+    t.is(judgeFindings(findings).exitCode, 2)
+  }
+})
+
+test("every finding on a Service's path is in its diagnosis, and the page lists the same findings", (t) => {
+  const anyFault = fc.tuple(fc.constantFrom(...Object.values(faults)), fc.constantFrom(...nodes))
+  const property = fc.property(fc.array(anyFault, { minLength: 1, maxLength: 5 }), (chosen) => {
+    const objects = [...healthy, ...chosen.map(([build, at]) => build(at))]
+    const { findings, diagnosis } = assess(objects)
+    const said = [...diagnosis.warnings, ...diagnosis.checks.map(({ message }) => message)]
+    for (const { message, services } of findings) t.true(services !== undefined || said.includes(message), message)
+    const around = { cluster: "", atMs: nowMs, answering: new Map(), subnets: new Map() }
+    const { health } = buildViewModel(set(...objects), { ...options, ...around })
+    t.is(health.headline, judgeFindings(findings).headline)
+    t.deepEqual(
+      health.problems.map(({ text }) => text.toLowerCase()),
+      findings.map(({ message }) => message.toLowerCase()),
+    )
+  })
+  fc.assert(property, { numRuns: 60 })
+})
+
+test("a fault of another node or peer is no warning, and a fault of the announcing node is more than one", (t) => {
+  const elsewhere = [
+    resource("BGPAdvertisement", "bgp", { peers: ["tor"], nodeSelectors: [{ matchLabels: { rack: "a" } }] }),
+    node("n1", { rack: "a" }),
+    endpoints("web", "n1"),
+    pod("speaker", "n2", false),
+    {
+      ...session("n1", { peerName: "other", bgpStatus: "Active" }),
+      metadata: { name: "x", namespace: installNamespace },
+    },
+  ]
+  t.deepEqual(assess([...healthy, ...elsewhere]).diagnosis.warnings, [])
+  t.is(assess([...healthy, pod("speaker", "n2", true, crashed)]).diagnosis.cause, "speaker-crashes")
+  const longAgo = { ...crashed, lastState: { terminated: { exitCode: 1, startedAt: ago(99), finishedAt: ago(95) } } }
+  t.deepEqual(assess([...healthy, pod("speaker", "n2", true, longAgo)]).findings, [])
+})
+
+test("without a speaker nothing counts as announced, and the reason for the missing Pods is named", (t) => {
+  const template = { metadata: { labels: { component: "speaker" } }, spec: { nodeSelector: { role: "edge" } } }
+  const daemonSet = (desiredNumberScheduled: number) =>
+    own("apps/v1", "DaemonSet", "speaker", { spec: { template }, status: { desiredNumberScheduled } })
+  const refusal = own("v1", "Event", "refused", {
+    involvedObject: { kind: "DaemonSet", name: "speaker" },
+    message: 'Error creating: pods "speaker-x" is forbidden: violates PodSecurity "baseline:latest"',
+  })
+  const unpulled = nodes.map((at) => pod("speaker", at, false, { state: { waiting: { reason: "ErrImagePull" } } }))
+  const cases = [
+    [[daemonSet(3), refusal], [], /DaemonSet speaker cannot create Pods: forbidden: violates PodSecurity/],
+    [[daemonSet(0)], [], /no node matches the nodeSelector \(role=edge\)/],
+    [[daemonSet(3)], unpulled, /the image registry\.example\/troupe:1 cannot be pulled$/],
+  ] as const
+  for (const [workloads, pods, reason] of cases) {
+    const { diagnosis } = assess([...withoutPods, ...pods], { workloads })
+    t.like(diagnosis, { cause: "no-speaker", steps: [{ step: "troupe", result: "failed" }] })
+    t.regex(diagnosis.line, reason)
+  }
+  const explained = explainService(set(...withoutPods), "default/web", { ...options, hasAllPods: true })
+  t.false(explained?.announcements.nodes.some(({ bgp }) => bgp.announces))
+})
+
+test("an announcement that no speaker confirms is not reported as seen", (t) => {
+  const { diagnosis, findings } = assess(healthy.filter(({ kind }) => kind !== "ServiceBGPStatus"))
+  t.is(diagnosis.steps.find(({ step }) => step === "announced")?.result, "unknown")
+  t.is(judgeFindings(findings).exitCode, 1)
+})
+
+test("controllers that run without a leader are found by their Lease", (t) => {
+  const template = { metadata: { labels: { component: "controller" } } }
+  const withLease = (seconds: number) => ({
+    workloads: [
+      own("apps/v1", "Deployment", "controller", { spec: { template } }),
+      own("coordination.k8s.io/v1", "Lease", "troupe-controller", { spec: { renewTime: ago(seconds) } }),
+    ],
+  })
+  t.deepEqual(assess(healthy, withLease(5)).findings, [])
+  t.regex(assess(healthy, withLease(200)).messages.join(), /^no controller leads/)
+})
+
+test("addresses that Troupe ignores get a warning if they seem meant for it", (t) => {
+  const foreign = { loadBalancerClass: "gateway.example/controller" }
+  const asks = { "metallb.io/loadBalancerIPs": "203.0.113.1" }
+  const messagesOf = (more: Parameters<typeof service>[1]) => assess([...healthy, service("web", more)]).messages.join()
+  t.regex(messagesOf({ spec: foreign, ip: "198.51.100.1" }), /is in a pool, .*--lb-class\. The class cannot be edited/)
+  t.regex(messagesOf({ spec: foreign, annotations: asks }), /has a MetalLB annotation/)
+  t.is(messagesOf({ spec: foreign, ip: "203.0.113.1" }), "")
+  t.is(messagesOf({ spec: foreign, ip: "203.0.113.1", annotations: asks, pool: "theirs" }), "")
+  const withExternal = (address: string) => ({ ip: "198.51.100.1", spec: { externalIPs: [address] } })
+  t.regex(messagesOf(withExternal("198.51.100.9")), /does not announce spec\.externalIPs \(198\.51\.100\.9\)/)
+  t.is(messagesOf(withExternal("198.51.100.1")) + messagesOf(withExternal("203.0.113.1")), "")
+  const { fix } = assess([...healthy, service("web", withExternal("203.0.113.1"))]).diagnosis
+  t.regex(fix[0]?.text ?? "", /metallb\.io\/loadBalancerIPs/)
+})
+
+test("the dry run tells an unreachable webhook from a denial and from a missing permission", async (t) => {
+  const check = (status: number, message: string) => {
+    const request: ApiClient["request"] = async () => err({ kind: "refused", status, reason: "", message })
+    return checkWebhook({ request }, installNamespace)
+  }
+  const cut = await check(500, 'failed calling webhook "a": failed to call webhook: Post "https://b": i/o timeout')
+  t.regex(describeFindings(cut, 200), /\(i\/o timeout\)[^]*9443[^]*NO_PROXY[^]*crds\.validationFailurePolicy/)
+  t.deepEqual(await check(403, 'admission webhook "a" denied the request: overlap'), [])
+  const forbidden = await check(403, "communities.metallb.io is forbidden")
+  t.is(judgeFindings(forbidden).exitCode, 0)
+  t.regex(describeFindings(forbidden, 80), /^Not checked with your permissions:\n {2}The webhook/)
+})
+
+test("a past event on several nodes is one warning, below the present faults", (t) => {
+  const entries = [{ type: "session-down", peer: "tor", address: "192.0.2.1", atMs: -9_000 }] as const
+  const histories = nodes.map((name) => ({ name, nowMs: 0, entries }))
+  t.deepEqual(assess([...healthy, pod("controller", "n1", false)], { histories }).diagnosis.warnings, [
+    "no controller is ready",
+    "n1, n2 and n3 lost a BGP session 9s ago (peer tor)",
+  ])
+})
+
+test("the history says where its records begin, and whose begin later", (t) => {
+  const starts = (...times: readonly number[]) =>
+    describeHistoryStart(times.map((oldestMs, i) => ({ name: `n${i}`, oldestMs })))
+  t.regex(starts(0, 1_000) ?? "", /^The records begin at [\d :.-]+\.$/)
+  t.regex(starts(0, 600_000) ?? "", /those of n1 begin later\.$/)
+})
+
+/** Alerts on rates, trends and the monitoring itself, which one look at the cluster cannot show. */
+const metricsOnly =
+  /^(MetalLBAddressPoolUsage|Troupe(SpeakerNotScraped|NoMetrics|AddressConflict|BGPSessionFlaps|NodeStarved|ActorsRestart|ImportedRoutesUnreachable)$)/
+
+test("each alert belongs to a kind of finding, unless only metrics can show it", (t) => {
+  const file = fs.readFileSync(new URL("../../../deploy/chart/files/alerts.yaml", import.meta.url), "utf8")
+  const alerts = (parse(file) as { groups: { rules: { alert: string }[] }[] }).groups.flatMap(({ rules }) =>
+    rules.map(({ alert }) => alert),
+  )
+  const named = new Set<string>(Object.values(alertsByKind).flat())
+  t.deepEqual([...named].toSorted(), alerts.filter((name) => !metricsOnly.test(name)).toSorted())
+})
