@@ -1,4 +1,5 @@
 import type { AnnouncerConfig } from "./announcer/wiring.ts"
+import { getPingIntervalMs } from "../cluster/liveness/settings.ts"
 import type { GossipCommand, GossipCounters, Keyring } from "../cluster/messages.ts"
 import type { ClusterApi } from "../config/cluster-api.ts"
 import type { ConfigSnapshot } from "../config/snapshot.ts"
@@ -12,7 +13,6 @@ import type { WitnessStore } from "../cluster/witness/messages.ts"
 import { witnessActor } from "../cluster/witness/witness.ts"
 import { announcerActor } from "./announcer/announcer.ts"
 import type { DrainStatus, ShutdownPlan } from "./announcer/drain-messages.ts"
-import type { SplitBrainAction } from "./announcer/yield-to-witness.ts"
 import type { HandoverReply, Layer2Address, Layer2Command, Layer2Settings, Layer2Table } from "./layer2/messages.ts"
 import type { AnnouncerCommand, SavedHealth, SpeakerMetrics, SpeakerStatus, StatusQuery } from "./announcer/messages.ts"
 import { apiActor } from "./api.ts"
@@ -52,8 +52,8 @@ export interface SpeakerConfig
   }
   /** The FRR backend. Absent for native BGP. */
   readonly frr?: { readonly mode: "frr" | "frr-k8s"; readonly secrets: PasswordReader }
-  /** The optional external store that reveals when two nodes announce one address (split brain), and how this node reacts. */
-  readonly witness?: { readonly store: WitnessStore; readonly onSplit: SplitBrainAction }
+  /** The optional external store that reveals when two nodes announce one address (split brain). */
+  readonly witness?: WitnessStore
   /** The TCP ports on which this speaker checks that other nodes are alive. Requires gossip. Absent if nodes are not checked. */
   readonly nodeWatch?: NodeProbePorts
   /** The label selector of the speaker Pods. This speaker contacts those Pods to join the gossip cluster. */
@@ -75,8 +75,15 @@ export type SpeakerMessage =
   | { readonly kind: "drain-status"; readonly replyTo: ActorRef<DrainStatus> }
   /** Tests from this node whether a Service is reachable, for `troupe diagnose`. */
   | ProbeCommand
-  /** Shuts gossip, BGP and BFD down gracefully. The sender must stop the actor system after the reply. */
-  | { readonly kind: "shutdown"; readonly replyTo: ActorRef<{ readonly kind: "shut-down" }> }
+  /**
+   * Shuts gossip, BGP and BFD down gracefully. The sender must stop the actor system after the reply. With `isRestart`, the
+   * node stays up and a new speaker will follow, so the node keeps its layer 2 clients.
+   */
+  | {
+      readonly kind: "shutdown"
+      readonly isRestart?: boolean
+      readonly replyTo: ActorRef<{ readonly kind: "shut-down" }>
+    }
 
 type Message =
   | SpeakerMessage
@@ -168,7 +175,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
       context.spawn({
         id: "witness",
         actor: witnessActor,
-        config: { nodeName, store: config.witness.store },
+        config: { nodeName, store: config.witness },
         started: notifyStarted("witness"),
       })
     const nodeWatch =
@@ -177,7 +184,14 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
       context.spawn({
         id: "node-watch",
         actor: nodeWatchActor,
-        config: { nodeName, api, gossip, layer2, ports: config.nodeWatch },
+        config: {
+          nodeName,
+          api,
+          gossip,
+          layer2,
+          ports: config.nodeWatch,
+          detectionMs: config.livenessConfig?.detectionMs ?? 0,
+        },
       })
     const reports = context.spawn({
       id: "reports",
@@ -212,7 +226,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         reports,
         history: config.history,
         stateHolder: context.self,
-        witness: witness && config.witness && { ref: witness, onSplit: config.witness.onSplit },
+        witness,
         mode: config.frr?.mode,
         loadBalancerClass,
         ignoreExcludeLoadBalancer,
@@ -321,7 +335,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         if (state.probe !== undefined) context.send(state.probe, message)
         return state
       case "shutdown":
-        return shutDown(state, message.replyTo, context)
+        return shutDown(state, message, context)
     }
   },
 }
@@ -436,29 +450,49 @@ const leaveMs = 1_200
 /** The time limit for electing the nodes that take over this node's Services at shutdown. */
 const planTimeoutMs = 500
 
-/**
- * Shuts the speaker down without interrupting traffic. First it sends the layer 2 thread the addresses that move to other nodes.
- * Then it leaves gossip and closes its BGP sessions. It answers ARP and NDP until the other nodes have taken over.
- */
+/** Shuts the speaker down without interrupting traffic. */
 async function shutDown(
   state: SpeakerState,
-  replyTo: ActorRef<{ readonly kind: "shut-down" }>,
+  { isRestart, replyTo }: SpeakerMessage & { kind: "shutdown" },
   context: ActorContext<Message>,
 ): Promise<SpeakerState> {
-  const { gossip, api } = state
+  const { liveness, restartMs = 0, detectionMs = 0, members = [] } = state.lastTable.header?.livenessConfig ?? {}
+  const hasStandIn = liveness === true && restartMs > 0 && members.some((member) => member.state === "alive")
   context.log.info("starting shutdown", { op: "shutdown" })
-  if (api !== undefined) context.stop(api)
+  if (state.api !== undefined) context.stop(state.api)
+  await (isRestart === true && hasStandIn ? stepAside(state, detectionMs, context) : leave(state, context))
+  context.log.info("done", { op: "shutdown" })
+  context.send(replyTo, { kind: "shut-down" })
+  return state
+}
+
+/** The time from the first unanswered ping until another node stands in. */
+const standInMs = 450
+
+/** Stops the heartbeats, and answers ARP and NDP until another node stands in. Gossip is not told. */
+async function stepAside(state: SpeakerState, detectionMs: number, context: ActorContext<Message>): Promise<void> {
+  context.log.info("this speaker is being replaced, so its node keeps its layer 2 clients", {
+    op: "shutdown",
+    event: "restart",
+  })
+  context.stop(state.announcer)
+  context.send(state.layer2, { kind: "leaving" })
+  await Promise.all([closeSessions(state, context), sleep(getPingIntervalMs(detectionMs) + standInMs, context)])
+}
+
+const sleep = (ms: number, { environment }: ActorContext<Message>) =>
+  new Promise<void>((done) => void environment.timers.after(ms, done))
+
+/** Leaves gossip, and answers ARP and NDP until other nodes have taken over. */
+async function leave(state: SpeakerState, context: ActorContext<Message>): Promise<void> {
+  const { gossip } = state
   const plan = await requestShutdownPlan(state, context)
   await Promise.all([
     gossip && context.ask<GossipCommand, { kind: "left" }>(gossip, (replyTo) => ({ kind: "leave", replyTo }), leaveMs),
     closeSessions(state, context),
     plan && handOver(state, plan, context),
   ])
-  if (gossip !== undefined && plan === undefined)
-    await new Promise<void>((done) => void context.environment.timers.after(handoverMs, done))
-  context.log.info("done", { op: "shutdown" })
-  context.send(replyTo, { kind: "shut-down" })
-  return state
+  if (gossip !== undefined && plan === undefined) await sleep(handoverMs, context)
 }
 
 /**

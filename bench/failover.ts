@@ -1,5 +1,6 @@
 // Measures the ARP outage after a leader fails, as seen by a client that sends a request every 10 ms: `node bin/with-node.mjs
-// bench/failover.ts [--runs 50] [--nodes 3,5] [--faults kill,link,stop] [--gossip-runs 5]`.
+// bench/failover.ts [--runs 50] [--nodes 3,5] [--faults kill,link,stop] [--gossip-runs 5] [--detection-time 1.5s]`.
+// The speakers run with `--restart-time=0`, and only gossip replaces a hung one. A hold-down delays each run with `link`.
 //
 // `--quiet-minutes 10` counts false take-overs instead, with both cores loaded and speakers paused for 300 ms. `--probe-loss
 // 5` also drops that percentage of the heartbeat and ARP frames at each node.
@@ -21,8 +22,9 @@ import { parseBenchOptions } from "./support/arguments.ts"
 const values = parseBenchOptions({
   runs: 50,
   nodes: [3, 5],
-  faults: ["kill", "link", "stop"],
+  faults: ["kill", "link"],
   "gossip-runs": 5,
+  "detection-time": "1.5s",
   "quiet-minutes": 0,
   "probe-loss": 0,
   name: "failover",
@@ -41,7 +43,12 @@ const inject: Readonly<Record<Fault, (lab: TestLab, node: string) => Promise<Rep
   async link(lab, node) {
     const set = (state: string) => runProgram("ip", ["-n", lab.layout.switch.namespace, "link", "set", node, state])
     await set("down")
-    return async () => void (await set("up"))
+    return async () => {
+      await set("up")
+      // A new speaker starts with the shortest hold-down.
+      await lab.processes.kill(node)
+      lab.startSpeaker(node)
+    }
   },
   async stop(lab, node) {
     const pid = lab.processes.pid(node)
@@ -104,7 +111,11 @@ async function withLab(
   speakerFlags: readonly string[],
   work: (lab: TestLab, prober: Prober) => Promise<void>,
 ): Promise<void> {
-  const lab = await startTestLab(createLabLayout(values.name, nodes), { report: () => undefined }, { speakerFlags })
+  const lab = await startTestLab(
+    createLabLayout(values.name, nodes),
+    { report: () => undefined },
+    { speakerFlags: ["--restart-time=0", `--detection-time=${values["detection-time"]}`, ...speakerFlags] },
+  )
   try {
     await applyConfiguration(lab)
     const prober = probe(lab, await addService(lab, "web"))

@@ -35,10 +35,18 @@ const taint = (key: string): Way => ({
 const ways: Readonly<Record<string, Way>> = {
   nothing: { description: "nothing happens", leave: async () => undefined, back: async () => undefined },
   sigterm: {
-    description: "SIGTERM, started again at once",
+    description: "replaced as in an upgrade",
     async leave(lab, node) {
       const pid = lab.processes.pid(node)
       if (pid !== undefined) process.kill(pid, "SIGTERM")
+    },
+    back: async () => undefined,
+  },
+  reboot: {
+    description: "stopped as for a reboot, started again at once",
+    async leave(lab, node) {
+      const pid = lab.processes.pid(node)
+      if (pid !== undefined) process.kill(pid, "SIGINT")
     },
     back: async () => undefined,
   },

@@ -13,7 +13,7 @@ const types = {
   missingInterfaces: 7,
 } as const
 /** The index of a reason is its code on the wire, so add new ones at the end. */
-const lastResortReasons = ["not-ready", "warming-up", "kube-proxy-down"] as const
+const lastResortReasons = ["not-ready", "warming-up", "kube-proxy-down", "hold-down"] as const
 /** Why a speaker reports its own node as last resort (`decisions/announcement/last-resort.ts`). */
 export type ReportedLastResort = (typeof lastResortReasons)[number]
 const flags = { drained: 1, isLivenessOff: 2 } as const

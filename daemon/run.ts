@@ -44,7 +44,7 @@ export interface DaemonRunOptions {
   /** Handlers that change state. Only the debug socket serves them. */
   readonly socketHandlers?: readonly HttpHandler[]
   /** Runs the daemon's graceful shutdown steps, such as giving up leadership, before the actors stop. */
-  readonly beforeStop: () => Promise<void>
+  readonly beforeStop: (cause: ShutdownCause) => Promise<void>
 }
 
 /**
@@ -65,7 +65,7 @@ export async function runUntilStopped(options: DaemonRunOptions): Promise<number
       })
     log.info("starting shutdown", { op: "shutdown", reason: shutdown.reason })
     context.setHealthHandlers([createHealthHandler(() => "the daemon is shutting down")])
-    if (!shutdown.hasFailed) await options.beforeStop()
+    if (!shutdown.hasFailed) await options.beforeStop(shutdown)
     return shutdown.hasFailed ? 1 : 0
   } finally {
     // In a simulation, the actors die with their simulated host and cannot reply to a stop request.

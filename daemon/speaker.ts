@@ -16,6 +16,7 @@ import { disableParallelGc } from "../io/priority.ts"
 import { chaosAccount } from "../kubernetes/client/connection/debug-token.ts"
 import { createAccessCheck } from "../kubernetes/client/connection/access.ts"
 import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
+import { isPodDeleted } from "../kubernetes/client/writers/own-pod.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { createRealEnvironment } from "../supervision/real-environment.ts"
 import type { ActorRef } from "../supervision/reference.ts"
@@ -34,6 +35,7 @@ import { getThreadModule } from "./threads/thread.ts"
 import type { LogLevel } from "./logging.ts"
 import type { DaemonContext } from "./context.ts"
 import { selectBgpBackend, connectFrrSidecar, createFrrEntry } from "./bgp-backend.ts"
+import { readLivenessSettings } from "./liveness.ts"
 import { checkMemoryLimit } from "./memory-limit.ts"
 import { exportCommonMetrics, exportEventMetrics, scrape } from "./metrics/metrics.ts"
 import { createDrainHandler, createDrainStatusHandler } from "./drain.ts"
@@ -80,6 +82,7 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
   const backend = selectBgpBackend(process.env["METALLB_BGP_TYPE"], flags, namespace)
   disableParallelGc()
   const threads = configureThreads(flags, context.logLevel)
+  const livenessConfig = readLivenessSettings(flags)
   const gossip = configureGossip(flags, nodeName, context.logLevel)
   if (!gossip) {
     log.info("not starting fast dead node detection (memberlist), need ml-bindaddr / ml-labels config")
@@ -133,10 +136,7 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
     ignoreExcludeLoadBalancer: flags.boolean("ignore-exclude-lb"),
     lastResortTaints: parseTaintKeys(flags.text("last-resort-taints")),
     healthChecks: context.simulation ? undefined : { hasJustBooted: uptime() < flags.number("boot-window-seconds") },
-    livenessConfig: {
-      liveness: flags.boolean("layer2-liveness"),
-      conflictPolicy: parseConflictPolicy(flags.text("layer2-conflicts")),
-    },
+    livenessConfig,
     witness,
     memberlistLabels: gossip ? flags.text("ml-labels") : undefined,
     history: history.ref,
@@ -240,14 +240,18 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
           drain: (isDrained) => system.send(speaker, { kind: "drain", isDrained }),
         }),
       ],
-      async beforeStop() {
-        await querySpeaker<{ readonly kind: "shut-down" }>((replyTo) => ({ kind: "shutdown", replyTo }))
+      async beforeStop({ reason }) {
+        // A reboot sends SIGTERM too, but deletes no Pod.
+        const isRestart =
+          reason === "SIGTERM" &&
+          (flags.boolean("assume-restart") || (await isPodDeleted(cluster, namespace, flags.text("pod-name"))))
+        await querySpeaker<{ readonly kind: "shut-down" }>((replyTo) => ({ kind: "shutdown", isRestart, replyTo }))
         await history.recordShutdown()
       },
     })
   } finally {
     secret?.stop()
-    witness?.store.close()
+    witness?.close()
     sidecar?.stop()
     await api.stop()
     await cluster.close()
@@ -266,13 +270,6 @@ const getProbePorts = (flags: SpeakerFlags, gossipPort = 7946) => ({
   /** Extra TCP ports to try when a node does not answer. */
   others: [gossipPort, kubeletPort],
 })
-
-function parseConflictPolicy(text: string): "defend" | "cease" {
-  if (text === "defend" || text === "cease") return text
-  throw new UserError(
-    `--layer2-conflicts must be "defend" (keep announcing an address that another host uses) or "cease" (stop announcing it), got ${JSON.stringify(text)}`,
-  )
-}
 
 const createThreadEntry = (name: Parameters<typeof getThreadModule>[0], config: unknown) =>
   ({ kind: "module", url: getThreadModule(name), config }) as const

@@ -125,7 +125,7 @@ export function decideDeadNode(evidence: DeadNodeEvidence): DeadNodeVerdict {
 export function describeDeadNodeReason(reason: DeadNodeReason): string {
   switch (reason.rule) {
     case "unresponsive-to-speakers":
-      return `the node has not answered reachability probes from ${reason.to.length === 1 ? "node" : "nodes"} ${reason.to.join(", ")} for ${(reason.forMs / 1000).toFixed(1)} s`
+      return `the node has not answered reachability probes from ${reason.to.length === 1 ? "node" : "nodes"} ${reason.to.join(", ")} for ${(reason.forMs / 1000).toFixed(1)} s beyond the detection time`
     case "responds-to-speaker":
       return `the node is alive, because it answers reachability probes from the speaker on ${reason.to}`
     case "responds-to-controller":

@@ -141,7 +141,6 @@ const constraints: Readonly<Record<string, Schema>> = {
     maximum: 0,
   },
   "layer2.conflicts": oneOf("defend", "cease"),
-  "witness.split": oneOf("report", "settle", "fence"),
   interval: { type: ["string", "integer", "null"], pattern: "^$|^([0-9]+(ms|[smhdwy]))+$|^[0-9]+$" },
   port,
   metricsPort: port,

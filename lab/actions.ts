@@ -1,7 +1,7 @@
 import type { SpeakerStatus } from "../actors/announcer/messages.ts"
 import { fetchSpeakerStatus } from "../admin/connect/debug-client.ts"
 import { type LabClient, createNamespaceClient } from "./client.ts"
-import type { TestLab } from "./lab.ts"
+import { getTestLabNode, type TestLab } from "./lab.ts"
 import { getDebugSocketPath } from "../admin/connect/local-labs.ts"
 import { buildLabConfiguration, buildService } from "./objects.ts"
 import { getServiceIps } from "./observe.ts"
@@ -107,6 +107,18 @@ export function waitForNodeReply(lab: LabSegment, ip: string, node: string): Pro
   return pollUntil(`waiting for ${node} to answer ARP or NDP requests for ${ip}`, 15_000, async () =>
     (await waitForArpReply(lab, ip, { limitMs: 10_000 })) === node ? node : undefined,
   )
+}
+
+/** Cuts a node's power, as far as the network can tell: its link goes down and its speaker dies. */
+export async function powerOff(lab: TestLab, node: string): Promise<void> {
+  await lab.network.cutLink(getTestLabNode(lab.layout, node), true)
+  await lab.processes.kill(node)
+}
+
+/** Starts a node's speaker and brings its link up. */
+export async function powerOn(lab: TestLab, node: string): Promise<void> {
+  await lab.network.cutLink(getTestLabNode(lab.layout, node), false)
+  lab.startSpeaker(node)
 }
 
 /** Waits until BIRD has exactly these nodes as next hops for the prefix. */

@@ -1,6 +1,9 @@
 import { randomInt } from "node:crypto"
 import { setTimeout } from "node:timers/promises"
 import { UserError } from "../common/user-error.ts"
+import { speakerFlags as allSpeakerFlags } from "../daemon/flags/daemon.ts"
+import { parseFlags } from "../daemon/flags/parse.ts"
+import { readLivenessSettings } from "../daemon/liveness.ts"
 import { detectNamespaceAccess, restartInUserNamespace } from "./privileges.ts"
 import { runLabChaos } from "./chaos.ts"
 import { runLabDemo } from "./demo.ts"
@@ -21,6 +24,9 @@ export interface LabOptions {
   readonly name: string
   readonly nodes: number
   readonly bgp: string
+  /** The speakers' flags of the same names. */
+  readonly detectionTime?: string
+  readonly restartTime?: string
   readonly network: "auto" | "real" | "simulated"
   /** The scenario to run. Without one, the lab runs until Ctrl-C. */
   readonly script?: string
@@ -47,6 +53,7 @@ export async function runLabCommand(options: LabOptions): Promise<number> {
     throw new UserError("--bgp frr needs FRR: install Debian's packages frr and frr-pythontools")
   if (options.script === "demo" && options.nodes < 2)
     throw new UserError("The demo shows a failover and needs at least 2 nodes.")
+  const speakerFlags = buildSpeakerFlags(options)
   // Debian installs BIRD outside the PATH of ordinary users.
   if (process.getuid?.() !== 0) process.env["PATH"] += ":/usr/sbin:/sbin"
   const advice = await prepareNetwork(options)
@@ -56,7 +63,7 @@ export async function runLabCommand(options: LabOptions): Promise<number> {
   for (const signal of signals) process.on(signal, () => stopped.abort())
   let reporter: Reporter = console.log
   const report: Reporter = (line) => reporter(line)
-  const lab = await startTestLab(plan, { report }, { bgp, isSimulated: advice !== undefined })
+  const lab = await startTestLab(plan, { report }, { bgp, speakerFlags, isSimulated: advice !== undefined })
   const notices =
     advice !== undefined
       ? ["The test lab uses a simulated network, so BGP and HTTP are not available.", `For real packets, ${advice}.`]
@@ -80,6 +87,16 @@ export async function runLabCommand(options: LabOptions): Promise<number> {
     reporter = console.log
     await lab.stop()
   }
+}
+
+/** @throws {UserError} if a speaker would refuse them. */
+function buildSpeakerFlags({ detectionTime, restartTime }: LabOptions): readonly string[] {
+  const args = Object.entries({ "detection-time": detectionTime, "restart-time": restartTime }).flatMap(
+    ([name, value]) => (value === undefined ? [] : [`--${name}=${value}`]),
+  )
+  const flags = parseFlags(allSpeakerFlags, args, {})
+  if (flags.ok) readLivenessSettings(flags.value)
+  return args
 }
 
 /**

@@ -25,8 +25,8 @@ export function createStepRunner(report: (line: string) => void): StepRunner {
 }
 
 /**
- * Runs the demo: assigns addresses, reaches them by ARP, NDP and BGP, crashes actors, kills the leader,
- * and checks the failover.
+ * Runs the demo: assigns addresses, reaches them by ARP, NDP and BGP, and crashes actors. Then the leader's speaker dies,
+ * which moves nothing, and then its node, which does.
  * @throws {UserError} at the first step that fails.
  */
 export async function runLabDemo(lab: TestLab, report: (line: string) => void): Promise<void> {
@@ -47,21 +47,17 @@ export async function runLabDemo(lab: TestLab, report: (line: string) => void): 
   })
   const router = lab.hasRouter ? await runBgpSteps(lab, step, leader) : undefined
 
-  const killed = performance.now()
   await step(`kill -9 the speaker on ${leader}`, async () => {
     if (!(await lab.processes.kill(leader)))
       throw new UserError(`cannot kill the speaker on ${leader} because it is not running`)
     return "dead"
   })
-  const successor = await step(`wait until a surviving node answers ARP for ${web.ipv4}`, () =>
-    actions.waitForArpReply(lab, web.ipv4, { not: leader }),
-  )
-  const elapsedSeconds = ((performance.now() - killed) / 1000).toFixed(2)
-  report(`           address ${web.ipv4} moved from ${leader} to ${successor} in ${elapsedSeconds} s`)
-  await step(`wait until a surviving node answers NDP for ${web.ipv6}`, () =>
-    actions.waitForArpReply(lab, web.ipv6, { not: leader }),
-  )
-  await runRequestSteps(lab, step, web, (ip) => `check that the test client can ${verb} ${ip} after the failover`)
+  for (const ip of [web.ipv4, web.ipv6])
+    await step(`a client that has forgotten ${ip} is still sent to ${leader}`, async () => {
+      const found = await actions.waitForArpReply(lab, ip)
+      if (found !== leader) throw new UserError(`${ip} has moved to ${found}, which resets its connections`)
+      return "another node answers with its MAC"
+    })
   if (router !== undefined)
     await runRequestSteps(
       lab,
@@ -70,11 +66,23 @@ export async function runLabDemo(lab: TestLab, report: (line: string) => void): 
       (ip) => `check that curl reaches ${ip} over BGP while one speaker is down`,
     )
 
-  await step(`restart the speaker on ${leader} and wait until it answers ARP again`, async () => {
+  await step(`restart the speaker on ${leader}`, () => {
     lab.startSpeaker(leader)
-    return actions.waitForArpReply(lab, web.ipv4, { not: successor })
+    return actions.waitForConvergence(lab)
   })
   await router?.end()
+
+  const lostMs = performance.now()
+  await step(`cut the power of ${leader}`, () => actions.powerOff(lab, leader).then(() => "off"))
+  const successor = await step(`wait until a surviving node answers ARP for ${web.ipv4}`, () =>
+    actions.waitForArpReply(lab, web.ipv4, { not: leader }),
+  )
+  const elapsedSeconds = ((performance.now() - lostMs) / 1000).toFixed(2)
+  report(`           address ${web.ipv4} moved from ${leader} to ${successor} in ${elapsedSeconds} s`)
+  await step(`wait until a surviving node answers NDP for ${web.ipv6}`, () =>
+    actions.waitForArpReply(lab, web.ipv6, { not: leader }),
+  )
+  await runRequestSteps(lab, step, web, (ip) => `check that the test client can ${verb} ${ip} after the failover`)
 }
 
 /** Runs a demo step that creates a dual-stack Service. Returns the addresses that the Service was assigned. */

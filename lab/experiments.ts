@@ -60,7 +60,10 @@ export function createFaultInjector(lab: TestLab): FaultInjector {
       if (!isBroken) return done
       if (target === "gossip") return `${done}. No failover is expected: ${node} should keep announcing its addresses.`
       if (ip === undefined) return `${done}. No failover was measured, because ${node} announced no Service by layer 2.`
-      const to = await waitForArpReply(lab, ip, { not: node, limitMs: failoverTimeoutMs })
+      const limitMs = failoverTimeoutMs
+      const to = await waitForArpReply(lab, ip, target === "link" ? { not: node, limitMs } : { limitMs })
+      if (to === node)
+        return `${done}. The clients of ${ip} stay on ${node}, because its machine still forwards traffic.`
       return `${done}. Failover of ${ip} to ${to} took ${Math.round(performance.now() - startMs)} ms.`
     },
   }

@@ -89,7 +89,8 @@ async function printChanges(lab: TestLab, stopped: AbortSignal): Promise<void> {
 }
 
 const keyHelp = [
-  "Press k to kill the speaker that announces Service web. Press r to restart it.",
+  "Press k to kill the speaker that announces Service web. Its clients stay.",
+  "Press n to cut the power of that node. Another takes over. Press r to undo both.",
   "Press a to crash a random component of a speaker. The component then restarts.",
   "Press s to add a Service. Press d to delete the last added Service.",
 ]
@@ -97,25 +98,32 @@ const keyHelp = [
 function defineKeys(lab: TestLab, added: string[]): Readonly<Record<string, KeyboardShortcut>> {
   return {
     k: {
-      label: "kill leader",
-      async act() {
-        const ip = await actions.readServiceAddress(lab, "web")
-        if (ip === undefined) return 'Service "web" has no address yet'
-        const leader = await actions.waitForArpReply(lab, ip, { limitMs: 2_000 })
-        const killedMs = performance.now()
-        await lab.processes.kill(leader)
-        if (!lab.layout.nodes.some(({ name }) => lab.processes.isRunning(name)))
-          return `Killed the last running speaker, on ${leader}. Press r to restart all speakers.`
-        const successor = await actions.waitForArpReply(lab, ip, { not: leader })
-        const durationMs = Math.round(performance.now() - killedMs)
-        return `Killed the speaker on ${leader}. Failover to ${successor} took ${durationMs} ms.`
-      },
+      label: "kill speaker",
+      act: () =>
+        withLeader(lab, async (leader, ip) => {
+          await lab.processes.kill(leader)
+          if (!isAnyRunning(lab))
+            return `Killed the last running speaker, on ${leader}. Press r to restart all speakers.`
+          const node = await actions.waitForArpReply(lab, ip)
+          return `Killed the speaker on ${leader}. Clients ${node === leader ? "stay there" : `moved to ${node}`}.`
+        }),
+    },
+    n: {
+      label: "kill node",
+      act: () =>
+        withLeader(lab, async (leader, ip) => {
+          const lostMs = performance.now()
+          await actions.powerOff(lab, leader)
+          if (!isAnyRunning(lab)) return `Cut the power of ${leader}. No speaker is left. Press r to restart all.`
+          const successor = await actions.waitForArpReply(lab, ip, { not: leader })
+          return `Cut the power of ${leader}. Failover to ${successor} took ${Math.round(performance.now() - lostMs)} ms.`
+        }),
     },
     r: {
       label: "start",
       async act() {
         const down = lab.layout.nodes.filter(({ name }) => !lab.processes.isRunning(name))
-        for (const { name } of down) lab.startSpeaker(name)
+        for (const { name } of down) await actions.powerOn(lab, name)
         return down.length > 0
           ? `started the speaker on ${down.map(({ name }) => name).join(", ")}`
           : "no speaker is down"
@@ -153,6 +161,16 @@ function defineKeys(lab: TestLab, added: string[]): Readonly<Record<string, Keyb
     },
   }
 }
+
+/** Calls `act` with the node that has the clients of Service web. */
+async function withLeader(lab: TestLab, act: (leader: string, ip: string) => Promise<string>): Promise<string> {
+  const ip = await actions.readServiceAddress(lab, "web")
+  if (ip === undefined) return 'Service "web" has no address yet'
+  return act(await actions.waitForArpReply(lab, ip, { limitMs: 2_000 }), ip)
+}
+
+const isAnyRunning = ({ layout, processes }: TestLab): boolean =>
+  layout.nodes.some(({ name }) => processes.isRunning(name))
 
 const pick = <T>(from: readonly T[]): T | undefined => from[Math.floor(Math.random() * from.length)]
 

@@ -173,6 +173,8 @@ function getSpeakerArguments(layout: LabLayout, host: Host, flags: readonly stri
     `--ml-labels=${objects.speakerSelector}`,
     // The host's uptime says nothing about a lab node.
     "--boot-window-seconds=0",
+    // Signals stand in for the deletion of the Pod.
+    "--assume-restart",
     ...flags,
     ...getCommonArguments(layout, host.name),
   ]

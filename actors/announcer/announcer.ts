@@ -4,7 +4,6 @@ import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import { versionCheckIntervalMs } from "../../supervision/desired-state.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { hasLocalTrafficPolicy } from "../../decisions/announcement/endpoints.ts"
-import { parseIp } from "../../protocols/ip.ts"
 import type { ApiMessage } from "../api.ts"
 import type { Layer2Event, Layer2Report } from "../layer2/messages.ts"
 import { collectServiceDetails } from "./service-details.ts"
@@ -30,7 +29,7 @@ import {
   withContestedAddresses,
   withMembership,
 } from "./members.ts"
-import { checkOwnNode, onHealthCheck, restoreHealth } from "./node-health.ts"
+import { checkOwnNode, onHealthCheck, onReturned, restoreHealth } from "./node-health.ts"
 import { type AnnouncerState, createAnnouncerState } from "./state.ts"
 import { collectSpeakerMetrics, buildSpeakerStatus } from "./status.ts"
 import { gossipUpdateDebounceMs } from "./sticky-claims.ts"
@@ -53,7 +52,6 @@ import {
   sendVersions,
 } from "./publish.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
-import { withWitnessYields, logWitnessYields } from "./witness.ts"
 import { selectStableEndpoints } from "./stabilizing-endpoints.ts"
 
 /**
@@ -81,7 +79,7 @@ export const announcerActor: Actor<AnnouncerConfig, AnnouncerState, AnnouncerMes
       context.timers.set("joining", joinWarningDelayMs, { kind: "joining-due" })
     }
     subscribeToLayer2(config, context)
-    if (config.witness !== undefined) context.send(config.witness.ref, { kind: "subscribe", subscriber: context.self })
+    if (config.witness !== undefined) context.send(config.witness, { kind: "subscribe", subscriber: context.self })
     context.timers.every("check-versions", versionCheckIntervalMs, { kind: "check-versions" })
     return createAnnouncerState(config, context)
   },
@@ -197,11 +195,9 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Actor
       return onLayer2Report(state, message, context)
     case "witness-report":
       state.splitBrain = { ...state.splitBrain, report: message }
-      return yieldToWitness(state, context)
+      return
     case "layer2-event":
       return onLayer2Event(state, message, context)
-    case "witness-due":
-      return yieldToWitness(state, context)
     case "reports-due":
       state.pending.reportDeadlineMs = undefined
       return reportServices(state, context)
@@ -373,27 +369,6 @@ function onMembership(
   state.members = withMembership(members, membership, cache.nodes, config.nodeName)
   if (membership.hasDiscoveryEnded) context.timers.cancel("settle")
   else if (members.membership.received === undefined) scheduleAcceptMembers(state, context)
-  yieldToWitness(state, context)
-}
-
-/**
- * Recomputes which addresses this node must give up because the Redis server (`--witness`) shows that another node also
- * announces them.
- */
-function yieldToWitness(state: AnnouncerState, { environment, timers, log }: ActorContext<AnnouncerMessage>): void {
-  const { config, members, splitBrain } = state
-  if (config.witness === undefined || splitBrain.report === undefined) return
-  const nowMs = environment.clock.monotonicMs()
-  const yieldInput = { self: config.nodeName, onSplit: config.witness.onSplit, members: members.byName }
-  const { next, dueMs } = withWitnessYields(splitBrain, yieldInput, nowMs)
-  state.splitBrain = next
-  for (const text of next.yielded.symmetricDifference(splitBrain.yielded)) {
-    const ip = parseIp(text)
-    if (ip !== undefined) state.pending.addresses.add(ip)
-  }
-  if (dueMs === Number.POSITIVE_INFINITY) timers.cancel("witness")
-  else timers.set("witness", dueMs - nowMs, { kind: "witness-due" })
-  logWitnessYields(splitBrain, next, log)
 }
 
 function onLayer2Report(state: AnnouncerState, report: Layer2Report, context: ActorContext<AnnouncerMessage>): void {
@@ -406,6 +381,7 @@ function onLayer2Report(state: AnnouncerState, report: Layer2Report, context: Ac
 function onLayer2Event(state: AnnouncerState, message: Layer2Event, context: ActorContext<AnnouncerMessage>): void {
   const { config, drain, layer2, members } = state
   const nowMs = context.environment.clock.monotonicMs()
+  if (message.event.kind === "returned") return onReturned(state, message.event.wasReplaced, context)
   context.send(config.reports, message)
   if (config.history !== undefined) context.send(config.history, message)
   recordHandoverEnd(drain, message)

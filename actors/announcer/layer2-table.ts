@@ -77,10 +77,14 @@ export function recordIpFailoverEvent(
   to.set(ip, nowMs)
 }
 
+/** Returns the addresses whose traffic goes to another node, even if this node is elected for them. */
+export const listLeftToOthers = (report: Layer2Report | undefined): ReadonlySet<string> =>
+  new Set([...(report?.liveness?.yielded ?? []), ...(report?.liveness?.standingIn ?? [])])
+
 /** Returns functions that tell whether an address has recently moved to or from this node. */
 export function findRecentIpFailovers(layer2: Layer2TableState, nowMs: number) {
   const { report, taken, yielded } = layer2
-  const reported = new Set<string>(report?.liveness?.yielded)
+  const reported = listLeftToOthers(report)
   return {
     /** Returns true if this node has just taken the address over from a failed node. */
     isJustTaken: (ip: Ip): boolean => isRecent(taken.get(ip), nowMs),
@@ -93,8 +97,6 @@ export function findRecentIpFailovers(layer2: Layer2TableState, nowMs: number) {
 interface InputsForAnsweringArpNdp {
   readonly config: Pick<AnnouncerConfig, "livenessConfig">
   readonly cache: Pick<AnnouncerCache, "records" | "byAddress">
-  /** The addresses that this node withdrew to end a split brain. */
-  readonly yieldedToWitness: ReadonlySet<string>
   /** The addresses that this node took over from failed nodes. */
   readonly taken: ReadonlySet<Ip>
   /** The addresses that this node keeps answering ARP and NDP for until another node takes them over. */
@@ -110,7 +112,7 @@ export function buildLayer2TableEntry(
   previous: Layer2Address | undefined,
   inputs: InputsForAnsweringArpNdp,
 ): Layer2Address | undefined {
-  const { config, cache, yieldedToWitness, taken, handingOver } = inputs
+  const { config, cache, taken, handingOver } = inputs
   const outcomes = cache.byAddress
     .get(serviceIp)
     .flatMap((key) => cache.records.get(key)?.decided ?? [])
@@ -120,7 +122,7 @@ export function buildLayer2TableEntry(
   )
   const failoverRank = outcomes.find((outcome) => outcome.failoverRank !== undefined)?.failoverRank
   const ahead = failoverRank?.ahead.length === 0 ? undefined : failoverRank?.ahead
-  if (announced.length > 0 && !yieldedToWitness.has(serviceIp)) {
+  if (announced.length > 0) {
     return omitUndefined({
       role: "own",
       // If several Services share the address, answer on the interfaces of all of them.
@@ -159,15 +161,16 @@ export function buildLayer2Settings(
 ): Layer2Settings {
   const { nodeName: self, livenessConfig, gossip } = config
   if (livenessConfig === undefined) return {}
-  if (gossip === undefined) return { livenessConfig: { self, liveness: false, conflictPolicy: "defend", members: [] } }
+  if (gossip === undefined)
+    return { livenessConfig: { ...livenessConfig, self, liveness: false, conflictPolicy: "defend", members: [] } }
   const covering = [...snapshot.pools.values()].flatMap(({ l2Advertisements }) =>
     l2Advertisements.filter(({ nodes }) => nodes.has(self)),
   )
   return {
     livenessConfig: omitUndefined({
+      ...livenessConfig,
       self,
       liveness: decideLiveness(config, { byName: membersByName }) === "on",
-      conflictPolicy: livenessConfig.conflictPolicy,
       members: [...membersByName.values()].filter(({ name }) => name !== self).flatMap(toLivenessMember),
       watchesNodesOn: covering.length > 0 ? mergeInterfaces(covering) : undefined,
       gossip,

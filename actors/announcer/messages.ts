@@ -12,7 +12,6 @@ import type { NodeHealth } from "./node-health.ts"
 import type { ServiceDetails } from "./service-details.ts"
 import type { DrainStatus, ShutdownPlan } from "./drain-messages.ts"
 import type { Layer2Address, Layer2Event, Layer2Settings, Layer2Report, LivenessReport } from "../layer2/messages.ts"
-import type { SplitBrainAction } from "./yield-to-witness.ts"
 import type { ServiceVerdict } from "../../decisions/announcement/service.ts"
 import type { LastResortReason } from "../../decisions/announcement/last-resort.ts"
 import type { IneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
@@ -118,15 +117,7 @@ export interface ElectionPoliciesStatus {
   readonly claims: number
 }
 
-/**
- * The status of the split-brain witness (the external store in which nodes record the addresses that they announce), and this
- * node's reaction to a split brain.
- */
-export interface WitnessStatus extends Omit<WitnessReport, "kind"> {
-  readonly onSplit: SplitBrainAction
-  /** The addresses that this node withdrew to end a split brain. */
-  readonly yielded: readonly string[]
-}
+export type WitnessStatus = Omit<WitnessReport, "kind">
 
 /** The status of fast failover, in which speakers exchange heartbeats to detect a failed node sooner than gossip does. */
 export interface LivenessStatus {

@@ -4,6 +4,7 @@ import { describeLastResort } from "../../decisions/announcement/last-resort.ts"
 import type { ActorContext } from "../../supervision/actor.ts"
 import { probeNodeByTcp } from "../node-watch/tcp-probe.ts"
 import type { AnnouncerCache } from "./cache.ts"
+import { extendHoldDown, type HoldDown } from "./hold-down.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
 
 /** What this speaker has found out about its own node's ability to forward traffic. */
@@ -19,12 +20,15 @@ export interface NodeHealth {
   readonly roundsLeft: number
   /** The checks of kube-proxy since its last good answer. Absent if it has never answered, as on a node without kube-proxy. */
   readonly proxyMisses?: number
+  readonly holdDown?: HoldDown | undefined
+  /** True until `holdDown` is over. */
+  readonly isHeldDown?: boolean
 }
 
 /** The timers and probe results of the health checks. */
 export interface NodeHealthMessage {
   readonly kind: "health-check"
-  readonly event: "round-over" | "pod-answered" | "proxy-due" | "proxy-answered"
+  readonly event: "round-over" | "pod-answered" | "proxy-due" | "proxy-answered" | "hold-down-over"
 }
 
 interface HealthState {
@@ -52,6 +56,7 @@ export function findHealthProblem(health: NodeHealth): ReportedLastResort | unde
   const { awaitsReady, roundsLeft, proxyMisses = 0 } = health
   if (awaitsReady) return "not-ready"
   if (roundsLeft > 0) return "warming-up"
+  if (health.isHeldDown === true) return "hold-down"
   return proxyMisses > maxProxyMisses ? "kube-proxy-down" : undefined
 }
 
@@ -67,6 +72,20 @@ export function checkOwnNode(state: HealthState, context: Context): void {
 export function restoreHealth(state: HealthState, health: NodeHealth, context: Context): void {
   state.health = health
   if (findHealthProblem(health) === "warming-up") scheduleRound(context)
+  if (health.isHeldDown === true && health.holdDown !== undefined) holdDown(state, health.holdDown, context)
+}
+
+/** Handles this node's return from a pause or an outage of its link. */
+export function onReturned(state: HealthState, wasReplaced: boolean, context: Context): void {
+  const { detectionMs = 0 } = state.config.livenessConfig ?? {}
+  const next = extendHoldDown(state.health.holdDown, wasReplaced, detectionMs, context.environment.clock.monotonicMs())
+  if (next !== undefined && next !== state.health.holdDown) holdDown(state, next, context)
+}
+
+function holdDown(state: HealthState, next: HoldDown, context: Context): void {
+  const leftMs = Math.max(0, next.sinceMs + next.forMs - context.environment.clock.monotonicMs())
+  context.timers.set("hold-down", leftMs, { kind: "health-check", event: "hold-down-over" })
+  update(state, { holdDown: next, isHeldDown: true }, context)
 }
 
 /** Handles a timer or a probe result. */
@@ -81,6 +100,8 @@ export function onHealthCheck(state: HealthState, { event }: NodeHealthMessage, 
     case "proxy-due":
       probeProxy(context)
       return proxyMisses === undefined ? undefined : update(state, { proxyMisses: proxyMisses + 1 }, context)
+    case "hold-down-over":
+      return update(state, { isHeldDown: false }, context)
     case "proxy-answered":
       return update(state, { proxyMisses: 0 }, context)
   }
@@ -92,7 +113,7 @@ function update(state: HealthState, change: Partial<NodeHealth>, context: Contex
   const health = { ...before, ...change }
   state.health = health
   const [was, is] = [before, health].map((each) => (each.isKnown ? findHealthProblem(each) : undefined))
-  if (was === is && before.isKnown === health.isKnown) return
+  if (was === is && before.isKnown === health.isKnown && before.holdDown === health.holdDown) return
   context.send(state.config.stateHolder, { kind: "node-health", health })
   const fields = { event: "lastResort" }
   if (is !== undefined) log.info(`this node is the last resort because ${describeLastResort(is)}`, fields)

@@ -56,12 +56,11 @@ const reportAtLatestMs = 2_000
 export const getPublishInputs = (state: AnnouncerState) => ({
   view: state.view,
   byName: state.members.byName,
-  yieldedToWitness: state.splitBrain.yielded,
   peerNames: state.configuration.peerNames,
 })
 
 function publishTable(state: AnnouncerState, view: ClusterView, context: ActorContext<AnnouncerMessage>): void {
-  const { config, cache, layer2, pending, drain, splitBrain, members } = state
+  const { config, cache, layer2, pending, drain, members } = state
   const { table } = layer2
   if (!table.isPublished) {
     // At startup, wait until the layer 2 elections know which speakers are alive.
@@ -74,7 +73,6 @@ function publishTable(state: AnnouncerState, view: ClusterView, context: ActorCo
   const tableInputs = {
     config,
     cache,
-    yieldedToWitness: splitBrain.yielded,
     taken: listTakenOverAddresses(layer2),
     handingOver: drain.handingOver,
   }
@@ -161,13 +159,13 @@ export function sendVersions(state: AnnouncerState, context: ActorContext<Announ
 
 /** Recomputes which addresses this node keeps when a failed node recovers, instead of handing them back. */
 export function updateStickyClaims(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
-  const { config, cache, members, layer2, splitBrain, sticky, pending } = state
+  const { config, cache, members, layer2, sticky, pending } = state
   // After a restart, change nothing until all Services have been evaluated. Before that, this node does not know which addresses
   // it announces.
   if (!layer2.table.isPublished || pending.undecided.size > 0) return
   const nowMs = context.environment.clock.monotonicMs()
   const records: AnnouncerCache["records"] = state.view?.election?.kind === "on" ? cache.records : new Map()
-  const held = { nodeName: config.nodeName, records, members, layer2, yieldedToWitness: splitBrain.yielded }
+  const held = { nodeName: config.nodeName, records, members, layer2 }
   const protectedIps = computeStickyClaims(sticky.protectedIps, held, nowMs)
   state.sticky = { ...sticky, protectedIps }
   if (protectedIps.dueMs === Number.POSITIVE_INFINITY) context.timers.cancel("claims")
@@ -186,10 +184,10 @@ export function publishNodeMeta(state: AnnouncerState, context: ActorContext<Ann
 /** Sends the addresses that this node announces to the split-brain detector, if they changed. */
 export function publishToWitness(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { config, splitBrain, layer2 } = state
-  const command = config.witness && buildWitnessCommand(splitBrain, layer2)
+  const command = config.witness && buildWitnessCommand(layer2)
   if (config.witness === undefined || command === undefined || isDeepStrictEqual(command, splitBrain.lastSent)) return
   state.splitBrain = { ...splitBrain, lastSent: command }
-  context.send(config.witness.ref, command)
+  context.send(config.witness, command)
 }
 
 /** Sends the changed Services to the actor that writes status objects and Events. */
@@ -274,7 +272,7 @@ export function onChildStarted(
     case "witness":
       if (config.witness === undefined) return
       state.splitBrain = { ...state.splitBrain, lastSent: undefined }
-      context.send(config.witness.ref, subscribe)
+      context.send(config.witness, subscribe)
       return publishToWitness(state, context)
   }
 }

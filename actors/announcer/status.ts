@@ -115,7 +115,7 @@ function buildPoliciesStatus({ view, sticky }: AnnouncerState): ElectionPolicies
 function buildWitnessStatus({ config, splitBrain }: AnnouncerState): WitnessStatus | undefined {
   if (config.witness === undefined || splitBrain.report === undefined) return undefined
   const { kind: _, ...report } = splitBrain.report
-  return { ...report, onSplit: config.witness.onSplit, yielded: [...splitBrain.yielded] }
+  return report
 }
 
 function buildGossipStatus({ config, members }: AnnouncerState): SpeakerStatus["gossip"] {

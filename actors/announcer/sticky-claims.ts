@@ -110,8 +110,6 @@ interface StickyClaimInput {
   readonly records: CachedServices
   readonly members: Pick<KnownMembers, "byName" | "membership">
   readonly layer2: Layer2TableState
-  /** The addresses that this node withdrew to end a split brain. */
-  readonly yieldedToWitness: ReadonlySet<string>
 }
 
 /**
@@ -150,10 +148,7 @@ const getOwnClaims = (
   membership.received?.find(({ name }) => name === nodeName)?.nodeMeta?.claims
 
 /** Returns the addresses that this node answers ARP or NDP for and that use the `sticky` election policy (no failback). */
-function findHeldAddresses(
-  { records, layer2, yieldedToWitness }: StickyClaimInput,
-  nowMs: number,
-): ReadonlyMap<Ip, StickyAddress> {
+function findHeldAddresses({ records, layer2 }: StickyClaimInput, nowMs: number): ReadonlyMap<Ip, StickyAddress> {
   const held = new Map<Ip, StickyAddress>()
   if (layer2.report?.macs?.length === 0) return held
   const { isJustTaken, isYielded } = findRecentIpFailovers(layer2, nowMs)
@@ -162,7 +157,7 @@ function findHeldAddresses(
     const [ip] = failoverRank?.ips ?? []
     if (failoverRank?.sticky === undefined || ip === undefined) continue
     const isTakenOver = isJustTaken(ip)
-    const isLeader = announcement?.layer2?.interfacesMissing === false && !isYielded(ip) && !yieldedToWitness.has(ip)
+    const isLeader = announcement?.layer2?.interfacesMissing === false && !isYielded(ip)
     // Make an address sticky (no failback) only if this node answers ARP or NDP for it.
     // Otherwise, the address would flap between nodes.
     if (isTakenOver || isLeader) held.set(ip, { isDefaultLeader: failoverRank.sticky.isDefaultLeader, isTakenOver })

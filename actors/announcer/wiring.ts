@@ -1,4 +1,6 @@
+import type { LivenessSettings } from "../../cluster/liveness/state.ts"
 import type { GossipCommand } from "../../cluster/messages.ts"
+import type { WitnessCommand } from "../../cluster/witness/messages.ts"
 import type { ClusterApi } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/objects.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
@@ -8,7 +10,6 @@ import type { HistoryCommand } from "../history/messages.ts"
 import type { Layer2Command, Layer2Table } from "../layer2/messages.ts"
 import type { PeersCommand } from "../peers/messages.ts"
 import type { ReportsCommand } from "../reports/messages.ts"
-import type { WitnessConnection } from "./yield-to-witness.ts"
 import type { AnnouncerCommand, SavedHealth } from "./messages.ts"
 import type { NodeHealthMessage } from "./node-health.ts"
 import type { DecisionResult } from "./service.ts"
@@ -38,13 +39,13 @@ export interface AnnouncerConfig {
   readonly lastResortTaints?: readonly string[]
   /** If set, kube-proxy is checked, and a node that has just booted warms up (`node-health.ts`). */
   readonly healthChecks?: { readonly hasJustBooted: boolean }
-  /** The settings for using Redis to detect that two nodes announce the same address. Absent unless `--witness` is set. */
-  readonly witness?: WitnessConnection
+  /** Absent unless `--witness` is set. */
+  readonly witness?: ActorRef<WitnessCommand>
   /**
    * Whether heartbeats detect failed nodes, and how this node reacts to an address conflict. If absent, both features
    * are off.
    */
-  readonly livenessConfig?: { readonly liveness: boolean; readonly conflictPolicy: "defend" | "cease" }
+  readonly livenessConfig?: LivenessSettings
 }
 
 /** All messages of the announcer, including those from its children and timers. */
@@ -57,4 +58,4 @@ type InternalMessage =
   | { readonly kind: "settle" }
   /** The timer for logging why this node has not joined gossip yet. `lastLogged` prevents logging the same reason again. */
   | { readonly kind: "joining-due"; readonly lastLogged?: string }
-  | { readonly kind: "evaluate-due" | "flush" | "check-versions" | "claims-due" | "witness-due" | "reports-due" }
+  | { readonly kind: "evaluate-due" | "flush" | "check-versions" | "claims-due" | "reports-due" }

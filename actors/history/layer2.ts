@@ -1,4 +1,4 @@
-import { describeCause } from "../../cluster/liveness/silence.ts"
+import { describeCause } from "../../cluster/liveness/causes.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Layer2Event } from "../layer2/messages.ts"
 import type { HistoryEntry } from "./entry.ts"
@@ -30,6 +30,8 @@ export function buildLayer2Entry({ atMs, interface: name, event }: Layer2Event):
     case "split-brain":
       return { atMs, type: "split-brain", ips: [event.ip], node: event.node, reason: `on interface ${name}` }
     case "contested":
+    case "standing-in":
+    case "returned":
     case "paused":
       return undefined
     default:

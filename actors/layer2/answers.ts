@@ -34,15 +34,16 @@ export function applyOverrides(
   ip: Ip,
   failoverOverrides: ElectionOverrides,
 ): AnnouncementLocation {
-  const { taken, yielded, handingOver } = failoverOverrides
+  const { taken, yielded, handingOver, standIns } = failoverOverrides
   if (yielded.has(ip)) return undefined
-  return taken.has(ip) || handingOver?.has(ip) === true ? "on-this-interface" : electionResult
+  const isAnswered = taken.has(ip) || handingOver?.has(ip) === true || standIns?.has(ip) === true
+  return isAnswered ? "on-this-interface" : electionResult
 }
 
 const none: ReadonlySet<Ip> = new Set()
 
 /** Returns the addresses whose failover state differs between `before` and `after`, such as a newly taken-over address. */
 export const diffOverrides = (before: ElectionOverrides, after: ElectionOverrides): readonly Ip[] =>
-  (["taken", "unannounced", "yielded", "handingOver"] as const).flatMap((kind) => [
-    ...(before[kind] ?? none).symmetricDifference(after[kind] ?? none),
+  (["taken", "unannounced", "yielded", "handingOver", "standIns"] as const).flatMap((kind) => [
+    ...new Set(before[kind]?.keys()).symmetricDifference(after[kind] ?? none),
   ])

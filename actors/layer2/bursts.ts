@@ -1,3 +1,4 @@
+import { burstIntervalMs } from "../../cluster/liveness/settings.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /**
@@ -13,7 +14,6 @@ interface Burst {
 }
 
 const burstsPerAddress = 5
-const intervalMs = 1100
 /** The maximum number of addresses that are announced in one batch. ARP and NDP requests are answered between batches. */
 const batchSize = 64
 
@@ -69,7 +69,7 @@ export function takeDueAnnouncements(
       next.delete(ip)
       if (dueMs === Infinity) continue
       if (dueMs > nowMs) next.set(ip, { left, dueMs })
-      else if (left > 1) next.set(ip, { left: left - 1, dueMs: nowMs + intervalMs })
+      else if (left > 1) next.set(ip, { left: left - 1, dueMs: nowMs + burstIntervalMs })
       else if (repeatMs !== undefined) next.set(ip, { left: 0, dueMs: nowMs + repeatMs })
     }
   }

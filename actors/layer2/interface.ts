@@ -2,7 +2,7 @@ import type { NetworkInterface } from "../../common/host-network.ts"
 import type { ElectionOverrides, RankedAddress } from "../../cluster/liveness/state.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { formatMac, areBytesEqual } from "../../protocols/ethernet/mac.ts"
+import { formatMac, areBytesEqual, parseMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -28,6 +28,7 @@ import type { SharedLayer2Resources } from "./node-resources.ts"
 import { type NeighborProtocol, Responder } from "./responder.ts"
 import { toRankedAddress } from "./ranked-address.ts"
 import { livenessActor, type LivenessMessage, type LivenessActorReport, type LivenessOutput } from "./liveness.ts"
+import { selectMachineAddress } from "./subnets.ts"
 import { noOverrides } from "./overrides.ts"
 
 export interface InterfaceConfig {
@@ -260,7 +261,7 @@ function updateWatch(state: InterfaceState, changed: readonly Ip[] | undefined, 
   const { desired, watch, watched, generation, config } = state
   if (watch === undefined || typeof desired?.watch !== "object") return
   const { link, arp, ndp, watch: livenessConfig } = desired
-  const { self, members, liveness, conflictPolicy } = livenessConfig
+  const { gossip: _, watchesNodesOn: __, ...settings } = livenessConfig
   const addresses = [...(changed ?? watched)].flatMap(
     (ip) => toRankedAddress(desired, livenessConfig, ip, config.table.get(ip)) ?? [],
   )
@@ -273,7 +274,7 @@ function updateWatch(state: InterfaceState, changed: readonly Ip[] | undefined, 
       link,
       arp,
       ndp,
-      desired: { self, mac, members, addresses, liveness, conflictPolicy },
+      desired: { ...settings, mac, address: selectMachineAddress(link), addresses },
       removed: changed?.filter((ip) => !watched.has(ip)),
       adopt: getInheritedOverrides(state, addresses),
     }),
@@ -331,7 +332,10 @@ function reconcile(
   const arp = ensureResponder("arp", state, desired, context)
   const ndp = ensureResponder("ndp", state, desired, context)
   const responders: InterfaceState["responders"] = omitUndefined({ arp, ndp })
-  const effective = { get: (ip: Ip) => applyOverrides(answers.get(ip), ip, overrides) }
+  const effective = {
+    get: (ip: Ip) => applyOverrides(answers.get(ip), ip, overrides),
+    getOwnerMac: (ip: Ip) => (overrides.standIns?.has(ip) ? parseMac(overrides.standIns.get(ip) ?? "") : undefined),
+  }
   for (const responder of Object.values(responders)) responder.answers = effective
   const hasSameSockets = arp === state.responders.arp && ndp === state.responders.ndp
   const all = hasSameSockets ? [] : [...answers.keys(), ...diffOverrides(noOverrides, overrides)]
@@ -340,9 +344,8 @@ function reconcile(
     const protocol = getProtocol(ip)
     const isAnswered = responders[protocol] !== undefined && effective.get(ip) === "on-this-interface"
     if (protocol === "ndp") ndp?.setListening(ip, isAnswered)
-    // Send no gratuitous ARP or NDP if the address is moving to another node, or if that would break open connections
-    // to its previous node.
-    if (!isAnswered || overrides.handingOver?.has(ip) === true || overrides.unannounced?.has(ip) === true) {
+    const isQuiet = [overrides.handingOver, overrides.unannounced, overrides.standIns].some((ips) => ips?.has(ip))
+    if (!isAnswered || isQuiet) {
       if (announced.delete(ip)) ended.add(ip)
     } else if (!announced.has(ip) || responders[protocol] !== state.responders[protocol]) {
       announced.add(ip)

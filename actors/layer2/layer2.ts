@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import type { CancelFunction } from "../../common/host-network.ts"
+import type { CancelFunction, NetworkInterface } from "../../common/host-network.ts"
 import { memoize } from "../../common/collections.ts"
 import { noLivenessCounts } from "../../cluster/liveness/state.ts"
 import type { GossipKeys } from "../../cluster/messages.ts"
@@ -286,7 +286,15 @@ function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self
     context.log.error("couldn't list interfaces", { op: "getInterfaces", error: links.error.message })
     return { ...state, scannedMs }
   }
-  const classified = links.value.map((link) => ({ link, use: state.useOf(link) }))
+  const classified = links.value.map((current) => {
+    const { link, downSinceMs } = bridgeFlap(state, current, scannedMs)
+    return { link, downSinceMs, use: state.useOf(link) }
+  })
+  const flapMs = classified.reduce((firstMs, { downSinceMs = Infinity }) => Math.min(firstMs, downSinceMs), Infinity)
+  if (flapMs < Infinity)
+    context.timers.set("flap", flapMs + (state.livenessConfig?.detectionMs ?? 0) - scannedMs + 1, {
+      kind: "links-changed",
+    })
   const wanted = classified.filter(({ use }) => use.arp || use.ndp)
   state.resources.setLinks(wanted.map(({ link }) => link))
   const names = new Set(wanted.map(({ link }) => link.name))
@@ -297,9 +305,9 @@ function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self
   }
   const watchReports = new Map([...state.watchReports].filter(([name]) => names.has(name)))
   const answering = new Map<string, ActiveInterface>()
-  for (const { link, use } of wanted) {
+  for (const { link, use, downSinceMs } of wanted) {
     const child = state.answering.get(link.name)?.child ?? spawn(state, link.name, context)
-    answering.set(link.name, { child, link, arp: use.arp, ndp: use.ndp })
+    answering.set(link.name, { child, link, arp: use.arp, ndp: use.ndp, downSinceMs })
   }
   const present = classified.filter(({ use }) => use.isPresent).map(({ link }) => link.name)
   const down = classified
@@ -331,6 +339,18 @@ function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self
   // If a network interface has changed, send a status report at once, because the layer 2 election depends on the
   // interfaces.
   return same ? next : report(next, context)
+}
+
+/** A link counts as up until it has been down for the detection time. Otherwise gossip would spread each flap. */
+function bridgeFlap(
+  { answering, livenessConfig }: Layer2State,
+  link: NetworkInterface,
+  nowMs: number,
+): Pick<ActiveInterface, "link" | "downSinceMs"> {
+  const before = answering.get(link.name)
+  if (link.up || before?.link.index !== link.index || livenessConfig?.liveness !== true) return { link }
+  const { downSinceMs = nowMs } = before
+  return nowMs - downSinceMs < livenessConfig.detectionMs ? { link: before.link, downSinceMs } : { link }
 }
 
 function spawn(

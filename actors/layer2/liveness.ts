@@ -10,11 +10,12 @@ import type {
   LivenessCounts,
   SegmentMember,
   MonitoredNodes,
+  PortProbeResult,
   SegmentEnvironment,
 } from "../../cluster/liveness/state.ts"
 import { decodeHeartbeats, encodeHeartbeats } from "../../protocols/heartbeat/frame.ts"
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
-import type { Ip } from "../../protocols/ip.ts"
+import { type Ip, isIpv6LinkLocal, parseIp } from "../../protocols/ip.ts"
 import type { Actor, ActorContext } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { logLivenessEvent } from "./log-event.ts"
@@ -86,6 +87,8 @@ export type LivenessMessage =
 
 /** Timeout of a connection to a peer's gossip port. */
 export const portProbeTimeoutMs = 900
+/** The default route comes first in the kernel's list. */
+const maxRoutes = 64
 const urgentReportMs = 200
 const routineReportMs = 10_000
 /** The maximum number of address ownership events to log in one batch, so that logging does not delay announcements. */
@@ -118,6 +121,11 @@ class LivenessState implements SegmentEnvironment {
       session: random.u32(),
       clockOffsetMs: clock.wallMs() - clock.monotonicMs(),
     })
+    config.activity.onStandIn = (ip, mac) =>
+      this.#runSupervised(() => {
+        this.#segment.onRequest(ip, mac)
+        this.#schedule()
+      })
   }
 
   update(next: LivenessDesiredState): void {
@@ -172,6 +180,7 @@ class LivenessState implements SegmentEnvironment {
 
   stop(): void {
     this.#isStopped = true
+    this.#config.activity.onStandIn = undefined
     this.#timer?.cancel()
     this.#sockets?.close()
     for (const event of this.#events.splice(0)) this.#log(event)
@@ -188,19 +197,34 @@ class LivenessState implements SegmentEnvironment {
     if (keys.length > 0) this.#sockets?.sendHeartbeat(encodeHeartbeats(messages, mac, keys))
   }
 
-  probePort({ name, address, port }: SegmentMember): void {
+  probePort({ name, address, port }: SegmentMember, local: Ip | undefined): void {
+    const link = this.#current?.link.name ?? ""
+    const isNeighbor = (ip: Ip) => this.#config.resources.isNeighbor(ip, link)
+    const isOnSegment = isNeighbor(address)
+    this.#connect(name, { address, port }, { isOnSegment, isGossipPort: true })
+    if (isOnSegment || local === undefined || !(isIpv6LinkLocal(local) || isNeighbor(local))) return
+    const scoped = isIpv6LinkLocal(local) ? `${local}%${link}` : local
+    this.#connect(name, { address: scoped, port }, { isOnSegment: true, isGossipPort: false })
+  }
+
+  #connect(name: string, to: { address: string; port: number }, path: Omit<PortProbeResult, "isRefused">): void {
+    const onResult = (isRefused: boolean) => {
+      if (this.#isStopped) return
+      this.#runSupervised(() => this.#segment.onPortProbe(name, { ...path, isRefused }))
+      this.#schedule()
+    }
     this.#connections++
     const connection = this.#context.environment.network.connectTcp(
-      { address, port, timeoutMs: portProbeTimeoutMs },
+      { ...to, timeoutMs: portProbeTimeoutMs },
       {
         opened: () => {
           connection.destroy()
-          this.#segment.onPortProbe(name, "accepts")
+          onResult(false)
         },
         data: () => undefined,
         closed: (error) => {
           this.#connections--
-          if (error?.code === "ECONNREFUSED") this.#segment.onPortProbe(name, "refused")
+          if (error?.code === "ECONNREFUSED") onResult(true)
         },
       },
     )
@@ -211,8 +235,25 @@ class LivenessState implements SegmentEnvironment {
     return this.#sockets?.resolve(ip, mac) === true ? "sent" : "failed"
   }
 
-  testLink(nodeAddress: Ip): void {
-    for (const ip of new Set([...this.#config.activity.neighbors, nodeAddress])) this.resolve(ip, undefined)
+  testLink(peer: Ip | undefined): void {
+    // The other speakers are silent, so their nodes are the least likely to answer.
+    const isSpeaker = (mac: string) => this.#current?.desired.members.some(({ macs }) => macs.includes(mac))
+    const hosts = this.#config.activity.neighbors.flatMap(({ ip, mac }) => (isSpeaker(mac) ? [] : [ip]))
+    const targets = [this.#findGateway(), ...hosts.slice(0, 2), peer]
+    for (const ip of new Set(targets)) if (ip !== undefined) this.resolve(ip, undefined)
+  }
+
+  /** Returns the next hop of this interface's shortest IPv4 route, or that of its IPv6 default route. */
+  #findGateway(): Ip | undefined {
+    const { host } = this.#context.environment
+    const [routes, ipv6] = [host?.listRoutes(maxRoutes), host?.reach("2000::")]
+    const getLength = ({ prefix }: { prefix: string }) => Number(prefix.split("/")[1])
+    const hops = [
+      ...(routes?.ok === true ? routes.value.toSorted((a, b) => getLength(a) - getLength(b)) : []),
+      ...(ipv6?.ok === true ? [ipv6.value] : []),
+    ]
+    const hop = hops.find(({ interfaceIndex, gateway }) => gateway && interfaceIndex === this.#current?.link.index)
+    return parseIp(hop?.gateway ?? "")
   }
 
   receivedMs(): number {
@@ -225,10 +266,6 @@ class LivenessState implements SegmentEnvironment {
 
   isOnLink(ip: Ip): boolean {
     return this.#config.resources.isOnLink(ip, this.#current?.link.name ?? "")
-  }
-
-  isNeighbor(ip: Ip): boolean {
-    return this.#config.resources.isNeighbor(ip, this.#current?.link.name ?? "")
   }
 
   announce(ip: Ip, mode: "burst" | "once"): void {
@@ -340,7 +377,7 @@ class LivenessState implements SegmentEnvironment {
     if (this.#current === undefined) return
     const [{ name }, { mac }] = [this.#current.link, this.#current.desired]
     logLivenessEvent(event, { interface: name, ownMAC: mac }, this.#context.log)
-    if (event.kind === "paused") return
+    if (event.kind === "paused" || event.kind === "standing-in") return
     const atMs = this.#context.environment.clock.wallMs()
     this.#context.send(this.#config.reporter, { kind: "layer2-event", atMs, interface: name, mac, event })
   }

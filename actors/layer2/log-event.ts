@@ -64,6 +64,19 @@ export function logLivenessEvent(event: LivenessEvent, logFields: Readonly<Recor
         )
       return log.info("another node has taken over an address from this node", fields)
     }
+    case "standing-in":
+      return log.info("another speaker is silent but its machine answers, so this node replies for it with its MAC", {
+        event: "standIn",
+        node: event.node,
+        mac: event.mac,
+        ...logFields,
+      })
+    case "returned":
+      if (!event.wasReplaced) return
+      return log.warn("the other speakers have replaced this node, because it was silent for its detection time", {
+        event: "replaced",
+        ...logFields,
+      })
     case "paused":
       return log.debug(
         "this speaker stalled and may have missed replies from other speakers, so it waits longer before it declares any of them dead",

@@ -1,5 +1,11 @@
 import type { HeartbeatStatus } from "../../cluster/liveness/segment.ts"
-import type { LivenessEvent, LivenessCounts, SegmentMember, MonitoredNodes } from "../../cluster/liveness/state.ts"
+import type {
+  LivenessEvent,
+  LivenessCounts,
+  LivenessSettings,
+  SegmentMember,
+  MonitoredNodes,
+} from "../../cluster/liveness/state.ts"
 import type { NodeMetaSubnets } from "../../cluster/node-meta.ts"
 import type { SubscribeKeys } from "../../cluster/messages.ts"
 import type { RequestCounters } from "../../diagnosis/observations.ts"
@@ -81,16 +87,9 @@ export interface Layer2Address {
 }
 
 /** The settings of heartbeats and address conflict detection. Both features need these settings and gossip. */
-export interface LivenessConfig {
+export interface LivenessConfig extends LivenessSettings {
   /** This node's name. */
   readonly self: string
-  /** Enables heartbeats to detect failed nodes. If false, only gossip detects them. Address conflicts are detected either way. */
-  readonly liveness: boolean
-  /**
-   * The reaction to an address conflict (RFC 5227 §2.4): `defend` the address indefinitely, or `cease` to use it at the
-   * second conflict.
-   */
-  readonly conflictPolicy: "defend" | "cease"
   readonly members: readonly SegmentMember[]
   /**
    * The interfaces on which this node exchanges heartbeats with other speakers, even if it announces no Service address there.
@@ -140,6 +139,8 @@ export interface LivenessReport {
   readonly yielded: readonly string[]
   /** Addresses that this node still answers for until the newly elected node announces them. Absent if there are none. */
   readonly handingOver?: readonly string[]
+  /** Addresses that this node answers for with the MAC of a node whose speaker is gone. Absent if there are none. */
+  readonly standingIn?: readonly string[]
   /**
    * The Service addresses that get no ARP or NDP reply although their elected node is running. Each value is that
    * node's name. Absent if there are none.

@@ -57,15 +57,16 @@ export function withMonitoredNodes(
 export function mergeMonitoredNodes(interfaces: ReadonlyMap<string, MonitoredNodes>): NodeHeartbeatReport {
   const responsive = new Set(interfaces.values().flatMap((nodes) => nodes.responsive))
   const silent = new Set(interfaces.values().flatMap((nodes) => nodes.silent)).difference(responsive)
-  return { kind: "monitored-nodes", responsive: [...responsive], silent: [...silent] }
+  const detectionMs = Math.max(0, ...interfaces.values().map((nodes) => nodes.detectionMs ?? 0)) || undefined
+  return omitUndefined({ kind: "monitored-nodes", responsive: [...responsive], silent: [...silent], detectionMs })
 }
 
 /** Builds the layer 2 thread's status report. `counterScope` selects all ARP and NDP frame counters, or only those that changed. */
 export function buildLayer2Report(state: Layer2State, counterScope: "all" | "changes"): Layer2Report {
   const { totals, livenessConfig, watchReports, livenessTotals } = state
   const collect = (kind: keyof ElectionOverrides) =>
-    [...new Set(watchReports.values().flatMap(({ overrides }) => overrides[kind] ?? []))].sort()
-  const handingOver = collect("handingOver")
+    [...new Set(watchReports.values().flatMap(({ overrides }) => overrides[kind]?.keys() ?? []))].sort()
+  const [handingOver, standingIn] = [collect("handingOver"), collect("standIns")]
   const silentLeaders = findUnreachableAddresses(watchReports)
   return {
     kind: "layer2-report",
@@ -80,6 +81,7 @@ export function buildLayer2Report(state: Layer2State, counterScope: "all" | "cha
             taken: collect("taken"),
             yielded: collect("yielded"),
             handingOver: handingOver.length === 0 ? undefined : handingOver,
+            standingIn: standingIn.length === 0 ? undefined : standingIn,
             silentLeaders: Object.keys(silentLeaders).length === 0 ? undefined : silentLeaders,
           }),
         }),

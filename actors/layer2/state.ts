@@ -24,6 +24,8 @@ export interface ActiveInterface {
   readonly link: NetworkInterface
   readonly arp: boolean
   readonly ndp: boolean
+  /** When the link went down. `link` is then its last working state. */
+  readonly downSinceMs?: number | undefined
 }
 
 /** The state of the root actor of the layer 2 thread. */

@@ -3,6 +3,7 @@ import type { GossipCommand, VerifyResult } from "../../cluster/messages.ts"
 import {
   type ProbeRoundResult,
   nodeProbeTimeoutMs,
+  probeRetryMs,
   applyProbeResults,
   applyHeartbeats,
   planProbeRound,
@@ -27,6 +28,7 @@ export interface NodeWatchConfig {
   readonly gossip: ActorRef<GossipCommand>
   readonly layer2: ActorRef<Layer2Command>
   readonly ports: NodeProbePorts
+  readonly detectionMs: number
 }
 
 /** The TCP ports on which other nodes are probed. A refused connection counts as a reply. */
@@ -68,9 +70,6 @@ interface NodeWatchState {
   readonly portOf: Map<string, number>
 }
 
-/** The delay after which an unanswered TCP probe of another node is repeated, because a packet may be lost. */
-const probeRetryMs = 110
-
 /**
  * Probes other nodes by TCP and reports those that do not respond. The kernel answers the probes, so a crashed speaker does not
  * look like a dead node. The controller decides whether a reported node is dead (`actors/dead-nodes/`).
@@ -88,7 +87,7 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
     return {
       config,
       nodes: new Map(),
-      watch: initialNodeWatch,
+      watch: { ...initialNodeWatch, detectionMs: config.detectionMs },
       planned: undefined,
       probeRound: undefined,
       round: 0,
@@ -157,7 +156,9 @@ function onNodeChanged(
 const getNowMs = (context: ActorContext<Message>): number => context.environment.clock.monotonicMs()
 
 function onLinkLiveness(state: NodeWatchState, nodes: MonitoredNodes, context: ActorContext<Message>): NodeWatchState {
-  const updated = applyHeartbeats(state.watch, nodes, getNowMs(context))
+  // A peer that has failed on all segments is no longer monitored, but its detection time still applies.
+  const detectionMs = Math.max(state.config.detectionMs, nodes.detectionMs ?? state.watch.detectionMs)
+  const updated = applyHeartbeats({ ...state.watch, detectionMs }, nodes, getNowMs(context))
   state.watch = updated.schedule
   scheduleEarlier(state, updated.nextRound, context)
   return state

@@ -1,4 +1,4 @@
-import { describeCause } from "../../cluster/liveness/silence.ts"
+import { describeCause } from "../../cluster/liveness/causes.ts"
 import type { Layer2Event } from "../layer2/messages.ts"
 import { describeGossipSplit } from "./split-texts.ts"
 
@@ -58,6 +58,8 @@ export function toAddressEvent(
     }
     case "yielded":
     case "contested":
+    case "standing-in":
+    case "returned":
     case "paused":
       return undefined
     default:

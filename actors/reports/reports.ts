@@ -175,9 +175,7 @@ function onNetworkState(
 ): ReportsState {
   const { config } = state
   const known = new Set(state.networkState.conflicts.map(getConflictKey))
-  const changes = networkState.conflicts.filter(
-    (conflict) => conflict.ownEpoch !== undefined && !known.has(getConflictKey(conflict)),
-  )
+  const changes = networkState.conflicts.filter((conflict) => !known.has(getConflictKey(conflict)))
   for (const conflict of changes) {
     const message = describeWitnessConflict(config.nodeName, networkState.macs, conflict)
     recordEvent(state, { ip: conflict.ip, type: "Warning", reason: "splitBrain", message })
@@ -185,7 +183,7 @@ function onNetworkState(
   return scheduleCheck({ ...state, networkState }, context)
 }
 
-const getConflictKey = ({ ip, node, ownEpoch }: WitnessConflict): string => `${ip} ${node} ${ownEpoch !== undefined}`
+const getConflictKey = ({ ip, node }: WitnessConflict): string => `${ip} ${node}`
 
 /** Records an Event on each Service that has the address. */
 function recordEvent({ config, statuses }: ReportsState, { ip, type, reason, message }: AddressEvent): void {
@@ -206,7 +204,7 @@ function scheduleCheck(state: ReportsState, context: ActorContext<Message>): Rep
   const { yielded, silentLeaders, conflicts } = networkState
   const hasProblem =
     splits.size + silentLeaders.size + unreachable.size + yielded.length + withoutSession.length > 0 ||
-    conflicts.some(({ ownEpoch }) => ownEpoch !== undefined)
+    conflicts.length > 0
   if (!hasProblem && reported.findings.length === 0) return state
   const nowMs = context.environment.clock.monotonicMs()
   const dueMs = Math.max(nowMs + checkDelayMs, checkedMs + checkIntervalMs, startedMs + firstCheckMs)

@@ -57,7 +57,6 @@ export function renewSplitBrains(
 ): SplitBrains {
   const { conflicts, macs, yielded, liveMembers } = evidence
   const byWitness = conflicts.flatMap((conflict): readonly SplitBrainRecord[] => {
-    if (conflict.ownEpoch === undefined) return []
     const { ip, node } = conflict
     return [
       {

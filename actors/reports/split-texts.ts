@@ -34,6 +34,6 @@ export const describeWitnessConflict = (
   const { ip, node, macs, epoch, ownEpoch } = conflict
   const [own, other] = [`node "${ownNodeName}" (${ownMacs.join(", ")})`, `node "${node}" (${macs.join(", ")})`]
   const summary = `split brain: Redis (--witness) shows that ${own} and ${other} both announce ${ip}, so traffic may reach either node`
-  if (ownEpoch === undefined || epoch === ownEpoch) return summary
+  if (epoch === ownEpoch) return summary
   return `${summary}. Node "${epoch > ownEpoch ? node : ownNodeName}" started announcing the address more recently`
 }

@@ -79,6 +79,14 @@ export function describeSpeaker(status: SpeakerStatus): string {
     ...(liveness?.state === "on"
       ? toKeyValueTableRows("heartbeats", describeHeartbeats(liveness.report?.heartbeats ?? {}))
       : []),
+    ...(liveness?.report?.standingIn === undefined
+      ? []
+      : [
+          [
+            "stands in",
+            `for ${liveness.report.standingIn.length} addresses, with the MAC of a node whose speaker is gone`,
+          ],
+        ]),
     ...(policies === undefined ? [] : toKeyValueTableRows("elections", describePolicies(policies))),
     ...(witness === undefined ? [] : toKeyValueTableRows("witness", describeWitness(witness))),
     ["layer 2", `${counts.layer2} Services announced, interfaces ${status.interfaces.join(", ") || "none"}`],
@@ -113,14 +121,13 @@ function describePolicies({ state, reason, claims }: ElectionPoliciesStatus): st
   ]
 }
 
-function describeWitness({ displayUrl, up, claims, conflicts, yielded }: WitnessStatus): string[] {
+function describeWitness({ displayUrl, up, claims, conflicts }: WitnessStatus): string[] {
   if (up === undefined) return [`Redis has not answered yet at ${displayUrl}`]
   if (!up) return [`Redis does not answer at ${displayUrl}`]
   return [
     `Redis is reachable at ${displayUrl}`,
     `this node records ${claims} IPs in Redis to detect split brains`,
     ...conflicts.map(({ ip, node }) => `node ${node} also announces ${ip}`),
-    ...yielded.map((ip) => `this node withdrew ${ip} to end a split brain`),
   ]
 }
 

@@ -58,7 +58,7 @@ startActorSystem({ name, environment: createRealEnvironment(), log }).spawn({
     nodeName: name,
     api: cluster,
     memberlistLabels: "component=speaker",
-    livenessConfig: { liveness: true, conflictPolicy: "defend" },
+    livenessConfig: { liveness: true, conflictPolicy: "defend", detectionMs: 1500, restartMs: 60_000 },
     threads: {
       gossip: thread("gossip.ts", gossip),
       layer2: thread("layer2.ts", layer2),

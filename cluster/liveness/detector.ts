@@ -1,166 +1,150 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Heartbeat, HeartbeatSuspect } from "../../protocols/heartbeat/message.ts"
-import { computeDeadlineMs, type SilenceEvidence, classifySilence, computeRetryIntervalMs } from "./silence.ts"
-import { ForwardingMonitor } from "./forwarding.ts"
+import { LinkTest } from "./link-test.ts"
+import { type Machine, MachineMonitor } from "./machines.ts"
 import { HeartbeatOutbox } from "./outbox.ts"
 import { MonitoredPeer, type PeerSuspicion } from "./peer.ts"
 import {
-  heartbeatIntervalMs,
-  maxTimerLagMs,
-  minMissedPings,
+  burstIntervalMs,
+  discoveryMs,
+  getPingIntervalMs,
   minAckTimeoutMs,
+  minPingIntervalMs,
   monitorsPerNode,
-  pauseToleranceMs,
 } from "./settings.ts"
-import type { SegmentMember, SegmentContext } from "./state.ts"
+import type { PortProbeResult, SegmentContext, SegmentMember } from "./state.ts"
 
-/** The callbacks through which the heartbeat failure detector reports failed speakers and asks about Service addresses. */
 export interface FailureDetectorListener {
-  /** Returns true if a failure or recovery of the named speaker could move a Service address to or from this node. */
+  /** Returns true if a failure or recovery of the speaker could move an address to or from this node. */
   dependsOn(name: string): boolean
-  /** Returns true if this node is next in line for at least one Service address of the named speaker. */
-  isNextAfter(name: string): boolean
-  /** Returns the speakers that this node still has to ask, in a heartbeat ping, whether they announce an address. */
+  /** Returns the speakers that pings have to ask about addresses. */
   listQueriedPeers(): Iterable<string>
-  buildPingPayload(name: string): Heartbeat["addresses"]
-  buildAckPayload(ping: Heartbeat): Pick<Heartbeat, "addresses" | "sample">
+  buildPingPayload(name: string): Partial<Heartbeat>
+  buildAckPayload(ping: Heartbeat): Partial<Heartbeat>
   /** Called for each ack that answers a recent ping. */
   onAck(ack: Heartbeat): void
-  /** Called when a peer has appeared, failed or recovered. */
   onPeerChange(peer: MonitoredPeer): void
-  /** Called when this node is back after it was isolated or declared down. Clients may have switched to another node. */
-  onRejoin(): void
+  /** Called when this node is in contact again. Clients may have switched to another node. */
+  onReturn(): void
+  /** Called for each heartbeat that says that this node was replaced while it was paused or cut off. */
+  onReplaced(): void
 }
 
 export interface FailureDetectorOptions {
-  /**
-   * A random 32-bit session ID. Each ping carries it and each ack echoes it, so acks for pings from before a restart can be
-   * ignored.
-   */
+  /** A random 32-bit number. Acks echo it, so that those for pings from before a restart are ignored. */
   readonly session: number
-  /** The wall clock minus the monotonic clock. Pings follow the wall clock, so that all nodes ping at the same instant. */
+  /** The wall clock minus the monotonic clock. All nodes ping at the same instant, which saves wake-ups. */
   readonly clockOffsetMs: number
 }
 
-/** The age after which a heartbeat message is too old to count as evidence about a speaker. */
+/** The age after which a heartbeat is no evidence. */
 const maxAgeMs = 2000
-const portProbeIntervalMs = 10_000
+/** The unanswered pings after which a peer is silent. */
+const minMissedPings = 6
+/** A timer that is later than this shows that the process was paused. */
+const maxTimerLagMs = 100
 
-/** Uses heartbeats to detect failed speakers on one layer 2 network. See cluster/liveness/README.md for the protocol. */
+/** Finds the speakers of a segment that have been silent for their detection time. */
 export class FailureDetector {
   readonly peers = new Map<string, MonitoredPeer>()
-  readonly forwarding: ForwardingMonitor
-  /** Until this time, this node ignores heartbeat pings, so that other nodes declare it down and take over its addresses. */
-  mutedUntilMs = 0
+  readonly machines: MachineMonitor
+  readonly link: LinkTest
   readonly #context: SegmentContext
   readonly #listener: FailureDetectorListener
   readonly #options: FailureDetectorOptions
   readonly #outbox: HeartbeatOutbox
-  /** The speakers whose heartbeat ping is deferred until the rate limit has spare capacity, oldest first. */
+  /** The peers whose ping waits for a spare token, oldest first. */
   readonly #deferred = new Set<MonitoredPeer>()
-  /** Peers with an unanswered ping that are not down yet. */
   readonly #suspects = new Set<MonitoredPeer>()
-  /**
-   * The other live speakers on this layer 2 network, in name order.
-   * The list starts after this node's name and wraps around.
-   */
+  /** The times at which replaced peers are pinged once more. */
+  readonly #rechecks = new Map<MonitoredPeer, number[]>()
+  /** The peers that have not failed, in name order, starting after this node. */
   #ring: MonitoredPeer[] = []
-  /** The speakers that this node monitors with heartbeat pings. */
   #subjects: readonly MonitoredPeer[] = []
-  /** The speakers that monitor this node with heartbeat pings. */
   #monitors: readonly MonitoredPeer[] = []
-  /**
-   * True if this process was paused, for example by CPU starvation, while no monitored speaker answered its pings.
-   * The next heartbeat reply clears the flag and makes this node announce its addresses again.
-   */
-  #wasIsolatedBeforePause = false
+  #longestDetectionMs = 0
+  #lastAckMs = -Infinity
+  /** When this node last returned from a silence that was its own fault. */
+  #returnedMs = -Infinity
   #nextRoundMs = Infinity
   #nextHelloMs = 0
-  #helloIntervalMs = heartbeatIntervalMs
+  #helloIntervalMs = minPingIntervalMs
 
   constructor(context: SegmentContext, listener: FailureDetectorListener, options: FailureDetectorOptions) {
     this.#context = context
     this.#listener = listener
     this.#options = options
-    this.forwarding = new ForwardingMonitor(context)
+    this.machines = new MachineMonitor(context)
+    this.link = new LinkTest(context.host)
     this.#outbox = new HeartbeatOutbox(context.host)
   }
 
   get dueMs(): number {
     if (!this.#context.config.liveness) return this.#outbox.dueMs
-    const roundMs = this.#ring.length === 0 ? this.#nextHelloMs : this.#nextRoundMs
-    let dueMs = Math.min(this.#outbox.dueMs, this.forwarding.dueMs, roundMs)
+    const roundMs = Math.min(this.#nextHelloMs, this.#nextRoundMs)
+    let dueMs = Math.min(this.#outbox.dueMs, this.machines.dueMs, this.#ring.length === 0 ? roundMs : this.#nextRoundMs)
     if (this.#deferred.size > 0) dueMs = Math.min(dueMs, this.#outbox.spareMs)
     for (const { suspicion } of this.#suspects) dueMs = Math.min(dueMs, suspicion?.dueMs ?? Infinity)
+    for (const [atMs = Infinity] of this.#rechecks.values()) dueMs = Math.min(dueMs, atMs)
     return dueMs
   }
 
-  /**
-   * The speaker that precedes this node in name order (wrapping around), and therefore monitors it.
-   * Undefined if no other speaker is up.
-   */
   get firstMonitor(): string | undefined {
     return this.#ring.at(-1)?.name
   }
 
-  /** The names of the speakers that this node monitors and that answer its heartbeats. */
+  /** The speakers that this node monitors and that answer. */
   get responsive(): readonly string[] {
     return this.#subjects.filter((peer) => peer.isResponsive).map(({ name }) => name)
   }
 
-  /** Returns true if heartbeats reliably show whether the named speaker is up. */
-  covers(name: string): boolean {
-    const peer = this.peers.get(name)
-    const cannotReceive = peer?.cause !== undefined && this.#context.host.nowMs() - peer.lastSeenMs < maxAgeMs
-    // Heartbeats are unreliable if the network drops them in either direction, or if no speaker answers this node.
-    return peer?.isFiltered !== true && !cannotReceive && this.responsive.length > 0
+  get #intervalMs(): number {
+    const { detectionMs } = this.#context.config
+    return getPingIntervalMs(Math.min(detectionMs, ...this.#subjects.map((peer) => peer.detectionMs ?? detectionMs)))
   }
 
-  /** Updates the monitored peers after the gossip members or the configuration have changed. */
+  /** Call it after the members or the configuration have changed. */
   update(before: ReadonlyMap<string, SegmentMember>): void {
-    const { config, members } = this.#context
+    const { config, members, host } = this.#context
     for (const peer of this.peers.values()) {
       const member = members.get(peer.name)
       const hasChanged = member?.state !== before.get(peer.name)?.state
-      // True if gossip has just reported the peer as gone, and this node neither monitors it nor has declared it down.
+      // Without pings, the peer's state would become stale. If it still runs, its next hello adds it again.
       const isUnwatched =
         member?.state !== "alive" && hasChanged && peer.failure === undefined && !this.#isRelevant(peer)
       if (!config.liveness || isUnwatched || (member === undefined && !peer.isResponsive)) {
-        // Forget the peer, because heartbeats are turned off or gossip reports the peer as gone.
-        // Without regular pings, its state would become stale. If it still runs, its next broadcast adds it again.
         this.peers.delete(peer.name)
-        this.#suspects.delete(peer)
-        this.#deferred.delete(peer)
-      } else if (hasChanged) {
-        // The peer's gossip state has changed, so ignore failed TCP probes until its gossip port accepts one again.
-        // A new firewall rule may be refusing the connections, which would otherwise look like a crashed speaker.
-        this.#retestPort(peer)
-        if (peer.suspicion?.cause !== undefined) peer.suspicion.dueMs = this.#context.host.nowMs()
-      }
+        this.#clear(peer)
+      } else if (hasChanged && peer.isSilent && peer.suspicion !== undefined) peer.suspicion.dueMs = host.nowMs()
     }
     if (!config.liveness) this.#scheduleHello()
     this.#ring = this.#ring.filter(({ name }) => this.peers.has(name))
     this.#updateSubjects()
   }
 
-  /**
-   * Sends a heartbeat ping to another speaker, unless one was just sent. With `deferred`, the ping waits until the rate
-   * limit has spare capacity.
-   */
+  /** Pings a speaker, unless that was just done. With `deferred`, the ping waits for a spare token. */
   probe(name: string, when: "now" | "deferred" = "now"): void {
-    // Look up the speaker to ping. Start tracking a new speaker only if another one is known to be up on this LAN.
-    // Otherwise the LAN may have no other speakers at all, so wait for a discovery broadcast from one.
+    // A segment on which no speaker has been seen may have none.
     const peer = this.#ring.length > 0 ? this.#getPeer(name) : this.peers.get(name)
     if (peer === undefined) return
-    const pauseMs = peer.suspicion === undefined && peer.failure === undefined ? minAckTimeoutMs : heartbeatIntervalMs
+    const pauseMs = peer.suspicion === undefined && peer.failure === undefined ? minAckTimeoutMs : minPingIntervalMs
     if (this.#context.host.nowMs() - peer.pingedMs < pauseMs) return
     if (when === "now") this.#ping(peer)
     else this.#defer(peer)
   }
 
-  /** Restarts the timeouts of all suspected peers, because this node itself was paused or disconnected. */
-  #resetSuspicions(): void {
-    const nowMs = this.#context.host.nowMs()
-    for (const peer of this.#suspects) peer.suspicion = { sinceMs: nowMs, pings: 0, dueMs: nowMs }
+  /** Returns the state of a silent peer's machine, and keeps it up to date. */
+  testMachine(peer: MonitoredPeer): Machine {
+    return this.machines.test(peer, this.#getTimeoutMs(peer), true)
+  }
+
+  /** Pings a replaced peer just before each repeated announcement, which would pull clients away from it if it is back. */
+  recheck(peer: MonitoredPeer): void {
+    const startMs = this.#context.host.nowMs() - this.#getTimeoutMs(peer)
+    this.#rechecks.set(
+      peer,
+      [1, 2, 3, 4].map((repeat) => startMs + repeat * burstIntervalMs),
+    )
   }
 
   tick(): void {
@@ -169,93 +153,75 @@ export class FailureDetector {
     const lateMs = nowMs - this.dueMs
     this.#outbox.flush()
     if (!config.liveness) return
-    if (lateMs > maxTimerLagMs && this.#ring.length > 0) {
+    const wasPaused = lateMs > maxTimerLagMs
+    if (wasPaused && this.#ring.length > 0) {
       counts.pauses++
-      this.#wasIsolatedBeforePause ||= this.responsive.length === 0
       host.report({ kind: "paused", lateMs })
-      this.#resetSuspicions()
+      this.#discount(lateMs)
     }
     if (nowMs >= this.#nextRoundMs) this.#pingRound(nowMs)
     if (nowMs >= this.#nextHelloMs) this.#sendHello(nowMs)
-    for (const peer of this.#suspects) {
+    for (const peer of this.#suspects)
       if (peer.suspicion !== undefined && nowMs >= peer.suspicion.dueMs) this.#investigate(peer, peer.suspicion, nowMs)
-    }
-    for (const peer of this.forwarding.tick()) this.#listener.onPeerChange(peer)
+    for (const [peer, times] of this.#rechecks)
+      if (nowMs >= (times[0] ?? Infinity) && times.shift() !== undefined) this.#ping(peer)
+    const [first] = this.#subjects
+    if (
+      first !== undefined &&
+      this.#subjects.every((peer) => peer.isSilent) &&
+      nowMs - this.#lastAckMs > minPingIntervalMs
+    )
+      this.link.run(first.address, this.#intervalMs)
+    for (const peer of this.machines.tick(wasPaused || this.link.isCutOff)) this.#listener.onPeerChange(peer)
     this.#pingDeferred()
   }
 
-  /** Handles an authenticated heartbeat. Only an ack proves that the sender is alive, because other kinds can be replayed. */
+  /** Handles an authenticated heartbeat. Only an ack proves that the sender is alive, because the others can be replayed. */
   receive(message: Heartbeat): void {
     const { self } = this.#context.config
     if (message.from === self || (message.to !== "" && message.to !== self)) return
     const peer = this.#getPeer(message.from)
+    if (message.isReplaced && this.#wasAway()) this.#listener.onReplaced()
     if (message.kind === "ping") this.#acknowledge(message, peer)
     if (peer === undefined) return
-    peer.lastSeenMs = this.#context.host.nowMs()
     if (message.kind === "ack") return this.#onAck(peer, message)
     const isNew = peer.mac === undefined
-    if (isNew || peer.failure !== undefined || (peer.suspicion?.pings ?? 0) > 1) peer.mac = message.mac
+    if (isNew || peer.isSilent || (peer.suspicion?.pings ?? 0) > 1) this.#learn(peer, message)
     if (isNew) this.#onChange(peer)
-    if (peer.cause !== undefined) this.probe(peer.name)
-    else if (message.kind === "hello") peer.helloMs = peer.lastSeenMs
+    if (peer.isSilent) this.probe(peer.name)
+    else if (message.kind === "hello") peer.helloMs = this.#context.host.nowMs()
     else if (message.kind === "suspect-node-alert") this.#onAlert(peer, message.suspects)
-    // None of the speakers that this node monitors is answering.
-    // Ping this heartbeat's sender to find out whether this node is isolated.
-    else if (!this.#subjects.some((subject) => subject.isResponsive)) this.probe(peer.name)
+    // The sender's ack would show that this node is not cut off.
+    else if (this.responsive.length === 0) this.probe(peer.name)
   }
 
-  onPortProbe(name: string, result: "accepts" | "refused"): void {
+  onPortProbe(name: string, result: PortProbeResult): void {
     const peer = this.peers.get(name)
-    const { host, members } = this.#context
-    const member = members.get(name)
-    if (peer === undefined || member === undefined) return
-    // True if the peer's speaker process has crashed.
-    // A refused TCP connection means that the node is up, but the process is gone.
-    const hasCrashed = result === "refused" || peer.failure?.cause === "process-dead"
-    // Record that the peer's node is up, because its kernel has answered a TCP probe.
-    // Count the answer only if it came over this LAN, as a node that has lost this link can still answer over another.
-    // If the speaker has crashed, the crash explains the missing heartbeats, so an answer over any network counts.
-    if (hasCrashed || host.isNeighbor(member.address)) peer.kernelSeenMs = host.nowMs()
-    if (result === "accepts" && !peer.isPortOpen) {
-      peer.isPortOpen = true
-      peer.nextPortProbeMs = 0
-    }
-    if (peer.suspicion !== undefined && peer.suspicion.pings > 2) peer.suspicion.port = result
-    if (result === "refused" && peer.isFiltered && peer.failure?.cause !== "process-dead") {
-      peer.isFiltered = false
-      peer.failure = { cause: "process-dead", reasons: [`${name} refuses gossip connections`] }
-      this.#listener.onPeerChange(peer)
-    }
+    if (peer !== undefined && this.machines.onResult(peer, result)) this.#listener.onPeerChange(peer)
   }
 
   #pingRound(nowMs: number): void {
-    // All nodes ping at the same wall-clock instants, so one CPU wake-up handles several heartbeats.
-    this.#nextRoundMs = nowMs + heartbeatIntervalMs - ((nowMs + this.#options.clockOffsetMs) % heartbeatIntervalMs)
+    const intervalMs = this.#intervalMs
+    this.#nextRoundMs = nowMs + intervalMs - ((nowMs + this.#options.clockOffsetMs) % intervalMs)
     for (const peer of this.#subjects) this.#ping(peer)
-    // Ping each speaker that should monitor this node, if it has sent a discovery broadcast since the last ping.
-    // That speaker may not have discovered this node yet, and the ping introduces this node to it.
+    // A monitor that sends hellos may not have discovered this node yet.
     for (const peer of this.#monitors) if (peer.helloMs > peer.pingedMs) this.#defer(peer)
     const queried = [...this.#listener.listQueriedPeers()].flatMap((name) => this.peers.get(name) ?? [])
     for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, monitorsPerNode))
       if (peer.suspicion === undefined && peer.failure === undefined) this.#defer(peer)
   }
 
-  /**
-   * Broadcasts a hello heartbeat, so that other speakers discover this node.
-   * Schedules the next hello with exponential backoff.
-   */
   #sendHello(nowMs: number): void {
     this.#send("hello", undefined, {})
     const hasFailures = this.#ring.length < this.peers.size
-    // With more speakers, send discovery broadcasts less often, so that the whole network carries at most about ten per
-    // second.
+    // The whole segment carries at most about ten hellos a second.
     const maxMs = this.peers.size === 0 ? 60_000 : Math.max(hasFailures ? 400 : 2000, 100 * this.peers.size)
     this.#helloIntervalMs = Math.min(maxMs, 2 * this.#helloIntervalMs)
     this.#nextHelloMs = nowMs + this.#helloIntervalMs
   }
 
   #scheduleHello(): void {
-    this.#helloIntervalMs = heartbeatIntervalMs
+    this.#helloIntervalMs = minPingIntervalMs
     this.#nextHelloMs = Math.min(this.#nextHelloMs, this.#context.host.nowMs())
   }
 
@@ -264,11 +230,10 @@ export class FailureDetector {
     this.#pingDeferred()
   }
 
-  /** Sends the queued low-priority heartbeat pings, as far as the rate limit allows. */
   #pingDeferred(): void {
     while (this.#deferred.size > 0 && this.#context.host.nowMs() >= this.#outbox.spareMs) {
       const [oldest] = this.#deferred
-      // Ping possibly failed speakers first, so that the many pings at startup do not delay failure detection.
+      // Suspects come first, so that the many pings at startup do not delay a verdict.
       const peer = this.#suspects.values().find((suspect) => this.#deferred.has(suspect)) ?? oldest
       if (peer !== undefined) this.#ping(peer)
     }
@@ -277,231 +242,207 @@ export class FailureDetector {
   #ping(peer: MonitoredPeer): void {
     const { host, counts } = this.#context
     const nowMs = host.nowMs()
-    if (peer.failure === undefined && (peer.suspicion?.pings ?? 0) === 0) {
+    if (peer.failure === undefined && peer.suspicion === undefined) {
       peer.suspicion = { sinceMs: nowMs, pings: 0, dueMs: nowMs + this.#getTimeoutMs(peer) }
       this.#suspects.add(peer)
     }
     this.#deferred.delete(peer)
     const pings = peer.suspicion === undefined ? 0 : ++peer.suspicion.pings
-    const isOverdue = peer.suspicion !== undefined && nowMs - peer.suspicion.sinceMs >= this.#getTimeoutMs(peer)
     peer.pingedMs = nowMs
-    peer.unansweredPings++
     counts.probesSent++
-    if (isOverdue) counts.probesMissed++
+    if (peer.suspicion !== undefined && nowMs - peer.suspicion.sinceMs >= this.#getTimeoutMs(peer))
+      counts.probesMissed++
     const suspects: HeartbeatSuspect[] = []
     for (const other of this.#suspects) {
       const isSuspected = (other.suspicion?.pings ?? 0) > (this.#subjects.includes(other) ? 2 : 1)
       if (other !== peer && isSuspected && this.#isRelevant(other)) suspects.push({ name: other.name })
     }
-    const addresses = this.#listener.buildPingPayload(peer.name)
-    // Send one retry of an unanswered heartbeat ping as a broadcast, in case the peer's MAC address has changed.
-    this.#send("ping", pings === minMissedPings - 1 ? undefined : peer.mac, {
-      to: peer.name,
-      suspects,
-      addresses,
-    })
-    if (isOverdue && pings > 2 && peer.cause === undefined && this.#isRelevant(peer)) this.#probePort(peer)
-  }
-
-  #probePort({ name }: MonitoredPeer): void {
-    const member = this.#context.members.get(name)
-    if (member !== undefined) this.#context.host.probePort(member)
+    const fields = { to: peer.name, suspects, ...this.#listener.buildPingPayload(peer.name) }
+    // One retry is a broadcast, in case the peer's MAC has changed.
+    this.#send("ping", pings === minMissedPings - 1 ? undefined : peer.mac, fields)
   }
 
   #acknowledge(ping: Heartbeat, sender: MonitoredPeer | undefined): void {
     const nowMs = this.#context.host.nowMs()
-    if (nowMs < this.mutedUntilMs) return
     const suspects: HeartbeatSuspect[] = []
     for (const { name } of ping.suspects) {
       const peer = this.#getPeer(name)
-      if (peer === undefined) continue
-      // True if other speakers have asked twice in a short time whether this peer is down.
-      // A single question may be due to one late reply.
-      const isRepeated = nowMs - peer.queriedMs < 2 * heartbeatIntervalMs
+      if (peer === undefined || peer === sender) continue
+      // A single question may be due to one late ack.
+      const isRepeated = nowMs - peer.queriedMs < 2 * this.#intervalMs
       peer.queriedMs = nowMs
-      if (peer.failure !== undefined) suspects.push({ name, cause: peer.failure.cause, isConfirmed: true })
-      else if (peer.cause !== undefined) suspects.push({ name, cause: peer.cause })
+      const isConfirmed = peer.failure?.isOwnFault === false || undefined
+      if (peer.isSilent) suspects.push(omitUndefined({ name, cause: "heartbeat-timeout", isConfirmed }))
       else if (isRepeated && !this.#subjects.includes(peer)) this.probe(name, "deferred")
     }
     const { from: to, session, sentMs } = ping
-    const downCount = sender?.downCount ?? 0
-    this.#send("ack", ping.mac, { to, session, sentMs, downCount, suspects, ...this.#listener.buildAckPayload(ping) })
+    this.#send("ack", ping.mac, { to, session, sentMs, suspects, ...this.#listener.buildAckPayload(ping) })
   }
 
   #onAck(peer: MonitoredPeer, ack: Heartbeat): void {
-    const nowMs = this.#context.host.nowMs()
+    const { host } = this.#context
+    const nowMs = host.nowMs()
     if (ack.session !== this.#options.session || ack.sentMs <= peer.ackedMs || nowMs - ack.sentMs > maxAgeMs) return
-    const { isResponsive: wasResponsive, cause } = peer
-    const wasIsolated = this.#wasIsolatedBeforePause || (cause !== undefined && this.responsive.length === 0)
-    this.#wasIsolatedBeforePause = false
-    this.forwarding.lastAckMs = nowMs
-    this.forwarding.forget(peer)
-    peer.addRoundTrip(nowMs - ack.sentMs)
-    peer.mac = ack.mac
-    peer.ackedMs = ack.sentMs
-    peer.unansweredPings = 0
-    peer.suspicion = undefined
-    peer.failure = undefined
-    this.#suspects.delete(peer)
-    this.#deferred.delete(peer)
-    if (cause === undefined) this.#confirm(peer.name, ack.suspects, nowMs)
-    else {
-      // A peer answers again, so the fault may have been this node's own link. Restart all pending heartbeat timeouts.
-      this.#resetSuspicions()
-      this.#retestPort(peer)
-      this.#scheduleHello()
+    const { isResponsive: wasResponsive, isSilent: wasSilent } = peer
+    const wasAbsent = this.#hasLostContact() && (!this.link.isProven || peer.failure !== undefined)
+    const isReturn = wasAbsent || (ack.isReplaced && !peer.reportsReplaced)
+    if (this.#hasLostContact() && !this.link.isProven) {
+      this.#returnedMs = nowMs
+      host.report({ kind: "returned", wasReplaced: false })
     }
+    if (wasSilent && this.responsive.length === 0) this.#discount(nowMs - this.#lastAckMs)
+    if (this.#isReplaced(peer)) peer.replacedUntilMs = Math.max(peer.replacedUntilMs, wasSilent ? nowMs + maxAgeMs : 0)
+    this.#lastAckMs = nowMs
+    this.link.end()
+    // The ack of a speaker that was paused says nothing about the network.
+    if (!wasSilent || peer.ackedMs === -Infinity) peer.addRoundTrip(nowMs - ack.sentMs)
+    peer.ackedMs = ack.sentMs
+    peer.reportsReplaced = ack.isReplaced
+    this.#learn(peer, ack)
+    this.#clear(peer)
+    if (!wasSilent) this.#confirm(peer.name, ack.suspects, nowMs)
+    if (wasSilent || isReturn) this.#scheduleHello()
+    if (isReturn) this.#listener.onReturn()
     if (!wasResponsive) this.#onChange(peer)
-    // If this node was cut off or declared down, announce its addresses again. Another node may have taken them over.
-    if (wasIsolated || (ack.downCount !== peer.remoteDownCount && ack.downCount !== 0)) this.#listener.onRejoin()
-    peer.remoteDownCount = ack.downCount
     this.#listener.onAck(ack)
-    if (peer.isPortOpen || nowMs < peer.nextPortProbeMs || !this.#subjects.includes(peer)) return
-    peer.nextPortProbeMs = nowMs + portProbeIntervalMs
-    this.#probePort(peer)
   }
 
-  /**
-   * Handles an alert in which the speaker `monitor` reports an unresponsive node.
-   * This node verifies the alert with its own pings.
-   */
+  #learn(peer: MonitoredPeer, { mac, address, detectionMs }: Heartbeat): void {
+    const hasNewTime = detectionMs !== peer.detectionMs
+    Object.assign(peer, { mac, address, detectionMs })
+    if (!hasNewTime) return
+    this.#longestDetectionMs = this.peers.values().reduce((max, each) => Math.max(max, each.detectionMs ?? 0), 0)
+    this.#publishNodes()
+  }
+
+  #hasLostContact(): boolean {
+    const { host, config } = this.#context
+    return host.nowMs() - this.#lastAckMs >= config.detectionMs + this.#intervalMs
+  }
+
+  /** Returns true if this node is or was just paused or cut off, as opposed to being on one side of a partition. */
+  #wasAway(): boolean {
+    return this.#context.host.nowMs() - this.#returnedMs < maxAgeMs || (this.#hasLostContact() && !this.link.isProven)
+  }
+
+  #isReplaced(peer: MonitoredPeer | undefined): boolean {
+    if (peer?.failure === undefined) return this.#context.host.nowMs() < (peer?.replacedUntilMs ?? 0)
+    return peer.replacedUntilMs > 0 && this.machines.get(peer)?.state === "down"
+  }
+
+  /** Does not count the time in which this node itself was paused or cut off against the suspects. */
+  #discount(lostMs: number): void {
+    const nowMs = this.#context.host.nowMs()
+    for (const { suspicion } of this.#suspects) {
+      if (suspicion === undefined) continue
+      suspicion.sinceMs = Math.min(nowMs, suspicion.sinceMs + lostMs)
+      suspicion.expiredMs = suspicion.confirmation = undefined
+    }
+  }
+
   #onAlert(monitor: MonitoredPeer, [suspect]: readonly HeartbeatSuspect[]): void {
     const peer = suspect && this.peers.get(suspect.name)
     if (peer === undefined || peer.failure !== undefined || !this.#isRelevant(peer)) return
     this.probe(peer.name)
-    const { suspicion } = peer
-    if (suspicion === undefined || suspicion.confirmation !== undefined) return
-    // Ask the alert's sender to confirm it. An attacker can replay an alert, but cannot answer a fresh ping.
-    if (this.#subjects.includes(peer)) this.#ping(monitor)
-    // Another speaker has broadcast an alert that the peer is down. Remember to ask that speaker for confirmation.
-    // A node that does not monitor the peer asks only if it would take over one of the peer's addresses.
-    // Otherwise, all nodes would flood the alert's sender.
-    else if (this.#listener.isNextAfter(peer.name)) {
-      suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-monitorsPerNode)
-      this.#probePort(peer)
-    }
+    if (peer.suspicion === undefined) return
+    peer.suspicion.monitors = [...(peer.suspicion.monitors ?? []), monitor].slice(-monitorsPerNode)
+    if (suspect?.isConfirmed === true) this.probe(monitor.name)
   }
 
-  #confirm(by: string, suspects: readonly HeartbeatSuspect[], nowMs: number): void {
-    for (const { name, cause, isConfirmed = false } of suspects) {
+  #confirm(by: string, suspects: readonly HeartbeatSuspect[], atMs: number): void {
+    for (const { name, cause, isConfirmed: isFinal = false } of suspects) {
       const suspicion = this.peers.get(name)?.suspicion
-      if (suspicion === undefined || cause === undefined || suspicion.confirmation?.isConfirmed === true) continue
-      suspicion.confirmation = { by, cause, isConfirmed }
-      if (suspicion.pings > 1) suspicion.dueMs = nowMs
+      if (suspicion === undefined || cause === undefined) continue
+      suspicion.confirmation = { by, atMs, isFinal }
+      if (suspicion.pings > 1 && (isFinal || suspicion.expiredMs !== undefined)) suspicion.dueMs = atMs
     }
   }
 
-  /** Pings a suspected speaker again. Declares it down if it stays silent and this node's own link is ruled out as the cause. */
+  /** Pings a suspect again, until it is silent and then until its detection time has run out. */
   #investigate(peer: MonitoredPeer, suspicion: PeerSuspicion, nowMs: number): void {
-    if (suspicion.hasLinkTestFailed === true && this.#context.host.receivedMs() >= (suspicion.linkTestMs ?? 0)) {
-      // This node's own link has recovered.
-      // The outage explains the missed heartbeats, so restart the heartbeat timeouts.
-      this.#resetSuspicions()
-      // Announce this node's addresses again, because another speaker may have taken them over during the outage.
-      return this.#listener.onRejoin()
-    }
+    const { config } = this.#context
+    const [timeoutMs, silentMs] = [this.#getTimeoutMs(peer), nowMs - suspicion.sinceMs]
     const isSubject = this.#subjects.includes(peer)
-    const evidence: SilenceEvidence = {
-      missedPings: suspicion.pings,
-      silentMs: nowMs - suspicion.sinceMs,
-      timeoutMs: this.#getTimeoutMs(peer),
-      port: peer.isPortOpen ? (suspicion.port ?? "no-answer") : "unknown",
-      wasSeen: peer.mac !== undefined,
-    }
-    const verdict = suspicion.cause === undefined ? classifySilence(evidence) : undefined
-    if (verdict !== undefined) {
-      suspicion.cause = verdict
-      if (isSubject) this.#send("suspect-node-alert", undefined, { suspects: [{ name: peer.name }] })
+    const retryMs = Math.min(minPingIntervalMs, Math.max(minAckTimeoutMs, timeoutMs / 4))
+    const hasMissedAll = suspicion.pings >= minMissedPings && silentMs >= 2 * timeoutMs + (minMissedPings - 2) * retryMs
+    if (!peer.isSilent && (hasMissedAll || (suspicion.confirmation?.isFinal === true && silentMs >= timeoutMs))) {
+      peer.silentSinceMs = suspicion.sinceMs
+      if (isSubject) this.#alert(peer)
+      if (isSubject) this.machines.test(peer, timeoutMs, false)
       this.#publishNodes()
+      this.#listener.onPeerChange(peer)
     }
-    // True if a second speaker confirms that it has declared the silent speaker down, and does not merely suspect it.
-    const isConfirmed = suspicion.confirmation?.isConfirmed === true
-    // True if this node accepts another speaker's verdict that the silent speaker is down.
-    // The verdict replaces this node's own TCP probe, which a firewall may block.
-    const canAdopt = isConfirmed && !peer.isPortOpen && suspicion.pings > 1 && evidence.silentMs >= evidence.timeoutMs
-    const cause = suspicion.cause ?? (canAdopt ? suspicion.confirmation?.cause : undefined)
-    const confirmation = cause && this.#findConfirmation(peer, suspicion, evidence)
-    if (cause !== undefined && confirmation !== undefined) {
-      const missed = `${peer.name} missed ${evidence.missedPings} heartbeats in ${Math.round(evidence.silentMs)} ms`
-      peer.failure = { cause, reasons: [missed, confirmation] }
-      peer.downCount = (peer.downCount % 255) + 1
-      this.#endSuspicion(peer)
-      if (this.forwarding.hasAnswered(peer) && this.#listener.isNextAfter(peer.name)) this.forwarding.track(peer)
-      this.#publishNodes()
-      return this.#onChange(peer)
-    }
-    if (verdict !== undefined) this.#listener.onPeerChange(peer)
-    if (cause !== undefined && !this.#isRelevant(peer) && nowMs - peer.queriedMs > maxAgeMs)
-      return this.#endSuspicion(peer)
-    const isRetry = suspicion.pings < minMissedPings
-    const isRecent = evidence.silentMs < computeDeadlineMs(evidence) + pauseToleranceMs
-    suspicion.dueMs = nowMs + (isRecent ? computeRetryIntervalMs(evidence.timeoutMs) : heartbeatIntervalMs)
+    const detectionMs = (peer.detectionMs ?? config.detectionMs) + (peer.mac === undefined ? discoveryMs : 0)
+    if (silentMs >= detectionMs) suspicion.expiredMs ??= nowMs
+    const { expiredMs = Infinity } = suspicion
+    const isOver = nowMs >= expiredMs + 2 * timeoutMs && peer.pingedMs >= expiredMs
+    const confirmation = peer.isSilent ? this.#findConfirmation(peer, suspicion, isOver) : undefined
+    if (confirmation !== undefined) return this.#fail(peer, suspicion, confirmation)
+    if (peer.isSilent && !this.#isRelevant(peer) && nowMs - peer.queriedMs > maxAgeMs) return this.#clear(peer)
+    const isUrgent = !peer.isSilent || (nowMs >= expiredMs && !isOver)
+    const waitMs = isUrgent || nowMs - expiredMs < 4 * timeoutMs ? retryMs : this.#intervalMs
+    suspicion.dueMs = Math.min(nowMs + waitMs, silentMs < detectionMs ? suspicion.sinceMs + detectionMs : Infinity)
+    if (
+      nowMs - peer.pingedMs < retryMs &&
+      peer.pingedMs >= Math.min(expiredMs, suspicion.sinceMs) &&
+      nowMs !== expiredMs
+    )
+      return
     const monitor = suspicion.monitors?.[(this.#options.session + suspicion.pings) % suspicion.monitors.length]
-    if (isRetry && (isSubject || monitor !== undefined)) this.#ping(peer)
-    else if (isRetry || (!isSubject && nowMs - peer.pingedMs >= evidence.silentMs / 4)) this.#defer(peer)
-    if (isRetry && monitor !== undefined && !isConfirmed) this.#ping(monitor)
-    // If the silent speaker's gossip port accepted the last TCP probe, probe the port again.
-    // The port can stay open for a moment after the process is killed, so only a later probe reveals the crash.
-    if (suspicion.port !== "accepts" || cause !== undefined || nowMs < peer.nextPortProbeMs) return
-    peer.nextPortProbeMs = nowMs + 2 * computeRetryIntervalMs(evidence.timeoutMs)
-    this.#probePort(peer)
+    const isRetry = suspicion.pings < minMissedPings || (peer.isSilent && isUrgent)
+    if (isRetry && (isSubject || monitor !== undefined || this.machines.get(peer) !== undefined)) this.#ping(peer)
+    else if (isRetry || (!isSubject && nowMs - peer.pingedMs >= silentMs / 4)) this.#defer(peer)
+    if (monitor !== undefined && nowMs >= expiredMs) this.probe(monitor.name, "deferred")
   }
 
-  /**
-   * Looks for evidence that the peer's heartbeats are missing because the peer has failed, and not because this node's
-   * own link has. Returns a description of the evidence, or undefined if there is none.
-   */
-  #findConfirmation(
-    peer: MonitoredPeer,
-    suspicion: PeerSuspicion,
-    { silentMs, timeoutMs }: SilenceEvidence,
-  ): string | undefined {
+  /** Returns the evidence that the silence is the peer's fault and not this node's, if it has lasted long enough. */
+  #findConfirmation(peer: MonitoredPeer, { confirmation }: PeerSuspicion, isOver: boolean): string | undefined {
     const { host, members } = this.#context
-    const { cause, confirmation, linkTestMs } = suspicion
-    if (confirmation !== undefined) return `${confirmation.by} cannot reach ${peer.name} either`
-    const member = members.get(peer.name)
-    if (member?.state !== "alive") return `gossip does not list ${peer.name} as alive`
+    const isFresh = host.nowMs() - (confirmation?.atMs ?? -Infinity) <= 2 * this.#intervalMs
+    if (isFresh && (isOver || confirmation?.isFinal === true))
+      return `${confirmation?.by} cannot reach ${peer.name} either`
+    if (!isOver) return undefined
+    if (members.get(peer.name)?.state !== "alive") return `gossip does not list ${peer.name} as alive`
+    if (this.machines.get(peer)?.state === "up" && !this.link.isCutOff) return `the machine of ${peer.name} answers`
     const isOnlyPeer = this.#ring.length === 1 && this.#ring[0] === peer && peer.ackedMs > -Infinity
-    if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= pauseToleranceMs)) return undefined
-    // A packet has arrived since the link test began, so this node's own link is not the cause of the missed
-    // heartbeats.
-    if (linkTestMs !== undefined && host.receivedMs() >= linkTestMs)
-      return "this node still receives ARP or NDP packets, so its own network link works"
-    if (linkTestMs === undefined || host.nowMs() - linkTestMs >= Math.max(pauseToleranceMs, timeoutMs, silentMs / 8)) {
-      suspicion.hasLinkTestFailed = linkTestMs !== undefined
-      suspicion.linkTestMs = host.nowMs()
-      host.testLink(member.address)
-    }
-    return undefined
+    return isOnlyPeer && this.link.isProven
+      ? "this node still receives ARP or NDP packets, so its own network link works"
+      : undefined
   }
 
-  #endSuspicion(peer: MonitoredPeer): void {
+  #fail(peer: MonitoredPeer, { pings, sinceMs }: PeerSuspicion, confirmation: string): void {
+    const { host, members } = this.#context
+    const missed = `${peer.name} missed ${pings} heartbeats in ${Math.round(host.nowMs() - sinceMs)} ms`
+    peer.failure = { reasons: [missed, confirmation], isOwnFault: this.link.isCutOff }
+    const isFlap = !this.link.isCutOff && peer.mac !== undefined && members.get(peer.name)?.state !== "left"
+    peer.replacedUntilMs = isFlap ? host.nowMs() : 0
     peer.suspicion = undefined
     this.#suspects.delete(peer)
+    if (this.#subjects.includes(peer)) this.#alert(peer)
+    this.#onChange(peer)
   }
 
-  #retestPort(peer: MonitoredPeer): void {
-    peer.isPortOpen = false
-    peer.nextPortProbeMs = 0
+  #alert({ name, failure }: MonitoredPeer): void {
+    this.#send("suspect-node-alert", undefined, { suspects: [failure ? { name, isConfirmed: true } : { name }] })
+  }
+
+  #clear(peer: MonitoredPeer): void {
+    peer.suspicion = peer.silentSinceMs = peer.failure = undefined
+    for (const collection of [this.#suspects, this.#deferred, this.#rechecks]) collection.delete(peer)
+    this.machines.forget(peer)
   }
 
   #isRelevant(peer: MonitoredPeer): boolean {
     return this.#subjects.includes(peer) || this.#listener.dependsOn(peer.name)
   }
 
-  /** Returns how long to wait for `peer` to answer a heartbeat ping, based on recent round-trip times. */
   #getTimeoutMs(peer: MonitoredPeer): number {
-    if (peer.ackedMs === -Infinity && peer.mac !== undefined && this.#subjects.includes(peer))
-      return heartbeatIntervalMs
-    // A peer that this node monitors has its own timeout, which is computed from the round-trip times of regular pings.
-    // Other peers are pinged too rarely for that, so they use the timeout of a monitored peer.
-    return this.#subjects.includes(peer) ? peer.timeoutMs : (this.#subjects.at(-1) ?? peer).timeoutMs
+    // Other peers are pinged too rarely to have round trips of their own.
+    if (!this.#subjects.includes(peer)) return Math.max(peer.timeoutMs, this.#subjects.at(-1)?.timeoutMs ?? 0)
+    return peer.ackedMs === -Infinity && peer.mac !== undefined ? minPingIntervalMs : peer.timeoutMs
   }
 
-  /**
-   * Returns the heartbeat state of another speaker. Missing state is created only if heartbeats are enabled and the speaker is a
-   * gossip member, so the map stays bounded.
-   */
+  /** Only gossip members get an entry, so the map is bounded. */
   #getPeer(name: string): MonitoredPeer | undefined {
     const { config, members } = this.#context
     if (!this.peers.has(name) && config.liveness && members.has(name)) this.peers.set(name, new MonitoredPeer(name))
@@ -533,18 +474,21 @@ export class FailureDetector {
   }
 
   #publishNodes(): void {
-    const silent = this.#subjects.filter((peer) => peer.cause !== undefined)
-    this.#context.host.onNodesChange({ responsive: this.responsive, silent: silent.map(({ name }) => name) })
+    const silent = this.#subjects.filter((peer) => peer.isSilent).map(({ name }) => name)
+    const detectionMs = this.#longestDetectionMs || undefined
+    this.#context.host.onNodesChange(omitUndefined({ responsive: this.responsive, silent, detectionMs }))
   }
 
-  #send(kind: Heartbeat["kind"], mac: string | undefined, fields: Partial<Heartbeat>): void {
+  #send(kind: Heartbeat["kind"], destination: string | undefined, fields: Partial<Heartbeat>): void {
     const { config, host } = this.#context
-    const { to = "", session = this.#options.session, sentMs = host.nowMs(), downCount = 0, sample } = fields
+    const { self: from, mac, address, detectionMs } = config
+    const { to = "", session = this.#options.session, sentMs = host.nowMs(), sample, hasReply = false } = fields
     const { suspects = [], addresses = [] } = fields
+    const isReplaced = this.#isReplaced(this.peers.get(to))
     const isRegular = to === "" || (kind === "ack" ? this.#monitors : this.#subjects).some(({ name }) => name === to)
     this.#outbox.send(
-      { kind, from: config.self, mac: config.mac, to, session, sentMs, downCount, suspects, addresses, sample },
-      mac,
+      { kind, from, mac, address, detectionMs, to, session, sentMs, isReplaced, suspects, addresses, sample, hasReply },
+      destination,
       isRegular ? "high" : "normal",
     )
   }

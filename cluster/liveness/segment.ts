@@ -4,39 +4,44 @@ import { ConflictHandler } from "./conflicts.ts"
 import { FailureDetector, type FailureDetectorListener, type FailureDetectorOptions } from "./detector.ts"
 import { AddressOwnership } from "./ownership.ts"
 import { ReachabilityChecker, type ReachabilityResult } from "./reachability.ts"
-import { heartbeatIntervalMs } from "./settings.ts"
+import { minPingIntervalMs } from "./settings.ts"
 import {
   type ElectionOverrides,
   type AddressClaim,
   type SegmentConfig,
   type LivenessCounts,
   noLivenessCounts,
+  type PortProbeResult,
   type SegmentContext,
   type SegmentEnvironment,
 } from "./state.ts"
 
 /** The state of heartbeats on one interface, for `troupe status`. */
 export interface HeartbeatStatus {
-  /** The names of the speakers that this node monitors and that answer its heartbeats. */
+  /** The speakers that this node monitors and that answer. */
   readonly responsive: readonly string[]
   /** Live gossip members that do not answer on this interface. */
   readonly unresponsive: readonly string[]
 }
 
-/**
- * Detects failed speakers on one interface, and decides which addresses this node announces there.
- * Deterministic, with no I/O.
- */
+/** Detects failed speakers on one interface, and decides for which addresses this node answers there. It does no I/O. */
 export class SegmentLiveness {
   readonly #context: SegmentContext
   readonly #detector: FailureDetector
   readonly #ownership: AddressOwnership
   readonly #conflicts: ConflictHandler
   readonly #reachability: ReachabilityChecker
-  #members: SegmentConfig["members"] = []
+  #members: SegmentConfig["members"] | undefined
 
   constructor(host: SegmentEnvironment, options: FailureDetectorOptions) {
-    const config = { self: "", mac: "", liveness: false, conflictPolicy: "defend" } as const
+    const config = {
+      self: "",
+      mac: "",
+      liveness: false,
+      conflictPolicy: "defend",
+      detectionMs: 0,
+      restartMs: 0,
+    } as const
     this.#context = { host, config, members: new Map(), counts: { ...noLivenessCounts } }
     this.#detector = new FailureDetector(this.#context, this.#createListener(), options)
     this.#ownership = new AddressOwnership(this.#context, this.#detector)
@@ -44,15 +49,11 @@ export class SegmentLiveness {
     this.#reachability = new ReachabilityChecker(this.#context, this.#ownership)
   }
 
-  /** When the caller must next call `tick`, or Infinity if no timer is running. Any method call can change this time. */
+  /** When the caller must call `tick`. Any method call can change it. */
   get dueMs(): number {
     return Math.min(this.#detector.dueMs, this.#ownership.dueMs, this.#conflicts.dueMs)
   }
 
-  /**
-   * The sets of Service addresses that this node has taken over, has given up or is handing over.
-   * These sets override the election result when this node decides whether to answer an ARP or NDP request.
-   */
   get answering(): ElectionOverrides {
     return this.#ownership.answering
   }
@@ -64,11 +65,11 @@ export class SegmentLiveness {
   get heartbeats(): HeartbeatStatus {
     const { peers, responsive } = this.#detector
     const isAlive = (name: string) => this.#context.members.get(name)?.state === "alive"
-    const silent = [...peers.values()].filter(({ name, cause }) => cause !== undefined && isAlive(name))
+    const silent = [...peers.values()].filter(({ name, isSilent }) => isSilent && isAlive(name))
     return { responsive, unresponsive: silent.map(({ name }) => name) }
   }
 
-  /** Returns the numbers of address takeovers, conflicts, heartbeat pings and similar events since the previous call. */
+  /** Returns the counts since the previous call. */
   takeCounts(): LivenessCounts {
     const counts = { ...this.#context.counts }
     Object.assign(this.#context.counts, noLivenessCounts)
@@ -76,95 +77,106 @@ export class SegmentLiveness {
   }
 
   /**
-   * Gives this liveness monitor new settings, gossip members and layer 2 election results.
-   * @param removed If given, the update is incremental and deletes these addresses.
-   * Otherwise it replaces all addresses.
+   * @param removed If given, the update is incremental and deletes these addresses. Otherwise it replaces all.
+   * @param inherited The takeovers and handovers that were in progress before a restart.
    */
-  update(desired: SegmentConfig, removed?: readonly Ip[], inherited?: ElectionOverrides): void {
-    const { self, mac, liveness, conflictPolicy, members, addresses } = desired
-    const { config, members: before } = this.#context
-    const ownership = this.#ownership
-    this.#context.config = { self, mac, liveness, conflictPolicy }
+  update(
+    { members, addresses, ...config }: SegmentConfig,
+    removed?: readonly Ip[],
+    inherited?: ElectionOverrides,
+  ): void {
+    const { config: previous, members: before, host } = this.#context
+    const [ownership, { peers, responsive, link }] = [this.#ownership, this.#detector]
+    this.#context.config = config
+    if (this.#members === undefined && config.liveness && members.length > 0) ownership.beginQuiet()
     const removedIps = removed ?? new Set(ownership.table.keys()).difference(new Set(addresses.map(({ ip }) => ip)))
     for (const ip of removedIps) ownership.remove(ip)
     for (const watched of addresses) {
       const { ip } = watched
-      // After a restart of the failure detector, keep answering ARP and NDP for an address whose takeover or hand-over
-      // was in progress.
       ownership.upsert(watched, inherited?.taken.has(ip) === true || inherited?.handingOver?.has(ip) === true)
     }
-    if (members !== this.#members || liveness !== config.liveness) {
+    if (members !== this.#members || config.liveness !== previous.liveness) {
       this.#members = members
       this.#context.members = indexByName(members)
+      const changed = before.size === 0 ? [] : members.filter(({ name, state }) => state !== before.get(name)?.state)
+      // A speaker that was out of contact may have announced this node's addresses. Where heartbeats cannot reveal that,
+      // announce them again, as MetalLB does.
+      const isUncovered = (name: string) => responsive.length === 0 || peers.get(name)?.isSilent !== false
+      const mayHaveLost = changed.some(
+        ({ name, state }) => (state === "alive" || !config.liveness) && isUncovered(name),
+      )
+      for (const { name, state } of changed) if (state !== "alive") ownership.holders.delete(name)
       this.#detector.update(before)
       this.#conflicts.invalidate()
       ownership.evaluateAll()
-      // A speaker that was out of contact may have announced this node's addresses. So announce them again when a
-      // speaker joins or leaves gossip, as MetalLB does.
-      const changed = before.size === 0 ? [] : members.filter(({ name, state }) => state !== before.get(name)?.state)
-      // Announce this node's addresses again if heartbeats are unreliable for a speaker that joined or left gossip.
-      // Where heartbeats are reliable, they already reveal an address that both nodes announce.
-      if (changed.some(({ name }) => !this.#detector.covers(name))) this.#reannounce()
+      for (const ip of mayHaveLost && !link.isCutOff ? ownership.listAnnounced() : [])
+        if (host.isOnLink(ip)) ownership.reannounce(ip, minPingIntervalMs)
     }
     for (const { ip } of addresses) ownership.evaluate(ip)
   }
 
-  /** Handles a heartbeat whose authentication tag has been verified. */
+  /** Handles a heartbeat whose tag has been verified. */
   onHeartbeat(message: Heartbeat): void {
     this.#detector.receive(message)
   }
 
-  /** Handles an ARP or NDP packet that claims an address. The caller must drop packets that this node's other interfaces sent. */
+  /** The caller must drop the claims of this node's other interfaces. */
   onClaim(claim: AddressClaim): void {
     if (claim.mac === this.#context.config.mac) return
     this.#reachability.onClaim(claim.ip)
+    this.#ownership.standInCheck.onClaim(claim.ip)
     this.#conflicts.onClaim(claim)
   }
 
-  /** Handles the result of a TCP connection attempt to a peer's gossip port. It is not called if the attempt times out. */
-  onPortProbe(name: string, result: "accepts" | "refused"): void {
+  /** Handles a request from `mac` that this node has answered as a stand-in. */
+  onRequest(ip: Ip, mac: string): void {
+    this.#ownership.onRequest(ip, mac)
+  }
+
+  /** It is not called for a probe that times out. */
+  onPortProbe(name: string, result: PortProbeResult): void {
     this.#detector.onPortProbe(name, result)
   }
 
-  /** Runs the timers that are due. */
   tick(): void {
     this.#detector.tick()
     this.#conflicts.tick()
     this.#ownership.tick()
   }
 
-  #reannounce(): void {
-    for (const ip of this.#ownership.listAnnounced())
-      if (this.#context.host.isOnLink(ip)) this.#ownership.reannounce(ip, heartbeatIntervalMs)
-  }
-
   #createListener(): FailureDetectorListener {
     return {
       dependsOn: (name) => this.#ownership.dependsOn(name),
-      isNextAfter: (name) => this.#ownership.isNextAfter(name),
       listQueriedPeers: () => this.#ownership.queries.keys(),
-      buildPingPayload: (name) => this.#ownership.buildPingPayload(name),
-      buildAckPayload: (ping) => ({
-        addresses: this.#ownership.buildAckPayload(ping),
-        sample: ping.from === this.#detector.firstMonitor ? this.#reachability.takeSample() : undefined,
+      buildPingPayload: (name) => ({
+        addresses: this.#ownership.buildPingPayload(name),
+        sample: name === this.#detector.responsive[0] ? this.#ownership.findUncheckedStandIn() : undefined,
       }),
+      buildAckPayload: (ping) => {
+        const addresses = this.#ownership.buildAckPayload(ping)
+        if (ping.sample !== undefined && this.#ownership.standInCheck.ask(ping.sample))
+          return { addresses, sample: ping.sample, hasReply: true }
+        return {
+          addresses,
+          sample: ping.from === this.#detector.firstMonitor ? this.#reachability.takeSample() : undefined,
+        }
+      },
       onAck: (ack) => {
         this.#ownership.onAck(ack)
-        this.#reachability.onAck(ack)
+        if (ack.hasReply && ack.sample !== undefined) this.#ownership.standInCheck.onPassed(ack.sample)
+        else this.#reachability.onAck(ack)
       },
       onPeerChange: (peer) => {
         this.#ownership.onPeerChange(peer)
-        this.#reachability.forget(peer.name)
+        if (peer.failure !== undefined) this.#reachability.forget(peer.name)
       },
-      onRejoin: () => this.#ownership.onRejoin(),
+      onReturn: () => this.#ownership.beginQuiet(),
+      onReplaced: () => this.#ownership.onReplaced(),
     }
   }
 }
 
-/**
- * Caches a lookup table by node name for each gossip member list, so that it is not rebuilt for every network
- * interface.
- */
+/** All interfaces share the index of a member list. */
 const indexes = new WeakMap<SegmentConfig["members"], SegmentContext["members"]>()
 
 function indexByName(members: SegmentConfig["members"]): SegmentContext["members"] {

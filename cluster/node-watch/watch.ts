@@ -15,6 +15,10 @@ export interface NodeWatchSchedule {
   readonly probedAllMs: number
   /** The nodes that answer this speaker's layer 2 heartbeats. They are known to be up, so they get TCP probes less often. */
   readonly responsive: ReadonlySet<string>
+  /** A shorter silence is not reported. It is the longest detection time that this speaker knows of. */
+  readonly detectionMs: number
+  /** True if the last report named a silent node. */
+  readonly hasReported: boolean
 }
 
 /** The plan for the next round of probes that check whether other nodes are alive. */
@@ -38,7 +42,7 @@ export interface ProbeRoundResult {
 
 /** The nodes that did and did not answer a round of probes, as reported to the controller. */
 export interface NodeSilence {
-  /** For each unresponsive node, how long it has been unresponsive. Empty if all nodes answer. */
+  /** For each unresponsive node, for how long its silence has exceeded the detection time. Empty if all nodes answer. */
   readonly silentForMs: ReadonlyMap<string, number>
   /** The nodes that answered in this round of liveness probes. */
   readonly answered: readonly string[]
@@ -52,6 +56,8 @@ export interface UpdatedNodeProbeSchedule {
 
 /** The timeout of one round of the probes that check whether other nodes are alive. */
 export const nodeProbeTimeoutMs = 250
+/** The delay after which an unanswered probe is repeated within its round. */
+export const probeRetryMs = 110
 /**
  * The number of nodes that each speaker routinely probes. So each node is also probed by three speakers.
  * If one of them restarts, two can still confirm a failure.
@@ -98,6 +104,8 @@ export const initialNodeWatch: NodeWatchSchedule = {
   silentSinceMs: new Map(),
   probedAllMs: Number.NEGATIVE_INFINITY,
   responsive: new Set(),
+  detectionMs: 0,
+  hasReported: false,
 }
 
 /** Sets the nodes that this speaker probes to check that they are alive. */
@@ -153,9 +161,11 @@ export function planProbeRound(schedule: NodeWatchSchedule, nowMs: number): Prob
   const { others, answeredMs, silentSinceMs, probedAllMs, responsive } = schedule
   const all = others.slice(0, maxProbed)
   if (silentSinceMs.size > 0) {
-    if (silentSinceMs.values().some((sinceMs) => nowMs - sinceMs < newSilence.forMs))
+    if (silentSinceMs.values().some((sinceMs) => nowMs - sinceMs < schedule.detectionMs + newSilence.forMs))
       return { ...planImmediateRound(schedule), inMs: newSilence.pauseMs }
-    const isRecent = [...silentSinceMs.values()].some((sinceMs) => nowMs - sinceMs < longSilentMs)
+    const isRecent = [...silentSinceMs.values()].some(
+      (sinceMs) => nowMs - sinceMs < schedule.detectionMs + longSilentMs,
+    )
     return { nodes: all, isThorough: true, inMs: isRecent ? silenceIntervalMs : longSilenceIntervalMs }
   }
   const watched = others.slice(0, watchedNodes)
@@ -194,9 +204,15 @@ export function applyProbeResults(
     }
   }
   const silentSinceMs = new Map(silent.map((node) => [node, previous.silentSinceMs.get(node) ?? requestedAtMs]))
-  const after = { ...schedule, silentSinceMs }
+  // The silence is proven up to the round's last probe.
+  const limitMs = requestedAtMs + probeRetryMs - previous.detectionMs
+  const silentForMs = new Map(
+    [...silentSinceMs].flatMap(([node, sinceMs]) =>
+      sinceMs <= limitMs ? [[node, nowMs - sinceMs - previous.detectionMs]] : [],
+    ),
+  )
+  const after = { ...schedule, silentSinceMs, hasReported: silentForMs.size > 0 }
   const nextRound = planProbeRound(after, nowMs)
-  if (silent.length === 0 && previous.silentSinceMs.size === 0) return { schedule: after, nextRound }
-  const silentForMs = new Map([...silentSinceMs].map(([node, sinceMs]) => [node, nowMs - sinceMs]))
+  if (!after.hasReported && !previous.hasReported) return { schedule: after, nextRound }
   return { schedule: after, nextRound, report: { silentForMs, answered: nodes.filter((node) => answered.has(node)) } }
 }

@@ -11,23 +11,14 @@ const splitAfterMs = 3000
  * If there are several, returns the one that began announcing last.
  */
 export function findConflictingClaim({ own, others }: WitnessResponse): WitnessClaim | undefined {
-  // Select the other nodes that have announced the address together with this node for several seconds.
-  // A shorter overlap is normal during a failover.
-  // If this node has already withdrawn the address, select every node that still announces it.
-  const rivals = own === undefined ? others : others.filter((other) => computeOverlapMs(own, other) >= splitAfterMs)
+  const rivals = own === undefined ? [] : others.filter((other) => computeOverlapMs(own, other) >= splitAfterMs)
   return [...rivals].sort((a, b) => (outranksClaim(a, b) ? -1 : 1))[0]
 }
 
 const computeOverlapMs = (a: WitnessClaim, b: WitnessClaim): number =>
   Math.min(a.renewedMs, b.renewedMs) - Math.max(a.sinceMs, b.sinceMs)
 
-/**
- * Returns true if node `a` began to announce an address later than node `b`.
- * In a split brain, the later node keeps the address.
- */
-export const outranksClaim = (
-  a: Pick<WitnessClaim, "epoch" | "node">,
-  b: Pick<WitnessClaim, "epoch" | "node">,
-): boolean =>
+/** Returns true if node `a` began to announce an address later than node `b`. */
+const outranksClaim = (a: Pick<WitnessClaim, "epoch" | "node">, b: Pick<WitnessClaim, "epoch" | "node">): boolean =>
   // The sequence numbers (`epoch`) can be equal if Redis has lost its data. The lower node name then wins.
   a.epoch === b.epoch ? a.node < b.node : a.epoch > b.epoch

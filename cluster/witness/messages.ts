@@ -38,8 +38,6 @@ export interface WitnessRequest {
          */
         readonly epoch?: number
       }
-    /** Reads from Redis which other nodes announce the address, and writes no record. */
-    | { readonly kind: "watch" }
     /** Deletes the Redis record that says that this node announces the address. */
     | { readonly kind: "release" }
 }
@@ -66,17 +64,8 @@ export interface WitnessClaim {
 
 /** Messages to the actor that detects split brains by recording this node's announced addresses in an external store. */
 export type WitnessCommand =
-  /**
-   * Tells the split-brain detector which addresses to track.
-   * - `announcedIps`: the addresses that this node announces.
-   * - `withdrawnIps`: the addresses that this node has stopped announcing because another node announces them too.
-   */
-  | {
-      readonly kind: "track-addresses"
-      readonly macs: readonly string[]
-      readonly announcedIps: readonly string[]
-      readonly withdrawnIps: readonly string[]
-    }
+  /** The addresses that this node announces. */
+  | { readonly kind: "track-addresses"; readonly macs: readonly string[]; readonly announcedIps: readonly string[] }
   /**
    * Asks the split-brain detector to send its status reports to `subscriber`.
    * The detector has only one subscriber at a time.
@@ -102,23 +91,19 @@ export interface WitnessReport {
   /**
    * The addresses that both this node and another node announce.
    * Brief overlaps, as in a normal failover, are not listed.
-   * An address stays listed after this node withdraws it, as long as the other node announces it.
    */
   readonly conflicts: readonly WitnessConflict[]
   readonly counts: WitnessCounts
 }
 
-/** Describes a split brain: another node announces `ip` too. This node may have withdrawn `ip` since then. */
+/** Describes a split brain: another node announces `ip` too. */
 export interface WitnessConflict {
   readonly ip: string
   readonly node: string
   readonly macs: readonly string[]
   readonly epoch: number
-  /**
-   * A sequence number that shows when this node began to announce the address. Higher is later. Absent if this node has
-   * withdrawn it.
-   */
-  readonly ownEpoch?: number
+  /** Shows when this node began to announce the address. Higher is later. */
+  readonly ownEpoch: number
 }
 
 export interface WitnessCounts {

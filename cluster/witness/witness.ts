@@ -72,7 +72,7 @@ export const witnessActor: Actor<WitnessConfig, WitnessState, WitnessMessage> = 
   kind: "witness",
   start: (config) => ({
     config,
-    tracked: { macs: [], announcedIps: [], withdrawnIps: [] },
+    tracked: { macs: [], announcedIps: [] },
     epochs: new Map(),
     released: new Set(),
     inFlight: undefined,
@@ -124,10 +124,7 @@ function buildRequests({ tracked, epochs, released }: WitnessState): readonly Wi
     const epoch = epochs.get(ip)
     return { ip, operation: omitUndefined({ kind: "claim", epoch }) }
   })
-  const watched = tracked.withdrawnIps
-    .slice(0, maxClaims)
-    .map((ip): WitnessRequest => ({ ip, operation: { kind: "watch" } }))
-  return [...claims, ...watched, ...[...released].map((ip): WitnessRequest => ({ ip, operation: { kind: "release" } }))]
+  return [...claims, ...[...released].map((ip): WitnessRequest => ({ ip, operation: { kind: "release" } }))]
 }
 
 /**
@@ -181,17 +178,17 @@ function onResponses(state: WitnessState, answers: readonly WitnessResponse[], c
       if (claimed.has(ip)) epochs.set(ip, own.epoch)
       else released.add(ip)
     }
-    const competitor = operation.kind === "release" ? undefined : findConflictingClaim(answer)
-    if (competitor === undefined) continue
+    const competitor = findConflictingClaim(answer)
+    if (own === undefined || competitor === undefined) continue
     const { node, macs, epoch } = competitor
-    conflicts.push(omitUndefined({ ip, node, macs, epoch, ownEpoch: own?.epoch }))
+    conflicts.push({ ip, node, macs, epoch, ownEpoch: own.epoch })
   }
   if (state.up === false)
     context.log.info("the Redis server for split-brain detection is reachable again", {
       op: "witness",
       witness: config.store.displayUrl,
     })
-  const fresh = conflicts.filter(({ ip, ownEpoch }) => ownEpoch !== undefined && !isKnown(state.conflicts, ip))
+  const fresh = conflicts.filter(({ ip }) => !isKnown(state.conflicts, ip))
   for (const { ip, node, macs, epoch, ownEpoch } of fresh) {
     context.log.error("split brain: Redis shows that this node and another node both announce the same address", {
       event: "splitBrain",
@@ -211,7 +208,7 @@ function onResponses(state: WitnessState, answers: readonly WitnessResponse[], c
 }
 
 const isKnown = (conflicts: readonly WitnessConflict[], ip: string): boolean =>
-  conflicts.some((conflict) => conflict.ip === ip && conflict.ownEpoch !== undefined)
+  conflicts.some((conflict) => conflict.ip === ip)
 
 /** Handles a failed request to the Redis server that detects split brains. This node keeps announcing its addresses. */
 function onFailure(state: WitnessState, reason: string, context: Self): WitnessState {

@@ -105,7 +105,7 @@ const controllerOnly = defineFlags([
   {
     name: "dead-node-after",
     default: "0s",
-    help: "Time that the controller waits before it declares an unreachable node dead (see --dead-node-endpoints). Detection takes another 0.5 s. Useful for virtual machines that pause during live migration.",
+    help: "Time that the controller waits before it declares an unreachable node dead (see --dead-node-endpoints). It adds to the speakers' --detection-time.",
   },
   {
     name: "dead-node-limit",
@@ -178,7 +178,22 @@ const speakerOnly = defineFlags([
   {
     name: "layer2-liveness",
     default: true,
-    help: "Exchange heartbeats with the other speakers, to take over a failed node's addresses within a fraction of a second. It works only with gossip, and only if all speakers enable it.",
+    help: "Exchange heartbeats with the other speakers, to take over a failed node's addresses after --detection-time. It works only with gossip, and only if all speakers enable it.",
+  },
+  {
+    name: "detection-time",
+    default: "1.5s",
+    help: "How long this node may be silent before other nodes take over its layer 2 addresses or report it as dead, from 100ms to 1m. Each move resets open connections, so keep it above the pauses of virtual machines and the flaps of links.",
+  },
+  {
+    name: "restart-time",
+    default: "60s",
+    help: "How long a node keeps its layer 2 clients while only its speaker is gone, as in an upgrade. Meanwhile another node answers ARP and NDP with its MAC. With 0, the addresses move.",
+  },
+  {
+    name: "assume-restart",
+    default: false,
+    help: "Treat each SIGTERM as a restart of the speaker (see --restart-time), even if its Pod was not deleted. It is for speakers that no kubelet runs. SIGINT still hands the addresses over.",
   },
   {
     name: "layer2-conflicts",
@@ -222,11 +237,6 @@ const speakerOnly = defineFlags([
     name: "witness-prefix",
     default: "troupe:",
     help: "Prefix of all keys in the Redis server that detects split brains (--witness). Use a different prefix for each cluster.",
-  },
-  {
-    name: "witness-split",
-    default: "settle",
-    help: "Action when the Redis server (--witness) shows that two nodes announce the same address (a split brain). With `report`, both nodes report the conflict and keep announcing. With `fence`, the node that took over the address last keeps it, and the other node stops announcing at once. With `settle`, the other node stops only after the two nodes have been able to reach each other by gossip for 20 s.",
   },
   {
     name: "capture",

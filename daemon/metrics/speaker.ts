@@ -149,7 +149,10 @@ function exportPolicyMetrics(exporter: MetricsExporter, { state, claims }: Elect
 }
 
 /** Exports the metrics of layer 2 failure detection. */
-function exportLivenessMetrics(exporter: MetricsExporter, { counts, taken, yielded }: LivenessReport): void {
+function exportLivenessMetrics(
+  exporter: MetricsExporter,
+  { counts, taken, yielded, standingIn = [] }: LivenessReport,
+): void {
   exporter.counter(
     "troupe_layer2_takeovers_total",
     "Fast failovers in which this node took over a layer 2 address from a failed node. The reason label tells how the other node failed",
@@ -195,6 +198,12 @@ function exportLivenessMetrics(exporter: MetricsExporter, { counts, taken, yield
     "Addresses that this node announces because the node elected for them has failed",
     [],
     toSingleSample(taken.length),
+  )
+  exporter.gauge(
+    "troupe_layer2_stand_in_addresses",
+    "Addresses that this node answers for with the MAC of a node whose speaker is gone",
+    [],
+    toSingleSample(standingIn.length),
   )
   exporter.gauge(
     "troupe_layer2_yielded_addresses",

@@ -4,7 +4,7 @@ import { type MetricsExporter, toSingleSample } from "./exporter.ts"
 /** Exports the metrics of the witness, the Redis server that detects split brains. Does nothing if none is configured. */
 export function exportWitnessMetrics(exporter: MetricsExporter, status: WitnessStatus | undefined): void {
   if (status === undefined) return
-  const { up, claims, unclaimed, conflicts, yielded, counts } = status
+  const { up, claims, unclaimed, conflicts, counts } = status
   const exportGauge = (name: string, help: string, value: number) =>
     exporter.gauge(`troupe_witness_${name}`, help, [], toSingleSample(value))
   const exportCounter = (name: string, help: string, value: number) =>
@@ -23,12 +23,7 @@ export function exportWitnessMetrics(exporter: MetricsExporter, status: WitnessS
   exportGauge(
     "conflicts",
     "Addresses that both this node and another node announce, according to the Redis server that detects split brains",
-    conflicts.filter(({ ownEpoch }) => ownEpoch !== undefined).length,
-  )
-  exportGauge(
-    "left_addresses",
-    "Addresses that this node stopped announcing because another node also announced them. The Redis server that detects split brains shows that the other node's announcement is newer",
-    yielded.length,
+    conflicts.length,
   )
   exportCounter(
     "split_brains_total",

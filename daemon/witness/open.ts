@@ -1,13 +1,9 @@
 import { readFileSync } from "node:fs"
 import type { SpeakerFlags } from "../flags/daemon.ts"
-import type { SplitBrainAction } from "../../actors/announcer/yield-to-witness.ts"
 import type { WitnessStore } from "../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import { parseRedisUrl } from "./address.ts"
-
-/** The values of `--witness-split`, which selects what a speaker does when two nodes announce the same address. */
-const splitBrainActions: readonly SplitBrainAction[] = ["report", "settle", "fence"]
 
 /** The environment variable with the password of the witness, the Redis server that detects split brains. */
 const redisPasswordEnvVariable = "TROUPE_WITNESS_PASSWORD"
@@ -19,15 +15,8 @@ const redisPasswordEnvVariable = "TROUPE_WITNESS_PASSWORD"
 export function openWitness(
   flags: Pick<SpeakerFlags, "text">,
   env: Readonly<Record<string, string | undefined>>,
-): { readonly store: WitnessStore; readonly onSplit: SplitBrainAction } | undefined {
+): WitnessStore | undefined {
   const text = flags.text("witness")
-  const chosen = flags.text("witness-split")
-  const onSplit = splitBrainActions.find((choice) => choice === chosen)
-  if (onSplit === undefined) {
-    throw new UserError(
-      `--witness-split must be one of ${splitBrainActions.join(", ")}, got ${JSON.stringify(chosen)}. The flag sets how speakers react when two nodes announce the same address`,
-    )
-  }
   if (text === "") return undefined
   const prefix = flags.text("witness-prefix")
   const address = parseRedisUrl(text, { prefix })
@@ -44,7 +33,7 @@ export function openWitness(
     const { openRedisStore } = await import("./redis-store.ts")
     return openRedisStore(withCredentials.value)
   }
-  return { store: openLazily(address.value.displayUrl, open), onSplit }
+  return openLazily(address.value.displayUrl, open)
 }
 
 /** Returns a Redis client that connects on first use, and connects again after each failure. */

@@ -86,7 +86,7 @@ function buildScriptArguments(prefix: string, { node, macs, ttlMs }: ClaimingNod
     // Send the number that this node was given, so that Redis can restore it after a data loss.
     // If this node has no number yet, send 0 to request one.
     if (operation.kind === "claim") return operation.epoch ?? 0
-    return operation.kind === "watch" ? -1 : -2
+    return -2
   })
   const args: (string | number)[] = [node, macs.join(" "), ttlMs, counterTtlMs, ...operations]
   return { keys, args }

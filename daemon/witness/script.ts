@@ -29,7 +29,7 @@ for i = 1, #KEYS, 2 do
   if want == -2 then
     redis.call('HDEL', claims, node)
     own = false
-  elseif want >= 0 then
+  else
     local counted = tonumber(redis.call('GET', counter) or '0') or 0
     local epoch = want
     if own and own[1] > epoch then epoch = own[1] end

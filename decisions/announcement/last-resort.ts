@@ -61,6 +61,8 @@ export function describeLastResort(reason: LastResortReason): string {
       return "the node has just booted and cannot reach Pods on other nodes yet"
     case "kube-proxy-down":
       return "kube-proxy on the node has failed its health check for a minute"
+    case "hold-down":
+      return "the node was recently replaced because it was silent"
     case "no-interface":
       return "the node cannot answer on any interface that the L2Advertisements name"
   }

@@ -176,9 +176,13 @@ speaker:
   lastResortTaints: [ToBeDeletedByClusterAutoscaler]
   # MetalLB's name for layer2.repeatSeconds, which takes precedence.
   gratuitousARPInterval: 0
+  # How long a node may be silent before its layer 2 addresses move and it counts as dead, from 100ms to 1m. Each move resets open connections.
+  detectionTime: 1.5s
   layer2:
-    # Another node takes over in a fraction of a second when the announcing node fails. Needs gossip.
+    # Another node takes over after speaker.detectionTime when the announcing node fails. Needs gossip.
     liveness: true
+    # How long a node keeps its clients while only its speaker is gone, as in an upgrade. 0s: the addresses move.
+    restartTime: 60s
     # What to do when another host uses an address of a Service: defend it, or cease to announce it.
     conflicts: defend
     # Announces each address again after this many seconds. 0: only when the address is new on an interface.
@@ -191,8 +195,6 @@ speaker:
     url: ""
     # Prefix of all Redis keys. Clusters that share a Redis need different ones.
     prefix: "troupe:"
-    # When two nodes announce the same address: report, settle or fence. docs/layer2.md explains them.
-    split: settle
     # Secret with the password, and the key in it. Empty name: no password.
     passwordSecret:
       name: ""

@@ -59,7 +59,7 @@ export function respondToArp(request: Uint8Array, mac: Uint8Array, announcedAddr
   if (dropReason !== undefined) return { decision: "drop", reason: dropReason, target }
   const reply = {
     operation: arpOperations.reply,
-    senderMac: mac,
+    senderMac: announcedAddresses.getOwnerMac?.(target) ?? mac,
     senderIp: target,
     targetMac: senderMac,
     targetIp: senderIp,

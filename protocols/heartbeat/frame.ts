@@ -28,10 +28,20 @@ const magic = 0x54726801
 /** The size of a heartbeat frame's header. The header is followed by the fields, and then by one HMAC tag per key. */
 const fixedBytes = 13
 /** The type numbers of the fields in a heartbeat frame. A receiver skips fields of unknown types. */
-const fields = { from: 1, to: 2, suspect: 3, address: 4, sample: 5, message: 6, confirmedSuspect: 7 } as const
+const fields = {
+  from: 1,
+  to: 2,
+  suspect: 3,
+  address: 4,
+  sample: 5,
+  message: 6,
+  confirmedSuspect: 7,
+  machine: 8,
+  detection: 9,
+} as const
 /** Each field of a heartbeat frame starts with three bytes: its type, a type-specific code, and its value's length. */
 const fieldHeaderBytes = 3
-/** The size of the fixed-length part of a heartbeat: `downCount` (1 byte), the session ID (4) and the send time (8). */
+/** The size of the fixed-length part of a heartbeat: `isReplaced` (1 byte), the session ID (4) and the send time (8). */
 const messageBytes = 13
 /** The size of a heartbeat frame's signature ("tag"), a truncated HMAC-SHA-256 of the header and the fields. */
 const tagBytes = 16
@@ -69,7 +79,8 @@ const countAddressBytes = (ip: Ip): number => fieldHeaderBytes + (getIpFamily(ip
 
 /** Returns how many heartbeats from the start of `messages` fit into one Ethernet frame. The first heartbeat always fits. */
 export function countHeartbeatsPerFrame(messages: readonly Heartbeat[]): number {
-  let length = fixedBytes + countNameBytes(messages[0]?.from ?? "")
+  const { from = "", address } = messages[0] ?? {}
+  let length = fixedBytes + countNameBytes(from) + (address ? countAddressBytes(address) : 0) + fieldHeaderBytes + 2
   for (const [i, { to, sample, addresses, suspects }] of messages.entries()) {
     length += fieldHeaderBytes + messageBytes + countNameBytes(to)
     if (sample !== undefined) length += countAddressBytes(sample)
@@ -87,7 +98,7 @@ export function encodeHeartbeats(
   destinationMac: string | undefined,
   keys: HeartbeatKeys,
 ): Uint8Array {
-  const { from = "", mac = "" } = messages[0] ?? {}
+  const { from = "", mac = "", address, detectionMs } = messages[0] ?? {}
   scratch.write(`${destinationMac ?? "ff:ff:ff:ff:ff:ff"}${mac}`.replaceAll(":", ""), "hex")
   scratch.writeUInt16BE(etherTypes.heartbeat, 12)
   const body = scratchBody
@@ -102,14 +113,16 @@ export function encodeHeartbeats(
   }
   // The first field of a heartbeat frame is the sender's node name.
   add(fields.from, 0, from)
+  if (address !== undefined) add(fields.machine, 0, ipToBytes(address))
+  if (detectionMs !== undefined) add(fields.detection, 0, Uint8Array.of(detectionMs >> 8, detectionMs & 255))
   for (const message of messages) {
-    scratchMessage.writeUInt8(message.downCount, 0)
+    scratchMessage.writeUInt8(Number(message.isReplaced), 0)
     scratchMessage.writeUInt32BE(message.session, 1)
     scratchMessage.writeDoubleBE(message.sentMs, 5)
     // This field marks the start of a heartbeat, because one Ethernet frame can carry several heartbeats.
     add(fields.message, heartbeatKinds.indexOf(message.kind), scratchMessage)
     add(fields.to, 0, message.to)
-    if (message.sample !== undefined) add(fields.sample, 0, ipToBytes(message.sample))
+    if (message.sample !== undefined) add(fields.sample, Number(message.hasReply), ipToBytes(message.sample))
     for (const { ip, precedence } of message.addresses)
       add(fields.address, claimPrecedences.indexOf(precedence), ipToBytes(ip))
     for (const { name, cause, isConfirmed } of message.suspects) {
@@ -157,31 +170,39 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
   const mac = formatMac(body.subarray(7, fixedBytes))
   const messages: Decoded[] = []
   let from = ""
+  let address: Ip | undefined
+  let detectionMs: number | undefined
   for (let at = fixedBytes; at < body.length; ) {
     const [type, code, start] = [body[at], body[at + 1] ?? 0, at + fieldHeaderBytes]
     at = start + (body[at + 2] ?? 0)
     if (at > body.length) return err("malformed")
     const message = messages.at(-1)
     if (type === fields.from) from = body.toString("utf8", start, at)
+    else if (type === fields.machine) address = ipFromBytes(body.subarray(start, at))
+    else if (type === fields.detection && at - start === 2) detectionMs = body.readUInt16BE(start)
     else if (type === fields.message) {
       const [kind, sentMs] = [heartbeatKinds[code], at - start < messageBytes ? NaN : body.readDoubleBE(start + 5)]
       if (kind === undefined || !Number.isFinite(sentMs)) return err("malformed")
-      const [downCount, session] = [body.readUInt8(start), body.readUInt32BE(start + 1)]
+      const [isReplaced, session] = [body.readUInt8(start) !== 0, body.readUInt32BE(start + 1)]
       messages.push({
         kind,
         from,
         mac,
+        address,
+        detectionMs,
         to: "",
         session,
         sentMs,
-        downCount,
+        isReplaced,
         suspects: [],
         addresses: [],
         sample: undefined,
+        hasReply: false,
       })
     } else if (message === undefined) continue
     else if (type === fields.to) message.to = body.toString("utf8", start, at)
-    else if (type === fields.sample) message.sample = ipFromBytes(body.subarray(start, at))
+    else if (type === fields.sample)
+      Object.assign(message, { sample: ipFromBytes(body.subarray(start, at)), hasReply: code === 1 })
     else if (type === fields.suspect || type === fields.confirmedSuspect) {
       const isConfirmed = type === fields.confirmedSuspect || undefined
       message.suspects.push(

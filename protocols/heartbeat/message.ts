@@ -36,23 +36,26 @@ export interface Heartbeat {
   readonly from: string
   /** The sender's MAC. The Ethernet source is not used, because some bonds rewrite it. */
   readonly mac: string
+  /** The address of the sender's machine on this segment, if it has one. */
+  readonly address: Ip | undefined
+  /** How long the sender may be silent before it is replaced. Older speakers do not tell. */
+  readonly detectionMs: number | undefined
   /** The recipient's node name. Empty in `hello` and `suspect-node-alert` heartbeats, which are broadcast. */
   readonly to: string
   /** A random ID of the speaker process that sent the ping. It lets a restarted speaker ignore replies to its old pings. */
   readonly session: number
   /** The time at which the heartbeat was sent. A reply repeats the time and the session ID of the ping. */
   readonly sentMs: number
-  /**
-   * The number of times that the sender has declared the recipient down. Wraps from 255 to 1.
-   * Always 0 except in replies. A change warns the recipient that its addresses may have been taken over.
-   */
-  readonly downCount: number
+  /** The sender has declared the recipient down, so its addresses have been taken over. */
+  readonly isReplaced: boolean
   /** The nodes that this heartbeat's sender suspects are down. An ack lists only nodes that its ping also listed. */
   readonly suspects: readonly HeartbeatSuspect[]
   /** Service addresses, and whether the sender announces each one. A heartbeat ack lists the same addresses as its ping. */
   readonly addresses: readonly HeartbeatAddressState[]
-  /** A Service IP that the sender of a heartbeat ack announces. The recipient tests whether the IP answers ARP or NDP. */
+  /** An address for which the sender answers. The recipient tests that with a request. */
   readonly sample: Ip | undefined
+  /** In an ack: `sample` is that of the ping, and its request got a reply. */
+  readonly hasReply: boolean
 }
 
 /** A node that does not answer the sender's heartbeats. */

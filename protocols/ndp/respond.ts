@@ -53,7 +53,10 @@ export function respondToNdp(request: Uint8Array, mac: Uint8Array, announcedAddr
   if (areBytesEqual(senderMac, mac)) return { decision: "drop", reason: "own-frame" }
   const dropReason = findDropReason(announcedAddresses, target)
   if (dropReason !== undefined) return { decision: "drop", reason: dropReason, target }
-  return { decision: "reply", target, senderIp, senderMac, frame: buildReplyFrame(solicitation, senderMac, mac) }
+  const reply = buildReplyFrame(solicitation, senderMac, announcedAddresses.getOwnerMac?.(target) ?? mac)
+  // A switch would learn another node's MAC on this port.
+  reply.set(mac, 6)
+  return { decision: "reply", target, senderIp, senderMac, frame: reply }
 }
 
 function buildReplyFrame({ source, target }: Solicitation, senderMac: Uint8Array, mac: Uint8Array): Uint8Array {

@@ -76,6 +76,12 @@ spec:
             {{- if ne (join "," $speaker.lastResortTaints) "ToBeDeletedByClusterAutoscaler" }}
             - --last-resort-taints={{ join "," $speaker.lastResortTaints }}
             {{- end }}
+            {{- if not (has (toString $speaker.detectionTime) (list "1.5s" "" "<nil>")) }}
+            - --detection-time={{ $speaker.detectionTime }}
+            {{- end }}
+            {{- if not (has (toString $speaker.layer2.restartTime) (list "60s" "" "<nil>")) }}
+            - --restart-time={{ $speaker.layer2.restartTime }}
+            {{- end }}
             {{- if not $speaker.layer2.liveness }}
             - --layer2-liveness=false
             {{- end }}
@@ -91,7 +97,6 @@ spec:
             {{- with $witness.url }}
             - {{ printf "--witness=%s" . | quote }}
             - {{ printf "--witness-prefix=%s" $witness.prefix | quote }}
-            - --witness-split={{ $witness.split }}
             {{- if $witness.passwordSecret.name }}
             - --witness-password-file=/etc/troupe/witness/password
             {{- end }}

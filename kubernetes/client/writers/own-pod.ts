@@ -2,6 +2,7 @@ import type { Log } from "../../../common/log.ts"
 import { ok, type Result } from "../../../common/result.ts"
 import type { ApiClient } from "../connection/api-client.ts"
 import { type ApiFailure, isNotFound } from "../connection/failure.ts"
+import { getObjectAt } from "../connection/json.ts"
 import { type OwnerReference, getUid } from "../connection/metadata.ts"
 
 type OwnerResult = Result<OwnerReference | undefined, ApiFailure>
@@ -35,4 +36,16 @@ export function createPodOwnerLookup(
     )
     return ok(undefined)
   }
+}
+
+/** A stopping speaker has two seconds, and needs most of them for other things. */
+const deletionCheckMs = 400
+
+/** Returns true if the API server says that the Pod is being deleted or is gone. A watch could lag behind the kubelet's. */
+export async function isPodDeleted(cluster: ApiClient, namespace: string, name: string): Promise<boolean> {
+  if (name === "") return false
+  const path = `/api/v1/namespaces/${namespace}/pods/${name}`
+  const signal = AbortSignal.timeout(deletionCheckMs)
+  const fetched = await cluster.request({ verb: "get", path, resource: "pods", signal })
+  return fetched.ok ? "deletionTimestamp" in getObjectAt(fetched.value, "metadata") : isNotFound(fetched.error)
 }

@@ -13,7 +13,7 @@ import { runIpBatch, runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { podGateway } from "../../support/cli/pod-gateway.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
-import { labTest } from "../../support/lab/support.ts"
+import { labTest, withoutStandIn } from "../../support/lab/support.ts"
 import { rule } from "./injected-faults.ts"
 import { diagnoseLab } from "./diagnose-lab.ts"
 import { listen } from "./fixture.ts"
@@ -45,7 +45,11 @@ test("diagnose raises no alarm on a healthy single node", async (t) => {
 
 test("diagnose raises no alarm for varied Services on three nodes, before and after a failover, and finds the one broken Service of 43", async (t) => {
   t.timeout(180_000)
-  const lab = await startTestLab(createLabLayout(`healthy${process.pid}`, 3), { report: (line) => t.log(line) })
+  const lab = await startTestLab(
+    createLabLayout(`healthy${process.pid}`, 3),
+    { report: (line) => t.log(line) },
+    withoutStandIn,
+  )
   try {
     await actions.applyConfiguration(lab)
     await actions.waitForConvergence(lab)

@@ -9,13 +9,17 @@ import { addService, applyConfiguration } from "../../../lab/actions.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
-import { labTest, troupe } from "../../support/lab/support.ts"
+import { labTest, troupe, withoutStandIn } from "../../support/lab/support.ts"
 
 const live = labTest()
 
 live("the history records the node and time of three failovers, and survives killing all speakers", async (t) => {
   t.timeout(300_000)
-  const lab = await startTestLab(createLabLayout(`history-${process.pid}`, 3), { report: () => undefined })
+  const lab = await startTestLab(
+    createLabLayout(`history-${process.pid}`, 3),
+    { report: () => undefined },
+    withoutStandIn,
+  )
   t.teardown(() => lab.stop())
   await applyConfiguration(lab)
   const ip = await addService(lab, "web")

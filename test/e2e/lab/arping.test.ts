@@ -3,13 +3,17 @@ import { type TestLab, startTestLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
-import { labTest } from "../../support/lab/support.ts"
+import { labTest, withoutStandIn } from "../../support/lab/support.ts"
 
 const test = labTest("arping")
 
 test("arping gets exactly one MAC for each address; after kill -9 of the leader's speaker it gets the successor's", async (t) => {
   t.timeout(180_000)
-  const lab = await startTestLab(createLabLayout(`arping${process.pid}`, 3), { report: () => undefined })
+  const lab = await startTestLab(
+    createLabLayout(`arping${process.pid}`, 3),
+    { report: () => undefined },
+    withoutStandIn,
+  )
   try {
     await actions.applyConfiguration(lab)
     await actions.waitForConvergence(lab)

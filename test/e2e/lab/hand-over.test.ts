@@ -51,7 +51,8 @@ test("no new request is lost under load when the leader is drained and its succe
       )
     }
 
-    process.kill(lab.processes.pid(next) ?? 0, "SIGTERM")
+    // In the lab, SIGTERM stands for an upgrade, which moves nothing.
+    process.kill(lab.processes.pid(next) ?? 0, "SIGINT")
     const third = lab.layout.nodes.find(({ name }) => name !== leader && name !== next)?.name ?? ""
     await waitForResponseFrom(third)
     await setTimeout(500)

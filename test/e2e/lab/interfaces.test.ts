@@ -7,7 +7,7 @@ import { speakerSelector, systemNamespace } from "../../../lab/objects.ts"
 import type { Program } from "../../../lab/processes.ts"
 import { runIpBatch, runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
-import { labTest } from "../../support/lab/support.ts"
+import { labTest, withoutStandIn } from "../../support/lab/support.ts"
 
 // A lab with a second segment, and advertisements that name interfaces. With TROUPE_TEST_METALLB, the path of MetalLB's own
 // speaker, half of the nodes run that one.
@@ -28,7 +28,11 @@ const announcesOn: Readonly<Record<string, readonly Segment[]>> = {
 const titleSuffix = metallb === undefined ? "" : ", beside MetalLB's speakers"
 test(`after a take-over, the address is answered only on the interfaces of its advertisement${titleSuffix}`, async (t) => {
   t.timeout(420_000)
-  const lab = await startTestLab(createLabLayout(`interfaces${process.pid}`, 4), { report: () => undefined })
+  const lab = await startTestLab(
+    createLabLayout(`interfaces${process.pid}`, 4),
+    { report: () => undefined },
+    withoutStandIn,
+  )
   try {
     await addSecondSegment(lab)
     const ours = lab.layout.nodes.slice(0, metallb === undefined ? 4 : 2)

@@ -3,13 +3,17 @@ import type { LabObject } from "../../../lab/kube.ts"
 import { type TestLab, startTestLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
-import { labTest } from "../../support/lab/support.ts"
+import { labTest, withoutStandIn } from "../../support/lab/support.ts"
 
 const test = labTest("bird", "birdc")
 
 test("status objects match the network, also after the leader is killed", async (t) => {
   t.timeout(240_000)
-  const lab = await startTestLab(createLabLayout(`status${process.pid}`, 3), { report: (line) => t.log(line) })
+  const lab = await startTestLab(
+    createLabLayout(`status${process.pid}`, 3),
+    { report: (line) => t.log(line) },
+    withoutStandIn,
+  )
   try {
     await actions.applyConfiguration(lab)
     await actions.waitForConvergence(lab)

@@ -4,21 +4,27 @@ import { setTimeout } from "node:timers/promises"
 import test from "ava"
 import { debugStatus } from "../../support/lab/speaker-status.ts"
 import { monotonicMs, type Prober, probe } from "../../support/lab/arp-watch.ts"
-import { addService, applyConfiguration } from "../../../lab/actions.ts"
+import { holdConnections } from "../../support/lab/held-connections.ts"
+import {
+  addDualStackService,
+  applyConfiguration,
+  type DualStackAddresses,
+  powerOff,
+  powerOn,
+} from "../../../lab/actions.ts"
 import { getTestLabNode, type TestLab, startTestLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
-import { runIpBatch } from "../../../lab/run.ts"
+import { runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
 
-const live = labTest()
+const live = labTest("nft")
 const minutes = 60_000
-/** Gossip alone needs more than five seconds. */
-const beforeGossipMs = 4500
 
 let lab: TestLab
 let prober: Prober
 let leader: string
+let web: DualStackAddresses
 
 async function waitForSteadyState(): Promise<void> {
   await pollUntil("waiting for all speakers to join the ring", 60_000, async () => {
@@ -35,7 +41,8 @@ async function ensureLab(): Promise<void> {
   if (lab !== undefined) return waitForSteadyState()
   lab = await startTestLab(createLabLayout(`liveness-${process.pid}`, 3), { report: () => undefined })
   await applyConfiguration(lab)
-  prober = probe(lab, await addService(lab, "web"))
+  web = await addDualStackService(lab, "web")
+  prober = probe(lab, web.ipv4)
   await waitForSteadyState()
   leader = await pollUntil("waiting for an answer", 30_000, async () => prober.now())
 }
@@ -61,42 +68,60 @@ const logged = (event: string): Line[] =>
       .map((line) => JSON.parse(line) as Line),
   )
 
-async function fails(how: () => Promise<void> | void): Promise<{ readonly tookMs: number; readonly causes: string[] }> {
-  const before = logged("takeOver").length
-  const fromMs = monotonicMs()
-  await how()
-  const moved = await prober.moved(leader, fromMs, 30_000)
-  const causes = logged("takeOver")
-    .slice(before)
-    .map(({ cause = "" }) => cause)
-  return { tookMs: (moved?.atMs ?? Number.POSITIVE_INFINITY) - fromMs, causes }
+/** Drops the frames that match `rule` in the switch, while `during` runs. */
+async function dropping(rule: string, during: () => Promise<unknown>): Promise<void> {
+  const nft = async (input: string) => {
+    const args = ["netns", "exec", lab.layout.switch.namespace, "nft", "-f", "-"]
+    const { code, error } = await runProgram("ip", args, { input })
+    if (code !== 0) throw new Error(error)
+  }
+  await nft(`table bridge test { chain forward { type filter hook forward priority 0; ${rule}; }; }`)
+  await during()
+  await nft("delete table bridge test")
 }
 
-live("after kill -9, a link failure or SIGSTOP, the standby answers before gossip notices", async (t) => {
+live("no IPv4 or IPv6 connection breaks in a pause, a flap, a filter, a blip, a hang or an upgrade", async (t) => {
   t.timeout(5 * minutes)
   await ensureLab()
-  const killed = await fails(async () => void (await lab.processes.kill(leader)))
-  t.true(killed.tookMs < beforeGossipMs, `${killed.tookMs}`)
-  t.deepEqual(killed.causes, ["process-dead"])
-  lab.startSpeaker(leader)
-
-  await waitForSteadyState()
-  const port = (state: string) => runIpBatch(lab.layout.switch.namespace, [`link set ${leader} ${state}`])
-  const down = await fails(() => port("down"))
-  await port("up")
-  t.true(down.tookMs < beforeGossipMs, `${down.tookMs}`)
-  t.deepEqual(down.causes, ["node-gone"])
-
-  await waitForSteadyState()
-  const pid = lab.processes.pid(leader) ?? 0
-  const stopped = await fails(() => void process.kill(pid, "SIGSTOP"))
-  process.kill(pid, "SIGCONT")
-  t.true(stopped.tookMs > 400 && stopped.tookMs < beforeGossipMs, `${stopped.tookMs}`)
-  t.deepEqual(stopped.causes, ["heartbeat-timeout"])
-  await pollUntil("waiting for the leader to answer again", 10_000, async () =>
-    prober.now() === leader ? true : undefined,
-  )
-  t.log(`kill ${killed.tookMs.toFixed()} ms, link ${down.tookMs.toFixed()} ms, SIGSTOP ${stopped.tookMs.toFixed()} ms`)
+  const held = await holdConnections(lab, [web.ipv4, web.ipv6])
+  t.teardown(held.stop)
+  const signal = (name: NodeJS.Signals) => process.kill(lab.processes.pid(leader) ?? Number.NaN, name)
+  const stopSpeaker = async (ms: number) => {
+    signal("SIGSTOP")
+    await setTimeout(ms)
+    signal("SIGCONT")
+  }
+  const far = `{ ${lab.layout.nodes.flatMap(({ name }) => (name === leader ? [] : `"${name}"`)).join()} }`
+  const near = `{ "client", "${leader}" }`
+  const disturbances: Readonly<Record<string, () => Promise<unknown>>> = {
+    "the node pauses": () => dropping(`iifname "${leader}" drop; oifname "${leader}" drop`, () => stopSpeaker(600)),
+    "its link flaps": () =>
+      runProgram("ip", [
+        "netns",
+        "exec",
+        lab.layout.switch.namespace,
+        "sh",
+        "-c",
+        `ip link set ${leader} down; sleep 0.6; ip link set ${leader} up`,
+      ]),
+    "heartbeats to it are filtered": () =>
+      dropping(`oifname "${leader}" ether type 0x88b5 drop`, () => setTimeout(2500)),
+    "a trunk blips": () =>
+      dropping(`iifname ${far} oifname ${near} drop; iifname ${near} oifname ${far} drop`, () => setTimeout(600)),
+    "its speaker hangs": () => stopSpeaker(2500),
+    async "its speaker restarts"() {
+      const restarts = lab.processes.restarts(leader)
+      signal("SIGTERM")
+      await pollUntil("waiting for the new speaker", minutes, async () => lab.processes.restarts(leader) > restarts)
+      await waitForSteadyState()
+    },
+  }
+  for (const [what, disturb] of Object.entries(disturbances)) {
+    await disturb()
+    t.deepEqual(await held.check(), [leader, leader], what)
+  }
+  t.deepEqual(logged("takeOver"), [])
+  t.true(logged("standIn").some(({ node }) => node === leader))
 })
 
 live(
@@ -105,12 +130,9 @@ live(
     t.timeout(5 * minutes)
     await ensureLab()
     const taken = logged("takeOver").length
-    const { address } = getTestLabNode(lab.layout, leader)
-    for (const { name, namespace } of lab.layout.nodes) {
-      const to = name === leader ? "" : `to ${address} `
-      const rules = ["udp", "tcp"].map((protocol) => `rule add ${to}ipproto ${protocol} dport 7946 blackhole`)
-      await runIpBatch(namespace, rules)
-    }
+    const host = getTestLabNode(lab.layout, leader)
+    await lab.network.cutGossip(host, true)
+    t.teardown(() => lab.network.cutGossip(host, false))
     const events = async () => {
       const all = (await lab.kube.list("/api/v1/events")) as unknown as {
         reason?: string
@@ -125,5 +147,25 @@ live(
     t.true(logged("splitBrain").some(({ node, mac }) => node === leader && mac === macOf(leader)))
     t.is(prober.now(), leader)
     t.is(logged("takeOver").length, taken)
+  },
+)
+
+live(
+  "a node without power is replaced after the detection time, and does not get its address back at once",
+  async (t) => {
+    t.timeout(5 * minutes)
+    await ensureLab()
+    const fromMs = monotonicMs()
+    await powerOff(lab, leader)
+    const moved = await prober.moved(leader, fromMs, 30_000)
+    t.true((moved?.atMs ?? 0) - fromMs >= 1500)
+    t.deepEqual(
+      logged("takeOver").map(({ cause }) => cause),
+      ["node-gone", "node-gone"],
+    )
+    await powerOn(lab, leader)
+    await pollUntil("waiting for the hold-down", minutes, async () => logged("lastResort").length > 0)
+    await setTimeout(1000)
+    t.is(prober.now(), moved?.node)
   },
 )

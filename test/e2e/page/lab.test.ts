@@ -9,7 +9,7 @@ import { getServiceIps } from "../../../lab/observe.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { runDashboard } from "../../../ui/web/run.ts"
 import { writing } from "../../support/interop/document.ts"
-import { labTest } from "../../support/lab/support.ts"
+import { labTest, withoutStandIn } from "../../support/lab/support.ts"
 import { accessibilityViolations, open, screenshot, startBrowser } from "../../support/browser/chromium.ts"
 
 const test = labTest("bird", "birdc", "chromium")
@@ -20,7 +20,7 @@ test("the page shows an address move with its history, explains a Service, and f
   const closed = new AbortController()
   // Start both concurrently, because each takes several seconds.
   const [lab, browser] = await Promise.all([
-    startTestLab(createLabLayout(name, 3), { report: (line) => t.log(line) }),
+    startTestLab(createLabLayout(name, 3), { report: (line) => t.log(line) }, withoutStandIn),
     startBrowser(),
   ])
   try {

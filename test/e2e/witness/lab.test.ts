@@ -103,10 +103,10 @@ live("in a partition both nodes announce and Events name them, and one is left a
   }
   const split = (await witnesses()).filter(({ name }) => both.includes(name))
   t.deepEqual(
-    split.map(({ conflicts, counts, yielded }) => [conflicts?.length, counts?.splits, yielded?.length]),
+    split.map(({ conflicts, counts }) => [conflicts?.length, counts?.splits]),
     [
-      [1, 1, 0],
-      [1, 1, 0],
+      [1, 1],
+      [1, 1],
     ],
     "each goes on serving its side",
   )

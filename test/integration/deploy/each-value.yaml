@@ -385,6 +385,12 @@
 - values: {speaker: {lastResortTaints: [a, b]}}
   changes:
     - "DaemonSet metallb-speaker: pod.containers[speaker].args --last-resort-taints=a,b new"
+- values: {speaker: {detectionTime: 300ms}}
+  changes:
+    - "DaemonSet metallb-speaker: pod.containers[speaker].args --detection-time=300ms new"
+- values: {speaker: {layer2: {restartTime: 0s}}}
+  changes:
+    - "DaemonSet metallb-speaker: pod.containers[speaker].args --restart-time=0s new"
 - values: {speaker: {layer2: {liveness: false}}}
   changes:
     - "DaemonSet metallb-speaker: pod.containers[speaker].args --layer2-liveness=false new"
@@ -400,18 +406,12 @@
 - values: {speaker: {witness: {url: "redis://witness:6379"}}}
   changes:
     - "DaemonSet metallb-speaker: pod.containers[speaker].args --witness-prefix=troupe: new"
-    - "DaemonSet metallb-speaker: pod.containers[speaker].args --witness-split=settle new"
     - "DaemonSet metallb-speaker: pod.containers[speaker].args --witness=redis://witness:6379 new"
 - beside: {speaker: {witness: {url: "redis://witness:6379"}}}
   values: {speaker: {witness: {prefix: "west:"}}}
   changes:
     - "DaemonSet metallb-speaker: pod.containers[speaker].args --witness-prefix=troupe: gone"
     - "DaemonSet metallb-speaker: pod.containers[speaker].args --witness-prefix=west: new"
-- beside: {speaker: {witness: {url: "redis://witness:6379"}}}
-  values: {speaker: {witness: {split: fence}}}
-  changes:
-    - "DaemonSet metallb-speaker: pod.containers[speaker].args --witness-split=fence new"
-    - "DaemonSet metallb-speaker: pod.containers[speaker].args --witness-split=settle gone"
 - beside: {speaker: {witness: {url: "redis://witness:6379"}}}
   values: {speaker: {witness: {passwordSecret: {name: witness, key: pass}}}}
   changes:

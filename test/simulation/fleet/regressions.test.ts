@@ -1,4 +1,4 @@
-// Scenarios that found bugs, shrunk from their seeds.
+// Scenarios that found bugs, shrunk from their seeds. The speakers have the shortest detection time.
 import test from "ava"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { Ip } from "../../../protocols/ip.ts"
@@ -167,13 +167,13 @@ const regressions: readonly Regression[] = [
     unansweredMs: 1500,
   },
   {
-    about: "a node that is drained during a gossip partition hands over by stopping its heartbeats",
+    about: "a node that is drained during a gossip partition is replaced when gossip works again",
     faults: [
       { kind: "split", planes: ["tcp-udp"], groups: [["charlie"], ["alpha", "bravo"]], atMs: 17_000, forMs: 4000 },
       { kind: "drain-command", host: "charlie", atMs: 18_000, forMs: 20_000 },
     ],
     twoMs: 1000,
-    unansweredMs: 1000,
+    unansweredMs: 3200,
   },
   {
     about: "sticky: one node answers after a leader in a gossip partition is briefly ineligible and misses a claim",
@@ -213,7 +213,8 @@ const regressions: readonly Regression[] = [
       { kind: "hang", host: "alpha", atMs: 46_540, forMs: 29_941 },
     ],
     twoMs: 800,
-    unansweredMs: 1500,
+    // Without a restart time, only gossip replaces a hung speaker.
+    unansweredMs: 6000,
   },
   {
     about: "sticky: a node without a link claims nothing, although it considers itself the leader",
@@ -345,6 +346,7 @@ for (const {
         addresses,
         loss: 0,
         plainHosts: [],
+        isQuick: true,
         policy,
         faults,
         endMs,

@@ -10,7 +10,7 @@ test("links and gossip can be cut on the simulated network", async (t) => {
   const lab = await startTestLab(
     createLabLayout(`cut${process.pid}`, 3),
     { report: () => undefined },
-    { isSimulated: true },
+    { isSimulated: true, speakerFlags: ["--detection-time=200ms"] },
   )
   t.teardown(() => lab.stop())
   await actions.applyConfiguration(lab)

@@ -129,7 +129,7 @@ export async function fleet(
     system.spawn({
       id: "watch",
       actor: nodeWatchActor,
-      config: { nodeName: name, api: apiOf(name), gossip: ring, layer2: wire, ports },
+      config: { nodeName: name, detectionMs: 0, api: apiOf(name), gossip: ring, layer2: wire, ports },
     })
   }
 

@@ -46,3 +46,6 @@ export function leftovers(name: string): string[] {
     ...processes.filter((line) => line.includes(`/run/troupe-${name}/`) && !line.includes("ps -eo")),
   ]
 }
+
+/** Lab options for tests that move addresses by killing a speaker. */
+export const withoutStandIn = { speakerFlags: ["--restart-time=0", "--detection-time=500ms"] }

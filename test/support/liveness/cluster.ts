@@ -5,6 +5,7 @@ import type { DrainStatus } from "../../../actors/announcer/drain-messages.ts"
 import type { SpeakerMetrics, SpeakerStatus } from "../../../actors/announcer/messages.ts"
 import { type SpeakerConfig, type SpeakerMessage, speakerActor } from "../../../actors/speaker.ts"
 import { gossipActor } from "../../../cluster/gossip.ts"
+import { defaultDetectionMs, defaultRestartMs, minDetectionMs } from "../../../cluster/liveness/settings.ts"
 import type { GossipCommand } from "../../../cluster/messages.ts"
 import { nodeMetaVersion } from "../../../cluster/node-meta.ts"
 import { buildArpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
@@ -47,6 +48,8 @@ export interface Options {
   /** Hosts whose speaker behaves like MetalLB's, without node meta or heartbeats. */
   readonly plainHosts?: readonly string[]
   readonly liveness?: boolean
+  readonly detectionMs?: number
+  readonly restartMs?: number
   /** If false, gossip is off and every node of the cluster is a candidate. */
   readonly gossip?: boolean
   /** Speakers report silent nodes. */
@@ -73,6 +76,7 @@ export interface Options {
 }
 
 export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [web], ...options }: Options = {}) {
+  const { detectionMs = defaultDetectionMs, restartMs = defaultRestartMs } = options
   const hosts = hostNames(size)
   const sim = simulate(seed, { network: { loss } })
   const api = new MemoryClusterApi()
@@ -153,7 +157,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
         },
         ...(options.plainHosts?.includes(host) === true
           ? {}
-          : { livenessConfig: { liveness, conflictPolicy: "defend" } }),
+          : { livenessConfig: { liveness, conflictPolicy: "defend", detectionMs, restartMs } }),
       }),
     })
   }
@@ -195,12 +199,12 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     return answer?.ok === true ? answer.value : undefined
   }
   /** Shuts the speaker down gracefully, and resolves when it has exited. The caller must advance virtual time. */
-  const leave = async (host: string): Promise<void> => {
+  const leave = async (host: string, isRestart = false): Promise<void> => {
     const system = systems.get(host)
     if (system === undefined) throw new Error(`${host} does not run`)
     await system.ask<SpeakerMessage, { readonly kind: "shut-down" }>(
       createActorRef<SpeakerMessage>("/speaker"),
-      (replyTo) => ({ kind: "shutdown", replyTo }),
+      (replyTo) => ({ kind: "shutdown", isRestart, replyTo }),
       3000,
     )
     sim.network.killProcess(host)
@@ -243,6 +247,10 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     },
   }
 }
+
+/** The fastest failover: the addresses of a killed speaker move at once. */
+export const quick = { detectionMs: minDetectionMs, restartMs: 0 }
+export const quickCluster = (seed: number, options: Options = {}) => cluster(seed, { ...quick, ...options })
 
 export type Cluster = ReturnType<typeof cluster>
 

@@ -1,5 +1,7 @@
 // A fast, synchronous model of one segment. Each node runs the real `SegmentLiveness`. Gossip's verdicts and the election are inputs,
 // and heartbeats are not encoded. `cluster.ts` runs whole speakers instead, at many times the cost.
+import { extendHoldDown, type HoldDown } from "../../../actors/announcer/hold-down.ts"
+import { defaultDetectionMs, defaultRestartMs } from "../../../cluster/liveness/settings.ts"
 import { SegmentLiveness } from "../../../cluster/liveness/segment.ts"
 import type {
   ElectionOverrides,
@@ -18,6 +20,10 @@ export interface ModelOptions {
   /** For each address, the candidates' indexes, best first. An index from `nodes` on is a Node without a speaker. */
   readonly rankings: ReadonlyMap<Ip, readonly number[]>
   readonly liveness?: boolean
+  readonly detectionMs?: number
+  readonly restartMs?: number
+  /** The switch drops replies that carry another node's MAC. */
+  readonly dropsStandIns?: boolean
   readonly conflictPolicy?: "defend" | "cease"
   readonly switch?: SwitchOptions
   /** The range of the one-way delay. */
@@ -38,6 +44,9 @@ export function randomFrom(seed: number): () => number {
   }
 }
 
+/** The kinds of traffic between speakers that a filter can drop. */
+export type Traffic = "heartbeats" | "arp" | "tcp" | "gossip"
+
 const nameOf = (index: number): string => `node-${String(index).padStart(4, "0")}`
 const indexOf = (name: string): number => Number(name.slice("node-".length))
 
@@ -47,6 +56,8 @@ export class Model {
   readonly switch: SimulatedSwitch
   /** The neighbor cache of a router. Its entries do not expire within a run. */
   readonly cache = new Map<string, string>()
+  /** How often each entry of the cache has changed. Each change resets connections. */
+  readonly moves = new Map<string, number>()
   readonly events: (LivenessEvent & { readonly at: string; readonly atMs: number })[] = []
   readonly byMac: ReadonlyMap<string, ModelNode>
   readonly members: readonly SegmentMember[]
@@ -101,10 +112,10 @@ export class Model {
     return this.byMac.get(this.switch.resolveDestination(ip, mac) ?? "")?.reachesClients === true
   }
 
-  /** Returns true if a packet for the gossip port gets from one node to the other. */
-  routes(from: ModelNode, to: ModelNode): boolean {
-    if (!from.isPowered || !to.isPowered || from.blocksGossip || to.blocksGossip) return false
-    return this.options.hasManagementNetwork === true || (from.canSend && to.canReceive && from.side === to.side)
+  /** Returns true if a packet gets from one node to the other. Without `isOnSegment`, it takes gossip's network. */
+  routes(traffic: Traffic, from: ModelNode, to: ModelNode, isOnSegment = !this.options.hasManagementNetwork): boolean {
+    if (!from.isPowered || !to.isPowered || from.drops.out.has(traffic) || to.drops.in.has(traffic)) return false
+    return !isOnSegment || (from.canSend && to.canReceive && from.side === to.side)
   }
 
   /** Runs `arrive` after the network's delay, unless the packet is lost. */
@@ -118,17 +129,25 @@ export class Model {
     from: ModelNode,
     mac: string | undefined,
     receive: (segment: SegmentLiveness, node: ModelNode) => void,
+    traffic: Traffic = "heartbeats",
   ): void {
     for (const to of mac === undefined ? this.nodes : [this.byMac.get(mac)])
-      if (to !== undefined && to !== from && to.canReceive && to.side === from.side)
+      if (
+        to !== undefined &&
+        to !== from &&
+        to.canReceive &&
+        to.side === from.side &&
+        !from.drops.out.has(traffic) &&
+        !to.drops.in.has(traffic)
+      )
         this.transmit(() => to.run(receive))
   }
 
   sendNeighborPacket(from: ModelNode, type: NeighborPacket["type"], ip: Ip, to?: string): void {
-    const { mac } = from
+    const mac = type === "reply" ? from.getReplyMac(ip) : from.mac
     this.tap?.(from, { type, ip, mac }, to)
-    if (!from.canSend) return
-    const action = from.side === 0 ? this.switch.inspect(mac, { type, ip, mac }, this.nowMs) : "forward"
+    if (!from.canSend || (mac !== from.mac && this.options.dropsStandIns === true)) return
+    const action = from.side === 0 ? this.switch.inspect(from.mac, { type, ip, mac }, this.nowMs) : "forward"
     if (action === "drop") return
     if (action !== "forward")
       return this.transmit(() => from.run((each) => each.onClaim({ ip, mac: action.replyMac, gratuitous: false })))
@@ -136,16 +155,27 @@ export class Model {
     const receivers =
       type === "announcement" ? this.options.rankings.get(ip)?.flatMap((i) => this.nodes[i]?.mac ?? []) : undefined
     for (const receiver of receivers ?? [to])
-      this.deliver(from, receiver, (segment, node) => {
-        if (type !== "request") segment.onClaim({ ip, mac, gratuitous: type === "announcement" })
-        else if (node.answers(ip)) this.sendNeighborPacket(node, "reply", ip, mac)
-      })
+      this.deliver(
+        from,
+        receiver,
+        (segment, node) => {
+          if (type !== "request") segment.onClaim({ ip, mac, gratuitous: type === "announcement" })
+          else if (node.answers(ip)) {
+            this.sendNeighborPacket(node, "reply", ip, mac)
+            segment.onRequest(ip, mac)
+          }
+        },
+        "arp",
+      )
     if (type !== "announcement" || from.side !== 0) return
     // Heartbeats must not change which announcements are lost, or two runs of a seed could not be compared.
     const stream = ip.charCodeAt(ip.length - 1) * this.nodes.length + from.index
     const random = this.#clientLoss.get(mac + ip) ?? randomFrom(this.options.seed * 1009 + stream)
     this.#clientLoss.set(mac + ip, random)
-    this.transmit(() => this.cache.set(ip, mac), random)
+    this.transmit(() => {
+      if ((this.cache.get(ip) ?? mac) !== mac) this.moves.set(ip, (this.moves.get(ip) ?? 0) + 1)
+      this.cache.set(ip, mac)
+    }, random)
   }
 }
 
@@ -159,13 +189,16 @@ export class ModelNode implements SegmentEnvironment {
   isRunning = true
   canSend = true
   canReceive = true
-  blocksGossip = false
-  blocksHeartbeats = false
+  /** The traffic from and to other speakers that a filter drops. */
+  readonly drops = { in: new Set<Traffic>(), out: new Set<Traffic>() }
   /** The part of a partitioned segment. The clients are on side 0. */
   side = 0
   segment: SegmentLiveness | undefined
   /** Indexes of the nodes that this node's gossip calls dead. Call `elect` after a change. */
   readonly dead = new Set<number>()
+  /** Indexes of the nodes that rank last in this node's election, because of their hold-down. */
+  readonly held = new Set<number>()
+  holdDown: HoldDown | undefined
   readonly #model: Model
   #own = new Set<Ip>()
   #answering: ElectionOverrides = { taken: new Set(), yielded: new Set() }
@@ -191,13 +224,25 @@ export class ModelNode implements SegmentEnvironment {
     return this.isPowered && this.canSend && this.canReceive && this.side === 0
   }
 
+  get isHeld(): boolean {
+    return this.holdDown !== undefined && this.nowMs() < this.holdDown.sinceMs + this.holdDown.forMs
+  }
+
   answers(ip: Ip): boolean {
-    const { taken, handingOver } = this.#answering
-    return this.segment !== undefined && (this.#bursts.has(ip) || taken.has(ip) || handingOver?.has(ip) === true)
+    const { taken, handingOver, unannounced, standIns } = this.#answering
+    return (
+      this.segment !== undefined &&
+      [this.#bursts, taken, handingOver, unannounced, standIns].some((ips) => ips?.has(ip))
+    )
+  }
+
+  getReplyMac(ip: Ip): string {
+    return this.#answering.standIns?.get(ip) ?? this.mac
   }
 
   answersClients(ip: Ip): boolean {
-    return this.reachesClients && !this.isPaused && this.answers(ip)
+    const isDropped = this.#model.options.dropsStandIns === true && this.getReplyMac(ip) !== this.mac
+    return this.reachesClients && !this.isPaused && this.answers(ip) && !isDropped
   }
 
   start(): void {
@@ -224,9 +269,11 @@ export class ModelNode implements SegmentEnvironment {
   elect(): void {
     const { options, members: all } = this.#model
     const { rankings, nodes, liveness = true, conflictPolicy = "defend" } = options
+    const { detectionMs = defaultDetectionMs, restartMs = defaultRestartMs } = options
     const addresses: RankedAddress[] = []
-    for (const [ip, ranking] of rankings) {
-      if (!ranking.includes(this.index)) continue
+    for (const [ip, order] of rankings) {
+      if (!order.includes(this.index)) continue
+      const ranking = order.toSorted((a, b) => Number(this.held.has(a)) - Number(this.held.has(b)))
       const ahead = ranking.slice(0, ranking.indexOf(this.index))
       const isOwn = ahead.every((index) => index >= nodes || this.dead.has(index))
       addresses.push({ ip, role: isOwn ? "own" : "standby", ahead: ahead.map(nameOf) })
@@ -238,7 +285,16 @@ export class ModelNode implements SegmentEnvironment {
     this.run((segment) => {
       this.#own = new Set(addresses.filter(({ role }) => role === "own").map(({ ip }) => ip))
       this.#hasChanged = true
-      segment.update({ self: this.name, mac: this.mac, members, addresses, liveness, conflictPolicy })
+      segment.update({
+        self: this.name,
+        mac: this.mac,
+        members,
+        addresses,
+        liveness,
+        conflictPolicy,
+        detectionMs,
+        restartMs,
+      })
     })
   }
 
@@ -251,8 +307,8 @@ export class ModelNode implements SegmentEnvironment {
     if (this.#hasChanged) {
       this.#hasChanged = false
       this.#answering = segment.answering
-      const { taken, yielded, unannounced = new Set<Ip>() } = this.#answering
-      const announced = this.#own.union(taken).difference(yielded).difference(unannounced)
+      const { taken, yielded, unannounced = new Set<Ip>(), standIns = new Map() } = this.#answering
+      const announced = this.#own.union(taken).difference(yielded).difference(unannounced).difference(standIns)
       for (const ip of this.#bursts.keys()) if (!announced.has(ip)) this.#bursts.delete(ip)
       for (const ip of announced) if (!this.#bursts.has(ip)) this.announce(ip, "burst")
     }
@@ -272,22 +328,26 @@ export class ModelNode implements SegmentEnvironment {
 
   send(messages: readonly Heartbeat[], mac: string | undefined): void {
     this.#model.tap?.(this, messages, mac)
-    if (!this.canSend || this.blocksHeartbeats) return
+    if (!this.canSend) return
     // Other nodes ignore a broadcast of pings and acks. Skipping them matters for speed on a large segment.
     const isSkipped = mac === undefined && this.#model.nodes.length > 10 && messages.every(({ to }) => to !== "")
     const recipients = isSkipped ? new Set(messages.map(({ to }) => this.#model.node(indexOf(to)).mac)) : [mac]
     for (const recipient of recipients)
-      this.#model.deliver(this, recipient, (segment, node) => {
-        if (!node.blocksHeartbeats) for (const message of messages) segment.onHeartbeat(message)
+      this.#model.deliver(this, recipient, (segment) => {
+        for (const message of messages) segment.onHeartbeat(message)
       })
   }
 
   probePort({ name, macs: [mac = ""] }: SegmentMember): void {
     const model = this.#model
     const peer = model.byMac.get(mac)
-    if (peer === undefined || !model.routes(this, peer) || !model.routes(peer, this)) return
-    const result = peer.isRunning ? "accepts" : "refused"
-    model.transmit(() => model.transmit(() => this.run((segment) => segment.onPortProbe(name, result))))
+    for (const isOnSegment of model.options.hasManagementNetwork === true ? [false, true] : [true]) {
+      if (!peer || !model.routes("tcp", this, peer, isOnSegment) || !model.routes("tcp", peer, this, isOnSegment))
+        continue
+      const isGossipPort = !isOnSegment || model.options.hasManagementNetwork !== true
+      const result = { isOnSegment, isGossipPort, isRefused: !peer.isRunning || !isGossipPort }
+      model.transmit(() => model.transmit(() => this.run((segment) => segment.onPortProbe(name, result))))
+    }
   }
 
   resolve(ip: Ip, mac: string | undefined): "sent" {
@@ -299,6 +359,7 @@ export class ModelNode implements SegmentEnvironment {
     const send = () => {
       for (let i = ip.includes(":") ? 1 : 2; i > 0; i--) this.#model.sendNeighborPacket(this, "announcement", ip)
     }
+    if (!this.#bursts.has(ip) && this.#answering.unannounced?.has(ip) === true) return
     if (how === "once") return send()
     const burst = { left: 5 }
     this.#bursts.set(ip, burst)
@@ -328,10 +389,6 @@ export class ModelNode implements SegmentEnvironment {
     return true
   }
 
-  isNeighbor(): boolean {
-    return this.#model.options.hasManagementNetwork !== true
-  }
-
   onAnsweringChange(): void {
     this.#hasChanged = true
   }
@@ -341,6 +398,9 @@ export class ModelNode implements SegmentEnvironment {
   countDrop(): void {}
 
   report(event: LivenessEvent): void {
+    const { detectionMs = defaultDetectionMs } = this.#model.options
+    if (event.kind === "returned")
+      this.holdDown = extendHoldDown(this.holdDown, event.wasReplaced, detectionMs, this.nowMs())
     this.#model.events.push({ ...event, at: this.name, atMs: this.nowMs() })
   }
 }

@@ -1,13 +1,21 @@
 // Runs a random scenario twice, with heartbeats and with gossip alone, and compares what the clients experience.
 import { omitUndefined } from "../../../common/omit-undefined.ts"
+import { defaultDetectionMs, minDetectionMs } from "../../../cluster/liveness/settings.ts"
 import type { Ip } from "../../../protocols/ip.ts"
-import { Model, type ModelNode, type ModelOptions, randomFrom } from "./model.ts"
+import { Model, type ModelNode, type ModelOptions, randomFrom, type Traffic } from "./model.ts"
 
-const setProcess = (node: ModelNode, isRunning: boolean) => {
+export function setProcess(node: ModelNode, isRunning: boolean): void {
   node.isRunning = isRunning
+  node.holdDown = undefined
   if (isRunning) node.start()
   else node.stop()
 }
+
+const filter =
+  (directions: readonly ("in" | "out")[], ...kinds: readonly Traffic[]) =>
+  (node: ModelNode, isOn: boolean) => {
+    for (const direction of directions) for (const kind of kinds) node.drops[direction][isOn ? "add" : "delete"](kind)
+  }
 
 /** Each function starts or ends a fault of one node. */
 const faults = {
@@ -18,17 +26,21 @@ const faults = {
   },
   pause: (node, isOn) => node.setPaused(isOn),
   "gap-with-carrier": (node, isOn) => void (node.canSend = node.canReceive = !isOn),
-  "link-down"(node, isOn) {
+  /** The layer 2 thread stops the watch of an interface that has been down for the detection time. */
+  "link-down"(node, isOn, model) {
+    const { liveness, detectionMs = defaultDetectionMs } = model.options
     node.canSend = node.canReceive = !isOn
-    if (isOn) node.stop()
-    else node.start()
+    if (isOn) model.after(liveness === true ? detectionMs : 0, () => node.canSend || node.stop())
+    else if (node.segment === undefined) node.start()
   },
   "cannot-send": (node, isOn) => void (node.canSend = !isOn),
   "cannot-receive": (node, isOn) => void (node.canReceive = !isOn),
   partition: (node, isOn) => void (node.side = Number(isOn)),
-  "gossip-blocked": (node, isOn) => void (node.blocksGossip = isOn),
-  "heartbeats-blocked": (node, isOn) => void (node.blocksHeartbeats = isOn),
-} satisfies Record<string, (node: ModelNode, isOn: boolean) => void>
+  "gossip-blocked": filter(["in", "out"], "gossip", "tcp"),
+  "heartbeats-blocked": filter(["in", "out"], "heartbeats"),
+  "heartbeats-blocked-in": filter(["in"], "heartbeats"),
+  "heartbeats-blocked-out": filter(["out"], "heartbeats"),
+} satisfies Record<string, (node: ModelNode, isOn: boolean, model: Model) => void>
 
 interface Fault {
   readonly kind: keyof typeof faults
@@ -41,7 +53,7 @@ export interface Scenario extends ModelOptions {
   readonly faults: readonly Fault[]
 }
 
-const stepMs = 20
+export const stepMs = 20
 /** The first announcements are over by then. */
 const firstFaultMs = 5000
 const settleMs = 7000
@@ -84,6 +96,8 @@ export function scenarioOf(seed: number): Scenario {
       answers: pick(undefined, undefined, "suppression" as const, "proxy" as const),
       maxPacketsPerSecond: pick(undefined, undefined, 15),
     }),
+    dropsStandIns: pick(undefined, undefined, undefined, true),
+    detectionMs: pick(defaultDetectionMs, defaultDetectionMs, defaultDetectionMs, minDetectionMs),
   })
 }
 
@@ -91,7 +105,7 @@ export function scenarioOf(seed: number): Scenario {
  * Returns a function that advances a model of gossip by one step. A node is declared dead after 5 to 8 s without contact, and
  * alive 0.2 to 2 s after contact is back. The times depend only on the seed, so both runs get the same verdicts.
  */
-function gossipOf(model: Model): () => void {
+export function gossipOf(model: Model): () => void {
   const random = randomFrom(model.options.seed + 0x5eed_0000)
   const views = model.nodes.flatMap((peer) => {
     const [deadMs, aliveMs] = [minGossipMs + 2600 * random(), 200 + 1400 * random()]
@@ -99,10 +113,22 @@ function gossipOf(model: Model): () => void {
     return others.map((node) => ({ node, peer, deadMs, aliveMs, lagMs: 400 * random(), wrongForMs: 0 }))
   })
   return () => {
+    const spreadHoldDown = (node: ModelNode, peer: ModelNode) => {
+      if (node.held.has(peer.index) === peer.isHeld) return
+      node.held[peer.isHeld ? "add" : "delete"](peer.index)
+      node.elect()
+    }
+    for (const node of model.nodes) spreadHoldDown(node, node)
     for (const view of views) {
       const { node, peer } = view
       if (!node.isRunning || node.isPaused) continue
-      const hasContact = peer.isRunning && !peer.isPaused && model.routes(node, peer) && model.routes(peer, node)
+      const isHeard =
+        model.routes("gossip", peer, node) &&
+        (model.routes("gossip", node, peer) ||
+          peer.drops.in.has("gossip") !== peer.drops.out.has("gossip") ||
+          node.drops.in.has("gossip") !== node.drops.out.has("gossip"))
+      const hasContact = peer.isRunning && !peer.isPaused && isHeard
+      if (hasContact && !node.dead.has(peer.index) && model.nowMs % 400 === 0) spreadHoldDown(node, peer)
       view.wrongForMs = hasContact === node.dead.has(peer.index) ? view.wrongForMs + stepMs : 0
       if (view.wrongForMs < (hasContact ? view.aliveMs : view.deadMs) + view.lagMs) continue
       view.wrongForMs = 0
@@ -128,10 +154,18 @@ interface Sample {
 const clients = ["cached", "uncached"] as const
 
 function sample(model: Model, ip: Ip, client: (typeof clients)[number], best: number): Sample {
-  const answering = model.nodes.reduce((mask, node) => mask | (Number(node.answersClients(ip)) << node.index), 0)
+  const answering = model.nodes.reduce(
+    (mask, node) => mask | (Number(node.answersClients(ip)) << (model.byMac.get(node.getReplyMac(ip))?.index ?? 0)),
+    0,
+  )
   const mac = client === "cached" ? model.cache.get(ip) : model.switch.findReplyMac(ip)
   if (client === "uncached" && mac === undefined)
-    return { isServed: answering !== 0, targets: answering, answering, best }
+    return {
+      isServed: model.nodes.some((node) => answering & (1 << node.index) && node.reachesClients),
+      targets: answering,
+      answering,
+      best,
+    }
   const target = model.byMac.get(model.switch.resolveDestination(ip, mac) ?? "")
   const targets = target === undefined ? 0 : 1 << target.index
   return { isServed: target?.reachesClients === true, targets, answering, best }
@@ -148,12 +182,19 @@ export function runScenario(scenario: Scenario, liveness: boolean) {
   const endMs = Math.max(...scenario.faults.map(({ atMs, forMs }) => atMs + forMs)) + settleMs
   for (model.run(firstFaultMs); model.nowMs < endMs; model.run(stepMs)) {
     for (const { kind, node, atMs, forMs } of scenario.faults)
-      if (model.nowMs === atMs || model.nowMs === atMs + forMs) faults[kind](model.node(node), model.nowMs === atMs)
+      if (model.nowMs === atMs || model.nowMs === atMs + forMs)
+        faults[kind](model.node(node), model.nowMs === atMs, model)
     advanceGossip()
     for (const { ip, client, candidates, samples } of series) {
       const best = candidates.find((node) => node.isRunning && !node.isPaused && node.reachesClients)
       samples.push(sample(model, ip, client, best?.index ?? -1))
     }
+  }
+  // Hold-downs end, and the addresses return.
+  for (let quietMs = model.nodes.some(({ holdDown }) => holdDown) ? settleMs : 0; quietMs > 0; quietMs -= stepMs) {
+    if (model.nodes.some(({ isHeld }) => isHeld)) quietMs = settleMs
+    advanceGossip()
+    model.run(stepMs)
   }
   return { model, series }
 }
@@ -197,6 +238,9 @@ export interface Comparison {
   /** The sum of all outages with heartbeats, and with gossip alone. */
   readonly outageMs: number
   readonly baselineMs: number
+  /** How often the addresses of the cached client have moved with heartbeats, and with gossip alone. */
+  readonly moves: number
+  readonly baselineMoves: number
 }
 
 /** Runs a scenario with heartbeats and with gossip alone. */
@@ -227,7 +271,13 @@ export function comparePair(scenario: Scenario): Comparison {
       violations.push(`${ip}: nodes [${model.answering(ip).join()}] answer, the owner is ${owner.index}`)
     if (macs.some((mac) => mac !== owner.mac)) violations.push(`${ip}: a cache does not point to the owner`)
   }
-  return { violations, secondFailures, ...total }
+  const [moves = 0, baselineMoves = 0] = [model, baseline.model].map((each) =>
+    each.moves.values().reduce((a, b) => a + b, 0),
+  )
+  // A move is the price of a shorter outage.
+  if (moves > baselineMoves && total.outageMs >= total.baselineMs && scenario.detectionMs === defaultDetectionMs)
+    violations.push(`${moves} moves save no outage, with gossip alone ${baselineMoves}`)
+  return { violations, secondFailures, ...total, moves, baselineMoves }
 }
 
 export function describeScenario({ rankings, faults: list, ...network }: Scenario): string {

@@ -1,6 +1,6 @@
 // Packet rates on the model of a segment.
 import type { Ip } from "../../../protocols/ip.ts"
-import { Model, peakPerSecond, randomFrom } from "./model.ts"
+import { Model, type ModelOptions, peakPerSecond, randomFrom } from "./model.ts"
 
 /** The most packets that any node has sent within any second. */
 export interface Rates {
@@ -12,7 +12,7 @@ export interface Rates {
 }
 
 /** Returns a model in which the nodes lead equal shares of the addresses, each with up to 15 random standby nodes. */
-export function modelWithAddresses(nodes: number, addresses: number): Model {
+export function modelWithAddresses(nodes: number, addresses: number, options: Partial<ModelOptions> = {}): Model {
   const random = randomFrom(nodes)
   const rankings = new Map<Ip, readonly number[]>()
   for (let i = 0; i < addresses; i++) {
@@ -20,7 +20,7 @@ export function modelWithAddresses(nodes: number, addresses: number): Model {
     while (ranking.size < Math.min(nodes, 16)) ranking.add(Math.floor(random() * nodes))
     rankings.set(`10.1.${i >> 8}.${i & 255}` as Ip, [...ranking])
   }
-  return new Model({ seed: 1, nodes, rankings })
+  return new Model({ seed: 1, nodes, rankings, ...options })
 }
 
 /** Returns the peak rates while `work` runs the model. */

@@ -29,7 +29,6 @@ export class RecordingHost implements SegmentEnvironment {
   report = (event: LivenessEvent) => void this.events.push(event)
   reserveCheckMs = () => Infinity
   isOnLink = () => true
-  isNeighbor = () => true
   receivedMs = () => -Infinity
   testLink(): void {}
   send(): void {}

@@ -14,6 +14,8 @@ import { cluster, type Options } from "./cluster.ts"
 
 export interface NetworkOptions extends Options {
   readonly switch?: SwitchOptions
+  /** The switch drops replies that carry another MAC than their sender's. */
+  readonly inspectsReplies?: boolean
   /** The clients are on a second segment, `eth1`: a card with addresses, or a VLAN with the MAC of `eth0` and none. */
   readonly second?: "card" | "vlan"
 }
@@ -25,17 +27,18 @@ function parse(frame: Uint8Array): (NeighborPacket & { readonly ip: Ip }) | unde
   if (frame[12] === 0x88) return undefined
   const isArp = frame[13] === 0x06
   const claim = isArp ? decodeArpClaim(frame) : decodeNdpClaim(frame)
-  const mac = formatMac(frame.subarray(6, 12))
+  const mac = formatMac(claim.ok ? claim.value.mac : frame.subarray(6, 12))
   if (claim.ok) return { type: claim.value.gratuitous ? "announcement" : "reply", ip: claim.value.ip, mac }
   const target = ipFromBytes(isArp ? frame.subarray(38, 42) : frame.subarray(62, 78))
   return target && { type: "request", ip: target, mac }
 }
 
-export function switchedNetwork(seed: number, { second, ...options }: NetworkOptions) {
+export function switchedNetwork(seed: number, { second, inspectsReplies, ...options }: NetworkOptions) {
   const device = new SimulatedSwitch(options.switch)
   const hostsByMac = new Map<string, string>()
-  /** Hosts whose port on the clients' segment keeps its carrier, and drops all frames or only heartbeats. */
-  const blocked = new Map<string, "all" | "heartbeats">()
+  /** Hosts whose port on the clients' segment keeps its carrier, and drops all frames, heartbeats, or those to the host. */
+  const blocked = new Map<string, "all" | "heartbeats" | "heartbeats-in">()
+  const hasLink = new Map<string, () => boolean>()
   const sent: (NeighborPacket & { readonly host: string; readonly atMs: number })[] = []
 
   function attach(host: string, environment: Environment): Environment {
@@ -51,12 +54,15 @@ export function switchedNetwork(seed: number, { second, ...options }: NetworkOpt
       if (!opened.ok) return opened
       handlers.set(at.frames, on)
       const send = (frame: Uint8Array) =>
-        !isBlocked() && isForwarded(frame) ? opened.value.send(frame) : ({ ok: true, value: undefined } as const)
+        (!isBlocked() || blocked.get(host) === "heartbeats-in") && isForwarded(frame)
+          ? opened.value.send(frame)
+          : ({ ok: true, value: undefined } as const)
       return { ok: true, value: { ...opened.value, send } }
     }
     const isForwarded = (frame: Uint8Array): boolean => {
       const packet = parse(frame)
       if (packet === undefined) return true
+      if (inspectsReplies === true && packet.mac !== formatMac(link.mac)) return false
       const atMs = environment.clock.monotonicMs()
       sent.push({ ...packet, host, atMs })
       const action = device.inspect(host, packet, atMs)
@@ -75,7 +81,26 @@ export function switchedNetwork(seed: number, { second, ...options }: NetworkOpt
       })
       return false
     }
-    return { ...environment, packets: { ...environment.packets, open } }
+    // The simulator's TCP knows only each host's first address. On the second segment, no port is open.
+    const connectTcp: Environment["network"]["connectTcp"] = (to, on) => {
+      const number = Number(/^192\.0\.2\.24(\d)$|^fe80::(\d)%eth1$/.exec(to.address)?.findLast(Boolean))
+      const peer = speakers.hosts[number - 1]
+      if (peer === undefined) return environment.network.connectTcp(to, on)
+      const isCut = [host, peer].some((each) => blocked.get(each) === "all" || !hasLink.get(each)?.())
+      return environment.network.connectTcp(
+        { ...to, address: isCut ? "10.9.9.9" : speakers.addressOf(peer), port: 9 },
+        on,
+      )
+    }
+    hasLink.set(host, () => {
+      const now = environment.packets.interfaces()
+      return now.ok && now.value.at(-1)?.up === true
+    })
+    return {
+      ...environment,
+      packets: { ...environment.packets, open },
+      network: { ...environment.network, connectTcp },
+    }
   }
 
   const secondInterface = (n: number) => ({
@@ -86,17 +111,22 @@ export function switchedNetwork(seed: number, { second, ...options }: NetworkOpt
       : { addresses: [`fe80::1:${n}`, `192.0.2.${240 + n}`, `2001:db8::1:${n}`] }),
   })
   const speakers = cluster(seed, { ipv6: true, environmentOf: attach, ...(second && { secondInterface }), ...options })
-  const interfaces = [{ name: "eth0", segment: second ? "clients" : "lan", addresses: [] }]
+  const interfaces = [{ name: "eth0", segment: second ? "clients" : "lan", addresses: ["10.0.0.101"] }]
   const { packets } = attach("router", speakers.sim.environment("router", { addresses: ["10.0.0.101"], interfaces }))
   const mac = parseMac([...hostsByMac.keys()][0] ?? "") ?? new Uint8Array(6)
   /** The host to which the router sends the traffic of each address. Entries do not expire. */
   const cache = new Map<Ip, string | undefined>()
+  /** The hosts to which the cache has changed. Each change resets the open connections. */
+  const moves: (string | undefined)[] = []
   let replies: (string | undefined)[] = []
   const onClaim = (frame: Uint8Array) => {
     const packet = parse(frame)
     const host = packet && hostsByMac.get(device.resolveDestination(packet.ip, packet.mac) ?? "")
     if (packet?.type === "reply") replies.push(host)
-    else if (packet !== undefined) cache.set(packet.ip, host)
+    else if (packet !== undefined) {
+      if (cache.has(packet.ip) && cache.get(packet.ip) !== host) moves.push(host)
+      cache.set(packet.ip, host)
+    }
   }
   const [socket] = Object.values(claimFrames).map((frames) => {
     const opened = packets.open({ interfaceIndex: 2, frames }, { frame: onClaim, error: () => undefined })
@@ -109,8 +139,9 @@ export function switchedNetwork(seed: number, { second, ...options }: NetworkOpt
     ...speakers,
     blocked,
     cache,
+    moves,
     sent,
-    /** Returns the hosts that answer one request within 10 ms. The cache is not updated. */
+    /** Returns the hosts whose MACs answer one request within 10 ms. The cache is not updated. */
     async resolve(target: Ip): Promise<readonly (string | undefined)[]> {
       replies = []
       socket?.send(

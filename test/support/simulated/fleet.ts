@@ -1,13 +1,15 @@
 import type { PacketSocketApi, PacketSocketHandlers } from "../../../common/host-network.ts"
 import { rankCandidates } from "../../../decisions/announcement/election.ts"
 import { distributeAddresses } from "../../../decisions/announcement/spread.ts"
+import { portProbeTimeoutMs } from "../../../actors/layer2/liveness.ts"
 import type { ParsedNode } from "../../../config/objects.ts"
-import { buildArpRequestFrame } from "../../../protocols/arp/claim.ts"
+import { buildArpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
+import { areBytesEqual } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip } from "../../../protocols/ip.ts"
-import { buildSolicitationFrame } from "../../../protocols/ndp/claim.ts"
+import { buildSolicitationFrame, decodeNdpClaim } from "../../../protocols/ndp/claim.ts"
 import type { Environment } from "../../../supervision/environment.ts"
 import { ip } from "../announcer/objects.ts"
-import { cluster } from "../liveness/cluster.ts"
+import { cluster, quick } from "../liveness/cluster.ts"
 import { put } from "../speaker/harness.ts"
 import type { Scenario, TimedFault } from "./scenario.ts"
 
@@ -45,6 +47,8 @@ const nodeChanges = {
   "out-of-service": tainted("node.kubernetes.io/out-of-service"),
 } as const
 
+type Reply = "none" | "own" | "stand-in"
+
 const clientMac = Uint8Array.of(2, 0xff, 0xff, 0xff, 0xff, 0xff)
 
 /** Speakers on simulated machines. Injects faults, and reports which node answers for which address. */
@@ -65,9 +69,9 @@ export class Fleet {
   readonly #orders = new Map<Ip, readonly string[]>()
   readonly #jumps = new Map<string, number>()
   /** By host, the addresses that it answers for. The fleet asks a host again only after one of its actors has run. */
-  readonly #known = new Map<string, Map<Ip, boolean>>()
+  readonly #known = new Map<string, Map<Ip, Reply>>()
   /** Set during the test's own request, whose reply is not put on the wire. */
-  #pendingRequest: { answered: boolean } | undefined
+  #pendingRequest: { reply: Reply } | undefined
 
   constructor(scenario: Scenario) {
     this.scenario = scenario
@@ -77,6 +81,7 @@ export class Fleet {
       loss,
       addresses,
       plainHosts,
+      ...(scenario.isQuick === true && quick),
       ...(policy && { policy }),
       ipv6: addresses.some((address) => getIpFamily(address) === "ipv6"),
       environmentOf: (host, environment) => this.#watched(host, environment),
@@ -145,24 +150,33 @@ export class Fleet {
     return Math.max(this.#losses.get(`${a}>${b}`) ?? 0, this.#losses.get(`${b}>${a}`) ?? 0)
   }
 
-  /** Sends a request directly to the host, and returns true if an adjacent client would get a reply. */
+  /** Sends a request directly to the host, and returns true if an adjacent client would get a reply with the host's MAC. */
   answers(host: string, address: Ip): boolean {
-    if (!this.isAlive(host)) return false
-    const known = this.#known.get(host) ?? new Map<Ip, boolean>()
-    this.#known.set(host, known)
-    const answer = known.get(address) ?? this.#sendRequest(host, address)
-    known.set(address, answer)
-    return answer
+    return this.#getReply(host, address) === "own"
   }
 
-  #sendRequest(host: string, address: Ip): boolean {
+  /** The same for a reply with another node's MAC. */
+  standsIn(host: string, address: Ip): boolean {
+    return this.#getReply(host, address) === "stand-in"
+  }
+
+  #getReply(host: string, address: Ip): Reply {
+    if (!this.isAlive(host)) return "none"
+    const known = this.#known.get(host) ?? new Map<Ip, Reply>()
+    this.#known.set(host, known)
+    const reply = known.get(address) ?? this.#sendRequest(host, address)
+    known.set(address, reply)
+    return reply
+  }
+
+  #sendRequest(host: string, address: Ip): Reply {
     const request = this.#requests.get(address)
     if (request === undefined) throw new Error(`${address} is not an address of this scenario`)
-    const pending = { answered: false }
+    const pending: { reply: Reply } = { reply: "none" }
     this.#pendingRequest = pending
     for (const listener of this.#listeners.get(host) ?? []) listener.frame(request)
     this.#pendingRequest = undefined
-    return pending.answered
+    return pending.reply
   }
 
   async inject(fault: TimedFault): Promise<void> {
@@ -333,7 +347,9 @@ export class Fleet {
           ...value,
           send: (frame) => {
             if (this.#pendingRequest === undefined) return value.send(frame)
-            this.#pendingRequest.answered = true
+            const claim = at.frames === "arp" ? decodeArpClaim(frame) : decodeNdpClaim(frame)
+            const isOwn = claim.ok && areBytesEqual(claim.value.mac, frame.subarray(6, 12))
+            this.#pendingRequest.reply = isOwn ? "own" : "stand-in"
             return { ok: true, value: undefined }
           },
           close: () => {
@@ -343,10 +359,17 @@ export class Fleet {
         },
       }
     }
+    // Gossip may use a separate network, but the test of a machine uses the segment.
+    const connectTcp: Environment["network"]["connectTcp"] = (to, on) => {
+      const peer = this.hosts.find((name) => this.it.addressOf(name) === to.address) ?? host
+      const isCut = to.timeoutMs === portProbeTimeoutMs && !this.reach("raw-ethernet", host, peer)
+      return environment.network.connectTcp(isCut ? { ...to, address: "10.9.9.9" } : to, on)
+    }
     const wallMs = () => environment.clock.wallMs() + (this.#jumps.get(host) ?? 0)
     return {
       ...environment,
       immediate,
+      network: { ...environment.network, connectTcp },
       clock: { ...environment.clock, wallMs },
       packets: { ...environment.packets, open },
     }

@@ -14,7 +14,7 @@ export const bounds = {
   /** The same if gossip alone decides. */
   twoByGossipMs: 90_000,
   /** No node answers although a candidate is alive, after a fault of one node. */
-  unansweredMs: 2000,
+  unansweredMs: 3500,
   /** The same after faults of several nodes or of the network, which gossip has to detect. */
   unansweredByGossipMs: 60_000,
   /** After this time, a fault no longer affects any node. */
@@ -144,7 +144,11 @@ export class Invariants {
     const boundMs = this.#isEasy(address, nowMs) ? bounds.unansweredMs : bounds.unansweredByGossipMs
     for (const group of nowMs < settledMs ? [] : this.#groups()) {
       const candidates = group.filter((host) => this.#isCandidate(host, address))
-      if (candidates.length === 0 || group.some((host) => answering.includes(host))) continue
+      if (
+        candidates.length === 0 ||
+        group.some((host) => answering.includes(host) || this.#fleet.standsIn(host, address))
+      )
+        continue
       const key = `${address} ${candidates.join()}`
       seen.add(key)
       const { fromMs } = this.#span(this.#unanswered, key, nowMs)

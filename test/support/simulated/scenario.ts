@@ -16,6 +16,8 @@ export interface Scenario {
   readonly plainHosts: readonly string[]
   /** The election policy. If absent, MetalLB's hash decides. */
   readonly policy?: "sticky" | "spread"
+  /** The speakers have the shortest detection time and no restart time. */
+  readonly isQuick?: true
   readonly faults: readonly TimedFault[]
   /** The time at which the last fault ends. */
   readonly endMs: number

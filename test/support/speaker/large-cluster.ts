@@ -14,7 +14,7 @@ export const troupeMember = (name: string, state: Member["state"] = "alive", met
   nodeMeta: { version: nodeMetaVersion, macs: ["02:00:00:00:00:01"], ...meta },
 })
 
-export const fastFailover = { liveness: true, conflictPolicy: "defend" } as const
+export const fastFailover = { liveness: true, conflictPolicy: "defend", detectionMs: 1500, restartMs: 60_000 } as const
 
 export const dualStack = { ...plain, pools: [poolNamed("first", { addresses: ["198.18.0.0/16", "2001:db8::/64"] })] }
 

@@ -4,7 +4,7 @@ import test from "ava"
 import { buildArpRequestFrame } from "../../../protocols/arp/claim.ts"
 import type { Environment } from "../../../supervision/environment.ts"
 import { ip } from "../../support/announcer/objects.ts"
-import { cluster, web } from "../../support/liveness/cluster.ts"
+import { quickCluster as cluster, web } from "../../support/liveness/cluster.ts"
 import { targets } from "./decoders.ts"
 import { Mutator } from "./mutator.ts"
 

@@ -17,7 +17,10 @@ const ack: Heartbeat = {
   mac: "02:00:00:00:00:01",
   session: 0xfffffffe,
   sentMs: 1234.5,
-  downCount: 3,
+  isReplaced: true,
+  address: ip("2001:db8::1"),
+  detectionMs: 1500,
+  hasReply: false,
   suspects: [
     { name: "charlie", cause: "node-gone" },
     { name: "delta" },

@@ -22,16 +22,16 @@ async function opened(args: readonly string[], env: Readonly<Record<string, stri
   const flags = parseFlags(speakerFlags, args, env)
   if (!flags.ok) throw new Error(flags.error)
   const witness = openWitness(flags.value, env)
-  witness?.store.close()
+  witness?.close()
   return witness
 }
 
 test("the witness is off by default, is set by flag or environment, and is not needed at start-up", async (t) => {
   t.is(await opened([]), undefined)
   const witness = await opened(["--witness=redis://:hidden@192.0.2.1:7000/2"])
-  t.deepEqual([witness?.store.displayUrl, witness?.onSplit], ["redis://192.0.2.1:7000/2", "settle"])
-  const other = await opened(["--witness-split=fence"], { TROUPE_WITNESS: "unix:///run/redis.sock" })
-  t.deepEqual([other?.store.displayUrl, other?.onSplit], ["unix:///run/redis.sock", "fence"])
+  t.is(witness?.displayUrl, "redis://192.0.2.1:7000/2")
+  const other = await opened([], { TROUPE_WITNESS: "unix:///run/redis.sock" })
+  t.is(other?.displayUrl, "unix:///run/redis.sock")
   const file = path.join(directory, "password")
   fs.writeFileSync(file, "secret\n")
   t.truthy(await opened(["--witness=redis://h", `--witness-password-file=${file}`]))
@@ -40,10 +40,6 @@ test("the witness is off by default, is set by flag or environment, and is not n
 
 for (const [args, message] of [
   [["--witness=http://:hunter2@h"], /^--witness must be redis:\/\/HOST/],
-  [
-    ["--witness=redis://h", "--witness-split=maybe"],
-    /^--witness-split must be one of report, settle, fence, got "maybe"\. The flag sets /,
-  ],
   [["--witness=redis://h", "--witness-prefix=a b"], /^--witness-prefix must be/],
 ] as const) {
   test(`invalid flags get a one-line error: ${args.join(" ")}`, async (t) => {
@@ -56,11 +52,11 @@ for (const [args, message] of [
 test("a missing password is read again for each request", async (t) => {
   const file = path.join(directory, "later")
   const witness = await opened(["--witness=redis://127.0.0.1:1", `--witness-password-file=${file}`])
-  const exchange = async () => witness?.store.exchange({ node: "a", macs: [], ttlMs: 1_000 }, [])
+  const exchange = async () => witness?.exchange({ node: "a", macs: [], ttlMs: 1_000 }, [])
   await t.throwsAsync(exchange, { message: `witness-password-file: cannot read ${file}: ENOENT` })
   fs.writeFileSync(file, "secret")
   await t.throwsAsync(exchange, { message: /ECONNREFUSED/ })
-  witness?.store.close()
+  witness?.close()
 })
 
 test("a password that is changed while the speaker runs is read again", async (t) => {
@@ -69,10 +65,10 @@ test("a password that is changed while the speaker runs is read again", async (t
   fs.writeFileSync(file, "first")
   const witness = await opened([`--witness=${redis.url}`, `--witness-password-file=${file}`])
   t.teardown(async () => {
-    witness?.store.close()
+    witness?.close()
     await redis.remove()
   })
-  const exchange = () => witness?.store.exchange({ node: "a", macs: [], ttlMs: 1_000 }, [])
+  const exchange = () => witness?.exchange({ node: "a", macs: [], ttlMs: 1_000 }, [])
   const isRight = () =>
     exchange()
       ?.then(() => true as const)
@@ -103,13 +99,8 @@ const witness: WitnessStatus = {
   up: true,
   claims: 3,
   unclaimed: 0,
-  conflicts: [
-    { ip: "192.0.2.1", node: "bravo", macs: [], epoch: 2, ownEpoch: 1 },
-    { ip: "192.0.2.2", node: "bravo", macs: [], epoch: 2 },
-  ],
+  conflicts: [{ ip: "192.0.2.1", node: "bravo", macs: [], epoch: 2, ownEpoch: 1 }],
   counts: { failures: 4, splits: 5 },
-  onSplit: "fence",
-  yielded: ["192.0.2.2"],
 }
 const lines = async (of: SpeakerMetrics): Promise<string[]> => {
   const text = await scrape((to) => exportSpeakerMetrics(to, of))
@@ -123,7 +114,6 @@ test("metrics are exported only with a witness or a policy", async (t) => {
     "troupe_witness_claims 3",
     "troupe_witness_unclaimed 0",
     "troupe_witness_conflicts 1",
-    "troupe_witness_left_addresses 1",
     "troupe_witness_split_brains_total 5",
     "troupe_witness_failures_total 4",
   ])

@@ -54,7 +54,6 @@ const claim = (epoch?: number, ip = web): WitnessRequest => ({
   ip,
   operation: omitUndefined({ kind: "claim", epoch }),
 })
-const watch: WitnessRequest = { ip: web, operation: { kind: "watch" } }
 const release: WitnessRequest = { ip: web, operation: { kind: "release" } }
 const as = (to: WitnessStore, node: string, ttlMs = 60_000) => ({
   exchange: async (...requests: readonly WitnessRequest[]) => to.exchange({ node, macs, ttlMs }, requests),
@@ -98,7 +97,7 @@ for (const [kind, setUp] of Object.entries(kinds)) {
       t.deepEqual(otherNodes(await bravo.one(release)), [["alpha", 1]])
       const left = await alpha.one(claim(1))
       t.deepEqual([left.own?.epoch, otherNodes(left)], [1, []])
-      t.is((await bravo.one(watch)).own, undefined)
+      t.is((await bravo.one(release)).own, undefined)
       t.is((await bravo.one(claim())).own?.epoch, 3, "an epoch is given once")
     },
   )
@@ -107,7 +106,10 @@ for (const [kind, setUp] of Object.entries(kinds)) {
     const { make } = await setUp()
     const [alpha, bravo] = [as(await make(), "alpha", 200), as(await make(), "bravo", 200)]
     const first = await alpha.one(claim())
-    await until(async () => ((await bravo.one(watch)).others.length === 0 ? true : undefined), "the claim does not end")
+    await until(
+      async () => ((await bravo.one(release)).others.length === 0 ? true : undefined),
+      "the claim does not end",
+    )
     t.is((await bravo.one(claim())).own?.epoch, 2)
     const late = await alpha.one(claim(1))
     t.is(late.own?.epoch, 1)

@@ -14,7 +14,7 @@ async function reportedAfterMs({ sim, api, hosts }: Cluster, node: string): Prom
 
 test("each of seven nodes is reported within 0.6 s, although only three are candidates for an address", async (t) => {
   for (const [i, node] of hostNames(7).entries()) {
-    const it = cluster(i + 1, { hosts: 7, nodeWatch: true })
+    const it = cluster(i + 1, { hosts: 7, nodeWatch: true, detectionMs: 100 })
     await it.settled()
     await it.sim.runFor(i * 130)
     const afterMs = await reportedAfterMs(it, node)
@@ -22,9 +22,16 @@ test("each of seven nodes is reported within 0.6 s, although only three are cand
   }
 })
 
+test("a node is reported no sooner than after its detection time", async (t) => {
+  const it = cluster(1, { nodeWatch: true })
+  await it.settled()
+  const afterMs = await reportedAfterMs(it, "charlie")
+  t.true(afterMs >= 1500 && afterMs <= 2400, `${afterMs} ms`)
+})
+
 test("a node that was cut off for a minute is reported as fast when it is lost again", async (t) => {
   for (const [i, node] of hostNames(3).entries()) {
-    const it = cluster(i + 1, { nodeWatch: true })
+    const it = cluster(i + 1, { nodeWatch: true, detectionMs: 100 })
     await it.settled()
     for (let time = 1; time <= 4; time++) {
       const afterMs = await reportedAfterMs(it, node)

@@ -11,7 +11,7 @@ import { l2Named } from "../../../support/configuration.ts"
 import { member, plain, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
 import { tablesAfter } from "../../../support/speaker/tables.ts"
 
-const wire = { liveness: true, conflictPolicy: "defend" } as const
+const wire = { liveness: true, conflictPolicy: "defend", detectionMs: 1500, restartMs: 60_000 } as const
 const macs: Readonly<Record<string, string>> = {
   alpha: "02:00:00:00:00:0a",
   bravo: "02:00:00:00:00:0b",
@@ -90,7 +90,9 @@ test("a live member without node meta turns liveness off", async (t) => {
 })
 
 test("liveness and conflict detection can be turned off", async (t) => {
-  const conflictsOnly = await started({ livenessConfig: { liveness: false, conflictPolicy: "cease" } })
+  const conflictsOnly = await started({
+    livenessConfig: { liveness: false, conflictPolicy: "cease", detectionMs: 1500, restartMs: 60_000 },
+  })
   t.like(lastTable(conflictsOnly), { liveness: false, conflictPolicy: "cease", standby: [] })
   const nothing = await speaker()
   await nothing.members(...all())

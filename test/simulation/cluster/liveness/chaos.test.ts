@@ -1,7 +1,7 @@
 // Injects seeded faults of every kind in sequence. One node must answer in the end. While all nodes are connected, two may
 // answer only until the conflict is resolved.
 import test from "ava"
-import { type Cluster, cluster, web } from "../../../support/liveness/cluster.ts"
+import { type Cluster, quickCluster as cluster, web } from "../../../support/liveness/cluster.ts"
 
 type Fault = (it: Cluster, host: string) => Promise<void>
 const withDuration = (inject: (it: Cluster, host: string) => void, ms: number, end: Fault): Fault =>

@@ -3,7 +3,7 @@ import test, { type ExecutionContext } from "ava"
 import type { DrainStatus } from "../../../../actors/announcer/drain-messages.ts"
 import type { ParsedNode } from "../../../../config/objects.ts"
 import { ip } from "../../../support/arp/frames.ts"
-import { type Cluster, cluster, type Options, web } from "../../../support/liveness/cluster.ts"
+import { type Cluster, quickCluster as cluster, type Options, web } from "../../../support/liveness/cluster.ts"
 
 const seeds = [1, 2, 3]
 

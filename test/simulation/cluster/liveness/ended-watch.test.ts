@@ -2,7 +2,7 @@
 import test from "ava"
 import { portProbeTimeoutMs } from "../../../../actors/layer2/liveness.ts"
 import type { TcpHandlers, Environment } from "../../../../supervision/environment.ts"
-import { cluster } from "../../../support/liveness/cluster.ts"
+import { quickCluster as cluster } from "../../../support/liveness/cluster.ts"
 
 test("an address that was taken over is no longer listed after its Service is deleted", async (t) => {
   const it = cluster(1)
@@ -58,12 +58,12 @@ test("a connection that closes after the watch has ended does not restart it", a
       },
     }
   }
-  const it = cluster(1, { environmentOf })
+  const it = cluster(1, { environmentOf, restartMs: 60_000 })
   await it.settled()
   await it.answeredBy("charlie", 1000)
   it.sim.network.pause("charlie", "process")
   held = []
-  await it.sim.runFor(200)
+  await it.sim.runFor(300)
   t.true(held.length > 0)
   it.sim.network.setLink("bravo", "eth0", false)
   await it.sim.runFor(200)

@@ -5,7 +5,7 @@ import { decodeArpClaim } from "../../../../protocols/arp/claim.ts"
 import { formatMac } from "../../../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { ip } from "../../../support/announcer/objects.ts"
-import { cluster, type Cluster } from "../../../support/liveness/cluster.ts"
+import { quickCluster as cluster, type Cluster } from "../../../support/liveness/cluster.ts"
 
 const addresses = Array.from({ length: 12 }, (_, i) => ip(`192.0.2.${10 + i}`))
 const half = "charlie"

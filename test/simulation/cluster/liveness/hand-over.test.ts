@@ -21,6 +21,8 @@ function setUp(liveness = true) {
     addresses,
     liveness,
     conflictPolicy: "defend",
+    detectionMs: 1500,
+    restartMs: 60_000,
   })
   return {
     publish: (...addresses: readonly RankedAddress[]) => segment.update(desired(...addresses)),

@@ -2,10 +2,23 @@
 import { comparePair, describeScenario, scenarioOf } from "../../../support/liveness/pairs.ts"
 
 const [count = 10_000, first = 1] = process.argv.slice(2).map(Number)
-const total = { failed: 0, secondFailures: 0, excessMs: 0, failOverMs: 0, outageMs: 0, baselineMs: 0 }
+const total = {
+  failed: 0,
+  secondFailures: 0,
+  excessMs: 0,
+  failOverMs: 0,
+  outageMs: 0,
+  baselineMs: 0,
+  moves: 0,
+  baselineMoves: 0,
+  moved: 0,
+}
 for (let seed = first; seed < first + count; seed++) {
   const scenario = scenarioOf(seed)
-  const { violations, secondFailures, outageMs, baselineMs } = comparePair(scenario)
+  const { violations, secondFailures, outageMs, baselineMs, moves, baselineMoves } = comparePair(scenario)
+  total.moves += moves
+  total.baselineMoves += baselineMoves
+  if (moves > baselineMoves) total.moved++
   total.outageMs += outageMs
   total.baselineMs += baselineMs
   if (violations.length + secondFailures.length === 0) continue
@@ -26,4 +39,5 @@ console.log(
     `The longest failover among them takes ${seconds(total.failOverMs)} s.`,
 )
 console.log(`Total outage: ${seconds(total.outageMs)} s, with gossip alone ${seconds(total.baselineMs)} s.`)
+console.log(`Moves: ${total.moves}, with gossip alone ${total.baselineMoves}. ${total.moved} pairs have more moves.`)
 process.exitCode = total.failed === 0 ? 0 : 1

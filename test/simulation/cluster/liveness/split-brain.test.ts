@@ -66,14 +66,14 @@ for (const seed of [1, 2]) {
     await it.sim.runFor(60_000)
     t.is(condition(it)?.status, "True")
     it.sim.network.killProcess("charlie")
-    await it.answeredBy("bravo", 1000)
+    await it.answeredBy("bravo", 2000)
     await it.sim.runFor(75_000)
     t.like(condition(it), { status: "False", reason: "Healed" })
   })
 
   test(`when both halves of a cut segment announce, the split is reported until it heals (seed ${seed})`, async (t) => {
     const it = cluster(seed, {
-      witness: (nowMs) => ({ store: new MemoryWitness(nowMs).store(), onSplit: "settle" }),
+      witness: (nowMs) => new MemoryWitness(nowMs).store(),
     })
     await it.settled()
     await it.answeredBy("charlie", 1000)

@@ -3,7 +3,7 @@
 import test from "ava"
 import { node } from "../../../support/announcer/objects.ts"
 import { ip } from "../../../support/arp/frames.ts"
-import { type Cluster, cluster, type Options, web } from "../../../support/liveness/cluster.ts"
+import { type Cluster, quickCluster as cluster, type Options, web } from "../../../support/liveness/cluster.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 
 const seeds = [1, 2, 3]

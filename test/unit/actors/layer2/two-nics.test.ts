@@ -39,6 +39,8 @@ function setUp(isBond = false) {
           self: "a",
           liveness: true,
           conflictPolicy: "cease",
+          detectionMs: 1500,
+          restartMs: 60_000,
           members: [],
           gossip: createActorRef<SubscribeKeys>("/gossip"),
         },

@@ -7,7 +7,7 @@ import type { ActorRef } from "../../../../supervision/reference.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { member, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
 
-const wire = { liveness: true, conflictPolicy: "defend" } as const
+const wire = { liveness: true, conflictPolicy: "defend", detectionMs: 1500, restartMs: 60_000 } as const
 
 async function split(speaker: Speaker, ...ips: readonly string[]): Promise<void> {
   const to = speaker.layer2.at(-1)?.findLast((message) => message.kind === "subscribe-events")

@@ -25,6 +25,8 @@ function start(change: Partial<SegmentConfig>, ahead: readonly string[] = []) {
     addresses,
     liveness: true,
     conflictPolicy: "cease",
+    detectionMs: 1500,
+    restartMs: 60_000,
     ...change,
   })
   const claim = (thenMs: number, gratuitous = true) => {
@@ -49,7 +51,7 @@ test("cease gives an address up at the second conflict, until the other host has
 for (const state of ["alive", "left"] as const)
   test(`a MetalLB speaker (${state}) is identified by its node address and causes no conflict`, (t) => {
     const { host, segment, claim } = start({ members: [{ ...member, macs: [], state }], liveness: false })
-    claim(20)
+    claim(160)
     t.deepEqual(host.resolved, [member.address])
     segment.onClaim({ ip: member.address, mac, gratuitous: false })
     host.run(segment, 1000)
@@ -58,31 +60,39 @@ for (const state of ["alive", "left"] as const)
 
 test("a MAC that belongs to no member is a conflict", (t) => {
   const { host, claim } = start({ members: [{ ...member, macs: [] }] })
-  claim(200)
+  claim(400)
   t.like(host.events, [{ kind: "conflict", mac }])
 })
 
-test("neither a reply nor an announcement keeps a dead member alive", (t) => {
+test("a reply does not keep a dead member alive, and an announcement only if it answers requests", (t) => {
   const { claim, isAnswering } = start({ members: [member] }, [member.name])
   claim(1000, false)
-  claim(1000)
+  t.true(isAnswering())
+  claim(100)
+  for (let i = 0; i < 20; i++) claim(1000, false)
+  t.false(isAnswering())
+  claim(5000, false)
   t.true(isAnswering())
 })
 
-test("a member that keeps announcing is contradicted 16 times, with two announcements each", (t) => {
+test("a lower-ranked member that keeps announcing is contradicted 16 times, with two announcements each", (t) => {
   const { host, claim } = start({ members: [member] })
   for (let i = 0; i < 30; i++) claim(1100)
   t.is(host.announced.length, 32)
 })
 
-for (const [state, isDefended] of [
-  ["left", false],
-  ["dead", true],
-] as const)
-  test(`a higher-ranked member (${state}) that announces is ${isDefended ? "" : "not "}contradicted`, (t) => {
-    const { host, segment, claim } = start({ members: [{ ...member, state }] }, [member.name])
-    const empty = { session: 2, sentMs: 0, downCount: 0, suspects: [], addresses: [], sample: undefined }
-    segment.onHeartbeat({ ...empty, kind: "hello", from: member.name, to: "", mac })
+for (const state of ["left", "dead"] as const)
+  test(`a higher-ranked member (${state}) that announces is not contradicted`, (t) => {
+    const { host, claim, isAnswering } = start({ members: [{ ...member, state }] }, [member.name])
     claim(300)
-    t.is(host.announced.length > 0, isDefended)
+    t.deepEqual([host.announced, isAnswering()], [[], false])
   })
+
+test("a member that returns with a new MAC causes no conflict", (t) => {
+  const { host, segment, claim } = start({ members: [{ ...member, macs: ["02:00:00:00:00:aa"] }] }, [member.name])
+  claim(160)
+  segment.onClaim({ ip: member.address, mac, gratuitous: false })
+  host.run(segment, 300)
+  t.like(host.events, [{ kind: "yielded", to: member.name }])
+  t.deepEqual([host.events.length, host.announced], [1, []])
+})

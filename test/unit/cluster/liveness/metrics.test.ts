@@ -49,6 +49,7 @@ test("liveness events are counted, and take-overs by reason", async (t) => {
     "troupe_layer2_probes_sent_total 600",
     "troupe_layer2_probes_missed_total 7",
     "troupe_layer2_taken_addresses 1",
+    "troupe_layer2_stand_in_addresses 0",
     "troupe_layer2_yielded_addresses 0",
   ])
 })

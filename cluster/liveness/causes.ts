@@ -1,0 +1,13 @@
+import type { FailureCause } from "../../protocols/heartbeat/message.ts"
+
+const causes: Readonly<Record<FailureCause, string>> = {
+  "process-dead": "the speaker that announced the address has died",
+  "node-gone": "the node that announced the address is unreachable",
+  "heartbeat-timeout":
+    "the speaker that announced the address has stopped answering heartbeat pings on the local network",
+  "not-on-segment": "the speaker that announced the address has never answered a heartbeat ping on the local network",
+  released: "the speaker that announced the address no longer answers ARP or NDP for it",
+}
+
+/** Describes why a node lost an address, as a clause for Events and the history. */
+export const describeCause = (cause: FailureCause): string => causes[cause]

@@ -1,0 +1,63 @@
+import type { Ip } from "../../protocols/ip.ts"
+import type { SegmentContext, SegmentEnvironment } from "./state.ts"
+
+const intervalMs = 1000
+const retryMs = 250
+/** The unanswered requests after which a holder is dropped. They outlast the gaps of a burst. Once it has replied, it gets the detection time in addition. */
+const maxMisses = 5
+
+/**
+ * The higher-ranked speakers that have announced an address although their heartbeats do not arrive. Each counts as up for as
+ * long as it answers requests for that address.
+ */
+export class Holders {
+  readonly #host: SegmentEnvironment
+  readonly #context: SegmentContext
+  readonly #byName = new Map<string, { readonly ip: Ip; readonly mac: string; triesLeft: number; dueMs: number }>()
+
+  constructor(context: SegmentContext) {
+    this.#context = context
+    this.#host = context.host
+  }
+
+  get dueMs(): number {
+    let dueMs = Infinity
+    for (const holder of this.#byName.values()) dueMs = Math.min(dueMs, holder.dueMs)
+    return dueMs
+  }
+
+  has(name: string): boolean {
+    return this.#byName.has(name)
+  }
+
+  /** Handles an announcement. Returns false if the speaker was a holder already. */
+  add(name: string, ip: Ip, mac: string): boolean {
+    const known = this.#byName.get(name)
+    if (known !== undefined) known.triesLeft = Math.max(known.triesLeft, maxMisses)
+    else this.#byName.set(name, { ip, mac, triesLeft: maxMisses, dueMs: this.#host.nowMs() })
+    return known === undefined
+  }
+
+  delete(name: string): boolean {
+    return this.#byName.delete(name)
+  }
+
+  onReply(name: string, ip: Ip): void {
+    const holder = this.#byName.get(name)
+    if (holder?.ip !== ip) return
+    holder.triesLeft = maxMisses + Math.ceil(this.#context.config.detectionMs / retryMs)
+    holder.dueMs = this.#host.nowMs() + intervalMs
+  }
+
+  /** Sends the requests that are due. Returns true if a holder was dropped. */
+  tick(): boolean {
+    const [nowMs, { size }] = [this.#host.nowMs(), this.#byName]
+    for (const [name, holder] of this.#byName) {
+      if (nowMs < holder.dueMs) continue
+      if (holder.triesLeft === 0) this.#byName.delete(name)
+      else if (this.#host.resolve(holder.ip, holder.mac) !== "limited") holder.triesLeft--
+      holder.dueMs = nowMs + retryMs
+    }
+    return this.#byName.size < size
+  }
+}

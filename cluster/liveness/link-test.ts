@@ -1,0 +1,39 @@
+import type { Ip } from "../../protocols/ip.ts"
+import type { SegmentEnvironment } from "./state.ts"
+
+const retryMs = 500
+
+/** Finds out whether this node's own link works while no speaker answers. Any ARP or NDP packet is proof. */
+export class LinkTest {
+  readonly #host: SegmentEnvironment
+  #test: { readonly startMs: number; sentMs: number; provenMs: number } | undefined
+
+  constructor(host: SegmentEnvironment) {
+    this.#host = host
+  }
+
+  get isProven(): boolean {
+    return this.#test !== undefined && this.#host.nowMs() >= this.#test.provenMs
+  }
+
+  get isCutOff(): boolean {
+    return this.#test !== undefined && !this.isProven
+  }
+
+  /** Starts or continues the test. `peer` is asked besides the gateway and recent neighbors. */
+  run(peer: Ip | undefined, roundMs: number): void {
+    const nowMs = this.#host.nowMs()
+    const test = (this.#test ??= { startMs: nowMs, sentMs: -Infinity, provenMs: Infinity })
+    if (test.provenMs < Infinity) return
+    // If the link has only just returned, the speakers get time to answer.
+    if (this.#host.receivedMs() > test.startMs) test.provenMs = nowMs + (test.sentMs > test.startMs ? 2 * roundMs : 0)
+    else if (nowMs - test.sentMs >= Math.max(retryMs, (nowMs - test.startMs) / 8)) {
+      test.sentMs = nowMs
+      this.#host.testLink(peer)
+    }
+  }
+
+  end(): void {
+    this.#test = undefined
+  }
+}

@@ -1,0 +1,163 @@
+// Everyday disturbances, with whole speakers and the default settings. A move of an address resets its open connections.
+import test from "ava"
+import { ip } from "../../../support/announcer/objects.ts"
+import { type NetworkOptions, switchedNetwork } from "../../../support/liveness/switched-network.ts"
+
+for (const [family, address] of [
+  ["IPv4", ip("192.0.2.10")],
+  ["IPv6", ip("2001:db8::10")],
+] as const) {
+  const start = async (options: NetworkOptions = {}) => {
+    const it = switchedNetwork(1, { addresses: [address], ...options })
+    await it.settled()
+    it.moves.length = 0
+    const leader = it.cache.get(address) ?? ""
+    const { network } = it.sim
+    return {
+      ...it,
+      network,
+      leader,
+      others: it.hosts.filter((host) => host !== leader),
+      /** Sends ten requests a second, and returns the distinct results. */
+      async ask(forMs: number): Promise<readonly string[]> {
+        const results = new Set<string>()
+        for (let i = 0; i < forMs / 100; i++) {
+          results.add([...new Set(await it.resolve(address))].join())
+          await it.sim.runFor(90)
+        }
+        return [...results]
+      },
+      async repeat(times: number, set: (isOn: boolean) => void, onMs: number, offMs: number) {
+        for (let i = 0; i < times; i++) {
+          set(true)
+          await it.sim.runFor(onMs)
+          set(false)
+          await it.sim.runFor(offMs)
+        }
+      },
+    }
+  }
+  type Started = Awaited<ReturnType<typeof start>>
+  const pause = (it: Started) => (isOn: boolean) =>
+    isOn ? it.network.pause(it.leader, "machine") : it.network.resume(it.leader)
+  /** The simulator's gossip does not depend on a link. */
+  const unplug = (it: Started) => (isOn: boolean) => {
+    it.network.setLink(it.leader, "eth0", !isOn)
+    if (isOn) it.network.partition(it.leader)
+    else it.network.heal()
+  }
+  const loseCard = (it: Started) => (isOn: boolean) => it.network.setLink(it.leader, "eth1", !isOn)
+
+  for (const [what, disturb, options] of [
+    ["pauses of the node", pause, {}],
+    ["flaps of its link", unplug, {}],
+    ["flaps of its link to the clients", loseCard, { second: "card" }],
+  ] as const) {
+    test(`${family}: ${what} for 1.4 s move nothing`, async (t) => {
+      const it = await start(options)
+      await it.repeat(4, disturb(it), 1400, 2330)
+      t.deepEqual([it.moves, await it.ask(100)], [[], [it.leader]])
+    })
+
+    test(`${family}: ${what} for 2.5 s cost one move, and the address returns when the node has been well`, async (t) => {
+      const it = await start(options)
+      await it.repeat(2, disturb(it), 2500, 18_000)
+      await it.sim.runFor(20_000)
+      t.is(it.moves.length, 1)
+      t.deepEqual(await it.ask(100), it.moves)
+      t.is((await it.status(it.leader))?.lastResort, "hold-down")
+      await it.sim.runFor(25_000)
+      t.deepEqual([it.moves.slice(1), await it.ask(100)], [[it.leader], [it.leader]])
+    })
+  }
+
+  test(`${family}: heartbeats that are filtered on the way to the leader move nothing`, async (t) => {
+    const it = await start({ second: "card", restartMs: 10_000 })
+    it.blocked.set(it.leader, "heartbeats-in")
+    t.deepEqual(await it.ask(12_000), [it.leader])
+    t.deepEqual([it.moves, await it.resolve(address)], [[], [it.leader]])
+  })
+
+  test(`${family}: blips of a trunk do not move the clients on the leader's side`, async (t) => {
+    const it = await start()
+    const cutTrunk = (isOn: boolean) => {
+      if (!isOn) return it.network.heal()
+      for (const far of it.others) for (const near of [it.leader, "router", "client"]) it.network.partition(far, near)
+    }
+    // The leader learns of a neighbor with which it can test its link.
+    await it.resolve(ip("192.0.2.99"))
+    for (const blipMs of [1200, 1900, 2300, 2650, 3700]) await it.repeat(1, cutTrunk, blipMs, 5000)
+    t.deepEqual([it.moves, await it.ask(100)], [[], [it.leader]])
+    t.true(it.logged("takeOver").length > 0, "the far side has served its own clients")
+  })
+
+  for (const hosts of [2, 3, 7])
+    test(`${family}: an upgrade of ${hosts} speakers moves nothing and leaves no request unanswered`, async (t) => {
+      const it = await start({ hosts })
+      for (const host of [...it.others.slice(0, 1), it.leader]) {
+        const stopped = it.leave(host, true)
+        // With two nodes, no speaker can confirm that a stand-in's replies arrive.
+        t.deepEqual(await it.ask(hosts === 2 ? 3000 : 12_000), [it.leader], `without ${host}`)
+        await stopped
+        it.start(host)
+        t.deepEqual(await it.ask(3000), [it.leader], `with the new ${host}`)
+      }
+      t.deepEqual([it.moves, it.logged("takeOver")], [[], []])
+    })
+
+  for (const second of ["card", "vlan"] as const)
+    test(`${family}: a hung speaker keeps its clients for the restart time, while gossip uses another ${second}`, async (t) => {
+      const it = await start({ second, restartMs: 15_000 })
+      it.network.pause(it.leader, "process")
+      await it.sim.runFor(400)
+      t.deepEqual([await it.ask(14_000), it.moves], [[it.leader], []])
+      await it.sim.runFor(1500)
+      t.is(it.moves.length, 1)
+      t.deepEqual(await it.ask(100), it.moves)
+    })
+
+  test(`${family}: a speaker that stops for a reboot hands over at once`, async (t) => {
+    const it = await start()
+    await it.shutDown(it.leader)
+    t.is(it.moves.length, 1)
+    t.deepEqual(await it.ask(3000), it.moves)
+  })
+
+  for (const hosts of [2, 3])
+    test(`${family}: if the switch drops a stand-in's replies, one of ${hosts} nodes takes over when gossip would`, async (t) => {
+      const it = await start({ hosts, inspectsReplies: true })
+      it.network.killProcess(it.leader)
+      t.deepEqual(await it.ask(3000), [""])
+      await it.sim.runFor(7000)
+      t.is(it.moves.length, 1)
+      t.deepEqual(await it.ask(100), it.moves)
+    })
+
+  test(`${family}: with sticky, a restart of the node that has taken over moves nothing`, async (t) => {
+    const it = await start({ policy: "sticky" })
+    await it.shutDown(it.leader)
+    await it.sim.runFor(4000)
+    it.start(it.leader)
+    await it.sim.runFor(4000)
+    const [holder = ""] = it.moves
+    for (const downMs of [2000, 12_000]) {
+      const stopped = it.leave(holder, true)
+      await it.sim.runFor(downMs)
+      await stopped
+      it.start(holder)
+      await it.sim.runFor(6000)
+      t.deepEqual([it.moves, await it.ask(100)], [[holder], [holder]], `${downMs} ms`)
+    }
+  })
+
+  test(`${family}: a node that was cut off for long does not announce the others' addresses when it returns`, async (t) => {
+    const it = await start()
+    for (const cutMs of [20_000, 25_000]) {
+      it.network.partition(it.others[0] ?? "")
+      await it.sim.runFor(cutMs)
+      it.network.heal()
+      await it.sim.runFor(10_000)
+    }
+    t.deepEqual(it.moves, [])
+  })
+}
