@@ -14,7 +14,7 @@ import {
 } from "../../kubernetes/client/connection/json.ts"
 import { parseSilentNodeReport } from "../../kubernetes/client/watch/parse/reports.ts"
 import { readPodFlag } from "../connect/pods.ts"
-import { explainMissingPods, type PodHealth, selectWorkloads } from "./pods.ts"
+import { explainMissingPods, findCondition, type PodHealth, selectWorkloads } from "./pods.ts"
 
 /** What the API objects say about the installation. */
 export interface Installation extends Pick<DiagnosisInput, "installNamespace" | "controller" | "nowMs"> {
@@ -39,13 +39,20 @@ export function checkNodes(installation: Installation): readonly HealthFinding[]
     return [{ kind: "no-speaker", result: "failed", message: `no speaker is ready${because(reason)}`, fix }]
   }
   const silent = findSilentNodes(listKind("SilentNodeReport"), nowMs)
-  const notReady = [...nodes.values()].flatMap(({ name, notReady: why }) => (why === undefined ? [] : name))
+  // `ParsedNode.notReady` leaves out a Node whose kubelet is silent.
+  const notReady = new Map(
+    listKind("Node").flatMap((node) => {
+      const { status = "True", reason, message } = findCondition(node, "Ready") ?? {}
+      const why = asString(message) || asString(reason)
+      return status === "True" ? [] : [[asString(getObjectAt(node, "metadata")["name"]), why] as const]
+    }),
+  )
   const podsByNode = Map.groupBy(speakers, ({ node }) => node)
   function findFault(node: string): readonly [HealthFinding["kind"], string] | undefined {
     const own = podsByNode.get(node) ?? []
     const ineligible = findIneligibleReason({ nodes, nodeName: "", ignoreExcludeLoadBalancer: true }, node)
     const crashing = own.find(({ isCrashing }) => isCrashing)
-    const why = nodes.get(node)?.notReady
+    const why = notReady.get(node)
     if (why !== undefined) return ["node-down", `the Node is NotReady${why === "" ? "" : ` (${why})`}`]
     if (ineligible === "network-unavailable" || ineligible === "out-of-service")
       return ["node-down", `nothing is announced because ${describeIneligible(ineligible)}`]
@@ -55,10 +62,12 @@ export function checkNodes(installation: Installation): readonly HealthFinding[]
     return silent.has(node) ? ["speaker-down", "other nodes get no response from it"] : undefined
   }
   // A node without a speaker counts too if it is NotReady, because it may hold endpoints.
-  const faults = [...new Set([...podsByNode.keys(), ...(running ?? []), ...notReady])].toSorted().flatMap((node) => {
-    const [kind, text] = findFault(node) ?? []
-    return kind === undefined || text === undefined ? [] : [{ node: node || "a node", kind, text }]
-  })
+  const faults = [...new Set([...podsByNode.keys(), ...(running ?? []), ...notReady.keys()])]
+    .toSorted()
+    .flatMap((node) => {
+      const [kind, text] = findFault(node) ?? []
+      return kind === undefined || text === undefined ? [] : [{ node: node || "a node", kind, text }]
+    })
   const { desiredNumberScheduled: desired, currentNumberScheduled: current } = getObjectAt(daemonSet, "status")
   const lacking = asNumber(desired) - asNumber(current)
   const missing = `${pluralize(lacking, "speaker Pod")} ${lacking === 1 ? "is" : "are"} missing${because(whyMissing)}`
