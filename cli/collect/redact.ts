@@ -148,7 +148,7 @@ const assigned = new RegExp(
 )
 /** Matches an unquoted YAML value. It runs to the end of the line, and over indented lines that have no key of their own. */
 const plainScalar = new RegExp(
-  String.raw`^([ -]{0,100}[\w.-]{0,60}?${secretKey}: {1,20})([^\s"'|>{[<#].*(?:\n {1,100}(?![\w./-]{1,100}:\s)[^\s#-].*)*)`,
+  String.raw`^([ -]{0,100}[\w.-]{0,60}?${secretKey}:(?: {1,20}|\n {1,100}(?![\w./-]{1,100}:\s|- )))([^\s"'|>{[<#].*(?:\n {1,100}(?![\w./-]{1,100}:\s)[^\s#-].*)*)`,
   "gim",
 )
 /** Matches an unquoted value in YAML's flow style: `{password: two words, …}`. */

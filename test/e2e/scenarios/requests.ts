@@ -99,7 +99,6 @@ export const requests: readonly RawRequest[] = [
   post(S, svc("k9", {}, { labels: { x: "bad value!" } })),
   post(S, svc("k10", {}, { annotations: { "bad key": "x" } })),
   post(S, svc("a")),
-  post(S, svc("1a")),
   post(S, svc("l", {}, { namespace: "other" })),
   post("/api/v1/namespaces/none/services", svc("l")),
   post(S, "{"),

@@ -10,6 +10,7 @@ for (const text of [
   " ip ospf message-digest-key 1 md5 «zebra»\n ip ospf authentication-key «zebra»\n isis password md5 «zebra»",
   "peers:\n- password: «correct horse, battery; staple»\n  my-asn: 64512\n",
   "  md5-password: «correct horse\n    battery staple»\n  peer-port: 179\n",
+  "password:\n  «correct horse»\nsecret:\n  name: peer\n",
   "peers: [{password: «correct horse», my-asn: 64512}]",
   "password: '«it''s two»'\n",
   "password must be at most 80 characters, and the password is wrong",
