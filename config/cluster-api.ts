@@ -156,6 +156,8 @@ export interface ConfigurationReport {
   readonly condition: ConfigurationCondition
   /** `frr` if the ConfigurationState condition is about reloading FRR. Absent if it is about validating the custom resources. */
   readonly source?: "frr"
+  /** The gateways of the speaker's node. If absent, the last ones stay. */
+  readonly gateways?: readonly string[]
 }
 
 /** The status condition of a ConfigurationState resource: whether the controller or speaker has applied the configuration. */

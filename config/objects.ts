@@ -143,6 +143,15 @@ export interface ParsedSecret {
   readonly password?: SecretText
 }
 
+/** The routers that a node sends its traffic to, as its speaker reports them. */
+export interface NodeGateways {
+  readonly node: string
+  /** At most `maxGateways`. */
+  readonly addresses: readonly Ip[]
+}
+
+export const maxGateways = 4
+
 /** The input of `compileConfiguration`. The lists can be in any order. */
 export interface ConfigResources {
   readonly pools: readonly ParsedResource<IPAddressPoolSpec>[]
@@ -155,4 +164,6 @@ export interface ConfigResources {
   readonly passwordSecrets?: readonly ParsedSecret[]
   readonly nodes: readonly ParsedNode[]
   readonly namespaces: readonly ParsedNamespace[]
+  /** Absent if no speaker has reported one, and in the speakers themselves. */
+  readonly gateways?: readonly NodeGateways[]
 }

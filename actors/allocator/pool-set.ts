@@ -6,7 +6,7 @@ import type { Pool } from "../../config/snapshot.ts"
 import type { AllocatorState } from "./allocator-state.ts"
 import type { AllocatorContext } from "./messages.ts"
 import { poolActor } from "./pool.ts"
-import { startResync } from "./reconcile.ts"
+import { onAddressReleased, startResync } from "./reconcile.ts"
 import { findConfiguredAddresses } from "../../decisions/allocation/addresses-in-use.ts"
 import { hasProbeAnnotation } from "../../config/pools.ts"
 
@@ -19,7 +19,7 @@ export function applyPoolConfiguration(
   resources: ConfigResources,
   context: AllocatorContext,
 ): void {
-  state.reservations.setKnownUses("configuration", findConfiguredAddresses(resources))
+  if (state.reservations.setKnownUses("configuration", findConfiguredAddresses(resources))) onAddressReleased(state)
   if (resources.pools.some(hasProbeAnnotation)) state.probes?.configure(resources)
   // Errors in advertisements and peers affect only the speakers. They must not block allocation.
   const compiled = compileConfiguration(omitSpeakerConfig(resources), { namespace: state.config.namespace })

@@ -197,7 +197,8 @@ export function onReconciled(
   }
   if (outcome.verdict !== undefined) recordVerdict(state, entry, outcome.verdict, context)
   entry.last = { ...outcome, verdict: withoutSkippedPools(outcome.verdict) ?? entry.last?.verdict }
-  if (entry.last.verdict?.decision.isWaitingForRelease) {
+  // A Service that is retried has a timer. If it also waited for releases, its own retry would requeue it without a pause.
+  if (outcome.kind === "done" && entry.last.verdict?.decision.isWaitingForRelease) {
     state.waitingForRelease.add(key)
     if (mayHaveChanged) enqueueService(state, key)
   } else state.waitingForRelease.delete(key)

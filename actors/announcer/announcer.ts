@@ -29,6 +29,7 @@ import {
   withContestedAddresses,
   withMembership,
 } from "./members.ts"
+import { findGateways, gatewayScanMs } from "./gateways.ts"
 import { checkOwnNode, onHealthCheck, onReturned, restoreHealth } from "./node-health.ts"
 import { type AnnouncerState, createAnnouncerState } from "./state.ts"
 import { collectSpeakerMetrics, buildSpeakerStatus } from "./status.ts"
@@ -81,6 +82,8 @@ export const announcerActor: Actor<AnnouncerConfig, AnnouncerState, AnnouncerMes
     subscribeToLayer2(config, context)
     if (config.witness !== undefined) context.send(config.witness, { kind: "subscribe", subscriber: context.self })
     context.timers.every("check-versions", versionCheckIntervalMs, { kind: "check-versions" })
+    if (context.environment.host !== undefined)
+      context.timers.every("gateways", gatewayScanMs, { kind: "gateways-due" })
     return createAnnouncerState(config, context)
   },
   receive(state, message, context) {
@@ -209,6 +212,8 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Actor
       return resendAllBgpRoutes(state, context)
     case "resync":
       return onResyncRequest(state, message, context)
+    case "gateways-due":
+      return cache.isSynced ? updateGateways(state, context) : undefined
     case "check-versions":
       return sendVersions(state, context)
     case "reports-started":
@@ -282,6 +287,7 @@ function onSynced(
     if (!listed.services.has(key)) onServiceChanged(state, key, undefined, context)
   state.cache = pruneDeleted(state.cache, listed)
   checkOwnNode(state, context)
+  updateGateways(state, context)
   // If the speaker Pods are not watched, this actor never receives their IP addresses. Continue with an empty list.
   if (state.members.speakerAddresses === undefined) onSpeakerPods(state, [], context)
   configure(state, context)
@@ -302,7 +308,24 @@ function configure(state: AnnouncerState, context: ActorContext<AnnouncerMessage
   const hasChanged = condition !== configuration.reported
   if (config.history !== undefined && (hasChanged || verdict.kind === "accepted"))
     context.send(config.history, { kind: "configuration-checked", atMs: context.environment.clock.wallMs(), condition })
-  if (hasChanged) config.api.reportConfiguration({ component: "speaker", nodeName: config.nodeName, condition })
+  if (hasChanged) reportConfiguration(state)
+}
+
+function updateGateways(state: AnnouncerState, { environment }: ActorContext<AnnouncerMessage>): void {
+  const gateways = findGateways(environment.host, state.cache.nodes)
+  if (gateways.join() === (state.gateways ?? []).join()) return
+  state.gateways = gateways
+  reportConfiguration(state)
+}
+
+function reportConfiguration({ config, configuration: { reported: condition }, gateways }: AnnouncerState): void {
+  if (condition === undefined) return
+  config.api.reportConfiguration({
+    component: "speaker",
+    nodeName: config.nodeName,
+    condition,
+    ...(gateways && { gateways }),
+  })
 }
 
 function onSpeakerPods(

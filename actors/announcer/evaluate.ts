@@ -44,6 +44,7 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
     nodesWithoutPeer: findNodesWithoutPeer(state),
     interfaces: layer2.report && listNamedInterfaces(snapshot).intersection(new Set(layer2.report.interfaces)),
     masters: findNamedPorts(snapshot, layer2.report?.masters),
+    gateways: state.gateways,
     loadBalancerClass: config.loadBalancerClass,
     ignoreExcludeLoadBalancer: config.ignoreExcludeLoadBalancer ?? false,
     hasFailoverRanks: isLivenessOn || undefined,

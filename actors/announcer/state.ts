@@ -31,6 +31,8 @@ export interface AnnouncerState {
   splitBrain: WitnessSyncState
   drain: DrainState
   health: NodeHealth
+  /** Undefined until the node has had a gateway. */
+  gateways: readonly string[] | undefined
   /**
    * The nodes, speakers and configuration from which this node decides what to announce. Undefined without a valid
    * configuration.
@@ -59,6 +61,7 @@ export function createAnnouncerState(config: AnnouncerConfig, context: ActorCont
     splitBrain: initialWitnessSyncState,
     drain: createDrainState(),
     health: startHealthChecks(config, context),
+    gateways: undefined,
     view: undefined,
     spreadPolicy: initialSpreadState,
     pending: createPendingDecisions(getNowMs),

@@ -58,4 +58,4 @@ type InternalMessage =
   | { readonly kind: "settle" }
   /** The timer for logging why this node has not joined gossip yet. `lastLogged` prevents logging the same reason again. */
   | { readonly kind: "joining-due"; readonly lastLogged?: string }
-  | { readonly kind: "evaluate-due" | "flush" | "check-versions" | "claims-due" | "reports-due" }
+  | { readonly kind: "evaluate-due" | "flush" | "check-versions" | "claims-due" | "reports-due" | "gateways-due" }

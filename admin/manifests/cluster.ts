@@ -2,6 +2,7 @@ import { UserError } from "../../common/user-error.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import {
   type Collection,
+  configStateCollection,
   endpointSliceCollection,
   namespaceCollection,
   nodeCollection,
@@ -53,12 +54,16 @@ export const readCluster = (
  */
 export function listCollectionsToRead(installNamespace: string, scope: "everything" | "configuration") {
   const resources = Object.values(configurationCollections(installNamespace))
+  const states = configStateCollection(installNamespace)
   return scope === "everything"
     ? {
         essential: [serviceCollection, endpointSliceCollection, nodeCollection, namespaceCollection, ...resources],
-        useful: [podCollection(installNamespace, ""), serviceCidrs, controllerConfigMaps(installNamespace)],
+        useful: [podCollection(installNamespace, ""), serviceCidrs, controllerConfigMaps(installNamespace), states],
       }
-    : { essential: [nodeCollection, namespaceCollection, ...resources], useful: [secretCollection(installNamespace)] }
+    : {
+        essential: [nodeCollection, namespaceCollection, ...resources],
+        useful: [secretCollection(installNamespace), states],
+      }
 }
 
 /**

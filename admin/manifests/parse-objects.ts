@@ -1,6 +1,7 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type {
   ConfigResources,
+  NodeGateways,
   EndpointSliceEntry,
   ServiceEndpoints,
   ParsedNamespace,
@@ -10,7 +11,7 @@ import type {
   ParsedService,
   ServiceKey,
 } from "../../config/objects.ts"
-import { parseNamespace, parseNode } from "../../kubernetes/client/watch/parse/cluster.ts"
+import { parseGateways, parseNamespace, parseNode } from "../../kubernetes/client/watch/parse/cluster.ts"
 import { configurationCollections } from "../../kubernetes/client/watch/parse/configuration.ts"
 import { parseEndpointSlice } from "../../kubernetes/client/watch/parse/endpoints.ts"
 import { parseResource } from "../../kubernetes/client/watch/parse/resource.ts"
@@ -51,10 +52,13 @@ export function parseClusterObjects(
   const namespaces: ParsedNamespace[] = []
   const secrets: ParsedSecret[] = []
   const speakers = new Set<string>()
+  const gateways: NodeGateways[] = []
   const readSecret = createSecretParser()
   for (const object of objects.values()) {
     const { kind, namespace, name } = getObjectId(object, installNamespace)
     const whole = { ...object, metadata: { ...getObjectAt(object, "metadata"), namespace } }
+    if (kind === "ConfigurationState" && namespace === installNamespace)
+      gateways.push(...[parseGateways(object) ?? []].flat())
     if (isMetalLBResource(object)) continue
     if (kind === "Service") services.set(`${namespace}/${name}`, parseService(whole))
     else if (kind === "EndpointSlice") {
@@ -76,6 +80,7 @@ export function parseClusterObjects(
       passwordSecrets: includesSecrets ? secrets : undefined,
       nodes: [...nodes.values()],
       namespaces,
+      gateways: gateways.length > 0 ? gateways : undefined,
     }),
     speakers: speakers.size === 0 ? "off" : speakers,
     ignoresExcludeLabel: ignoresExcludeLabel(objects.values(), installNamespace),

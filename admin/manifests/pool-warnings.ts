@@ -10,7 +10,7 @@ const maxListed = 5
 
 const contains = (prefixes: readonly Prefix[], ip: Ip) => prefixes.some((prefix) => prefixContains(prefix, ip))
 
-/** Warns if a pool contains the address of a node or BGP peer, or if its `troupe.dev/exclude` lists addresses outside it. */
+/** Warns if a pool contains the address of a node or router, or if its `troupe.dev/exclude` lists addresses outside it. */
 export function* findPoolWarnings(resources: ConfigResources) {
   const uses = [...findConfiguredAddresses(resources)]
   for (const { name, blocks, excluded = [], avoidBuggyIPs } of parsePools(

@@ -58,7 +58,6 @@ export const listStatusCollections = (installNamespace: string): readonly Collec
 export const listHealthCollections = (installNamespace: string): readonly Collection[] => [
   ...listStatusCollections(installNamespace),
   silentNodeCollection(installNamespace),
-  metallbCollection(installNamespace, "configurationstates", "ConfigurationState"),
 ]
 
 /** Collects sessions and announcements from status objects. Other kinds are ignored. */

@@ -28,15 +28,17 @@ function addUse(
   }
 }
 
-/** Finds the addresses of nodes and BGP peers, and the network and broadcast addresses of their subnets. */
+/** Finds the addresses of nodes, gateways and BGP peers, and the network and broadcast addresses of their subnets. */
 export function findConfiguredAddresses(resources: ConfigResources): AddressesInUse {
-  const { nodes, peers, pools } = resources
+  const { nodes, peers, pools, gateways = [] } = resources
   const uses = new Map<Ip, AddressUse>()
+  for (const { node, addresses } of gateways.toSorted((a, b) => (a.node < b.node ? 1 : -1)))
+    addUse(uses, "router", addresses, `the gateway of node ${node}`)
   for (const { name, spec } of peers) {
     addUse(uses, "router", [spec.peerAddress], `the address of BGPPeer ${name}`)
     addUse(uses, "host", [spec.sourceAddress], `the source address of BGPPeer ${name}`)
   }
-  // Nodes come last, because a node that is also a BGP peer is no router.
+  // Nodes come last, because a node that is also a gateway or BGP peer is no router.
   for (const { name, internalIPs, externalIPs = [] } of nodes)
     addUse(uses, "host", [...internalIPs, ...externalIPs], `the address of node ${name}`)
   // Find the network and broadcast addresses of the nodes' subnets.

@@ -89,7 +89,7 @@ export function* assignFallback(
   if (best === undefined) return undefined
   const granted = yield* assignAddresses(context, [...alreadyAssigned, ...best.map(({ address }) => address)])
   for (const { address, retention, use } of granted.ok ? best : []) {
-    if (use !== undefined) context.reasons.push({ kind: "address-in-use", address, use: use.text })
+    if (use !== undefined) context.reasons.push({ kind: "address-in-use", address, use })
     if (retention !== undefined && retention.service !== key)
       context.reasons.push({ kind: "retention-overridden", address, service: retention.service })
   }

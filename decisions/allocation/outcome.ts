@@ -76,7 +76,7 @@ export function addNormalEvent(context: DecisionContext, reason: string, message
 /** Adds a warning to the allocation's `reasons` for each address that has another use, for example as a node's IP. */
 export function addConflictWarnings({ hints, reasons }: DecisionContext, addresses: readonly Ip[]): void {
   for (const address of addresses) {
-    const use = hints.knownUses?.get(address)?.text
+    const use = hints.knownUses?.get(address)
     if (use !== undefined) reasons.push({ kind: "address-in-use", address, use })
   }
 }

@@ -141,7 +141,13 @@ export class PoolAllocator {
     const free = (["ipv4", "ipv6"] as const).filter((family) => best[family] !== undefined)
     const fallback = wanted.flatMap((family) => best[family] ?? [])
     const refusal = { kind: "pool-exhausted", pool: this.pool.name, wanted, free } as const
-    return fallback.length === wanted.length ? { ...refusal, fallback } : refusal
+    if (fallback.length === wanted.length) return { ...refusal, fallback }
+    for (const [address, { use }] of this.#reservations.entries()) {
+      if (use?.kind !== "router") continue
+      const isLeft = !this.#used.has(address) && this.#findBlock(address, ipToNumber(address)) !== undefined
+      if (isLeft && wanted.includes(getIpFamily(address))) return { ...refusal, router: use.text }
+    }
+    return refusal
   }
 
   #findBestCandidate(terms: SharingConstraints, family: IpFamily): AddressCandidate | undefined {

@@ -5,6 +5,7 @@ import type { PoolServiceAllocation } from "../../config/snapshot.ts"
 import type { IpFamily, Ip } from "../../protocols/ip.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import type { AddressCandidate } from "./address-candidate.ts"
+import type { AddressUse } from "./addresses-in-use.ts"
 
 /** The reason why an address was not assigned. */
 export type AllocationRefusal =
@@ -39,6 +40,8 @@ export type AllocationRefusal =
        * For example, one may be reserved for another Service.
        */
       readonly fallback?: readonly AddressCandidate[]
+      /** Set if the pool has a router's address left. It says whose. */
+      readonly router?: string
     }
   | { readonly kind: "address-excluded"; readonly address: Ip; readonly pool: string }
   | { readonly kind: "address-of-router"; readonly address: Ip; readonly use: string }
@@ -94,7 +97,7 @@ export type AllocationReason =
    * is unavailable, such as "10.0.0.1 is also the address of node n1".
    */
   | { readonly kind: "not-restored"; readonly address: Ip; readonly cause: string | AllocationRefusal }
-  | { readonly kind: "address-in-use"; readonly address: Ip; readonly use: string }
+  | { readonly kind: "address-in-use"; readonly address: Ip; readonly use: AddressUse }
   | { readonly kind: "retention-overridden"; readonly address: Ip; readonly service: ServiceKey }
   | { readonly kind: "not-probed"; readonly address: Ip; readonly cause: "timed-out" | "simulated" }
   | { readonly kind: "family-not-added"; readonly refusal: AllocationRefusal }
@@ -140,11 +143,14 @@ export function describeRefusal(refusal: AllocationRefusal): string {
     case "pool-exhausted":
       if (refusal.fallback !== undefined)
         return `pool ${refusal.pool} has no free address: each remaining address is either reserved for the Service that had it before, or already in use on the network`
-      return describeExhausted(refusal.pool, refusal.wanted, refusal.free)
+      return (
+        describeExhausted(refusal.pool, refusal.wanted, refusal.free) +
+        (refusal.router ? `: ${describeRouter(refusal.router)}` : "")
+      )
     case "address-excluded":
       return `${refusal.address} is excluded by the annotation ${apiGroup}/exclude of pool ${refusal.pool}`
     case "address-of-router":
-      return `${refusal.use}, and a router's address is never assigned`
+      return describeRouter(refusal.use)
     case "address-conflict":
       return `${refusal.address} is in use by the host with MAC ${refusal.mac}`
     case "probe-pending":
@@ -173,6 +179,8 @@ export function describeRefusal(refusal: AllocationRefusal): string {
       return refusal satisfies never
   }
 }
+
+const describeRouter = (use: string): string => `${use}, and a router's address is never assigned`
 
 const maxListed = 5
 
@@ -231,7 +239,7 @@ export function describeAllocationReason(reason: AllocationReason): string {
         ? `cannot restore the Service's previous address: ${reason.cause}`
         : `cannot restore the Service's previous address ${reason.address}: ${describeRestoreFailure(reason.cause)}`
     case "address-in-use":
-      return reason.use
+      return reason.use.text
     case "retention-overridden":
       return `${reason.address} is reassigned because no equally good address is free. The address was reserved for Service ${reason.service}, which had it before`
     case "not-probed":

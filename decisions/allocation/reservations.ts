@@ -48,7 +48,7 @@ export class Reservations {
 
   /**
    * Records addresses that pools should avoid, such as node addresses and cluster IPs.
-   * Replaces the earlier list from the same source.
+   * Replaces the earlier list from the same source. Returns true if an address is no longer a router's.
    */
   setKnownUses(
     /**
@@ -57,21 +57,21 @@ export class Reservations {
      */
     source: string,
     uses: AddressesInUse | undefined,
-  ): void {
+  ): boolean {
     const previous = this.#usesBySource.get(source)
-    if (isDeepStrictEqual(previous, uses)) return
+    if (isDeepStrictEqual(previous, uses)) return false
     for (const address of previous?.keys() ?? []) {
       const sources = this.#sourcesByAddress.get(address)
       sources?.delete(source)
       if (sources?.size === 0) this.#sourcesByAddress.delete(address)
       this.#changed.add(address)
     }
-    if (uses === undefined) return void this.#usesBySource.delete(source)
-    this.#usesBySource.set(source, uses)
-    for (const address of uses.keys()) {
+    setOrDelete(this.#usesBySource, source, uses)
+    for (const address of uses?.keys() ?? []) {
       this.#sourcesByAddress.set(address, (this.#sourcesByAddress.get(address) ?? new Set<string>()).add(source))
       this.#changed.add(address)
     }
+    return [...(previous ?? [])].some(([address, { kind }]) => kind === "router" && uses?.get(address)?.kind !== kind)
   }
 
   /**

@@ -38,6 +38,8 @@ export interface ClusterView {
   readonly interfaces?: ReadonlySet<string>
   /** The bridge, bond or VRF of each enslaved interface that an L2Advertisement names. Absent if there is none. */
   readonly masters?: ReadonlyMap<string, string>
+  /** The gateways of this node. It never announces their addresses. */
+  readonly gateways?: readonly string[]
   readonly loadBalancerClass?: string
   readonly ignoreExcludeLoadBalancer: boolean
   /** The nodes drained by `troupe drain`. Absent if there are none. */

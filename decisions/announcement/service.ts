@@ -39,6 +39,7 @@ export type ServiceReason =
   | { readonly rule: "no-address" }
   | { readonly rule: "invalid-address"; readonly text: string }
   | { readonly rule: "address-not-allowed"; readonly ips: readonly Ip[] }
+  | { readonly rule: "gateway"; readonly ip: Ip }
   | { readonly rule: "pool"; readonly pool: string; readonly ips: readonly Ip[] }
 
 /** Whether and how a node announces a Service, together with the reasons. */
@@ -66,6 +67,7 @@ export function decideService(
   for (const { ip: text } of service.ingress) {
     const ip = parseIp(text)
     if (ip === undefined) return stop("invalidIP", { rule: "invalid-address", text })
+    if (view.gateways?.includes(ip)) return stop("ipNotAllowed", { rule: "gateway", ip })
     ips.push(ip)
   }
   const [first, ...others] = ips
@@ -123,6 +125,8 @@ export function describeServiceReason(reason: ServiceReason): string {
       return `'${reason.text}' in the Service's status is not an IP address`
     case "address-not-allowed":
       return `no single pool contains ${reason.ips.join(", ")}`
+    case "gateway":
+      return `${reason.ip} is the address of this node's gateway`
     case "pool":
       return `${reason.ips.join(", ")} from pool ${reason.pool}`
   }

@@ -20,11 +20,22 @@ export function checkAddress(input: DiagnosisInput): readonly ServiceCheck[] {
   if (conflict !== undefined) return [buildFailedCheck({}, conflict)]
   const addresses = listServiceAddresses(input)
   if (addresses.length > 0 || allocation.kind === "other-class")
-    return addresses.map((address) => checkNodeAddress(input, address))
+    return addresses.map((address) => checkRouterAddress(input, address) ?? checkNodeAddress(input, address))
   if (allocation.kind === "no-valid-pools") return [buildFailedCheck({}, explainInvalidPools(input, allocation.errors))]
   const { decision, reasons } = allocation.verdict
   if (decision.state === "assigned") return [buildFailedCheck({}, explainUnwrittenStatus(input, decision.ingress))]
   return [buildFailedCheck({}, explainUnassigned(input, reasons))]
+}
+
+/** A Service keeps an address that it got before Troupe knew it as a router's. */
+function checkRouterAddress(input: DiagnosisInput, address: string): ServiceCheck | undefined {
+  const { allocation, service } = input
+  for (const reason of allocation.kind === "decided" ? allocation.verdict.reasons : []) {
+    if (reason.kind !== "address-in-use" || reason.address !== address || reason.use.kind !== "router") continue
+    const effect = `${service.key} is unreachable at ${address}`
+    return buildFailedCheck({ address }, { ...explainRouterAddress(input), effect, measured: reason.use.text })
+  }
+  return undefined
 }
 
 /**
@@ -254,7 +265,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
         fix: [{ text: "Change the Service's port, or request another address", run: edit }],
       }
     case "address-of-router":
-      return explainRouterAddress(input, refusal.use)
+      return explainRouterAddress(input)
     case "address-excluded":
     case "address-conflict":
       return {
@@ -304,7 +315,9 @@ function explainExhaustedPools(
   if (full.length > 0)
     return {
       cause: "pool-full",
-      reason: inflect(names, `pool ${list} has no free address`, `pools ${list} have no free address`),
+      reason:
+        inflect(names, `pool ${list} has no free address`, `pools ${list} have no free address`) +
+        (refusals.some(({ router }) => router !== undefined) ? " other than a router's" : ""),
       fix: [{ text: "Add addresses to the pool", run }],
     }
   const families = deduplicate(lacking.flatMap((entry) => entry.families.map((family) => ipFamilyNames[family])))
@@ -356,9 +369,9 @@ function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason
   }
 }
 
-const explainRouterAddress = ({ installNamespace }: DiagnosisInput, use: string): CauseExplanation => ({
+const explainRouterAddress = ({ installNamespace }: DiagnosisInput): CauseExplanation => ({
   cause: "address-taken",
-  reason: `the address belongs to a router: ${use}`,
+  reason: "the address belongs to a router",
   fix: [
     {
       text: "Remove the router's address from the pool, and give the Service another address",

@@ -20,7 +20,7 @@ export type ReviewResult =
   | { readonly decision: "denied"; readonly text: string }
 
 /** A kind of resource, such as `pools`, whose existing objects the admission webhook may have to list to validate a request. */
-export type NeededKind = Exclude<keyof ConfigResources, "bfdProfiles" | "passwordSecrets" | "namespaces">
+export type NeededKind = Exclude<keyof ConfigResources, "bfdProfiles" | "passwordSecrets" | "namespaces" | "gateways">
 
 const allowed: ReviewResult = { decision: "allowed", warnings: [] }
 const deny = (text: string): ReviewResult => ({ decision: "denied", text })

@@ -96,3 +96,6 @@ export const frrK8sCollections = {
   sessionStates: (namespace: string) => defineFrrK8sCollection("bgpsessionstates", "BGPSessionState", namespace),
   nodeStates: defineFrrK8sCollection("frrnodestates", "FRRNodeState"),
 } as const
+
+export const configStateCollection = (namespace: string): Collection =>
+  metallbCollection(namespace, "configurationstates", "ConfigurationState")

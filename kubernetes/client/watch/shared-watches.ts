@@ -4,6 +4,7 @@ import type { ApiClient } from "../connection/api-client.ts"
 import {
   serviceReportCollection,
   type Collection,
+  configStateCollection,
   endpointSliceCollection,
   namespaceCollection,
   nodeCollection,
@@ -15,7 +16,7 @@ import {
 import { type Informer, type InformerOptions, startInformer } from "./informer.ts"
 import { type JsonObject, getObjectAt } from "../connection/json.ts"
 import { getCacheKey } from "./object-cache.ts"
-import { parseNamespace, parseNode, parseSpeakerPod } from "./parse/cluster.ts"
+import { parseGateways, parseNamespace, parseNode, parseSpeakerPod } from "./parse/cluster.ts"
 import {
   configurationCollections,
   collectResources,
@@ -179,10 +180,18 @@ export class SharedClusterWatches {
     const secrets = hasSecrets ? this.#getSecretInformer() : undefined
     const nodes = this.#getNodeInformer()
     const namespaces = this.#getNamespaceInformer()
+    const { isSpeaker, namespace } = this.#options
+    const gateways = isSpeaker ? undefined : this.startInformer(configStateCollection(namespace), parseGateways)
     return createDebouncedFeed(
-      [...Object.values(resources), nodes, namespaces, ...(secrets ? [secrets] : [])],
+      [
+        ...Object.values(resources),
+        nodes,
+        namespaces,
+        ...(secrets ? [secrets] : []),
+        ...(gateways ? [makeOptional(gateways)] : []),
+      ],
       () => {
-        const configuration = collectResources(resources, nodes, namespaces, secrets)
+        const configuration = collectResources(resources, nodes, namespaces, secrets, gateways)
         return (on) => on.configuration?.(configuration)
       },
       this.#options.time,
@@ -225,6 +234,28 @@ export class SharedClusterWatches {
     const { namespace, readExtras, log } = this.#options
     watchBgpExtras({ namespace, log, startInformer: this.startInformer.bind(this) }, readExtras)
     return this.startInformer(secretCollection(namespace), createSecretParser())
+  }
+}
+
+/** Returns an informer that counts as listed and connected once it has failed. The roles of an old MetalLB may deny the list. */
+function makeOptional<T>(informer: Informer<T>): Informer<T> {
+  let hasFailed = false
+  return {
+    ...informer,
+    connection: { kind: "connected" },
+    get isListed() {
+      return informer.isListed || hasFailed
+    },
+    listen(listener) {
+      informer.listen({
+        ...listener,
+        connection() {
+          if (hasFailed || informer.isListed || informer.connection.kind !== "lost") return
+          hasFailed = true
+          listener.listed?.()
+        },
+      })
+    },
   }
 }
 

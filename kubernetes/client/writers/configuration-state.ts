@@ -1,9 +1,10 @@
 import { formatTimestamp } from "../../../common/timestamp.ts"
 import type { ConfigurationCondition, ConfigurationReport } from "../../../config/cluster-api.ts"
 import { ok } from "../../../common/result.ts"
-import { metallbCollection, selectByName } from "../connection/collections.ts"
+import { configStateCollection, selectByName } from "../connection/collections.ts"
 import { type JsonObject, getObjectAt, asString, asObjectArray } from "../connection/json.ts"
 import { getUid, getResourceVersion } from "../connection/metadata.ts"
+import { gatewayAnnotation } from "../watch/parse/cluster.ts"
 import { type Reconciler, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import {
   mergePatch,
@@ -44,10 +45,11 @@ interface ConfigStateWriter {
 /** Reconciles this daemon's ConfigurationState: existence, owner, conditions and overall result. */
 export function createConfigStateWriter(dependencies: WriterContext): ConfigStateWriter {
   const { namespace, startInformer, log, time } = dependencies
-  const collection = metallbCollection(namespace, "configurationstates", "ConfigurationState")
+  const collection = configStateCollection(namespace)
   const { path, resource, apiVersion, kind } = collection
   const desiredByName = new Map<string, DesiredState>()
   let valuesError: string | undefined
+  let annotations: Readonly<Record<string, string>> | undefined
   const watchedNames = new Set<string>()
   const reconciler = startReconciler({ description: "ConfigurationState", workers: 1, reconcile, log, time })
 
@@ -58,7 +60,11 @@ export function createConfigStateWriter(dependencies: WriterContext): ConfigStat
       const applied = await applyConditions(name, desired, object, send)
       return applied.ok ? updateSummary(name, applied.value, send) : applied
     }
-    return reconcileOwnedObject(dependencies, { collection, name, labels: desired.labels, writeStatus }, signal)
+    return reconcileOwnedObject(
+      dependencies,
+      { collection, name, labels: desired.labels, annotations, writeStatus },
+      signal,
+    )
   }
 
   /** Writes the conditions by server-side apply, which leaves the conditions of other field managers unchanged. */
@@ -125,7 +131,8 @@ export function createConfigStateWriter(dependencies: WriterContext): ConfigStat
 
   return {
     reconciler,
-    report({ component, nodeName = "", condition, source }: ConfigurationReport): void {
+    report({ component, nodeName = "", condition, source, gateways }: ConfigurationReport): void {
+      if (gateways !== undefined) annotations = { [gatewayAnnotation]: gateways.join() }
       const reports = { condition, reported: formatTimestamp(time.wallMs()) }
       setDesired(component, nodeName, new Map([[source ?? component, reports]]))
     },

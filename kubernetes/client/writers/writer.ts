@@ -32,18 +32,19 @@ interface OwnedObject {
   readonly collection: Collection
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
+  readonly annotations?: Readonly<Record<string, string>> | undefined
   readonly spec?: JsonObject
   /** Writes this object's status. `object` is the current copy from the API server. */
   readonly writeStatus: (object: JsonObject, send: SendRequest) => Promise<ObjectResult>
 }
 
 /**
- * Reconciles an object that this Pod owns. It creates the object if it is missing, corrects its labels and owner reference, and
+ * Reconciles an object that this Pod owns. It creates the object if it is missing, corrects its metadata, and
  * then writes its status.
  */
 export async function reconcileOwnedObject(
   { cluster, namespace, getOwnPod }: WriterContext,
-  { collection: { path, resource, apiVersion, kind }, name, labels, spec, writeStatus }: OwnedObject,
+  { collection: { path, resource, apiVersion, kind }, name, labels, annotations, spec, writeStatus }: OwnedObject,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
   let hasWritten = false
@@ -58,16 +59,28 @@ export async function reconcileOwnedObject(
 
   let object = await send({ verb: "get", path: `${path}/${name}`, resource })
   if (!object.ok && isNotFound(object.error)) {
-    const metadata = omitUndefined({ name, namespace, labels, ownerReferences: owner.value && [owner.value] })
+    const metadata = omitUndefined({
+      name,
+      namespace,
+      labels,
+      annotations,
+      ownerReferences: owner.value && [owner.value],
+    })
     object = await send({ verb: "create", path, resource, body: { apiVersion, kind, metadata, spec } })
   }
   if (!object.ok) return toReconcileResult(object.error)
 
   const current = getObjectAt(object.value, "metadata")
-  const currentLabels = asStringMap(current["labels"])
+  const lacks = (field: string, wanted: Readonly<Record<string, string>> = {}) =>
+    Object.entries(wanted).some(([key, value]) => (asStringMap(current[field])[key] ?? "") !== value)
   const ownerReferences = withOwnerReference(current["ownerReferences"], owner.value)
-  if (ownerReferences !== undefined || Object.entries(labels).some(([key, value]) => currentLabels[key] !== value)) {
-    const metadata = omitUndefined({ resourceVersion: getResourceVersion(object.value), labels, ownerReferences })
+  if (ownerReferences !== undefined || lacks("labels", labels) || lacks("annotations", annotations)) {
+    const metadata = omitUndefined({
+      resourceVersion: getResourceVersion(object.value),
+      labels,
+      annotations,
+      ownerReferences,
+    })
     object = await send({
       verb: "patch",
       path: `${path}/${name}`,

@@ -135,7 +135,7 @@ async function disturbLeaders(): Promise<void> {
 
 const disturbing = disturbLeaders()
 while (performance.now() < endMs)
-  await Promise.all([dice(15) === 0 ? changePools() : changeService(), sleep(dice(2_000 / Number(values.rate)))])
+  await Promise.all([dice(15) === 0 ? changePools() : changeService(), sleep(dice(2_000) / Number(values.rate))])
 await disturbing
 proxy.state.isFaulty = false
 await sleep(45_000)

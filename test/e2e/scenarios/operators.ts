@@ -196,6 +196,7 @@ export const operatorScenarios: readonly Scenario[] = [
       t.regex((await daemon.debugGet("/metrics")) ?? "", /^troupe_leader 1$/m)
       const lacking = cluster.daemons
         .forbidden()
+        .filter(({ reason }) => reason !== undefined)
         .map(({ reason }) => /cannot \w+ resource "(\w+)"/.exec(String(reason))?.[1])
       t.deepEqual(
         [...new Set(lacking)].filter((resource) => resource !== "leases"),

@@ -1,5 +1,14 @@
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
-import type { NodeDeparture, ParsedNamespace, ParsedNode, ParsedSpeakerPod, Taint } from "../../../../config/objects.ts"
+import { apiGroup } from "../../../../common/api-group.ts"
+import {
+  maxGateways,
+  type NodeGateways,
+  type NodeDeparture,
+  type ParsedNamespace,
+  type ParsedNode,
+  type ParsedSpeakerPod,
+  type Taint,
+} from "../../../../config/objects.ts"
 import { parseIp } from "../../../../protocols/ip.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString, asObjectArray } from "../../connection/json.ts"
 import { getName } from "../../connection/metadata.ts"
@@ -66,4 +75,14 @@ export function parseNamespace(namespace: JsonObject): ParsedNamespace {
 export function parseSpeakerPod(pod: JsonObject): ParsedSpeakerPod | undefined {
   const podIP = asString(getObjectAt(pod, "status")["podIP"])
   return podIP === "" ? undefined : { name: getName(pod), podIP }
+}
+
+/** The annotation of a speaker's ConfigurationState that lists its node's gateways, separated by commas. */
+export const gatewayAnnotation = `${apiGroup}/gateways`
+
+/** Reads the gateways from a ConfigurationState. Returns undefined if it lists none. */
+export function parseGateways(state: JsonObject): NodeGateways | undefined {
+  const listed = asString(getObjectAt(state, "metadata", "annotations")[gatewayAnnotation]).split(",", maxGateways)
+  const addresses = listed.flatMap((text) => parseIp(text) ?? [])
+  return addresses.length === 0 ? undefined : { node: getName(state).replace(/^speaker-/, ""), addresses }
 }

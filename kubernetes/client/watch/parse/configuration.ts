@@ -1,6 +1,7 @@
 import type { Log } from "../../../../common/log.ts"
 import type {
   ConfigResources,
+  NodeGateways,
   ParsedNamespace,
   ParsedNode,
   ParsedResource,
@@ -23,7 +24,7 @@ export const configurationCollections = (namespace: string) =>
     communities: metallbCollection(namespace, "communities", "Community"),
     bfdProfiles: metallbCollection(namespace, "bfdprofiles", "BFDProfile"),
   }) satisfies Record<
-    Exclude<keyof ConfigResources, "nodes" | "namespaces" | "passwordSecrets">,
+    Exclude<keyof ConfigResources, "nodes" | "namespaces" | "passwordSecrets" | "gateways">,
     Collection<ConfigurationKind>
   >
 
@@ -55,6 +56,7 @@ export function collectResources(
   nodes: Informer<ParsedNode>,
   namespaces: Informer<ParsedNamespace>,
   secrets: Informer<ParsedSecret> | undefined,
+  gateways: Informer<NodeGateways> | undefined,
 ): ConfigResources {
   return omitUndefined({
     pools: listResources(resources.pools),
@@ -66,6 +68,7 @@ export function collectResources(
     passwordSecrets: secrets && [...secrets.values.values()],
     nodes: [...nodes.values.values()],
     namespaces: [...namespaces.values.values()],
+    gateways: gateways?.values.size ? [...gateways.values.values()] : undefined,
   })
 }
 

@@ -142,3 +142,14 @@ test("without a speaker's result, all waiting Services get addresses after 2 s",
   t.true(names.every((name) => addressOf(name).startsWith("10.0.0.")))
   t.is(warnings().filter((text) => text.startsWith("AddressNotProbed")).length, 20)
 })
+
+test("a node's gateway is not assigned until it is no gateway any more", async (t) => {
+  const { api, create, advance, addressOf, warnings } = await start(t, { p: ["10.0.0.1-10.0.0.2"] })
+  api.configure({ gateways: [{ node: "n1", addresses: ["10.0.0.1" as Ip] }] })
+  const annotations = { "metallb.io/address-pool": "p" }
+  t.deepEqual([await create("a"), await create("b", { annotations })], ["10.0.0.2", ""])
+  t.regex(warnings().join(), /no available IPs in pool p: 10.0.0.1 is also the gateway of node n1/)
+  api.configure({ gateways: [] })
+  await advance()
+  t.is(addressOf("b"), "10.0.0.1")
+})

@@ -43,6 +43,22 @@ test("a speaker's ConfigurationState has its labels, its Pod as owner, its own f
   t.like(conditionIn(server, "speaker-node-1"), { status: "True", reason: "Reconciled", message: "" })
 })
 
+test("the controller learns a speaker's gateways from its ConfigurationState", async (t) => {
+  const { client } = await embeddedCluster(t)
+  const [speaker, controller] = [await client(), await client()]
+  let known = ""
+  controller.api.watch(
+    { configuration: true },
+    { configuration: ({ gateways }) => void (known = JSON.stringify(gateways ?? [])), synced() {} },
+  )
+  const report = { component: "speaker", nodeName: "node-1", condition: fine } as const
+  speaker.api.reportConfiguration({ ...report, gateways: ["192.0.2.1"] })
+  await until(() => known.includes("192.0.2.1"), "the gateway")
+  t.deepEqual(JSON.parse(known), [{ node: "node-1", addresses: ["192.0.2.1"] }])
+  speaker.api.reportConfiguration({ ...report, gateways: [] })
+  await until(() => known === "[]", "no gateway")
+})
+
 test("a deleted or edited object is restored", async (t) => {
   const { server, client } = await embeddedCluster(t)
   const { api } = await client()
