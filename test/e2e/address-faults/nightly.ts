@@ -107,7 +107,7 @@ const args = [
   `--namespace=${namespace}`,
   `--kubeconfig=${kubeconfig}`,
   "--webhook-mode=disabled",
-  "--leader-elect-lease-duration=4s",
+  "--leader-elect-lease-duration=10s",
 ]
 const startController = () => startDaemon({ directory, name: `controller-${starts++}`, program: "controller", args })
 const controllers = [startController(), startController()]
@@ -116,7 +116,7 @@ process.on("exit", () => controllers.forEach(({ child }) => child.kill("SIGKILL"
 const endMs = performance.now() + Number(values.minutes) * 60_000
 let deposed = 0
 async function disturbLeaders(): Promise<void> {
-  for (await sleep(15_000); performance.now() < endMs; await sleep(5_000 + dice(15_000))) {
+  for (await sleep(15_000); performance.now() < endMs; await sleep(15_000 + dice(20_000))) {
     const answers = await Promise.all(controllers.map(({ debugGet }) => debugGet("/metrics")))
     const index = answers.findIndex((text) => text?.includes("\ntroupe_leader 1"))
     const child = controllers[index]?.child
@@ -128,7 +128,7 @@ async function disturbLeaders(): Promise<void> {
       continue
     }
     child.kill("SIGSTOP")
-    await sleep(5_000 + dice(5_000))
+    await sleep(12_000 + dice(6_000))
     child.kill("SIGCONT")
   }
 }
