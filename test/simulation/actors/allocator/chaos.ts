@@ -2,6 +2,7 @@ import type { AllocatorMessage, AllocatorMetrics } from "../../../../actors/allo
 import { controllerActor } from "../../../../actors/controller.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import type { ClusterApi, ClusterHandlers, WatchSelection, WriteOutcome } from "../../../../config/cluster-api.ts"
+import type { ConfigMapStore } from "../../../../config/config-map-store.ts"
 import type { ParsedService } from "../../../../config/objects.ts"
 import { restrictToLeader } from "../../../../daemon/leadership.ts"
 import type { Environment } from "../../../../supervision/environment.ts"
@@ -40,13 +41,19 @@ class Leader {
       watch: (selection, on) => this.#watch(selection, on),
       writeServiceStatus: (write) => this.#write(() => world.api.writeServiceStatus(write)),
     }
+    const store: ConfigMapStore = {
+      patch: world.store.patch,
+      watch: (onChange) => world.store.watch(onChange),
+      read: () => this.#resumed.then(() => world.store.read()),
+      apply: (...request) => this.#resumed.then(() => world.store.apply(...request)),
+    }
     this.system = startActorSystem({ name: "controller", environment, log: recordingLog() })
     this.system.spawn({
       id: "controller",
       actor: controllerActor,
       config: {
         api: restrictToLeader(api, () => this.isLeading),
-        retention: { durationMs: 3_600_000, store: world.store },
+        retention: { durationMs: 3_600_000, store },
         hasPredecessor: () => true,
       },
     })
