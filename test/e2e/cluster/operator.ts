@@ -46,7 +46,9 @@ export async function checkUserRoles(t: ExecutionContext, cluster: DevCluster, i
     return async (line: string) => {
       const { code, out } = await troupe([...line.split(" "), `--kubeconfig=${file}`]).ended
       t.log(`${name}: troupe ${line}\n${out}`)
-      return { code, isRefused: /forbidden|cannot list|permission/i.test(out) }
+      // The dry run that tests the webhook needs a write permission, which neither role has.
+      const rest = out.replace(/Not checked with your permissions:\s+The webhook[^.]*\.(?=\n\n|\s*$)/, "")
+      return { code, isRefused: /forbidden|cannot list|permission/i.test(rest) }
     }
   }
   const [viewer, debug] = [await logIn("viewer"), await logIn("debugger")]
