@@ -128,7 +128,7 @@ function ServiceEvents({ service }: { readonly service: string }) {
 const resultClasses = { passed: "good", failed: "bad", unknown: "idle", "not-applicable": "idle" } as const
 
 const verdicts = {
-  works: { text: "Yes, from the nodes", severity: "good" },
+  works: { text: "Yes, as far as tested", severity: "good" },
   broken: { text: "A check failed", severity: "bad" },
   unknown: { text: "Unknown", severity: "warn" },
   unmanaged: { text: "Not managed by Troupe", severity: "muted" },
