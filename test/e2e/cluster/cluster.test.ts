@@ -141,11 +141,6 @@ test("`troupe diagnose` raises no alarm for healthy Services, and finds a closed
   diagnoseHealthyServices(t, cluster),
 )
 
-test("metrics require authorization by the API server, and a healthy cluster raises no alert", 2, async (t) => {
-  prometheus = await startMonitoring(t, cluster)
-  await expectQuiet(t, prometheus)
-})
-
 /** Opens 12 connections, kills a process, completes the requests 1.5 s later, and prints how many were answered. */
 const openConnections = `
 const [host, pid] = process.argv.slice(1)
@@ -176,6 +171,12 @@ test("open connections survive a crash of the announcing speaker", 2, async (t) 
 })
 
 test("`troupe chaos` needs its Role, which capture's token does not replace", 3, (t) => checkChaos(t, cluster))
+
+// Prometheus starts after `troupe chaos`, whose crashes rightly raise an alert.
+test("metrics require authorization by the API server, and a healthy cluster raises no alert", 2, async (t) => {
+  prometheus = await startMonitoring(t, cluster)
+  await expectQuiet(t, prometheus)
+})
 
 test("replacing all speakers loses no request", 4, async (t) => {
   const clients = await underLoad([web.ipv4, web.ipv6, shop.ipv4, shop.ipv6], () => restartSpeakers(cluster))
@@ -219,7 +220,7 @@ test("switching BGP to frr-k8s and back loses no request", 6, async (t) => {
   await cluster.kubectl(["--namespace", frrK8sNamespace, "delete", "daemonset", "--all"])
 })
 
-test("no alert fired during the crash and the upgrades, and the dashboard has data", 3, async (t) => {
+test("no alert fired during the upgrades, and the dashboard has data", 3, async (t) => {
   // The speakers have just been replaced, and export the ARP counters of an address only after its first request.
   await actions.waitForArpReply(cluster, web.ipv4)
   await expectCleanRecord(t, prometheus)
