@@ -118,9 +118,9 @@ requires(linux)(
       await end()
     })
     const isSettled = async () => {
-      const status = fs.existsSync(socket)
-        ? JSON.parse((await get({ socketPath: socket }, "/debug/status")).body)
-        : null
+      // The socket's file exists a moment before the speaker listens.
+      const response = await get({ socketPath: socket }, "/debug/status").catch(() => undefined)
+      const status = JSON.parse(response?.body ?? "null")
       const sessions: { name: string; prefixesSent: number; lastError?: string }[] = status?.sessions ?? []
       return (
         sessions.some(({ name, prefixesSent }) => name === "router" && prefixesSent === 1) &&
