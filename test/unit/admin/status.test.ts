@@ -128,6 +128,7 @@ requires(linux)(
       )
     }
     await until("the route at the peer", isSettled)
+    t.regex((await get({ socketPath: socket }, "/readyz")).body, /^not ready: waiting .* routes: refusing\n$/)
     // Take the session down once with a Shutdown Communication, and let it recover.
     fake.connections[0]?.send(createCease(ceaseSubcode.administrativeShutdown, "back in a minute"))
     fake.connections[0]?.socket.end()
