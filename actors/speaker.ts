@@ -81,7 +81,8 @@ export type SpeakerMessage =
    */
   | {
       readonly kind: "shutdown"
-      readonly isRestart?: boolean
+      /** False if the node is probably going down, so that routers must not keep its routes. Undefined if not known. */
+      readonly isRestart?: boolean | undefined
       readonly replyTo: ActorRef<{ readonly kind: "shut-down" }>
     }
 
@@ -460,7 +461,9 @@ async function shutDown(
   const hasStandIn = liveness === true && restartMs > 0 && members.some((member) => member.state === "alive")
   context.log.info("starting shutdown", { op: "shutdown" })
   if (state.api !== undefined) context.stop(state.api)
-  await (isRestart === true && hasStandIn ? stepAside(state, detectionMs, context) : leave(state, context))
+  await (isRestart === true && hasStandIn
+    ? stepAside(state, detectionMs, context)
+    : leave(state, isRestart === false, context))
   context.log.info("done", { op: "shutdown" })
   context.send(replyTo, { kind: "shut-down" })
   return state
@@ -477,19 +480,19 @@ async function stepAside(state: SpeakerState, detectionMs: number, context: Acto
   })
   context.stop(state.announcer)
   context.send(state.layer2, { kind: "leaving" })
-  await Promise.all([closeSessions(state, context), sleep(getPingIntervalMs(detectionMs) + standInMs, context)])
+  await Promise.all([closeSessions(state, false, context), sleep(getPingIntervalMs(detectionMs) + standInMs, context)])
 }
 
 const sleep = (ms: number, { environment }: ActorContext<Message>) =>
   new Promise<void>((done) => void environment.timers.after(ms, done))
 
 /** Leaves gossip, and answers ARP and NDP until other nodes have taken over. */
-async function leave(state: SpeakerState, context: ActorContext<Message>): Promise<void> {
+async function leave(state: SpeakerState, isFinal: boolean, context: ActorContext<Message>): Promise<void> {
   const { gossip } = state
   const plan = await requestShutdownPlan(state, context)
   await Promise.all([
     gossip && context.ask<GossipCommand, { kind: "left" }>(gossip, (replyTo) => ({ kind: "leave", replyTo }), leaveMs),
-    closeSessions(state, context),
+    closeSessions(state, isFinal, context),
     plan && handOver(state, plan, context),
   ])
   if (gossip !== undefined && plan === undefined) await sleep(handoverMs, context)
@@ -555,7 +558,7 @@ async function handOver(
 }
 
 /** Closes BGP before BFD, because a router may treat the end of BFD as a path failure. */
-async function closeSessions(state: SpeakerState, context: ActorContext<Message>) {
+async function closeSessions(state: SpeakerState, isFinal: boolean, context: ActorContext<Message>) {
   const { bgp, bfd, bgpThreads, peers } = state
   // Stop the `peers` actor, so that it sends no more updates to the BGP thread.
   context.stop(peers)
@@ -563,7 +566,7 @@ async function closeSessions(state: SpeakerState, context: ActorContext<Message>
   const { clock } = context.environment
   const untilMs = clock.monotonicMs() + leaveMs
   type Done = { readonly kind: "shut-down" }
-  await context.ask<BgpCommand, Done>(bgp, (replyTo) => ({ kind: "shutdown", replyTo }), leaveMs)
+  await context.ask<BgpCommand, Done>(bgp, (replyTo) => ({ kind: "shutdown", isFinal, replyTo }), leaveMs)
   if (bgpThreads.bfd === "absent") return
   const leftMs = Math.max(minBfdShutdownMs, untilMs - clock.monotonicMs())
   await context.ask<BfdCommand, Done>(bfd, (replyTo) => ({ kind: "shutdown", replyTo }), leftMs)

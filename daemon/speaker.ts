@@ -243,8 +243,9 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
       async beforeStop({ reason }) {
         // A reboot sends SIGTERM too, but deletes no Pod.
         const isRestart =
-          reason === "SIGTERM" &&
-          (flags.boolean("assume-restart") || (await isPodDeleted(cluster, namespace, flags.text("pod-name"))))
+          reason === "SIGTERM"
+            ? flags.boolean("assume-restart") || (await isPodDeleted(cluster, namespace, flags.text("pod-name")))
+            : undefined
         await querySpeaker<{ readonly kind: "shut-down" }>((replyTo) => ({ kind: "shutdown", isRestart, replyTo }))
         await history.recordShutdown()
       },

@@ -56,8 +56,8 @@ export function findHealthProblem(health: NodeHealth): ReportedLastResort | unde
   const { awaitsReady, roundsLeft, proxyMisses = 0 } = health
   if (awaitsReady) return "not-ready"
   if (roundsLeft > 0) return "warming-up"
-  if (health.isHeldDown === true) return "hold-down"
-  return proxyMisses > maxProxyMisses ? "kube-proxy-down" : undefined
+  if (proxyMisses > maxProxyMisses) return "kube-proxy-down"
+  return health.isHeldDown === true ? "hold-down" : undefined
 }
 
 /** Ends the wait for the Node to become Ready, and then starts the warm-up. Call it after the first sync and Node updates. */

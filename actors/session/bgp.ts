@@ -129,7 +129,7 @@ export const bgpActor: Actor<BgpConfig, BgpState, Message> = {
       case "subscribe":
         return subscribe(state, message.subscriber, context)
       case "shutdown":
-        return shutDown(state, message.replyTo, context)
+        return shutDown(state, message, context)
       case "session":
         return onSessionReport(state, message.report, context)
       case "closed":
@@ -300,12 +300,18 @@ function onClosed(state: BgpState, name: string, context: BgpContext): BgpState 
   return scheduleReport(replyIfShutDown(syncKernelRoutes({ ...state, peers }, context), context), context)
 }
 
-function shutDown(state: BgpState, replyTo: ActorRef<{ readonly kind: "shut-down" }>, context: BgpContext): BgpState {
+function shutDown(
+  state: BgpState,
+  { isFinal, replyTo }: BgpCommand & { kind: "shutdown" },
+  context: BgpContext,
+): BgpState {
   const notification = createCease(ceaseSubcode.administrativeShutdown, shutdownText)
   const shutdownRequest: CloseRequest = { kind: "close", notification, drainMs: state.drainMs }
   let next = syncListeners({ ...state, shutdown: [...(state.shutdown ?? []), replyTo] }, [], context)
-  for (const [name, peer] of state.peers)
-    next = close(next, name, shouldRetainRoutes(peer) ? { kind: "close-for-restart" } : shutdownRequest, context)
+  for (const [name, peer] of state.peers) {
+    const isRestart = isFinal !== true && shouldRetainRoutes(peer)
+    next = close(next, name, isRestart ? { kind: "close-for-restart" } : shutdownRequest, context)
+  }
   return replyIfShutDown(next, context)
 }
 

@@ -17,8 +17,12 @@ export type BgpCommand =
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<BgpReport> }
   /** Requests the routes of one peer. The report is empty for an unknown peer. */
   | { readonly kind: "routes"; readonly name: string; readonly replyTo: ActorRef<RoutesReport> }
-  /** Closes all sessions, then replies. Sends Cease/Administrative Shutdown unless graceful restart keeps the routes. */
-  | { readonly kind: "shutdown"; readonly replyTo: ActorRef<{ readonly kind: "shut-down" }> }
+  /** Closes all sessions, then replies. Graceful restart keeps the routes, unless `isFinal` says that no speaker will follow. */
+  | {
+      readonly kind: "shutdown"
+      readonly isFinal?: boolean
+      readonly replyTo: ActorRef<{ readonly kind: "shut-down" }>
+    }
 
 /** An update of the desired BGP peers and routes. Sessions to peers that are no longer listed are closed. */
 export interface PeersUpdate {

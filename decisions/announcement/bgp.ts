@@ -109,7 +109,8 @@ export function decideBgp(
     }),
   )
   const lastResort = findLastResort(view, me)
-  if (lastResort === undefined) return { decision: { kind: "announce", routes }, reasons }
+  // A hold-down is about the layer 2 heartbeats. Rerouting for it would reset connections whose BGP path never failed.
+  if (lastResort === undefined || lastResort === "hold-down") return { decision: { kind: "announce", routes }, reasons }
   // The routes stay, because only the router knows whether another node has a session.
   return {
     decision: { kind: "announce", routes: routes.map(toLastResortRoute) },

@@ -41,11 +41,16 @@ export function createPodOwnerLookup(
 /** A stopping speaker has two seconds, and needs most of them for other things. */
 const deletionCheckMs = 400
 
-/** Returns true if the API server says that the Pod is being deleted or is gone. A watch could lag behind the kubelet's. */
-export async function isPodDeleted(cluster: ApiClient, namespace: string, name: string): Promise<boolean> {
-  if (name === "") return false
+/**
+ * Asks the API server whether the Pod is being deleted or is gone, because a watch could lag behind the kubelet's.
+ * Returns undefined if that is not known.
+ */
+export async function isPodDeleted(cluster: ApiClient, namespace: string, name: string): Promise<boolean | undefined> {
+  if (name === "") return undefined
   const path = `/api/v1/namespaces/${namespace}/pods/${name}`
   const signal = AbortSignal.timeout(deletionCheckMs)
   const fetched = await cluster.request({ verb: "get", path, resource: "pods", signal })
-  return fetched.ok ? "deletionTimestamp" in getObjectAt(fetched.value, "metadata") : isNotFound(fetched.error)
+  return fetched.ok
+    ? "deletionTimestamp" in getObjectAt(fetched.value, "metadata")
+    : isNotFound(fetched.error) || undefined
 }

@@ -116,3 +116,28 @@ test.serial("a peer that keeps routes after a NOTIFICATION gets a Hard Reset (RF
   await speaker.system.stop()
   fake.close()
 })
+
+for (const isFinal of [false, true])
+  test.serial(
+    `with graceful restart, a shutdown ${isFinal ? "for a reboot ends" : "for an upgrade keeps"} the routes`,
+    async (t) => {
+      const offer = { ...defaultCapabilityOffer, gracefulRestart: { seconds: 60, restarting: false } }
+      const fake = await startFakePeer({ offer })
+      const speaker = startSpeaker()
+      speaker.want(peer("a", fake, { gracefulRestart: { seconds: 120 } }))
+      await speaker.reached("a", "established")
+      const bgp = createActorRef<BgpCommand>("/speaker/bgp")
+      await speaker.system.ask<BgpCommand, { kind: "shut-down" }>(
+        bgp,
+        (replyTo) => ({ kind: "shutdown", isFinal, replyTo }),
+        10_000,
+      )
+      await until(
+        "closed",
+        () => fake.connections[0]?.socket.readableEnded === true || fake.connections[0]?.socket.destroyed === true,
+      )
+      t.is(notifications(fake).length, isFinal ? 1 : 0)
+      await speaker.system.stop()
+      fake.close()
+    },
+  )

@@ -700,3 +700,21 @@ test("no Service is lost if the initial list exceeds a default mailbox", async (
   await harness.change((cluster) => cluster.putNode(node("delta")))
   t.is(harness.peers()?.[0]?.routes[0]?.prefixes.length, count)
 })
+
+test("only a stop that is known to be no restart, or a node that shuts down, rules out graceful restart", async (t) => {
+  for (const isRestart of [true, false, undefined]) {
+    const speaker = await announcing()
+    t.is(speaker.peers()?.[0]?.isDrained, undefined)
+    await speaker.change((cluster) => cluster.putNode(node("charlie", { departure: "shutting-down" })))
+    t.true(speaker.peers()?.[0]?.isDrained)
+    const response = speaker.system.ask<SpeakerMessage, { kind: "shut-down" }>(
+      speaker.root,
+      (replyTo) => ({ kind: "shutdown", isRestart, replyTo }),
+      5000,
+    )
+    await speaker.pass(2000)
+    await response
+    t.like(speaker.bgp.flat().at(-1), { kind: "shutdown", isFinal: isRestart === false })
+    await speaker.system.stop()
+  }
+})

@@ -72,6 +72,13 @@ for (const address of [ip("192.0.2.10"), ip("2001:db8::10")]) {
   })
 }
 
+test("a hold-down leaves the routes as they are", (t) => {
+  const decide = (around: Partial<ClusterView>) =>
+    decideBgp(service(), [ip("192.0.2.10")], pool({ bgpAdvertisements: [bgp()] }), endpoints("alpha"), view(around))
+  t.deepEqual(decide({ lastResort: new Map([["charlie", "hold-down"]]) }), decide({}))
+  t.notDeepEqual(decide({ lastResort: new Map([["charlie", "warming-up"]]) }), decide({}))
+})
+
 test("a last-resort node keeps its routes, with the lowest preference for eBGP and iBGP", (t) => {
   const advertisement = bgp({ localPref: 50, communities: ["65000:1"], prepend: 1 })
   const addresses = [ip("192.0.2.10"), ip("2001:db8::10")]
