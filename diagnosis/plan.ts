@@ -59,7 +59,7 @@ export function planProbes(input: DiagnosisInput): ProbePlan {
     for (const node of resolvers) add(node, "ingress")
   }
 
-  const announcers = deduplicate([...(leader === undefined ? [] : [leader]), ...routed])
+  const announcers = deduplicate([...(leader === undefined || announced.isStandIn ? [] : [leader]), ...routed])
   for (const node of announcers) add(node, "interfaces", "returnPath", "endpoints")
   const hosts = deduplicate(endpoints.flatMap(({ nodeName }) => nodeName ?? [])).filter((node) =>
     speakers.includes(node),

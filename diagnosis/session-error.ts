@@ -1,6 +1,7 @@
 import type { FailureNotification, SessionFailure } from "../protocols/bgp/failure.ts"
 import { ceaseSubcode, errorCode, openSubcode } from "../protocols/bgp/iana.ts"
 import type { DiagnosisCause } from "./diagnosis.ts"
+import type { ObservedBgpSession } from "./observations.ts"
 import type { FailureSummary } from "./summary-line.ts"
 import { describeUnreachable } from "./text.ts"
 
@@ -20,6 +21,7 @@ interface FailedSession {
   readonly address: string
   readonly port?: number
   readonly failure?: SessionFailure
+  readonly state?: ObservedBgpSession["state"]
 }
 
 /** Builds the summary line for a Service whose BGP session is down. */
@@ -29,7 +31,8 @@ export const summarizeSessionDown = (
   session: FailedSession,
 ): FailureSummary => ({
   effect: describeUnreachable(service, addresses),
-  reason: describeSessionDown(session, classifyFailure(session)),
+  // The state changes with each attempt, and the Service's condition should not.
+  reason: describeSessionDown(session, classifyFailure({ ...session, state: "idle" })),
 })
 
 /** Formats the clause "the BGP session to PEER is down", followed by the cause if it is known. */
@@ -44,14 +47,27 @@ export function describeSessionDown(
 }
 
 /** Finds why a session is down. The latest attempt decides, unless an earlier NOTIFICATION explains why it was rejected. */
-export function classifyFailure({ port = 179, failure }: Pick<FailedSession, "port" | "failure">): SessionCause {
+export function classifyFailure({
+  port = 179,
+  failure,
+  state,
+}: Pick<FailedSession, "port" | "failure" | "state">): SessionCause {
   const { kind = "other", notification } = failure ?? {}
   const notified = notification && classifyNotification(notification)
-  if (kind === "notification" && notified !== undefined) return notified
+  const isOpenError = notification?.code === errorCode.open
+  // A session passes OpenSent within milliseconds, so one that is seen there is stuck.
+  if (state === "open-sent" && !isOpenError)
+    return {
+      cause: "bgp-session-down",
+      certainty: "probable",
+      reason: "the router accepts the connection but sends no OPEN",
+    }
+  if (kind === "notification" && notified !== undefined)
+    return state === "connect" && !isOpenError ? { ...notified, certainty: "probable" } : notified
   // Routers reject connections for minutes after an error, and for good after a shutdown. The cause may be gone by now,
   // except for an error in OPEN, which recurs until a setting changes.
   if (notified !== undefined && (kind === "refused" || kind === "closed") && lastingCauses.has(notified.cause))
-    return notification?.code === errorCode.open ? notified : { ...notified, certainty: "probable" }
+    return isOpenError ? notified : { ...notified, certainty: "probable" }
   if (kind === "refused") return { cause: "bgp-port-closed", reason: `connections to port ${port} are refused` }
   if (kind === "closed")
     return {

@@ -44,7 +44,7 @@ export interface AllocationDecidedMessage {
   readonly service: ServiceKey
   /** The Service's addresses before this allocation. */
   readonly before: readonly string[]
-  readonly decision: Pick<AllocationOutcome, "state" | "ingress" | "condition">
+  readonly decision: Pick<AllocationOutcome, "state" | "ingress" | "pool" | "condition">
   readonly reasons: readonly AllocationReason[]
 }
 

@@ -32,6 +32,9 @@ export function withObservedLeader(
   written: readonly string[],
 ): ServiceAnnouncers {
   const [address] = listServiceAddresses({ service })
+  const standIn = statuses.find(({ liveness }) => liveness?.report?.standingIn?.some((ip) => ip === address))
+  if (standIn !== undefined)
+    return { ...prediction, layer2: { interfaces: "all", ...prediction.layer2, node: standIn.node }, isStandIn: true }
   const hasTaken = ({ liveness }: SpeakerStatus) => liveness?.report?.taken.some((ip) => ip === address) === true
   function isElected({ node, liveness }: SpeakerStatus): boolean {
     const decision = prediction.verdicts.get(node)?.decision

@@ -9,7 +9,6 @@ import { deduplicate, formatList, inflect } from "../../diagnosis/text.ts"
 import { findGossipPartitions } from "../diagnose/speaker-views.ts"
 import type { ReportedSession } from "../manifests/reported-status.ts"
 import { listSessionViews } from "../status/bgp.ts"
-import { isSessionUp } from "../status/session-states.ts"
 import { checkConfiguration, groupByText } from "./components.ts"
 
 /** What the speakers said when they were asked. */
@@ -23,6 +22,12 @@ export interface SpeakerAnswers {
 
 /** A BGP session, with the state of its BFD session. */
 export type SessionHealth = NodeSession & { readonly isBfdDown: boolean }
+
+const sessionStates: Readonly<Record<string, NodeSession["state"]>> = {
+  Established: "established",
+  OpenSent: "open-sent",
+  Connect: "connect",
+}
 
 /** Lists the BGP sessions of all nodes: from its status if the node's speaker responded, otherwise from BGPSessionStates. */
 export function listSessions(
@@ -54,7 +59,7 @@ export function listSessions(
     return [
       omitUndefined({
         ...rest,
-        state: isSessionUp(state) ? "established" : "idle",
+        state: sessionStates[state] ?? "idle",
         isBfdDown,
         lastError: lastError || undefined,
       }),
@@ -100,7 +105,9 @@ export function checkSpeakers(
 ): readonly HealthFinding[] {
   const findings = [
     ...groupByText(
-      statuses.flatMap((status) => listFaults(status).map(([kind, text]) => ({ node: status.node, kind, text }))),
+      statuses.flatMap((status) =>
+        listFaults(status, down.size > 0).map(([kind, text]) => ({ node: status.node, kind, text })),
+      ),
     ),
   ]
   const partitions = findGossipPartitions(statuses)
@@ -153,12 +160,14 @@ export const checkStatuses = (statuses: readonly SpeakerStatus[]): readonly Heal
   ...checkSpeakers({ statuses, silent: new Map() }),
 ]
 
-function listFaults(status: SpeakerStatus): readonly (readonly [HealthFinding["kind"], string])[] {
+function listFaults(status: SpeakerStatus, isAnyDown: boolean): readonly (readonly [HealthFinding["kind"], string])[] {
   const { connection, missingToJoin, witness, problem } = status
   const faults: (readonly [HealthFinding["kind"], string])[] = []
   if (connection?.connected === false)
     faults.push(["api-unreachable", `the API server is unreachable (${connection.reason})`])
-  if (missingToJoin !== undefined)
+  // A speaker that has joined the others also waits for each one that is down.
+  const hasPeers = typeof status.gossip !== "string" && status.gossip.speakers.length > 1
+  if (missingToJoin !== undefined && !(isAnyDown && hasPeers))
     faults.push(["gossip-cut", `the speaker has not joined the gossip cluster yet because ${missingToJoin}`])
   if (status.lastResort === "kube-proxy-down") faults.push(["node-down", describeLastResort(status.lastResort)])
   if (problem !== undefined) faults.push(["frr-not-applied", `FRR has not applied the configuration (${problem})`])

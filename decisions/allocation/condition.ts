@@ -95,7 +95,7 @@ function buildAssigned(
   return {
     status: "True",
     reason: rule,
-    message: `${ingress.join(", ")} from pool ${names}: ${ruleText[rule]}${missing}`,
+    message: `${ingress.join(", ")} from ${describeOrigin(names, rule)}${missing}`,
   }
 }
 
@@ -201,3 +201,7 @@ const sanitize = (text: string): string => {
   const plain = escapeControlCharacters(text)
   return plain.length > maxMessageLength ? `${plain.slice(0, maxMessageLength - 1)}…` : plain
 }
+
+/** Describes where a Service's addresses come from, given the `reason` of its condition. */
+export const describeOrigin = (pool: string, rule: string): string =>
+  `pool ${pool}: ${Object.entries(ruleText).find(([name]) => name === rule)?.[1] ?? rule}`

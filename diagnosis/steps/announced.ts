@@ -35,6 +35,11 @@ function checkAnnouncers(input: DiagnosisInput, plan: ProbePlan): readonly Servi
     return missing === undefined ? more : [buildFailedCheck({}, { ...missing, effect }), ...more]
   }
   const { node } = layer2
+  if (input.announced.isStandIn) {
+    const message = `${node} answers with the MAC of a node whose speaker is gone, and the traffic still goes to that node`
+    const fix = [{ text: "Try again when that speaker is back, or after --restart-time has moved the address" }]
+    return [buildUnknownCheck({ node }, message, { fix }), ...more]
+  }
   const standby = listCandidates(verdicts.get(node)).filter((other) => other !== node)
   return [
     buildPassedCheck(

@@ -73,7 +73,8 @@ export function checkIngress(input: DiagnosisInput, plan: ProbePlan): readonly S
   const { leader, resolvers, nextHops } = plan
   const checkPath = (path: Path) => input.service.ports.map((port) => checkPort(input, path, port))
   function checkNode(kind: Path["kind"], node: string, address: string, probers: readonly string[]) {
-    const subject = { address, node }
+    const isStoodIn = kind === "layer2" && input.announced.isStandIn
+    const [name, subject] = isStoodIn ? ["the node without a speaker", { address }] : [node, { address, node }]
     const probeName = kind === "layer2" ? "ingress" : "nextHop"
     if (probers.length === 0)
       return [
@@ -86,7 +87,7 @@ export function checkIngress(input: DiagnosisInput, plan: ProbePlan): readonly S
     return probers.flatMap((from) => {
       const probes = getObservation(input, from, probeName)?.filter((probe) => probe.address === address)
       if (probes === undefined) return buildUnprobedCheck(input, from, probeName, subject)
-      return checkPath({ kind, subject, name: node, probes: probes.map((probe) => ({ ...probe, from })) })
+      return checkPath({ kind, subject, name, probes: probes.map((probe) => ({ ...probe, from })) })
     })
   }
   const direct = listServiceAddresses(input).flatMap((address) => {
@@ -211,7 +212,8 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
         { text: "Move its addresses to other nodes meanwhile", run: `troupe drain ${path.name}` },
       ],
     }
-  const specific = path.kind === "layer2" ? findSegmentProblem(input, path, probe) : undefined
+  const specific =
+    path.kind === "layer2" && !input.announced.isStandIn ? findSegmentProblem(input, path, probe) : undefined
   if (specific !== undefined) return { ...common, ...specific }
   const node = path.subject.node ?? "the nodes"
   const firewall = { text: `A firewall on ${node} blocks ${name}`, run: "nft list ruleset; iptables-save -c" }

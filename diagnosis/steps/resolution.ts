@@ -46,6 +46,9 @@ function checkLayer2(
 ): readonly ServiceCheck[] {
   const subject = { address, node }
   const protocol = getNeighborProtocol(address)
+  // Whose MAC is the right one is not known here, so a conflict cannot be told from the stand-in's replies.
+  if (input.announced.isStandIn)
+    return [buildUnknownCheck(subject, `${protocol} is not judged while ${node} stands in`)]
   if (getObservation(input, node, "interfaces") === undefined)
     return [buildUnprobedCheck(input, node, "interfaces", subject)]
   const finding = findInterfaceProblem(input, node, address) ?? findAddressConflict(input, node, all)

@@ -144,6 +144,9 @@ function describePasswordChange(
 }
 
 function listCandidates(cause: DiagnosisCause, run: string): readonly Advice[] {
+  const ttl = {
+    text: "Only one side uses TTL security, or the router is several hops away and ebgpMultiHop is not set",
+  }
   const byCause: Partial<Record<DiagnosisCause, readonly Advice[]>> = {
     "bgp-refused-by-router": [
       {
@@ -159,12 +162,16 @@ function listCandidates(cause: DiagnosisCause, run: string): readonly Advice[] {
     "bgp-hold-timer": [
       { text: "Packets between the node and the router are lost, or their MTUs differ" },
       { text: "The router may be overloaded. If so, increase holdTime", run },
+      ttl,
     ],
     "bgp-port-closed": [
       { text: "peerAddress or peerPort is wrong", run },
       { text: "BGP is not running on the router, or a firewall rejects the port" },
     ],
-    "bgp-session-down": [{ text: "The BGPPeer does not match the router's configuration. Check the router's log" }],
+    "bgp-session-down": [
+      { text: "The BGPPeer does not match the router's configuration. Check the router's log" },
+      ttl,
+    ],
   }
   return byCause[cause] ?? []
 }

@@ -604,6 +604,18 @@ for (const [reason, cause, detail] of speakerReports)
     t.true(found.fix.length + found.candidates.length > 0)
   })
 
+test("a stand-in's replies with another node's MAC are no conflict, and the port is tested on that node", (t) => {
+  const known = knownOf(layer2)
+  const standingIn = (ingress: ConnectionAttempt) =>
+    diagnose({
+      ...known,
+      announced: { ...known.announced, isStandIn: true },
+      network: segment({ found: { byBroadcast: probeResult([foreignReply]) }, ingress }),
+    }).line
+  t.regex(standingIn(accepted), /not fully tested .* answers with the MAC of a node whose speaker is gone/)
+  t.regex(standingIn(silent), /times out on the node without a speaker$/)
+})
+
 test("port 7946 is suspected only if gossip is cut", (t) => {
   const network = segment({ found: { byBroadcast: probeResult([reply(leader), reply(one)]) } })
   const cut: DiagnosisInput = { ...knownOf(layer2), gossipPartitions: [[one, leader]] }

@@ -336,6 +336,14 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
     down("other", received(6, 2)),
     "does not answer at 192.0.2.200: the BGP session to tor (192.0.2.1) is down",
   ],
+  "a reset does not explain a later attempt that hangs": [
+    "bgp-session-down",
+    [
+      ...routed,
+      ...nodes.map((name) => session(name, "OpenSent", { failure: "notification", notification: received(6, 6) })),
+    ],
+    "does not answer at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, probably because the router accepts the connection but sends no OPEN",
+  ],
   "a router that has not enabled the address family": [
     "bgp-family-missing",
     [...routed, ...withoutIpv4("not-negotiated")],
