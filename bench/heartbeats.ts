@@ -1,5 +1,6 @@
 // Packet rates and failover times on a simulated segment: `node bin/with-node.mjs bench/heartbeats.ts [--nodes 3,100,1000]`.
 import { type Model, randomFrom } from "../test/support/liveness/model.ts"
+import { setProcess } from "../test/support/liveness/pairs.ts"
 import { measureRates, modelWithAddresses, type Rates } from "../test/support/liveness/rates.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
@@ -18,7 +19,7 @@ const printRow = (cells: readonly unknown[]) => console.log(`| ${cells.join(" | 
 printRow(["nodes", "phase", "heartbeats/s", "of these, broadcasts", "ARP/s", "all addresses moved, p50", "max"])
 for (const nodes of options.nodes) {
   const random = randomFrom(nodes)
-  const model = modelWithAddresses(nodes, options.addresses)
+  const model = modelWithAddresses(nodes, options.addresses, { restartMs: 0 })
   const phases = new Map<string, { readonly rates: Rates; readonly tookMs: number | undefined }[]>()
   const measure = (phase: string, work: () => number | undefined) => {
     let tookMs: number | undefined
@@ -40,13 +41,13 @@ for (const nodes of options.nodes) {
         other.elect()
       }
     }
-    model.run(Math.floor(125 * random()))
+    model.run(Math.floor(150 * random()))
     measure("a node is cut off", () => (setLink(false), runUntil(model, hasMoved)))
     measure("it returns", () => (setLink(true), runUntil(model, hasReturned)))
-    node.stop()
+    setProcess(node, false)
     runUntil(model, hasMoved)
     setGossip(true)
-    measure("a node joins", () => (node.start(), setGossip(false), runUntil(model, hasReturned)))
+    measure("a node joins", () => (setProcess(node, true), setGossip(false), runUntil(model, hasReturned)))
     model.run(2000)
   }
   for (const [phase, results] of phases) {

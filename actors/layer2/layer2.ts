@@ -30,6 +30,7 @@ import {
 } from "./report.ts"
 import { SharedLayer2Resources } from "./node-resources.ts"
 import { compileInterfacePattern, type InterfacePattern, decideInterfaceUse, type NamePattern } from "./selection.ts"
+import { mergeReturns } from "./returns.ts"
 import { countRequests } from "./request-counts.ts"
 import type { ActiveInterface, Layer2State } from "./state.ts"
 import type { LivenessActorReport } from "./liveness.ts"
@@ -111,6 +112,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
       eventSubscriber: undefined,
       monitoredNodes: new Map(),
       nodeWatch: undefined,
+      returns: new Map(),
       handingOver: undefined,
     }
   },
@@ -174,9 +176,12 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
           context,
         )
       }
-      case "layer2-event":
-        if (state.eventSubscriber !== undefined) context.send(state.eventSubscriber, message)
+      case "layer2-event": {
+        const nowMs = context.environment.clock.monotonicMs()
+        const event = message.event.kind === "returned" ? mergeReturns(state, message.interface, message.event, nowMs) : message.event
+        if (state.eventSubscriber && event) context.send(state.eventSubscriber, { ...message, event })
         return state
+      }
       case "subscribe-events":
         return { ...state, eventSubscriber: message.to }
       case "interface-nodes": {

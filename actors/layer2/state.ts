@@ -14,6 +14,7 @@ import type {
   Layer2Report,
   LivenessConfig,
 } from "./messages.ts"
+import type { RecentReturns } from "./returns.ts"
 import type { InterfaceProtocols } from "./selection.ts"
 import type { SharedLayer2Resources } from "./node-resources.ts"
 import type { LivenessCountsReport } from "./liveness.ts"
@@ -68,5 +69,6 @@ export interface Layer2State {
   readonly monitoredNodes: ReadonlyMap<string, MonitoredNodes>
   /** The actor that receives reports on which nodes answer this node's heartbeats. */
   readonly nodeWatch: ActorRef<NodeHeartbeatReport> | undefined
+  readonly returns: RecentReturns
   readonly handingOver: PendingHandover | undefined
 }

@@ -452,15 +452,10 @@ export class FailureDetector {
   #onChange(peer: MonitoredPeer): void {
     if (this.#ring.length === 0) this.#scheduleHello()
     const { self } = this.#context.config
-    let [low, high] = [0, this.#ring.length]
-    while (low < high) {
-      const middle = (low + high) >> 1
-      const name = this.#ring[middle]?.name ?? ""
-      const isBefore = name < self === peer.name < self ? name < peer.name : name > self
-      if (isBefore) low = middle + 1
-      else high = middle
-    }
-    this.#ring.splice(low, this.#ring[low] === peer ? 1 : 0, ...(peer.failure === undefined ? [peer] : []))
+    const isAfter = ({ name }: MonitoredPeer) => (name < self === peer.name < self ? name > peer.name : name < self)
+    this.#ring = this.#ring.filter((other) => other !== peer)
+    const next = this.#ring.findIndex(isAfter)
+    if (peer.failure === undefined) this.#ring.splice(next < 0 ? this.#ring.length : next, 0, peer)
     this.#updateSubjects()
     this.#listener.onPeerChange(peer)
   }

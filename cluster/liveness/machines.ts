@@ -48,16 +48,8 @@ export class MachineMonitor {
     const known = this.#tests.get(peer)
     if (known !== undefined && (known.isNeeded || !isNeeded || known.state === "down")) return known
     const waitMs = Math.max(3 * timeoutMs, this.#getDetectionMs(peer) / 3)
-    const result = known ?? ({ state: "unknown", isRefused: false, hasAnsweredHere: false } as const)
-    const test = {
-      ...result,
-      timeoutMs,
-      retryMs: waitMs / 4,
-      deadlineMs: nowMs + waitMs,
-      dueMs: nowMs,
-      isNeeded,
-      mayRestart: true,
-    }
+    const result = { state: "unknown", isRefused: false, hasAnsweredHere: false, mayRestart: true } as const
+    const test = { ...result, timeoutMs, retryMs: waitMs / 4, deadlineMs: nowMs + waitMs, dueMs: nowMs, isNeeded }
     this.#tests.set(peer, test)
     this.dueMs = nowMs
     return test

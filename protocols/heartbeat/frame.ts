@@ -183,7 +183,8 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
     else if (type === fields.message) {
       const [kind, sentMs] = [heartbeatKinds[code], at - start < messageBytes ? NaN : body.readDoubleBE(start + 5)]
       if (kind === undefined || !Number.isFinite(sentMs)) return err("malformed")
-      const [isReplaced, session] = [body.readUInt8(start) !== 0, body.readUInt32BE(start + 1)]
+      // Older speakers send a count of past failures here, which says nothing about the present.
+      const [isReplaced, session] = [body.readUInt8(start) !== 0 && detectionMs !== undefined, body.readUInt32BE(start + 1)]
       messages.push({
         kind,
         from,

@@ -9,6 +9,7 @@ import { succeeds } from "../../../dev-cluster/administrator.ts"
 import { type DevCluster, startCluster } from "../../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../../dev-cluster/demo.ts"
 import { frrK8sBuild, frrSidecar, kubernetesBuild } from "../../support/prerequisites.ts"
+import { probe } from "../../support/lab/arp-watch.ts"
 import { requires } from "../../support/requires.ts"
 import { checkChaos } from "./chaos.ts"
 import { assertExitCode, diagnoseHealthyServices } from "./diagnose.ts"
@@ -178,10 +179,13 @@ test("metrics require authorization by the API server, and a healthy cluster rai
   await expectQuiet(t, prometheus)
 })
 
-test("replacing all speakers loses no request", 4, async (t) => {
+test("replacing all speakers loses no request, and moves no layer 2 address", 4, async (t) => {
+  const prober = probe(cluster, web.ipv4)
+  t.teardown(prober.stop)
   const clients = await underLoad([web.ipv4, web.ipv6, shop.ipv4, shop.ipv6], () => restartSpeakers(cluster))
   for (const client of clients) t.log(client.summary())
   for (const client of clients) t.deepEqual(client.failed(), [])
+  t.is(prober.changes.length, 1, JSON.stringify(prober.changes))
 })
 
 /** Switches to another BGP backend node by node, and then back to native BGP. */

@@ -8,7 +8,8 @@ import {
   waitForRoute,
   waitForConvergence,
 } from "../../../lab/actions.ts"
-import { startTestLab } from "../../../lab/lab.ts"
+import { buildSpeakerPod } from "../../../lab/objects.ts"
+import { getTestLabNode, startTestLab } from "../../../lab/lab.ts"
 import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
@@ -16,9 +17,9 @@ import { labTest } from "../../support/lab/support.ts"
 
 const test = labTest()
 
-test("no new request is lost under load when the leader is drained and its successor is stopped", async (t) => {
+test("no new request is lost under load when the leader is replaced, is drained, and its successor is stopped", async (t) => {
   t.timeout(240_000)
-  const lab = await startTestLab(createLabLayout(`handover${process.pid}`, 3), { report: () => undefined })
+  const lab = await startTestLab(createLabLayout(`handover${process.pid}`, 3), { report: () => undefined }, { speakerFlags: ["--assume-restart=false"] })
   try {
     await applyConfiguration(lab)
     const [ip, routed] = [await addService(lab, "web"), `${await addService(lab, "routed", "routed")}/32`]
@@ -33,6 +34,16 @@ test("no new request is lost under load when the leader is drained and its succe
       pollUntil(`waiting for a response from ${node}`, 30_000, async () => requests.isServedBy(node))
     await waitForResponseFrom(leader)
     await setTimeout(2_500)
+
+    const pod = buildSpeakerPod(getTestLabNode(lab.layout, leader), true, 0)
+    await lab.kube.remove(pod)
+    process.kill(lab.processes.pid(leader) ?? Number.NaN, "SIGTERM")
+    await pollUntil("waiting for the new speaker", 30_000, async () => lab.processes.restarts(leader) > 0)
+    await lab.kube.apply(pod)
+    await lab.kube.status(pod)
+    await waitForConvergence(lab)
+    t.false(others.some((node) => requests.isServedBy(node)), "an upgrade moves nothing")
+    if (lab.hasRouter) await waitForRoute(lab, routed, [leader, ...others])
 
     await requestDrain(getDebugSocketPath(lab.layout, leader), "drain", false)
     const drained = await pollUntil("waiting for the drain", 20_000, async () => {
@@ -51,8 +62,8 @@ test("no new request is lost under load when the leader is drained and its succe
       )
     }
 
-    // In the lab, SIGTERM stands for an upgrade, which moves nothing.
-    process.kill(lab.processes.pid(next) ?? 0, "SIGINT")
+    // Its Pod is not deleted, as in a reboot.
+    process.kill(lab.processes.pid(next) ?? 0, "SIGTERM")
     const third = lab.layout.nodes.find(({ name }) => name !== leader && name !== next)?.name ?? ""
     await waitForResponseFrom(third)
     await setTimeout(500)

@@ -13,7 +13,7 @@ export interface Change {
 }
 
 /** Sends an ARP request every 10 ms, and records the responder. */
-export function probe(lab: TestLab, ip: string) {
+export function probe(lab: Pick<TestLab, "layout" | "macs">, ip: string) {
   const program = fileURLToPath(new URL("./arp-prober.ts", import.meta.url))
   const args = ["netns", "exec", lab.layout.client.namespace, process.execPath, program, "eth0", ip, "10"]
   // The prober timestamps a reply when it reads it, so it must not wait for a CPU.

@@ -71,6 +71,13 @@ for (const [family, address] of [
     })
   }
 
+  test(`${family}: an outage of a network without clients moves nothing`, async (t) => {
+    const it = await start({ second: "card" })
+    await it.repeat(2, (isOn) => it.network.setLink(it.leader, "eth0", !isOn), 3000, 3000)
+    t.deepEqual([it.moves, await it.ask(100)], [[], [it.leader]])
+    t.true(it.logged("replaced").length > 0)
+  })
+
   test(`${family}: heartbeats that are filtered on the way to the leader move nothing`, async (t) => {
     const it = await start({ second: "card", restartMs: 10_000 })
     it.blocked.set(it.leader, "heartbeats-in")

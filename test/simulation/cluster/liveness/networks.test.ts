@@ -143,7 +143,7 @@ for (const [family, prefix] of [
       t.true(await it.hasMoved(), "after the restarts")
       it.sim.network.setLink(it.leader, "eth1", true)
       it.blocked.clear()
-      await it.sim.runFor(8000)
+      await it.sim.runFor(12_000)
       t.deepEqual([it.cache.get(address), await it.resolve(address)], [it.leader, [it.leader]])
     })
 

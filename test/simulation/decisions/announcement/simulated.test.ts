@@ -77,11 +77,11 @@ for (const [what, awayMs] of [
   })
 }
 
-test("sticky: a hung leader that resumes respects its successor's claim", async (t) => {
+test("sticky: a paused leader that resumes respects its successor's claim", async (t) => {
   await bySeed({ policy: "sticky" }, async (speaker, seed) => {
     await speaker.answeredBy("charlie", 1000)
     await speaker.sim.runFor(claimedMs)
-    speaker.sim.network.pause("charlie", "process")
+    speaker.sim.network.pause("charlie", "machine")
     await speaker.answeredBy("bravo", 3000)
     await speaker.sim.runFor(seed * 1000)
     speaker.sim.network.resume("charlie")
