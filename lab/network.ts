@@ -21,8 +21,8 @@ export async function buildNetwork(lab: LabLayout): Promise<void> {
       `route add local ${layer2v6} dev lo`,
       `route add local ${bgp6} dev lo`,
     ])
-    // Only the speaker should answer ARP for Service addresses, so stop the kernel from answering. NDP needs no such setting.
-    await setSysctls(node, { "net.ipv4.conf.all.arp_ignore": 1, "net.ipv4.conf.eth0.arp_ignore": 1 })
+    // As with strictARP, the kernel neither answers ARP for Service addresses nor sends requests from them. NDP needs no setting.
+    await setSysctls(node, { "net.ipv4.conf.all.arp_ignore": 1, "net.ipv4.conf.eth0.arp_ignore": 1, "net.ipv4.conf.all.arp_announce": 2 })
   }
 }
 

@@ -68,7 +68,9 @@ export class ConflictHandler {
     if (dispute.claim !== undefined) return
     dispute.claim = claim
     const earliestMs = name === undefined ? 0 : dispute.defendedMs + minDefenseIntervalMs
-    dispute.dueMs = Math.max(this.#context.host.nowMs() + graceMs, earliestMs)
+    // A silent speaker has not won an election. The short delay covers both packets of its announcement.
+    const delayMs = this.#detector.peers.get(name ?? "")?.isSilent === true ? 10 : graceMs
+    dispute.dueMs = Math.max(this.#context.host.nowMs() + delayMs, earliestMs)
     this.#disputes.set(ip, dispute)
     this.dueMs = Math.min(this.dueMs, dispute.dueMs)
   }

@@ -317,7 +317,8 @@ export class FailureDetector {
 
   #hasLostContact(): boolean {
     const { host, config } = this.#context
-    return host.nowMs() - this.#lastAckMs >= config.detectionMs + this.#intervalMs
+    const usualGapMs = this.#intervalMs + (this.#subjects[0]?.timeoutMs ?? 0)
+    return host.nowMs() - this.#lastAckMs >= config.detectionMs + usualGapMs
   }
 
   /** Returns true if this node is or was just paused or cut off, as opposed to being on one side of a partition. */

@@ -110,7 +110,7 @@ export class SegmentLiveness {
       this.#conflicts.invalidate()
       ownership.evaluateAll()
       for (const ip of mayHaveLost && !link.isCutOff ? ownership.listAnnounced() : [])
-        if (host.isOnLink(ip)) ownership.reannounce(ip, minPingIntervalMs)
+        if (host.isOnLink(ip) && ownership.getState(ip) === "own") ownership.reannounce(ip, minPingIntervalMs)
     }
     for (const { ip } of addresses) ownership.evaluate(ip)
   }

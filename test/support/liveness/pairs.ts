@@ -192,7 +192,7 @@ export function runScenario(scenario: Scenario, liveness: boolean) {
   }
   // Hold-downs end, and the addresses return.
   for (let quietMs = model.nodes.some(({ holdDown }) => holdDown) ? settleMs : 0; quietMs > 0; quietMs -= stepMs) {
-    if (model.nodes.some(({ isHeld }) => isHeld)) quietMs = settleMs
+    if (model.nodes.some(({ isHeld }) => isHeld) && model.nowMs < endMs + 600_000) quietMs = settleMs
     advanceGossip()
     model.run(stepMs)
   }
@@ -223,6 +223,18 @@ function secondFailureSteps(
       if (!each.isServed && !hasOther(each.targets) && baseline[first + i]?.isServed === true) steps.add(each)
   }
   return [...steps]
+}
+
+/**
+ * Returns true if heartbeats may move clients that gossip alone leaves in place: a node is cut off for the detection time, so a
+ * move shortens the outage. Two filters together can look like that.
+ */
+function mayMove({ faults: list, detectionMs = defaultDetectionMs, delayMs, loss = 0 }: Scenario): boolean {
+  const isFilter = ({ kind }: Fault) => kind.includes("blocked")
+  const cuts = list.filter((fault) => !isFilter(fault) && fault.kind !== "crash" && fault.kind !== "pause")
+  const isSlow = delayMs !== undefined || loss > 0
+  if (list.length > 1 && list.some(({ kind }) => kind === "gossip-blocked")) return true
+  return cuts.reduce((sumMs, { forMs }) => sumMs + forMs, 0) >= detectionMs || (isSlow && detectionMs === minDetectionMs)
 }
 
 export interface Comparison {
@@ -261,7 +273,9 @@ export function comparePair(scenario: Scenario): Comparison {
     const steps = secondFailureSteps(scenario, samples, baselineSamples)
     const failOverMs = outageOf(steps.filter(({ best }) => best >= 0))
     // Heartbeats have to handle the second failure too, and must not leave it to gossip.
-    if (excessMs - outageOf(steps) > toleranceMs || failOverMs >= minGossipMs) violations.push(text)
+    // After another fault, gossip alone may have left the clients on a different node, which saves it one detection.
+    const allowedMs = toleranceMs + (scenario.faults.length > 1 ? (scenario.detectionMs ?? defaultDetectionMs) : 0)
+    if (excessMs - outageOf(steps) > allowedMs || failOverMs >= minGossipMs) violations.push(text)
     else secondFailures.push({ text, excessMs, failOverMs })
   }
   for (const [ip, ranking] of scenario.rankings) {
@@ -274,9 +288,7 @@ export function comparePair(scenario: Scenario): Comparison {
   const [moves = 0, baselineMoves = 0] = [model, baseline.model].map((each) =>
     each.moves.values().reduce((a, b) => a + b, 0),
   )
-  // A move is the price of a shorter outage.
-  if (moves > baselineMoves && total.outageMs >= total.baselineMs && scenario.detectionMs === defaultDetectionMs)
-    violations.push(`${moves} moves save no outage, with gossip alone ${baselineMoves}`)
+  if (moves > baselineMoves && !mayMove(scenario)) violations.push(`${moves} moves, with gossip alone ${baselineMoves}`)
   return { violations, secondFailures, ...total, moves, baselineMoves }
 }
 

@@ -46,6 +46,14 @@ for (const [nodes, ranking] of [
       }
     })
 
+test("jitter above a short detection time is no flap, so a hold-down ends", (t) => {
+  const model = new Model({ ...quick, seed: 1, nodes: 2, delayMs: [100, 200], rankings: new Map([[address, [0, 1]]]) })
+  t.deepEqual(
+    model.run(60_000).events.filter(({ atMs }) => atMs > 5000),
+    [],
+  )
+})
+
 test("of two nodes, one whose own link returns does not replace its peer", (t) => {
   for (let outageMs = 700; outageMs < 1400; outageMs += 7) {
     const model = start(2, [0, 1])
