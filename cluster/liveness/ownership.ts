@@ -82,7 +82,7 @@ export class AddressOwnership {
   /** After a start or a return, this node asks the others before it announces. */
   #quietUntilMs: number | undefined
   /** After it was replaced, this node leaves addresses where they are until gossip has spread its hold-down. */
-  #heldUntilMs = 0
+  #heldUntilMs: number | undefined
   #dueMs = Infinity
 
   constructor(context: SegmentContext, detector: FailureDetector) {
@@ -93,7 +93,7 @@ export class AddressOwnership {
   }
 
   get dueMs(): number {
-    return Math.min(this.#dueMs, this.holders.dueMs, this.#quietUntilMs ?? Infinity)
+    return Math.min(this.#dueMs, this.holders.dueMs, this.#quietUntilMs ?? Infinity, this.#heldUntilMs ?? Infinity)
   }
 
   get answering(): ElectionOverrides {
@@ -108,7 +108,7 @@ export class AddressOwnership {
   }
 
   get #isHeld(): boolean {
-    return this.#context.host.nowMs() < this.#heldUntilMs
+    return this.#heldUntilMs !== undefined
   }
 
   getState(ip: Ip): Entry["state"] | undefined {
@@ -281,7 +281,8 @@ export class AddressOwnership {
   onReplaced(): void {
     const { host } = this.#context
     if (this.#isHeld) return
-    this.#heldUntilMs = host.nowMs() + handoverTimeoutMs
+    // It must end before the holders give up their handovers.
+    this.#heldUntilMs = host.nowMs() + handoverTimeoutMs - 2 * gossipConvergenceMs
     this.beginQuiet()
     host.report({ kind: "returned", wasReplaced: true })
   }
@@ -296,7 +297,9 @@ export class AddressOwnership {
   tick(): void {
     const { host } = this.#context
     const nowMs = host.nowMs()
-    if (this.holders.tick()) this.evaluateAll()
+    const isReleased = nowMs >= (this.#heldUntilMs ?? Infinity)
+    if (isReleased) this.#heldUntilMs = undefined
+    if (this.holders.tick() || isReleased) this.evaluateAll()
     if (nowMs >= (this.#quietUntilMs ?? Infinity)) {
       this.#quietUntilMs = undefined
       // Gossip may still call nodes dead that have answered by now.

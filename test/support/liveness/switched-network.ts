@@ -1,4 +1,5 @@
 // Whole speakers behind a managed switch, and a client with a neighbor cache. All frames are real ARP, NDP and heartbeats.
+import { portProbeTimeoutMs } from "../../../actors/layer2/liveness.ts"
 import type { PacketSocketApi, PacketSocketHandlers } from "../../../common/host-network.ts"
 import { buildArpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
 import { respondToArp } from "../../../protocols/arp/respond.ts"
@@ -38,7 +39,7 @@ export function switchedNetwork(seed: number, { second, inspectsReplies, ...opti
   const hostsByMac = new Map<string, string>()
   /** Hosts whose port on the clients' segment keeps its carrier, and drops all frames, heartbeats, or those to the host. */
   const blocked = new Map<string, "all" | "heartbeats" | "heartbeats-in">()
-  const hasLink = new Map<string, () => boolean>()
+  const hasLink = new Map<string, (index: number) => boolean>()
   const sent: (NeighborPacket & { readonly host: string; readonly atMs: number })[] = []
 
   function attach(host: string, environment: Environment): Environment {
@@ -81,20 +82,19 @@ export function switchedNetwork(seed: number, { second, inspectsReplies, ...opti
       })
       return false
     }
-    // The simulator's TCP knows only each host's first address. On the second segment, no port is open.
+    // The simulator's TCP knows only each host's first address, and ignores links. On the second segment, no port is open.
     const connectTcp: Environment["network"]["connectTcp"] = (to, on) => {
       const number = Number(/^192\.0\.2\.24(\d)$|^fe80::(\d)%eth1$/.exec(to.address)?.findLast(Boolean))
-      const peer = speakers.hosts[number - 1]
-      if (peer === undefined) return environment.network.connectTcp(to, on)
-      const isCut = [host, peer].some((each) => blocked.get(each) === "all" || !hasLink.get(each)?.())
-      return environment.network.connectTcp(
-        { ...to, address: isCut ? "10.9.9.9" : speakers.addressOf(peer), port: 9 },
-        on,
-      )
+      const peer = speakers.hosts[number - 1] ?? speakers.hosts.find((name) => speakers.addressOf(name) === to.address)
+      if (peer === undefined || to.timeoutMs !== portProbeTimeoutMs) return environment.network.connectTcp(to, on)
+      const isSecond = number > 0
+      const isCut = [host, peer].some((each) => (isSecond && blocked.get(each) === "all") || !hasLink.get(each)?.(Number(isSecond)))
+      const address = isCut ? "10.9.9.9" : speakers.addressOf(peer)
+      return environment.network.connectTcp({ ...to, address, port: isSecond ? 9 : to.port }, on)
     }
-    hasLink.set(host, () => {
+    hasLink.set(host, (index) => {
       const now = environment.packets.interfaces()
-      return now.ok && now.value.at(-1)?.up === true
+      return now.ok && now.value[index]?.up === true
     })
     return {
       ...environment,
