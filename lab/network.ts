@@ -22,7 +22,11 @@ export async function buildNetwork(lab: LabLayout): Promise<void> {
       `route add local ${bgp6} dev lo`,
     ])
     // As with strictARP, the kernel neither answers ARP for Service addresses nor sends requests from them. NDP needs no setting.
-    await setSysctls(node, { "net.ipv4.conf.all.arp_ignore": 1, "net.ipv4.conf.eth0.arp_ignore": 1, "net.ipv4.conf.all.arp_announce": 2 })
+    await setSysctls(node, {
+      "net.ipv4.conf.all.arp_ignore": 1,
+      "net.ipv4.conf.eth0.arp_ignore": 1,
+      "net.ipv4.conf.all.arp_announce": 2,
+    })
   }
 }
 

@@ -178,7 +178,10 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
       }
       case "layer2-event": {
         const nowMs = context.environment.clock.monotonicMs()
-        const event = message.event.kind === "returned" ? mergeReturns(state, message.interface, message.event, nowMs) : message.event
+        const event =
+          message.event.kind === "returned"
+            ? mergeReturns(state, message.interface, message.event, nowMs)
+            : message.event
         if (state.eventSubscriber && event) context.send(state.eventSubscriber, { ...message, event })
         return state
       }

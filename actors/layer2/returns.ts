@@ -28,7 +28,9 @@ export function mergeReturns(state: ReturnsState, name: string, event: Return, n
   for (const [other, { atMs }] of returns) if (nowMs - atMs > sameReturnMs) returns.delete(other)
   returns.set(name, { atMs: nowMs, wasReplaced: event.wasReplaced || returns.get(name)?.wasReplaced === true })
   const mayHaveClients = (link: string) =>
-    table.entries.entries().some(([ip, { interfaces }]) => includesInterface(interfaces, link) && resources.isOnLink(ip, link))
+    table.entries
+      .entries()
+      .some(([ip, { interfaces }]) => includesInterface(interfaces, link) && resources.isOnLink(ip, link))
   if (monitoredNodes.keys().some((link) => !returns.has(link) && mayHaveClients(link))) return undefined
   return { kind: "returned", wasReplaced: returns.values().some(({ wasReplaced }) => wasReplaced) }
 }

@@ -218,7 +218,7 @@ export class AddressOwnership {
       if (precedence !== "not-announcing" && this.isAnnounced(ip)) {
         if (this.#isHeld && this.#overrides.unannounced.has(ip)) {
           this.#yield(ip, from, mac)
-          this.#quietUntilMs = this.#context.host.nowMs() + discoveryMs
+          this.#extendQuiet()
         } else if (precedence === "stopped-announcing") this.reannounce(ip)
         else if (this.#getPrecedence(ip, from) !== "ranks-above-peer") this.query(from, ip)
       }
@@ -274,8 +274,13 @@ export class AddressOwnership {
 
   /** Holds announcements back until the other speakers have said what they answer for. A burst follows. */
   beginQuiet(): void {
-    this.#quietUntilMs ??= this.#context.host.nowMs() + discoveryMs
+    this.#extendQuiet()
     for (const [ip, entry] of this.#entries) this.#set(ip, entry)
+  }
+
+  /** A node that was replaced also waits for its own election, which its hold-down is about to change. */
+  #extendQuiet(): void {
+    this.#quietUntilMs = this.#context.host.nowMs() + (this.#isHeld ? 2 * gossipConvergenceMs : discoveryMs)
   }
 
   onReplaced(): void {
@@ -382,6 +387,7 @@ export class AddressOwnership {
   /** @param replaced The first live node that is down on this segment. Undefined if this node is elected. */
   #acquire(watched: RankedAddress, entry: Entry | undefined, replaced: string | undefined): void {
     const { ip, role } = watched
+    if (entry === undefined && replaced === undefined && this.#isHeld) this.#extendQuiet()
     if (entry === undefined) return this.#succeed(watched, replaced)
     if (entry.state === "ceased") return
     if (entry.state === "standing-in") return this.#succeed(watched, entry.owner)

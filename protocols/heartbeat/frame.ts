@@ -184,7 +184,10 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
       const [kind, sentMs] = [heartbeatKinds[code], at - start < messageBytes ? NaN : body.readDoubleBE(start + 5)]
       if (kind === undefined || !Number.isFinite(sentMs)) return err("malformed")
       // Older speakers send a count of past failures here, which says nothing about the present.
-      const [isReplaced, session] = [body.readUInt8(start) !== 0 && detectionMs !== undefined, body.readUInt32BE(start + 1)]
+      const [isReplaced, session] = [
+        body.readUInt8(start) !== 0 && detectionMs !== undefined,
+        body.readUInt32BE(start + 1),
+      ]
       messages.push({
         kind,
         from,

@@ -19,7 +19,11 @@ const test = labTest()
 
 test("no new request is lost under load when the leader is replaced, is drained, and its successor is stopped", async (t) => {
   t.timeout(240_000)
-  const lab = await startTestLab(createLabLayout(`handover${process.pid}`, 3), { report: () => undefined }, { speakerFlags: ["--assume-restart=false"] })
+  const lab = await startTestLab(
+    createLabLayout(`handover${process.pid}`, 3),
+    { report: () => undefined },
+    { speakerFlags: ["--assume-restart=false"] },
+  )
   try {
     await applyConfiguration(lab)
     const [ip, routed] = [await addService(lab, "web"), `${await addService(lab, "routed", "routed")}/32`]
@@ -42,7 +46,10 @@ test("no new request is lost under load when the leader is replaced, is drained,
     await lab.kube.apply(pod)
     await lab.kube.status(pod)
     await waitForConvergence(lab)
-    t.false(others.some((node) => requests.isServedBy(node)), "an upgrade moves nothing")
+    t.false(
+      others.some((node) => requests.isServedBy(node)),
+      "an upgrade moves nothing",
+    )
     if (lab.hasRouter) await waitForRoute(lab, routed, [leader, ...others])
 
     await requestDrain(getDebugSocketPath(lab.layout, leader), "drain", false)

@@ -234,7 +234,9 @@ function mayMove({ faults: list, detectionMs = defaultDetectionMs, delayMs, loss
   const cuts = list.filter((fault) => !isFilter(fault) && fault.kind !== "crash" && fault.kind !== "pause")
   const isSlow = delayMs !== undefined || loss > 0
   if (list.length > 1 && list.some(({ kind }) => kind === "gossip-blocked")) return true
-  return cuts.reduce((sumMs, { forMs }) => sumMs + forMs, 0) >= detectionMs || (isSlow && detectionMs === minDetectionMs)
+  return (
+    cuts.reduce((sumMs, { forMs }) => sumMs + forMs, 0) >= detectionMs || (isSlow && detectionMs === minDetectionMs)
+  )
 }
 
 export interface Comparison {

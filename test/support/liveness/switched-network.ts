@@ -88,7 +88,9 @@ export function switchedNetwork(seed: number, { second, inspectsReplies, ...opti
       const peer = speakers.hosts[number - 1] ?? speakers.hosts.find((name) => speakers.addressOf(name) === to.address)
       if (peer === undefined || to.timeoutMs !== portProbeTimeoutMs) return environment.network.connectTcp(to, on)
       const isSecond = number > 0
-      const isCut = [host, peer].some((each) => (isSecond && blocked.get(each) === "all") || !hasLink.get(each)?.(Number(isSecond)))
+      const isCut = [host, peer].some(
+        (each) => (isSecond && blocked.get(each) === "all") || !hasLink.get(each)?.(Number(isSecond)),
+      )
       const address = isCut ? "10.9.9.9" : speakers.addressOf(peer)
       return environment.network.connectTcp({ ...to, address, port: isSecond ? 9 : to.port }, on)
     }

@@ -3,7 +3,8 @@ import { comparePair, describeScenario, scenarioOf } from "../../../support/live
 
 const [count = 10_000, first = 1] = process.argv.slice(2).map(Number)
 const total = {
-  failed: 0, failedAlone: 0,
+  failed: 0,
+  failedAlone: 0,
   secondFailures: 0,
   excessMs: 0,
   failOverMs: 0,
@@ -34,7 +35,9 @@ for (let seed = first; seed < first + count; seed++) {
   console.log(lines.join("\n  "))
 }
 const seconds = (ms: number) => (ms / 1000).toFixed(1)
-console.log(`${count - total.failed - total.secondFailures} of ${count} pairs hold. ${total.failed} fail, ${total.failedAlone} of them with a single fault.`)
+console.log(
+  `${count - total.failed - total.secondFailures} of ${count} pairs hold. ${total.failed} fail, ${total.failedAlone} of them with a single fault.`,
+)
 console.log(
   `${total.secondFailures} are worse only because of a second failure, by at most ${seconds(total.excessMs)} s. ` +
     `The longest failover among them takes ${seconds(total.failOverMs)} s.`,
