@@ -103,6 +103,8 @@ function* serviceObjects(i: number): Iterable<JsonObject> {
     metadata: { name, namespace, annotations, labels: { app }, creationTimestamp: daysAgo(150 - i) },
     spec: {
       type: "LoadBalancer",
+      clusterIP: `10.96.0.${i + 10}`,
+      clusterIPs: [`10.96.0.${i + 10}`],
       ports: ports.map((port) => ({ name: `p${port}`, port, protocol: port === 53 ? "UDP" : "TCP" })),
     },
     status: isPending ? { conditions: [pending] } : { loadBalancer: { ingress: [{ ip }] } },
