@@ -54,9 +54,8 @@ export async function probeReturnPath({
     .filter(({ loopback }) => !loopback)
     .map(findIpv4)
     .find(Boolean)
-  for (const link of ingress
-    .filter((candidate) => findIpv4(candidate) !== undefined || isNamed(candidate))
-    .slice(0, maxInterfaces)) {
+  const numbered = ingress.filter((link) => findIpv4(link) !== undefined)
+  for (const link of [...new Set([...ingress.filter(isNamed), ...numbered])].slice(0, maxInterfaces)) {
     const settings = host.settings(link.name)
     const own = findIpv4(link) ?? anyOwn
     if (!settings.ok || own === undefined) continue
