@@ -12,6 +12,7 @@ import { resolveGossipConfig } from "../cluster/gossip-config.ts"
 import { nodeMetaVersion } from "../cluster/node-meta.ts"
 import { parseTaintKeys } from "../decisions/announcement/last-resort.ts"
 import { createDescriptorTable } from "../io/descriptors.ts"
+import { hostNetworkReader } from "../io/host.ts"
 import { disableParallelGc } from "../io/priority.ts"
 import { chaosAccount } from "../kubernetes/client/connection/debug-token.ts"
 import { createAccessCheck } from "../kubernetes/client/connection/access.ts"
@@ -113,7 +114,7 @@ export async function runSpeaker(context: DaemonContext<SpeakerFlags>): Promise<
     api.frrK8s({ namespace: frrK8sNamespace, nodeName }).desire(undefined)
   const system = startActorSystem({
     name: "speaker",
-    environment: context.simulation?.environment ?? createRealEnvironment(),
+    environment: context.simulation?.environment ?? createRealEnvironment({ host: hostNetworkReader }),
     log,
     crashed: (...crash) => history.recordCrash(...crash),
   })
