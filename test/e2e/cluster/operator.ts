@@ -52,7 +52,7 @@ export async function checkUserRoles(t: ExecutionContext, cluster: DevCluster, i
     }
   }
   const [viewer, debug] = [await logIn("viewer"), await logIn("debugger")]
-  const capture = `capture ${ip} --packets=1 --nodes=node-1 --write=/dev/null`
+  const capture = `capture ${ip} --seconds=1 --nodes=node-1 --write=/dev/null`
   const works = { code: 0, isRefused: false }
   for (const line of ["status --wait", "get services", "get peers", "explain service web"])
     t.deepEqual(await viewer(line), works, line)
