@@ -88,7 +88,7 @@ for (const [change, exitCode, text] of verdicts)
 async function serve(t: ExecutionContext, listener: http.RequestListener) {
   const server = http.createServer(listener).listen(0, "127.0.0.1")
   await once(server, "listening")
-  t.teardown(() => void server.close().closeAllConnections())
+  t.teardown(() => server.close().closeAllConnections())
   return { ip: "127.0.0.1", port: (server.address() as AddressInfo).port }
 }
 
