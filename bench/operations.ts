@@ -1,6 +1,6 @@
 // A month of a cluster's life in minutes: upgrade, crash, pause, carrier flap, API server restart, three kinds of reboot, and a
 // power loss. Counts what a client with open connections sees, for layer 2 and BGP at the same time. bench/README.md has the
-// method. Needs the prerequisites of `npm run cluster` and Debian's `conntrack`. One run of one program takes about six minutes:
+// method. Needs the prerequisites of `npm run cluster` and Debian's `conntrack`. One run of one program takes 6 to 9 minutes:
 //
 //     node bin/with-node.mjs bench/operations.ts [--runs 1] [--programs troupe,metallb] [--metallb DIRECTORY] [--logs DIRECTORY]
 //         [--events upgrade,crash,pause,flap,api-restart,drain,reboot,shutdown,power-loss]
