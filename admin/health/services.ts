@@ -48,11 +48,9 @@ export const groupServiceFaults = (faults: readonly ServiceFault[]): readonly He
   [...Map.groupBy(faults, ({ reason }) => reason).values()].flatMap((all) => {
     const services = all.map(({ service }) => service)
     const names = formatList(services, 3)
-    return all.slice(0, 1).map(({ service: _, line, reason, ...rest }) => {
+    return all.slice(0, 1).map(({ kind, result, fix = [], line, reason }) => {
       const shared =
-        rest.result === "failed"
-          ? `${all.length} Services are broken because ${reason} (${names})`
-          : `${names}: ${reason}`
-      return { ...rest, services, message: all.length === 1 ? line : shared }
+        result === "failed" ? `${all.length} Services are broken because ${reason} (${names})` : `${names}: ${reason}`
+      return { kind, result, fix, services, message: all.length === 1 ? line : shared }
     })
   })

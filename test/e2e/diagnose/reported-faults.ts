@@ -269,7 +269,8 @@ export function reportedFaults({
       },
     },
     "unnumbered-with-loose-filter": {
-      verdict: "certain reverse-path-filter",
+      // No client has asked for the address, so an earlier check is unknown.
+      verdict: "probable reverse-path-filter",
       line: /which has no IPv4 address/,
       async build(s) {
         await s.addSegment()
