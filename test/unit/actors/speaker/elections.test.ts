@@ -2,6 +2,7 @@
 import test from "ava"
 import { rankCandidates } from "../../../../decisions/announcement/election.ts"
 import { ip, node } from "../../../support/announcer/objects.ts"
+import { bgpNamed } from "../../../support/configuration.ts"
 import type { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
 import { member, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
 import {
@@ -82,6 +83,17 @@ for (const [family, addressOf] of Object.entries(families)) {
     t.deepEqual([speaker.answering(address), speaker.advertising()], [[second], [second]])
     await speaker.change((cluster) => cluster.putNode(node(second, { networkUnavailable: true })))
     t.deepEqual([speaker.answering(address), speaker.advertising()], [[first], [first]])
+  })
+
+  test(`${family}: a terminating endpoint is advertised once the ready one's node leaves the BGPAdvertisement`, async (t) => {
+    const nodeSelectors = [{ matchExpressions: [{ key: "no-bgp", operator: "DoesNotExist" }] }]
+    const speaker = await ring("troupe", (cluster) => {
+      cluster.configure({ ...dualStack, bgpAdvertisements: [bgpNamed("bgp", { nodeSelectors })] })
+      terminating(cluster)
+    })
+    t.deepEqual(speaker.advertising(), [second])
+    await speaker.change((cluster) => cluster.putNode(node(second, { labels: { "no-bgp": "" } })), 1000)
+    t.deepEqual(speaker.advertising(), [first])
   })
 
   test(`${family}: in a rolling update, the address moves once kube-proxy has had a second for the new Pod`, async (t) => {

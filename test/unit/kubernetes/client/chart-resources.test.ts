@@ -8,7 +8,7 @@ import { accelerated, memoryLog, until } from "../../../support/kubernetes/clien
 const apiVersion = "metallb.io/v1beta1"
 const item = (name: string, range: string) => ({ kind: "IPAddressPool", name, spec: { addresses: [range] } })
 
-async function start(t: ExecutionContext) {
+async function start(t: ExecutionContext, isLeader = () => true) {
   const { server, client } = await embeddedCluster(t)
   const { objects } = server
   const { cluster } = await client()
@@ -16,7 +16,7 @@ async function start(t: ExecutionContext) {
     cluster,
     namespace: ours,
     secretName: "values",
-    isLeader: () => true,
+    isLeader,
     onChecked: () => undefined,
     log: memoryLog(),
     time: accelerated(100),
@@ -67,4 +67,18 @@ test("invalid values change nothing", async (t) => {
     t.regex(await apply(items), /Nothing was changed/)
     t.deepEqual(pools(), ["a 10.0.0.0/24", "mine 10.9.0.0/24"])
   }
+})
+
+test("a standby controller writes nothing until it leads", async (t) => {
+  const standby = { leads: false, polls: 0 }
+  const { apply, pools } = await start(t, () => {
+    standby.polls++
+    return standby.leads
+  })
+  const applied = apply([item("a", "10.0.0.0/24")])
+  await until(() => standby.polls >= 3 || pools().length > 0, "the standby has read the values")
+  t.deepEqual(pools(), [])
+  standby.leads = true
+  await applied
+  t.deepEqual(pools(), ["a 10.0.0.0/24"])
 })
