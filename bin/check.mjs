@@ -1,6 +1,7 @@
 // The static checks, all of them even when one fails: types, lint, format, dead code, import direction.
 // `npm run check -- types lint` runs only those named.
-import { spawnSync } from "node:child_process"
+import { execFile } from "node:child_process"
+import { availableParallelism } from "node:os"
 
 // Unchanged files are not checked again.
 const typesCache = ["--incremental", "--tsBuildInfoFile", "node_modules/.cache/types.tsbuildinfo"]
@@ -23,20 +24,25 @@ const checks = {
 }
 
 const wanted = process.argv.slice(2)
-let failed = 0
-for (const [name, command] of Object.entries(checks)) {
-  if (wanted.length > 0 && !wanted.includes(name)) continue
-  const run = spawnSync(process.execPath, command, { encoding: "utf8", env: { ...process.env, NO_COLOR: "1" } })
-  const ok = run.status === 0
-  // npm leaves out the native parts of oxlint and knip if it runs on a Node that they do not support, such as Debian 12's.
-  if (!ok && run.stderr.includes("Cannot find native binding")) {
-    console.log(`  - [skip] ${name} (needs a native package, which npm ci installs with Node 22.12 or newer)`)
-    continue
-  }
-  console.log(`${ok ? "ok    " : "FAILED"} ${name}`)
-  if (!ok) {
-    failed++
-    console.log(`${run.stdout}${run.stderr}`.trimEnd())
+const queue = Object.keys(checks).filter((name) => wanted.length === 0 || wanted.includes(name))
+await Promise.all(Array.from({ length: availableParallelism() }, runQueued))
+
+async function runQueued() {
+  for (let name = queue.shift(); name !== undefined; name = queue.shift()) {
+    const { ok, output } = await run(checks[name])
+    // npm leaves out the native parts of oxlint and knip if it runs on a Node that they do not support, such as Debian 12's.
+    if (!ok && output.includes("Cannot find native binding")) {
+      console.log(`  - [skip] ${name} (needs a native package, which npm ci installs with Node 22.12 or newer)`)
+      continue
+    }
+    console.log(ok ? `ok     ${name}` : `FAILED ${name}\n${output.trimEnd()}`)
+    if (!ok) process.exitCode = 1
   }
 }
-process.exit(failed === 0 ? 0 : 1)
+
+function run(command) {
+  const options = { env: { ...process.env, NO_COLOR: "1" }, maxBuffer: Infinity }
+  return new Promise((resolve) => {
+    execFile(process.execPath, command, options, (error, stdout, stderr) => resolve({ ok: !error, output: stdout + stderr }))
+  })
+}

@@ -1,11 +1,13 @@
 // Runs tests in stages and ends with one line: "N passed, N failed, N skipped". A failure does not stop later stages.
 //
-//   npm test                    static checks, unit tests and simulations
-//   npm run test:all            the same, then integration and end-to-end tests
-//   npm test -- --slow          only the stages that test:all adds
+//   npm test                    static checks and unit tests
+//   npm test -- --long          simulations and tests that start processes; they need only Node, too
+//   npm test -- --real          integration and end-to-end tests
+//   npm run test:all            all three
 //   npm test -- PATH… [FLAG…]   only these files or directories; flags go to ava
 import { spawn } from "node:child_process"
 import { readdirSync } from "node:fs"
+import { availableParallelism } from "node:os"
 import path from "node:path"
 import { createInterface } from "node:readline"
 import { nodeProgram } from "./with-node.mjs"
@@ -20,17 +22,24 @@ const skipsByReason = new Map()
 const fileTimes = []
 const failures = []
 
-const quickTiers = ["test/unit", "test/simulation"]
+// One more file than cores, because some tests wait for timers.
+const allCores = `--concurrency=${availableParallelism() + 1}`
+// Real programs have real timeouts, and each lab keeps about one core busy.
+const twoFiles = "--concurrency=2"
+
 const labTests = readdirSync("test/e2e").flatMap((name) => (name === "cluster" ? [] : [`test/e2e/${name}`]))
 const quickStages = {
   "Static checks": () => runNode(["bin/check.mjs"]),
-  "Unit tests and simulations": () => runAva(quickTiers),
+  "Unit tests": () => runAva(["test/unit", allCores]),
 }
-const slowStages = {
+const longStages = {
+  "Simulations and processes": () => runAva(["test/simulation", "test/process", allCores]),
+}
+const realStages = {
   "Programs built with Go": () => runNode(["test/support/build-programs.ts"]),
-  "Integration and lab tests": () => runAva(["test/integration", ...labTests]),
+  "Integration and lab tests": () => runAva(["test/integration", ...labTests, twoFiles]),
   // A Kubernetes cluster would slow down all other tests, so these run last.
-  "Cluster tests": () => runAva(["test/e2e/cluster"]),
+  "Cluster tests": () => runAva(["test/e2e/cluster", twoFiles]),
 }
 
 for (const [name, run] of Object.entries(selectStages())) {
@@ -46,10 +55,14 @@ process.exitCode = counts.failed === 0 ? 0 : 1
 
 function selectStages() {
   if (args.length === 0) return quickStages
-  if (args.join() === "--all") return { ...quickStages, ...slowStages }
-  if (args.join() === "--slow") return slowStages
+  if (args.join() === "--all") return { ...quickStages, ...longStages, ...realStages }
+  if (args.join() === "--long") return longStages
+  if (args.join() === "--real") return realStages
   const hasPath = args.some((arg) => !arg.startsWith("-"))
-  return { Tests: () => runAva(hasPath ? args : [...quickTiers, ...args]) }
+  const limit = args.some((arg) => /^(-c|--concurrency)\b/.test(arg))
+    ? []
+    : [args.some((arg) => /test\/(integration|e2e)/.test(arg)) ? twoFiles : allCores]
+  return { Tests: () => runAva([...(hasPath ? [] : ["test/unit"]), ...args, ...limit]) }
 }
 
 /** Runs Node and passes each line of its output to `onLine`. Resolves to true if it exits with 0. */
@@ -111,9 +124,10 @@ function printSummary() {
   for (const line of failures) console.log(line)
   if (args.length === 0) {
     console.log(`More tests (see test/README.md):
+  npm test -- --long    simulations, and tests that start processes
   npm run test:all      also real routers, labs and Kubernetes; needs root
   npm run test:kernel   VLAN, VRF and other features, in a virtual machine
-  npm run coverage      these tests, with a coverage report`)
+  npm run coverage      the tests that need only Node, with a coverage report`)
   }
   console.log(`${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped`)
 }
