@@ -17,7 +17,7 @@ subscribe("http.server.request.start", (message) => {
   parsedRequests++
   // Node's parser reads this field once for each part of a body.
   const { request } = message as { readonly request: IncomingMessage }
-  Object.defineProperty(request, "_dumped", { get: () => (parsedParts++, false), set: () => undefined })
+  Object.defineProperty(request, "_dumped", { get: () => (parsedParts++, false), set() {} })
 })
 
 for (const [name, options] of Object.entries({
