@@ -43,6 +43,8 @@ async function runQueued() {
 function run(command) {
   const options = { env: { ...process.env, NO_COLOR: "1" }, maxBuffer: Infinity }
   return new Promise((resolve) => {
-    execFile(process.execPath, command, options, (error, stdout, stderr) => resolve({ ok: !error, output: stdout + stderr }))
+    execFile(process.execPath, command, options, (error, stdout, stderr) =>
+      resolve({ ok: !error, output: stdout + stderr }),
+    )
   })
 }
