@@ -200,7 +200,7 @@ export function onReconciled(
   // A Service that is retried has a timer. If it also waited for releases, its own retry would requeue it without a pause.
   if (outcome.kind === "done" && entry.last.verdict?.decision.isWaitingForRelease) {
     state.waitingForRelease.add(key)
-    if (mayHaveChanged) enqueueService(state, key)
+    if (mayHaveChanged) requeueWaiting(state)
   } else state.waitingForRelease.delete(key)
   // Retry the address allocation shortly if the actor that manages an IPAddressPool was unavailable.
   if (mode === "converge" && outcome.kind === "retry") {
@@ -242,7 +242,15 @@ function withoutSkippedPools(verdict: AllocationVerdict | undefined): Allocation
 /** Requeues the Services that are waiting for a free address. `pool` is the pool in which an address was released, if known. */
 export function onAddressReleased(state: AllocatorState, pool?: string): void {
   invalidateExhaustedPools(state, pool)
-  for (const key of [...state.waitingForRelease].sort()) enqueueService(state, key)
+  requeueWaiting(state)
+}
+
+/** The order starts anew, so that it does not depend on how far the queue had got when a status write was confirmed. */
+function requeueWaiting(state: AllocatorState): void {
+  for (const key of [...state.waitingForRelease].sort()) {
+    state.converging.delete(key)
+    enqueueService(state, key)
+  }
 }
 
 /** Queues a Service again if its actor crashed during a reconcile and has now restarted. */

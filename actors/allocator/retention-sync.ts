@@ -1,5 +1,6 @@
 import { computeBackoffMs } from "../../common/backoff.ts"
 import { formatDuration } from "../../common/duration.ts"
+import { err, ok, type Result } from "../../common/result.ts"
 import { formatAddressRecords, parseAddressRecords, retentionConfigMap } from "../../config/address-records.ts"
 import type { ConfigMapStore, StoredConfigMap } from "../../config/config-map-store.ts"
 import type { RetentionTable } from "../../decisions/allocation/retention-table.ts"
@@ -152,7 +153,8 @@ export class RetentionStore {
     const { retention, assignments } = this.#stored?.data ?? { retention: "0s", assignments: "" }
     if (retention !== data.retention || assignments !== data.assignments) {
       // The write fails if another writer has changed the ConfigMap. The next read then merges that writer's changes.
-      const result = await this.#store.apply(data, this.#stored?.resourceVersion)
+      const version = this.#stored === undefined ? await this.#create() : ok(this.#stored.resourceVersion)
+      const result = version.ok ? await this.#store.apply(data, version.value) : version
       this.#isStale = !result.ok && result.error === "conflict"
       if (this.#isStale) return
       if (!result.ok)
@@ -165,6 +167,15 @@ export class RetentionStore {
     }
     this.#savedRevision = revision
     this.#failures = 0
+  }
+
+  /** Creates an empty ConfigMap and returns its version. Records are never written without one, because a write can arrive late. */
+  async #create(): Promise<Result<string, string>> {
+    const created = await this.#store.apply({})
+    if (!created.ok) return created
+    const read = await this.#store.read()
+    if (!read.ok) return read
+    return read.value && read.value.data["assignments"] === undefined ? ok(read.value.resourceVersion) : err("conflict")
   }
 
   #fail(message: string, error: string): void {

@@ -44,8 +44,10 @@ export function openConfigMapStore(cluster: ApiClient, namespace: string, name: 
     },
     apply(data, resourceVersion) {
       const labels = { [labelName]: labelValue }
+      // A manager's keys are removed when it omits them, so a write that only creates the ConfigMap has its own manager.
+      const fieldManager = Object.keys(data).length > 0 ? labelValue : `${labelValue}-create`
       return write({
-        query: { fieldManager: labelValue, force: true },
+        query: { fieldManager, force: true },
         contentType: "application/apply-patch+yaml",
         body: {
           apiVersion,

@@ -169,5 +169,5 @@ test("the cache of exhausted pools does not change any assignment", async (t) =>
     await system.stop()
     t.deepEqual(running.duplicates, [])
   })
-  await fc.assert(property, { numRuns: 15 })
+  await fc.assert(property, { numRuns: 15, endOnFailure: true })
 })
