@@ -27,7 +27,7 @@ async function start(t: ExecutionContext, pools: PoolSpecs = { p: ["10.0.0.1-10.
       await advance()
     },
     /** As annotations of 256 KiB do, this makes all writes fail that add one. With "all", the others fail too. */
-    refuseWrites(which: "annotating" | "all") {
+    refuseWrites: (which: "annotating" | "all") => {
       api.beforeWrite = ({ key, annotations }) =>
         key.startsWith("evil/") && (which === "all" || Object.keys(annotations).length > 0)
           ? { kind: "failed", message: "too long" }
