@@ -28,7 +28,7 @@ import {
 import { startHistory } from "./history.ts"
 import { ensureGossipKey } from "./gossip-key.ts"
 import { exportDeadNodeMetrics, readDeadNodeOptions } from "./dead-nodes.ts"
-import { restrictToLeader, createLeadership } from "./leadership.ts"
+import { restrictStore, restrictToLeader, createLeadership } from "./leadership.ts"
 import { exportCommonMetrics, exportEventMetrics, scrape } from "./metrics/metrics.ts"
 import { runUntilStopped, connectToCluster } from "./run.ts"
 import { requireToken } from "./http/debug-access.ts"
@@ -86,7 +86,7 @@ export async function runController(context: DaemonContext<ControllerFlags>): Pr
     system.spawn({ id: "dead-nodes", actor: deadNodesActor, config: { api, ...deadNodes, isLeader } })
     const retention = {
       durationMs: retentionMs,
-      store: openConfigMapStore(cluster, namespace, retentionConfigMap, log),
+      store: restrictStore(openConfigMapStore(cluster, namespace, retentionConfigMap, log), leadership.maySave),
     }
     const probeStore = openConfigMapStore(cluster, namespace, probeConfigMap, log)
     const controller = system.spawn({

@@ -2,6 +2,8 @@ import { randomBytes } from "node:crypto"
 import os from "node:os"
 import type { ControllerFlags } from "./flags/daemon.ts"
 import type { ClusterApi } from "../config/cluster-api.ts"
+import type { ConfigMapStore } from "../config/config-map-store.ts"
+import { err } from "../common/result.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import type { ApiClient } from "../kubernetes/client/connection/api-client.ts"
 import { type Election, startLeaderElection } from "../kubernetes/client/lease/election.ts"
@@ -23,6 +25,8 @@ export interface Leadership {
    * was paused for a long time does not act as the leader.
    */
   readonly isLeading: () => boolean
+  /** Like `isLeading`, but also true while the controller saves its state at shutdown. */
+  readonly maySave: () => boolean
   /** Returns why this controller cannot become the leader, or undefined if it can. */
   readonly getNotReadyReason: () => string | undefined
   /** Starts taking part in leader election. */
@@ -134,6 +138,7 @@ export function createLeadership(
     term: () => term,
     lease: () => (election === undefined || isStandalone ? undefined : leaseName),
     isLeading: () => (isStandalone ? !election?.getHolder() : (election?.isLeader() ?? false)),
+    maySave: () => isStandalone || (election?.holdsLease() ?? false),
     getNotReadyReason: () =>
       election?.isForbidden() && !mayRunAlone()
         ? `this controller cannot lead without the permissions to get, create and update the Lease ${namespace}/${leaseName}`
@@ -149,6 +154,12 @@ export function createLeadership(
     },
   }
 }
+
+/** Wraps a ConfigMap, so that a former leader does not overwrite its successor's data with older data. */
+export const restrictStore = (store: ConfigMapStore, maySave: () => boolean): ConfigMapStore => ({
+  ...store,
+  apply: async (...request) => (maySave() ? store.apply(...request) : err("this controller is not the leader")),
+})
 
 /** Wraps the Kubernetes API client, so that the controller's writes are not sent while it is not the leader. */
 export function restrictToLeader(api: ClusterApi, isLeader: () => boolean): ClusterApi {

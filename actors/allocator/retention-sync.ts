@@ -88,10 +88,8 @@ export class RetentionStore {
 
   /** Stops watching the ConfigMap of retained addresses, and writes any unsaved changes to it. */
   async stop(): Promise<void> {
-    // If the ConfigMap has changed, a successor may already lead. Its records are newer.
-    const wasStale = this.#isStale
     await Promise.all([this.#watch.stop(), this.#running])
-    if (!wasStale && !this.#isStale) await this.#write()
+    if (!this.#isStale) await this.#write()
   }
 
   #computeDelayMs(): number {

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { quoteText } from "../../common/plain-text.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
@@ -75,10 +76,14 @@ export const serviceAllocationActor: Actor<ServiceAllocationConfig, ServiceState
     const pendingWrite = state.hasPendingWrite ? await fetchPendingWrite(state, request.service, context) : undefined
     // If the status writer has exited, the controller is stopping the allocator too. Abandon the reconcile without a reply.
     if (pendingWrite === "writer-exited") return state
+    // A change of the Service voids the write. If its ports or sharing key have changed, the address must be checked as a new one.
+    const isStanding =
+      predatesWrite(pendingWrite, request.service) ||
+      isDeepStrictEqual(state.assignment?.terms, pendingWrite && getSharingConstraints(request.service))
     const observed = {
       service: request.service,
       pendingWrite,
-      effective: pendingWrite ? applyPendingWrite(request.service, pendingWrite) : request.service,
+      effective: pendingWrite && isStanding ? applyPendingWrite(request.service, pendingWrite) : request.service,
     }
     const run = request.mode === "adopt" ? adopt : decideAndApply
     const [next, result] = await run(state, observed, request, context)

@@ -104,6 +104,11 @@ export class Election {
     return this.#isLeader && this.#time.monotonicMs() < this.#deadlineMs
   }
 
+  /** Like `isLeader`, but also true while a stopping leader ends its work. */
+  holdsLease(): boolean {
+    return this.getHolder() === this.#options.identity && this.#time.monotonicMs() < this.#deadlineMs
+  }
+
   /** Returns the identity of the Lease's holder as last observed, or an empty string if there is none. */
   getHolder(): string {
     return this.#observed?.record.holder ?? ""

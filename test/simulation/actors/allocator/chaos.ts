@@ -4,7 +4,7 @@ import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import type { ClusterApi, ClusterHandlers, WatchSelection, WriteOutcome } from "../../../../config/cluster-api.ts"
 import type { ConfigMapStore } from "../../../../config/config-map-store.ts"
 import type { ParsedService } from "../../../../config/objects.ts"
-import { restrictToLeader } from "../../../../daemon/leadership.ts"
+import { restrictStore, restrictToLeader } from "../../../../daemon/leadership.ts"
 import type { Environment } from "../../../../supervision/environment.ts"
 import type { ActorTreeNode } from "../../../../supervision/introspection.ts"
 import { simulate } from "../../../../supervision/simulator/environment.ts"
@@ -53,7 +53,7 @@ class Leader {
       actor: controllerActor,
       config: {
         api: restrictToLeader(api, () => this.isLeading),
-        retention: { durationMs: 3_600_000, store },
+        retention: { durationMs: 3_600_000, store: restrictStore(store, () => this.isLeading) },
         hasPredecessor: () => true,
       },
     })
