@@ -86,7 +86,10 @@ export class AddressChecker {
     this.#holdings.set(address, holdings.set(key, { versions: [], hasCause: false }))
     // The open pools always have addresses that were never used.
     const owner = this.#retained.get(address) ?? key
-    if (owner !== key && !this.#requested.has(address))
+    // An address can be retained for Services of two namespaces, and either may get it back.
+    const own = parseAddressRecords(this.#readRecords()).records.get(key)
+    const isOwn = own?.releasedAtMs !== undefined && own.addresses.some((ip) => ip === address)
+    if (owner !== key && !isOwn && !this.#requested.has(address))
       this.violations.push(`revision ${resourceVersion}: ${key} got ${address}, which is retained for ${owner}`)
     this.#retained.delete(address)
   }

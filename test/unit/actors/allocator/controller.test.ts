@@ -215,7 +215,7 @@ test("an API server outage moves no address, and allocation resumes afterwards",
   await until(() => addresses("ns/web") !== "")
   api.disconnect("ECONNREFUSED")
   api.putService(service("ns/late"))
-  await until(() => log.lines.some(({ level, fields }) => level === "warn" && fields["reason"] === "ECONNREFUSED"))
+  await until(() => log.lines.some(({ level, fields }) => level === "info" && fields["reason"] === "ECONNREFUSED"))
   t.is(addresses("ns/web"), "10.0.0.0")
   t.is(addresses("ns/late"), "")
   api.connect()
