@@ -12,7 +12,7 @@ const electionPolicyAnnotation = `${apiGroup}/election-policy`
 export type ElectionPolicy =
   /** Addresses are distributed evenly over the nodes. */
   | "spread"
-  /** The announcing node keeps an address for as long as the node remains eligible (no failback). */
+  /** The announcing node keeps an address for as long as the node remains eligible. */
   | "sticky"
   /** Only nodes with an interface in the address's subnet can announce the address. */
   | "subnet-aware"

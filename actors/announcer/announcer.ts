@@ -94,7 +94,6 @@ export const announcerActor: Actor<AnnouncerConfig, AnnouncerState, AnnouncerMes
   },
 }
 
-/** Updates this node's layer 2 and BGP announcements, gossip metadata and status after the announcer handles a message. */
 function propagateChanges(
   before: AnnouncerState,
   state: AnnouncerState,
@@ -106,8 +105,6 @@ function propagateChanges(
     joinWhenReady(state, context)
     if (!isSame(getPublishInputs(before), getPublishInputs(state))) {
       state.pending.isDirty = true
-      // Schedule an update of this node's announcements, unless a change to the cluster state has already scheduled
-      // one.
       if (state.view === before.view) scheduleFlush(state, context)
     }
   }
@@ -120,7 +117,6 @@ function propagateChanges(
 const isSame = <Parts extends object>(a: Parts, b: Parts): boolean =>
   (Object.keys(a) as (keyof Parts)[]).every((part) => a[part] === b[part])
 
-/** Stores the endpoints of a Service, and queues a new decision whether this node announces the Service. */
 function onEndpoints(
   state: AnnouncerState,
   key: ServiceKey,
@@ -176,7 +172,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Actor
       return onSpeakerPods(state, message.pods, context)
     case "service-reports":
     case "silent-nodes":
-      // Ignore these messages. Only the controller watches the speakers' reports about Services and unresponsive nodes.
+      // Only the controller watches the speakers' reports.
       return
     case "synced":
       return onSynced(state, message, context)
@@ -232,8 +228,6 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Actor
       if (onServiceStarted(state, message.key, context)) scheduleFlush(state, context)
       return
     case "evaluate-due":
-      // Decide whether to announce each queued Service.
-      // If no Service needs a decision, go straight to updating layer 2 and BGP.
       if (!decideQueued(state, context)) scheduleFlush(state, context)
       return
     case "decided":
@@ -277,7 +271,6 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Actor
 
 const canDecide = ({ cache, view }: AnnouncerState): boolean => cache.isSynced && view !== undefined
 
-/** Runs when the Kubernetes watches have synced. Removes cached objects that no longer exist in the API server. */
 function onSynced(
   state: AnnouncerState,
   listed: ApiMessage & { kind: "synced" },
@@ -294,7 +287,6 @@ function onSynced(
   decideAllServices(state, context)
 }
 
-/** Activates the newest configuration, unless it is invalid or would leave an announced Service without a pool. */
 function configure(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { config, configuration, cache } = state
   if (configuration.resources === undefined) return
@@ -360,7 +352,7 @@ function joinWhenReady(state: AnnouncerState, context: ActorContext<AnnouncerMes
 /** The delay before the speaker logs why it has not joined gossip. A node that is short of CPU needs seconds to start. */
 const joinWarningDelayMs = 10_000
 
-/** Logs why this node has not joined the other speakers in gossip, once per reason. */
+/** Logs each reason once. */
 function logJoinBlocker(
   state: AnnouncerState,
   lastLogged: string | undefined,
@@ -378,7 +370,6 @@ function logJoinBlocker(
 /** How long elections wait for a complete member list after gossip starts. */
 const memberListTimeoutMs = 2_000
 
-/** Starts the timer after which layer 2 leader elections proceed even if gossip has not discovered all speakers. */
 function scheduleAcceptMembers({ members }: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   if (members.joined !== undefined) context.timers.set("settle", memberListTimeoutMs, { kind: "settle" })
 }

@@ -17,10 +17,7 @@ export type BgpNodeCounter = (
   poolName: string,
 ) => number
 
-/**
- * Creates a function that counts the nodes that advertise a Service by BGP. All speakers apply the same rules, so the count can
- * be computed locally.
- */
+/** All speakers apply the same rules, so the count can be computed locally. */
 export function createBgpNodeCounter(clusterState: ClusterView): BgpNodeCounter {
   const { snapshot, ...view } = clusterState
   const { nodes, speakers } = view
@@ -35,7 +32,7 @@ export function createBgpNodeCounter(clusterState: ClusterView): BgpNodeCounter 
         (advertisement.peers.length === 0 || advertisement.peers.includes(peer.name)) &&
         selectorsAllow(peer.nodeSelectors, labels),
     )
-  /** Caches the nodes that advertise a Service by BGP. Services with the same pool and BGPAdvertisements share an entry. */
+  /** Services with the same pool and BGPAdvertisements share an entry. */
   const cache = new Map<string, ReadonlySet<string>>()
   return (service, endpoints, poolName) => {
     const advertisements = poolName

@@ -12,20 +12,16 @@ import type { Announcement } from "../../decisions/announcement/transition.ts"
 import type { DecisionRequest, AnnouncementOutcome } from "./service.ts"
 import type { StabilizingEndpoints } from "./stabilizing-endpoints.ts"
 
-/** The announcer actor's cache of Services, endpoints and Nodes, with this node's announcement decision for each Service. */
+/** The announcer's Services, endpoints and Nodes. */
 export interface AnnouncerCache {
   /** Each Service that this speaker may announce, or still announces. Mutated in place, because it may have 10,000 entries. */
   readonly records: CachedServices
   /** Finds Services by IP address. A Service is indexed by the addresses in its status and in its last announcement decision. */
   readonly byAddress: SecondaryIndex<Ip>
-  /** An index from each BGP prefix to the Services that advertise it. */
   readonly byPrefix: SecondaryIndex<string>
   /** The endpoints of each Service that announcement decisions are currently based on. Mutated in place. */
   readonly endpoints: Map<ServiceKey, ServiceEndpoints>
-  /**
-   * The new endpoints of each Service. Layer 2 elections ignore these endpoints until kube-proxy has had time to sync.
-   * Mutated in place.
-   */
+  /** Mutated in place. */
   readonly stabilizing: Map<ServiceKey, StabilizingEndpoints>
   /**
    * The Services whose endpoints have been received since the watch last started. The set is used to find cached
@@ -33,9 +29,7 @@ export interface AnnouncerCache {
    */
   readonly listedEndpoints: Set<ServiceKey>
   readonly nodes: ReadonlyMap<string, ParsedNode>
-  /** True once the Kubernetes watches have delivered their initial list of objects. */
   readonly isSynced: boolean
-  /** The last reported state of the connection to the API server. */
   readonly connection: Omit<ApiMessage & { kind: "connection" }, "kind"> | undefined
   /** The number of changes to Services, endpoints, nodes and the configuration. Mutated in place. */
   updates: number
@@ -43,18 +37,13 @@ export interface AnnouncerCache {
 
 export type CachedServices = Map<ServiceKey, CachedService>
 
-/** The announcer actor's record of one Service: its addresses, its child actor and its latest announcement decision. */
 export interface CachedService {
   service: ParsedService | undefined
   readonly actor: ActorRef<DecisionRequest>
-  /** The number of times that the actor for this Service has started. */
   starts: number
-  /** The latest result of evaluating whether this node announces the Service. It survives a restart of the Service's actor. */
+  /** The latest decision. It survives a restart of the Service's actor. */
   decided: AnnouncementOutcome | undefined
-  /**
-   * The data from which this node is currently deciding whether to announce the Service. Undefined if no decision is in
-   * progress.
-   */
+  /** The input of the decision in progress, if any. */
   requested: ElectionInput | undefined
   /** The valid addresses in the Service's status. */
   ips: readonly Ip[]
@@ -78,7 +67,6 @@ export const createAnnouncerCache = (): AnnouncerCache => ({
 export const isManagedService = (service: ParsedService | undefined, loadBalancerClass: string | undefined): boolean =>
   service !== undefined && service.type === "LoadBalancer" && hasLoadBalancerClass(service, loadBalancerClass)
 
-/** Stores the endpoints of a Service. */
 export function storeEndpoints(
   { endpoints, listedEndpoints }: AnnouncerCache,
   key: ServiceKey,
@@ -106,7 +94,6 @@ export function pruneDeleted(cache: AnnouncerCache, syncedMessage: ApiMessage & 
   return { ...cache, nodes, isSynced: true }
 }
 
-/** Updates a Service's record, and the indexes that find Services by address and by prefix. */
 export function updateCachedService(
   { byAddress, byPrefix }: AnnouncerCache,
   key: ServiceKey,
@@ -120,11 +107,9 @@ export function updateCachedService(
   byPrefix.update(key, oldPrefixes, listAdvertisedPrefixes(record.decided))
 }
 
-/** Returns the prefixes that this node advertises by BGP for a Service. */
 export const listAdvertisedPrefixes = (outcome: AnnouncementOutcome | undefined): readonly string[] =>
   outcome?.announcement?.bgp?.routes.map(({ prefix }) => prefix) ?? []
 
-/** Collects the inputs for deciding whether this node announces a Service. */
 export const buildDecisionInput = (
   { endpoints }: AnnouncerCache,
   key: ServiceKey,

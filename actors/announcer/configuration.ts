@@ -21,10 +21,7 @@ export interface SpeakerConfiguration {
   /** True if the newest custom resources were rejected. */
   readonly isStale: boolean
   readonly errors: readonly string[]
-  /**
-   * The announced Service that made this speaker reject the newest configuration, if any.
-   * The rejected configuration has no IPAddressPool for the Service's address.
-   */
+  /** The announced Service that the rejected configuration would leave without a pool. */
   readonly refusedFor: ServiceKey | undefined
   /** The condition last written to the ConfigurationState. */
   readonly reported: ConfigurationCondition | undefined
@@ -33,7 +30,6 @@ export interface SpeakerConfiguration {
    * Service.
    */
   readonly updateErrors: number
-  /** Records metrics about applying configuration changes, such as how long each attempt takes. */
   readonly meter: WorkQueueMeter
 }
 
@@ -49,7 +45,6 @@ export const createConfiguration = (getNowMs: () => number): SpeakerConfiguratio
   meter: createWorkQueueMeter(getNowMs),
 })
 
-/** The result of trying to replace this speaker's active configuration with the newest custom resources. */
 export type ReloadResult =
   /** The configuration is accepted. `notes` describes settings that have no effect. */
   | { readonly kind: "accepted"; readonly snapshot: ConfigSnapshot; readonly notes: readonly string[] }
@@ -94,11 +89,9 @@ function toConfigurationCondition(verdict: ReloadResult): ConfigurationCondition
 
 const refusalMessage = "service has no configuration under new config"
 
-/** Formats a validation error with its object and field. */
 const formatConfigurationError = ({ object, field, text }: ValidationError): string =>
   `${object.kind} ${object.name}${field === undefined ? "" : `, ${field}`}: ${text}`
 
-/** Stores the newest configuration resources without activating them. */
 export function storePending(configuration: SpeakerConfiguration, resources: ConfigResources): SpeakerConfiguration {
   const names = new Set(resources.peers.map(({ name }) => name))
   const isSame = names.symmetricDifference(configuration.peerNames).size === 0
@@ -138,7 +131,6 @@ function listErrorTexts(verdict: ReloadResult): readonly string[] {
   return verdict.kind === "refused" ? [`${verdict.service}: ${refusalMessage}`] : []
 }
 
-/** Logs whether the speaker accepted a new configuration. */
 export function logConfigurationReload(verdict: ReloadResult, { refusedFor }: SpeakerConfiguration, log: Log): void {
   switch (verdict.kind) {
     case "accepted":
@@ -152,7 +144,7 @@ export function logConfigurationReload(verdict: ReloadResult, { refusedFor }: Sp
       return log.error("failed to parse the configuration", { error: errors[0], errors })
     }
     case "refused":
-      // Do not log the rejection again if the same Service also caused the previous rejection of a configuration.
+      // Log once for each Service.
       if (refusedFor === verdict.service) return
       return log.error("new configuration rejected", {
         op: "setConfig",

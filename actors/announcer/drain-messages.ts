@@ -1,16 +1,15 @@
 import type { ServiceKey } from "../../config/objects.ts"
 import type { IneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 
-/** The reply to a shutdown request. It summarizes how this speaker's layer 2 Services move to other nodes. */
+/** The reply to a shutdown request. */
 export interface ShutdownPlan {
   readonly kind: "prepared"
-  /** The number of Services that other nodes take over when this speaker shuts down. */
+  /** The number of Services that other nodes take over. */
   readonly handoverCount: number
   /** The layer 2 Services that no node can take over from the speaker that is shutting down. */
   readonly withoutSuccessor: readonly ServiceKey[]
 }
 
-/** The progress of a drain on this node. */
 export interface DrainStatus {
   readonly node: string
   /** True if `troupe drain` drained this node. */
@@ -24,7 +23,6 @@ export interface DrainStatus {
   readonly done: boolean
 }
 
-/** The drain progress of one Service for one protocol (layer 2 or BGP). */
 export interface DrainedService {
   readonly service: ServiceKey
   readonly protocol: "layer2" | "bgp"

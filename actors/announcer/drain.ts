@@ -30,10 +30,6 @@ export interface DrainState {
   readonly replyTo: ActorRef<ShutdownPlan> | undefined
   /** When this node began to hand each address over to another node. An entry is removed when the hand-over ends or times out. */
   readonly handingOver: Map<string, number>
-  /**
-   * Counts the addresses that this node handed over to other nodes, by whether the other node confirmed or the wait
-   * timed out.
-   */
   readonly handoverCounts: { confirmed: number; timeout: number }
 }
 
@@ -67,7 +63,6 @@ export function recordDrainDecision(drain: DrainState, decision: DecisionResult)
   if (reflectsDrain) waitingFor?.delete(decision.key)
 }
 
-/** Summarizes which Services other nodes take over at shutdown. */
 export function planShutdown(records: CachedServices, { table }: Layer2TableState): ShutdownPlan {
   let handoverCount = 0
   const withoutSuccessor: ServiceKey[] = []
@@ -85,7 +80,6 @@ export function planShutdown(records: CachedServices, { table }: Layer2TableStat
  */
 const handoverWithinMs = 3000
 
-/** Records when this node stops being the layer 2 leader for an address and starts to transfer it to another node. */
 export function recordHandoverStart(
   drain: DrainState,
   ip: string,
@@ -97,7 +91,6 @@ export function recordHandoverStart(
   else if (oldRole?.role === "own") drain.handingOver.set(ip, nowMs)
 }
 
-/** Records that the transfer of an address to another node has completed or timed out. */
 export function recordHandoverEnd(drain: DrainState, message: Layer2Event): void {
   const { handingOver, handoverCounts } = drain
   const { event } = message

@@ -24,7 +24,7 @@ import type { AnnouncerCache } from "./cache.ts"
 import { type KnownMembers, decideLiveness, isLiveMember } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
-/** The last input and result of the election policy `spread`, which distributes addresses evenly over the nodes. */
+/** The last input and result of `spread`. */
 export interface SpreadPolicyState {
   readonly candidatesByIp: readonly SpreadPolicyAddress[]
   readonly assignment: SpreadAssignment
@@ -35,10 +35,7 @@ export const initialSpreadState: SpreadPolicyState = {
   assignment: emptySpreadAssignment,
 }
 
-/**
- * Collects the gossip data for the optional rules that choose which node announces an address. Returns undefined if no
- * L2Advertisement sets such a rule.
- */
+/** Returns undefined if no L2Advertisement sets an election policy. */
 export function collectElectionMeta(
   config: AnnouncerConfig,
   snapshot: ConfigSnapshot,
@@ -69,7 +66,6 @@ const usesPolicy = ({ pools }: ConfigSnapshot, matches: (policy: string) => bool
     .values()
     .some(({ l2Advertisements }) => l2Advertisements.some(({ election }) => election?.some(matches) === true))
 
-/** Distributes Service addresses evenly over the nodes that may announce them, if an L2Advertisement asks for that. */
 export function updateSpreadAssignment(
   before: SpreadPolicyState,
   cache: AnnouncerCache,
@@ -81,15 +77,12 @@ export function updateSpreadAssignment(
   const spread = distributeAddresses(entries)
   return {
     candidatesByIp: entries,
-    // Reuse an unchanged address-to-node assignment, because the caller detects changes by reference.
+    // The caller detects changes by reference.
     assignment: isDeepStrictEqual(spread, before.assignment) ? before.assignment : spread,
   }
 }
 
-/**
- * Lists the addresses to distribute evenly over the nodes, in sorted order. Each entry names the nodes that may
- * announce the address.
- */
+/** The entries are sorted by address. */
 function listSpreadEntries({ records, endpoints }: AnnouncerCache, view: ClusterView): readonly SpreadPolicyAddress[] {
   const byIp = new Map<string, SpreadPolicyAddress>()
   // If Services share an address, the first Service by `namespace/name` determines which nodes may announce it.
@@ -100,10 +93,7 @@ function listSpreadEntries({ records, endpoints }: AnnouncerCache, view: Cluster
   return [...byIp.values()].sort((a, b) => (a.ip < b.ip ? -1 : 1))
 }
 
-/**
- * Returns a Service's address and the nodes that may announce it. Returns undefined unless the address is to be spread
- * evenly over nodes.
- */
+/** Returns undefined unless the Service uses `spread`. */
 function buildSpreadEntry(
   service: ParsedService,
   endpoints: ServiceEndpoints | undefined,
@@ -118,8 +108,6 @@ function buildSpreadEntry(
   const context = buildElectionContext(service, ips, advertisements, endpoints, view, shared)
   if (context.policies?.isSpread !== true) return undefined
   const nodes = listConsideredNodes(view, speakers)
-  // Keep only the nodes with the highest `preferredNodeSelectors` score. Addresses are distributed evenly among those
-  // nodes.
   const selectPreferred = (among: readonly string[]): readonly string[] => {
     const scores = among.map((node) => computePreferenceScore(node, advertisements))
     const maxScore = Math.max(...scores)

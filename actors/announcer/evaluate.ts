@@ -83,10 +83,7 @@ function findNodesWithoutPeer({ configuration, cache }: AnnouncerState): Readonl
   return new Set(cache.nodes.values().flatMap(({ name, labels }) => (selectorsAllow(all, labels) ? [] : [name])))
 }
 
-/**
- * Rebuilds the snapshot of nodes, speakers and configuration against which Services are evaluated. Requeues the Services that
- * the changes affect.
- */
+/** Rebuilds the view, and queues the Services that the change affects. */
 export function refreshClusterView(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const before = state.view
   const view = buildView(state)
@@ -111,7 +108,7 @@ function queueAffected(state: AnnouncerState, before: ClusterView, view: Cluster
     const { decided, requested } = record
     if (decided?.announcement?.bgp !== undefined && decided.leader === undefined) pending.reports.add(key)
     if (change === undefined || pending.due.has(key)) continue
-    // Also requeue a Service that is being evaluated right now, because that evaluation uses the outdated cluster state.
+    // A decision in progress uses the old view, so it is repeated.
     if (
       decided === undefined ||
       requested !== undefined ||
@@ -141,13 +138,11 @@ function logElection(
   )
 }
 
-/** Queues all Services to re-evaluate whether this node announces them. */
 export function decideAllServices(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   state.pending.isDirty = true
   if (scheduleEvaluation(state, context)) queueAll(state)
 }
 
-/** Queues a Service to re-evaluate whether this node announces it, after the Service or its endpoints changed. */
 export function decideOneService(
   state: AnnouncerState,
   key: ServiceKey,
@@ -171,10 +166,7 @@ function queue({ pending }: AnnouncerState, key: ServiceKey): void {
   pending.deciding.add(key)
 }
 
-/**
- * Schedules the decision whether to announce each queued Service. Returns false if the watches have not synced or no
- * configuration is valid.
- */
+/** Returns false if the watches have not synced or no configuration is valid. */
 function scheduleEvaluation(
   { cache, view, pending }: AnnouncerState,
   context: ActorContext<AnnouncerMessage>,
@@ -186,10 +178,7 @@ function scheduleEvaluation(
   return true
 }
 
-/**
- * Starts to decide, for each queued Service, whether this node announces it. Returns true if at least one decision was
- * started.
- */
+/** Returns true if at least one decision was started. */
 export function decideQueued(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): boolean {
   const { pending } = state
   pending.isEvaluating = false
@@ -221,10 +210,7 @@ function renewSharing(state: AnnouncerState): void {
   }
 }
 
-/**
- * Redistributes addresses evenly over the nodes, if configured. Queues the affected Services for a new layer 2
- * election.
- */
+/** Queues the Services that `spread` moves. */
 function renewSpread(state: AnnouncerState): void {
   const { view, spreadPolicy, cache } = state
   if (view?.election?.kind !== "on") return
@@ -235,10 +221,7 @@ function renewSpread(state: AnnouncerState): void {
   queueAffected(state, view, state.view)
 }
 
-/**
- * Asks a Service's actor to evaluate whether this node announces the Service. Returns false if the request cannot be sent yet,
- * for example because the actor has not started.
- */
+/** Returns false if the request cannot be sent yet, for example because the Service's actor has not started. */
 function requestDecision(
   { cache, view, pending }: AnnouncerState,
   key: ServiceKey,
@@ -300,8 +283,7 @@ export function onServiceStarted(
   const record = state.cache.records.get(key)
   if (record === undefined) return false
   record.starts++
-  // Queue the Service, so that its new actor decides later whether this node announces it.
-  // The `spread` election policy must first distribute all addresses over the nodes, and the decision uses that result.
+  // The decision waits for `spread`, which must first see all addresses.
   decideOneService(state, key, context)
   return record.starts > maxBlockingStarts && state.pending.undecided.delete(key)
 }

@@ -3,7 +3,6 @@ import type { AnnouncerCache } from "./cache.ts"
 import type { KnownMembers } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
-/** The state that determines whether this node has joined the gossip ring. */
 interface JoinState {
   readonly config: Pick<AnnouncerConfig, "gossip">
   readonly cache: Pick<AnnouncerCache, "isSynced" | "connection">

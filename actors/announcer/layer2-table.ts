@@ -18,18 +18,12 @@ export interface Layer2TableState {
    * restored after a crash.
    */
   readonly table: DesiredState<Layer2Settings, Ip, Layer2Address>
-  /** True if the layer 2 thread has started, but has not yet received the addresses to answer ARP and NDP for. */
+  /** True if the layer 2 thread has started, but has no table yet. */
   readonly isWaiting: boolean
   readonly report: Layer2Report | undefined
-  /**
-   * The addresses that this node recently took over from failed nodes, each with the time of the takeover. Mutated in
-   * place.
-   */
+  /** The time of each recent takeover. Mutated in place. */
   readonly taken: Map<Ip, number>
-  /**
-   * The addresses that this node recently gave up after an ARP or NDP conflict with another node, each with the time at
-   * which it did so. Mutated in place.
-   */
+  /** When each address was given up after a conflict. Mutated in place. */
   readonly yielded: Map<Ip, number>
 }
 
@@ -47,10 +41,8 @@ const reportWithinMs = 1500
 const isRecent = (atMs: number | undefined, nowMs: number): boolean =>
   nowMs - (atMs ?? Number.NEGATIVE_INFINITY) < reportWithinMs
 
-/** Stores the periodic status report of this node's ARP and NDP responder. */
 export function withLayer2Report(layer2: Layer2TableState, report: Layer2Report, nowMs: number): Layer2TableState {
-  // `taken` and `yielded` list the addresses that this node just took over or gave up.
-  // Drop older entries, because the periodic layer 2 status report already includes those changes.
+  // The report includes the older changes.
   const keepRecent = (times: ReadonlyMap<Ip, number>) => new Map([...times].filter(([, atMs]) => isRecent(atMs, nowMs)))
   return {
     ...layer2,
@@ -93,11 +85,9 @@ export function findRecentIpFailovers(layer2: Layer2TableState, nowMs: number) {
   }
 }
 
-/** The inputs for deciding whether and how this node answers ARP or NDP for an address. */
 interface InputsForAnsweringArpNdp {
   readonly config: Pick<AnnouncerConfig, "livenessConfig">
   readonly cache: Pick<AnnouncerCache, "records" | "byAddress">
-  /** The addresses that this node took over from failed nodes. */
   readonly taken: ReadonlySet<Ip>
   /** The addresses that this node keeps answering ARP and NDP for until another node takes them over. */
   readonly handingOver: ReadonlyMap<string, unknown>
@@ -153,7 +143,6 @@ export function buildLayer2TableEntry(
     : undefined
 }
 
-/** Builds the failover and address conflict settings that are sent to the layer 2 thread with its address table. */
 export function buildLayer2Settings(
   config: AnnouncerConfig,
   membersByName: KnownMembers["byName"],
@@ -178,7 +167,6 @@ export function buildLayer2Settings(
   }
 }
 
-/** Returns the addresses that this node took over from failed nodes. */
 export const listTakenOverAddresses = ({ taken, report }: Layer2TableState): ReadonlySet<Ip> =>
   new Set([...taken.keys(), ...(report?.liveness?.taken ?? []).flatMap((text) => parseIp(text) ?? [])])
 

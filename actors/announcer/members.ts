@@ -25,7 +25,6 @@ export interface KnownMembers {
  * election. Elections therefore ignore the new list until it includes all speaker Pods or a timeout expires.
  */
 export interface GossipMembership {
-  /** The names of the live speakers that take part in layer 2 elections. */
   readonly speakers: ReadonlySet<string> | "unknown"
   /** The newest gossip member list, even if elections do not use it yet. Undefined until the gossip thread first reports. */
   readonly received?: readonly Member[]
@@ -71,10 +70,7 @@ export function receiveMembers(
   return endDiscovery(next)
 }
 
-/**
- * Ends the wait for gossip to discover all speakers after a start. Layer 2 elections then use the speakers found so
- * far.
- */
+/** Elections then use the speakers found so far. */
 export function endDiscovery(membership: GossipMembership): GossipMembership {
   const { speakers, received } = membership
   if (received === undefined) return { speakers, hasDiscoveryEnded: false }
@@ -121,13 +117,11 @@ export function withContestedAddresses(
   if (event.kind !== "contested") return { updatedMembers: members, peerToSyncWith: undefined }
   const { by } = event
   const lastSyncMs = new Map([...members.lastSyncMs].filter(([, atMs]) => nowMs - atMs < syncIntervalMs))
-  // Rate-limit the gossip state exchanges with each peer. A single exchange is enough, even if many addresses are in
-  // conflict.
+  // One exchange is enough, even if many addresses are in conflict.
   if (lastSyncMs.has(by)) return { updatedMembers: members, peerToSyncWith: undefined }
   return { updatedMembers: { ...members, lastSyncMs: lastSyncMs.set(by, nowMs) }, peerToSyncWith: by }
 }
 
-/** Maps a gossip state to alive, left or dead. A suspect counts as alive. */
 export const toMemberState = (member: Member): WireMember["state"] =>
   isLiveMember(member) ? "alive" : member.state === "left" ? "left" : "dead"
 
@@ -139,10 +133,7 @@ export function collectDownLinks({ byName }: KnownMembers): ReadonlyMap<string, 
   return found.size === 0 ? undefined : found
 }
 
-/**
- * Returns whether the speakers can use heartbeats to detect a failed node quickly, or undefined if that is not
- * configured.
- */
+/** Returns undefined if heartbeats are not configured. */
 export function decideLiveness(
   config: Pick<AnnouncerConfig, "livenessConfig" | "gossip">,
   { byName }: Pick<KnownMembers, "byName">,

@@ -18,10 +18,9 @@ import type { IneligibleReason } from "../../decisions/announcement/node-eligibi
 import type { AnnouncementProtocol } from "../../decisions/announcement/transition.ts"
 import type { WithdrawalReason } from "../../decisions/announcement/withdrawal.ts"
 
-/** The messages to the announcer, the actor that decides which Services this node announces. */
 export type AnnouncerCommand =
   | ApiMessage
-  /** The actor that watches the API server has stopped. After its restart, it sends all objects again. */
+  /** The `api` actor has stopped. After its restart, it sends all objects again. */
   | { readonly kind: "api-exited" }
   | Members
   | Layer2Report
@@ -30,7 +29,7 @@ export type AnnouncerCommand =
   | SavedHealth
   /** The named thread has started or restarted, and needs its full state. */
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
-  /** The actor that manages BGP peers, or the one that writes statuses, has (re)started and needs all of its data again. */
+  /** The actor has started or restarted, and needs its full state. */
   | { readonly kind: "peers-started" | "reports-started" }
   /** Gives a restarted announcer actor the last valid configuration, to use if the latest configuration is invalid. */
   | { readonly kind: "last-valid"; readonly snapshot: ConfigSnapshot }
@@ -77,25 +76,22 @@ export interface StatusQuery {
 /** The status of a speaker, for `troupe status`. Plain data without secrets. */
 export interface SpeakerStatus extends PeersStatus {
   readonly node: string
-  /** True once the Kubernetes watches have delivered their initial list of objects. */
   readonly synced: boolean
   /** The reason why this node may not announce, such as a drain. Absent if it is eligible. */
   readonly ineligibleReason?: IneligibleReason
   /** Why this node announces only what no other node can. Absent if it ranks as usual. */
   readonly lastResort?: LastResortReason
-  /** The last reported state of the connection to the API server. */
   readonly connection?: { readonly connected: boolean; readonly reason: string }
   readonly configuration: ConfigurationStatus
   readonly gossip: "off" | "unknown" | GossipStatus
   /** The reason why this speaker has not joined the gossip cluster. Absent if it has, or if gossip is off. */
   readonly missingToJoin?: string
-  /** The names of this node's interfaces. */
   readonly interfaces: readonly string[]
   /** The state of fast failover. Absent if it is not configured. */
   readonly liveness?: LivenessStatus
-  /** The state of the layer 2 election policies, such as `sticky` and `spread`. Absent if no L2Advertisement sets one. */
+  /** Absent if no L2Advertisement sets an election policy. */
   readonly policies?: ElectionPoliciesStatus
-  /** The state of the Redis-based check for two nodes that announce the same address. Absent unless `--witness` is set. */
+  /** Absent unless `--witness` is set. */
   readonly witness?: WitnessStatus
   /** How many Services this speaker knows, and how many it announces by each protocol. */
   readonly counts: Readonly<Record<"services" | AnnouncementProtocol, number>>
@@ -105,21 +101,16 @@ export interface SpeakerStatus extends PeersStatus {
   readonly continue?: string
 }
 
-/** Whether the layer 2 election policies, such as `sticky` and `spread`, are in effect. */
 export interface ElectionPoliciesStatus {
   readonly state: "on" | "off"
-  /** Why the election policies (such as `sticky`, no failback) are off. Example: "fast failover is not configured". */
+  /** Why the policies are off, such as "fast failover is not configured". */
   readonly reason?: string
-  /**
-   * The number of addresses that this node asks to keep even if a preferred node returns (the `sticky` election
-   * policy). Includes addresses that do not fit in the node's gossip metadata.
-   */
+  /** The number of `sticky` claims, including those that do not fit into the node meta. */
   readonly claims: number
 }
 
 export type WitnessStatus = Omit<WitnessReport, "kind">
 
-/** The status of fast failover, in which speakers exchange heartbeats to detect a failed node sooner than gossip does. */
 export interface LivenessStatus {
   readonly state: "on" | "off"
   /** The reason why heartbeat-based failover is off, such as "gossip is disabled". */
@@ -139,13 +130,11 @@ interface GossipStatus {
   readonly members: readonly Member[]
   /** How many gossip members were cut from the truncated list, and how many of them are alive. Absent if the list is complete. */
   readonly omitted?: { readonly members: number; readonly alive: number }
-  /** The names of the live speakers that take part in layer 2 elections. */
   readonly speakers: readonly string[]
   /** False while a newly started speaker waits for gossip to discover the other speakers. */
   readonly settled: boolean
 }
 
-/** Whether this node announces a Service, with the reasons. */
 export interface ServiceStatus {
   readonly key: ServiceKey
   readonly ips: readonly string[]
@@ -157,7 +146,6 @@ export interface ServiceStatus {
     readonly interfaces?: "all" | readonly string[]
     readonly leader?: string
   }
-  /** The announcement decision and its reasons in structured form. */
   readonly verdict: ServiceVerdict
 }
 
@@ -182,12 +170,11 @@ export interface SpeakerMetrics extends PeersStatus {
   /** The reason why this node may not announce. Absent if it is eligible. */
   readonly ineligibleReason?: IneligibleReason
   readonly lastResort?: LastResortReason
-  /** The number of layer 2 address hand-overs that the new announcing node confirmed, and the number that timed out. */
+  /** Handovers that the successor confirmed, and those that timed out. */
   readonly handovers: { readonly confirmed: number; readonly timeout: number }
   readonly layer2: Pick<Layer2Report, "requestsReceived" | "responsesSent" | "gratuitousSent" | "dropped" | "liveness">
   readonly policies?: ElectionPoliciesStatus
   readonly witness?: WitnessStatus
-  /** How many updates of Services, endpoints, nodes and the configuration this speaker has processed. */
   readonly updates: number
   readonly updateErrors: number
   readonly isConfigurationLoaded: boolean

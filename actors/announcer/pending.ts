@@ -2,12 +2,9 @@ import type { ServiceKey } from "../../config/objects.ts"
 import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
-/**
- * The speaker's pending work: Services to check for changed announcements, and addresses and BGP prefixes to update.
- * Mutated in place.
- */
+/** The announcer's pending work. Mutated in place. */
 export interface PendingDecisions {
-  /** The Services for which the announcer must re-evaluate whether this node announces them. */
+  /** The Services that need a new decision. */
   readonly due: Set<ServiceKey>
   /** True if processing of the Service queue is scheduled but has not started yet. */
   isEvaluating: boolean
@@ -26,11 +23,10 @@ export interface PendingDecisions {
   readonly undecided: Set<ServiceKey>
   /** True if the layer 2 address table or the BGP routes may have changed since they were last published. */
   isDirty: boolean
-  /** True while a `flush` message, which triggers the publishing of changed addresses and routes, is waiting in the mailbox. */
+  /** True while a `flush` message is in the mailbox. */
   isFlushScheduled: boolean
-  /** The deadline for sending changed Services to the actor that writes their statuses. Undefined if no update is pending. */
+  /** The deadline for sending changed Services to `reports`. */
   reportDeadlineMs: number | undefined
-  /** Records the metrics of the work queue of Services that wait for an announcement decision. */
   readonly deciding: WorkQueueMeter
 }
 

@@ -18,7 +18,7 @@ import { computeStickyClaims, buildOwnNodeMeta } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
 import { buildWitnessCommand } from "./witness.ts"
 
-/** Schedules an update of the layer 2 addresses and BGP routes. Messages that are already in the mailbox are handled first. */
+/** Messages that are already in the mailbox are handled before the flush. */
 export function scheduleFlush({ pending }: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   if (pending.isFlushScheduled || !pending.isDirty || pending.undecided.size > 0) return
   pending.isFlushScheduled = true
@@ -38,21 +38,16 @@ export function flushPublications(state: AnnouncerState, context: ActorContext<A
   scheduleReports(pending, context)
 }
 
-/** Schedules sending the changed Services to the actor that writes status objects and Events. The sending is debounced. */
 function scheduleReports(pending: PendingDecisions, { timers, environment }: ActorContext<AnnouncerMessage>): void {
   const nowMs = environment.clock.monotonicMs()
   pending.reportDeadlineMs ??= nowMs + reportAtLatestMs
-  // Debounce the status reports, but do not postpone them beyond `reportDeadlineMs`.
   if (nowMs + reportWithinMs <= pending.reportDeadlineMs) timers.set("reports", reportWithinMs, { kind: "reports-due" })
 }
 
 const reportWithinMs = 200
 const reportAtLatestMs = 2_000
 
-/**
- * Returns the cluster state that this node's layer 2 addresses and BGP routes depend on. A change to any field triggers
- * their update.
- */
+/** A change to any of these fields triggers a flush. */
 export const getPublishInputs = (state: AnnouncerState) => ({
   view: state.view,
   byName: state.members.byName,
@@ -121,19 +116,17 @@ function collectRoutes(prefix: string, { byPrefix, records }: AnnouncerCache): P
   return distinct.size === 0 ? undefined : [...distinct.values()]
 }
 
-/** Sends all of this node's routes to the actor that manages the BGP peers. */
 export function resendAllBgpRoutes(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const update = state.routes.fullUpdate()
   if (update !== undefined) context.send(state.config.peers, { kind: "advertise", update })
 }
 
-/** Sends all Services to the actor that writes status objects and Events. */
+/** Resends all Services to `reports`. */
 export function resendToReports(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const update = state.services.fullUpdate()
   if (update !== undefined) context.send(state.config.reports, { kind: "services", update })
 }
 
-/** Resends all layer 2 addresses, all BGP routes or all Services to the actor that has missed an update of them. */
 export function onResyncRequest(
   state: AnnouncerState,
   request: ResyncRequest,
@@ -144,10 +137,7 @@ export function onResyncRequest(
   else resendToReports(state, context)
 }
 
-/**
- * Sends the version number of each replicated table (layer 2 addresses, BGP routes, Services), so that recipients can
- * detect a missed update.
- */
+/** Lets the replicas detect a missed update. */
 export function sendVersions(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { config } = state
   sendTable(config, state.layer2.table.versionCheck(), context)
@@ -157,7 +147,6 @@ export function sendVersions(state: AnnouncerState, context: ActorContext<Announ
   if (services !== undefined) context.send(config.reports, { kind: "services", update: services })
 }
 
-/** Recomputes which addresses this node keeps when a failed node recovers, instead of handing them back. */
 export function updateStickyClaims(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { config, cache, members, layer2, sticky, pending } = state
   // After a restart, change nothing until all Services have been evaluated. Before that, this node does not know which addresses
@@ -172,7 +161,6 @@ export function updateStickyClaims(state: AnnouncerState, context: ActorContext<
   else context.timers.set("claims", Math.max(1, protectedIps.dueMs - nowMs), { kind: "claims-due" })
 }
 
-/** Sends this node's metadata to gossip if it changed. */
 export function publishNodeMeta(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { config, members, layer2, sticky, drain } = state
   const nodeMeta = buildOwnNodeMeta(sticky.protectedIps, config, members, layer2.report, drain.isPublished, state.view)
@@ -181,7 +169,6 @@ export function publishNodeMeta(state: AnnouncerState, context: ActorContext<Ann
   context.send(config.gossip, { kind: "node-meta", nodeMeta })
 }
 
-/** Sends the addresses that this node announces to the split-brain detector, if they changed. */
 export function publishToWitness(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { config, splitBrain, layer2 } = state
   const command = config.witness && buildWitnessCommand(layer2)
@@ -190,7 +177,6 @@ export function publishToWitness(state: AnnouncerState, context: ActorContext<An
   context.send(config.witness, command)
 }
 
-/** Sends the changed Services to the actor that writes status objects and Events. */
 export function reportServices(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { config, cache, view, pending, routes, services, layer2 } = state
   // Report no status until this node has computed its announcements for the first time.
@@ -201,7 +187,6 @@ export function reportServices(state: AnnouncerState, context: ActorContext<Anno
   if (update !== undefined) context.send(config.reports, { kind: "services", update })
 }
 
-/** Sends the state of gossip and layer 2, if it has changed, to the actor that writes status objects and Events. */
 export function publishNetworkState(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const next = collectNetworkState(state.members, state.layer2, state.splitBrain, state.view)
   if (isDeepStrictEqual(next, state.networkState)) return
@@ -222,7 +207,6 @@ export function publishDrainState(state: AnnouncerState, context: ActorContext<A
   if (drain.replyTo !== undefined) context.send(drain.replyTo, planShutdown(cache.records, layer2))
 }
 
-/** Subscribes to the reports and events of the layer 2 thread. */
 export function subscribeToLayer2(
   { layer2, livenessConfig }: AnnouncerConfig,
   context: ActorContext<AnnouncerMessage>,
@@ -231,7 +215,6 @@ export function subscribeToLayer2(
   if (livenessConfig !== undefined) context.send(layer2, { kind: "subscribe-events", to: context.self })
 }
 
-/** Sends the full address table to the layer 2 thread after the thread has started or restarted. */
 export function resendLayer2Table(state: AnnouncerState, context: ActorContext<AnnouncerMessage>): void {
   const { table } = state.layer2
   const update = table.fullUpdate()
@@ -248,10 +231,7 @@ export function resendLayer2Table(state: AnnouncerState, context: ActorContext<A
     )
 }
 
-/**
- * Connects to the gossip thread, the layer 2 thread or the split-brain detector after it (re)starts, and resends the
- * state that it needs.
- */
+/** Subscribes to a child that has started, and resends the state that it needs. */
 export function onChildStarted(
   state: AnnouncerState,
   component: "gossip" | "layer2" | "witness",

@@ -39,7 +39,6 @@ export function* listReportedServices(
   }
 }
 
-/** Collects the live gossip members, the ARP and NDP state and any split-brain conflicts, for the speaker's problem detection. */
 export function collectNetworkState(
   members: KnownMembers,
   layer2: Layer2TableState,

@@ -23,7 +23,6 @@ export interface ProbedService {
   readonly leader?: string
 }
 
-/** Collects a Service's addresses, ports, endpoints and announcing node for `troupe diagnose`. */
 export function collectServiceDetails(
   { records, endpoints, nodes }: AnnouncerCache,
   members: ServiceDetails["members"],

@@ -13,7 +13,7 @@ import { type FailoverRank, computeFailoverRank } from "../../decisions/announce
 import { type Announcement, applyDecision, type AnnouncementStep } from "../../decisions/announcement/transition.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 
-/** A request to a Service's actor to decide whether this node announces the Service. It contains all inputs. */
+/** Holds all inputs of a decision. */
 export interface DecisionRequest {
   readonly kind: "evaluate"
   readonly input: ElectionInput
@@ -21,7 +21,6 @@ export interface DecisionRequest {
   readonly announcement: Announcement | undefined
 }
 
-/** The reply of a Service's actor, which says whether and how this node announces the Service. */
 export interface DecisionResult {
   readonly kind: "decided"
   readonly key: ServiceKey
@@ -38,10 +37,7 @@ export interface AnnouncementOutcome {
   readonly layer2Ips: readonly Ip[]
   /** How this node announces the Service, if it does. The same object is reused until the announcement changes. */
   readonly announcement: Announcement | undefined
-  /**
-   * This node's place in line to take over the Service's address. Undefined if the node is not a candidate, or if
-   * heartbeats are off.
-   */
+  /** Undefined if the node is not a candidate, or if heartbeats are off. */
   readonly failoverRank: FailoverRank | undefined
   /** The node that answers ARP and NDP for the Service. */
   readonly leader: string | undefined
@@ -62,10 +58,7 @@ interface ServiceConfig {
 
 interface ServiceState {
   readonly config: ServiceConfig
-  /**
-   * The result of this node's last decision whether to announce the Service, with its warnings. Absent before the first
-   * decision.
-   */
+  /** Absent before the first decision. */
   readonly last?: {
     readonly announcement: Announcement | undefined
     readonly warnings: readonly string[]
@@ -136,10 +129,6 @@ function buildOutcome(
   }
 }
 
-/**
- * Returns log messages that explain how an L2Advertisement's optional rules, such as "no failback", affected which node
- * announces a Service.
- */
 const describePolicyReasons = ({ decision }: ServiceVerdict): readonly string[] =>
   decision.kind === "considered"
     ? decision.layer2.reasons.flatMap((reason) => (isPolicyReason(reason) ? [describePolicy(reason)] : []))

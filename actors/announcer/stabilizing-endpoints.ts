@@ -12,10 +12,6 @@ const delayMs = 3_000
  */
 const shortDelayMs = 1_000
 
-/**
- * Tracks a Service's new endpoints. Layer 2 elections ignore these endpoints until kube-proxy has had time to install
- * its rules.
- */
 export interface StabilizingEndpoints {
   readonly all: ServiceEndpoints
   /**
@@ -38,18 +34,14 @@ export function selectStableEndpoints(
 ): {
   /** The Service's endpoints, except those on nodes that still wait for kube-proxy to sync. */
   readonly counted: ServiceEndpoints
-  /** The state of the wait for kube-proxy to sync. Absent if no endpoint is waiting. */
   readonly stabilizing?: StabilizingEndpoints
 } {
   const known = listEndpointNodes(listServingEndpoints(previousResult.counted))
   const established = listServingEndpoints(allEndpoints).filter(({ nodeName = "" }) => known.has(nodeName))
   if (established.length === 0) return { counted: allEndpoints }
   // With `externalTrafficPolicy: Local`, a node drops requests until kube-proxy has synced its new endpoint.
-  // So wait for kube-proxy, but only briefly if no older endpoint is ready.
   const waitMs = established.some(isEndpointReady) ? delayMs : shortDelayMs
-  // Find the nodes whose first endpoint is so new that kube-proxy may not forward traffic to it yet.
-  // The layer 2 election ignores these endpoints for a fixed delay.
-  // The delay is the same on every speaker, so all speakers still elect the same node.
+  // The delay is the same on every speaker, so all still elect the same node.
   const sinceMs = new Map(
     [...listEndpointNodes(listServingEndpoints(allEndpoints)).difference(known)]
       .map((node) => [node, previousResult.stabilizing?.sinceMs.get(node) ?? nowMs] as const)

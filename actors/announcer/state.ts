@@ -33,18 +33,15 @@ export interface AnnouncerState {
   health: NodeHealth
   /** Undefined until the node has had a gateway. */
   gateways: readonly string[] | undefined
-  /**
-   * The nodes, speakers and configuration from which this node decides what to announce. Undefined without a valid
-   * configuration.
-   */
+  /** Undefined without a valid configuration. */
   view: ClusterView | undefined
   spreadPolicy: SpreadPolicyState
   readonly pending: PendingDecisions
-  /** The routes to advertise, by prefix. Changes are sent to the `peers` actor, which manages the BGP peers. */
+  /** The routes by prefix, replicated to `peers`. */
   readonly routes: DesiredState<BgpSettings, string, PrefixRoutes>
-  /** The Services and their announcements, as sent to the actor that writes status objects and Events. */
+  /** Replicated to `reports`. */
   readonly services: DesiredState<ServicesUpdateHeader, ServiceKey, ReportedService>
-  /** The gossip members, ARP and NDP state and address conflicts that were last sent to the status reporter actor. */
+  /** As last sent to `reports`. */
   networkState: Layer2NetworkState | undefined
 }
 

@@ -170,7 +170,6 @@ function buildServiceStatus(
 const getWithdrawalReason = (decision: BgpDecision | Layer2Decision): WithdrawalReason | undefined =>
   decision.kind === "withhold" ? decision.reason : undefined
 
-/** Collects the values of the speaker's metrics. */
 export function collectSpeakerMetrics(state: AnnouncerState, bgp: PeersStatus): SpeakerMetrics {
   const announced: { service: ServiceKey; protocol: AnnouncementProtocol; ip: string }[] = []
   const { config, cache, configuration, drain, layer2 } = state

@@ -14,10 +14,7 @@ import type { AnnouncerConfig } from "./wiring.ts"
  * claim for such addresses in its gossip metadata, and the newest claim wins.
  */
 export interface StickyClaims {
-  /**
-   * The addresses that this node keeps when a failed node recovers. Undefined until this node knows which addresses it
-   * announces.
-   */
+  /** Undefined until this node knows which addresses it announces. */
   readonly protectedIps: StickyClaimState | undefined
   readonly sentMeta: NodeMeta | undefined
 }
@@ -27,35 +24,25 @@ export const initialStickyClaims: StickyClaims = {
   sentMeta: undefined,
 }
 
-/** An address that this node announces, and may keep instead of handing it back when a failed node recovers. */
 export interface StickyAddress {
-  /**
-   * True if this node would win the address's layer 2 election with all nodes alive and without the `sticky` (no
-   * failback) policy.
-   */
+  /** True if this node would win the election with all nodes alive and without `sticky`. */
   readonly isDefaultLeader: boolean
-  /** True if this node has just taken the address over from a failed node. */
   readonly isTakenOver: boolean
 }
 
-/** The addresses that this node will not hand back to a node that recovers from a failure. Gossip publishes the list. */
 export interface StickyClaimState {
-  /**
-   * The addresses that this node keeps even if a preferred node returns.
-   * Only the first entries are gossiped if the list is too long.
-   */
+  /** Only the first claims are gossiped if the list is too long. */
   readonly claims: readonly NodeMetaClaim[]
   /** For each address, the time since which this node has announced it without interruption. */
   readonly sinceMs: ReadonlyMap<Ip, number>
-  /** When the next newly announced address becomes sticky, meaning exempt from failback. Infinity if none is waiting. */
+  /** When the next claim is due. Infinity if none is waiting. */
   readonly dueMs: number
 }
 
-/** How long a node must announce an address before the address becomes sticky (exempt from failback). */
+/** How long a node announces an address before it claims it. */
 const claimAfterMs = 2000 // This delay must outlast a false election win during a gossip partition (up to 1.5 s).
 const maxEpoch = 65_535
 
-/** Builds the gossip records of the addresses that this node keeps announcing even if a failed node recovers. */
 export function advanceStickyClaims(
   previous: Omit<StickyClaimState, "dueMs">,
   announcedAddresses: ReadonlyMap<Ip, StickyAddress>,
@@ -71,26 +58,22 @@ export function advanceStickyClaims(
     sinceMs.set(ip, since)
     const address = hashIpAddress(ip)
     const epoch = claimed.get(address)
-    // Do not exempt a newly announced address from failback yet.
-    // This node may have won the election only because of a network partition.
+    // This node may have won the election only because of a partition.
     if (epoch === undefined && !isTakenOver && nowMs < since + claimAfterMs) {
       dueMs = Math.min(dueMs, since + claimAfterMs)
       continue
     }
-    // When two nodes both claim an address, the higher sequence number wins.
-    // Number a new claim above those of all other nodes.
+    // The higher epoch wins.
     const next = epoch ?? Math.min(maxEpoch, (getOthersEpoch(address) ?? 0) + 1)
     claims.set(address, {
       epoch: next,
       isDefaultLeader: isDefaultLeader && (claims.get(address)?.isDefaultLeader ?? true),
     })
   }
-  // Remember the previous order of the addresses in this node's gossip metadata, to keep that order stable.
+  // Keep the order of the claims stable.
   const places = new Map(previous.claims.map(({ address }, i) => [address, i]))
   const getPlace = (address: number) => places.get(address) ?? previous.claims.length
-  // Sort the addresses that this node claims as sticky (no failback) by how much they need the claim.
-  // Gossip metadata has a size limit, so the end of the list may be dropped.
-  // Addresses for which this node wins the election even without a claim therefore go last.
+  // The node meta may drop the end of the list, so the claims that the election does not need go last.
   const inOrder = [...claims].sort(
     ([a, first], [b, second]) =>
       Number(first.isDefaultLeader) - Number(second.isDefaultLeader) || getPlace(a) - getPlace(b) || a - b,
@@ -98,13 +81,9 @@ export function advanceStickyClaims(
   return { claims: inOrder.map(([address, { epoch }]) => ({ address, epoch })), sinceMs, dueMs }
 }
 
-/**
- * How long this node waits after it takes over an address before it updates its gossip metadata. One update then covers
- * many addresses.
- */
+/** The wait after a takeover, so that one update of the node meta covers many addresses. */
 export const gossipUpdateDebounceMs = 10
 
-/** The inputs for deciding which addresses this node keeps, instead of handing them back, when a failed node recovers. */
 interface StickyClaimInput {
   readonly nodeName: string
   readonly records: CachedServices
@@ -112,10 +91,7 @@ interface StickyClaimInput {
   readonly layer2: Layer2TableState
 }
 
-/**
- * Computes this node's sticky addresses, which do not fail back to a recovered node.
- * Elections use the list only once it is gossiped, so all speakers agree.
- */
+/** Elections use the claims only once they are gossiped, so all speakers agree. */
 export function computeStickyClaims(
   before: StickyClaimState | undefined,
   input: StickyClaimInput,
@@ -134,10 +110,7 @@ export function computeStickyClaims(
   return advanceStickyClaims({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
 }
 
-/**
- * Returns the addresses that this node has asked to keep, even if a preferred node returns. After a restart, they are
- * read back from gossip.
- */
+/** After a restart, the claims are read back from gossip. */
 const getOwnClaims = (
   protectedIps: StickyClaimState | undefined,
   nodeName: string,
@@ -147,7 +120,7 @@ const getOwnClaims = (
   byName.get(nodeName)?.nodeMeta?.claims ??
   membership.received?.find(({ name }) => name === nodeName)?.nodeMeta?.claims
 
-/** Returns the addresses that this node answers ARP or NDP for and that use the `sticky` election policy (no failback). */
+/** Returns the `sticky` addresses that this node answers for. */
 function findHeldAddresses({ records, layer2 }: StickyClaimInput, nowMs: number): ReadonlyMap<Ip, StickyAddress> {
   const held = new Map<Ip, StickyAddress>()
   if (layer2.report?.macs?.length === 0) return held
@@ -158,8 +131,7 @@ function findHeldAddresses({ records, layer2 }: StickyClaimInput, nowMs: number)
     if (failoverRank?.sticky === undefined || ip === undefined) continue
     const isTakenOver = isJustTaken(ip)
     const isLeader = announcement?.layer2?.interfacesMissing === false && !isYielded(ip)
-    // Make an address sticky (no failback) only if this node answers ARP or NDP for it.
-    // Otherwise, the address would flap between nodes.
+    // A claim on an address that this node does not answer for would make it flap.
     if (isTakenOver || isLeader) held.set(ip, { isDefaultLeader: failoverRank.sticky.isDefaultLeader, isTakenOver })
   }
   return held
@@ -177,8 +149,7 @@ export function buildOwnNodeMeta(
   if (config.gossip === undefined || config.livenessConfig === undefined) return undefined
   const lastResort = clusterState?.lastResort?.get(config.nodeName)
   const missingInterfaces = clusterState?.missingInterfaces?.get(config.nodeName)
-  // After a restart, wait for the gossip member list, which may still hold this node's old metadata.
-  // Publishing earlier would erase this node's sticky (no failback) addresses from that metadata.
+  // After a restart, gossip may still hold this node's claims. Publishing earlier would erase them.
   const isEarly = protectedIps === undefined && members.membership.received === undefined
   // A last-resort node cannot wait, because it must say so when it joins.
   if ((isEarly || layer2Status?.macs === undefined) && (lastResort ?? missingInterfaces) === undefined) return undefined

@@ -14,7 +14,6 @@ export interface AnnouncementWarning {
   readonly fields: Readonly<Record<string, string>>
 }
 
-/** Returns the warnings and errors to log for a Service's announcement decision. */
 export function findWarnings({ decision, reasons }: ServiceVerdict): readonly AnnouncementWarning[] {
   const warnings: AnnouncementWarning[] = []
   const addWarning = (level: AnnouncementWarning["level"], message: string, fields: AnnouncementWarning["fields"]) =>
@@ -33,8 +32,7 @@ export function findWarnings({ decision, reasons }: ServiceVerdict): readonly An
     if (reason.rule === "conflicting-local-pref") {
       addWarning("error", describeBgpReason(reason), { event: "skipping should announce bgp" })
     } else if (reason.rule === "node-ineligible" && !isDrainReason(reason.reason)) {
-      // Warn that this node cannot announce Services. A drained node gets no warning, because an operator drained it on
-      // purpose.
+      // A drained node gets no warning, because an operator drained it on purpose.
       const message = `this node may not announce Services because ${describeIneligible(reason.reason)}`
       addWarning("warn", message, {
         event: "skipping should announce bgp",

@@ -14,7 +14,6 @@ import type { AnnouncerCommand, SavedHealth } from "./messages.ts"
 import type { NodeHealthMessage } from "./node-health.ts"
 import type { DecisionResult } from "./service.ts"
 
-/** The announcer actor's settings and its references to other actors. The announcer decides what this node announces. */
 export interface AnnouncerConfig {
   readonly nodeName: string
   readonly api: Pick<ClusterApi, "recordEvent" | "reportConfiguration">
@@ -23,7 +22,7 @@ export interface AnnouncerConfig {
   readonly layer2: ActorRef<Layer2Command>
   readonly peers: ActorRef<PeersCommand>
   readonly reports: ActorRef<ReportsCommand>
-  /** The actor that records decisions for `troupe history`. Absent if the history is off. */
+  /** Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
   /**
    * The actor that keeps a backup of the accepted configuration and the layer 2 address table, for recovery after a
@@ -54,7 +53,7 @@ type InternalMessage =
   | { readonly kind: "service-started"; readonly key: ServiceKey }
   /** A timer message: kube-proxy has had time to sync a Service's new endpoints, so layer 2 elections can now use them. */
   | { readonly kind: "endpoints-due"; readonly key: ServiceKey }
-  /** A timer message that ends the start-up wait for gossip to discover all speakers. */
+  /** Ends the wait for gossip to discover all speakers. */
   | { readonly kind: "settle" }
   /** The timer for logging why this node has not joined gossip yet. `lastLogged` prevents logging the same reason again. */
   | { readonly kind: "joining-due"; readonly lastLogged?: string }

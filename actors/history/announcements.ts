@@ -27,7 +27,7 @@ interface Change {
   readonly after: readonly string[] | undefined
 }
 
-/** Builds the history entry for a started or ended announcement. Returns undefined if the announced addresses are unchanged. */
+/** Returns undefined if the announced addresses are unchanged. */
 function buildAnnounceEntry(
   { protocol, before, after }: Change,
   { atMs, service, verdict, nodeName }: Omit<AnnouncementChanged, "before" | "after">,

@@ -13,7 +13,6 @@ export class HistoryBuffer {
   readonly #instanceId: string
   #lines: string[] = []
   #atMs: number[] = []
-  /** The number of lines that have been dropped from the buffer because it was full. */
   #dropped = 0
   #characters = 0
   /** The total number of events added to the history. */
@@ -165,7 +164,7 @@ const endings: ReadonlySet<string> = new Set<HistoryEntry["type"]>([
   "configuration-adopted",
 ])
 
-/** Returns true if two events differ only in their timestamp. */
+/** Returns true if two entries differ only in their time. */
 const isDuplicate = (a: HistoryEntry, b: HistoryEntry): boolean =>
-  // An event about an overwritten Service status is never a duplicate, because each overwrite must be recorded.
+  // Each overwrite of a Service's status is recorded.
   !("overwrittenBy" in b) && isDeepStrictEqual({ ...a, atMs: 0 }, { ...b, atMs: 0 })

@@ -1,11 +1,9 @@
 import type { ServiceKey } from "../../config/objects.ts"
 import type { AnnouncementProtocol } from "../../decisions/announcement/transition.ts"
 
-/** One event in the history of a controller or speaker. */
 export type HistoryEntry = {
   /** The time of the event, in Unix milliseconds on the recording host's clock. */
   readonly atMs: number
-  /** The reason why the event happened. */
   readonly reason?: string
 } & (
   | AddressEntry
@@ -74,7 +72,6 @@ type SessionEntry =
   | { readonly type: "routes-sent"; readonly peer: string; readonly address: string; readonly routes: number }
   | { readonly type: "path-up" | "path-down"; readonly address: string }
 
-/** A configuration was activated or rejected. */
 interface ConfigurationEntry {
   readonly type: "configuration-adopted" | "configuration-refused"
 }

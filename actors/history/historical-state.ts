@@ -8,7 +8,6 @@ export interface HistoricalState {
   readonly sessions: readonly { readonly node: string; readonly peer: string; readonly isUp: boolean }[]
 }
 
-/** The use of one address: the Services to which it is assigned, and the nodes that announce it. */
 interface AnnouncedAddress {
   readonly services: readonly ServiceKey[]
   /** The node that answers ARP or NDP for the address, if any. */

@@ -12,7 +12,6 @@ import type { HistoryCommand, HistoryPage, ReadHistoryRequest } from "./messages
 import { buildBfdEntries, buildSessionEntries } from "./sessions.ts"
 import { buildLayer2Entry } from "./layer2.ts"
 
-/** The size and storage location of a daemon's event history. */
 export interface HistoryConfig {
   readonly maxEntries: number
   /** The files in which the history is stored. If absent, it is kept in memory only. */
@@ -35,10 +34,10 @@ export interface HistoryFiles {
 /** The history actor's mailbox is large, because a starting speaker may announce thousands of Services at once. */
 export const historyMailbox = { capacity: 20_000, overflow: "drop-oldest" } as const
 
-/** The reference for sending messages to the actor that records a daemon's event history. It is the same in every daemon. */
+/** The same in every daemon. */
 export const historyRef: ActorRef<HistoryCommand> = createActorRef("/history")
 
-/** The actor that records a daemon's event history. It forwards all messages to a child actor, which stores the events. */
+/** Forwards all messages to a child, which stores the entries. */
 export const historyActor: Actor<HistoryConfig, ActorRef<HistoryCommand>, HistoryCommand> = {
   kind: "history",
   supervision: {
@@ -61,9 +60,7 @@ interface EntriesState {
   readonly entries: HistoryBuffer
   readonly sessions: readonly BgpSessionReport[]
   readonly paths: readonly BfdSessionReport[]
-  /** The length of the current history file. */
   readonly fileCharacters: number
-  /** The length beyond which the history file is rotated. */
   readonly rotateAtCharacters: number
   /** The long-polling queries that are waiting for a new history entry. */
   readonly waiting: ReadonlyMap<number, ReadHistoryRequest>
@@ -166,9 +163,8 @@ function persist(state: EntriesState, lines: readonly string[]): EntriesState {
   }
 }
 
-/** Returns the size, in characters, at which the event history file is rotated. */
 const computeRotationThreshold = ({ maxEntries }: HistoryConfig, activeCharacters: number): number =>
-  // Each new event history file starts with a copy of the current state. Let the file grow to at least twice that size.
+  // A new file starts with a copy of the current state. Let it grow to at least twice that size.
   Math.max(computeBudgetChars(maxEntries), 2 * activeCharacters)
 
 const countCharacters = (lines: readonly string[]): number => lines.reduce((sum, { length }) => sum + length + 1, 0)

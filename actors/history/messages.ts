@@ -59,7 +59,6 @@ export interface AnnouncementChanged {
   readonly nodeName: string
 }
 
-/** A request to the history actor for one page of entries. */
 export interface ReadHistoryRequest {
   readonly kind: "read"
   readonly query: HistoryQuery
@@ -103,7 +102,6 @@ export interface History extends Omit<HistoryPage, "lines"> {
   readonly entries: readonly HistoryEntry[]
 }
 
-/** The current values of the metrics about the daemon's event history. */
 export interface HistoryMetrics {
   readonly entries: number
   readonly characters: number

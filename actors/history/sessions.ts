@@ -28,7 +28,7 @@ export function buildSessionEntries(
   return entries
 }
 
-/** Compares the old and new BFD session states, and returns a history entry for each session that went up or down. */
+/** Returns an entry for each BFD session that went up or down. */
 export function buildBfdEntries(
   before: readonly BfdSessionReport[],
   now: readonly BfdSessionReport[],

@@ -39,7 +39,7 @@ export interface NodeProbePorts {
   readonly others: readonly number[]
 }
 
-/** Reports that the layer 2 thread has started or restarted, so that the recipient subscribes to it again. */
+/** The layer 2 thread has started or restarted, and needs a new subscription. */
 export interface NodeWatchMessage {
   readonly kind: "layer2-started"
 }
@@ -60,7 +60,7 @@ interface NodeWatchState {
   watch: NodeWatchSchedule
   /** The next round of node liveness probes and its start time. Undefined during a round, and until the Node list has arrived. */
   planned: { readonly probeRound: ProbeRound; readonly atMs: number } | undefined
-  /** The running round of TCP probes of other nodes, if any. */
+  /** The running round, if any. */
   probeRound: ProbeRound | undefined
   /** The number of the current round of probes, so that a late reply does not count for a later round. */
   round: number
@@ -169,11 +169,10 @@ function schedule(state: NodeWatchState, probeRound: ProbeRound, context: ActorC
   context.timers.set("start-round", probeRound.inMs, { kind: "start-round" })
 }
 
-/** Schedules the given round of node liveness probes in place of the planned round, if it would start sooner. */
+/** Replaces the planned round if `next` would start sooner. */
 function scheduleEarlier(state: NodeWatchState, next: ProbeRound, context: ActorContext<Message>): void {
   const { probeRound, planned } = state
-  // A running round of node liveness probes is interrupted only to replace a routine round with a thorough one.
-  // A routine round tries one TCP port per node. A thorough round tries several, in case a firewall blocks one.
+  // Only a thorough round interrupts a routine one.
   const isEarlier =
     probeRound === undefined
       ? planned !== undefined && getNowMs(context) + next.inMs < planned.atMs
@@ -184,7 +183,7 @@ function scheduleEarlier(state: NodeWatchState, next: ProbeRound, context: Actor
 }
 
 function startRound(state: NodeWatchState, context: ActorContext<Message>): void {
-  // Ignore a stale timer message, which can arrive if the timer fired just before the liveness probes were rescheduled.
+  // The timer may have fired just before the round was planned anew.
   if (state.planned === undefined) return
   state.probeRound = state.planned.probeRound
   state.planned = undefined
@@ -217,7 +216,7 @@ function sendProbes(
           context.send(context.self, { kind: "reply", round, node: name, port }),
         )
     if (!probeRound.isThorough) continue
-    // In addition to the TCP probes, send a gossip ping to the probed node, both directly and through other members.
+    // Gossip pings the node too, directly and through other members.
     const verify = { kind: "verify", name, timeoutMs: nodeProbeTimeoutMs - probeRetryMs } as const
     context.send(config.gossip, { ...verify, replyTo: context.self })
   }
@@ -234,7 +233,7 @@ function endRound(state: NodeWatchState, context: ActorContext<Message>): void {
   if (probeRound === undefined) return
   context.timers.cancel("round-timeout")
   context.timers.cancel("retry-probes")
-  // End this round of node probes, so that late replies are ignored.
+  // Late replies are ignored.
   state.probeRound = undefined
   const answers: ProbeRoundResult = { probeRound, answered, requestedAtMs, nowMs: getNowMs(context) }
   const { report, ...updated } = applyProbeResults(state.watch, answers)

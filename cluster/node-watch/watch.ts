@@ -11,7 +11,7 @@ export interface NodeWatchSchedule {
   readonly answeredMs: ReadonlyMap<string, number>
   /** When each unresponsive node stopped answering. A node is listed only after repeated and indirect probes have also failed. */
   readonly silentSinceMs: ReadonlyMap<string, number>
-  /** When the last full round of liveness probes ended. A full round probes all other nodes, up to a limit of `maxProbed`. */
+  /** When the last full round ended. */
   readonly probedAllMs: number
   /** The nodes that answer this speaker's layer 2 heartbeats. They are known to be up, so they get TCP probes less often. */
   readonly responsive: ReadonlySet<string>
@@ -21,7 +21,6 @@ export interface NodeWatchSchedule {
   readonly hasReported: boolean
 }
 
-/** The plan for the next round of probes that check whether other nodes are alive. */
 export interface ProbeRound {
   readonly nodes: readonly string[]
   /**
@@ -32,7 +31,6 @@ export interface ProbeRound {
   readonly inMs: number
 }
 
-/** The result of one round of probes that check whether other nodes are alive: which nodes answered, and the timing. */
 export interface ProbeRoundResult {
   readonly probeRound: ProbeRound
   readonly answered: ReadonlySet<string>
@@ -44,17 +42,14 @@ export interface ProbeRoundResult {
 export interface NodeSilence {
   /** For each unresponsive node, for how long its silence has exceeded the detection time. Empty if all nodes answer. */
   readonly silentForMs: ReadonlyMap<string, number>
-  /** The nodes that answered in this round of liveness probes. */
   readonly answered: readonly string[]
 }
 
-/** The schedule of node liveness probes after a change, and the round of probes to run next. */
 export interface UpdatedNodeProbeSchedule {
   readonly schedule: NodeWatchSchedule
   readonly nextRound: ProbeRound
 }
 
-/** The timeout of one round of the probes that check whether other nodes are alive. */
 export const nodeProbeTimeoutMs = 250
 /** The delay after which an unanswered probe is repeated within its round. */
 export const probeRetryMs = 110
@@ -73,14 +68,9 @@ const perNodeMs = 250
 /** The interval between TCP probes of a node that answers layer 2 heartbeats. Such a node needs only occasional probes. */
 const withHeartbeatsEveryMs = 5_000
 const silenceIntervalMs = 1_000
-/**
- * When a node stops answering, the speaker briefly probes it more often, so that the node's failure is confirmed
- * sooner.
- */
+/** A node that has just fallen silent is probed more often, to confirm its failure sooner. */
 const newSilence = {
-  /** How long the speaker probes more often after a node stops answering. */
   forMs: 4_000,
-  /** The pause between rounds of probes just after a node stops answering. */
   pauseMs: 100,
 }
 /** Liveness probes slow down once a node has been unresponsive for this long. Kubernetes has noticed the failure by then. */
@@ -97,7 +87,6 @@ const fullRoundIntervalMs = 60_000
  */
 const maxLatenessMs = 100
 
-/** The initial schedule of the probes that check whether other nodes are alive. It lists no nodes yet. */
 export const initialNodeWatch: NodeWatchSchedule = {
   others: [],
   answeredMs: new Map(),
@@ -108,7 +97,6 @@ export const initialNodeWatch: NodeWatchSchedule = {
   hasReported: false,
 }
 
-/** Sets the nodes that this speaker probes to check that they are alive. */
 export function withWatchedNodes(
   schedule: NodeWatchSchedule,
   ownNodeName: string,

@@ -1,9 +1,6 @@
 import type { WitnessResponse, WitnessClaim } from "./messages.ts"
 
-/**
- * How long two nodes must both claim to announce the same address before this counts as a split brain. A brief overlap is normal
- * when an address moves to another node, or after a node failure.
- */
+/** How long two claims must overlap to count as a split brain. A handover or takeover overlaps for a shorter time. */
 const splitAfterMs = 3000
 
 /**

@@ -19,11 +19,9 @@ export interface WitnessConfig {
   readonly store: WitnessStore
 }
 
-/** How often this node renews the records of its announced addresses in the external store that detects split brain. */
 const renewEveryMs = 1000
-/** How long Redis keeps this node's record of an announced address, unless the record is renewed. */
 const ttlMs = 5000
-/** The timeout of a request to the external store that detects split brains. A response after the timeout is ignored. */
+/** A later response is ignored. */
 const exchangeTimeoutMs = 2000
 /** The longest delay before a retry. The delay doubles with each consecutive failure. */
 const maxBackoffMs = 15_000
@@ -49,10 +47,10 @@ interface WitnessState {
    * announce the same address, the higher number wins.
    */
   readonly epochs: ReadonlyMap<string, number>
-  /** The addresses that this node no longer announces. Their records must still be deleted from Redis. */
+  /** The addresses whose claims are still to be released. */
   readonly released: ReadonlySet<string>
   readonly inFlight: { readonly exchange: number; readonly requests: readonly WitnessRequest[] } | undefined
-  /** True if the list of addresses that this node announces has changed since it was last sent to Redis. */
+  /** True if the announced addresses have changed since the last exchange. */
   readonly isDirty: boolean
   readonly exchanges: number
   readonly failuresInARow: number
@@ -64,10 +62,7 @@ interface WitnessState {
 }
 type Self = ActorContext<WitnessMessage>
 
-/**
- * Detects when two nodes announce the same address, by listing each node's addresses in Redis.
- * Announcements never wait for Redis.
- */
+/** Detects a split brain through the witness. Announcements never wait for it. */
 export const witnessActor: Actor<WitnessConfig, WitnessState, WitnessMessage> = {
   kind: "witness",
   start: (config) => ({
@@ -103,18 +98,13 @@ export const witnessActor: Actor<WitnessConfig, WitnessState, WitnessMessage> = 
   },
 }
 
-/**
- * Redis lists the addresses that this node announces.
- * This function queues the removal of those that the node has withdrawn.
- */
+/** Queues the release of claims on withdrawn addresses. */
 function release(state: WitnessState): WitnessState {
   const { epochs, tracked } = state
   const claimed = new Set(tracked.announcedIps)
-  // Cancel the queued removal of any address that this node announces again.
   const released = new Set([...state.released].filter((ip) => !claimed.has(ip)))
   for (const ip of epochs.keys()) if (!claimed.has(ip)) released.add(ip)
-  // Limit the number of withdrawn addresses whose records this node still has to delete from Redis.
-  // Dropping the oldest addresses is safe, because their records expire within seconds anyway.
+  // Dropping the oldest is safe, because claims expire within seconds.
   const bounded = new Set([...released].slice(-maxClaims))
   return { ...state, epochs: new Map([...epochs].filter(([ip]) => claimed.has(ip))), released: bounded }
 }
@@ -127,10 +117,7 @@ function buildRequests({ tracked, epochs, released }: WitnessState): readonly Wi
   return [...claims, ...[...released].map((ip): WitnessRequest => ({ ip, operation: { kind: "release" } }))]
 }
 
-/**
- * Records this node's announced addresses in Redis, so that speakers can detect a split brain. If the previous request
- * is pending or has failed, the addresses are sent with the next request instead.
- */
+/** While a request is pending or has failed, the claims go with the next one. */
 function exchange(state: WitnessState, context: Self): WitnessState {
   if (state.inFlight !== undefined || state.failuresInARow > 0) return { ...state, isDirty: true }
   return startExchange(state, context)
@@ -172,8 +159,7 @@ function onResponses(state: WitnessState, answers: readonly WitnessResponse[], c
     if (answer === undefined) continue
     const { own } = answer
     if (operation.kind === "release") released.delete(ip)
-    // Redis now lists this node as announcing the address.
-    // If this node has stopped announcing it in the meantime, queue a request to undo that.
+    // The address may have been withdrawn meanwhile.
     if (operation.kind === "claim" && own !== undefined) {
       if (claimed.has(ip)) epochs.set(ip, own.epoch)
       else released.add(ip)
@@ -210,7 +196,7 @@ function onResponses(state: WitnessState, answers: readonly WitnessResponse[], c
 const isKnown = (conflicts: readonly WitnessConflict[], ip: string): boolean =>
   conflicts.some((conflict) => conflict.ip === ip)
 
-/** Handles a failed request to the Redis server that detects split brains. This node keeps announcing its addresses. */
+/** A failure of the witness changes no announcement. */
 function onFailure(state: WitnessState, reason: string, context: Self): WitnessState {
   const { config } = state
   const failuresInARow = Math.min(30, state.failuresInARow + 1)

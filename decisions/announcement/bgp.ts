@@ -22,7 +22,6 @@ export type BgpDecision =
   | { readonly kind: "announce"; readonly routes: readonly AdvertisedRoute[] }
   | { readonly kind: "withhold"; readonly reason: WithdrawalReason }
 
-/** One reason why a node does or does not advertise a Service by BGP. */
 export type BgpReason =
   | { readonly rule: "no-advertisement-covers-node" }
   | { readonly rule: "no-advertisement-selects-service"; readonly advertisements: readonly string[] }
@@ -203,7 +202,6 @@ function findAttributeConflict(
   return undefined
 }
 
-/** Describes one reason why a node does or does not advertise a Service by BGP. */
 export function describeBgpReason(reason: BgpReason): string {
   switch (reason.rule) {
     case "no-advertisement-covers-node":

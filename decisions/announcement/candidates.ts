@@ -17,7 +17,6 @@ import {
   findSubnetMismatch,
 } from "./policies.ts"
 
-/** The reason why a node cannot be elected to announce a Service by layer 2. */
 export type ExclusionReason =
   | IneligibleReason
   | "not-a-member"
@@ -28,7 +27,6 @@ export type ExclusionReason =
   | "drain-unsupported"
   | SubnetMismatch
 
-/** The inputs of the election that chooses the node that answers ARP and NDP for a Service. */
 export interface ElectionContext {
   /** The addresses that the elected node announces. The election hashes the first address with each node's name to rank nodes. */
   readonly ips: readonly [Ip, ...Ip[]]
@@ -47,7 +45,7 @@ export interface ElectionContext {
   readonly view: ClusterView
 }
 
-/** The inputs of the single layer 2 election that is held for all Services that share an address. */
+/** The one election of all Services that share an address. */
 export interface SharedAddress {
   /** All addresses of the Services that share an IP. The layer 2 election hashes the first one to rank the nodes. */
   readonly ips: readonly [Ip, ...Ip[]]
@@ -56,7 +54,6 @@ export interface SharedAddress {
   readonly local: LocalEndpoints
 }
 
-/** Options of a layer 2 election: the other Services that share the address, and a restriction to certain nodes. */
 export interface ElectionScope {
   /** Set if the Service shares an address with other Services, so that one node is elected for all of them. */
   readonly shared?: SharedAddress | undefined
@@ -80,7 +77,6 @@ export function buildElectionContext(
   const preferred = local === undefined || view.mixedRing === true ? {} : { local }
   const { policies } = resolvePolicies(advertisements, view.election)
   const all = shared?.ips ?? ips
-  // If a Service address is also a node's own IP, only that node may announce it. Find such nodes.
   const owners = advertisements.flatMap(({ nodeAddresses }) => all.flatMap((ip) => nodeAddresses?.get(ip) ?? []))
   return {
     ips: all,
@@ -124,13 +120,11 @@ export function listConsideredNodes(
   const names =
     shortlist?.nodes ??
     [...new Set([...view.nodes.keys(), ...(gossipMembers === "off" ? [] : gossipMembers), view.nodeName])].sort()
-  // Keep only the nodes that have a Node object or are in the gossip member list.
   return names.filter(
     (name) => view.nodes.has(name) || (gossipMembers !== "off" && (gossipMembers.has(name) || name === view.nodeName)),
   )
 }
 
-/** Returns the reason why a node cannot be elected to announce the Service by layer 2, or undefined if it can be elected. */
 export function findExclusion(
   node: string,
   context: ElectionContext,
@@ -141,18 +135,16 @@ export function findExclusion(
   return findLiveExclusion(node, context)
 }
 
-/** Returns why a node is excluded from a layer 2 election, or undefined. Does not check whether its speaker is alive. */
+/** Like `findExclusion`, but does not check whether the node's speaker is alive. */
 export function findLiveExclusion(node: string, context: ElectionContext): ExclusionReason | undefined {
   const reason = findNodeExclusion(node, context)
   const { speakers } = context.view
   if (reason !== undefined || typeof speakers === "string" || !hasLostLink(node, context)) return reason
-  // This node's link to the Service's network is down.
-  // Exclude the node from the election only if another node has a working link.
+  // A node without a link is excluded only if another node has one.
   const hasAlternative = speakers
     .values()
     .some((other) => findNodeExclusion(other, context) === undefined && !hasLostLink(other, context))
-  // If every eligible node has lost its link to the Service's network, keep the node eligible.
-  // It may still reach clients through a different interface.
+  // If no node has a link, this one may still reach clients through another interface.
   return hasAlternative ? "link-down" : undefined
 }
 
@@ -181,7 +173,7 @@ function findNodeExclusion(node: string, context: ElectionContext): ExclusionRea
 export function findMetallbExclusion(node: string, electionInputs: ElectionContext): ExclusionReason | undefined {
   const { advertisements, local, view } = electionInputs
   const ineligibleReason = findIneligibleReason(view, node)
-  // This function reproduces MetalLB's rules, and MetalLB does not exclude drained nodes. So ignore drains here.
+  // MetalLB does not exclude drained nodes.
   if (ineligibleReason !== undefined && !isDrainReason(ineligibleReason)) return ineligibleReason
   if (!advertisements.some(({ nodes }) => nodes.has(node))) return "not-covered"
   return local?.isRequired === true && !local.byNode.has(node) ? "no-local-endpoint" : undefined
@@ -192,7 +184,6 @@ export function computePreferenceScore(node: string, advertisements: readonly L2
   return advertisements.reduce((sum, { nodes, scores }) => (nodes.has(node) ? sum + (scores.get(node) ?? 0) : sum), 0)
 }
 
-/** Describes why a node cannot be elected to announce a Service by layer 2. */
 export function describeExclusion(reason: ExclusionReason): string {
   if (typeof reason === "object") return describeSubnetMismatch(reason)
   switch (reason) {

@@ -5,7 +5,6 @@ import type { ElectionMeta } from "./policies.ts"
 
 /** An immutable snapshot of the cluster state from which this speaker decides which Services to announce. */
 export interface ClusterView {
-  /** The node on which this speaker runs. */
   readonly nodeName: string
   readonly snapshot: ConfigSnapshot
   readonly nodes: ReadonlyMap<string, ParsedNode>

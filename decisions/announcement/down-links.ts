@@ -33,9 +33,7 @@ export function isLinkDown(
   down: DownLinks,
 ): boolean {
   const tags = interfaces === "all" ? undefined : interfaces.map(hashInterfaceName)
-  // The node cannot announce the address if all interfaces that the L2Advertisements name are down.
   if (tags?.every((tag) => down.interfaces.includes(tag)) === true) return true
-  // The node cannot announce the address if it reaches the address's subnet only through an interface that is down.
   return down.subnets.some((subnet) => {
     const prefix = parsePrefix(subnet.prefix)
     return prefix !== undefined && prefixContains(prefix, ip) && tags?.includes(subnet.interface) !== false

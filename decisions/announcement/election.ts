@@ -3,7 +3,6 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { LocalEndpoints } from "./endpoints.ts"
 import type { LastResortReason } from "./last-resort.ts"
 
-/** A node that is a candidate in a layer 2 election, with the values by which it is ranked. */
 export interface RankedCandidate {
   readonly node: string
   /**
@@ -14,12 +13,9 @@ export interface RankedCandidate {
   /** The number of Services with `externalTrafficPolicy: Local` that have only terminating endpoints on the node. Absent means 0. */
   readonly terminating?: number
   readonly lastResort?: LastResortReason
-  /**
-   * Set if the node wants to keep the address, under the `sticky` election policy.
-   * The node that took the address last has the highest number and wins.
-   */
+  /** The epoch of the node's `sticky` claim. The highest wins. */
   readonly claim?: number
-  /** The node's rank under the `spread` election policy, which balances addresses across nodes. 0 is best. */
+  /** The node's rank under `spread`. 0 is best. */
   readonly place?: number
   /** The node's preference score: the sum of its preference weights in the L2Advertisements that select it. */
   readonly score: number
@@ -31,7 +27,7 @@ export interface RankedCandidate {
 export interface ElectionPrecedence {
   readonly local?: LocalEndpoints
   readonly getLastResort?: (node: string) => LastResortReason | undefined
-  /** The nodes that claim to be announcing the address, each with its claim's sequence number. The newest claim wins. */
+  /** The epoch of each node's claim. */
   readonly claims?: ReadonlyMap<string, number>
   readonly spread?: readonly string[]
 }
@@ -52,7 +48,6 @@ export function rankCandidates(
     .sort(compareRanked)
 }
 
-/** Computes the values by which a node is ranked in a layer 2 election. */
 export function toRankedCandidate(
   node: string,
   ip: Ip,
@@ -78,7 +73,7 @@ export function toRankedCandidate(
   return ranked
 }
 
-/** Compares two nodes in a layer 2 election, so that the better node sorts first. */
+/** The better node sorts first. */
 export const compareRanked = (a: RankedCandidate, b: RankedCandidate): number =>
   // Without an interface, a node serves nobody. Other last-resort nodes may well serve more than a node without an endpoint.
   Number(a.lastResort === "no-interface") - Number(b.lastResort === "no-interface") ||

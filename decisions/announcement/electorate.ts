@@ -2,7 +2,6 @@ import type { ExclusionReason } from "./candidates.ts"
 import type { Layer2Reason } from "./layer2-reasons.ts"
 import { allowsHandover, type IneligibleReason } from "./node-eligibility.ts"
 
-/** A node in a layer 2 election. If the node cannot be elected, this includes the reason. */
 export interface NodeEligibility {
   readonly node: string
   readonly reason: ExclusionReason | undefined

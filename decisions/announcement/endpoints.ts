@@ -6,15 +6,12 @@ import type { EndpointSliceEntry, ServiceEndpoints, ParsedService } from "../../
  */
 export const canServe = (endpoint: EndpointSliceEntry): boolean => endpoint.ready !== false || endpoint.serving === true
 
-/** Returns the endpoints that are ready or serving. */
 export const listServingEndpoints = (endpoints: ServiceEndpoints | undefined): readonly EndpointSliceEntry[] =>
   endpoints?.endpoints.filter(canServe) ?? []
 
-/** Returns the names of the nodes that have one of the endpoints. */
 export const listEndpointNodes = (endpoints: readonly EndpointSliceEntry[]): ReadonlySet<string> =>
   new Set(endpoints.flatMap(({ nodeName }) => (nodeName === undefined ? [] : [nodeName])))
 
-/** Returns true for `externalTrafficPolicy: Local`. */
 export const hasLocalTrafficPolicy = (service: ParsedService): boolean => service.externalTrafficPolicy === "Local"
 
 /** Returns true if the endpoint's `ready` condition is true or unset. */

@@ -39,14 +39,11 @@ export interface FailoverRank {
    * That happens if they miss a gossip update, such as the news that this node has taken over the address.
    */
   readonly aheadWithStaleGossip?: readonly string[]
-  /**
-   * Set under the election policy `sticky`, which prefers the node that already holds the address. `isDefaultLeader` is true if
-   * this node would win the election without that preference.
-   */
+  /** Set under `sticky`. `isDefaultLeader` is true if this node would win without its claim. */
   readonly sticky?: { readonly isDefaultLeader: boolean }
 }
 
-/** The number of standby nodes per address. Standbys are the live nodes that rank next after the layer 2 leader. */
+/** The number of standbys for each address. */
 export const maxLiveSpeakersAhead = 4
 /**
  * The maximum number of dead speakers that a node tracks per address.
@@ -95,19 +92,14 @@ export function computeFailoverRank(
   const getScore = (node: string) => computePreferenceScore(node, advertisements)
   const rank = (criteria: ElectionPrecedence, among = eligible): readonly string[] =>
     rankCandidates(among, election.ip, getScore, { ...preferred, ...criteria }).map(({ node }) => node)
-  // Include the nodes that gossip reports as dead in the failover order.
-  // They may still be running and announcing the address.
+  // Nodes that gossip reports as dead may still be running and announcing.
   const elected = election.candidates.map(({ node }) => node)
   const canReuseElection = view.withoutDrainSupport === undefined && eligible.length === elected.length
   const order = canReuseElection ? elected : rank(precedence)
   const inElection = listAhead(order, me, speakers)
-  // Build the election preferences as seen by a speaker that is cut off from gossip.
-  // The `sticky` election policy prefers the node that already announces the address.
-  // A cut-off speaker may not know that this node announces it, and so may elect itself.
+  // A speaker that is cut off from gossip may not know this node's claim, and so may elect itself.
   const withoutOwnClaim: ElectionPrecedence = omitUndefined({
-    // The `spread` election policy lists preferred nodes for the address. Keep only its first choice.
-    // All speakers agree on that choice, because it assumes that all nodes are up.
-    // The later choices depend on which nodes a speaker sees as alive, so a speaker cut off from gossip may disagree.
+    // All speakers agree on the first choice of `spread`, which assumes that all nodes are up. The later ones depend on gossip.
     spread: spread?.slice(0, 1),
     claims: claims && new Map([...claims].filter(([node]) => node !== me)),
   })

@@ -4,7 +4,6 @@ import type { RankedCandidate } from "./election.ts"
 import { describeLastResort } from "./last-resort.ts"
 import { describePolicy, type PolicyReason } from "./policies.ts"
 
-/** One reason why a node does or does not answer ARP and NDP for a Service. */
 export type Layer2Reason =
   | { readonly rule: "no-endpoints" }
   | { readonly rule: "no-advertisement-selects-service" }
@@ -30,7 +29,6 @@ export type Layer2Reason =
   | { readonly rule: "interfaces-missing"; readonly interfaces: readonly string[] }
   | PolicyReason
 
-/** Describes one reason why a node does or does not answer ARP and NDP for a Service. */
 export function describeLayer2Reason(reason: Layer2Reason): string {
   switch (reason.rule) {
     case "no-endpoints":

@@ -11,7 +11,6 @@ const outOfServiceTaint = "node.kubernetes.io/out-of-service"
 /** The taint that drains a node, so that other nodes take over its Service addresses. Value and effect are ignored. */
 export const drainTaint = `${apiGroup}/drain`
 
-/** The reason why a node may not announce any Service. */
 export type IneligibleReason =
   | "network-unavailable"
   | "exclude-label"
@@ -38,7 +37,6 @@ export function findIneligibleReason(view: NodesView, node: string): IneligibleR
 const isTainted = (node: ParsedNode | undefined, taint: string): boolean =>
   node?.taints?.some(({ key }) => key === taint) === true
 
-/** Returns true if the node has a taint that moves its addresses to other nodes: `drainTaint` or `outOfServiceTaint`. */
 export const hasDrainingTaint = (node: ParsedNode): boolean =>
   isTainted(node, outOfServiceTaint) || isTainted(node, drainTaint)
 

@@ -7,22 +7,16 @@ import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix
 import type { ElectionPrecedence, RankedCandidate } from "./election.ts"
 import type { SpreadAssignment } from "./spread.ts"
 
-/** The data that speakers share by gossip for layer 2 elections, such as each node's subnets and `sticky` claims. */
+/** What the election policies need from the node meta of all speakers. */
 export type ElectionMeta =
   | {
       readonly kind: "on"
       readonly subnets: ReadonlyMap<string, NodeSubnets>
-      /**
-       * For each address (by hash), the nodes that claim to announce it, each with a sequence number.
-       * A newer claim has a higher number.
-       */
+      /** For each address hash, the epoch of each node's claim. */
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
       readonly spread: SpreadAssignment
     }
-  /**
-   * Optional election rules, such as `sticky` (no failback), are disabled.
-   * They require heartbeat-based failover, and support from every speaker.
-   */
+  /** Election policies need heartbeats, and the support of every speaker. */
   | { readonly kind: "off"; readonly reason: string }
 
 /** The subnets that a speaker publishes by gossip. `interface` is a hash of the interface name, from `hashInterfaceName`. */
@@ -32,15 +26,12 @@ export interface NodeSubnets {
   readonly list: readonly { readonly interface: number; readonly prefix: Prefix }[]
 }
 
-/** How an optional rule, such as "no failback", affected the choice of the announcing node, or why it did not. */
+/** How an election policy affected the choice of the leader, or why it did not. */
 export type PolicyReason =
   | { readonly rule: "policies-off"; readonly policies: readonly ElectionPolicy[]; readonly reason: string }
-  /**
-   * The CLI predicted the announcing node without optional election rules such as "no failback".
-   * Only speakers have the data for them.
-   */
+  /** A command predicted the leader without the policies. Only speakers have their data. */
   | { readonly rule: "policies-unknown"; readonly policies: readonly ElectionPolicy[] }
-  /** An election policy, such as `sticky`, is ignored because only some of the Service's L2Advertisements enable it. */
+  /** Only some of the Service's L2Advertisements enable the policy, so it is ignored. */
   | {
       readonly rule: "policy-not-shared"
       readonly policy: ElectionPolicy
@@ -49,27 +40,22 @@ export type PolicyReason =
   | { readonly rule: "kept"; readonly ip: Ip; readonly node: string; readonly epoch: number }
   | { readonly rule: "spread"; readonly ip: Ip; readonly node: string; readonly has: number; readonly of: number }
 
-/** The reason why a node fails the optional rule that the announcing node must be in the address's subnet. */
 export type SubnetMismatch =
   | { readonly kind: "not-in-subnet"; readonly ip: Ip; readonly interfaces: "all" | readonly string[] }
   | { readonly kind: "subnets-unknown" }
 
-/**
- * A Service's settings for choosing its announcing node, such as `sticky` (no failback), with the gossip data that they
- * need.
- */
 export interface ActivePolicies {
   readonly isSticky: boolean
   readonly isSpread: boolean
   readonly inputs: ElectionMeta & { readonly kind: "on" }
 }
 
-/** Combines the election settings of a Service's L2Advertisements, such as `sticky` (no failback), into one set. */
+/** Merges the advertisements' election policies. */
 export function resolvePolicies(
   advertisements: readonly L2Advertisement[],
   inputs: ElectionMeta | undefined,
 ): {
-  /** The Service's optional rules for choosing its announcing node. Undefined with MetalLB's default election. */
+  /** Undefined with MetalLB's default election. */
   readonly policies: ActivePolicies | undefined
   readonly reasons: readonly PolicyReason[]
 } {
@@ -87,15 +73,10 @@ export function resolvePolicies(
     reasons.push({ rule: "policy-not-shared", policy, advertisements: without.map(({ name }) => name) })
     return false
   }
-  // No failback (`sticky`) and load balancing (`spread`) apply only if all of the Service's L2Advertisements enable
-  // them.
+  // `sticky` and `spread` apply only if all of the advertisements enable them.
   return { policies: { isSticky: isSetByAll("sticky"), isSpread: isSetByAll("spread"), inputs }, reasons }
 }
 
-/**
- * Returns the nodes that a layer 2 election should prefer for an address, either to avoid failback or to balance the
- * load.
- */
 export function getElectionPrecedence(ip: Ip, policies: ActivePolicies | undefined): ElectionPrecedence {
   if (policies === undefined) return {}
   const { inputs } = policies
@@ -104,7 +85,7 @@ export function getElectionPrecedence(ip: Ip, policies: ActivePolicies | undefin
   return omitUndefined({ claims, spread })
 }
 
-/** Explains how the election policy `sticky` or `spread` chose the announcing node. Returns an empty list if neither did. */
+/** Explains how `sticky` or `spread` chose the leader. Empty if neither did. */
 export function listPolicyReasons(
   ip: Ip,
   leader: RankedCandidate | undefined,
@@ -118,10 +99,7 @@ export function listPolicyReasons(
   return [{ rule: "spread", ip, node, has: shares.get(node) ?? 0, of: orders.size }]
 }
 
-/**
- * Checks that a Service's IPs are in a node's subnets, if the L2Advertisement requires that.
- * Returns the mismatch, if any.
- */
+/** Returns why `subnet-aware` excludes a node, if it does. */
 export function findSubnetMismatch(
   { election, interfaces }: L2Advertisement,
   node: string,
@@ -131,7 +109,7 @@ export function findSubnetMismatch(
   if (policies === undefined || election?.includes("subnet-aware") !== true) return undefined
   const subnets = policies.inputs.subnets.get(node)
   if (subnets === undefined) return { kind: "subnets-unknown" }
-  // The node's subnet list was too long for gossip and is incomplete. Assume that the node is in the right subnet.
+  // The list was too long for gossip, so assume that the node is in the subnet.
   if (subnets.isTruncated) return undefined
   const tags = interfaces === "all" ? undefined : new Set(interfaces.map(hashInterfaceName))
   const outside = ips.find(
@@ -140,7 +118,6 @@ export function findSubnetMismatch(
   return outside === undefined ? undefined : { kind: "not-in-subnet", ip: outside, interfaces }
 }
 
-/** Collects the layer 2 election's inputs from gossip: each node's subnets, and the addresses it claims to announce. */
 export function buildElectionMeta(metas: ReadonlyMap<string, NodeMeta>, ipPlacement: SpreadAssignment): ElectionMeta {
   const claims = new Map<number, Map<string, number>>()
   const subnets = new Map<string, NodeSubnets>()
@@ -166,10 +143,8 @@ const rules: readonly string[] = [
   "kept",
   "spread",
 ] satisfies readonly PolicyReason["rule"][]
-/** Returns true if `reason` describes how an election policy, such as `sticky` or `spread`, affected a layer 2 election. */
 export const isPolicyReason = (reason: { readonly rule: string }): reason is PolicyReason => rules.includes(reason.rule)
 
-/** Describes how an election policy, such as `sticky` or `spread`, affected an election. */
 export function describePolicy(reason: PolicyReason): string {
   switch (reason.rule) {
     case "policies-off":
@@ -185,7 +160,7 @@ export function describePolicy(reason: PolicyReason): string {
   }
 }
 
-/** Describes why the election policy `subnet-aware` excludes a node. The text does not name the node. */
+/** The text does not name the node. */
 export function describeSubnetMismatch(mismatch: SubnetMismatch): string {
   if (mismatch.kind === "subnets-unknown")
     return "the subnet-aware election policy needs the node's subnets, but the node's speaker has not reported them yet"

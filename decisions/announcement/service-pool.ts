@@ -13,7 +13,6 @@ export interface ServicePool extends Pool {
 export function findServicePool(
   ips: readonly Ip[],
   { pools }: ConfigSnapshot,
-  /** The Service's labels. */
   labels: Readonly<Record<string, string>>,
 ): ServicePool | undefined {
   const parts = ips.flatMap((ip) => {

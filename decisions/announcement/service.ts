@@ -31,7 +31,7 @@ export interface ProtocolDecisions {
   readonly layer2: Verdict<Layer2Decision, Layer2Reason>
 }
 
-/** A reason why a Service is or is not announced. These reasons apply to both BGP and layer 2. */
+/** The reasons that apply to both BGP and layer 2. */
 export type ServiceReason =
   | { readonly rule: "deleted" }
   | { readonly rule: "other-class"; readonly serviceClass?: string; readonly ownClass?: string }
@@ -42,7 +42,6 @@ export type ServiceReason =
   | { readonly rule: "gateway"; readonly ip: Ip }
   | { readonly rule: "pool"; readonly pool: string; readonly ips: readonly Ip[] }
 
-/** Whether and how a node announces a Service, together with the reasons. */
 export type ServiceVerdict = Verdict<ServiceDecision, ServiceReason>
 
 /** Decides whether this node announces a Service by BGP and by layer 2. `service` is undefined if it was deleted. */
@@ -110,7 +109,6 @@ function stop(reason: WithdrawalReason, cause: ServiceReason): ServiceVerdict {
   return { decision: { kind: "stopped", reason }, reasons: [cause] }
 }
 
-/** Describes one reason why a Service is or is not announced. Covers the reasons that BGP and layer 2 have in common. */
 export function describeServiceReason(reason: ServiceReason): string {
   switch (reason.rule) {
     case "deleted":

@@ -21,15 +21,10 @@ import { maxDeadSpeakersAhead, maxLiveSpeakersAhead } from "./failover-rank.ts"
 export interface ElectionShortlist {
   /** The sorted names of the nodes that the layer 2 election must consider, including this speaker's own node. */
   readonly nodes: readonly string[]
-  /**
-   * The lowest-ranked of the standby nodes, which take over the address if the announcing node fails.
-   * Another node must outrank this node to become a standby.
-   * Absent if the address has fewer than the maximum number of standbys.
-   */
+  /** The last standby, which another node must outrank to enter the list. Absent while the list is not full. */
   readonly cutoff?: RankedCandidate
 }
 
-/** The Service, endpoints and cluster state from which a speaker elects the node that announces the Service. */
 export interface ElectionInput {
   readonly service: ParsedService | undefined
   readonly endpoints: ServiceEndpoints | undefined
@@ -49,8 +44,7 @@ const maxUnabridgedNodes = 8
  */
 export function buildShortlist(input: ElectionInput): ElectionShortlist | undefined {
   const { nodes, speakers, speakerNodes, nodeName, withoutDrainSupport } = input.view
-  // Make the layer 2 election rank all nodes if a node is drained and some speakers do not support `troupe drain`.
-  // The election may have to exclude those speakers' nodes, so the winner may not be among the few top-ranked nodes.
+  // The election may have to exclude the speakers that do not support a drain, so the leader can rank low.
   if (nodes.size <= maxUnabridgedNodes || withoutDrainSupport !== undefined || speakers === "unknown") return undefined
   const context = buildContext(input)
   if (context === undefined) return { nodes: [] }
@@ -71,17 +65,13 @@ export function buildShortlist(input: ElectionInput): ElectionShortlist | undefi
   }
   const cutoff = candidates[maxLiveSpeakersAhead]
   const listed = [...candidates, ...[...dead, ...drained].filter((ranked) => isBefore(ranked, cutoff))]
-  // Find the nodes that the election policies `sticky` (no failback) and `spread` (even distribution) prefer.
-  // Such a node can win the address even if it would otherwise rank low, so the election must consider it.
+  // A node that `sticky` or `spread` prefers can win even if it would otherwise rank low.
   const { claims, spread = [] } = getElectionPrecedence(context.ips[0], context.policies)
   const names = new Set([nodeName, ...listed.map(({ node }) => node), ...(claims?.keys() ?? []), ...spread])
   return omitUndefined({ nodes: [...names].sort(), cutoff })
 }
 
-/**
- * Returns true if `node` belongs on the shortlist of a Service's layer 2 election.
- * The node must be eligible, and must rank above the last standby (`topRankedNodes.cutoff`).
- */
+/** Returns true if `node` is eligible and ranks above the cutoff. */
 export function entersShortlist(node: string, topRankedNodes: ElectionShortlist, input: ElectionInput): boolean {
   const context = buildContext(input)
   if (context === undefined || !isBefore(toUsualRank(rankNode(context, node)), topRankedNodes.cutoff)) return false
@@ -104,7 +94,6 @@ function buildContext({ service, endpoints, view, shared }: ElectionInput): Elec
     : buildElectionContext(service, found.ips, advertisements, endpoints, view, shared)
 }
 
-/** Computes the values that rank a node in a layer 2 election: its local endpoints, preference score and hash. */
 const rankNode = ({ ips, advertisements, preferred }: ElectionContext, node: string): RankedCandidate =>
   toRankedCandidate(node, ips[0], computePreferenceScore(node, advertisements), preferred)
 

@@ -1,7 +1,6 @@
 import type { Ip } from "../../protocols/ip.ts"
 import { computeElectionDigest } from "./election.ts"
 
-/** An address and the nodes that can announce it. This is the input for distributing addresses evenly over the nodes. */
 export interface SpreadPolicyAddress {
   readonly ip: Ip
   /** The nodes that the configuration allows to announce the address, including dead ones, sorted by name. */
@@ -10,7 +9,7 @@ export interface SpreadPolicyAddress {
   readonly candidates: readonly string[]
 }
 
-/** The assignment of addresses to nodes under the election policy `spread`, which balances the addresses per node. */
+/** The result of `spread`. */
 export interface SpreadAssignment {
   /**
    * The preferred nodes of each address, in order and without duplicates.
@@ -18,11 +17,10 @@ export interface SpreadAssignment {
    * Then come the node that announces the address now, and the node that takes over if that node fails.
    */
   readonly orders: ReadonlyMap<Ip, readonly string[]>
-  /** The number of addresses that the election policy `spread` currently assigns to each node. */
+  /** The number of addresses on each node. */
   readonly shares: ReadonlyMap<string, number>
 }
 
-/** An empty mapping of addresses to nodes. It is used if no L2Advertisement asks to balance addresses across nodes. */
 export const emptySpreadAssignment: SpreadAssignment = {
   orders: new Map(),
   shares: new Map(),
@@ -56,7 +54,6 @@ export function distributeAddresses(entries: readonly SpreadPolicyAddress[]): Sp
   }
   layOut(orphans, ({ candidates }) => candidates, loads, holders)
 
-  // Finally, choose for each address the node that takes over if the announcing node fails.
   const successors = new Map<Ip, string>()
   const byHolder = Map.groupBy(entries, ({ ip }) => holders.get(ip))
   for (const [holder, held] of byHolder) {
@@ -81,7 +78,6 @@ function layOut(
   nodeByAddress: Map<Ip, string>,
 ): void {
   const groups = Map.groupBy(entries, (entry) => getNodes(entry).join())
-  // Sort the groups of addresses by their number of eligible nodes, highest first.
   const inOrder = [...groups.entries()]
     .map(([key, group]) => ({ key, group, nodes: group[0] === undefined ? [] : getNodes(group[0]) }))
     .filter(({ nodes }) => nodes.length > 0)

@@ -15,17 +15,10 @@ export interface ViewChange {
   readonly nodes: readonly string[]
   /** The changed nodes that may now win a layer 2 election, for example because their speaker came back. */
   readonly promoted: readonly string[]
-  /**
-   * Identifies the Service addresses whose preferred nodes may have changed. Each number is the hash of one IP address.
-   * The preferred nodes come from the election policies `sticky` (no failback) and `spread` (even distribution).
-   */
+  /** The hashes of the addresses for which `sticky` or `spread` may now prefer other nodes. */
   readonly addressTags: ReadonlySet<number>
 }
 
-/**
- * A Service's addresses, and the nodes that were first in line to announce them when the speaker last evaluated the
- * Service.
- */
 interface ServiceIpsAndTopCandidates {
   readonly ips: readonly Ip[]
   readonly shortlist: ElectionShortlist | undefined
@@ -39,7 +32,6 @@ const maxChangedNodes = 64
  * @returns "all" if every Service must be re-evaluated, or undefined if none must be.
  */
 export function compareViews(before: ClusterView, after: ClusterView): ViewChange | "all" | undefined {
-  // Re-evaluate all Services if anything other than per-node data changed, such as an address pool.
   if (!isDeepStrictEqual(getClusterWideInputs(before), getClusterWideInputs(after))) return "all"
   const [readBefore, readAfter] = [createNodeReader(before), createNodeReader(after)]
   const nodes: string[] = []
@@ -50,9 +42,7 @@ export function compareViews(before: ClusterView, after: ClusterView): ViewChang
     const [old, now] = [readBefore(node), readAfter(node)]
     const hasSameInputs = old.inputs === now.inputs
     if (hasSameInputs && old.isAlive === now.isAlive && old.ineligibleReason === now.ineligibleReason) continue
-    // Re-evaluate all Services if this speaker's node changed, if many nodes changed, or if any node's link is down.
-    // A node whose link is down may announce an address only if no other eligible node has a working link.
-    // So a change to one node can make another node eligible or ineligible.
+    // A node without a link announces only if no other node has one, so a change to one node can affect any other.
     if (isOwn || after.downLinks !== undefined || nodes.push(node) > maxChangedNodes) return "all"
     if (!hasSameInputs || !old.isAlive || old.ineligibleReason !== undefined) promoted.push(node)
   }
@@ -75,7 +65,6 @@ export function isAffected(
   if (addressTags.size > 0 && (shared?.ips ?? ips).some((ip) => addressTags.has(hashIpAddress(ip)))) return true
   if (shortlist === undefined) return nodes.length > 0
   if (nodes.some((node) => shortlist.nodes.includes(node))) return true
-  // With `externalTrafficPolicy: Local`, re-evaluate the Service if a changed node hosts one of its endpoints.
   if (
     service !== undefined &&
     hasLocalTrafficPolicy(service) &&
@@ -153,7 +142,7 @@ function findChangedAddresses(
   if (before?.kind !== "on" || after?.kind !== "on") return new Set()
   return new Set([
     ...findChangedKeys(before.claims, after.claims),
-    // Hash the addresses, because gossip identifies addresses by hash.
+    // Gossip identifies addresses by hash.
     ...findChangedKeys(before.spread.orders, after.spread.orders).map(hashIpAddress),
   ])
 }
