@@ -4,7 +4,7 @@ import type { EndpointSliceEntry, ParsedNode, ParsedService } from "../config/ob
 import type { Pool } from "../config/snapshot.ts"
 import type { BlockedFamily } from "../protocols/bgp/failure.ts"
 import type { Ip } from "../protocols/ip.ts"
-import type { HealthFinding } from "./findings.ts"
+import type { HealthFinding } from "./health-finding.ts"
 import type { Observations, ServicePort, ObservedBgpSession } from "./observations.ts"
 
 /** The state and probe results from which one Service is diagnosed. */

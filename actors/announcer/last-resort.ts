@@ -3,14 +3,23 @@ import { hashInterfaceName, minLastResortVersion, type NodeMeta } from "../../cl
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { Layer2Report } from "../layer2/messages.ts"
-import { isLiveMember } from "./members.ts"
+import type { NodeHealth } from "./health-messages.ts"
+import type { Layer2TableState } from "./layer2-table.ts"
+import { isLiveMember, type KnownMembers } from "./members.ts"
 import { findHealthProblem } from "./node-health.ts"
-import type { AnnouncerState } from "./state.ts"
+import type { AnnouncerConfig } from "./wiring.ts"
+
+interface LastResortInput {
+  readonly config: AnnouncerConfig
+  readonly members: KnownMembers
+  readonly layer2: Layer2TableState
+  readonly health: NodeHealth
+}
 
 type LastResortView = Pick<ClusterView, "lastResort" | "lastResortTaints" | "missingInterfaces" | "ignoresLastResort">
 
 /** Collects what the speakers report about their own nodes. A dead speaker's report stays, so that it ranks as it did. */
-export function collectLastResort(state: AnnouncerState, snapshot: ConfigSnapshot): LastResortView {
+export function collectLastResort(state: LastResortInput, snapshot: ConfigSnapshot): LastResortView {
   const { config, members, layer2, health } = state
   const others = [...members.byName.values()].filter(({ name }) => name !== config.nodeName)
   const own = omitUndefined<Partial<NodeMeta>>({

@@ -11,7 +11,7 @@ import type { Layer2Command, Layer2Table } from "../layer2/messages.ts"
 import type { PeersCommand } from "../peers/messages.ts"
 import type { ReportsCommand } from "../reports/messages.ts"
 import type { AnnouncerCommand, SavedHealth } from "./messages.ts"
-import type { NodeHealthMessage } from "./node-health.ts"
+import type { NodeHealthMessage } from "./health-messages.ts"
 import type { DecisionResult } from "./service.ts"
 
 export interface AnnouncerConfig {

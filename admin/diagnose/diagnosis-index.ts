@@ -1,7 +1,6 @@
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import type { HealthFinding } from "../../diagnosis/findings.ts"
 import type { AllocationState, DiagnosisInput } from "../../diagnosis/input.ts"
 import {
   isObject,
@@ -14,44 +13,20 @@ import {
 } from "../../kubernetes/client/connection/json.ts"
 import { parseEndpointSlice } from "../../kubernetes/client/watch/parse/endpoints.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type Ip, parseIp } from "../../protocols/ip.ts"
+import { parseIp } from "../../protocols/ip.ts"
+import type { ClusterState } from "../health/cluster-state.ts"
 import { assessInstallation } from "../health/installation.ts"
-import { listLostMembers, listSessions, type SpeakerAnswers } from "../health/speakers.ts"
+import { listLostMembers, listSessions } from "../health/speakers.ts"
 import { parseClusterObjects } from "../manifests/parse-objects.ts"
-import { type ObjectSet } from "../manifests/objects.ts"
 import { readReportedStatus } from "../manifests/reported-status.ts"
 import { AllocationSimulator } from "../planning/allocation.ts"
 import { predictAnnouncements, compileActiveConfig, type SpeakerContext } from "../planning/announcements.ts"
 import { collectLiveState } from "../planning/live-state.ts"
-import type { History } from "../../actors/history/messages.ts"
 import { listServiceAddresses, deduplicate } from "../../diagnosis/text.ts"
 import { findGossipPartitions, withObservedLeader } from "./speaker-views.ts"
 import { listAggregates } from "./aggregates.ts"
 import { findDisruptions } from "./disruptions.ts"
 import { getServiceKey } from "../connect/select-services.ts"
-
-/** The objects of a cluster and the reports of its daemons. */
-export interface ClusterState extends SpeakerAnswers {
-  readonly objects: ObjectSet
-  /** True if `objects` has all Pods of a live cluster. Otherwise, without any speaker Pod, each node is assumed to run one. */
-  readonly hasAllPods?: boolean
-  /** The result of `readWorkloads`. */
-  readonly workloads?: readonly JsonObject[]
-  /** The namespace in which Troupe is installed. */
-  readonly installNamespace: string
-  readonly loadBalancerClass: string
-  /** Whether a controller responded. Absent if none was asked, in which case its Pods decide. */
-  readonly hasController?: boolean
-  /** Answers that are too old to tell who announces. They only add findings. */
-  readonly polled?: SpeakerAnswers
-  /** Findings that need a request of their own, such as the webhook's. */
-  readonly findings?: readonly HealthFinding[]
-  readonly histories?: readonly Pick<History, "name" | "nowMs" | "entries">[]
-  readonly missingHistories?: readonly string[]
-  readonly misplaced?: DiagnosisInput["misplaced"]
-  readonly nowMs: number
-  readonly client?: Ip
-}
 
 /** Provides the input of `diagnose` for each Service, from one snapshot of the cluster. */
 export interface DiagnosisIndex extends Pick<DiagnosisInput, "findings" | "runningSpeakers"> {

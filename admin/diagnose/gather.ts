@@ -1,7 +1,7 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { ServiceKey } from "../../config/objects.ts"
-import type { HealthFinding } from "../../diagnosis/findings.ts"
+import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import { flappingWindowMs } from "../../diagnosis/flapping.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import { configurationCollections } from "../../kubernetes/client/watch/parse/configuration.ts"
@@ -15,7 +15,7 @@ import { findLoadBalancerClass } from "../manifests/load-balancer-class.ts"
 import { getObjectId, createObjectSet } from "../manifests/objects.ts"
 import { listHealthCollections } from "../manifests/reported-status.ts"
 import { readSpeakerStatuses } from "../status/read.ts"
-import type { ClusterState } from "./diagnosis-index.ts"
+import type { ClusterState } from "../health/cluster-state.ts"
 
 /** The maximum number of speakers from which `troupe diagnose` fetches the full list of Services. */
 const maxFullStatuses = 8

@@ -1,5 +1,5 @@
 import type { Advice, Diagnosis, DiagnosisStep } from "../../diagnosis/diagnosis.ts"
-import type { HealthFinding } from "../../diagnosis/findings.ts"
+import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import { summarizeChecks } from "../../diagnosis/summary.ts"
 import { formatList, pluralize, toSentence, deduplicate, inflect } from "../../diagnosis/text.ts"
 import { toSingleLine, wrapText } from "../../common/plain-text.ts"

@@ -1,7 +1,7 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ParsedNode } from "../../config/objects.ts"
 import { describeIneligible, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
-import type { HealthFinding } from "../../diagnosis/findings.ts"
+import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import type { DiagnosisInput } from "../../diagnosis/input.ts"
 import { formatList, inflect, pluralize } from "../../diagnosis/text.ts"
 import {

@@ -1,6 +1,6 @@
-import type { HealthFinding } from "../../diagnosis/findings.ts"
+import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import { asString, getObjectAt } from "../../kubernetes/client/connection/json.ts"
-import type { ClusterState } from "../diagnose/diagnosis-index.ts"
+import type { ClusterState } from "./cluster-state.ts"
 import type { ParsedCluster } from "../manifests/parse-objects.ts"
 import { checkConfiguration, checkController, checkNodes, type Installation } from "./components.ts"
 import { type PodHealth, readPodHealth } from "./pods.ts"

@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto"
-import type { HealthFinding } from "../../diagnosis/findings.ts"
+import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import type { ApiClient } from "../../kubernetes/client/connection/api-client.ts"
 import { defineCollection, metallbCollection } from "../../kubernetes/client/connection/collections.ts"
 import type { JsonObject } from "../../kubernetes/client/connection/json.ts"

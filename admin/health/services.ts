@@ -1,6 +1,6 @@
 import type { ServiceKey } from "../../config/objects.ts"
 import { diagnose } from "../../diagnosis/diagnose.ts"
-import type { HealthFinding } from "../../diagnosis/findings.ts"
+import type { HealthFinding } from "../../diagnosis/health-finding.ts"
 import { findIgnoredRequests } from "../../diagnosis/ignored.ts"
 import { formatList, listServiceAddresses } from "../../diagnosis/text.ts"
 import type { DiagnosisIndex } from "../diagnose/diagnosis-index.ts"

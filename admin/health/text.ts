@@ -1,5 +1,6 @@
 import { toSingleLine, wrapText } from "../../common/plain-text.ts"
-import { type HealthFinding, judgeFindings } from "../../diagnosis/findings.ts"
+import type { HealthFinding } from "../../diagnosis/health-finding.ts"
+import { judgeFindings } from "../../diagnosis/findings.ts"
 import { toSentence } from "../../diagnosis/text.ts"
 
 /** Formats the findings by result, each with its fix. Returns an empty string if there are none. */

@@ -1,7 +1,7 @@
 import { getNamespace, type ServiceKey } from "../../config/objects.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { AddressUse } from "./addresses-in-use.ts"
-import type { SharingConstraints } from "./sharing.ts"
+import type { SharingConstraints } from "./sharing-constraints.ts"
 
 /** The Service that an address is retained for, and when it released the address (Unix milliseconds). */
 export interface AddressRetention {

@@ -6,7 +6,8 @@ import type { PoolReservations } from "./address-candidate.ts"
 import { type AssignOptions, PoolAllocator, type PoolCounters } from "./pool-allocator.ts"
 import { groupByPool } from "./pool-index.ts"
 import type { AllocationRefusal } from "./reasons.ts"
-import type { Assignment, SharingConstraints } from "./sharing.ts"
+import type { SharingConstraints } from "./sharing-constraints.ts"
+import type { Assignment } from "./sharing.ts"
 import { TombstoneMap } from "./tombstone-map.ts"
 
 /** A request to assign addresses to a Service, or to release the Service's addresses. */

@@ -14,7 +14,8 @@ import {
 import { countPoolCapacity, isBuggyAddress, type AddressRange, listAssignableRanges } from "./capacity.ts"
 import { FreeAddressIndex } from "./free-space.ts"
 import type { AllocationRefusal } from "./reasons.ts"
-import { type Assignment, checkSharing, type SharingConstraints } from "./sharing.ts"
+import type { SharingConstraints } from "./sharing-constraints.ts"
+import { type Assignment, checkSharing } from "./sharing.ts"
 import { TombstoneMap } from "./tombstone-map.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
 

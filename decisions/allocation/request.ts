@@ -3,7 +3,7 @@ import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { truncateText } from "../../common/plain-text.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { prefersDualStack, getStackFamily } from "./families.ts"
-import type { SharingConstraints } from "./sharing.ts"
+import type { SharingConstraints } from "./sharing-constraints.ts"
 import type { AddressRequestError } from "./reasons.ts"
 
 /** The annotation in which the controller records the pool of a Service. */

@@ -9,7 +9,8 @@ import type { AddressesInUse, AddressUse } from "./addresses-in-use.ts"
 import { findPool } from "./pool-index.ts"
 import { parseCurrentAddresses, getRequestedIps, getSharingConstraints } from "./request.ts"
 import { RetentionTable } from "./retention-table.ts"
-import { type Assignment, releasesAddress, type SharingConstraints } from "./sharing.ts"
+import type { SharingConstraints } from "./sharing-constraints.ts"
+import { type Assignment, releasesAddress } from "./sharing.ts"
 
 type Pools = ReadonlyMap<string, Pool>
 

@@ -1,18 +1,7 @@
 import { memoize } from "../../common/collections.ts"
-import type { ServiceKey } from "../../config/objects.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { AllocationRefusal } from "./reasons.ts"
-
-/** The properties that determine whether Services can share an address. */
-export interface SharingConstraints {
-  readonly key: ServiceKey
-  /** The Service's ports, such as `TCP/80`. */
-  readonly ports: readonly string[]
-  /** The value of the annotation `allow-shared-ip`. Services share an address only under the same non-empty key. */
-  readonly sharing: string
-  /** The Pod selector if `externalTrafficPolicy` is Local, or else empty. It must be the same for all Services of an address. */
-  readonly backend: string
-}
+import type { SharingConstraints } from "./sharing-constraints.ts"
 
 /** The addresses that are assigned to a Service, and the constraints under which other Services can share them. */
 export interface Assignment {

@@ -1,7 +1,7 @@
 import { hash } from "node:crypto"
 import type { Ip } from "../../protocols/ip.ts"
 import type { LocalEndpoints } from "./endpoints.ts"
-import type { LastResortReason } from "./last-resort.ts"
+import type { LastResortReason } from "./last-resort-reason.ts"
 
 export interface RankedCandidate {
   readonly node: string

@@ -1,14 +1,8 @@
-import { hashInterfaceName, type ReportedLastResort } from "../../cluster/node-meta.ts"
-import type { NodeDeparture } from "../../config/objects.ts"
+import { hashInterfaceName } from "../../cluster/node-meta.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { mergeInterfaces } from "./interfaces.ts"
-
-/**
- * Why a node announces a Service only if no other node can. A last-resort node stays a candidate, so a wrong signal cannot take
- * a Service down.
- */
-export type LastResortReason = NodeDeparture | "tainted" | ReportedLastResort | "no-interface"
+import type { LastResortReason } from "./last-resort-reason.ts"
 
 /** The default of `--last-resort-taints`. */
 export const defaultLastResortTaints: readonly string[] = ["ToBeDeletedByClusterAutoscaler"]

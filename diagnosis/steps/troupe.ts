@@ -1,5 +1,5 @@
 import type { DiagnosisCause, ServiceCheck } from "../diagnosis.ts"
-import type { HealthFinding } from "../findings.ts"
+import type { HealthFinding } from "../health-finding.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ProbePlan } from "../plan.ts"
 import { buildFailedCheck, buildPassedCheck, buildUnknownCheck } from "../checks.ts"

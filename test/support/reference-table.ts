@@ -1,5 +1,5 @@
 import type { AllocationTable, AllocationRequest, PoolResponse } from "../../decisions/allocation/allocation-table.ts"
-import type { SharingConstraints } from "../../decisions/allocation/sharing.ts"
+import type { SharingConstraints } from "../../decisions/allocation/sharing-constraints.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { type IpFamily, getIpFamily, type Ip, ipFromNumber } from "../../protocols/ip.ts"

@@ -1,7 +1,9 @@
-import { buildDiagnosisIndex, type ClusterState } from "../../admin/diagnose/diagnosis-index.ts"
+import type { ClusterState } from "../../admin/health/cluster-state.ts"
+import { buildDiagnosisIndex } from "../../admin/diagnose/diagnosis-index.ts"
 import { findServiceFaults, groupServiceFaults, type ServiceFault } from "../../admin/health/services.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type HealthFinding, judgeFindings } from "../../diagnosis/findings.ts"
+import type { HealthFinding } from "../../diagnosis/health-finding.ts"
+import { judgeFindings } from "../../diagnosis/findings.ts"
 import { toSentence } from "../../diagnosis/text.ts"
 import type { ClusterHealth, HealthItem, ServiceModel, ViewModel } from "./view-model.ts"
 

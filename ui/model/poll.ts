@@ -1,6 +1,6 @@
 import { setTimeout } from "node:timers/promises"
 import type { FoundDaemons } from "../../admin/connect/daemons.ts"
-import type { ClusterState } from "../../admin/diagnose/diagnosis-index.ts"
+import type { ClusterState } from "../../admin/health/cluster-state.ts"
 import { checkWebhook, readWorkloads } from "../../admin/health/read.ts"
 import { fetchHistories } from "../../admin/history.ts"
 import { readSpeakerStatuses } from "../../admin/status/read.ts"

@@ -993,3 +993,9 @@
     - "ClusterRoleBinding metallb:viewer: subjects[ada].kind User new"
     - "RoleBinding metallb-viewer: subjects[ada].kind User new"
     - "new: RoleBinding metallb-debugger"
+- values: {chaos: {enabled: true}}
+  changes:
+    - "DaemonSet metallb-speaker: pod.containers[speaker].args --debug-kill new"
+    - "Deployment metallb-controller: pod.containers[controller].args --debug-kill new"
+    - "new: Role troupe-chaos"
+    - "new: ServiceAccount troupe-chaos"

@@ -1,5 +1,6 @@
 import test from "ava"
-import { type ClusterState, buildDiagnosisIndex } from "../../../admin/diagnose/diagnosis-index.ts"
+import type { ClusterState } from "../../../admin/health/cluster-state.ts"
+import { buildDiagnosisIndex } from "../../../admin/diagnose/diagnosis-index.ts"
 import { describeDiagnoses, describeDiagnosis } from "../../../admin/diagnose/text.ts"
 import { explainService } from "../../../admin/planning/explain.ts"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"

@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from "node:util"
 import test from "ava"
-import type { HealthFinding } from "../../../diagnosis/findings.ts"
+import type { HealthFinding } from "../../../diagnosis/health-finding.ts"
 import type { ViewModel, ServiceModel } from "../../../ui/model/view-model.ts"
 import { initialViewState, type ViewState, applyKey } from "../../../ui/terminal/view-state.ts"
 import { renderScreen, type ScreenContent } from "../../../ui/terminal/screen.ts"

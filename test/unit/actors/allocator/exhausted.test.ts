@@ -8,7 +8,7 @@ import {
 } from "../../../../actors/allocator/exhausted.ts"
 import type { ServiceReconcileResult } from "../../../../actors/allocator/messages.ts"
 import { PoolAllocator } from "../../../../decisions/allocation/pool-allocator.ts"
-import type { SharingConstraints } from "../../../../decisions/allocation/sharing.ts"
+import type { SharingConstraints } from "../../../../decisions/allocation/sharing-constraints.ts"
 import type { AllocationReason } from "../../../../decisions/allocation/reasons.ts"
 import { onAddressReleased, onReconciled } from "../../../../actors/allocator/reconcile.ts"
 import { AllocationSimulator } from "../../../../admin/planning/allocation.ts"

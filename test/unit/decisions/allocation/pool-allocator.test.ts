@@ -1,6 +1,6 @@
 import test from "ava"
 import { PoolAllocator } from "../../../../decisions/allocation/pool-allocator.ts"
-import type { SharingConstraints } from "../../../../decisions/allocation/sharing.ts"
+import type { SharingConstraints } from "../../../../decisions/allocation/sharing-constraints.ts"
 import { describeRefusal } from "../../../../decisions/allocation/reasons.ts"
 import type { IPAddressPoolSpec } from "../../../../config/objects.ts"
 import type { IpFamily, Ip } from "../../../../protocols/ip.ts"
