@@ -48,7 +48,7 @@ interface Services extends Site {
 async function prepare(cluster: DevCluster, balancer: Balancer): Promise<Services> {
   await setNeighborTimers(cluster.layout.client, "linux")
   // Without a CPU request, the Pods would starve whenever their kubelet is busy.
-  await Promise.all([balancer.install(cluster), cluster.apply([buildDemoDeployment(3, "200m")])])
+  await Promise.all([balancer.install(cluster), cluster.apply([buildDemoDeployment(3)])])
   await configureCluster(cluster)
   const web = await addClusterService(cluster, "web")
   const shop = await addClusterService(cluster, "shop", "routed")

@@ -46,7 +46,7 @@ export async function configureCluster(cluster: DevCluster): Promise<void> {
 }
 
 /** Returns a Deployment of web servers, one per node, that respond with their node's name. */
-export function buildDemoDeployment(replicas: number, cpuRequest?: string): LabObject {
+export function buildDemoDeployment(replicas: number): LabObject {
   const script = `require("node:http").createServer((_, answer) => answer.end(process.env.NODE)).listen(80, "::")`
   const labels = { app: "hello" }
   return {
@@ -78,7 +78,8 @@ export function buildDemoDeployment(replicas: number, cpuRequest?: string): LabO
               image: getImageName(),
               command: ["/bin/node", "--eval", script],
               env: [{ name: "NODE", valueFrom: { fieldRef: { fieldPath: "spec.nodeName" } } }],
-              resources: { requests: cpuRequest === undefined ? {} : { cpu: cpuRequest } },
+              // Without a request, a starting speaker on a busy machine starves the server for seconds.
+              resources: { requests: { cpu: "200m" } },
               readinessProbe: { tcpSocket: { port: 80 }, periodSeconds: 1 },
             },
           ],

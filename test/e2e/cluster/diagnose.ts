@@ -37,6 +37,7 @@ const dnsPod = {
         name: "dns",
         image: getImageName(),
         command: ["/bin/node", "--eval", 'dgram.createSocket("udp4").bind(5353); net.createServer().listen(5353)'],
+        resources: { requests: { cpu: "100m" } },
         readinessProbe: { tcpSocket: { port: 5353 }, periodSeconds: 1 },
       },
     ],
