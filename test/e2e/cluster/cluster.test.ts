@@ -188,6 +188,18 @@ test("replacing all speakers loses no request, and moves no layer 2 address", 4,
   t.is(prober.changes.length, 1, JSON.stringify(prober.changes))
 })
 
+test("no alert fired during the upgrade, and the dashboard has data", 3, async (t) => {
+  // The speakers have just been replaced, and export the ARP counters of an address only after its first request.
+  await actions.waitForArpReply(cluster, web.ipv4)
+  await expectCleanRecord(t, prometheus)
+})
+
+test(
+  "a failed scrape, a lost session, a missing speaker and missing controllers each raise their alert",
+  6,
+  async (t) => expectAlerts(t, cluster, prometheus, await actions.waitForArpReply(cluster, web.ipv4)),
+)
+
 /** Switches to another BGP backend node by node, and then back to native BGP. */
 async function switchBackendAndBack(t: ExecutionContext, ...values: readonly [string, string]): Promise<void> {
   const names = cluster.layout.nodes.map(({ name }) => name)
@@ -223,18 +235,6 @@ test("switching BGP to frr-k8s and back loses no request", 6, async (t) => {
   t.pass()
   await cluster.kubectl(["--namespace", frrK8sNamespace, "delete", "daemonset", "--all"])
 })
-
-test("no alert fired during the upgrades, and the dashboard has data", 3, async (t) => {
-  // The speakers have just been replaced, and export the ARP counters of an address only after its first request.
-  await actions.waitForArpReply(cluster, web.ipv4)
-  await expectCleanRecord(t, prometheus)
-})
-
-test(
-  "a failed scrape, a lost session, a missing speaker and missing controllers each raise their alert",
-  6,
-  async (t) => expectAlerts(t, cluster, prometheus, await actions.waitForArpReply(cluster, web.ipv4)),
-)
 
 test(
   "after a power loss of the announcing node, clients recover quickly and new Services get addresses",

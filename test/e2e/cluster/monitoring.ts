@@ -13,6 +13,8 @@ import { type Prometheus, startPrometheus } from "./prometheus.ts"
 /** This alert is right whenever the machine that runs the tests is busy. */
 const starved = "TroupeNodeStarved"
 
+const scrapedTwice = "up == 1 and count_over_time(up[1m]) > 1"
+
 /** These panels have data only on a busy machine, and only after a change. */
 const mayBeEmpty = /^(Problems|Queue latency)/
 
@@ -54,7 +56,7 @@ async function expectSoon<T>(t: ExecutionContext, read: () => Promise<T>, expect
 /** Waits until all five Pods are scraped and no alert's condition holds, not even one that is not yet due. */
 export async function expectQuiet(t: ExecutionContext, prometheus: Prometheus): Promise<void> {
   const read = async () => ({
-    scraped: (await prometheus.query("up == 1 and count_over_time(up[1m]) > 1")).length,
+    scraped: (await prometheus.query(scrapedTwice)).length,
     alerts: (await prometheus.query(`ALERTS{alertname!="${starved}"}`)).map(({ labels }) => labels),
     failedRules: await prometheus.listFailedRules(),
   })
@@ -143,6 +145,8 @@ export async function watchFailover(
   prometheus: Prometheus,
   node: string,
 ): Promise<() => Promise<void>> {
+  // A counter shows an increase only if it was scraped before, and the speakers have just been replaced.
+  await expectSoon(t, async () => (await prometheus.query(scrapedTwice)).length, 5)
   const held = await prometheus.query(`group by (ip) (metallb_speaker_announced{protocol="layer2", node="${node}"})`)
   const beganMs = Date.now()
   t.true(held.length > 0)
