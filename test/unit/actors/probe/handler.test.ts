@@ -56,6 +56,9 @@ test("ten requests a second are answered; the others are rejected and counted", 
   t.regex(await post("service=default/web&probes=endpoints"), /^200/)
   t.deepEqual(counts(), [
     [["answered"], 11],
+    [["late"], 0],
+    [["malformed"], 0],
     [["too-many"], 3],
+    [["unknown-service"], 0],
   ])
 })
