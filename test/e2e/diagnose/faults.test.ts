@@ -71,6 +71,9 @@ async function sideBySide(t: ExecutionContext, lab: TestLab): Promise<void> {
     t.is(reported, `default/${name} ${line}`)
     t.true(one !== undefined && one.fix.length + one.candidates.length > 0, name)
   }
+  // A BGPPeer that is down would be a second cause for the faults that follow.
+  for (const { objects } of Object.values(broken))
+    for (const object of objects) if (object.kind === "BGPPeer") await lab.kube.remove(object)
 }
 
 /** Injects and repairs each network fault in turn. */
