@@ -109,7 +109,8 @@ export function checkManifests(
   return {
     valid: findings.every(({ severity }) => severity === "warning"),
     mode,
-    resources: manifests.filter(({ object }) => isMetalLBResource(object)).length,
+    resources: manifests.filter(({ object }) => isMetalLBResource(object) && object["kind"] !== "ConfigurationState")
+      .length,
     unrendered: unrendered.length,
     findings: findings.toSorted(compareByLocation),
   }

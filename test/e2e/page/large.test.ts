@@ -28,11 +28,11 @@ test("10,000 Services on 100 nodes render within 2 s, and a change or a scroll r
   const openingMs = (await worked()).all - beforeMs
   t.true(openingMs < 2_000, `the first render takes ${openingMs.toFixed(0)} ms of CPU time`)
   await page.getByText("9,999/10,000 Services announced").waitFor()
-  await page.getByText(hostileMessage).waitFor()
-  t.is(await page.locator("main img").count(), 0)
 
   await page.goto(dashboard.servicesUrl)
   await page.getByText("service-0", { exact: true }).waitFor()
+  await page.getByText(hostileMessage).waitFor()
+  t.is(await page.locator("main img").count(), 0)
   const table = await page.getByRole("table").evaluateHandle((element) => element)
   await scrollAndDraw(table, 8_000)
   /** The text of each DOM node that was added or changed in the table. */

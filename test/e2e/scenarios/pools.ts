@@ -173,7 +173,7 @@ export const poolScenarios: readonly Scenario[] = [
       const kept = await seeAll().then((all) => [...all].filter(([, { pool: from }]) => from === "old"))
       t.is(kept.length, 2)
       for (const [name] of kept) await waitForCondition(name, /KeptAddress/)
-      const before = await seeAll()
+      const before = new Map(await seeAll())
 
       await cluster.daemons.stopController()
       await cluster.daemons.startController()
@@ -182,7 +182,10 @@ export const poolScenarios: readonly Scenario[] = [
       await gets("sentinel", ["203.0.113.1"])
       const after = new Map(await seeAll())
       after.delete("sentinel")
-      t.deepEqual(after, new Map(before))
+      // A new leader writes to a Service without an address, to void its predecessor's writes.
+      for (const all of [before, after]) all.delete("impossible")
+      t.deepEqual(after, before)
+      await waitForFailure("impossible", /AddressNotInPool/)
     },
   },
   {

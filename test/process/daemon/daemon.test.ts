@@ -197,9 +197,11 @@ test.serial("the daemon waits for an API server that is down at start, and SIGTE
   await pollUntil("waiting for the controller to log that the API server is unreachable", 60_000, async () =>
     controller.lines().some((line) => JSON.stringify(line).includes("connection refused")) ? true : undefined,
   )
+  const before = await pollUntil("waiting for the debug socket", 30_000, () =>
+    get({ socketPath: socket }, "/readyz").catch(() => undefined),
+  )
   const disabled = controller.lines().find(({ msg }) => String(msg).startsWith("webhooks are disabled"))
   t.regex(String(disabled?.["msg"]), /The API server checks each object only against its schema and CEL rules/)
-  const before = await get({ socketPath: socket }, "/readyz")
   t.is(before.status, 503)
   t.like(await get({ socketPath: socket }, "/healthz"), { status: 200 }, "alive all the same")
 
