@@ -101,7 +101,7 @@ export function predictSettings(
     "--metrics-cert-dir": (readValue(`tls.${secretKey}`) || readValue(`prometheus.${secretKey}`)) && "/etc/metrics",
     METALLB_BGP_TYPE: readValue("speaker.frr.enabled") ? "frr" : readValue("frrk8s.external") && "frr-k8s",
     ...(component === "controller"
-      ? { "--deployment": `${prefix}controller` }
+      ? { "--deployment": `${prefix}controller`, "--leader-elect-required": "true" }
       : {
           "--node-name": "spec.nodeName",
           "--host": "status.hostIP",

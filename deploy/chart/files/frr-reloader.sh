@@ -21,7 +21,7 @@ show() {
 # Some versions of FRR 8 show "ebgp-multihop" with its default TTL. Unless the file has the same form, each reload removes the line
 # and resets the session. This function prints that TTL if the running FRR shows it.
 shown_multihop_ttl() {
-  grep -q 'ebgp-multihop$' frr.conf && show 'running-config bgpd' | grep -q 'ebgp-multihop 255$' && echo 255
+  grep -q 'ebgp-multihop$' loading.conf && show 'running-config bgpd' | grep -q 'ebgp-multihop 255$' && echo 255
 }
 
 # The speaker numbers the lines of a prefix list 1, 2, 3 …, as MetalLB does. A new prefix would then change the numbers of all
@@ -31,7 +31,7 @@ shown_multihop_ttl() {
 # bgpd waits 5 seconds before it applies a changed list. "delay-timer 1" makes this 1 second. It comes first, because
 # frr-reload.py would take it for a line of the last router, and remove it at each reload.
 normalize_lines() {
-  awk -v ttl="$(shown_multihop_ttl)" -v delays="$(grep -c '^ *bgp route-map delay-timer ' frr.conf)" '
+  awk -v ttl="$(shown_multihop_ttl)" -v delays="$(grep -c '^ *bgp route-map delay-timer ' loading.conf)" '
     BEGIN { if (!delays) print "bgp route-map delay-timer 1" }
     ttl && NF == 3 && $3 == "ebgp-multihop" { $0 = $0 " " ttl }
     $2 == "prefix-list" && $3 ~ /-(allowed-ipv[46]|(localpref|community|med|prepend)-prefixes)$/ && $6 == "permit" {
@@ -43,22 +43,22 @@ normalize_lines() {
       $5 = number
     }
     { print }
-  ' frr.conf >numbered.conf
+  ' loading.conf >numbered.conf
 }
 
 # frr-reload.py reads the whole file before it touches FRR. A file that FRR refuses changes nothing.
+# It must not run after normalize_lines has failed, because it would remove the lines that an incomplete file lacks.
 frr_reload() {
   # shellcheck disable=SC2086
-  python3 /usr/lib/frr/frr-reload.py --reload --overwrite --stdout $options numbered.conf >output 2>&1
+  normalize_lines 2>output && python3 /usr/lib/frr/frr-reload.py --reload --overwrite --stdout $options numbered.conf >output 2>&1
 }
 
-# frr-reload.py must not run after normalize_lines has failed, because it would remove the lines that an incomplete file lacks.
-# It sends new lines twice, and FRR 8 calls the second "neighbor … graceful-restart" an error. So it is run again with the same
-# file, and succeeds if no change is left.
+# frr-reload.py sends new lines twice, and FRR 8 calls the second "neighbor … graceful-restart" an error. So it is run again, and
+# succeeds if no change is left. Both runs read one copy, because the speaker may replace frr.conf in between.
 reload() {
   began=$(date +%s)
   echo "Caught SIGHUP and acquired lock! Reloading FRR.."
-  if normalize_lines 2>output && { frr_reload || frr_reload; }; then
+  if cat frr.conf 2>output >loading.conf && { frr_reload || frr_reload; }; then
     outcome=success message="FRR reloaded successfully!"
   else
     outcome=failure message="Failed to fully apply configuration file"

@@ -42,7 +42,8 @@ ava("the generated configurations set every field", (t) => {
       specSchemas.BGPAdvertisement,
       cases.map(({ advertisement }) => advertisement),
     ),
-    [],
+    // MetalLB's FRR mode refuses this field.
+    ["asPathPrepend"],
   )
 })
 
