@@ -14,34 +14,34 @@ const maxWaiters = 16
 
 /** Registers `replyTo` for a notification when every given interface has finished moving its addresses to other nodes. */
 export const addHandoverWaiter = (
-  handOver: PendingHandover | undefined,
+  handover: PendingHandover | undefined,
   replyTo: ActorRef<HandoverReply>,
   interfaces: Iterable<string>,
 ): PendingHandover => ({
-  waiters: [...(handOver?.waiters ?? []), replyTo].slice(-maxWaiters),
+  waiters: [...(handover?.waiters ?? []), replyTo].slice(-maxWaiters),
   waitingFor: new Set(interfaces),
 })
 
 /** Records that one interface no longer answers ARP or NDP for the addresses that are moving to other nodes. */
 export const finishHandover = (
-  handOver: PendingHandover | undefined,
+  handover: PendingHandover | undefined,
   /**
    * The network interface that has no address handover in progress anymore.
    * Its addresses have moved to other nodes, or the interface was removed or restarted.
    */
   interfaceName: string,
 ): PendingHandover | undefined =>
-  handOver && { ...handOver, waitingFor: new Set([...handOver.waitingFor].filter((other) => other !== interfaceName)) }
+  handover && { ...handover, waitingFor: new Set([...handover.waitingFor].filter((other) => other !== interfaceName)) }
 
 /**
  * Notifies the subscribers if this node has finished moving its addresses to other nodes. Returns the progress, or
  * undefined when done.
  */
 export function settleHandover(
-  handOver: PendingHandover | undefined,
+  handover: PendingHandover | undefined,
   context: ActorContext<never>,
 ): PendingHandover | undefined {
-  if (handOver === undefined || handOver.waitingFor.size > 0) return handOver
-  for (const waiter of handOver.waiters) context.send(waiter, { kind: "handed-over" })
+  if (handover === undefined || handover.waitingFor.size > 0) return handover
+  for (const waiter of handover.waiters) context.send(waiter, { kind: "handed-over" })
   return undefined
 }
