@@ -116,7 +116,8 @@ export type WriteOutcome =
   /** The Service has changed since `resourceVersion`. */
   | { readonly kind: "conflict" }
   | { readonly kind: "gone" }
-  | { readonly kind: "failed"; readonly message: string; readonly retryAfterMs?: number }
+  /** With `isOutage`, the API server is unreachable or overloaded, and has not judged the Service. */
+  | { readonly kind: "failed"; readonly message: string; readonly retryAfterMs?: number; readonly isOutage?: true }
 
 /** A Kubernetes Event about a Service. */
 export interface ServiceEvent {

@@ -146,7 +146,8 @@ function setDesired(state: WriterState, service: ParsedService, desired: Desired
   if (isStale && isDeepStrictEqual(entry.next?.desired ?? entry.desired, desired)) entries.set(service.key, current)
   else if (entry.phase === "in-flight") entries.set(service.key, { ...current, next: { service, desired } })
   // The last write failed and the Service has not changed since, so keep waiting for the retry back-off to end.
-  else if (isStale && entry.phase === "delayed") entries.set(service.key, { ...current, desired })
+  else if (isStale && entry.phase === "delayed")
+    entries.set(service.key, { ...current, desired, baseIngresses: listPossibleIngresses(entry) })
   else makeReady(state, service.key, updateEntry(current, service, desired))
 }
 
@@ -256,6 +257,9 @@ function onWriteCompleted(
       outcome: outcome.kind,
     })
 
+  // The watch may never report this deletion.
+  if (state.allocator && outcome.kind === "gone" && next === undefined)
+    context.send(state.allocator, { kind: "fence-failed", key })
   if ((outcome.kind === "gone" || entry.isSettled) && next === undefined) return removeEntry(state, key, context)
   const after: Entry =
     outcome.kind === "written"
@@ -282,7 +286,7 @@ function onWriteCompleted(
     state.entries.set(key, { ...nextEntry, phase: "delayed" })
   }
   if (outcome.kind === "written") return
-  if (state.allocator && outcome.kind === "failed" && after.failures >= maxFenceAttempts)
+  if (state.allocator && outcome.kind === "failed" && outcome.isOutage !== true && after.failures >= maxFenceAttempts)
     context.send(state.allocator, { kind: "fence-failed", key })
   const delayMs = computeBackoffMs(backoff, entry.failures, context.environment.random.u32() / 2 ** 32)
   const minDelayMs = outcome.kind === "failed" ? (outcome.retryAfterMs ?? 0) : 0

@@ -148,9 +148,11 @@ function buildCondition(
 }
 
 function toWriteOutcome(error: ApiFailure): WriteOutcome {
-  if (error.kind === "unreachable") return { kind: "failed", message: error.message }
+  if (error.kind === "unreachable") return { kind: "failed", message: error.message, isOutage: true }
   if (error.status === 409) return { kind: "conflict" }
   if (error.status === 404) return { kind: "gone" }
   const { message, retryAfterMs } = error
-  return omitUndefined({ kind: "failed", message, retryAfterMs })
+  // Not 500, which an object that is too large for etcd gets, too.
+  const isOutage = [429, 502, 503, 504].includes(error.status) || undefined
+  return omitUndefined({ kind: "failed", message, retryAfterMs, isOutage })
 }

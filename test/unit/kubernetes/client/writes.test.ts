@@ -114,10 +114,12 @@ test("API responses map to write outcomes", async (t) => {
     kind: "failed",
     message: "slow down",
     retryAfterMs: 3000,
+    isOutage: true,
   })
   t.deepEqual(await outcome((_, socket) => socket.resetAndDestroy()), {
     kind: "failed",
     message: `the connection to ${fake.url} broke`,
+    isOutage: true,
   })
 })
 
