@@ -62,9 +62,13 @@ test("no new request is lost under load when the leader is replaced, is drained,
     await waitForResponseFrom(next)
     if (lab.hasRouter) {
       await waitForRoute(lab, routed, others)
-      const status = await fetchSpeakerStatus(getDebugSocketPath(lab.layout, leader))
+      // The status can lag behind the router.
+      const sessions = await pollUntil("waiting for the session in the status", 20_000, async () => {
+        const all = (await fetchSpeakerStatus(getDebugSocketPath(lab.layout, leader)))?.sessions ?? []
+        return all.some(({ state, prefixesSent }) => state === "established" && prefixesSent === 0) && all
+      })
       t.deepEqual(
-        status?.sessions.map(({ state, prefixesSent, downs }) => [state, prefixesSent, downs]),
+        sessions.map(({ state, prefixesSent, downs }) => [state, prefixesSent, downs]),
         [["established", 0, 0]],
       )
     }
