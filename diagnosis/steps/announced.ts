@@ -52,8 +52,10 @@ function checkAnnouncers(input: DiagnosisInput, plan: ProbePlan): readonly Servi
 
 function checkSessions(input: DiagnosisInput, { nextHops }: ProbePlan): readonly ServiceCheck[] {
   const { sessions = [], service, announced } = input
-  // The session that was lost last is the one that carried the Service's traffic.
-  const [first] = sessions.toSorted((a, b) => (b.lostMs ?? 0) - (a.lostMs ?? 0))
+  // Only the first node's sessions are probed. The one that it lost last has carried the Service's traffic.
+  const [first] = sessions
+    .filter(({ node }) => node === sessions[0]?.node)
+    .sort((a, b) => (b.lostMs ?? 0) - (a.lostMs ?? 0))
   if (nextHops.length === 0 && first !== undefined) return [buildFailedCheck({}, explainSessionsDown(input, first))]
   const condition = service.conditions?.[reachableCondition.type]
   if (first === undefined && condition?.status === reachableCondition.status && condition.reason === "NoSession")
