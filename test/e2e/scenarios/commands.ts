@@ -27,7 +27,8 @@ export const commandScenarios: readonly Scenario[] = [
         pool("p", ["192.0.2.1/32", "192.0.2.3/32"]),
         pool("q", ["198.51.100.0/30"]),
         pool("r", ["203.0.113.0/30"], manual),
-        service("new"),
+        // Otherwise it would race with `a` for the first free address.
+        service("new", { metallbAnnotations: { loadBalancerIPs: "198.51.100.3" } }),
       )
       const before = await cluster.seeAll()
       const planned = await troupe("plan", "-f", change, "--output", "json")
