@@ -215,6 +215,8 @@ function renderRouter(router: FrrRouter, extras: string): string[] {
     // By default, FRR sends nothing in the first second of a session. If it stops in that second, the peer sees two restarts in a
     // row and deletes the stale routes (RFC 4724 §4.2).
     ...(isGraceful && !/^\s*coalesce-time /m.test(extras) ? ["  coalesce-time 0"] : []),
+    // FRR selects a new route only after 50 ms. With this line, End-of-RIB waits for that, so the peer keeps its stale route.
+    ...(isGraceful && !/^\s*(bgp )?update-delay /m.test(extras) ? ["  update-delay 1"] : []),
     ...(router.id === undefined ? [] : [`  bgp router-id ${router.id}`]),
     ...router.neighbors.flatMap((neighbor) => renderSession(neighbor, router.asn)),
     // A session that starts before all routes are loaded sends End-of-RIB too early, and the peer deletes the missing ones.
@@ -246,12 +248,12 @@ function renderSession(neighbor: FrrNeighborConfig, routerAsn: number): string[]
   ].map((line) => `  neighbor ${at} ${line}`)
 }
 
-const renderNeighborFamily = ({ at }: FrrNeighborConfig, name: string, family: IpFamily): string[] =>
-  renderAddressFamily(family, [
-    `neighbor ${at} activate`,
-    `neighbor ${at} route-map ${name}-in in`,
-    `neighbor ${at} route-map ${name}-out out`,
-  ])
+function renderNeighborFamily({ at, gracefulRestart }: FrrNeighborConfig, name: string, family: IpFamily): string[] {
+  const activate = `neighbor ${at} activate`
+  const maps = [`neighbor ${at} route-map ${name}-in in`, `neighbor ${at} route-map ${name}-out out`]
+  // A session that starts before its route map is bound would replace the stale routes by routes without their attributes.
+  return renderAddressFamily(family, gracefulRestart ? [...maps, activate] : [activate, ...maps])
+}
 
 const renderAddressFamily = (family: IpFamily, lines: readonly string[]): string[] => [
   `  address-family ${family} unicast`,

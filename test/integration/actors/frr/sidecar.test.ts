@@ -79,7 +79,9 @@ test("graceful restart: a Pod that ends just after its session came up keeps its
   t.timeout(180_000)
   const site = await frrAndRouter((end) => t.teardown(end))
   const routerFile = `${site.shared}/bird.conf`
-  writeFileSync(routerFile, readFileSync(routerFile, "utf8").replace("error wait", "graceful restart on; error wait"))
+  const routerLog = `${site.shared}/bird.log`
+  const graceful = readFileSync(routerFile, "utf8").replace("error wait", "graceful restart on; debug all; error wait")
+  writeFileSync(routerFile, `log "${routerLog}" all;\n${graceful}`)
   const bird = (...command: string[]) =>
     execFileSync("birdc", ["-s", site.routerControl, ...command], { encoding: "utf8" })
   bird("configure")
@@ -113,4 +115,5 @@ test("graceful restart: a Pod that ends just after its session came up keeps its
   await until("End-of-RIB", () => /Established(?![^]*restart active)/.test(bird("show", "protocols", "all")), 60_000)
   await site.replaceFrr()
   t.regex(routeAt(site, "198.51.100.7/32"), /BGP\.community: \(64512,10\)/)
+  t.notRegex(readFileSync(routerLog, "utf8"), /> removed/, "the route was not gone for a moment")
 })

@@ -199,6 +199,7 @@ test("the user's lines replace a route map entry with the opposite action, and t
   t.regex(text, /-out permit 2\n.*\n {2}set community/, "an entry with the same action adds to the generated one")
 })
 
-test("with graceful restart, the routes are loaded before a session can start", (t) => {
-  t.regex(textOf(withSession(exampleRouter, { gracefulRestart: { seconds: 120 } })), /network 198[^]*activate/)
+test("with graceful restart, the routes and their attributes are loaded before a session can start", (t) => {
+  const text = textOf(withSession(exampleRouter, { gracefulRestart: { seconds: 120 } }))
+  t.regex(text, /network 198[^]*-out out[^]*activate/)
 })
