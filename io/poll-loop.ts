@@ -1,3 +1,4 @@
+import { performance } from "node:perf_hooks"
 import type { CancelFunction } from "../common/host-network.ts"
 import { DescriptorTable, createDescriptorTable, closeLeakedDescriptors } from "./descriptors.ts"
 import { errno, pollEvent } from "./linux.ts"
@@ -44,6 +45,8 @@ export class PollLoop {
   #immediates: { run: (() => void) | undefined }[] = []
   #overflow: EpollSet | undefined
   #isRunning = false
+  /** How many events Node's event loop had handled at the last turn. */
+  #nodeEvents = 0
 
   constructor(descriptors: DescriptorTable) {
     this.descriptors = descriptors
@@ -121,14 +124,18 @@ export class PollLoop {
   readonly #run = (): void => {
     if (!this.#isRunning) return
     const endMs = performance.now() + maxWaitMs
+    // After an event, Node.js may still have to register or close a socket. Nothing would wake `ppoll` for that.
+    const { events } = performance.nodeTiming.uvMetricsInfo
+    const mayWait = events === this.#nodeEvents
+    this.#nodeEvents = events
     // Yield to Node.js as rarely as possible, because yielding costs more than handling a packet.
-    while (this.#pollOnce() && performance.now() < endMs);
+    while (this.#pollOnce(mayWait) && mayWait && performance.now() < endMs);
     setImmediate(this.#run)
   }
 
   /** Polls the sockets once and runs their handlers. Returns true if the caller may poll again without yielding to Node.js. */
-  #pollOnce(): boolean {
-    this.#setTimeout()
+  #pollOnce(mayWait: boolean): boolean {
+    this.#setTimeout(mayWait)
     const entries = this.#entries
     const events = this.#events
     const ready = poll(this.#pollEntries, entries.length + 1, this.#timeout, null)
@@ -146,10 +153,10 @@ export class PollLoop {
     return isSettled && !wasWoken && !hasRunImmediates && this.#immediates.length === 0 && this.#isRunning
   }
 
-  #setTimeout(): void {
+  #setTimeout(mayWait: boolean): void {
     const next = this.#timers[0]
     const untilMs = next === undefined ? maxWaitMs : Math.min(maxWaitMs, next.atMs - performance.now())
-    const waitMs = this.#immediates.length > 0 ? 0 : Math.max(0, untilMs)
+    const waitMs = mayWait && this.#immediates.length === 0 ? Math.max(0, untilMs) : 0
     const seconds = Math.floor(waitMs / 1000)
     this.#timespec[0] = seconds
     this.#timespec[2] = (waitMs - seconds * 1000) * 1e6

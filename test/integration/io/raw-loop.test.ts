@@ -49,6 +49,14 @@ test.serial("timers never fire early, and do not wait for the loop's maximum tim
   t.true(median < 60, `median lateness ${median} ms`)
 })
 
+test.serial("the loop does not sleep while Node.js has work left for one of its own sockets", async (t) => {
+  const worker = start(t)
+  // A busy machine can let one attempt time out. A loop that sleeps lets all of them.
+  const results: string[] = []
+  while (results.length < 5) results.push(await request(worker, { kind: "connect" }))
+  t.true(results.includes("refused"))
+})
+
 test.serial("an exception in a callback ends only that thread, with that error", async (t) => {
   const worker = start(t)
   const exit = new Promise((resolve) => worker.on("exit", resolve))

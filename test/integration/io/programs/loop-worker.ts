@@ -1,4 +1,5 @@
 // A worker thread with a raw loop, for tests of the loop. It replies to each message with its observations.
+import net from "node:net"
 import { parentPort } from "node:worker_threads"
 import { createPollLoop } from "../../../../io/poll-loop.ts"
 
@@ -8,6 +9,7 @@ export type LoopCommand =
   | { readonly kind: "immediates" }
   | { readonly kind: "cancel" }
   | { readonly kind: "lateness"; readonly periodMs: number; readonly times: number }
+  | { readonly kind: "connect" }
   | { readonly kind: "throw" }
   | { readonly kind: "stop" }
 
@@ -64,6 +66,19 @@ function lateness({ periodMs, times }: { periodMs: number; times: number }, answ
   next()
 }
 
+/** Connects to a closed port, and answers with the first of two events. */
+function connect(answer: (first: string) => void): void {
+  const socket = net.connect(1, "127.0.0.1").on("error", () => undefined)
+  const cancel = loop.timers.after(900, () => {
+    socket.removeAllListeners("close")
+    answer("timeout")
+  })
+  socket.on("close", () => {
+    cancel()
+    answer("refused")
+  })
+}
+
 port.on("message", (command: LoopCommand) => {
   const answer = (seen: unknown) => port.postMessage(seen)
   switch (command.kind) {
@@ -77,6 +92,8 @@ port.on("message", (command: LoopCommand) => {
       return cancel(answer)
     case "lateness":
       return lateness(command, answer)
+    case "connect":
+      return loop.timers.after(1, () => connect(answer))
     case "throw":
       loop.timers.after(1, () => {
         throw new Error("meant to")
