@@ -7,6 +7,8 @@ export const troupeAnnotations: { readonly [Kind in ConfigurationKind]?: Readonl
   IPAddressPool: {
     [`${apiGroup}/exclude`]: "Excludes these comma-separated addresses, ranges and CIDRs from new assignments.",
     [`${apiGroup}/probe-before-assign`]: "If true, addresses that already answer ARP or NDP are not assigned.",
+    [`${apiGroup}/keep-host-bits`]:
+      "Sets how many low bits of its address a Service keeps when the pool's ranges are replaced, such as ipv6=64,ipv4=8.",
   },
   L2Advertisement: {
     [`${apiGroup}/election-policy`]:

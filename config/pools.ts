@@ -1,7 +1,7 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { parseIp } from "../protocols/ip.ts"
+import { type IpFamily, parseIp } from "../protocols/ip.ts"
 import { getPrefixBounds, rangeToPrefixes } from "../protocols/ip-range.ts"
-import { parsePrefix, type Prefix } from "../protocols/prefix.ts"
+import { getAddressBits, parsePrefix, type Prefix, toEnclosingPrefix } from "../protocols/prefix.ts"
 import { err, ok, type Result } from "../common/result.ts"
 import type { IPAddressPoolSpec, LabelSelector, ParsedNamespace, ParsedResource } from "./objects.ts"
 import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
@@ -49,26 +49,29 @@ function readPool(
   if (name === "") addError("name", "missing pool name")
   if (spec.addresses.length === 0) addError("addresses", "pool has no prefixes defined")
   const entries = spec.addresses.flatMap((text) => {
-    const blocks = parseAddressRange(text)
-    if (blocks.ok) return [{ text, blocks: blocks.value }]
-    addError("addresses", `invalid CIDR ${quoteGoString(text)} in pool ${quoteGoString(name)}: ${blocks.error}`)
+    const range = parseAddressRange(text)
+    if (range.ok) return [{ text, blocks: range.value }]
+    addError("addresses", `invalid CIDR ${quoteGoString(text)} in pool ${quoteGoString(name)}: ${range.error}`)
     return []
   })
+  const blocks = entries.flatMap((entry) => entry.blocks)
   return omitUndefined({
     name,
     labels,
     entries,
-    blocks: entries.flatMap(({ blocks }) => blocks),
+    blocks,
     autoAssign: spec.autoAssign ?? true,
     avoidBuggyIPs: spec.avoidBuggyIPs ?? false,
     excluded: readExcluded(annotations[excludeAnnotation] ?? "", addError),
     probeBeforeAssign: readProbeSetting(annotations[probeAnnotation], addError),
+    networks: readNetworks(annotations[hostBitsAnnotation], blocks, addError),
     allocation: readAllocation(name, spec.serviceAllocation, namespaces, addError),
   })
 }
 
 const excludeAnnotation = `${apiGroup}/exclude`
 const probeAnnotation = `${apiGroup}/probe-before-assign`
+const hostBitsAnnotation = `${apiGroup}/keep-host-bits`
 const maxExcludedBlocks = 1_000
 
 function readExcluded(list: string, addError: AddError): readonly Prefix[] | undefined {
@@ -86,6 +89,28 @@ function readExcluded(list: string, addError: AddError): readonly Prefix[] | und
   if (excluded.length > maxExcludedBlocks)
     addError("metadata.annotations", `${excludeAnnotation} expands to more than ${maxExcludedBlocks} CIDRs`)
   return excluded.length > 0 ? excluded : undefined
+}
+
+function readNetworks(list: string | undefined, blocks: readonly Prefix[], addError: AddError): Pool["networks"] {
+  if (list === undefined) return undefined
+  const fail = (rule: string) =>
+    void addError("metadata.annotations", `invalid ${hostBitsAnnotation} ${quoteGoString(list)}: ${rule}`)
+  const networks: Partial<Record<IpFamily, Prefix>> = {}
+  const seen = new Set<string>()
+  for (const entry of list.split(",")) {
+    const [, family, bits] = /^(ipv[46])=([1-9]\d{0,2})$/.exec(entry.trim()) ?? []
+    if ((family !== "ipv4" && family !== "ipv6") || seen.has(family))
+      return fail("must be ipv4=BITS, ipv6=BITS, or both with a comma")
+    seen.add(family)
+    const length = getAddressBits(family) - Number(bits)
+    if (length < 1) return fail(`${family} must be 1 to ${getAddressBits(family) - 1}`)
+    for (const block of blocks.filter((other) => other.family === family)) {
+      const network = (networks[family] ??= toEnclosingPrefix(block.address, length))
+      if (block.length < length || toEnclosingPrefix(block.address, length).text !== network.text)
+        return fail(`all ${family} ranges must lie in one /${length}, but ${block.text} is not within ${network.text}`)
+    }
+  }
+  return networks
 }
 
 /** Returns true if the pool enables `troupe.dev/probe-before-assign`. */

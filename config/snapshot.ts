@@ -23,6 +23,8 @@ export interface Pool {
   readonly excluded?: readonly Prefix[]
   /** Set if a speaker must probe each address before it is assigned, as `troupe.dev/probe-before-assign` requests. */
   readonly probeBeforeAssign?: true
+  /** The network bits that all ranges of a family share, for each family that `troupe.dev/keep-host-bits` names. */
+  readonly networks?: Readonly<Partial<Record<IpFamily, Prefix>>>
   /** Restricts which Services can use the pool (`spec.serviceAllocation`). If absent, every Service can use it. */
   readonly allocation?: PoolServiceAllocation
   /** The L2Advertisements that select the pool, in name order. */

@@ -257,7 +257,7 @@ function removeService(state: AllocatorState, key: ServiceKey, context: Allocato
   const shown = parseCurrentAddresses(entry.service)
   if (shown.length > 0) reservations.retention.update(entry.service, shown, directory.definitions, nowMs)
   reservations.retention.release(key, nowMs)
-  if (reservations.hold(entry.service, [])) onAddressReleased(state)
+  if (reservations.unhold(key)) onAddressReleased(state)
   state.probes?.setWaiting(key, undefined)
   state.probes?.takeTimeout(key)
   exemptFromProbe(state, entry)

@@ -110,8 +110,7 @@ function deferForPool(state: AllocatorState, key: ServiceKey): boolean {
 export function holdShownAddresses(state: AllocatorState, { service, last }: ServiceEntry): void {
   const assigned = last?.isCertain ? (last.assignment?.addresses ?? []) : []
   const shown = [...getIngressIps(service), ...(last?.unconfirmed ?? [])].flatMap((ip) => parseIp(ip) ?? [])
-  const lost = [...new Set(shown)].filter((address) => !assigned.includes(address))
-  if (state.reservations.hold(service, lost)) onAddressReleased(state)
+  if (state.reservations.hold(service, shown, assigned, state.directory.definitions)) onAddressReleased(state)
 }
 
 export function sendReservations({ reservations: all, directory }: AllocatorState, context: AllocatorContext): void {
@@ -139,7 +138,7 @@ function prepareDecision(state: AllocatorState, entry: ServiceEntry, context: Al
   exemptFromProbe(state, entry)
   // Tell the IPAddressPools which addresses to avoid: those that are reserved, and those that other hosts use.
   sendReservations(state, context)
-  const hints = reservations.getHints(service)
+  const hints = reservations.getHints(service, state.directory.definitions)
   return probes ? { ...hints, probing: probes.takeTimeout(service.key) ? "timed-out" : "required" } : hints
 }
 

@@ -8,6 +8,7 @@ import type { ValidationError } from "../../config/validation-error.ts"
 import type { ConfigSnapshot } from "../../config/snapshot.ts"
 import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
 import type { Announcements } from "./cache.ts"
+import { poolAnnotation } from "../../decisions/allocation/request.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 
 /** The speaker's active configuration, and the newest custom resources, which may have been rejected. */
@@ -71,8 +72,9 @@ function decideConfiguration(
   const snapshot = compiled.value
   const notes = findModeWarnings(mode, resources).map(({ text }) => text)
   if (active !== undefined && isDeepStrictEqual(active, snapshot)) return { kind: "unchanged", notes }
-  for (const [service, { ips }] of announcements) {
-    if (findServicePool(ips, snapshot, {}) === undefined) return { kind: "refused", service }
+  for (const [service, { ips, pool }] of announcements) {
+    const annotations = { [poolAnnotation]: pool }
+    if (findServicePool(ips, snapshot, { labels: {}, annotations }) === undefined) return { kind: "refused", service }
   }
   return { kind: "accepted", snapshot, notes }
 }

@@ -109,7 +109,7 @@ function buildBgpStatus(
     (reason) => reason.rule === "node-ineligible" && isDrainReason(reason.reason),
   )
   if (!isAnnouncedLocally && !isWithdrawnByDrain) return undefined
-  const pool = findServicePool(now.ips, view.snapshot, service.labels)
+  const pool = findServicePool(now.ips, view.snapshot, service)
   const { speakers, nodes, nodeName } = view
   const others = [...(speakers === "off" || speakers === "unknown" ? nodes.keys() : speakers)]
   const isOnlyCandidate = !others.some(

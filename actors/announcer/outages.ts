@@ -20,7 +20,7 @@ export function listUnannounced(
   return [...records].flatMap(([key, { service, decided }]) => {
     if (service === undefined || decided === undefined) return []
     if (decided.announcement !== undefined || decided.leader !== undefined) return []
-    const pool = findServicePool(decided.ips, snapshot, service.labels)
+    const pool = findServicePool(decided.ips, snapshot, service)
     if (pool === undefined) return []
     // Only the nodes that an L2Advertisement selects hold the election, so the answer is left to them.
     const electors = pool.l2Advertisements

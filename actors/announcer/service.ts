@@ -110,7 +110,7 @@ function buildOutcome(
   const { ips = [], layer2Ips = ips, layer2 } = considered ?? {}
   const advertisements =
     view.hasFailoverRanks === true && service
-      ? findServicePool(ips, view.snapshot, service.labels)?.l2Advertisements
+      ? findServicePool(ips, view.snapshot, service)?.l2Advertisements
       : undefined
   return {
     ips,

@@ -90,11 +90,11 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
     return { kind: "decided", verdict: allocation.preview(service) }
   }
 
-  function findPool({ ingress, labels }: ParsedService): Pool | undefined {
-    const ips = ingress.flatMap(({ ip }) => parseIp(ip) ?? [])
+  function findPool(service: ParsedService): Pool | undefined {
+    const ips = service.ingress.flatMap(({ ip }) => parseIp(ip) ?? [])
     return ips.length === 0 || active.clusterWide === undefined
       ? undefined
-      : findServicePool(ips, active.clusterWide, labels)
+      : findServicePool(ips, active.clusterWide, service)
   }
 
   return omitUndefined({

@@ -55,7 +55,7 @@ export class AllocationSimulator {
   readonly #options: SimulationOptions
   readonly #reservations: Reservations
   readonly #queue: ReconcileQueue
-  readonly #holding: ParsedService[] = []
+  readonly #holding = new Set<ServiceKey>()
   #pools: ReadonlyMap<string, Pool> | undefined
   #table = new AllocationTable(new Map())
 
@@ -166,22 +166,20 @@ export class AllocationSimulator {
 
   #decide(service: ParsedService): AllocationVerdict {
     this.#table.reserve(this.#reservations.takeChanges(this.#table.pools))
-    return decideAllocation(service, this.#table, this.#reservations.getHints(service))
+    return decideAllocation(service, this.#table, this.#reservations.getHints(service, this.#table.pools))
   }
 
   /** An address stays unavailable until its holder's status is written. The controller decides faster than it writes. */
   #holdLost(service: ParsedService): void {
     const assigned = this.#table.getAssignment(service.key)?.addresses ?? []
-    const lost = parseCurrentAddresses(service).filter((address) => !assigned.includes(address))
-    if (lost.length === 0) return
-    this.#reservations.hold(service, lost)
-    this.#holding.push(service)
+    this.#reservations.hold(service, parseCurrentAddresses(service), assigned, this.#table.pools)
+    this.#holding.add(service.key)
   }
 
   #confirmWrites(): void {
-    const services = this.#holding.splice(0)
-    for (const service of services) this.#reservations.hold(service, [])
-    if (services.length > 0) this.#requeueWaiting()
+    const released = [...this.#holding].filter((key) => this.#reservations.unhold(key))
+    this.#holding.clear()
+    if (released.length > 0) this.#requeueWaiting()
   }
 
   #requeueWaiting(): void {

@@ -236,6 +236,7 @@ function explainPools(service: ParsedService, pools: ReadonlyMap<string, Pool>, 
       if (!tried.includes(pool)) return "this pool is skipped because its serviceAllocation matches no namespace"
       if (assigned?.method === "previous-addresses")
         return "this pool is skipped because the Service gets its previous address back"
+      if (assigned?.method === "host-part") return `this pool is skipped because ${assignmentMethodText["host-part"]}`
       if (assigned !== undefined) return `this pool is skipped because the controller prefers pool ${assigned.pool}`
       return refusal === undefined ? noNewAddress : describeAllocationReason(refusal)
     }

@@ -12,12 +12,15 @@ export interface AddressRetention {
 /** The result of probing an address on the network. */
 export type ProbeStatus = { readonly kind: "free" } | { readonly kind: "conflict"; readonly mac: string }
 
+/** A Service that keeps others from an address. With `isClaim`, it has never shown the address, but is being renumbered to it. */
+export type Holder = SharingConstraints & { readonly isClaim?: true }
+
 /** The reasons why a pool should avoid assigning an address. An ordinary free address has none. */
 export interface Reservation {
   /** The latest release comes first. */
   readonly retentions?: readonly AddressRetention[]
   /** The Services that have lost the address, but whose status may still show it. */
-  readonly holders?: readonly SharingConstraints[]
+  readonly holders?: readonly Holder[]
   readonly use?: AddressUse
   readonly probe?: ProbeStatus
 }

@@ -1,6 +1,5 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ParsedService } from "../../config/objects.ts"
-import type { Pool } from "../../config/snapshot.ts"
 import { type IpFamily, getIpFamily, type Ip } from "../../protocols/ip.ts"
 import type { AddressCandidate } from "./address-candidate.ts"
 import {
@@ -13,12 +12,13 @@ import {
   type GrantResult,
   assignFromPool,
 } from "./assign.ts"
-import { checkPoolAccess, getPriorityRank, isAutoAssignable, rankPools } from "./compatibility.ts"
-import { getStackFamily } from "./families.ts"
+import { checkPoolAccess, getPriorityRank, isEligible, rankPools } from "./compatibility.ts"
+import { getStackFamily, pickFirstPerFamily } from "./families.ts"
 import type { DecisionContext } from "./outcome.ts"
-import { findPool } from "./pool-index.ts"
+import { findPool, groupByPool } from "./pool-index.ts"
 import type { AssignmentMethod, AllocationRefusal, StackFamily } from "./reasons.ts"
-import { parseRequestedAddresses, getRequestedPool, getRequestedPools, parseCurrentAddresses } from "./request.ts"
+import { isOwnPool, listSuccessors, needsRenumbering, rebase, resolveRequest } from "./renumber.ts"
+import { getRequestedPool, getRequestedPools, parseCurrentAddresses } from "./request.ts"
 
 type Choice = Result<AddressGrant & { readonly method: AssignmentMethod }, AllocationRefusal>
 /** The combinations of IP families that a Service accepts, best first. */
@@ -33,10 +33,14 @@ const withMethod = (method: AssignmentMethod, result: GrantResult): Choice =>
  * retention only chooses among addresses that are equally good by MetalLB's rules.
  */
 export function* chooseAddresses(context: DecisionContext): AllocationSteps<Choice> {
+  return addRenumbering(context, yield* choose(context))
+}
+
+function* choose(context: DecisionContext): AllocationSteps<Choice> {
   const { service, pools } = context
   const family = getStackFamily(service.clusterIPs)
   if (!family.ok) return family
-  const requested = parseRequestedAddresses(service)
+  const requested = resolveRequest(service, pools)
   if (!requested.ok) return requested
   if (requested.value.length > 0)
     return withMethod("requested-addresses", yield* assignRequested(context, family.value, requested.value))
@@ -49,11 +53,9 @@ export function* chooseAddresses(context: DecisionContext): AllocationSteps<Choi
     if (refusal !== undefined) return err(refusal)
   }
   const options = listFamilyOptions(family.value, service)
-  const own = yield* findRestorable(context, names, options)
-  const retainedFamilies = new Set(context.hints.retained?.map(getIpFamily))
-  const isComplete = own.length === retainedFamilies.size && options.some(({ length }) => length === own.length)
-  const restored = isComplete ? yield* assignAddresses(context, own) : undefined
-  if (restored?.ok) return withMethod("previous-addresses", restored)
+  const own = yield* findRestorable(context, options)
+  const restored = yield* restoreAll(context, options, own)
+  if (restored !== undefined) return restored
   if (names.length === 0) return yield* chooseFromAnyPool(context, options, own)
   return yield* chooseFromPools(context, names, options, own)
 }
@@ -86,49 +88,100 @@ function listFamilyOptions(family: StackFamily, { ipFamilyPolicy, ipFamilies }: 
   return [["ipv4", "ipv6"], [primary], [primary === "ipv4" ? "ipv6" : "ipv4"]]
 }
 
-/** Returns the Service's previous addresses that it could get back, at most one for each family. */
-function* findRestorable(
-  context: DecisionContext,
-  names: readonly string[],
-  options: FamilyOptions,
-): AllocationSteps<readonly Ip[]> {
+/** Returns the addresses that the Service had, best first. Without retention, only a status that is being renumbered names any. */
+const listPrevious = ({ service, pools, hints }: DecisionContext): readonly Ip[] => [
+  ...new Set([...(needsRenumbering(service, pools) ? parseCurrentAddresses(service) : []), ...(hints.retained ?? [])]),
+]
+
+/** Returns the previous addresses that the Service could get back. Each family has one, or a rebased one in each pool. */
+function* findRestorable(context: DecisionContext, options: FamilyOptions): AllocationSteps<readonly Ip[]> {
   const { service, terms, pools, hints, reasons } = context
-  const isEligible = (pool: Pool) => (names.length > 0 ? names.includes(pool.name) : isAutoAssignable(pool, service))
   const usable: Ip[] = []
-  for (const address of hints.retained ?? []) {
-    const family = getIpFamily(address)
+  for (const previous of listPrevious(context)) {
+    const family = getIpFamily(previous)
     if (!options[0]?.includes(family) || usable.map(getIpFamily).includes(family)) continue
-    const pool = findPool(pools, [address])
-    const use = hints.knownUses?.get(address)
-    let cause: string | AllocationRefusal | undefined = use?.kind === "external-ip" ? undefined : use?.text
-    if (pool === undefined || !isEligible(pool)) cause ??= `${address} is in no pool that the Service can use`
-    else if (cause === undefined) {
-      const response = yield { kind: "assign", pool: pool.name, terms, addresses: [address], dryRun: true }
-      if (!response.ok) cause = response.error
+    const successors = listSuccessors(service, previous, pools)
+    for (const address of successors.length > 0 ? successors : [previous]) {
+      const pool = findPool(pools, [address])
+      const use = hints.knownUses?.get(address)
+      let cause: string | AllocationRefusal | undefined = use?.kind === "external-ip" ? undefined : use?.text
+      if (pool === undefined || !isEligible(pool, service))
+        cause ??= `${address} is in no pool that the Service can use`
+      else if (cause === undefined) {
+        const response = yield { kind: "assign", pool: pool.name, terms, addresses: [address], dryRun: true }
+        if (!response.ok) cause = response.error
+      }
+      if (cause === undefined) usable.push(address)
+      // For an address that is still in the status, `keepAddresses` has given the reason.
+      else if (!parseCurrentAddresses(service).includes(address)) reasons.push({ kind: "not-restored", address, cause })
     }
-    if (cause === undefined) usable.push(address)
-    // For an address that is still in the status, `keepAddresses` has given the reason.
-    else if (!parseCurrentAddresses(service).includes(address)) reasons.push({ kind: "not-restored", address, cause })
   }
   return usable
 }
 
-/** Assigns one of the Service's previous addresses from these pools, and a free address of any other family beside it. */
-function* restoreOne(
+/**
+ * Assigns all of the Service's previous addresses, even if a better pool has room. A rebased address counts only in a pool that the
+ * Service had or requests. Otherwise, deleting one pool could move its Services into a worse one.
+ */
+function* restoreAll(
+  context: DecisionContext,
+  options: FamilyOptions,
+  own: readonly Ip[],
+): AllocationSteps<Choice | undefined> {
+  const { service, pools } = context
+  const previous = listPrevious(context)
+  const addresses = pickFirstPerFamily(
+    own.filter((address) => {
+      const pool = findPool(pools, [address])
+      if (pool === undefined || previous.some((other) => findPool(pools, [other]) === pool)) return true
+      return isOwnPool(service, pool) || getRequestedPools(service).includes(pool.name)
+    }),
+  )
+  const { length } = addresses
+  if (length < pickFirstPerFamily(previous).length || !options.some((option) => option.length === length))
+    return undefined
+  const restored = yield* assignAddresses(context, addresses)
+  return restored.ok ? withMethod("previous-addresses", restored) : undefined
+}
+
+/** Assigns the Service's previous addresses from one of these pools, and a free address of any other family beside them. */
+function* restoreSome(
   context: DecisionContext,
   names: readonly string[],
   families: readonly IpFamily[],
   own: readonly Ip[],
 ): AllocationSteps<Choice | undefined> {
   const { terms, pools } = context
-  for (const address of own) {
-    const pool = findPool(pools, [address])?.name ?? ""
-    const missing = families.filter((family) => family !== getIpFamily(address))
-    if (!names.includes(pool) || missing.length === families.length) continue
-    const response = yield { kind: "take", pool, terms, families: missing, keep: [address] }
+  const wanted = own.filter((address) => families.includes(getIpFamily(address)))
+  for (const [{ name: pool }, keep] of groupByPool(pools, wanted) ?? []) {
+    if (!names.includes(pool)) continue
+    const missing = families.filter((family) => !keep.map(getIpFamily).includes(family))
+    const response = yield missing.length > 0
+      ? { kind: "take", pool, terms, families: missing, keep }
+      : { kind: "assign", pool, terms, addresses: keep }
     if (response.ok) return ok({ addresses: response.value, pool, method: "previous-addresses" })
   }
   return undefined
+}
+
+/** Records for each renumbered address whether its host part was kept. */
+function addRenumbering(context: DecisionContext, choice: Choice): Choice {
+  const { pools, reasons } = context
+  if (!choice.ok) return choice
+  const previous = listPrevious(context)
+  let { method } = choice.value
+  for (const to of choice.value.addresses) {
+    const from = previous.find((address) => getIpFamily(address) === getIpFamily(to))
+    const pool = findPool(pools, [to])
+    if (from === undefined || findPool(pools, [from]) !== undefined || previous.includes(to)) continue
+    const rebased = pool && rebase(from, pool)
+    if (rebased === undefined) continue
+    // The user chose a requested address, whatever its host part is.
+    if (rebased === to || method !== "requested-addresses")
+      reasons.push({ kind: "renumbered", from, to, isKept: rebased === to })
+    if (rebased === to && method === "previous-addresses") method = "host-part"
+  }
+  return ok({ ...choice.value, method })
 }
 
 function* chooseFromPools(
@@ -177,7 +230,7 @@ function* chooseFromAnyPool(
     for (const families of options)
       for (const equals of Map.groupBy(tier, getPriorityRank).values()) {
         const names = equals.map(({ name }) => name).filter((name) => !lastResorts.has(name))
-        const restored = yield* restoreOne(context, names, families, own)
+        const restored = yield* restoreSome(context, names, families, own)
         if (restored !== undefined) return restored
         const offers: (readonly AddressCandidate[])[] = []
         for (const pool of names) {

@@ -2,6 +2,7 @@ import type { ParsedService } from "../../config/objects.ts"
 import { matchesAnySelector } from "../../config/selector.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { AllocationReason, AllocationRefusal } from "./reasons.ts"
+import { getRequestedPools } from "./request.ts"
 
 type Pools = ReadonlyMap<string, Pool>
 type ServiceIdentity = Pick<ParsedService, "namespace" | "labels">
@@ -50,11 +51,13 @@ export function rankPools(service: ServiceIdentity, pools: Pools): CandidatePool
 export const isPinnedTo = ({ allocation }: Pool, { namespace }: Pick<ServiceIdentity, "namespace">): boolean =>
   allocation !== undefined && (allocation.namespaces.has(namespace) || allocation.serviceSelectors.length > 0)
 
-/** Returns true if the pool may assign addresses to this Service even if the Service does not request the pool. */
-export const isAutoAssignable = (pool: Pool, service: ServiceIdentity): boolean =>
-  pool.autoAssign &&
-  checkPoolAccess(pool, service) === undefined &&
-  (pool.allocation === undefined || isPinnedTo(pool, service))
+/** Returns true if the pool may choose an address for the Service: on its request, or automatically if it names no pool. */
+export function isEligible(pool: Pool, service: ParsedService): boolean {
+  if (checkPoolAccess(pool, service) !== undefined) return false
+  const names = getRequestedPools(service)
+  if (names.length > 0) return names.includes(pool.name)
+  return pool.autoAssign && (pool.allocation === undefined || isPinnedTo(pool, service))
+}
 
 /** Lower positive priorities come first; zero, unset and negative ones last. Pools of equal rank are equally good. */
 export function getPriorityRank({ allocation }: Pool): number {

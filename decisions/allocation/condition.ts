@@ -147,6 +147,7 @@ const refusalReason: Readonly<Record<AllocationRefusal["kind"], string>> = {
   "none-available": "NoAddressAvailable",
   "request-family": "InvalidRequest",
   "request-pool": "InvalidRequest",
+  "pool-ambiguous": "AmbiguousPool",
   "requested-twice": "InvalidRequest",
   "annotation-unreadable": "InvalidRequest",
   "spec-ip-unreadable": "InvalidRequest",

@@ -15,7 +15,8 @@ import {
   addConflictWarnings,
 } from "./outcome.ts"
 import { type AllocationReason, describeRefusal, type AllocationRefusal } from "./reasons.ts"
-import { canAddFamily, getRequestedPools, getSharingConstraints } from "./request.ts"
+import { needsRenumbering } from "./renumber.ts"
+import { canAddFamily, getRequestedPools, getSharingConstraints, parseCurrentAddresses } from "./request.ts"
 import { type AllocationSteps, type AddressGrant, assignFromPool, withConflictChecks } from "./assign.ts"
 import type { AllocationHints } from "./reservations.ts"
 import { findPool } from "./pool-index.ts"
@@ -88,7 +89,10 @@ function* allocate(context: DecisionContext): AllocationSteps<AllocationResult> 
     reasons.push({ kind: "not-assigned", refusal: chosen.error })
     const text = `Failed to allocate IP for ${quoteGoString(service.key)}: ${describeRefusal(chosen.error)}`
     if (chosen.error.kind !== "probe-pending") addWarningEvent(context, "AllocationFailed", text)
-    return { state: "waiting", ingress: [], isWaitingForRelease: isTransient(chosen.error) }
+    // The status holds the host part, and the address of the other family must stay up during the probe.
+    const keepsStatus = chosen.error.kind === "probe-pending" && needsRenumbering(service, context.pools)
+    const ingress = keepsStatus ? parseCurrentAddresses(service) : []
+    return { state: "waiting", ingress, isWaitingForRelease: isTransient(chosen.error) }
   }
   const { addresses, pool } = chosen.value
   reasons.push({ kind: "assigned", ...chosen.value })

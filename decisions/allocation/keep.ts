@@ -11,13 +11,8 @@ import {
   addConflictWarnings,
 } from "./outcome.ts"
 import { describeRefusal, type IpFamilyError, type StackFamily } from "./reasons.ts"
-import {
-  dropsOneFamily,
-  canAddFamily,
-  parseRequestedAddresses,
-  getRequestedPool,
-  getRequestedPools,
-} from "./request.ts"
+import { resolveRequest } from "./renumber.ts"
+import { dropsOneFamily, canAddFamily, getRequestedPool, getRequestedPools } from "./request.ts"
 
 /** The result of checking whether a Service can keep its current addresses. */
 export type KeepAddressesResult =
@@ -42,7 +37,7 @@ export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepAd
   if (current === undefined) return { kind: "allocate-new-ips" }
 
   const pool = yield* readopt(context, current)
-  const requested = parseRequestedAddresses(service)
+  const requested = resolveRequest(service, context.pools)
   const wantedPool = getRequestedPool(service)
   const isMovingPool =
     pool !== undefined &&

@@ -119,6 +119,8 @@ export function buildVerdict(
 function toWarningEvents(reason: AllocationReason): readonly PendingEvent[] {
   if (reason.kind === "address-in-use")
     return [{ type: "Warning", reason: "AddressInUse", message: describeAllocationReason(reason) }]
+  if (reason.kind === "renumbered" && !reason.isKept)
+    return [{ type: "Warning", reason: "HostPartChanged", message: describeAllocationReason(reason) }]
   if (reason.kind !== "not-probed" || reason.cause !== "timed-out") return []
   return [{ type: "Warning", reason: "AddressNotProbed", message: describeAllocationReason(reason) }]
 }

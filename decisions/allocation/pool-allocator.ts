@@ -189,8 +189,9 @@ export class PoolAllocator {
       return { kind: "address-excluded", address, pool: this.pool.name }
     const { use, holders, probe } = this.#reservations.get(address) ?? {}
     if (use?.kind === "router") return { kind: "address-of-router", address, use: use.text }
+    const refusal = this.#checkUsers(terms, address)
     // Troupe's own speaker would answer a probe for an address that a Service shows.
-    if (this.#used.has(address) || holders !== undefined) return this.#checkUsers(terms, address)
+    if (refusal || this.#used.has(address) || holders?.some(({ isClaim }) => !isClaim)) return refusal
     if (probe?.kind === "conflict") return { kind: "address-conflict", address, mac: probe.mac }
     return requireProbe && probe === undefined ? { kind: "probe-pending", address } : undefined
   }

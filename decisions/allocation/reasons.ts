@@ -57,6 +57,8 @@ export type AllocationRefusal =
 /** An error in `metallb.io/loadBalancerIPs` or `spec.loadBalancerIP`. */
 export type AddressRequestError =
   | { readonly kind: "requested-twice" }
+  /** A requested host part, such as `::53`, fits several pools. */
+  | { readonly kind: "pool-ambiguous"; readonly address: Ip; readonly pools: readonly string[] }
   | { readonly kind: "annotation-unreadable"; readonly text: string }
   | { readonly kind: "spec-ip-unreadable"; readonly text: string }
   | IpFamilyError
@@ -97,6 +99,8 @@ export type AllocationReason =
    * is unavailable, such as "10.0.0.1 is also the address of node n1".
    */
   | { readonly kind: "not-restored"; readonly address: Ip; readonly cause: string | AllocationRefusal }
+  /** A pool with `keep-host-bits` replaces an address that is in no pool. `isKept` says whether both have the same host part. */
+  | { readonly kind: "renumbered"; readonly from: Ip; readonly to: Ip; readonly isKept: boolean }
   | { readonly kind: "address-in-use"; readonly address: Ip; readonly use: AddressUse }
   | { readonly kind: "retention-overridden"; readonly address: Ip; readonly service: ServiceKey }
   | { readonly kind: "not-probed"; readonly address: Ip; readonly cause: "timed-out" | "simulated" }
@@ -109,6 +113,7 @@ export type StackFamily = IpFamily | "dual"
 export type AssignmentMethod =
   | "requested-addresses"
   | "previous-addresses"
+  | "host-part"
   | "requested-pool"
   | "pool-selects-service"
   | "automatic"
@@ -118,6 +123,7 @@ export type AssignmentMethod =
 export const assignmentMethodText: Readonly<Record<AssignmentMethod, string>> = {
   "requested-addresses": "requested by address",
   "previous-addresses": "the Service gets its previous address back",
+  "host-part": "the Service keeps the host part of its previous address",
   "requested-pool": "the Service requests this pool",
   "pool-selects-service": "the pool's serviceAllocation selects this Service",
   automatic: "assigned automatically",
@@ -165,6 +171,8 @@ export function describeRefusal(refusal: AllocationRefusal): string {
       return `requested loadBalancer IP(s) ${quoteGoList(refusal.addresses)} is not compatible with requested address pool ${refusal.pool}`
     case "requested-twice":
       return "service can not have both metallb.io/loadBalancerIPs and svc.Spec.LoadBalancerIP"
+    case "pool-ambiguous":
+      return `the requested host part ${refusal.address} fits the pools ${listFirst(refusal.pools, ", ")}. Name one of them in metallb.io/address-pool`
     case "annotation-unreadable":
       return `invalid metallb.io/loadBalancerIPs: ${quoteGoString(refusal.text)}`
     case "spec-ip-unreadable":
@@ -238,6 +246,10 @@ export function describeAllocationReason(reason: AllocationReason): string {
       return typeof reason.cause === "string"
         ? `cannot restore the Service's previous address: ${reason.cause}`
         : `cannot restore the Service's previous address ${reason.address}: ${describeRestoreFailure(reason.cause)}`
+    case "renumbered":
+      return reason.isKept
+        ? `${reason.from} is renumbered to ${reason.to}, with the same host part`
+        : `${reason.from} is renumbered to ${reason.to}, because its host part is not available in the pool`
     case "address-in-use":
       return reason.use.text
     case "retention-overridden":
@@ -269,7 +281,7 @@ export const describeRetention = (reasons: readonly AllocationReason[]): readonl
   reasons.flatMap((reason) => {
     if (reason.kind === "assigned" && reason.method === "previous-addresses")
       return "the Service's previous address was restored"
-    return ["not-restored", "address-in-use", "retention-overridden", "not-probed"].includes(reason.kind)
+    return ["not-restored", "renumbered", "address-in-use", "retention-overridden", "not-probed"].includes(reason.kind)
       ? describeAllocationReason(reason)
       : []
   })

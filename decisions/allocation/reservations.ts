@@ -4,13 +4,13 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ParsedService, ServiceKey } from "../../config/objects.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { ProbeStatus, Reservation, PoolReservations } from "./address-candidate.ts"
+import type { Holder, ProbeStatus, Reservation, PoolReservations } from "./address-candidate.ts"
 import type { AddressesInUse, AddressUse } from "./addresses-in-use.ts"
 import { findPool } from "./pool-index.ts"
+import { listClaims, listRebased, listSuccessors, resolveRequest } from "./renumber.ts"
 import { parseCurrentAddresses, getRequestedIps, getSharingConstraints } from "./request.ts"
 import { RetentionTable } from "./retention-table.ts"
-import type { SharingConstraints } from "./sharing-constraints.ts"
-import { type Assignment, releasesAddress } from "./sharing.ts"
+import { type Assignment, checkSharing, releasesAddress } from "./sharing.ts"
 
 type Pools = ReadonlyMap<string, Pool>
 
@@ -41,7 +41,9 @@ export class Reservations {
   readonly #sourcesByAddress = new Map<Ip, Set<string>>()
   readonly #probes = new Map<Ip, ProbeStatus>()
   readonly #held = new Map<ServiceKey, Assignment>()
-  readonly #holders = new Map<Ip, readonly SharingConstraints[]>()
+  readonly #holders = new Map<Ip, readonly Holder[]>()
+  /** Maps a rebased address to the retained addresses that it stands for. */
+  readonly #origins = new Map<Ip, Set<Ip>>()
 
   constructor(retentionMs: number) {
     this.retention = new RetentionTable(retentionMs, (address) => this.#changed.add(address))
@@ -85,17 +87,28 @@ export class Reservations {
   }
 
   /**
-   * Sets the addresses that are not assigned to a Service, but that its status may show. Returns true if that frees an address
-   * or a port.
+   * Reserves the addresses that a Service's status may show, and those to which it is being renumbered, unless they are assigned
+   * to it. Of two Services with one host part, the first wins. Returns true if the call frees an address or a port.
    */
-  hold(service: ParsedService, addresses: readonly Ip[]): boolean {
-    const { key } = service
+  hold(service: ParsedService, shown: readonly Ip[], assigned: readonly Ip[], pools: Pools): boolean {
+    const terms = getSharingConstraints(service)
+    const claims = listClaims(service, pools).filter((ip) => !checkSharing(terms, ip, this.#holders.get(ip) ?? []))
+    const addresses = [...new Set([...shown, ...claims])].filter((ip) => !assigned.includes(ip))
+    return this.#setHeld(terms.key, addresses.length > 0 ? { terms, addresses } : undefined, shown)
+  }
+
+  /** Ends a Service's `hold`. Returns true if it held an address. */
+  unhold(key: ServiceKey): boolean {
+    return this.#setHeld(key, undefined, [])
+  }
+
+  #setHeld(key: ServiceKey, after: Assignment | undefined, shown: readonly Ip[]): boolean {
     const before = this.#held.get(key)
-    const after = addresses.length > 0 ? { terms: getSharingConstraints(service), addresses } : undefined
     setOrDelete(this.#held, key, after)
-    for (const address of new Set([...(before?.addresses ?? []), ...addresses])) {
+    for (const address of new Set([...(before?.addresses ?? []), ...(after?.addresses ?? [])])) {
       const holders = (this.#holders.get(address) ?? []).filter((terms) => terms.key !== key)
-      if (after?.addresses.includes(address)) holders.push(after.terms)
+      if (after?.addresses.includes(address))
+        holders.push(shown.includes(address) ? after.terms : { ...after.terms, isClaim: true })
       setOrDelete(this.#holders, address, holders.length > 0 ? holders : undefined)
       this.#changed.add(address)
     }
@@ -107,28 +120,32 @@ export class Reservations {
     this.#changed.add(address)
   }
 
-  getHints(service: ParsedService): AllocationHints {
+  getHints(service: ParsedService, pools: Pools): AllocationHints {
     const retained = this.retention.records.get(service.key)?.addresses
     const knownUses = new Map<Ip, AddressUse>()
-    const named = [...getRequestedIps(service), ...parseCurrentAddresses(service)]
-    for (const address of [...(retained ?? []), ...named]) {
+    const requested = resolveRequest(service, pools)
+    const previous = [...(retained ?? []), ...parseCurrentAddresses(service)]
+    const successors = previous.flatMap((address) => listSuccessors(service, address, pools))
+    for (const address of [...previous, ...successors, ...(requested.ok ? requested.value : [])])
       setOrDelete(knownUses, address, this.#findKnownUse(address, service.key))
-    }
     return omitUndefined({ retained, knownUses: knownUses.size > 0 ? knownUses : undefined })
   }
 
   /**
    * Returns true if a Service is waiting for an address and the pool of its previous address is gone.
-   * Returns false if the Service requests a specific address.
+   * Returns false if the Service requests a specific address, or if its address can be rebased.
    */
   isRetainedPoolMissing(service: ParsedService, pools: Pools): boolean {
     const [address] = this.retention.records.get(service.key)?.addresses ?? []
     if (address === undefined || service.ingress.length > 0) return false
+    if (listSuccessors(service, address, pools).length > 0) return false
     return findPool(pools, [address]) === undefined && getRequestedIps(service).length === 0
   }
 
   /** Marks all address reservations as changed, so that newly created pools receive the complete list. */
   markAllChanged(): void {
+    for (const address of this.#origins.keys()) this.#changed.add(address)
+    this.#origins.clear()
     for (const map of [this.retention.byAddress, this.#sourcesByAddress, this.#probes, this.#holders])
       for (const address of map.keys()) this.#changed.add(address)
   }
@@ -136,11 +153,15 @@ export class Reservations {
   /** Returns the address reservations that changed since the last call, grouped by pool name, and clears the list of changes. */
   takeChanges(pools: Pools): ReadonlyMap<string, PoolReservations> {
     const byPool = new Map<string, Map<Ip, Reservation>>()
+    for (const address of this.#changed) this.#updateOrigins(address, pools)
     for (const address of this.#changed) {
       const name = findPool(pools, [address])?.name
       if (name === undefined) continue
+      const retentions = [address, ...(this.#origins.get(address) ?? [])].flatMap(
+        (origin) => this.retention.byAddress.get(origin) ?? [],
+      )
       const reservation: Reservation = omitUndefined({
-        retentions: this.retention.byAddress.get(address),
+        retentions: retentions.length > 0 ? retentions : undefined,
         holders: this.#holders.get(address),
         use: this.#findKnownUse(address),
         probe: this.#probes.get(address),
@@ -149,6 +170,16 @@ export class Reservations {
     }
     this.#changed.clear()
     return byPool
+  }
+
+  #updateOrigins(address: Ip, pools: Pools): void {
+    for (const rebased of listRebased(address, pools).values()) {
+      const origins = this.#origins.get(rebased) ?? new Set<Ip>()
+      if (this.retention.byAddress.has(address)) origins.add(address)
+      else if (!origins.delete(address)) continue
+      setOrDelete(this.#origins, rebased, origins.size > 0 ? origins : undefined)
+      this.#changed.add(rebased)
+    }
   }
 
   /** Returns the use that weighs most, so that a tenant's external IP cannot hide that of a node or router. */

@@ -1,7 +1,9 @@
+import type { ParsedService } from "../../config/objects.ts"
 import { selectorsAllow } from "../../config/selector.ts"
 import type { Pool, ConfigSnapshot } from "../../config/snapshot.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
+import { isOwnPool } from "../allocation/renumber.ts"
 
 /** The pool of a Service. If the Service has addresses from pools `a` and `b`, this is a merged pool named `a,b`. */
 export interface ServicePool extends Pool {
@@ -9,14 +11,21 @@ export interface ServicePool extends Pool {
   readonly layer2Ips?: readonly [Ip]
 }
 
-/** Returns the pool that contains a Service's addresses, or undefined if an address is in no pool. */
+/**
+ * Returns the pool that contains a Service's addresses, or undefined if an address is in no pool. While a pool with
+ * `keep-host-bits` is renumbered, its Services' addresses count as its own. Otherwise, the address of the other family would be
+ * withdrawn between the change of the pool and that of the Service.
+ */
 export function findServicePool(
   ips: readonly Ip[],
   { pools }: ConfigSnapshot,
-  labels: Readonly<Record<string, string>>,
+  service: Pick<ParsedService, "labels" | "annotations">,
 ): ServicePool | undefined {
+  const { labels } = service
   const parts = ips.flatMap((ip) => {
-    const pool = pools.values().find(({ blocks }) => blocks.some((block) => prefixContains(block, ip)))
+    const pool =
+      pools.values().find(({ blocks }) => blocks.some((block) => prefixContains(block, ip))) ??
+      pools.values().find((own) => own.networks?.[getIpFamily(ip)] && isOwnPool(service, own))
     return pool === undefined ? [] : { ip, pool }
   })
   const [first] = parts

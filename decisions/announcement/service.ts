@@ -71,7 +71,7 @@ export function decideService(
   }
   const [first, ...others] = ips
   if (first === undefined) return stop("noIPAllocated", { rule: "no-address" })
-  const pool = findServicePool(ips, view.snapshot, service.labels)
+  const pool = findServicePool(ips, view.snapshot, service)
   if (pool === undefined) return stop("ipNotAllowed", { rule: "address-not-allowed", ips })
   const { name, layer2Ips, l2Advertisements } = pool
   const bgp = decideBgp(service, ips, pool, endpoints, view)
@@ -97,7 +97,7 @@ export function resolveServiceAddresses(
   if (service.type !== "LoadBalancer" || !hasLoadBalancerClass(service, loadBalancerClass)) return undefined
   const [first, ...others] = service.ingress.map(({ ip }) => parseIp(ip))
   if (first === undefined || !others.every((ip) => ip !== undefined)) return undefined
-  const pool = findServicePool([first, ...others], snapshot, service.labels)
+  const pool = findServicePool([first, ...others], snapshot, service)
   return pool && { ips: pool.layer2Ips ?? [first, ...others], pool }
 }
 

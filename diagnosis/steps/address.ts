@@ -1,3 +1,4 @@
+import { isHostPart } from "../../decisions/allocation/renumber.ts"
 import {
   type AllocationReason,
   describeAllocationReason,
@@ -181,6 +182,7 @@ function explainReason(
     case "pool-skipped":
     case "assigned":
     case "not-restored":
+    case "renumbered":
     case "address-in-use":
     case "retention-overridden":
     case "not-probed":
@@ -232,7 +234,9 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
         reason: `the requested address ${formatList(refusal.addresses)} is in no pool`,
         fix: [
           {
-            text: "Request another address, or add it to a pool",
+            text: refusal.addresses.some(isHostPart)
+              ? "A host part needs a pool with the annotation troupe.dev/keep-host-bits, and must lie in that pool's ranges"
+              : "Request another address, or add it to a pool",
             run: `kubectl -n ${installNamespace} edit ipaddresspools`,
           },
         ],
@@ -284,6 +288,17 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
         cause: "request-invalid",
         reason: `the requested address is not in the requested pool ${quoteText(refusal.pool)}`,
         fix: [{ text: "Remove either the requested address or the requested pool from the Service", run: edit }],
+      }
+    case "pool-ambiguous":
+      return {
+        cause: "request-invalid",
+        reason: `the requested host part ${refusal.address} fits the pools ${formatList(refusal.pools)}`,
+        fix: [
+          {
+            text: "Name one of them, for example",
+            run: `kubectl -n ${service.namespace} annotate --overwrite service ${service.name} metallb.io/address-pool=${refusal.pools[0]}`,
+          },
+        ],
       }
     case "none-available":
     case "probe-pending":

@@ -36,3 +36,12 @@ test("config check reports invalid and ineffective pool annotations", (t) => {
   t.regex(check({ "troupe.dev/exclude": "router" }), /^error: .*pool p: invalid troupe.dev\/exclude entry "router"/)
   t.regex(check({ "troupe.dev/probe-before-assign": "yes" }), /^error: .*must be true or false$/)
 })
+
+test("config check names the rule that troupe.dev/keep-host-bits breaks", (t) => {
+  const keep = (bits: string) => check({ "troupe.dev/exclude": "192.0.2.11", "troupe.dev/keep-host-bits": bits })
+  t.is(keep("ipv6=64, ipv4=8"), "")
+  for (const bits of ["", "64", "ipv4=0", "ipv4=8,ipv4=9"])
+    t.regex(keep(bits), /^error: .*must be ipv4=BITS, ipv6=BITS/)
+  t.regex(keep("ipv4=32"), /^error: .*ipv4 must be 1 to 31$/)
+  t.regex(keep("ipv4=1"), /^error: .*all ipv4 ranges must lie in one \/31, but 192.0.2.\S+ is not within 192.0.2.\S+$/)
+})

@@ -10,6 +10,7 @@ const expectedAddresses = {
   "bgp.yaml": { "default/web-bgp": "203.0.113.10" },
   "dual-stack.yaml": { "default/web-dual-stack": "192.0.2.245 2001:db8::f0" },
   "layer2.yaml": { "default/web-layer2": "192.0.2.240" },
+  "renumbering.yaml": { "default/web-renumbering": "198.51.100.53 2001:db8:a::53" },
   "shared-address.yaml": { "default/web-shared-80": "192.0.2.250", "default/web-shared-8080": "192.0.2.250" },
 }
 

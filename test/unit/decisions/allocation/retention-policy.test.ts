@@ -83,7 +83,7 @@ test("retention and other Services' external IPs change neither the rank of the 
       reservations.retention.merge(new Map(), new Map(stored), 100)
       if (!isPlain) reservations.setKnownUses("x/y", findServiceAddresses(service("x/y", { externalIPs }), ""))
       table.reserve(reservations.takeChanges(pools))
-      return decideAllocation(web, table, reservations.getHints(web)).decision.ingress as readonly Ip[]
+      return decideAllocation(web, table, reservations.getHints(web, table.pools)).decision.ingress as readonly Ip[]
     }
     const [plain, actual] = [decide(true), decide(false)]
     const own = new Map(stored).get("ns/web")?.addresses

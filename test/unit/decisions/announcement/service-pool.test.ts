@@ -48,11 +48,24 @@ test("a node's address is announced by that node only", (t) => {
   }
 })
 
+test("while its pool is renumbered, a Service stays announced, whichever of the two changes first", (t) => {
+  const decide = (annotations: Record<string, string>, own: string) => {
+    const pools = [{ ...poolNamed("p", { addresses: ["192.0.2.0/24", "2001:db8:b::/120"] }), annotations }]
+    const compiled = compileConfiguration({ ...nothing, pools })
+    if (!compiled.ok) throw new Error("invalid pool")
+    const ingress = pair.map((address) => ({ ip: address }))
+    const facts = service({ ingress, annotations: { "metallb.io/ip-allocated-from-pool": own } })
+    return decideService(facts, endpoints("alpha"), view({ snapshot: compiled.value })).decision.kind
+  }
+  const keeps = { "troupe.dev/keep-host-bits": "ipv6=64" }
+  t.deepEqual([decide(keeps, "p"), decide(keeps, "deleted"), decide({}, "p")], ["considered", "stopped", "stopped"])
+})
+
 test("diagnose checks each address from two pools with the protocol of its pool", (t) => {
   const combined = findServicePool(
     pair.map(ip),
     twoPools({ l2Advertisements: [l2()] }, { bgpAdvertisements: [bgp()] }),
-    {},
+    service(),
   )
   const checked = (protocol: "layer2" | "bgp") =>
     pair.filter((one) => combined && usesProtocol({ pool: combined }, one, protocol))
