@@ -103,6 +103,8 @@ export interface PacketSocketHandlers {
 /** A socket for raw Ethernet frames on one interface. */
 export interface PacketSocket {
   send(frame: Uint8Array): NetworkResult<void>
+  /** Delivers an ICMPv6 message to this host's own kernel, which does not see the frames of `send`. */
+  loopBack?(message: Uint8Array): NetworkResult<void>
   /** Joins an Ethernet multicast group, such as `33:33:…`. `mac` has six bytes. */
   joinGroup(mac: Uint8Array): NetworkResult<void>
   leaveGroup(mac: Uint8Array): void

@@ -4,10 +4,12 @@ import {
   errno,
   etherType,
   addressFamily,
+  ipv6Option,
   socketLevel,
   messageFlag,
   packetOption,
   socketOption,
+  socketProtocol,
   socketType,
 } from "./linux.ts"
 import { MulticastMemberships, encodeMembershipRequest } from "./memberships.ts"
@@ -15,7 +17,7 @@ import { syscallSuccess, toSyscallFailure, type SyscallFailure, type SyscallResu
 import { buildBpfFilterProgram } from "./packet-filters.ts"
 import type { PollLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
-import { getBufferAddress, bind, receiveFromSocket, setsockopt, sendOnSocket } from "./system-calls.ts"
+import { getBufferAddress, bind, receiveFromSocket, setsockopt, sendOnSocket, sendToAddress } from "./system-calls.ts"
 
 /** The length at which received frames are truncated. */
 const maxFrameBytes = 2048
@@ -62,6 +64,22 @@ export class AfPacketSocket {
     this.#out.set(frame)
     const sent = sendOnSocket(this.#fd, this.#out, frame.length, messageFlag.doNotWait | messageFlag.noSignal)
     return sent < 0 ? toSyscallFailure("cannot send an Ethernet frame on a packet socket", sent) : syscallSuccess
+  }
+
+  loopBack(message: Uint8Array): SyscallResult<void> {
+    const type = socketType.raw | socketType.nonBlocking | socketType.closeOnExec
+    const opened = openSocket(this.#loop.descriptors, addressFamily.ipv6, type, socketProtocol.icmpv6)
+    if (!opened.ok) return opened
+    // A struct sockaddr_in6 for ff01::1, which never leaves the interface (RFC 4291 §2.7).
+    const to = Buffer.alloc(28)
+    to.writeUInt16LE(addressFamily.ipv6, 0)
+    to.writeUInt16BE(0xff01, 8)
+    to.writeUInt8(1, 23)
+    to.writeUInt32LE(this.interfaceIndex, 24)
+    setsockopt(opened.value, socketLevel.ipv6, ipv6Option.multicastHops, Uint8Array.of(255, 0, 0, 0), 4)
+    const sent = sendToAddress(opened.value, message, message.length, messageFlag.noSignal, to, to.length)
+    this.#loop.descriptors.close(opened.value)
+    return sent < 0 ? toSyscallFailure("cannot send ICMPv6 to this host", sent) : syscallSuccess
   }
 
   /** Joins an Ethernet multicast group. Idempotent. */

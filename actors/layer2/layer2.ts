@@ -224,7 +224,8 @@ function subscribeKeys(livenessConfig: Layer2State["livenessConfig"], context: S
 }
 
 function publishNodes(state: Layer2State, context: Self): Layer2State {
-  if (state.nodeWatch !== undefined) context.send(state.nodeWatch, mergeMonitoredNodes(state.monitoredNodes))
+  const { nodeWatch, monitoredNodes, resources } = state
+  if (nodeWatch !== undefined) context.send(nodeWatch, mergeMonitoredNodes(monitoredNodes, resources.flapping))
   return state
 }
 
@@ -303,6 +304,11 @@ function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self
     context.timers.set("flap", flapMs + (state.livenessConfig?.detectionMs ?? 0) - scannedMs + 1, {
       kind: "links-changed",
     })
+  const wasFlapping = state.resources.flapping.size > 0
+  state.resources.flapping = new Set(
+    classified.filter((each) => each.downSinceMs !== undefined).map(({ link }) => link.name),
+  )
+  if (wasFlapping || flapMs < Infinity) publishNodes(state, context)
   const wanted = classified.filter(({ use }) => use.arp || use.ndp)
   state.resources.setLinks(wanted.map(({ link }) => link))
   const names = new Set(wanted.map(({ link }) => link.name))

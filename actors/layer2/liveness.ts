@@ -199,6 +199,7 @@ class LivenessState implements SegmentEnvironment {
 
   probePort({ name, address, port }: SegmentMember, local: Ip | undefined): void {
     const link = this.#current?.link.name ?? ""
+    if (this.#config.resources.flapping.has(link)) return
     const isNeighbor = (ip: Ip) => this.#config.resources.isNeighbor(ip, link)
     const isOnSegment = isNeighbor(address)
     this.#connect(name, { address, port }, { isOnSegment, isGossipPort: true })

@@ -151,6 +151,8 @@ export interface LivenessReport {
 /** Reports which monitored nodes answer heartbeats on at least one interface, and which have stopped answering. */
 export interface NodeHeartbeatReport extends MonitoredNodes {
   readonly kind: "monitored-nodes"
+  /** One of their interfaces has just lost its carrier, so probes must wait. See `SharedLayer2Resources.flapping`. */
+  readonly isFlapping?: true
 }
 
 /** A change of an address's owner, or a conflict over an address, as observed on one interface. */

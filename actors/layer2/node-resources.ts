@@ -26,6 +26,11 @@ export const minPacketsPerSecond = 3
 export class SharedLayer2Resources {
   /** The HMAC keys that authenticate heartbeats. Empty until the gossip actor has sent its keys. */
   keys: HeartbeatKeys = []
+  /**
+   * The interfaces that have lost their carrier within the detection time. IP packets must not be sent there: the kernel has
+   * just flushed its neighbors, its request would be lost, and it would hold back the clients' packets for a second.
+   */
+  flapping: ReadonlySet<string> = new Set()
   readonly #clock: Environment["clock"]
   readonly #maxPacketsPerSecond: number | undefined
   /** A rate limiter for each switch port, keyed by interface MAC. VLAN interfaces share their parent's MAC and switch port. */

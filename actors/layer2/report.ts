@@ -54,11 +54,21 @@ export function withMonitoredNodes(
 }
 
 /** Combines the heartbeat results of all interfaces. A node counts as unresponsive only if it answers on no interface. */
-export function mergeMonitoredNodes(interfaces: ReadonlyMap<string, MonitoredNodes>): NodeHeartbeatReport {
+export function mergeMonitoredNodes(
+  interfaces: ReadonlyMap<string, MonitoredNodes>,
+  flapping: ReadonlySet<string>,
+): NodeHeartbeatReport {
   const responsive = new Set(interfaces.values().flatMap((nodes) => nodes.responsive))
   const silent = new Set(interfaces.values().flatMap((nodes) => nodes.silent)).difference(responsive)
   const detectionMs = Math.max(0, ...interfaces.values().map((nodes) => nodes.detectionMs ?? 0)) || undefined
-  return omitUndefined({ kind: "monitored-nodes", responsive: [...responsive], silent: [...silent], detectionMs })
+  const isFlapping = !flapping.isDisjointFrom(interfaces) || undefined
+  return omitUndefined({
+    kind: "monitored-nodes",
+    responsive: [...responsive],
+    silent: [...silent],
+    detectionMs,
+    isFlapping,
+  })
 }
 
 /** Builds the layer 2 thread's status report. `counterScope` selects all ARP and NDP frame counters, or only those that changed. */

@@ -61,6 +61,9 @@ const harmless: ReadonlySet<string> = new Set([
   "ethernet-destination",
 ])
 
+/** The length of the Ethernet and IPv6 headers. */
+const icmpv6Offset = 54
+
 /** Minimum time between two log lines about failed replies. */
 const errorLogIntervalMs = 1000
 
@@ -153,6 +156,8 @@ export class Responder {
     const frames = this.#protocol.announcement(this.mac, ip)
     if (!this.#setup.resources.trySend("announcement", this.#macText, frames.length)) return false
     for (const frame of frames) {
+      // This node's kernel may have cached the previous owner's MAC, and its Redirects would send the clients back there.
+      if (this.#protocol === protocols.ndp) this.#socket?.loopBack?.(frame.subarray(icmpv6Offset))
       const sent = this.#socket?.send(frame)
       if (sent?.ok === true) this.#setup.frameCounter.add("gratuitousSent", ip)
       else if (sent !== undefined) {

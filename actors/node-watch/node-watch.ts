@@ -12,7 +12,6 @@ import {
   type ProbeRound,
   withWatchedNodes,
 } from "../../cluster/node-watch/watch.ts"
-import type { MonitoredNodes } from "../../cluster/liveness/state.ts"
 import type { ClusterApi } from "../../config/cluster-api.ts"
 import type { ParsedNode } from "../../config/objects.ts"
 import { hasNotReadyTaint } from "../../config/node-taints.ts"
@@ -58,6 +57,7 @@ interface NodeWatchState {
   readonly config: NodeWatchConfig
   readonly nodes: Map<string, ParsedNode>
   watch: NodeWatchSchedule
+  isFlapping: boolean
   /** The next round of node liveness probes and its start time. Undefined during a round, and until the Node list has arrived. */
   planned: { readonly probeRound: ProbeRound; readonly atMs: number } | undefined
   /** The running round, if any. */
@@ -88,6 +88,7 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
       config,
       nodes: new Map(),
       watch: { ...initialNodeWatch, detectionMs: config.detectionMs },
+      isFlapping: false,
       planned: undefined,
       probeRound: undefined,
       round: 0,
@@ -105,11 +106,12 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
         return state
       case "layer2-started":
         context.send(state.config.layer2, { kind: "subscribe-nodes", to: context.self })
-        return onLinkLiveness(state, { responsive: [], silent: [] }, context)
+        return onLinkLiveness(state, { kind: "monitored-nodes", responsive: [], silent: [] }, context)
       case "monitored-nodes":
         return onLinkLiveness(state, message, context)
       case "start-round":
-        startRound(state, context)
+        if (state.isFlapping) context.timers.set("start-round", probeRetryMs, message)
+        else startRound(state, context)
         return state
       case "retry-probes":
         if (message.round === state.round) sendProbes(state, context)
@@ -155,7 +157,12 @@ function onNodeChanged(
 
 const getNowMs = (context: ActorContext<Message>): number => context.environment.clock.monotonicMs()
 
-function onLinkLiveness(state: NodeWatchState, nodes: MonitoredNodes, context: ActorContext<Message>): NodeWatchState {
+function onLinkLiveness(
+  state: NodeWatchState,
+  nodes: NodeHeartbeatReport,
+  context: ActorContext<Message>,
+): NodeWatchState {
+  state.isFlapping = nodes.isFlapping === true
   // A peer that has failed on all segments is no longer monitored, but its detection time still applies.
   const detectionMs = Math.max(state.config.detectionMs, nodes.detectionMs ?? state.watch.detectionMs)
   const updated = applyHeartbeats({ ...state.watch, detectionMs }, nodes, getNowMs(context))

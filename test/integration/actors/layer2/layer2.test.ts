@@ -107,6 +107,12 @@ live("a client's kernel reaches a service address of both families", async (t) =
   t.regex(await wire.onClient("ip", "neigh", "show", vip6), new RegExp(`lladdr ${Wire.hostMac}`))
 })
 
+live("the node's own kernel forgets the previous owner's MAC, which its Redirects would spread", async (t) => {
+  await wire.onHost("ip", "neigh", "replace", vip6, "lladdr", "02:00:00:00:00:ee", "dev", "eth0", "nud", "stale")
+  await start()
+  t.true(await until(async () => (await wire.onHost("ip", "neigh", "show", vip6)).includes(Wire.hostMac)))
+})
+
 live("a new address is announced by request and reply, and a neighbor updates its cached MAC", async (t) => {
   const stale = ["lladdr", "02:00:00:00:00:ee", "dev", "eth0", "nud", "stale"]
   for (const ip of [vip, vip6]) await wire.onClient("ip", "neigh", "replace", ip, ...stale)

@@ -1,7 +1,25 @@
 // Everyday disturbances, with whole speakers and the default settings. A move of an address resets its open connections.
 import test from "ava"
 import { ip } from "../../../support/announcer/objects.ts"
+import { cluster } from "../../../support/liveness/cluster.ts"
 import { type NetworkOptions, switchedNetwork } from "../../../support/liveness/switched-network.ts"
+
+test("a node without a carrier probes no other node, so its kernel can resolve them as soon as the link is back", async (t) => {
+  const connects: string[] = []
+  const it = cluster(1, {
+    nodeWatch: true,
+    environmentOf: (host, { network, ...rest }) => ({
+      ...rest,
+      network: { ...network, connectTcp: (to, on) => (connects.push(host), network.connectTcp(to, on)) },
+    }),
+  })
+  await it.settled()
+  it.sim.network.setLink("charlie", "eth0", false)
+  await it.sim.runFor(60)
+  connects.length = 0
+  await it.sim.runFor(1200)
+  t.deepEqual([...new Set(connects)].sort(), ["alpha", "bravo"])
+})
 
 for (const [family, address] of [
   ["IPv4", ip("192.0.2.10")],

@@ -18,5 +18,9 @@ test("a removed interface leaves no entry behind", (t) => {
     report(`pod${i}`, [])
   }
   t.deepEqual([...nodes.keys()], ["eth0"])
-  t.deepEqual(mergeMonitoredNodes(nodes), { kind: "monitored-nodes", responsive: ["bravo"], silent: [] })
+  t.deepEqual(mergeMonitoredNodes(nodes, new Set(["pod1"])), {
+    kind: "monitored-nodes",
+    responsive: ["bravo"],
+    silent: [],
+  })
 })
