@@ -19,6 +19,7 @@ import type { PoolCounters } from "../../decisions/allocation/pool-allocator.ts"
 import type { ConfigMapStore } from "../../config/config-map-store.ts"
 import { ReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
 import { Reservations } from "../../decisions/allocation/reservations.ts"
+import { checkAcceptedTerms } from "../../decisions/allocation/sharing-condition.ts"
 import { ProbeScheduler } from "./probe-coordinator.ts"
 import type { RetentionStore } from "./retention-sync.ts"
 
@@ -128,6 +129,8 @@ export interface AllocatorState {
   updates: number
   /** Counts the Service updates that failed, meaning that the reconcile left the Service waiting for an address. */
   updateErrors: number
+  /** Counts the renumbered addresses, by what happened to their host part. */
+  readonly renumbered: { kept: number; changed: number }
   /** True once every Service from the initial list has been reconciled. */
   isReady: boolean
 }
@@ -164,20 +167,25 @@ export function createAllocatorState(config: AllocatorConfig, context: Allocator
     configuring: createWorkQueueMeter(() => clock.monotonicMs()),
     updates: 0,
     updateErrors: 0,
+    renumbered: { kept: 0, changed: 0 },
     isReady: false,
   }
 }
 
+const termsRank = { same: 0, unknown: 1, changed: 2 }
+
 /**
- * Sorts Services into the order in which their existing addresses are registered with the pools: most addresses first, then by
- * key. If two Services conflict over an address, the earlier one keeps it. So a Service that was about to move comes last.
+ * Sorts Services into the order in which their existing addresses are registered with the pools. If two Services conflict over an
+ * address, the earlier one keeps it. So those with accepted sharing terms come first, and one that was about to move comes last.
+ * Among equals, the order is MetalLB's: most addresses first.
  */
-export const sortByAddressCount = (services: Iterable<readonly [ServiceKey, AdoptionCandidate]>): ServiceKey[] =>
-  Array.from(services, ([key, { service, last }]) => ({
-    key,
-    count: last?.assignment?.addresses.length ?? (hasFence(service) ? 0 : getIngressIps(service).length),
-  }))
-    .sort((a, b) => b.count - a.count || (a.key < b.key ? -1 : 1))
+export const orderAdoptions = (services: Iterable<readonly [ServiceKey, AdoptionCandidate]>): ServiceKey[] =>
+  Array.from(services, ([key, { service, last }]) => {
+    const count = last?.assignment?.addresses.length ?? (hasFence(service) ? 0 : getIngressIps(service).length)
+    const terms = last?.assignment === undefined ? checkAcceptedTerms(service) : "same"
+    return { key, count, rank: count === 0 ? 3 : termsRank[terms] }
+  })
+    .sort((a, b) => a.rank - b.rank || b.count - a.count || (a.key < b.key ? -1 : 1))
     .map(({ key }) => key)
 
 interface AdoptionCandidate {

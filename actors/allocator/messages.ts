@@ -173,6 +173,8 @@ export interface AllocatorMetrics {
   readonly retention: { readonly addresses: number; readonly evictions: number; readonly errors: number }
   /** The number of completed address conflict probes, by result. */
   readonly probes: Readonly<Record<string, number>>
+  /** The number of renumbered addresses whose host part was `kept` or `changed`. */
+  readonly renumbered: Readonly<Record<string, number>>
   readonly deciding: WorkQueueCounts
   readonly configuring: WorkQueueCounts
   /** Number of Service and configuration updates received. */

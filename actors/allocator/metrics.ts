@@ -46,6 +46,7 @@ export function collectAllocatorMetrics(state: AllocatorState): AllocatorMetrics
     reconciles: state.reconciles,
     retention: { addresses: byAddress.size, evictions, errors: state.retentionSync?.errors ?? 0 },
     probes: { ...state.probes?.counts },
+    renumbered: { ...state.renumbered },
     deciding: state.deciding.read(),
     configuring: state.configuring.read(),
     updates: state.updates,

@@ -1,6 +1,6 @@
 import type { ServiceKey } from "../../config/objects.ts"
 import type { WorkResult } from "../../common/work-meter.ts"
-import { type AllocatorState, enqueueService, sortByAddressCount, type ServiceEntry } from "./allocator-state.ts"
+import { type AllocatorState, enqueueService, orderAdoptions, type ServiceEntry } from "./allocator-state.ts"
 import { invalidateExhaustedPools, cacheExhaustedPools } from "./exhausted.ts"
 import { needsFence } from "../../decisions/allocation/fence.ts"
 import type {
@@ -26,7 +26,7 @@ export function startResync(state: AllocatorState, changedPools: ReadonlySet<str
     if (changedPools === "everything" || state.adopting.has(key) || state.running?.key === key) return true
     return state.crashed.has(key) || state.stalled.has(key) || !isSettled(last, changedPools)
   })
-  const keys = sortByAddressCount(affected)
+  const keys = orderAdoptions(affected)
   invalidateExhaustedPools(state)
   // A new or restarted pool actor knows no assignments. Mark the Services' existing addresses as in use before
   // assigning any.
@@ -223,6 +223,7 @@ function recordVerdict(
   const addresses = decision.ingress.flatMap((ip) => parseIp(ip) ?? [])
   const nowMs = context.environment.clock.wallMs()
   state.reservations.retention.update(entry.service, addresses, state.directory.definitions, nowMs)
+  for (const reason of reasons) if (reason.kind === "renumbered") state.renumbered[reason.isKept ? "kept" : "changed"]++
   const pendingProbe = findPendingProbe(reasons)
   state.probes?.setWaiting(entry.service.key, pendingProbe)
   if (pendingProbe !== undefined) return

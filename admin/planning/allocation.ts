@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { sortByAddressCount } from "../../actors/allocator/allocator-state.ts"
+import { orderAdoptions } from "../../actors/allocator/allocator-state.ts"
 import { needsReconcile } from "../../actors/allocator/allocator.ts"
 import { readAssignment } from "../../actors/allocator/service.ts"
 import { parseDurationMs } from "../../common/duration.ts"
@@ -172,7 +172,9 @@ export class AllocationSimulator {
   /** An address stays unavailable until its holder's status is written. The controller decides faster than it writes. */
   #holdLost(service: ParsedService): void {
     const assigned = this.#table.getAssignment(service.key)?.addresses ?? []
-    this.#reservations.hold(service, parseCurrentAddresses(service), assigned, this.#table.pools)
+    const shown = parseCurrentAddresses(service)
+    if (shown.every((address) => assigned.includes(address))) return
+    this.#reservations.hold(service, shown, assigned, this.#table.pools)
     this.#holding.add(service.key)
   }
 
@@ -194,7 +196,7 @@ export class AllocationSimulator {
     this.#pools = pools
     this.#reservations.markAllChanged()
     this.#queue.clear()
-    for (const key of sortByAddressCount(
+    for (const key of orderAdoptions(
       [...this.#services].map(([key, { service }]) => [
         key,
         { service, last: { assignment: before.getAssignment(key) } },

@@ -13,6 +13,8 @@ Use this command after going back to MetalLB. With --yes, it removes:
   - the controllers' Lease and ConfigMaps
   - the CRDs of the group ${apiGroup}, with their objects
 
+Run it before going back, too. It lists the Services that MetalLB would refuse.
+
 Addresses, MetalLB's resources, Secrets, roles and your annotations are kept.
 
 Exit code: 0 nothing is left; 2 something is left; 1 the cluster could not be read, or Troupe is still running.`)

@@ -10,11 +10,15 @@ import {
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/connection/json.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { requireCollection } from "../../admin/manifests/cluster.ts"
+import { listCollection, requireCollection } from "../../admin/manifests/cluster.ts"
+import { createObjectSet } from "../../admin/manifests/objects.ts"
+import { parseClusterObjects } from "../../admin/manifests/parse-objects.ts"
+import { listRefusedServices } from "../migrate/refused-services.ts"
 import { detectInstallation } from "../migrate/installed.ts"
 import { printError, print } from "../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
 import { controllerConfigMaps } from "../../kubernetes/client/writers/config-map-store.ts"
+import { configurationCollections } from "../../kubernetes/client/watch/parse/configuration.ts"
 
 export interface CleanupOptions extends ClusterOptions {
   readonly troupeNamespace: string
@@ -38,6 +42,7 @@ const staleMs = 60_000
  */
 export function runCleanupCommand({ yes = false, ...options }: CleanupOptions): Promise<number> {
   return withCluster(options, async (cluster) => {
+    await warnOfRefusedServices(cluster, options.troupeNamespace)
     const left = await listLeftovers(cluster, options.troupeNamespace)
     if (left.length === 0) {
       print("Troupe has left nothing behind in this cluster.")
@@ -55,6 +60,14 @@ export function runCleanupCommand({ yes = false, ...options }: CleanupOptions): 
     if (!yes) print("\nNothing was changed. Use --yes to remove everything listed above.")
     return yes && failed === 0 ? exitCode.ok : exitCode.failed
   })
+}
+
+/** This also prints while Troupe runs, because the Services should be changed before the rollback. */
+async function warnOfRefusedServices(cluster: Pick<ApiClient, "request">, namespace: string): Promise<void> {
+  const pools = await listCollection(cluster, configurationCollections(namespace).pools)
+  const objects = [...(await requireCollection(cluster, serviceCollection)), ...("objects" in pools ? pools.objects : [])]
+  for (const line of listRefusedServices(parseClusterObjects(createObjectSet(objects, namespace), namespace)))
+    printError(line)
 }
 
 async function listLeftovers(cluster: Pick<ApiClient, "request">, namespace: string): Promise<readonly Leftover[]> {

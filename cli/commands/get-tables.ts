@@ -46,11 +46,11 @@ const listServices: Listing = (model, couldRead) =>
   })
 
 const listPools: Listing = (model, couldRead) =>
-  model.pools.map(({ name, autoAssign, ranges, usage: counted }) => {
+  model.pools.map(({ name, autoAssign, keepHostBits, ranges, usage: counted }) => {
     const usage = couldRead("Service") ? counted : undefined
     const addresses = ranges.map(({ text }) => text)
     return {
-      item: { name, autoAssign, addresses, usage },
+      item: { name, autoAssign, keepHostBits, addresses, usage },
       columns: {
         NAME: name,
         FAMILY: counted.map(({ family }) => family).join(),
@@ -60,7 +60,7 @@ const listPools: Listing = (model, couldRead) =>
           .join(),
         "AUTO-ASSIGN": String(autoAssign),
       },
-      wide: { ADDRESSES: addresses.join() },
+      wide: { ADDRESSES: addresses.join(), "KEEP-HOST-BITS": keepHostBits ?? "" },
     }
   })
 

@@ -39,7 +39,7 @@ export function exportControllerClient(
 /** Exports the allocator's metrics. As in MetalLB, values above 2⁵³ are rounded. */
 export function exportAllocatorMetrics(
   exporter: MetricsExporter,
-  { pools, services, addresses, reconciles, retention, probes }: AllocatorMetrics,
+  { pools, services, addresses, reconciles, retention, probes, renumbered }: AllocatorMetrics,
 ): void {
   type Pool = AllocatorMetrics["pools"][number]
   const toPoolSamples = (value: (pool: Pool) => bigint): MetricSamples =>
@@ -92,6 +92,12 @@ export function exportAllocatorMetrics(
     "Times that the ConfigMap that stores the previous addresses of Services was missing, damaged, unreadable or unwritable",
     [],
     toSingleSample(retention.errors),
+  )
+  exporter.counter(
+    "troupe_renumbered_addresses_total",
+    "Addresses that a pool with troupe.dev/keep-host-bits replaced, by host_part (kept or changed)",
+    ["host_part"],
+    toSamplesByKey(renumbered),
   )
   exporter.counter(
     "troupe_address_probes_total",

@@ -7,6 +7,8 @@ import type { SharingConstraints } from "./sharing-constraints.ts"
 export interface AddressRetention {
   readonly service: ServiceKey
   readonly releasedAtMs: number
+  /** The most addresses that the Service's namespace has held at once. Absent if an earlier controller saw the release. */
+  readonly peak?: number
 }
 
 /** The result of probing an address on the network. */
@@ -17,7 +19,6 @@ export type Holder = SharingConstraints & { readonly isClaim?: true }
 
 /** The reasons why a pool should avoid assigning an address. An ordinary free address has none. */
 export interface Reservation {
-  /** The latest release comes first. */
   readonly retentions?: readonly AddressRetention[]
   /** The Services that have lost the address, but whose status may still show it. */
   readonly holders?: readonly Holder[]
@@ -36,17 +37,20 @@ export interface AddressCandidate {
 }
 
 /**
- * Returns a negative number if `a` is the better choice for the Service. A namespace reuses its own retained addresses first, and
- * then those of the namespace that has the most. So short-lived Services cannot push out the records of other namespaces.
+ * Returns a negative number if `a` is the better choice for the Service. Retained addresses are reused in this order: those of a
+ * namespace that has more of them than it ever used at once, those of the Service's own namespace, those of the namespace that has
+ * the most. So short-lived Services cannot push out the records of other namespaces. An external IP only breaks a tie, because any
+ * tenant can list one.
  */
 export function compareCandidates(key: ServiceKey, a: AddressCandidate, b: AddressCandidate): number {
-  const rankUse = ({ use }: AddressCandidate) => (use === undefined ? 0 : use.kind === "external-ip" ? 1 : 2)
-  const rankOwner = ({ retention }: AddressCandidate) => {
-    if (retention === undefined) return 1
-    return retention.service === key ? 0 : getNamespace(retention.service) === getNamespace(key) ? 2 : 3
+  const rank = ({ use, retention }: AddressCandidate): readonly number[] => {
+    const isHost = Number(use !== undefined && use.kind !== "external-ip")
+    if (retention === undefined) return [isHost, 1, Number(use !== undefined), 0]
+    const { service, count, peak = count, releasedAtMs } = retention
+    if (service === key) return [isHost, 0, 0, 0]
+    const isOwn = getNamespace(service) === getNamespace(key)
+    return [isHost, (count > peak ? 2 : 4) + Number(!isOwn), isOwn ? 0 : -count, releasedAtMs]
   }
-  const order = rankUse(a) - rankUse(b) || rankOwner(a) - rankOwner(b)
-  if (order !== 0 || a.retention === undefined || b.retention === undefined) return order
-  const byCount = rankOwner(a) === 3 ? b.retention.count - a.retention.count : 0
-  return byCount || a.retention.releasedAtMs - b.retention.releasedAtMs
+  const others = rank(b)
+  return rank(a).reduce((order, value, i) => order || value - (others[i] ?? 0), 0)
 }

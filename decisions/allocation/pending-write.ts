@@ -5,6 +5,7 @@ import { addressConditionType, needsConditionWrite } from "./condition.ts"
 import { fenceConditionType, hasFence } from "./fence.ts"
 import type { AllocationOutcome } from "./outcome.ts"
 import { poolAnnotation } from "./request.ts"
+import { buildSharingCondition, checkAcceptedTerms, sharingConditionType } from "./sharing-condition.ts"
 
 /** A write to a Service's status that the watch has not shown yet. Allocation decisions assume that it has been applied. */
 export interface PendingWrite {
@@ -74,17 +75,25 @@ export function buildDesiredStatus(
   const hasDecidedPool = Object.hasOwn(outcome.annotations, poolAnnotation)
   const pool = hasDecidedPool ? outcome.annotations[poolAnnotation] : effective.annotations[poolAnnotation]
   const { ingress, condition, isWaitingForRelease } = outcome
+  // A status that stays as it is keeps its condition, because no pool has checked the terms.
+  const isUnchecked = outcome.pool === undefined && ingress.length > 0
   const isUnchanged =
+    (isUnchecked || checkAcceptedTerms(cachedService) !== "changed") &&
     pool === cachedService.annotations[poolAnnotation] &&
     isDeepStrictEqual(getIngressIps(cachedService), ingress) &&
     !hasFence(cachedService) &&
     !(cachedService.hasStrayFields && outcome.state === "assigned") &&
     !needsConditionWrite(cachedService, condition, isWaitingForRelease)
   if (isUnchanged && !isCacheStale) return undefined
+  const sharing = ingress.length > 0 ? buildSharingCondition(cachedService) : undefined
   return {
     ingress,
     annotations: { [poolAnnotation]: pool },
-    conditions: { [addressConditionType]: condition, [fenceConditionType]: undefined },
+    conditions: {
+      [addressConditionType]: condition,
+      [fenceConditionType]: undefined,
+      ...(!isUnchecked && { [sharingConditionType]: sharing }),
+    },
   }
 }
 

@@ -160,7 +160,7 @@ export class PoolAllocator {
       const candidate = omitUndefined<AddressCandidate>({
         address,
         use,
-        retention: this.#pickRetention(terms.key, retentions),
+        retention: this.#pickRetention(terms.key, address, retentions),
       })
       const order =
         best && (compareCandidates(terms.key, candidate, best) || ipToNumber(address) - ipToNumber(best.address))
@@ -170,13 +170,16 @@ export class PoolAllocator {
     return best
   }
 
-  /** Returns the Service's own record, or else the one that weighs most against it: that of another namespace. */
-  #pickRetention(key: ServiceKey, retentions: readonly AddressRetention[]): AddressCandidate["retention"] {
-    const picked =
-      retentions.find(({ service }) => service === key) ??
-      retentions.find(({ service }) => getNamespace(service) !== getNamespace(key)) ??
-      retentions[0]
-    return picked && { ...picked, count: this.#retained.get(getNamespace(picked.service)) ?? 0 }
+  /** Returns the Service's own record, or else the one that weighs most against it. */
+  #pickRetention(key: ServiceKey, address: Ip, all: readonly AddressRetention[]): AddressCandidate["retention"] {
+    let picked: AddressCandidate | undefined
+    for (const record of all) {
+      const retention = { ...record, count: this.#retained.get(getNamespace(record.service)) ?? 0 }
+      if (record.service === key) return retention
+      if (picked === undefined || compareCandidates(key, { address, retention }, picked) > 0)
+        picked = { address, retention }
+    }
+    return picked?.retention
   }
 
   #checkNew(

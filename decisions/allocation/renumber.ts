@@ -36,7 +36,7 @@ export const isHostPart = (address: Ip): boolean => /^(::|0[.:])/.test(address)
 
 /** Returns true if the Service's latest addresses came from this pool. */
 export const isOwnPool = ({ annotations }: Pick<ParsedService, "annotations">, { name }: Pool): boolean =>
-  annotations[poolAnnotation]?.split(",").includes(name) === true
+  annotations[poolAnnotation]?.split(",", 2).includes(name) === true
 
 /** Returns the rebased addresses that the Service may get. The one in its own pool comes first. */
 export const listSuccessors = (service: ParsedService, address: Ip, pools: Pools): readonly Ip[] =>

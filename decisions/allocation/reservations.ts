@@ -91,6 +91,7 @@ export class Reservations {
    * to it. Of two Services with one host part, the first wins. Returns true if the call frees an address or a port.
    */
   hold(service: ParsedService, shown: readonly Ip[], assigned: readonly Ip[], pools: Pools): boolean {
+    if (shown.every((ip) => assigned.includes(ip))) return this.unhold(service.key)
     const terms = getSharingConstraints(service)
     const claims = listClaims(service, pools).filter((ip) => !checkSharing(terms, ip, this.#holders.get(ip) ?? []))
     const addresses = [...new Set([...shown, ...claims])].filter((ip) => !assigned.includes(ip))

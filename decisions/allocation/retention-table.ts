@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import { setOrDelete } from "../../common/collections.ts"
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import {
   type AddressRecord,
   type AddressRecords,
@@ -20,6 +21,9 @@ import { getSharingConstraints } from "./request.ts"
  */
 const replacementGraceMs = 60_000
 
+const countHeld = (record: AddressRecord | undefined): number =>
+  record?.releasedAtMs === undefined ? (record?.addresses.length ?? 0) : 0
+
 /** Remembers the addresses most recently assigned to each Service, by namespace and name. Times are Unix milliseconds. */
 export class RetentionTable {
   readonly retentionMs: number
@@ -30,6 +34,8 @@ export class RetentionTable {
   readonly #records = new Map<ServiceKey, AddressRecord>()
   readonly #byAddress = new Map<Ip, readonly AddressRetention[]>()
   readonly #replacements = new Map<ServiceKey, { readonly addresses: readonly Ip[]; readonly sinceMs: number }>()
+  /** For each namespace with records: how many addresses its Services hold, and the most that they have held at once. */
+  readonly #usage = new Map<string, { held: number; peak: number }>()
   readonly #onChange: (address: Ip) => void
 
   /** Creates an empty table that remembers each Service's last addresses, so that the Service can get them back. */
@@ -47,7 +53,7 @@ export class RetentionTable {
     return this.#records
   }
 
-  /** Maps each released address to the Services for which it is retained. The Service that released it last comes first. */
+  /** Maps each released address to the Services for which it is retained. */
   get byAddress(): ReadonlyMap<Ip, readonly AddressRetention[]> {
     return this.#byAddress
   }
@@ -116,6 +122,7 @@ export class RetentionTable {
         counts.set(getNamespace(key), place)
         return { key, record, place }
       })
+    for (const namespace of this.#usage.keys()) if (!counts.has(namespace)) this.#usage.delete(namespace)
     let bytes = 0
     for (const { key, record } of ranked.sort((a, b) => a.place - b.place)) {
       const isExpired = getAgeMs(record) >= this.retentionMs
@@ -140,15 +147,20 @@ export class RetentionTable {
     if (this.retentionMs === 0 || isDeepStrictEqual(previous, record)) return
     this.revision++
     setOrDelete(this.#records, key, record)
+    const usage = this.#usage.get(getNamespace(key)) ?? { held: 0, peak: 0 }
+    usage.held += countHeld(record) - countHeld(previous)
+    usage.peak = Math.max(usage.peak, usage.held)
+    this.#usage.set(getNamespace(key), usage)
     if (previous?.releasedAtMs !== undefined) for (const address of previous.addresses) this.#index(address, key)
-    if (record?.releasedAtMs !== undefined)
-      for (const address of record.addresses) this.#index(address, key, record.releasedAtMs)
+    if (record?.releasedAtMs === undefined) return
+    const peak = countHeld(previous) > 0 ? usage.peak : undefined
+    const retention = omitUndefined<AddressRetention>({ service: key, releasedAtMs: record.releasedAtMs, peak })
+    for (const address of record.addresses) this.#index(address, key, retention)
   }
 
-  #index(address: Ip, service: ServiceKey, releasedAtMs?: number): void {
+  #index(address: Ip, service: ServiceKey, retention?: AddressRetention): void {
     const retentions = (this.#byAddress.get(address) ?? []).filter((other) => other.service !== service)
-    if (releasedAtMs !== undefined) retentions.push({ service, releasedAtMs })
-    retentions.sort((a, b) => b.releasedAtMs - a.releasedAtMs)
+    if (retention !== undefined) retentions.push(retention)
     if (retentions.length === 0) this.#byAddress.delete(address)
     else this.#byAddress.set(address, retentions)
     this.#onChange(address)

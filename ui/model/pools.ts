@@ -5,7 +5,7 @@ import type { ValidationError } from "../../config/validation-error.ts"
 import { type ParsedPool, parsePools } from "../../config/pools.ts"
 import { type Ip, ipToNumber, parseIp } from "../../protocols/ip.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
-import type { Prefix } from "../../protocols/prefix.ts"
+import { getAddressBits, type Prefix } from "../../protocols/prefix.ts"
 import type { PoolModel, RangeModel, ServiceModel } from "./view-model.ts"
 
 /** Returns the pools with their assigned addresses, in name order. */
@@ -28,11 +28,19 @@ export function buildPoolModels(
   const names = [...new Set([...drafts.map(({ name }) => name), ...invalid.keys()])].sort()
   return names.map((name) => ({
     name,
+    ...describeHostBits(drafts.find((draft) => draft.name === name)),
     autoAssign: drafts.find((draft) => draft.name === name)?.autoAssign ?? true,
     ranges: ranges.filter(({ pool }) => pool === name).map(({ model }) => model),
     usage: sumUsage(ranges.filter(({ pool }) => pool === name)),
     notes: [...(invalid.get(name) ?? []), ...(warnings.get(name) ?? [])].map(({ text }) => text),
   }))
+}
+
+function describeHostBits(pool: ParsedPool | undefined): Pick<PoolModel, "keepHostBits"> {
+  const bits = Object.values(pool?.networks ?? {}).map(
+    ({ family, length }) => `${family}=${getAddressBits(family) - length}`,
+  )
+  return bits.length > 0 ? { keepHostBits: bits.join() } : {}
 }
 
 const sumUsage = (ranges: readonly RangeUsage[]): PoolModel["usage"] =>

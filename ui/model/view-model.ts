@@ -97,6 +97,8 @@ export interface ServiceModel {
 export interface PoolModel {
   readonly name: string
   readonly autoAssign: boolean
+  /** How many host bits a Service keeps when the pool is renumbered, such as `ipv6=64`. Absent if it keeps none. */
+  readonly keepHostBits?: string
   readonly ranges: readonly RangeModel[]
   /** Totals over all ranges, for each address family that the pool has. */
   readonly usage: readonly { readonly family: "IPv4" | "IPv6"; readonly size: number; readonly assigned: number }[]

@@ -123,6 +123,17 @@ groups:
           description: >-
             The controller cannot give some Services an address, for example because the pool is full.
             `troupe explain service NAMESPACE/NAME` shows the reason for each pool.
+      # The second line catches a controller that renumbers before its first scrape.
+      - alert: TroupeHostPartChanged
+        expr: >-
+          increase(troupe_renumbered_addresses_total{host_part="changed"}[15m]) > 0
+          or (troupe_renumbered_addresses_total{host_part="changed"} > 0 unless troupe_renumbered_addresses_total offset 15m)
+        labels: {severity: warning}
+        annotations:
+          summary: A Service lost its host part when its pool was renumbered
+          description: >-
+            Firewall rules and DNS records for the old host part no longer match it.
+            `kubectl get events -A --field-selector reason=HostPartChanged` names the old and the new address.
       - alert: TroupePrefixesNotSent
         expr: metallb_bgp_pending_prefixes_total > metallb_bgp_announced_prefixes_total and metallb_bgp_session_up == 1
         for: 5m

@@ -172,6 +172,19 @@ tests:
           - {labels: 'ALERTS{alertname="TroupeAddressConflict", alertstate="firing", instance="a", severity="critical"}', value: 1}
           - {labels: 'ALERTS{alertname="TroupeSplitBrain", alertstate="firing", instance="b", severity="critical"}', value: 1}
           - {labels: 'ALERTS{alertname="TroupeSplitBrain", alertstate="firing", instance="c", severity="critical"}', value: 1}
+  - name: a Service loses its host part, also before the first scrape of a new controller
+    interval: 1m
+    input_series:
+      - {series: 'troupe_renumbered_addresses_total{instance="a", host_part="changed"}', values: "0x30 1x10"}
+      - {series: 'troupe_renumbered_addresses_total{instance="b", host_part="changed"}', values: "_x30 1x10"}
+      - {series: 'troupe_renumbered_addresses_total{instance="c", host_part="changed"}', values: "1x40"}
+      - {series: 'troupe_renumbered_addresses_total{instance="c", host_part="kept"}', values: "0x30 9x10"}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="TroupeHostPartChanged", alertstate="firing"})
+        eval_time: 35m
+        exp_samples:
+          - {labels: '{instance="a"}', value: 1}
+          - {labels: '{instance="b"}', value: 1}
   - name: one controller of two assigns addresses
     interval: 1m
     input_series:

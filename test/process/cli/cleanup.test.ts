@@ -55,10 +55,29 @@ test("cleanup lists leftovers, removes them with --yes, and keeps foreign object
     spec: { taints: [{ key: "troupe.dev/drain", effect: "NoSchedule" }, other] },
   })
 
+  const pool = (prefix: string) => ({
+    apiVersion: "metallb.io/v1beta1",
+    kind: "IPAddressPool",
+    metadata: { name: prefix, namespace: ours, annotations: { "troupe.dev/keep-host-bits": "ipv6=64" } },
+    spec: { addresses: [`${prefix}::/120`] },
+  })
+  const requesting = (name: string, annotations: Record<string, string>) => ({
+    apiVersion: "v1",
+    kind: "Service",
+    metadata: { name, namespace: "default", annotations },
+    spec: { type: "LoadBalancer", ports: [{ port: 80 }] },
+  })
+  server.objects.put(pool("fc00"))
+  server.objects.put(requesting("dns", { "metallb.io/loadBalancerIPs": "192.0.2.53,::53" }))
+  server.objects.put(requesting("two", { "metallb.io/ip-allocated-from-pool": "four,six" }))
+
   server.objects.put(lease("controller-1", new Date().toISOString().replace("Z", "000Z")))
   const early = await cleanup("--yes")
   t.is(early.code, 1)
   t.regex(early.error, /controller-1 is still running/)
+  t.regex(early.error, /kubectl -n default annotate --overwrite service dns metallb.io\/loadBalancerIPs=192.0.2.53,fc00::53\n/)
+  t.regex(early.error, /default\/two \(four, six\)/)
+  for (const name of ["dns", "two"]) server.objects.delete("v1", "Service", name, "default")
   server.objects.put(lease("", "2026-01-01T00:00:00.000000Z"))
 
   const containers = [{ name: "speaker", image: "troupe.invalid/troupe:0.1.0" }]

@@ -1,4 +1,5 @@
 // Leader election among controllers.
+import { readFileSync } from "node:fs"
 import test, { type ExecutionContext } from "ava"
 import { createLeadership } from "../../../daemon/leadership.ts"
 import {
@@ -73,6 +74,10 @@ for (const [why, options] of [
     await until(() => seen.denials > 8, "denials for longer than the renew deadline")
     t.deepEqual(seen.events, [])
   })
+
+test("the manifests, which are rendered from the chart, require the Lease", (t) => {
+  t.regex(readFileSync("deploy/controller.yaml", "utf8"), /^ +- --leader-elect-required$/m)
+})
 
 test("a controller that can read another holder's name does not work without the Lease", async (t) => {
   const { api, seen, lead } = await campaign(t, ({ method }) => method !== "GET")

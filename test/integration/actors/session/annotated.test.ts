@@ -22,11 +22,11 @@ const withFrr = requires(birdRouter, frrRouter).serial
 const address = "198.51.100.7" as Ip
 
 /** Returns the desired peers of this node. */
-function desired(link: Link, peerASN: number, annotations: Record<string, string>): readonly DesiredBgpPeer[] {
+function desired(link: Link, peerASN: number, annotations: Record<string, string>, spec = {}): readonly DesiredBgpPeer[] {
   const result = compileConfiguration({
     ...nothing,
     pools: [poolNamed("p", { addresses: ["198.51.100.0/24"] })],
-    bgpAdvertisements: [{ ...bgpNamed("a", {}), annotations }, bgpNamed("b", { communities: ["65000:1"] })],
+    bgpAdvertisements: [{ ...bgpNamed("a", spec), annotations }, bgpNamed("b", { ...spec, communities: ["65000:1"] })],
     peers: [peerNamed("router", { myASN: 64512, peerASN, peerAddress: link.theirs })],
     nodes: [node("charlie")],
   })
@@ -58,8 +58,9 @@ for (const [title, peerAsn, path] of [
     t.regex(bird.route(prefix), /BGP\.med: 70\n/)
     t.regex(bird.route(prefix), new RegExp(`BGP\\.as_path: ${path}\n`))
     t.regex(bird.route(prefix), /BGP\.community: \(65000,1\)\n/, "the other advertisement's part")
-    speaker.want(...desired(bird.link, peerAsn, {}))
+    speaker.want(...desired(bird.link, peerAsn, {}, { asPathPrepend: 1 }))
     await until("changed", () => !bird.route(prefix).includes("BGP.med"))
+    t.regex(bird.route(prefix), new RegExp(`BGP\\.as_path: ${path && "64512 64512"}\n`), "the field asPathPrepend")
     await speaker.system.stop()
     await bird.stop()
   })

@@ -108,11 +108,12 @@ test("Services keep their host parts if the pool is deleted and another is creat
 })
 
 test("a host part that the new range lacks or a node has is replaced with a warning, and displaces no other", async (t) => {
-  const { api, create, renumber, addressOf, warnings } = await start(t, lan("fc00:a"), 0)
+  const { api, create, renumber, addressOf, warnings, metrics } = await start(t, lan("fc00:a"), 0)
   for (const name of ["c", "b", "a"]) await create(name, dualStack)
   api.putNode({ ...node("n1"), internalIPs: ["fc00:b::101" as Ip] })
   await renumber({ lan: ["10.0.0.0/26", "fc00:b::fe-fc00:b::101"] })
   t.deepEqual(["c", "b", "a"].map(addressOf), ["10.0.0.0 fc00:b::100", "10.0.0.1 fc00:b::ff", "10.0.0.2 fc00:b::fe"])
+  t.deepEqual((await metrics()).renumbered, { kept: 1, changed: 2 })
   t.deepEqual(warnings(), [
     "HostPartChanged: fc00:a::102 is renumbered to fc00:b::fe, because its host part is not available in the pool",
     "HostPartChanged: fc00:a::101 is renumbered to fc00:b::ff, because its host part is not available in the pool",

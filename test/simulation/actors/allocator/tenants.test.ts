@@ -95,6 +95,45 @@ test("external IPs push nobody into another pool, and keep nobody from a retaine
   t.deepEqual([await create("old"), await create("a"), await create("b")], ["10.0.0.1", "10.0.0.3", "10.0.0.2"])
 })
 
+test("external IPs do not make others reuse a retained address", async (t) => {
+  const { create, remove, attack } = await start(t)
+  await create("old")
+  await remove("old")
+  await attack({ type: "ClusterIP", externalIPs: ["10.0.0.2", "10.0.0.3", "10.0.0.4"] })
+  t.deepEqual([await create("new"), await create("old")], ["10.0.0.2", "10.0.0.1"])
+})
+
+for (const [how, first] of [
+  ["short-lived Services", {}],
+  ["a request for a retained address", { loadBalancerIP: "10.0.0.1" }],
+] as const)
+  test(`${how} cannot make a namespace reuse its own retained address`, async (t) => {
+    const { api, create, remove, attack, advance } = await start(t)
+    await create("old")
+    await remove("old")
+    for (const [i, facts] of [first, {}, {}, {}].entries()) {
+      await attack(facts, `s${i}`)
+      api.deleteService(`evil/s${i}`)
+      await advance()
+    }
+    api.putService(service("third/web"))
+    await advance()
+    await create("new")
+    t.is(await create("old"), "10.0.0.1")
+  })
+
+test("a short-lived Service does not get an address of a namespace that is being deployed again", async (t) => {
+  const { api, create, remove, attack, advance, addresses } = await start(t)
+  for (const name of ["a", "b", "c"]) await create(name)
+  await remove("a", "b", "c")
+  for (let i = 0; i < 4; i++) {
+    await attack({}, `s${i}`)
+    t.is(addresses(`evil/s${i}`), "10.0.0.4")
+    api.deleteService(`evil/s${i}`)
+    await advance()
+  }
+})
+
 test("only the first external IPs of a Service are kept", (t) => {
   const externalIPs = Array.from({ length: 80_000 }, (_, i) => ipFromNumber(BigInt(i), "ipv4"))
   t.is(parseService({ spec: { externalIPs } }).externalIPs?.length, 256)
@@ -141,6 +180,27 @@ test("a sharer that takes another's port and cannot be moved does not get the ad
   await restart()
   t.is(addressOf("web"), "10.0.0.1")
 })
+
+for (const [what, change] of [
+  ["takes another's port", { ports: shared(80).ports }],
+  ["drops its sharing key", { annotations: {} }],
+] as const)
+  for (const when of ["it cannot be written", "no controller runs"])
+    test(`a sharer that ${what} while ${when} does not win the address`, async (t) => {
+      const { api, create, attack, advance, refuseWrites, restart, addressOf } = await start(t)
+      await attack(shared(81))
+      await create("web", shared(82))
+      api.changeService("ns/web", { ports: shared(80).ports })
+      await advance()
+      if (when === "it cannot be written") {
+        refuseWrites("all")
+        api.changeService("evil/a", change)
+        await advance()
+      }
+      await restart(() => api.changeService("evil/a", change))
+      await advance(10_000)
+      t.is(addressOf("web"), "10.0.0.1")
+    })
 
 test("20,000 ports are compared in linear time", async (t) => {
   const { api, create, attack, addresses } = await start(t)

@@ -1,6 +1,6 @@
 import test from "ava"
 import { AllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
-import { sortByAddressCount } from "../../../../actors/allocator/allocator-state.ts"
+import { orderAdoptions } from "../../../../actors/allocator/allocator-state.ts"
 import { countPoolCapacity } from "../../../../decisions/allocation/capacity.ts"
 import { needsReconcile } from "../../../../actors/allocator/allocator.ts"
 import { addressConditionType } from "../../../../decisions/allocation/condition.ts"
@@ -444,7 +444,7 @@ for (const [addresses, avoidBuggyIPs, want] of [
 
 test("of two Services with the same address, the one with more addresses keeps it, then the first by name", (t) => {
   const entry = (...addresses: string[]) => ({ service: service("ns/x", holding(...addresses)), last: undefined })
-  const order = sortByAddressCount([
+  const order = orderAdoptions([
     ["ns/waits", entry()],
     ["ns/b", entry("10.0.0.1")],
     ["ns/a", entry("10.0.0.1")],

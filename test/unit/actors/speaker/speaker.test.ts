@@ -345,6 +345,39 @@ test("a configuration without the pool of an announced Service is held back unti
   t.deepEqual(prefixes(speaker), [["router", "198.51.100.1/32"]])
 })
 
+test("while IPv6 is renumbered, the IPv4 address of a dual-stack Service is never withdrawn", async (t) => {
+  const speaker = await announcing()
+  const annotations = { "troupe.dev/keep-host-bits": "ipv6=64" }
+  const renumber = (prefix: string) =>
+    speaker.change((cluster) => {
+      const pool = poolNamed("first", { addresses: ["192.0.2.0/24", `${prefix}::/120`] })
+      cluster.configure({ ...plain, pools: [{ ...pool, annotations }] })
+    })
+  const move = (name: string, ip: string, ipv6: string) =>
+    speaker.change((cluster) =>
+      put(cluster, name, ip, {
+        ingress: [{ ip }, { ip: ipv6 }],
+        annotations: { "metallb.io/ip-allocated-from-pool": "first" },
+      }),
+    )
+  await renumber("fc00:a")
+  await move("web", "192.0.2.10", "fc00:a::10")
+  await move("api", "192.0.2.11", "fc00:a::11")
+  for (const step of [
+    () => renumber("fc00:b"),
+    () => move("web", "192.0.2.10", "fc00:b::10"),
+    () => move("api", "192.0.2.11", "fc00:b::11"),
+  ]) {
+    await step()
+    t.deepEqual(
+      speaker.addresses()?.filter((ip) => !ip.includes(":")),
+      ["192.0.2.10", "192.0.2.11"],
+    )
+    t.false((await speaker.metrics()).isConfigurationStale)
+  }
+  t.deepEqual(speaker.addresses()?.filter((ip) => ip.includes(":")), ["fc00:b::10", "fc00:b::11"])
+})
+
 test("a problem is logged once, with MetalLB's message", async (t) => {
   const speaker = await announcing()
   const web = { labels: { app: "web" }, annotations: { "metallb.io/allow-shared-ip": "key" } }
