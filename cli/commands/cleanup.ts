@@ -65,7 +65,10 @@ export function runCleanupCommand({ yes = false, ...options }: CleanupOptions): 
 /** This also prints while Troupe runs, because the Services should be changed before the rollback. */
 async function warnOfRefusedServices(cluster: Pick<ApiClient, "request">, namespace: string): Promise<void> {
   const pools = await listCollection(cluster, configurationCollections(namespace).pools)
-  const objects = [...(await requireCollection(cluster, serviceCollection)), ...("objects" in pools ? pools.objects : [])]
+  const objects = [
+    ...(await requireCollection(cluster, serviceCollection)),
+    ...("objects" in pools ? pools.objects : []),
+  ]
   for (const line of listRefusedServices(parseClusterObjects(createObjectSet(objects, namespace), namespace)))
     printError(line)
 }

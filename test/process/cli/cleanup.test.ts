@@ -75,7 +75,10 @@ test("cleanup lists leftovers, removes them with --yes, and keeps foreign object
   const early = await cleanup("--yes")
   t.is(early.code, 1)
   t.regex(early.error, /controller-1 is still running/)
-  t.regex(early.error, /kubectl -n default annotate --overwrite service dns metallb.io\/loadBalancerIPs=192.0.2.53,fc00::53\n/)
+  t.regex(
+    early.error,
+    /kubectl -n default annotate --overwrite service dns metallb.io\/loadBalancerIPs=192.0.2.53,fc00::53\n/,
+  )
   t.regex(early.error, /default\/two \(four, six\)/)
   for (const name of ["dns", "two"]) server.objects.delete("v1", "Service", name, "default")
   server.objects.put(lease("", "2026-01-01T00:00:00.000000Z"))

@@ -60,7 +60,8 @@ test("a plan for a renumbered pool shows that each Service keeps its host part",
   const metadata = { name: "a", namespace: "metallb-system", annotations: { "troupe.dev/keep-host-bits": "ipv4=8" } }
   const present = [...everything, service("admin", { ip: "10.0.0.7", pool: "a" })]
   const text = JSON.stringify(change(present, { ...pool("a", ["10.0.1.0/24"]), metadata }).services)
-  for (const host of [1, 7]) t.true(text.includes(`10.0.0.${host} is renumbered to 10.0.1.${host}, with the same`), text)
+  for (const host of [1, 7])
+    t.true(text.includes(`10.0.0.${host} is renumbered to 10.0.1.${host}, with the same`), text)
 })
 
 test("a new advertisement predicts the leader that the speakers elect", (t) => {

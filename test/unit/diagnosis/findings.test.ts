@@ -229,7 +229,7 @@ test("the history says where its records begin, and whose begin later", (t) => {
 
 /** Alerts on rates, trends and the monitoring itself, which one look at the cluster cannot show. */
 const metricsOnly =
-  /^(MetalLBAddressPoolUsage|Troupe(SpeakerNotScraped|NoMetrics|AddressConflict|BGPSessionFlaps|NodeStarved|ActorsRestart|ImportedRoutesUnreachable)$)/
+  /^(MetalLBAddressPoolUsage|Troupe(SpeakerNotScraped|NoMetrics|AddressConflict|HostPartChanged|BGPSessionFlaps|NodeStarved|ActorsRestart|ImportedRoutesUnreachable)$)/
 
 test("each alert belongs to a kind of finding, unless only metrics can show it", (t) => {
   const file = fs.readFileSync(new URL("../../../deploy/chart/files/alerts.yaml", import.meta.url), "utf8")

@@ -22,7 +22,12 @@ const withFrr = requires(birdRouter, frrRouter).serial
 const address = "198.51.100.7" as Ip
 
 /** Returns the desired peers of this node. */
-function desired(link: Link, peerASN: number, annotations: Record<string, string>, spec = {}): readonly DesiredBgpPeer[] {
+function desired(
+  link: Link,
+  peerASN: number,
+  annotations: Record<string, string>,
+  spec = {},
+): readonly DesiredBgpPeer[] {
   const result = compileConfiguration({
     ...nothing,
     pools: [poolNamed("p", { addresses: ["198.51.100.0/24"] })],

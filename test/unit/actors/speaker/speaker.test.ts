@@ -375,7 +375,10 @@ test("while IPv6 is renumbered, the IPv4 address of a dual-stack Service is neve
     )
     t.false((await speaker.metrics()).isConfigurationStale)
   }
-  t.deepEqual(speaker.addresses()?.filter((ip) => ip.includes(":")), ["fc00:b::10", "fc00:b::11"])
+  t.deepEqual(
+    speaker.addresses()?.filter((ip) => ip.includes(":")),
+    ["fc00:b::10", "fc00:b::11"],
+  )
 })
 
 test("a problem is logged once, with MetalLB's message", async (t) => {
