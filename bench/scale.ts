@@ -1,26 +1,30 @@
 // Measures the resource usage of a speaker and a controller in small and large clusters, against a real kube-apiserver. Needs
-// root, etcd and Go.
+// root, etcd, Go and BIRD.
 //
-//   node bin/with-node.mjs bench/scale.ts [--only services,start,links,cpu-limit,memory] [--runs 5]
+//   node bin/with-node.mjs bench/scale.ts [--only services,bgp,start,links,cpu-limit,memory] [--runs 5]
 //     --metallb DIRECTORY    also runs MetalLB's programs `speaker` and `controller` from there
 //     --baseline DIRECTORY   also runs another checkout of Troupe
 //     --bundles DIRECTORY    keeps the bundles of Troupe there, and reuses them in later runs
-//     --services 100,5000,10000 --nodes 100 --max-nodes 1000   the sizes of the part `services`
+//     --services 100,5000,10000 --nodes 100 --max-nodes 1000   the sizes of the parts `services` and `bgp`
 //
 // The programs run side by side as different nodes. docs/sizing.md explains the rows.
 import { execFile, spawnSync } from "node:child_process"
+import { once } from "node:events"
 import fs from "node:fs"
+import type { IncomingMessage } from "node:http"
+import https from "node:https"
 import path from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { promisify } from "node:util"
 import { pollUntil } from "../lab/wait.ts"
 import { get } from "../test/support/cli/get.ts"
 import { describeMachine, printTable, formatMedianAndRange } from "./bgp/statistics.ts"
-import { apiAddress, type BenchCluster, ip, serviceAddress, startBenchCluster } from "./scale/cluster.ts"
+import { buildPeering, startRouter } from "./footprint/routing.ts"
+import { apiAddress, type BenchCluster, ip, nodeAddress, readToken, serviceAddress, startBenchCluster } from "./scale/cluster.ts"
 import { bundledTroupe, type Daemon, type Program, startDaemon } from "./scale/daemon.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
-const parts = { services, start, links, "cpu-limit": cpuLimit, memory }
+const parts = { services, bgp, start, links, "cpu-limit": cpuLimit, memory }
 const options = parseBenchOptions({
   only: Object.keys(parts),
   runs: 5,
@@ -80,6 +84,51 @@ const recordLoad = (row: string, daemons: readonly Daemon[]) =>
 
 const servicesPerRun = 5
 
+async function recordAdding(cluster: BenchCluster, size: string, daemon: Daemon, nextIndex: () => number) {
+  const addSome = async () => {
+    for (let added = 0; added < servicesPerRun; added++) {
+      const { announcements } = daemon.seen
+      await cluster.addService(nextIndex(), "LoadBalancer", daemon.node)
+      await daemon.announced(announcements + 1)
+      // Longer than a speaker collects changes, so that no two Services share their work.
+      await setTimeout(300)
+    }
+  }
+  await repeat(() => recordCpu(`${size}: one more Service`, [daemon], addSome, servicesPerRun))
+}
+
+/** One speaker announces all Services, by layer 2 and to BIRD. The programs take turns, because they are the same node. */
+async function bgp(cluster: BenchCluster): Promise<void> {
+  await cluster.addNodes(0, 1)
+  const router = startRouter([0])
+  for (const object of buildPeering()) await cluster.create(object)
+  let count = 0
+  for (const total of options.services) {
+    await cluster.addServices(count, total, "LoadBalancer")
+    count = Math.max(count, total)
+    const size = `BGP, S=${total}`
+    for (const program of programs) {
+      const daemon = await startDaemon(cluster, program, 0, { gossip: true, flags: ["--port=9120"] })
+      await pollUntil("waiting for the routes", 300_000, async () => router().routes === count, 1000)
+      await daemon.idle()
+      record(`${size}: start, CPU ms`, daemon, daemon.cpuMs())
+      record(`${size}: start, peak RSS, MiB`, daemon, daemon.memoryMib("VmHWM"))
+      record(`${size}: start, peak of the cgroup, MiB`, daemon, daemon.peakMib())
+      await recordAdding(cluster, size, daemon, () => count++)
+      const headers = { authorization: `Bearer ${readToken(cluster.kubeconfig)}` }
+      const scrape = async () => {
+        const request = https.get({ host: nodeAddress(0), port: 9120, path: "/metrics", headers, rejectUnauthorized: false })
+        const [response] = (await once(request, "response")) as [IncomingMessage]
+        if (response.statusCode !== 200) throw new Error(`${program.name} answered a scrape with ${response.statusCode}.`)
+        await once(response.resume(), "end")
+      }
+      await scrape()
+      await repeat(() => recordCpu(`${size}: a scrape`, [daemon], scrape))
+      await daemon.stop()
+    }
+  }
+}
+
 /** Gossip is off, so every Node is a candidate in every election. */
 async function services(cluster: BenchCluster): Promise<void> {
   const { nodes, "max-nodes": maxNodes } = options
@@ -101,18 +150,7 @@ async function services(cluster: BenchCluster): Promise<void> {
     const size = `S=${total} N=${nodes}`
     const daemons = await startSpeakers(size, programs)
     if (step < 2) await recordLoad(`${size}: at rest`, daemons)
-    for (const daemon of daemons) {
-      const addSome = async () => {
-        for (let added = 0; added < servicesPerRun; added++) {
-          const { announcements } = daemon.seen
-          await cluster.addService(count++, "LoadBalancer", daemon.node)
-          await daemon.announced(announcements + 1)
-          // Longer than a speaker collects changes, so that no two Services share their work.
-          await setTimeout(300)
-        }
-      }
-      await repeat(() => recordCpu(`${size}: one more Service`, [daemon], addSome, servicesPerRun))
-    }
+    for (const daemon of daemons) await recordAdding(cluster, size, daemon, () => count++)
     if (step === 1) await nodeChanges(cluster, size, daemons, nodes - 1)
     await finish(size, daemons)
   }

@@ -43,6 +43,7 @@ const plurals: Readonly<Record<string, string>> = {
   L2Advertisement: "l2advertisements",
   BGPAdvertisement: "bgpadvertisements",
   BGPPeer: "bgppeers",
+  BFDProfile: "bfdprofiles",
 }
 
 /** Returns the API path of the collection that contains the object. */

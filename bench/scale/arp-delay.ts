@@ -1,10 +1,10 @@
-// `arp-delay.ts INTERFACE ADDRESS SECONDS`: sends an ARP request every 20 ms, and prints the longest wait for a reply in ms.
+// `arp-delay.ts INTERFACE ADDRESS SECONDS [EVERY_MS]`: sends ARP requests, and prints the longest wait for a reply in ms.
 import { createPacketSocketApi } from "../../io/packet-port.ts"
 import { createPollLoop } from "../../io/poll-loop.ts"
 import { buildArpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
 import { parseIp } from "../../protocols/ip.ts"
 
-const [name, address = "", seconds] = process.argv.slice(2)
+const [name, address = "", seconds, everyMs = "20"] = process.argv.slice(2)
 const loop = createPollLoop()
 const port = createPacketSocketApi(loop)
 const links = port.interfaces()
@@ -36,7 +36,7 @@ const request = buildArpRequestFrame({
   to: undefined,
 })
 const send = () => {
-  loop.timers.after(20, send)
+  loop.timers.after(Number(everyMs), send)
   sentMs ??= performance.now()
   socket.value.send(request)
 }

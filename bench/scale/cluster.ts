@@ -1,5 +1,6 @@
 // A kube-apiserver without kubelets, and the objects that the benchmark fills it with.
 import { execFileSync } from "node:child_process"
+import fs from "node:fs"
 import { dirname, join } from "node:path"
 import { findApiServerBinaries, startKubeApiServer } from "../../dev-cluster/programs/api-server.ts"
 import type { ApiRequest } from "../../kubernetes/client/connection/api-client.ts"
@@ -20,6 +21,9 @@ export const serviceAddress = (index: number): string => `198.18.${index >> 7}.$
 export function ip(commands: readonly string[], netns?: string): void {
   execFileSync("ip", [...(netns === undefined ? [] : ["-n", netns]), "-batch", "-"], { input: commands.join("\n") })
 }
+
+export const readToken = (kubeconfig: string): string =>
+  /token"?: *"?(\w+)/.exec(fs.readFileSync(kubeconfig, "utf8"))?.[1] ?? ""
 
 const range = (from: number, to: number): readonly number[] => Array.from({ length: to - from }, (_, i) => from + i)
 
@@ -91,7 +95,20 @@ export async function startBenchCluster() {
 
   return {
     kubeconfig: server.kubeconfig,
+    create,
     patch,
+    /** Adds a Service that waits for an address from a controller. */
+    async requestService(index: number): Promise<void> {
+      await create(sliceObject(index))
+      await create({ ...serviceObject(index, "LoadBalancer"), status: {} })
+    },
+    async deleteService(index: number): Promise<void> {
+      for (const object of [serviceObject(index, "LoadBalancer"), sliceObject(index)])
+        await request({ verb: "delete", path: pathOf(object) })
+    },
+    /** Moves the endpoints of a Service to one node. */
+    moveEndpoints: (index: number, node: number) =>
+      patch(pathOf(sliceObject(index)), { endpoints: sliceObject(index, node)["endpoints"] }),
     async addNodes(from: number, to: number): Promise<void> {
       await create(nodeObject(from))
       await storeCopies("minions", range(from, to).map(nodeObject))

@@ -52,13 +52,15 @@ export interface DaemonOptions {
   readonly milliCpu?: number
   /** Runs from an uncached copy in this directory, so that the pages of the executable are charged to the daemon. */
   readonly coldIn?: string
+  /** Further flags. They override the others. */
+  readonly flags?: readonly string[]
 }
 
 export type Daemon = Awaited<ReturnType<typeof startDaemon>>
 
 /** Starts a daemon on the node with the index `node`. */
 export async function startDaemon(cluster: BenchCluster, program: Program, node: number, options: DaemonOptions = {}) {
-  const { role = "speaker", gossip = false, milliCpu, coldIn } = options
+  const { role = "speaker", gossip = false, milliCpu, coldIn, flags = [] } = options
   const netns = `node-${node}`
   if (!fs.existsSync(`/run/netns/${netns}`)) {
     ip([`netns add ${netns}`, `link add ${netns} up master lan type veth peer name eth0 netns ${netns}`])
@@ -80,6 +82,7 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
     ...(role === "controller" && program.isTroupe ? ["--leader-elect=false"] : []),
     ...(gossip ? [`--ml-bindaddr=${nodeAddress(node)}`, `--ml-labels=ring=${program.name}`] : []),
     ...(program.isTroupe ? [`--kubeconfig=${proxy.kubeconfig}`, `--debug-socket=${socket}`] : []),
+    ...flags,
   ]
   const enter = groups.directories.map((directory) => `echo $$ >${directory}/cgroup.procs`).join("; ")
   // `ip netns exec` hides the cgroups. A container can read its own limit.
@@ -109,8 +112,7 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
     if (child.exitCode !== null) throw new Error(`The ${role} of ${program.name} exited: ${seen.lastLine}`)
     return `/proc/${child.pid}/${file}`
   }
-  const cpuMs = (): number =>
-    fs.readdirSync(proc("task")).reduce((sum, task) => sum + numberIn(proc(`task/${task}/schedstat`), "") / 1e6, 0)
+  const cpuMs = (): number => readCpuMs(proc(""))
   return {
     program,
     node,
@@ -120,6 +122,7 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
     cpuMs,
     apiBytes: proxy.bytes,
     workingSetMib: groups.workingSetMib,
+    peakMib: groups.peakMib,
     memoryMib: (field: "VmRSS" | "VmHWM" | "RssAnon"): number => numberIn(proc("status"), `${field}:`) / 1024,
     resetPeak: () => fs.writeFileSync(proc("clear_refs"), "5"),
     announced: (count = 1) =>
@@ -145,6 +148,10 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
   }
 }
 
+/** Returns the CPU time of the living threads of the process in `/proc/PID`. */
+export const readCpuMs = (proc: string): number =>
+  fs.readdirSync(`${proc}/task`).reduce((sum, task) => sum + numberIn(`${proc}/task/${task}/schedstat`, "") / 1e6, 0)
+
 const numberIn = (file: string, label: string): number =>
   Number(new RegExp(`^${label}\\s*(\\d+)`, "m").exec(fs.readFileSync(file, "utf8"))?.[1])
 
@@ -155,7 +162,7 @@ function uncachedCopy(file: string, copy: string): string {
   return copy
 }
 
-function createCgroups(name: string, milliCpu: number | undefined) {
+export function createCgroups(name: string, milliCpu?: number) {
   const isV2 = fs.existsSync("/sys/fs/cgroup/cgroup.controllers")
   const directoryOf = (controller: string): string => {
     const own =
@@ -169,6 +176,8 @@ function createCgroups(name: string, milliCpu: number | undefined) {
     fs.writeFileSync(path.join(cpu, isV2 ? "cpu.max" : "cpu.cfs_quota_us"), String(milliCpu * 100))
   return {
     directories,
+    /** The most that counted against a memory limit. */
+    peakMib: (): number => numberIn(path.join(memory, isV2 ? "memory.peak" : "memory.max_usage_in_bytes"), "") / 2 ** 20,
     /** As the kubelet computes it for `kubectl top`: usage minus inactive file pages. */
     workingSetMib: (): number =>
       (numberIn(path.join(memory, isV2 ? "memory.current" : "memory.usage_in_bytes"), "") -
